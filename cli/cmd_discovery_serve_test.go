@@ -25,7 +25,7 @@ func TestDiscoveryServeLeavesNothing(t *testing.T) {
 	for args, says := range map[string]string{
 		"--listen=127.0.0.1:99999":                          "invalid port",
 		"--listen=nonsense":                                 "missing port",
-		"--listen=127.0.0.1:0 --url=foo":                    "want http(s)://host",
+		"--listen=127.0.0.1:0 --url=foo":                    "expected http(s)://host",
 		"--listen=127.0.0.1:0 --cert-file=x":                "needs both",
 		"--listen=127.0.0.1:0 --client-cert-auth":           "needs --trusted-ca-file",
 		"--listen=127.0.0.1:0 --new-token-file=/no/such":    "no such file",

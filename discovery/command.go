@@ -20,27 +20,29 @@ import (
 
 const (
 	commandTimeout = 10 * time.Second
-	// commandEvery limits the requests to what the command asks, such as a cloud's API.
-	commandEvery  = 10 * time.Second
-	maxOutput     = 64 << 10
-	maxErrors     = 4 << 10
-	maxAddresses  = 256
-	commandSource = "-discovery-command"
+	// commandInterval is the minimum time between two runs. It limits the load on whatever the
+	// command queries, such as a cloud's API.
+	commandInterval = 10 * time.Second
+	maxOutput       = 64 << 10
+	maxStderr       = 4 << 10
+	maxAddresses    = 256
+	commandSource   = "-discovery-command"
 )
 
-// Command runs a program that prints where members may be.
+// Command is a discovery source that runs an external program, which prints addresses at which
+// members may be running.
 type Command struct {
 	words  []string
 	scheme string
-	grace  time.Duration // for processes that inherited its output
+	grace  time.Duration // how long to wait for child processes that keep its output open
 
 	mu   sync.Mutex // guards the fields below
 	last joiner.Hint
-	next time.Time // time of the next run
+	next time.Time // the earliest time for the next run
 }
 
-// NewCommand splits a command line and does not run it. Addresses without a scheme get
-// the given one.
+// NewCommand parses a command line, but does not run it. scheme is the default for addresses that
+// the command prints without one.
 func NewCommand(line, scheme string) (*Command, error) {
 	words, err := splitWords(line)
 	switch {
@@ -52,8 +54,8 @@ func NewCommand(line, scheme string) (*Command, error) {
 	return &Command{words: words, scheme: scheme, grace: time.Second}, nil
 }
 
-// Hint runs the command, or returns its last result for a while. Error has the reason
-// of a failure.
+// Hint runs the command, or returns the previous result if the last run was less than ten seconds
+// ago. If the command fails, the Error field of the result says why.
 func (c *Command) Hint(ctx context.Context) joiner.Hint {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -61,121 +63,123 @@ func (c *Command) Hint(ctx context.Context) joiner.Hint {
 		return c.last
 	}
 	c.last = joiner.Hint{Source: commandSource}
-	out, said, err := c.run(ctx)
+	out, stderr, err := c.run(ctx)
 	if err == nil {
 		c.last.PeerURLs, err = peerAddresses(out, c.scheme)
 	}
 	if err == nil && len(c.last.PeerURLs) == 0 {
-		err = fmt.Errorf("%s printed no addresses%s", quote(c.words[0]), said)
+		err = fmt.Errorf("%s printed no addresses%s", quote(c.words[0]), stderr)
 	}
 	if err != nil {
 		c.last.Error = err.Error()
 	}
-	c.next = time.Now().Add(commandEvery)
+	c.next = time.Now().Add(commandInterval)
 	return c.last
 }
 
-// run returns the output of the command, and the end of its standard error.
-func (c *Command) run(ctx context.Context) (output, said string, err error) {
+// run runs the command, and returns its standard output and the last lines of its standard error.
+func (c *Command) run(ctx context.Context) (output, stderr string, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(commandTimeout, func() { cancel(fmt.Errorf("it did not end within %s", commandTimeout)) })
+	timer := time.AfterFunc(commandTimeout, func() { cancel(fmt.Errorf("it did not exit within %s", commandTimeout)) })
 	defer timer.Stop()
-	out := &limited{most: maxOutput, full: func() { cancel(fmt.Errorf("its output has more than %d bytes", maxOutput)) }}
-	errs := &tail{most: maxErrors}
+	out := &headBuffer{limit: maxOutput, onOverflow: func() { cancel(fmt.Errorf("its output has more than %d bytes", maxOutput)) }}
+	errs := &tailBuffer{limit: maxStderr}
 	cmd := exec.CommandContext(ctx, c.words[0], c.words[1:]...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = out, errs, commandEnv(os.Environ())
 	cmd.WaitDelay = c.grace
 	isolate(cmd)
 	err = cmd.Run()
-	endGroup(cmd)
+	killGroup(cmd)
 	if errors.Is(err, exec.ErrWaitDelay) { // the command succeeded, but left a process behind
 		err = nil
 	}
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, context.DeadlineExceeded):
-		err = errors.New("it did not end in time")
+		err = errors.New("it did not exit in time")
 	case cause != nil:
 		err = cause
 	}
 	if err != nil {
-		err = fmt.Errorf("%s: %s%s", quote(c.words[0]), plain(err), errs.said())
+		err = fmt.Errorf("%s: %s%s", quote(c.words[0]), sanitize(err), errs.lastLines())
 	}
-	return out.kept.String(), errs.said(), err
+	return out.kept.String(), errs.lastLines(), err
 }
 
-// passed are the variables that a command gets, besides those of the locale. Other
-// variables may contain passwords.
-var passed = []string{
+// inheritedVariables are the environment variables that the command inherits, in addition to LC_*.
+// All others are withheld, because they may contain passwords.
+var inheritedVariables = []string{
 	"PATH", "HOME", "LANG", "TZ",
 	"HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "all_proxy", "no_proxy",
 }
 
 // commandEnv returns the environment for a command.
 func commandEnv(environ []string) []string {
-	kept := []string{} // not nil, which os/exec replaces with the whole environment
+	kept := []string{} // must not be nil, or os/exec would pass the whole environment
 	for _, kv := range environ {
 		name, _, _ := strings.Cut(kv, "=")
-		if slices.Contains(passed, name) || strings.HasPrefix(name, "LC_") {
+		if slices.Contains(inheritedVariables, name) || strings.HasPrefix(name, "LC_") {
 			kept = append(kept, kv)
 		}
 	}
 	return kept
 }
 
-// limited keeps the first bytes, and calls full if there are more.
-type limited struct {
-	kept bytes.Buffer
-	most int
-	full func()
+// headBuffer is a writer that keeps the first limit bytes, and calls onOverflow if there are more.
+type headBuffer struct {
+	kept       bytes.Buffer
+	limit      int
+	onOverflow func()
 }
 
-func (l *limited) Write(p []byte) (int, error) {
-	room := l.most - l.kept.Len()
+func (l *headBuffer) Write(p []byte) (int, error) {
+	room := l.limit - l.kept.Len()
 	if len(p) > room {
-		l.full()
+		l.onOverflow()
 	}
 	l.kept.Write(p[:min(len(p), room)])
 	return len(p), nil
 }
 
-// tail keeps the last bytes: most programs print the reason of a failure at the end.
-type tail struct {
-	kept []byte
-	most int
-	cut  bool
+// tailBuffer is a writer that keeps the last limit bytes, because most programs print the reason
+// for a failure last.
+type tailBuffer struct {
+	kept      []byte
+	limit     int
+	truncated bool
 }
 
-func (t *tail) Write(p []byte) (int, error) {
+func (t *tailBuffer) Write(p []byte) (int, error) {
 	t.kept = append(t.kept, p...)
-	if more := len(t.kept) - t.most; more > 0 {
-		t.kept, t.cut = slices.Delete(t.kept, 0, more), true
+	if more := len(t.kept) - t.limit; more > 0 {
+		t.kept, t.truncated = slices.Delete(t.kept, 0, more), true
 	}
 	return len(p), nil
 }
 
-// said returns the last lines, as the end of an error message. After a cut it drops the
-// first word, which may be half a URL with a password.
-func (t *tail) said() string {
+// lastLines returns the last few lines, formatted as a suffix for an error message. If the
+// beginning was truncated, it drops the first word, which could be the remainder of a URL with a
+// password.
+func (t *tailBuffer) lastLines() string {
 	const lines = 3
 	text := string(t.kept)
-	if t.cut {
+	if t.truncated {
 		text = text[max(0, strings.IndexAny(text+"\n", " \t\r\n")):]
 	}
-	var said []string
+	var quoted []string
 	for _, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line != "" {
-			said = append(said, quote(line))
+			quoted = append(quoted, quote(line))
 		}
 	}
-	if len(said) == 0 {
+	if len(quoted) == 0 {
 		return ""
 	}
-	return ": " + strings.Join(said[max(0, len(said)-lines):], " ")
+	return ": " + strings.Join(quoted[max(0, len(quoted)-lines):], " ")
 }
 
-// peerAddresses reads addresses, host:port or URLs, separated by white space. It
-// returns the valid ones, and an error for the first other word.
+// peerAddresses parses a list of addresses, host:port pairs or URLs, separated by white space. It
+// returns the peer URLs of the valid words, and an error for the first invalid one.
 func peerAddresses(text, scheme string) (urls []string, err error) {
 	words := strings.Fields(text)
 	if len(words) > maxAddresses {
@@ -193,7 +197,7 @@ func peerAddresses(text, scheme string) (urls []string, err error) {
 	return urls, err
 }
 
-// peerAddress returns the peer URL of one word. The default port is etcd's peer port.
+// peerAddress converts one word to a peer URL. The port defaults to etcd's peer port.
 func peerAddress(word, scheme string) (string, error) {
 	const peerPort = "2380"
 	if !strings.Contains(word, "://") {

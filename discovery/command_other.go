@@ -4,5 +4,5 @@ package discovery
 
 import "os/exec"
 
-func isolate(*exec.Cmd)  {}
-func endGroup(*exec.Cmd) {}
+func isolate(*exec.Cmd)   {}
+func killGroup(*exec.Cmd) {}

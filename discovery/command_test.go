@@ -195,7 +195,7 @@ func TestCommandOutOfTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if h := cmd.Hint(ctx); h.Error != `"sleep": it did not end in time` {
+	if h := cmd.Hint(ctx); h.Error != `"sleep": it did not exit in time` {
 		t.Errorf("got %+v", h)
 	}
 }

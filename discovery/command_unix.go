@@ -9,17 +9,18 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
-// isolate runs a command in its own process group, so that its children can be killed
-// with it. If this process is root, and others can replace the program, the command runs
+// isolate makes the command run in a process group of its own, so that its children can be killed
+// with it. If this process runs as root and other users could replace the program, the command runs
 // as an unprivileged user.
 func isolate(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Credential: boundedfile.AsNobody(cmd.Path)}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 }
 
-// endGroup kills the children that a command left behind, which would add up with every
-// run. The kernel does not reuse the ID of a group that has processes.
-func endGroup(cmd *exec.Cmd) {
+// killGroup kills any child processes that the command left behind, which would otherwise
+// accumulate with every run. This is safe because the kernel does not reuse the ID of a process
+// group that still has processes.
+func killGroup(cmd *exec.Cmd) {
 	if cmd.Process != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	}

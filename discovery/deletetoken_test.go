@@ -21,7 +21,7 @@ func TestDeleteToken(t *testing.T) {
 		{401, "needs its admin secret", "401 Unauthorized", true},
 		{403, "this is not the admin secret", "this is not the admin secret", true},
 		{404, `{"errorCode":100}`, "there is no such token", true},
-		{405, "method not allowed", "only elastic-etcd discovery serve", true},
+		{405, "method not allowed", "only from elastic-etcd discovery serve", true},
 		{503, `{"errorCode":300}`, "503 Service", false},
 	} {
 		client, at, asked := answering(t, c.code, c.body)

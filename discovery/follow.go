@@ -7,18 +7,20 @@ import (
 	client "go.etcd.io/etcd/client/v2"
 )
 
-// Follow calls told after each new registration since the last Look, by long polls. It ends
-// with ctx, or if the service has no long polls: some answer at once.
-func (v *V2) Follow(ctx context.Context, told func()) {
+// Follow watches the token with long polls, and calls notify for each registration that was made
+// after the last Look. It returns when ctx is done, when a poll fails before its timeout, or if the
+// service does not support long polls, and answers them immediately like an ordinary read.
+func (v *V2) Follow(ctx context.Context, notify func()) {
 	events := v.keys.Watcher(v.path, &client.WatcherOptions{AfterIndex: v.index.Load(), Recursive: true})
 	for {
-		asked := time.Now()
+		start := time.Now()
 		event, err := events.Next(ctx)
-		switch late := time.Since(asked) >= requestTimeout; {
-		case ctx.Err() != nil, err != nil && !late, err == nil && event.Action == "get":
+		timedOut := time.Since(start) >= requestTimeout
+		switch {
+		case ctx.Err() != nil, err != nil && !timedOut, err == nil && event.Action == "get":
 			return
 		case err == nil:
-			told()
+			notify()
 		}
 	}
 }

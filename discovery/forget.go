@@ -13,11 +13,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Forget deletes a registration, so that hosts no longer ask a removed member. If it
-// does not exist, that is no error.
+// Forget deletes a registration, so that hosts stop contacting a member that was removed. It is not
+// an error if the registration does not exist.
 //
-// Never call it for one of the first size registrations: with a free founder's place, a
-// second cluster could be founded.
+// Never call Forget for one of the first size registrations. That would free the slot of an initial
+// member, and a second cluster could then be bootstrapped.
 func (v *V2) Forget(ctx context.Context, e joiner.Entry) error {
 	if err := v.Forgettable(e); err != nil {
 		return err
@@ -26,63 +26,63 @@ func (v *V2) Forget(ctx context.Context, e joiner.Entry) error {
 	if err == nil || hasCode(err, client.ErrorCodeKeyNotFound) {
 		return nil
 	}
-	return fmt.Errorf("forget %s under %s with %s: %s", quote(e.Value), quote(e.Key), v.service, v.reason(err))
+	return fmt.Errorf("delete registration %s (key %s) from %s: %s", quote(e.Value), quote(e.Key), v.service, v.reason(err))
 }
 
-// Forgettable returns, without a request, why Forget would not delete an entry.
+// Forgettable returns an error if Forget would refuse to delete e. It sends no request.
 func (v *V2) Forgettable(e joiner.Entry) error {
-	err := forgettable(e)
+	err := checkDeletableKey(e)
 	if err == nil && e.Value == "" { // a directory has no value
 		err = fmt.Errorf("its key %s is a directory or empty: delete it by hand", quote(e.Key))
 	}
 	if err != nil {
-		return fmt.Errorf("forget %s with %s: %w", quote(e.Value), v.service, err)
+		return fmt.Errorf("delete registration %s from %s: %w", quote(e.Value), v.service, err)
 	}
 	return nil
 }
 
-// forgettable accepts a key that is one element of a path. Other keys could lead to
-// another registration, or to the size of the token.
-func forgettable(e joiner.Entry) error {
+// checkDeletableKey accepts only a key that is a single path element. Any other key could resolve
+// to a different registration, or to the size of the token.
+func checkDeletableKey(e joiner.Entry) error {
 	if e.Key == "" || e.Key == "." || e.Key == ".." || strings.ContainsAny(e.Key, "/ \t\r\n") {
 		return fmt.Errorf("its key %s is not the key of a registration: delete it by hand", quote(e.Key))
 	}
 	return nil
 }
 
-// Forget deletes a registration, see V2.Forget. Other users may write to the same
-// keyspace, so it deletes only the exact key and value that were read.
+// Forget deletes a registration, like V2.Forget. Other clients may write to the same key space, so
+// it deletes the key only if it still has the value that was read.
 func (v *V3) Forget(ctx context.Context, e joiner.Entry) error {
 	if err := v.Forgettable(e); err != nil {
 		return err
 	}
-	err := v.ask(ctx, func(ctx context.Context, kv clientv3.KV) error {
-		return forgetV3(ctx, kv, v.key("members", e.Key), e.Value)
+	err := v.do(ctx, func(ctx context.Context, kv clientv3.KV) error {
+		return deleteIfUnchanged(ctx, kv, v.key("members", e.Key), e.Value)
 	})
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("forget %s under %s: %s", quote(e.Value), v.name, v.reason(err))
+	return fmt.Errorf("delete registration %s from %s: %s", quote(e.Value), v.name, v.reason(err))
 }
 
-// Forgettable returns, without a request, why Forget would not delete an entry.
+// Forgettable returns an error if Forget would refuse to delete e. It sends no request.
 func (v *V3) Forgettable(e joiner.Entry) error {
-	if err := forgettable(e); err != nil {
-		return fmt.Errorf("forget %s under %s: %w", quote(e.Value), v.name, err)
+	if err := checkDeletableKey(e); err != nil {
+		return fmt.Errorf("delete registration %s from %s: %w", quote(e.Value), v.name, err)
 	}
 	return nil
 }
 
-// forgetV3 deletes a registration if it is unchanged. Key and value were read without
-// the white space around them.
-func forgetV3(ctx context.Context, kv clientv3.KV, key, value string) error {
+// deleteIfUnchanged deletes a registration if it still has the given value. Look trims the white
+// space around keys and values, so the stored ones are compared in trimmed form.
+func deleteIfUnchanged(ctx context.Context, kv clientv3.KV, key, value string) error {
 	found, err := kv.Get(ctx, key, clientv3.WithPrefix(), clientv3.WithLimit(maxEntries))
 	if err != nil {
 		return err
 	}
 	for _, old := range found.Kvs {
 		switch now := strings.TrimSpace(string(old.Value)); {
-		case strings.TrimSpace(string(old.Key)) != key: // only the start is the same
+		case strings.TrimSpace(string(old.Key)) != key: // a different key with the same prefix
 		case now == value:
 			return deleteV3(ctx, kv, string(old.Key), old.ModRevision)
 		default:
@@ -92,7 +92,7 @@ func forgetV3(ctx context.Context, kv clientv3.KV, key, value string) error {
 	return err
 }
 
-// deleteV3 deletes a key if it still has this revision.
+// deleteV3 deletes a key if its modification revision is still the given one.
 func deleteV3(ctx context.Context, kv clientv3.KV, key string, revision int64) error {
 	resp, err := kv.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).
 		Then(clientv3.OpDelete(key)).Else(clientv3.OpGet(key, clientv3.WithKeysOnly())).Commit()

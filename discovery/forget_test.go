@@ -58,7 +58,7 @@ func TestV3Forget(t *testing.T) {
 		"again meanwhile":     {keyed("/1=1=a=u"), keyed("/1=2=a=u"), "", "registered again in the meantime"},
 	} {
 		kv := &fakeKV{found: c.found, meanwhile: c.meanwhile}
-		err := forgetV3(t.Context(), kv, "/p/1", "a=u")
+		err := deleteIfUnchanged(t.Context(), kv, "/p/1", "a=u")
 		if kv.deleted != c.deleted || (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: deleted %q, %v", name, kv.deleted, err)
 		}

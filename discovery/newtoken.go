@@ -19,23 +19,23 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Token is a token that a discovery service made.
+// Token is a newly created token of a discovery service.
 type Token struct {
 	URL    string
-	Secret string // deletes the token, see DeleteToken; "" = the service has none
+	Secret string // the admin secret for DeleteToken, or "" if the service returned none
 }
 
-// NewToken makes a token with a discovery service. The secret is sent as a bearer
-// token.
+// NewToken asks a discovery service to create a token for size initial members. If secret is not
+// empty, it is sent as a bearer token.
 func NewToken(ctx context.Context, client *http.Client, service *url.URL, secret string, size int) (Token, error) {
-	token, err := askForToken(ctx, client, service.JoinPath("new"), secret, size)
+	token, err := requestToken(ctx, client, service.JoinPath("new"), secret, size)
 	if err != nil {
-		return Token{}, fmt.Errorf("make a discovery token: %w", err)
+		return Token{}, fmt.Errorf("create a discovery token: %w", err)
 	}
 	return token, nil
 }
 
-func askForToken(ctx context.Context, client *http.Client, u *url.URL, secret string, size int) (Token, error) {
+func requestToken(ctx context.Context, client *http.Client, u *url.URL, secret string, size int) (Token, error) {
 	u.RawQuery = url.Values{"size": {strconv.Itoa(size)}}.Encode()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
@@ -55,8 +55,8 @@ func askForToken(ctx context.Context, client *http.Client, u *url.URL, secret st
 	return Token{made, adminSecret(res)}, nil
 }
 
-// adminSecret returns the secret that deletes the token. It is written to a file, so a
-// malformed one is ignored.
+// adminSecret returns the secret that is needed to delete the token. A malformed secret is ignored,
+// because the caller writes it to a file.
 func adminSecret(res *http.Response) string {
 	secret := res.Header.Get(registry.SecretHeader)
 	if len(secret) < 32 || len(secret) > 128 || strings.Trim(secret, "0123456789abcdef") != "" {
@@ -65,24 +65,25 @@ func adminSecret(res *http.Response) string {
 	return secret
 }
 
-// tokenURL accepts only a plain URL, because scripts use it.
+// tokenURL returns the token from the service's response. It rejects anything but a plain URL,
+// because the result is used in shell scripts.
 func tokenURL(host string, res *http.Response, body []byte) (string, error) {
 	if res.StatusCode != http.StatusOK {
-		return "", answered(host, res, body, ofService)
+		return "", responseError(host, res, body, hintService)
 	}
 	answer := strings.TrimSpace(string(body))
 	if t, err := url.Parse(answer); err != nil || t.Host == "" || strings.ContainsAny(answer, " \t\n\"'`$\\") {
-		return "", &joiner.Refusal{Err: fmt.Errorf("%s did not answer with a URL: %s (%s)", host, quote(answer), ofService)}
+		return "", &joiner.Refusal{Err: fmt.Errorf("%s did not answer with a URL: %s (%s)", host, quote(answer), hintService)}
 	}
 	return answer, nil
 }
 
-// NewV2Token makes a token in the v2 keys of an etcd, as etcd documents it, and returns
-// its URL.
+// NewV2Token creates a token in the v2 key space of an etcd, as etcd's documentation describes, and
+// returns its URL.
 func NewV2Token(ctx context.Context, client *http.Client, etcd *url.URL, size int) (string, error) {
 	token := etcd.JoinPath("v2/keys", registry.Dir, registry.NewToken())
 	if err := createV2(ctx, client, token.JoinPath(registry.Size), size); err != nil {
-		return "", fmt.Errorf("make a discovery token: %w", err)
+		return "", fmt.Errorf("create a discovery token: %w", err)
 	}
 	return token.String(), nil
 }
@@ -99,32 +100,32 @@ func createV2(ctx context.Context, client *http.Client, key *url.URL, size int) 
 	if err != nil {
 		return err
 	}
-	return createdKey(key.Host, res, body)
+	return checkCreated(key.Host, res, body)
 }
 
-// createdKey accepts only the answer of an etcd. 3.6, and 3.5 without --enable-v2,
-// answer /v2/keys with "page not found".
-func createdKey(host string, res *http.Response, body []byte) error {
+// checkCreated returns an error unless the response is etcd's confirmation that it has created the
+// key. etcd 3.6, and 3.5 without --enable-v2, respond to /v2/keys with "page not found".
+func checkCreated(host string, res *http.Response, body []byte) error {
 	var answer struct{ Action string }
 	if res.StatusCode == http.StatusCreated && json.Unmarshal(body, &answer) == nil && answer.Action == "create" {
 		return nil
 	}
 	if res.StatusCode == http.StatusNotFound {
-		return &joiner.Refusal{Err: fmt.Errorf("%s serves no v2 keys (an etcd 3.4 or 3.5 needs --enable-v2; later ones have none: use --endpoints)", host)}
+		return &joiner.Refusal{Err: fmt.Errorf("%s serves no v2 keys (etcd 3.4 and 3.5 need --enable-v2; later versions have no v2 API, so use --endpoints)", host)}
 	}
-	return answered(host, res, body, ofV2)
+	return responseError(host, res, body, hintV2)
 }
 
-// Hints for answers of other servers.
+// Hints that are appended to an error if the response seems to come from the wrong kind of server.
 const (
-	ofService = "is --server the URL of a discovery service? an etcd takes --v2 or --endpoints"
-	ofV2      = "is --server the client URL of an etcd with v2 keys?"
-	ofV3      = "are --endpoints the client URLs of an etcd 3? an etcd 2 takes --server and --v2"
+	hintService = "is --server the URL of a discovery service? for an etcd, use --v2 or --endpoints"
+	hintV2      = "is --server the client URL of an etcd with v2 keys?"
+	hintV3      = "are --endpoints the client URLs of an etcd 3? for etcd 2, use --server and --v2"
 )
 
-// answered returns the error for an unexpected answer. It is final, unless the status
-// code allows another try.
-func answered(host string, res *http.Response, body []byte, check string) error {
+// responseError returns the error for an unexpected response: Unavailable if the status code
+// suggests a retry, and a joiner.Refusal otherwise.
+func responseError(host string, res *http.Response, body []byte, hint string) error {
 	err := fmt.Errorf("%s answered %s: %s", host, res.Status, quote(strings.TrimSpace(string(body))))
 	switch code := res.StatusCode; {
 	case code == http.StatusUnauthorized || code == http.StatusForbidden:
@@ -132,11 +133,11 @@ func answered(host string, res *http.Response, body []byte, check string) error 
 	case code == http.StatusTooManyRequests || code >= 500:
 		return &Unavailable{err}
 	}
-	return &joiner.Refusal{Err: fmt.Errorf("%w (%s)", err, check)}
+	return &joiner.Refusal{Err: fmt.Errorf("%w (%s)", err, hint)}
 }
 
-// Unavailable is the error of a service that is down or busy: another try may succeed.
-// A final error is a joiner.Refusal.
+// Unavailable is the error for a service that is down or busy, so that a retry may succeed.
+// Permanent errors are of type joiner.Refusal.
 type Unavailable struct{ Err error }
 
 func (u *Unavailable) Error() string { return u.Err.Error() }
@@ -144,42 +145,43 @@ func (u *Unavailable) Error() string { return u.Err.Error() }
 // Unwrap returns the cause.
 func (u *Unavailable) Unwrap() error { return u.Err }
 
-// maxTokenAnswer bounds the answer to a request for a token, in bytes.
-const maxTokenAnswer = 4096
+// maxTokenResponse limits the size, in bytes, of the response to a request that creates or deletes
+// a token.
+const maxTokenResponse = 4096
 
-// exchange sends a request and reads the whole answer.
+// exchange sends a request and reads the response body.
 func exchange(client *http.Client, req *http.Request) (*http.Response, []byte, error) {
 	res, err := client.Do(req)
 	if err != nil {
-		return nil, nil, unanswered(req.URL.Host, err)
+		return nil, nil, requestError(req.URL.Host, err)
 	}
 	defer res.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(res.Body, maxTokenAnswer))
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxTokenResponse))
 	if err != nil {
-		return nil, nil, unanswered(req.URL.Host, err)
+		return nil, nil, requestError(req.URL.Host, err)
 	}
 	return res, body, nil
 }
 
-func unanswered(host string, err error) error {
-	told := fmt.Errorf("%s: %s", host, reason(err))
+func requestError(host string, err error) error {
+	described := fmt.Errorf("%s: %s", host, reason(err))
 	switch {
-	case untrusted(err):
-		return &joiner.Refusal{Err: told}
+	case isPermanentTLSError(err):
+		return &joiner.Refusal{Err: described}
 	case errors.Is(err, context.Canceled):
-		return told
+		return described
 	}
-	return &Unavailable{told}
+	return &Unavailable{described}
 }
 
-// V3Etcd is the etcd for a new token, with the credentials for it.
+// V3Etcd describes how to connect to the etcd in which a token is to be created.
 type V3Etcd struct {
 	Endpoints      []string
 	TLS            *tls.Config // nil = no TLS
 	User, Password string
 }
 
-// NewV3Token makes a token as etcd 3.6 reads it
+// NewV3Token creates a token in the layout that etcd 3.6 expects
 // (server/etcdserver/api/v3discovery/discovery.go), and returns its ID.
 func NewV3Token(ctx context.Context, etcd V3Etcd, size int) (string, error) {
 	c := V3Config{Token: registry.NewToken(), Endpoints: etcd.Endpoints, DialTimeout: v3DialTimeout, RequestTimeout: requestTimeout}
@@ -189,7 +191,7 @@ func NewV3Token(ctx context.Context, etcd V3Etcd, size int) (string, error) {
 	v := newV3(c, clientv3.Config{Endpoints: etcd.Endpoints, TLS: etcd.TLS, Username: etcd.User, Password: etcd.Password, DialTimeout: v3DialTimeout})
 	defer v.Close()
 	if err := v.create(ctx, size); err != nil {
-		return "", fmt.Errorf("make a discovery token: %w", err)
+		return "", fmt.Errorf("create a discovery token: %w", err)
 	}
 	return c.Token, nil
 }
@@ -199,21 +201,21 @@ const v3DialTimeout = 2 * time.Second
 
 func (v *V3) create(ctx context.Context, size int) error {
 	key := v.key(registry.Size)
-	err := v.ask(ctx, func(ctx context.Context, kv clientv3.KV) error {
+	err := v.do(ctx, func(ctx context.Context, kv clientv3.KV) error {
 		_, err := kv.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).Then(clientv3.OpPut(key, strconv.Itoa(size))).Commit()
 		return err
 	})
 	if err == nil {
 		return nil
 	}
-	told := fmt.Errorf("%s: %s", strings.Join(v.c.Endpoints, ","), v.reason(err))
+	described := fmt.Errorf("%s: %s", strings.Join(v.c.Endpoints, ","), v.reason(err))
 	switch {
-	case noEtcd3(err):
-		return &joiner.Refusal{Err: fmt.Errorf("%w (%s)", told, ofV3)}
+	case isNotEtcd3(err):
+		return &joiner.Refusal{Err: fmt.Errorf("%w (%s)", described, hintV3)}
 	case v.refuses(err):
-		return &joiner.Refusal{Err: told}
+		return &joiner.Refusal{Err: described}
 	case v3Down(err):
-		return &Unavailable{told}
+		return &Unavailable{described}
 	}
-	return told
+	return described
 }

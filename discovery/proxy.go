@@ -7,12 +7,12 @@ import (
 	"net/url"
 )
 
-// NamesProxy is a transport whose errors name the HTTP proxy of the request. Otherwise
-// a proxy that is down would look like a discovery service that is down.
+// NamesProxy is an HTTP transport whose errors mention the proxy that the request went through.
+// Without that, a proxy that is down would look like a discovery service that is down.
 type NamesProxy struct{ *http.Transport }
 
-// RoundTrip sends a request. The status "proxy authentication required" is an error: it
-// never comes from the service.
+// RoundTrip sends a request. It turns the status "proxy authentication required" into an error,
+// because that status never comes from the service.
 func (n NamesProxy) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := n.Transport.RoundTrip(req)
 	if err == nil && resp.StatusCode == http.StatusProxyAuthRequired {
@@ -22,13 +22,14 @@ func (n NamesProxy) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, n.Via(req.URL, err)
 }
 
-// Via adds the proxy of a URL to an error, if there is one.
+// Via wraps err so that it mentions the proxy for the URL to. It returns err unchanged if no proxy
+// applies.
 func (n NamesProxy) Via(to *url.URL, err error) error {
 	if err == nil || n.Proxy == nil || errors.As(err, new(viaProxy)) {
 		return err
 	}
-	proxy, none := n.Proxy(&http.Request{URL: to})
-	if none != nil || proxy == nil {
+	proxy, proxyErr := n.Proxy(&http.Request{URL: to})
+	if proxyErr != nil || proxy == nil {
 		return err
 	}
 	variable := "HTTP_PROXY"
@@ -38,7 +39,7 @@ func (n NamesProxy) Via(to *url.URL, err error) error {
 	return viaProxy{"the HTTP proxy " + proxy.Scheme + "://" + proxy.Host + " (" + variable + ")", err}
 }
 
-// viaProxy is the error of a request through a proxy.
+// viaProxy is the error of a request that went through a proxy.
 type viaProxy struct {
 	proxy string
 	err   error
@@ -47,7 +48,8 @@ type viaProxy struct {
 func (v viaProxy) Error() string { return v.text(v.err.Error()) }
 func (v viaProxy) Unwrap() error { return v.err }
 
-// text says whether the proxy itself is down, or only on the way.
+// text formats the error. It distinguishes a proxy that is down from one that merely forwarded the
+// request.
 func (v viaProxy) text(why string) string {
 	var op *net.OpError
 	if errors.As(v.err, &op) && op.Op == "proxyconnect" {

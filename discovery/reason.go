@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/certfile"
 )
 
-// reason returns in one line why a request failed. It never contains a user or
-// password, as the URL of a proxy may.
+// reason describes in one line why a request failed. The text never contains a user name or
+// password, which the URL of a proxy might include.
 func reason(err error) string {
 	err = cause(err)
 	if via := (viaProxy{}); errors.As(err, &via) {
@@ -35,19 +35,19 @@ func reason(err error) string {
 		return fmt.Sprintf("the host %s cannot be resolved", quote(dns.Name))
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
-	case strings.Contains(err.Error(), "tls: "): // there are many types, and some are not exported
-		// net/http sometimes reads the alert before it expects an answer.
-		return "TLS: " + strings.TrimPrefix(strings.TrimPrefix(plain(err), "readLoopPeekFailLocked: "), "tls: ")
+	case strings.Contains(err.Error(), "tls: "): // TLS errors have many types, some of them unexported
+		// net/http adds a prefix if it reads the TLS alert before it expects a response.
+		return "TLS: " + strings.TrimPrefix(strings.TrimPrefix(sanitize(err), "readLoopPeekFailLocked: "), "tls: ")
 	case errors.As(err, &etcd):
 		return fmt.Sprintf("the service refuses with etcd error %d: %s", etcd.Code, quote(etcd.Message+" ("+etcd.Cause+")"))
 	case errors.Is(err, client.ErrInvalidJSON):
 		return "the answer is JSON, but not from an etcd"
 	}
-	return plain(err)
+	return sanitize(err)
 }
 
-// cause removes what the libraries add to an error: etcd's "cluster is unavailable",
-// and URLs, which the caller adds itself.
+// cause strips the wrappers that libraries add to an error: etcd's "cluster is unavailable", and
+// the URL, which the caller adds itself.
 func cause(err error) error {
 	var cluster *client.ClusterError
 	if errors.As(err, &cluster) && len(cluster.Errors) > 0 {
@@ -60,15 +60,16 @@ func cause(err error) error {
 	return err
 }
 
-// hasCode reports whether the service answered with this etcd error.
+// hasCode reports whether the service responded with the given etcd error code.
 func hasCode(err error, code int) bool {
 	var e client.Error
 	return errors.As(err, &e) && e.Code == code
 }
 
-// untrusted reports whether TLS failed for good. An outdated certificate can be
-// renewed, and an internal error of the server can pass.
-func untrusted(err error) bool {
+// isPermanentTLSError reports whether err is a TLS failure that a retry will not fix. An expired
+// certificate is not permanent, because it may be renewed, and neither is an internal error of the
+// server.
+func isPermanentTLSError(err error) bool {
 	text := err.Error()
 	if certfile.OutOfDate(err) || strings.Contains(text, "tls: internal error") {
 		return false
@@ -76,25 +77,25 @@ func untrusted(err error) bool {
 	return strings.Contains(text, "tls: ") || errors.Is(err, http.ErrSchemeMismatch)
 }
 
-// plain returns the text of an error as one line of limited length, without users in
-// URLs.
-func plain(err error) string {
-	const most = 1000
+// sanitize returns the text of an error as one printable line of limited length, with credentials
+// in URLs masked.
+func sanitize(err error) string {
+	const maxLen = 1000
 	s := strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
 		return ' '
-	}, withoutUser(err.Error()))
-	if len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "..."
+	}, maskCredentials(err.Error()))
+	if len(s) > maxLen {
+		s = strings.ToValidUTF8(s[:maxLen], "") + "..."
 	}
 	return s
 }
 
-// withoutUser replaces the text between "://" and "@" in every URL. A password can
-// contain any character but white space, so it looks for the last "@" of a word.
-func withoutUser(s string) string {
+// maskCredentials replaces the text between "://" and "@" in every URL. A password can contain any
+// character except white space, so the last "@" of the word is the one that counts.
+func maskCredentials(s string) string {
 	before, rest, found := strings.Cut(s, "://")
 	if !found {
 		return s
@@ -106,15 +107,16 @@ func withoutUser(s string) string {
 	if i := strings.LastIndexByte(word, '@'); i >= 0 {
 		word = "xxxxx" + word[i:]
 	}
-	return before + "://" + word + withoutUser(rest)
+	return before + "://" + word + maskCredentials(rest)
 }
 
-// quote quotes a foreign value, with limited length and without users in URLs.
+// quote quotes an untrusted value for a message. It limits the length, and masks credentials in
+// URLs.
 func quote(s string) string {
-	const most = 200
-	s = withoutUser(s)
-	if len(s) > most {
-		return fmt.Sprintf("%q...", s[:most])
+	const maxLen = 200
+	s = maskCredentials(s)
+	if len(s) > maxLen {
+		return fmt.Sprintf("%q...", s[:maxLen])
 	}
 	return fmt.Sprintf("%q", s)
 }

@@ -16,27 +16,27 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// srvTimeout is how long the DNS servers have for all records.
+// srvTimeout limits the time for all DNS lookups together.
 const srvTimeout = 5 * time.Second
 
-// SRVConfig names the DNS records of a cluster, and this host in them.
+// SRVConfig names the DNS records of a cluster, and identifies this host among them.
 type SRVConfig struct {
 	Domain  string
 	Service string // suffix of the service names, as etcd's --discovery-srv-name
-	Server  string // host:port of the DNS server; "" = the servers of the system
-	Token   string // cluster token, if the cluster is founded
+	Server  string // host:port of the DNS server, or "" for the system's servers
+	Token   string // the cluster token to bootstrap with
 
-	Name     string // of this host; "" = as the record names it
+	Name     string // this host's member name, or "" to take it from the record
 	PeerURLs []string
 }
 
-// SRV reads the DNS records of a cluster, such as _etcd-server-ssl._tcp.DOMAIN, as etcd
-// does (client/pkg/srv/srv.go).
+// SRV is a discovery source that reads DNS SRV records, such as _etcd-server-ssl._tcp.DOMAIN, in
+// the same way as etcd (client/pkg/srv/srv.go).
 type SRV struct {
 	c        SRVConfig
 	name     string // for messages
 	resolver srvResolver
-	timeout  time.Duration // of all lookups of one look
+	timeout  time.Duration // for all lookups of one call to Look or Hint
 }
 
 // srvResolver is the part of a net.Resolver that SRV needs.
@@ -44,24 +44,25 @@ type srvResolver interface {
 	LookupSRV(ctx context.Context, service, proto, name string) (cname string, list []*net.SRV, err error)
 }
 
-// Lengths are checked apart: a large count in an expression takes milliseconds to compile.
+// Lengths are checked separately, because a regular expression with a large repeat count takes
+// milliseconds to compile.
 var (
 	domainName  = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?\.?$`)
 	serviceName = regexp.MustCompile(`^[A-Za-z0-9-]*$`)
 )
 
 const (
-	longestDomain  = 254 // with a dot at the end
-	longestService = 40
+	maxDomainLen  = 254 // with a dot at the end
+	maxServiceLen = 40
 )
 
-// NewSRV checks the names. It sends no request.
+// NewSRV validates the configuration. It sends no request.
 func NewSRV(c SRVConfig) (*SRV, error) {
-	if len(c.Domain) > longestDomain || !domainName.MatchString(c.Domain) {
+	if len(c.Domain) > maxDomainLen || !domainName.MatchString(c.Domain) {
 		return nil, fmt.Errorf("%s is not a domain", quote(c.Domain))
 	}
-	if len(c.Service) > longestService || !serviceName.MatchString(c.Service) {
-		return nil, fmt.Errorf("%s is not a suffix for the name of a service", quote(c.Service))
+	if len(c.Service) > maxServiceLen || !serviceName.MatchString(c.Service) {
+		return nil, fmt.Errorf("%s is not a valid suffix for an SRV service name", quote(c.Service))
 	}
 	s := &SRV{c: c, name: "DNS SRV records of " + c.Domain, resolver: net.DefaultResolver, timeout: srvTimeout}
 	if c.Service != "" {
@@ -79,24 +80,25 @@ func NewSRV(c SRVConfig) (*SRV, error) {
 	return s, nil
 }
 
-// Look returns all hosts in the records as founders. It trusts the administrator of the
-// records. Every lookup must succeed, and every record must be valid.
+// Look returns all hosts in the records as the initial members. It trusts that the records are
+// right. Every lookup must succeed, and every record must be valid.
 //
-// All founders must pass the same list to their etcds. So it is sorted by URL and in
-// lower case, and names each host as its record does. Only this host has its own name:
-// etcd ignores the names, because IDs are computed from the URLs.
+// All initial members must pass the same list to etcd. The list is therefore in lower case and
+// sorted by URL, and each member is named after the host in its record. Only this host appears
+// under its configured name. That difference is harmless, because etcd computes member IDs from the
+// URLs and not from the names.
 func (s *SRV) Look(ctx context.Context) joiner.Discovery {
 	d := joiner.Discovery{Kind: joiner.KindSRV, Source: s.name, Token: s.c.Token}
 	urls, err := s.servers(ctx)
 	switch {
-	case errors.As(err, new(*unusable)): // the number of founders is unknown
+	case errors.As(err, new(*invalidRecordError)): // the number of initial members is unknown
 		d.Invalid = err.Error()
 		return d
 	case err != nil:
 		d.Error = s.name + ": " + err.Error()
 		return d
 	}
-	if both := inBoth(urls); both != "" {
+	if both := listedWithBothSchemes(urls); both != "" {
 		d.Invalid = fmt.Sprintf("both %s and %s list %s", s.record("etcd-server-ssl"), s.record("etcd-server"), both)
 	}
 	for _, p := range s.peers(urls) {
@@ -106,9 +108,9 @@ func (s *SRV) Look(ctx context.Context) joiner.Discovery {
 	return d
 }
 
-// inBoth returns a host with its port that is listed both with and without TLS, "" if
-// there is none. It is one member, but its scheme is unknown.
-func inBoth(urls []string) string {
+// listedWithBothSchemes returns a host:port that is listed both with and without TLS, or "" if
+// there is none. The two records describe one member, whose scheme is ambiguous.
+func listedWithBothSchemes(urls []string) string {
 	for _, u := range urls {
 		if address, plain := strings.CutPrefix(u, "http://"); plain && slices.Contains(urls, "https://"+address) {
 			return address
@@ -117,7 +119,7 @@ func inBoth(urls []string) string {
 	return ""
 }
 
-// peers returns the hosts of URLs. All URLs of this host make one peer.
+// peers returns one peer for each URL, except that all URLs of this host form a single peer.
 func (s *SRV) peers(urls []string) []joiner.Peer {
 	var peers []joiner.Peer
 	self := -1
@@ -136,7 +138,7 @@ func (s *SRV) peers(urls []string) []joiner.Peer {
 	return peers
 }
 
-// nameOf returns the host of a URL. It adds the port if several members have this host.
+// nameOf returns the member name for u: its host, or its host:port if several URLs share that host.
 func nameOf(u string, urls []string) string {
 	_, address, _ := strings.Cut(u, "://")
 	host, _, _ := net.SplitHostPort(address)
@@ -148,20 +150,20 @@ func nameOf(u string, urls []string) string {
 	return host
 }
 
-// Register returns an error: DNS holds no registrations.
+// Register always returns an error, because a host cannot register in DNS.
 func (s *SRV) Register(context.Context, joiner.Entry) error {
-	return errors.New(s.name + " hold no registrations")
+	return errors.New(s.name + " do not accept registrations")
 }
 
-// Hint returns the URLs of members. It uses all answers, and reports every lookup that
-// failed.
+// Hint returns the peer and client URLs from all lookups that succeeded. The Error field of the
+// result reports those that failed.
 func (s *SRV) Hint(ctx context.Context) joiner.Hint {
 	h := joiner.Hint{Source: s.name}
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	var serverErr, clientErr error
-	asked.Go(func() { h.ClientURLs, clientErr = s.records(ctx, "etcd-client") })
-	asked.Go(func() { h.PeerURLs, serverErr = s.records(ctx, "etcd-server") })
-	asked.Wait()
+	wg.Go(func() { h.ClientURLs, clientErr = s.records(ctx, "etcd-client") })
+	wg.Go(func() { h.PeerURLs, serverErr = s.records(ctx, "etcd-server") })
+	wg.Wait()
 	if serverErr == nil && len(h.PeerURLs)+len(h.ClientURLs) == 0 {
 		serverErr = s.noServers()
 	}
@@ -174,7 +176,7 @@ func (s *SRV) Hint(ctx context.Context) joiner.Hint {
 	return h
 }
 
-// servers returns the peer URLs. Without any, it returns an error.
+// servers returns the peer URLs, or an error if there are none.
 func (s *SRV) servers(ctx context.Context) ([]string, error) {
 	urls, err := s.records(ctx, "etcd-server")
 	if err == nil && len(urls) == 0 {
@@ -198,59 +200,59 @@ func (s *SRV) service(service string) string {
 	return service
 }
 
-// records looks up a service with and without TLS, and returns the URLs of both,
+// records looks up the TLS and the plain variant of a service, and returns the URLs of both,
 // sorted.
 func (s *SRV) records(ctx context.Context, service string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	var secure, plain []string
 	var secureErr, plainErr error
-	var asked sync.WaitGroup
-	asked.Go(func() { secure, secureErr = s.lookup(ctx, service+"-ssl", "https") })
-	asked.Go(func() { plain, plainErr = s.lookup(ctx, service, "http") })
-	asked.Wait()
+	var wg sync.WaitGroup
+	wg.Go(func() { secure, secureErr = s.lookup(ctx, service+"-ssl", "https") })
+	wg.Go(func() { plain, plainErr = s.lookup(ctx, service, "http") })
+	wg.Wait()
 	urls := slices.Concat(secure, plain)
 	slices.Sort(urls)
-	return slices.Compact(urls), graver(secureErr, plainErr)
+	return slices.Compact(urls), errorToReport(secureErr, plainErr)
 }
 
-// unusable is the error of an invalid record. The administrator must correct it, while
-// a failed lookup may succeed later.
-type unusable struct{ error }
+// invalidRecordError is the error for an invalid record, which the administrator must correct. A
+// failed lookup, in contrast, may succeed later.
+type invalidRecordError struct{ error }
 
-// graver returns the error to report. A failed lookup comes before an invalid record,
-// because it hides other records.
-func graver(a, b error) error {
-	if b != nil && errors.As(a, new(*unusable)) {
+// errorToReport chooses between two errors. A failed lookup takes precedence over an invalid
+// record, because it may hide further records.
+func errorToReport(a, b error) error {
+	if b != nil && errors.As(a, new(*invalidRecordError)) {
 		return b
 	}
 	return cmp.Or(a, b)
 }
 
-// lookup returns the URLs of one service, and no error if there are no records.
+// lookup returns the URLs of one service. It is not an error if the service has no records.
 func (s *SRV) lookup(ctx context.Context, service, scheme string) ([]string, error) {
-	_, records, err := s.resolver.LookupSRV(ctx, s.service(service), "tcp", rooted(s.c.Domain))
+	_, records, err := s.resolver.LookupSRV(ctx, s.service(service), "tcp", fullyQualified(s.c.Domain))
 	urls, bad := srvURLs(records, scheme)
 	if err != nil && records != nil { // the resolver drops targets that are not host names
 		err, bad = nil, cmp.Or(bad, errors.New("the target of a record is not a host name"))
 	}
 	switch {
 	case err != nil:
-		return nil, s.failure(service, err)
+		return nil, s.lookupError(service, err)
 	case bad != nil:
-		return urls, &unusable{fmt.Errorf("%s: %w", s.record(service), bad)}
+		return urls, &invalidRecordError{fmt.Errorf("%s: %w", s.record(service), bad)}
 	}
 	return urls, nil
 }
 
-// rooted returns a domain to which no search list applies. With a search list, the
-// resolver reports only the last name that it tried. A failure for the real name would
-// then look like a missing record.
-func rooted(domain string) string { return strings.TrimSuffix(domain, ".") + "." }
+// fullyQualified appends a dot to the domain, so that no search list applies. With a search list,
+// the resolver reports only the result for the last name that it tried, and a failed lookup of the
+// real name would look like a missing record.
+func fullyQualified(domain string) string { return strings.TrimSuffix(domain, ".") + "." }
 
-// failure returns why a lookup failed. nil means that a server has confirmed for this
-// exact name that there is no record.
-func (s *SRV) failure(service string, err error) error {
+// lookupError describes why a lookup failed. It returns nil if a DNS server has confirmed that this
+// exact name has no records.
+func (s *SRV) lookupError(service string, err error) error {
 	var dns *net.DNSError
 	switch {
 	case !errors.As(err, &dns):
@@ -259,15 +261,15 @@ func (s *SRV) failure(service string, err error) error {
 	case dns.IsTimeout:
 		err = errors.New("no answer in time")
 	case strings.HasSuffix(dns.Err, "connection refused"):
-		err = errors.New("the DNS server refuses connections") // without the local port, which changes each time
+		err = errors.New("the DNS server refuses connections") // the original text contains the local port, which changes each time
 	default:
 		err = errors.New(dns.Err)
 	}
-	return fmt.Errorf("%s: %s", s.record(service), plain(err))
+	return fmt.Errorf("%s: %s", s.record(service), sanitize(err))
 }
 
-// srvURLs returns the URLs of the valid records. An invalid record is an error, because
-// it may be that of a founder.
+// srvURLs returns the URLs of the valid records. An invalid record is reported as an error and not
+// just skipped, because it may belong to an initial member.
 func srvURLs(records []*net.SRV, scheme string) (urls []string, err error) {
 	for _, r := range records {
 		host := strings.ToLower(strings.TrimSuffix(r.Target, "."))

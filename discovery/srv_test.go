@@ -45,7 +45,7 @@ func TestNewSRVRefuses(t *testing.T) {
 		`"\x1b[2J" is not a domain`:   {Domain: "\x1b[2J"},
 		`"-x" is not a domain`:        {Domain: "-x"},
 		"... is not a domain":         {Domain: strings.Repeat("x", 300)},
-		`"a.b" is not a suffix`:       {Domain: "x", Service: "a.b"},
+		`"a.b" is not a valid suffix`: {Domain: "x", Service: "a.b"},
 		`"10.0.0.1" is not host:port`: {Domain: "x", Server: "10.0.0.1"},
 	} {
 		if _, err := NewSRV(c); err == nil || !strings.Contains(err.Error(), says) {

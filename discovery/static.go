@@ -9,18 +9,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxListed bounds the number of members in a list.
+// maxListed limits the number of members in a list.
 const maxListed = joiner.MaxDiscoverySize
 
-// Static is a list from the administrator, as in etcd's --initial-cluster.
+// Static is a list of members that the administrator has written, as for etcd's --initial-cluster.
 type Static struct {
-	source string // names its flag in messages
+	source string // the flag that messages name as the origin of the list
 	token  string
 	peers  []joiner.Peer
 }
 
-// NewStatic reads name=url[,name=url...]. Several URLs with one name are one member, as
-// in etcd (client/pkg/types/urlsmap.go).
+// NewStatic parses a list of the form name=url[,name=url...]. As in etcd
+// (client/pkg/types/urlsmap.go), URLs with the same name belong to one member.
 func NewStatic(list, token string) (*Static, error) {
 	s := &Static{source: "-initial-cluster", token: token}
 	for _, pair := range strings.Split(list, ",") {
@@ -28,14 +28,15 @@ func NewStatic(list, token string) (*Static, error) {
 		if !found || name == "" || url == "" {
 			return nil, fmt.Errorf("%s is not name=url[,name=url...]", quote(joiner.ShownURL(pair)))
 		}
-		if s.put(name, url); len(s.peers) > maxListed {
+		s.put(name, url)
+		if len(s.peers) > maxListed {
 			return nil, fmt.Errorf("more than %d members are listed", maxListed)
 		}
 	}
 	return s, s.check()
 }
 
-// FromHosts makes messages name --hosts, from which the list was derived.
+// FromHosts records that the list was derived from --hosts, so that messages name that flag.
 func (s *Static) FromHosts() { s.source = joiner.SourceHosts }
 
 func (s *Static) put(name, url string) {
@@ -75,7 +76,7 @@ func (s *Static) Hint(context.Context) joiner.Hint {
 	return h
 }
 
-// Look returns the listed members as founders. It trusts the administrator.
+// Look returns the listed members as the initial members. It trusts that the list is right.
 func (s *Static) Look(context.Context) joiner.Discovery {
 	d := joiner.Discovery{Kind: joiner.KindStatic, Source: s.source, Token: s.token, Size: len(s.peers)}
 	for _, p := range s.peers {
@@ -84,7 +85,7 @@ func (s *Static) Look(context.Context) joiner.Discovery {
 	return d
 }
 
-// Register returns an error: a list holds no registrations.
+// Register always returns an error, because a host cannot register in a list.
 func (s *Static) Register(context.Context, joiner.Entry) error {
-	return errors.New(joiner.SourceName(s.source) + " holds no registrations")
+	return errors.New(joiner.SourceName(s.source) + " does not accept registrations")
 }

@@ -130,7 +130,7 @@ func TestUntrusted(t *testing.T) {
 		"net/http: TLS handshake timeout":                                                                                  false,
 		"dial tcp 127.0.0.1:1: connect: connection refused":                                                                false,
 	} {
-		if got := untrusted(errors.New(text)); got != want {
+		if got := isPermanentTLSError(errors.New(text)); got != want {
 			t.Errorf("%s: got %t", text, got)
 		}
 	}

@@ -21,22 +21,23 @@ import (
 )
 
 const (
-	// requestTimeout bounds a request and its whole answer.
+	// requestTimeout limits a request, including the time to read the whole response.
 	requestTimeout = 5 * time.Second
-	maxBody        = 16 << 20 // maxEntries of normal length, or a thousand of the longest
+	maxBody        = 16 << 20 // enough for maxEntries typical registrations, or a thousand of the maximum length
 	maxHeader      = 64 << 10
 	maxRedirects   = 3
 )
 
-// Config names the PEM files for a discovery service with https. All are optional. CA
-// is trusted in addition to the system's CAs. Cert and Key must be set together.
+// Config names the PEM files for a discovery service that uses HTTPS. All are optional. CA is
+// trusted in addition to the system's CAs. Cert and Key must be set together.
 type Config struct{ CA, Cert, Key string }
 
-// transport passes only complete, bounded answers in etcd's format to etcd's client
-// library. It uses HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
+// transport is the HTTP transport for etcd's v2 client library. It passes a response on only if it
+// is complete, not too large, and in etcd's format. It honours HTTP_PROXY, HTTPS_PROXY and
+// NO_PROXY.
 type transport struct {
 	base  http.RoundTripper
-	dates *certfile.Dates // of the client certificate, nil without one
+	dates *certfile.Dates // validity period of the client certificate, or nil if there is none
 }
 
 func newTransport(c Config) (*transport, error) {
@@ -75,30 +76,32 @@ func (c Config) tls() (*tls.Config, *certfile.Dates, error) {
 	return t, &pair.Dates, nil
 }
 
-// CancelRequest is never called: the library cancels with req.Cancel.
+// CancelRequest is required by the library's interface, but never called: the library cancels
+// requests through req.Cancel.
 func (t *transport) CancelRequest(*http.Request) {}
 
-// RoundTrip reads the whole answer first, so that one timeout covers all of it.
+// RoundTrip reads the whole response before it returns, so that the timeout covers the body too.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithTimeout(req.Context(), requestTimeout)
 	defer cancel()
 	resp, err := t.base.RoundTrip(req.WithContext(ctx))
 	if err != nil {
-		return nil, t.overDates(err)
+		return nil, t.blameCertDates(err)
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxBody+1))
 	if err != nil {
-		return nil, t.overDates(err)
+		return nil, t.blameCertDates(err)
 	}
-	if err := vet(req, resp, body); err != nil {
+	if err := checkResponse(req, resp, body); err != nil {
 		return nil, t.viaProxy(req, err)
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(body))
 	return resp, nil
 }
 
-// viaProxy names the proxy that may have answered instead of the service.
+// viaProxy adds the HTTP proxy, if any, to err, because the response may have come from the proxy
+// and not from the service.
 func (t *transport) viaProxy(req *http.Request, err error) error {
 	if n, names := t.base.(NamesProxy); names {
 		return n.Via(req.URL, err)
@@ -106,29 +109,30 @@ func (t *transport) viaProxy(req *http.Request, err error) error {
 	return err
 }
 
-// overDates adds the dates of the client certificate if the server refused it, or
-// closed the connection. The alert of the server is often lost.
-func (t *transport) overDates(err error) error {
-	if hungUp(err) || certfile.BlamesCertificate(err) {
+// blameCertDates adds the validity period of the client certificate to err, if the server rejected
+// the certificate or closed the connection and the certificate is expired or not yet valid. A
+// closed connection counts because the server's TLS alert is often lost.
+func (t *transport) blameCertDates(err error) error {
+	if isConnectionClosed(err) || certfile.BlamesCertificate(err) {
 		return t.dates.Blame(err)
 	}
 	return err
 }
 
-func hungUp(err error) bool {
+func isConnectionClosed(err error) bool {
 	return slices.ContainsFunc([]error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE}, func(known error) bool { return errors.Is(err, known) })
 }
 
-// vet refuses answers that etcd's client library would misread: it treats every HTTP
-// 500 as a lost leader, and any JSON as an etcd error.
-func vet(req *http.Request, resp *http.Response, body []byte) error {
+// checkResponse rejects responses that etcd's client library would misinterpret: it treats every
+// HTTP 500 as the loss of the leader, and any JSON as an etcd error.
+func checkResponse(req *http.Request, resp *http.Response, body []byte) error {
 	switch code := resp.StatusCode; {
 	case len(body) > maxBody:
 		return fmt.Errorf("the answer has more than %d bytes", maxBody)
 	case code/100 == 3:
-		return sameHost(req.URL, resp)
+		return checkLocation(req.URL, resp)
 	case code == http.StatusOK || code == http.StatusCreated:
-		return vetJSON(body)
+		return checkJSON(body)
 	}
 	var e client.Error
 	if resp.StatusCode >= 500 || json.Unmarshal(body, &e) != nil || e.Code == 0 {
@@ -137,7 +141,7 @@ func vet(req *http.Request, resp *http.Response, body []byte) error {
 	return nil
 }
 
-func vetJSON(body []byte) error {
+func checkJSON(body []byte) error {
 	switch text := bytes.TrimSpace(body); {
 	case len(text) == 0:
 		return errors.New("the answer is empty")
@@ -147,14 +151,16 @@ func vetJSON(body []byte) error {
 	return nil
 }
 
-// sameHost allows a redirect to the same host that keeps TLS. It makes the location
-// absolute, because the library requires that.
-func sameHost(from *url.URL, resp *http.Response) error {
+// checkLocation allows a redirect only if it stays on the same host, contains no credentials, and
+// does not drop TLS. It rewrites the Location header to an absolute URL, which the library
+// requires.
+func checkLocation(from *url.URL, resp *http.Response) error {
 	to, err := resp.Location()
 	if err != nil {
 		return fmt.Errorf("the answer is HTTP %d without a valid location", resp.StatusCode)
 	}
-	if to.Hostname() != from.Hostname() || to.User != nil || to.Scheme != "https" && to.Scheme != from.Scheme {
+	schemeAllowed := to.Scheme == "https" || to.Scheme == from.Scheme
+	if to.Hostname() != from.Hostname() || to.User != nil || !schemeAllowed {
 		return fmt.Errorf("the answer is a redirect to %s: only redirects on the same host are followed", quote(to.Scheme+"://"+to.Host))
 	}
 	resp.Header.Set("Location", to.String())

@@ -130,14 +130,14 @@ func TestLookFails(t *testing.T) {
 		"a long page":      {answer(200, strings.Repeat("<p>", 1e5)), `<p><p>`},
 		"nothing":          {answer(200, ""), "the answer is empty"},
 		"other JSON":       {answer(200, `[1,2]`), "the answer is JSON, but not from an etcd"},
-		"null":             {answer(200, `null`), "the answer has no node"},
-		"no node":          {answer(200, `{"node":null}`), "the answer has no node"},
+		"null":             {answer(200, `null`), "the answer contains no node"},
+		"no node":          {answer(200, `{"node":null}`), "the answer contains no node"},
 		"too much": {http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			answer(200, value(strings.Repeat("x", maxBody))).ServeHTTP(w, r)
 		}), "more than 16777216 bytes"},
 		"a null entry":      {sized(`{"node":{"nodes":[null]}}`), "one of the registrations is null"},
 		"too many":          {sized(`{"node":{"nodes":[{"key":"/t/1"}` + strings.Repeat(`,{"key":"/t/1"}`, maxEntries) + `]}}`), "10001 registrations are too many"},
-		"list without node": {sized(`{}`), "the answer has no node"},
+		"list without node": {sized(`{}`), "the answer contains no node"},
 		"redirect away":     {http.RedirectHandler("http://other.invalid/t", http.StatusFound), `a redirect to "http://other.invalid"`},
 		"redirect to a user": {http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, "http://u:secret@"+r.Host+"/t", http.StatusFound)
@@ -281,7 +281,7 @@ func TestRegister(t *testing.T) {
 		t.Errorf("stored %q", got)
 	}
 	err := v.Register(t.Context(), joiner.Entry{Key: "ab12", Value: "n2=http://h1:1"})
-	if err == nil || !strings.Contains(err.Error(), `registered already, as "n1=http://h1:1`) {
+	if err == nil || !strings.Contains(err.Error(), `already registered as "n1=http://h1:1`) {
 		t.Errorf("another value: %v", err)
 	}
 	if got := store.nodes["/reg/t/ab12"]; got != value(e.Value) {
@@ -310,9 +310,9 @@ func TestNewV2Refuses(t *testing.T) {
 		"host/token":                  "the scheme must be http or https",
 		"ftp://host/token":            "the scheme must be http or https",
 		"http:///token":               "there is no host",
-		"http://host":                 "there is no token",
-		"http://host/":                "there is no token",
-		"http://host/.././":           "there is no token",
+		"http://host":                 "it has no token",
+		"http://host/":                "it has no token",
+		"http://host/.././":           "it has no token",
 		"http://host:port/token":      "cannot be parsed",
 		"http://ho\nst/token":         "cannot be parsed",
 		"http://u:secret@host/t":      "a user or password in it is not supported",

@@ -29,7 +29,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// V3Config names a token in an etcd 3. Its fields are etcd's --discovery-* flags.
+// V3Config identifies a token that is stored in an etcd 3 cluster. Its fields correspond to etcd's
+// --discovery-* flags.
 type V3Config struct {
 	Token     string
 	Endpoints []string
@@ -43,18 +44,19 @@ type V3Config struct {
 	User, Password string
 }
 
-// V3 is a token in an etcd 3. That etcd must not belong to the cluster that is founded.
+// V3 is a token of etcd's v3 discovery protocol. The etcd that stores it must not be part of the
+// cluster that is being bootstrapped.
 type V3 struct {
 	c     V3Config
 	conf  clientv3.Config
 	name  string          // for messages
-	dates *certfile.Dates // of the client certificate
+	dates *certfile.Dates // validity period of the client certificate
 
 	mu     sync.Mutex // guards the fields below
 	client *clientv3.Client
 }
 
-// NewV3 checks a token and reads the TLS files. It sends no request.
+// NewV3 validates the configuration and reads the TLS files. It sends no request.
 func NewV3(c V3Config) (*V3, error) {
 	if err := c.check(); err != nil {
 		return nil, err
@@ -87,13 +89,13 @@ func (c V3Config) secure() *clientv3.SecureConfig {
 	}
 }
 
-// check accepts tokens for which etcd and elastic-etcd use the same key: etcd cleans
-// the path.
+// check validates the configuration. etcd cleans the path of a token, so check accepts only tokens
+// that are already clean, for which etcd and elastic-etcd use the same key.
 func (c V3Config) check() error {
-	const most = 1024
+	const maxLen = 1024
 	switch {
-	case c.Token == "" || len(c.Token) > most:
-		return fmt.Errorf("the token has %d bytes, want 1 to %d", len(c.Token), most)
+	case c.Token == "" || len(c.Token) > maxLen:
+		return fmt.Errorf("the token has %d bytes, but must have 1 to %d", len(c.Token), maxLen)
 	case strings.ContainsFunc(c.Token, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return fmt.Errorf("the token %s has unprintable characters", quote(joiner.ShownToken(c.Token)))
 	case path.Join(registry.Dir, c.Token) != registry.Dir+"/"+c.Token:
@@ -105,7 +107,7 @@ func (c V3Config) check() error {
 	}
 	for _, e := range c.Endpoints {
 		if strings.Contains(e, "@") {
-			return errors.New("a user or password in a discovery endpoint is not supported: give --discovery-user")
+			return errors.New("a user or password in a discovery endpoint is not supported: use --discovery-user")
 		}
 	}
 	return nil
@@ -115,10 +117,10 @@ func (v *V3) key(parts ...string) string {
 	return path.Join(append([]string{registry.Dir, v.c.Token}, parts...)...)
 }
 
-// Look reads the size and the registrations at one revision.
+// Look reads the token's size and its registrations, both at the same revision.
 func (v *V3) Look(ctx context.Context) joiner.Discovery {
 	d := joiner.Discovery{Kind: joiner.KindV3, Source: v.name, Token: v.c.Token}
-	err := v.ask(ctx, func(ctx context.Context, kv clientv3.KV) error {
+	err := v.do(ctx, func(ctx context.Context, kv clientv3.KV) error {
 		return v.read(ctx, kv, &d)
 	})
 	if err != nil {
@@ -129,7 +131,7 @@ func (v *V3) Look(ctx context.Context) joiner.Discovery {
 }
 
 func (v *V3) read(ctx context.Context, kv clientv3.KV, d *joiner.Discovery) error {
-	// etcd uses the same prefix, without a final slash.
+	// etcd reads the same prefix, also without a trailing slash.
 	members := v.key("members")
 	resp, err := kv.Txn(ctx).Then(
 		clientv3.OpGet(v.key(registry.Size)),
@@ -139,21 +141,21 @@ func (v *V3) read(ctx context.Context, kv clientv3.KV, d *joiner.Discovery) erro
 		return err
 	}
 	size := resp.Responses[0].GetResponseRange().Kvs
-	if d.Missing = len(size) == 0; d.Missing {
+	d.Missing = len(size) == 0
+	if d.Missing {
 		return nil
 	}
-	d.Size, d.Invalid = sizeOf(string(size[0].Value))
+	d.Size, d.Invalid = parseSize(string(size[0].Value))
 	found := resp.Responses[1].GetResponseRange().Kvs
 	if len(found) > maxEntries {
-		return fmt.Errorf("more than %d registrations are too many", maxEntries)
+		return fmt.Errorf("the token has more than %d registrations", maxEntries)
 	}
 	d.Entries = v3Entries(members, found)
 	return nil
 }
 
-// v3Entries sorts registrations by creation. It skips what etcd skips
-// (clusterInfo.add): an entry that takes a place for etcd must take the same place
-// here.
+// v3Entries returns the registrations in the order of their creation. It skips exactly the keys
+// that etcd skips (clusterInfo.add), so that both agree on who the initial members are.
 func v3Entries(prefix string, found []*mvccpb.KeyValue) []joiner.Entry {
 	seen := map[string]bool{}
 	kept := slices.DeleteFunc(slices.Clone(found), func(kv *mvccpb.KeyValue) bool {
@@ -173,11 +175,12 @@ func v3Entries(prefix string, found []*mvccpb.KeyValue) []joiner.Entry {
 	return list
 }
 
-// Register creates an entry in one transaction. An existing entry with the same value
-// is from an earlier run. etcd itself would overwrite other values.
+// Register creates a registration in one transaction. If the key already has the same value, an
+// earlier run wrote it, and Register succeeds. If it has a different value, Register returns an
+// error, whereas etcd itself would overwrite it.
 func (v *V3) Register(ctx context.Context, e joiner.Entry) error {
 	key := v.key("members", e.Key)
-	err := v.ask(ctx, func(ctx context.Context, kv clientv3.KV) error {
+	err := v.do(ctx, func(ctx context.Context, kv clientv3.KV) error {
 		resp, err := kv.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
 			Then(clientv3.OpPut(key, e.Value)).Else(clientv3.OpGet(key)).Commit()
 		if err != nil || resp.Succeeded {
@@ -194,9 +197,8 @@ func (v *V3) Register(ctx context.Context, e joiner.Entry) error {
 	return fmt.Errorf("register %s as %s under %s: %s", quote(e.Value), quote(e.Key), v.name, v.reason(err))
 }
 
-// ask sends a request within its time limit. It connects first if needed, which
-// includes the login.
-func (v *V3) ask(ctx context.Context, request func(context.Context, clientv3.KV) error) error {
+// do runs a request with a timeout. If there is no client yet, it first connects and logs in.
+func (v *V3) do(ctx context.Context, request func(context.Context, clientv3.KV) error) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, v.c.DialTimeout+v.c.RequestTimeout)
@@ -204,21 +206,23 @@ func (v *V3) ask(ctx context.Context, request func(context.Context, clientv3.KV)
 	if v.client == nil {
 		client, err := clientv3.New(v.conf)
 		if err != nil {
-			return v.orWhy(ctx, err)
+			return v.explainLogin(ctx, err)
 		}
 		v.client = client
 	}
-	return request(ctx, kvOf(v.client))
+	return request(ctx, failFastKV(v.client))
 }
 
-// kvOf leaves out the client's own call options, which wait until a server is up.
-func kvOf(c *clientv3.Client) clientv3.KV {
+// failFastKV returns a KV without the client's default call options, which would make requests wait
+// until a server is up.
+func failFastKV(c *clientv3.Client) clientv3.KV {
 	return clientv3.NewKVFromKVClient(pb.NewKVClient(c.ActiveConnection()), nil)
 }
 
-// orWhy returns why a login failed without an answer. The client does not say, so it
-// sends a request without a user.
-func (v *V3) orWhy(ctx context.Context, failed error) error {
+// explainLogin looks for the reason why a login got no response, which the client library does not
+// report. It sends a request without credentials, and returns that request's error if the server is
+// unavailable. Otherwise it returns failed.
+func (v *V3) explainLogin(ctx context.Context, failed error) error {
 	anonymous := v.conf
 	anonymous.Username, anonymous.Password = "", ""
 	client, err := clientv3.New(anonymous)
@@ -226,7 +230,7 @@ func (v *V3) orWhy(ctx context.Context, failed error) error {
 		return failed
 	}
 	defer client.Close()
-	if _, err := kvOf(client).Get(ctx, v.key(registry.Size)); status.Code(err) == codes.Unavailable {
+	if _, err := failFastKV(client).Get(ctx, v.key(registry.Size)); status.Code(err) == codes.Unavailable {
 		return err
 	}
 	return failed
@@ -242,14 +246,15 @@ func (v *V3) Close() error {
 	return v.client.Close()
 }
 
-// watchDates records the dates of a client certificate whenever it is used.
+// watchDates records the validity period of the client certificate each time the certificate is
+// presented.
 func watchDates(config *tls.Config, file string) *certfile.Dates {
 	if config == nil || config.GetClientCertificate == nil {
 		return nil
 	}
 	dates, read := &certfile.Dates{File: file}, config.GetClientCertificate
-	config.GetClientCertificate = func(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		pair, err := read(asked)
+	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		pair, err := read(request)
 		if err == nil && pair != nil {
 			dates.Show(pair)
 		}
@@ -258,16 +263,16 @@ func watchDates(config *tls.Config, file string) *certfile.Dates {
 	return dates
 }
 
-// overDates reports whether the dates of the client certificate can explain a lost
-// connection or a refusal.
-func (v *V3) overDates(err error) bool {
+// certDatesExplain reports whether err may be caused by a client certificate that has expired or is
+// not yet valid: the connection was lost or refused, and the certificate's dates are wrong.
+func (v *V3) certDatesExplain(err error) bool {
 	return v.dates.Wrong() != "" && status.Code(err) == codes.Unavailable && !errors.As(err, new(rpctypes.EtcdError))
 }
 
-// reason returns why a request failed, with the dates of the client certificate if they
-// can explain it.
+// reason describes why a request failed. It adds the validity period of the client certificate, or
+// a note on invisible characters in the password, if those may be the cause.
 func (v *V3) reason(err error) string {
-	if v.overDates(err) {
+	if v.certDatesExplain(err) {
 		return v3Reason(err) + "; " + v.dates.Wrong()
 	}
 	if unseen := boundedfile.Unseen(v.c.Password); unseen != "" && errors.Is(err, rpctypes.ErrAuthFailed) {
@@ -276,34 +281,34 @@ func (v *V3) reason(err error) string {
 	return v3Reason(err)
 }
 
-// refuses reports whether an etcd denies access for good. An outdated certificate can
-// be renewed.
-func (v *V3) refuses(err error) bool { return v3Refuses(err) && !v.overDates(err) }
+// refuses reports whether etcd denies access permanently. An expired certificate is not permanent,
+// because it may be renewed.
+func (v *V3) refuses(err error) bool { return v3Refuses(err) && !v.certDatesExplain(err) }
 
-// v3Reason returns in one line why a request failed. gRPC gives the cause of a lost
-// connection only as text.
+// v3Reason describes in one line why a request failed. It has to match strings, because gRPC
+// reports the cause of a connection failure only as text.
 func v3Reason(err error) string {
 	var etcd rpctypes.EtcdError
-	text := lostOver(err)
+	text := grpcCause(err)
 	switch {
 	case errors.As(err, &etcd):
-		return "the etcd refuses the request: " + plain(err)
+		return "etcd refuses the request: " + sanitize(err)
 	case speaksNoGRPC(err):
 		return "the port does not speak gRPC, like that of an etcd 2"
 	case strings.Contains(text, "tls: "):
-		return "TLS: " + strings.TrimPrefix(plain(errors.New(text)), "tls: ")
-	case status.Code(err) == codes.DeadlineExceeded, endedInTime(text):
+		return "TLS: " + strings.TrimPrefix(sanitize(errors.New(text)), "tls: ")
+	case status.Code(err) == codes.DeadlineExceeded, isTimeoutText(text):
 		return "no complete answer in time"
 	case strings.Contains(text, "connection refused"):
 		return "connection refused"
 	case status.Code(err) == codes.Unavailable:
-		return plain(errors.New(text))
+		return sanitize(errors.New(text))
 	}
 	return reason(err)
 }
 
-// lostOver returns the cause from a text of gRPC.
-func lostOver(err error) string {
+// grpcCause extracts the underlying cause from the text of a gRPC error.
+func grpcCause(err error) string {
 	text := status.Convert(err).Message()
 	if inner, lost := strings.CutPrefix(text, `connection error: desc = "`); lost {
 		text = strings.TrimSuffix(inner, `"`)
@@ -314,9 +319,9 @@ func lostOver(err error) string {
 	return text
 }
 
-// endedInTime reports whether gRPC gave up on a silent server. It closes the connection
-// while it reads from it.
-func endedInTime(text string) bool {
+// isTimeoutText reports whether text says that gRPC gave up on a server that did not respond. On a
+// timeout gRPC closes the connection while it is still reading, hence the last case.
+func isTimeoutText(text string) bool {
 	return strings.Contains(text, "deadline exceeded") || strings.Contains(text, "i/o timeout") || strings.Contains(text, "use of closed network connection")
 }
 
@@ -324,14 +329,14 @@ func speaksNoGRPC(err error) bool {
 	return strings.Contains(err.Error(), "looked like an HTTP/1.1 header")
 }
 
-// noEtcd3 reports whether another server answers: a web server, or one with other
-// services.
-func noEtcd3(err error) bool {
+// isNotEtcd3 reports whether the response came from something other than etcd 3: a web server, or a
+// gRPC server with other services.
+func isNotEtcd3(err error) bool {
 	web := strings.Contains(err.Error(), "unexpected HTTP status code") && !v3Down(err)
 	return web || speaksNoGRPC(err) || status.Code(err) == codes.Unimplemented
 }
 
-// v3Down reports whether no server can answer now.
+// v3Down reports whether err means that no server is able to respond at the moment.
 func v3Down(err error) bool {
 	code := status.Code(err)
 	var etcd rpctypes.EtcdError
@@ -344,11 +349,11 @@ func v3Down(err error) bool {
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded)
 }
 
-// v3Refuses reports whether an etcd denies this user access.
+// v3Refuses reports whether etcd denies access to this user, or TLS has failed permanently.
 func v3Refuses(err error) bool {
 	switch rpctypes.Error(err) {
 	case rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed, rpctypes.ErrUserEmpty, rpctypes.ErrUserNotFound: //nolint:errorlint // these are not wrapped
 		return true
 	}
-	return untrusted(err)
+	return isPermanentTLSError(err)
 }

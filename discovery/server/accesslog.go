@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// Served is an answered request, for a log.
+// Served describes a request that has been answered, for the access log.
 type Served struct {
 	What   string // new, token, size, member, health, metrics, unknown
 	Method string // "other" for unusual methods
 	Code   int    // the status code
-	Token  string // a short hash of the token, "" = none
+	Token  string // a short hash of the token, or "" if the request has none
 	Remote string // the client's address
 	Took   time.Duration
-	Polled bool // it was a long poll
+	Polled bool // the request was a long poll
 }
 
-// Changed reports whether the request changed something.
+// Changed reports whether the request was a successful write.
 func (s Served) Changed() bool {
 	if s.Code != 200 && s.Code != 201 {
 		return false
@@ -25,9 +25,9 @@ func (s Served) Changed() bool {
 	return s.What == kindNew.String() || s.Method == "PUT" || s.Method == "DELETE"
 }
 
-// secretless returns a short hash of the token for logs. With the token itself, a
-// reader of the log could use it.
-func (t target) secretless() string {
+// tokenHash returns a short hash of the token, for logs. The token itself is not logged, because
+// anyone who reads the log could then use it.
+func (t target) tokenHash() string {
 	if t.token == "" {
 		return ""
 	}

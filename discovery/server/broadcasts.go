@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// broadcasts tell long polls about changes of their token. Each change is read only
-// once, however many clients wait: one address may have thousands of long polls on a
-// long token.
+// broadcasts notifies long polls of changes to their token. Each change is read from the store only
+// once, regardless of how many clients are waiting, because a single address may have thousands of
+// long polls on a token with many registrations.
 type broadcasts struct {
 	store Store
 
@@ -15,12 +15,12 @@ type broadcasts struct {
 	byToken map[string]*broadcast
 }
 
-// broadcast follows one token while it has listeners. It keeps only what a listener has
-// not received yet.
+// broadcast watches one token for as long as it has listeners. It keeps a state of the token in
+// memory only until the listeners have received it.
 type broadcast struct {
 	listeners map[chan Directory]struct{}
 	index     uint64             // of the newest change that was sent
-	stop      context.CancelFunc // nil = the token is not followed yet
+	stop      context.CancelFunc // nil until the token is being watched
 }
 
 // listener waits for changes of a token.
@@ -28,11 +28,10 @@ type listener struct {
 	broadcasts *broadcasts
 	token      string
 	broadcast  *broadcast
-	news       chan Directory // the newest state; closed if the store failed
+	updates    chan Directory // delivers the newest state; is closed if the store fails
 }
 
-// listen subscribes to a token. Call it before you read the token, so that no change is
-// missed.
+// listen subscribes to a token. Call it before reading the token, so that no change is missed.
 func (s *broadcasts) listen(token string) *listener {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,31 +41,31 @@ func (s *broadcasts) listen(token string) *listener {
 	if s.byToken[token] == nil {
 		s.byToken[token] = &broadcast{listeners: map[chan Directory]struct{}{}}
 	}
-	l := &listener{broadcasts: s, token: token, broadcast: s.byToken[token], news: make(chan Directory, 1)}
-	l.broadcast.listeners[l.news] = struct{}{}
+	l := &listener{broadcasts: s, token: token, broadcast: s.byToken[token], updates: make(chan Directory, 1)}
+	l.broadcast.listeners[l.updates] = struct{}{}
 	return l
 }
 
-// leave ends the subscription. Without listeners, the token is no longer followed.
+// leave ends the subscription. When the last listener leaves, the token is no longer watched.
 func (l *listener) leave() {
 	l.broadcasts.mu.Lock()
 	defer l.broadcasts.mu.Unlock()
-	delete(l.broadcast.listeners, l.news)
+	delete(l.broadcast.listeners, l.updates)
 	if len(l.broadcast.listeners) == 0 {
-		l.broadcasts.forget(l.token, l.broadcast)
+		l.broadcasts.remove(l.token, l.broadcast)
 	}
 }
 
-// knows passes the state that a listener has read. Listeners with an older state
-// receive it. The token is followed from there.
-func (l *listener) knows(dir Directory) {
+// startFrom takes the state that the listener has read itself, and forwards it to the other
+// listeners if it is new. If the token is not being watched yet, the watch starts from that state.
+func (l *listener) startFrom(dir Directory) {
 	l.broadcasts.mu.Lock()
 	defer l.broadcasts.mu.Unlock()
-	l.broadcast.tell(dir, l.news)
+	l.broadcast.publish(dir, l.updates)
 	if l.broadcast.stop == nil {
 		var ctx context.Context
 		ctx, l.broadcast.stop = context.WithCancel(context.Background())
-		go l.broadcasts.follow(ctx, l.token, l.broadcast, dir.Index)
+		go l.broadcasts.watch(ctx, l.token, l.broadcast, dir.Index)
 	}
 }
 
@@ -74,47 +73,47 @@ func (l *listener) knows(dir Directory) {
 // fails.
 func (l *listener) next(ctx context.Context) (Directory, bool) {
 	select {
-	case dir, ok := <-l.news:
+	case dir, ok := <-l.updates:
 		return dir, ok
 	case <-ctx.Done():
 		return Directory{}, false
 	}
 }
 
-func (s *broadcasts) follow(ctx context.Context, token string, t *broadcast, after uint64) {
+func (s *broadcasts) watch(ctx context.Context, token string, t *broadcast, after uint64) {
 	for {
-		dir, err := s.change(ctx, token, after)
+		dir, err := s.nextChange(ctx, token, after)
 		if err != nil {
-			s.end(token, t)
+			s.closeAll(token, t)
 			return
 		}
 		s.mu.Lock()
-		t.tell(dir, nil)
+		t.publish(dir, nil)
 		s.mu.Unlock()
 		after = dir.Index
 	}
 }
 
-// end closes all subscriptions. The clients ask again.
-func (s *broadcasts) end(token string, t *broadcast) {
+// closeAll closes all subscriptions to a token. Their clients then poll again.
+func (s *broadcasts) closeAll(token string, t *broadcast) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for news := range t.listeners {
-		close(news)
+	for updates := range t.listeners {
+		close(updates)
 	}
 	clear(t.listeners)
-	s.forget(token, t)
+	s.remove(token, t)
 }
 
-func (s *broadcasts) change(ctx context.Context, token string, after uint64) (Directory, error) {
+func (s *broadcasts) nextChange(ctx context.Context, token string, after uint64) (Directory, error) {
 	if err := s.store.Wait(ctx, token, after); err != nil {
 		return Directory{}, err
 	}
 	return s.store.Load(ctx, token)
 }
 
-// forget removes a broadcast without listeners. The caller holds s.mu.
-func (s *broadcasts) forget(token string, t *broadcast) {
+// remove removes a broadcast without listeners. The caller holds s.mu.
+func (s *broadcasts) remove(token string, t *broadcast) {
 	if s.byToken[token] == t {
 		delete(s.byToken, token)
 	}
@@ -123,20 +122,20 @@ func (s *broadcasts) forget(token string, t *broadcast) {
 	}
 }
 
-// tell sends a state to all listeners but one. It replaces a state that a listener has
-// not received yet. The caller holds broadcasts.mu.
-func (t *broadcast) tell(dir Directory, but chan Directory) {
+// publish sends a state to all listeners except the given one. It replaces any state that a
+// listener has not received yet. The caller holds broadcasts.mu.
+func (t *broadcast) publish(dir Directory, except chan Directory) {
 	if dir.Index <= t.index {
 		return
 	}
 	t.index = dir.Index
-	for news := range t.listeners {
+	for updates := range t.listeners {
 		select {
-		case <-news:
+		case <-updates:
 		default:
 		}
-		if news != but {
-			news <- dir
+		if updates != except {
+			updates <- dir
 		}
 	}
 }

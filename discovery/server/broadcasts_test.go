@@ -71,12 +71,12 @@ func TestWhoReadBeforeIsTold(t *testing.T) {
 	early, late := ts.listen("t"), ts.listen("t")
 	defer early.leave()
 	defer late.leave()
-	late.knows(Directory{Index: 6})
-	early.knows(Directory{Index: 5})
+	late.startFrom(Directory{Index: 6})
+	early.startFrom(Directory{Index: 5})
 	if dir, ok := early.next(t.Context()); !ok || dir.Index != 6 {
 		t.Errorf("told %+v, %v", dir, ok)
 	}
-	if len(late.news) != 0 {
+	if len(late.updates) != 0 {
 		t.Error("who read it is told too")
 	}
 }
@@ -108,7 +108,7 @@ func TestAStoreThatFailsLetsGo(t *testing.T) {
 	var all []*listener
 	for range 3 {
 		l := ts.listen("t")
-		l.knows(Directory{Index: 1})
+		l.startFrom(Directory{Index: 1})
 		all = append(all, l)
 	}
 	close(b.fail)
@@ -143,7 +143,7 @@ func TestListenersComeAndGo(t *testing.T) {
 				if err != nil {
 					t.Error(err)
 				}
-				l.knows(dir)
+				l.startFrom(dir)
 				if seen = dir.Index; seen < changes {
 					dir, _ = l.next(t.Context())
 				}

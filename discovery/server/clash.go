@@ -2,29 +2,30 @@ package server
 
 import "errors"
 
-// ErrClash means that another founder has the same name or a peer URL. etcd rejects
-// such a list, and founders' places are never freed. So two hosts that register at the
-// same time could make the token unusable.
-var ErrClash = errors.New("a founder has this name or peer URL already")
+// ErrClash means that a registration conflicts with an initial member that has the same name or one
+// of the same peer URLs. etcd rejects a member list with duplicates, and the slots of initial
+// members are never freed. Without this check, two such hosts that register simultaneously would
+// make the token unusable.
+var ErrClash = errors.New("an initial member already has this name or peer URL")
 
-// clashes reports whether a value would take a founder's place with a name or peer URL
-// of another founder.
-func (d Directory) clashes(value string) bool {
+// conflicts reports whether value would take the slot of an initial member, and has the name or a
+// peer URL of another one.
+func (d Directory) conflicts(value string) bool {
 	if len(d.Entries) >= d.Size {
-		return false // later registrations are only hints
+		return false // later registrations are only used to find the cluster
 	}
 	for _, e := range d.Entries {
-		if shares(pairs(e.Value), pairs(value)) {
+		if shareNameOrURL(pairs(e.Value), pairs(value)) {
 			return true
 		}
 	}
 	return false
 }
 
-func shares(a, b []pair) bool {
+func shareNameOrURL(a, b []pair) bool {
 	for _, x := range a {
 		for _, y := range b {
-			if x.name == y.name || same(x.url, y.url) {
+			if x.name == y.name || sameURL(x.url, y.url) {
 				return true
 			}
 		}

@@ -10,62 +10,66 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// healPause is the pause before another try to write a broken file. Meanwhile readers
-// get the last error.
-const healPause = time.Second
+// resyncPause is the minimum time between two attempts to sync the file after a failure. In
+// between, readers get the error of the last attempt.
+const resyncPause = time.Second
 
-// database is the part of a bbolt.DB that commits uses.
+// database is the part of a bbolt.DB that committer uses.
 type database interface {
 	Begin(writable bool) (*bbolt.Tx, error)
 	Update(func(*bbolt.Tx) error) error
 }
 
-// commits writes changes to a file, and shows no change before it is durable.
+// committer writes changes to the file, and ensures that no reader sees a change before it is
+// durable.
 //
-// A sync takes much longer than a change. So changes that arrive during a sync are
-// written together with the next one.
+// An fsync takes much longer than a change, so all changes that arrive during one fsync are
+// committed together in the next transaction.
 //
-// bbolt writes the page that makes a transaction the newest, and then syncs it. A
-// reader in between sees data that a power failure may undo. After a failed sync, every
-// reader does. So a reader compares its transaction with the last one that was synced.
-type commits struct {
+// bbolt first writes the meta page, which makes a transaction visible, and then syncs it. A reader
+// in between would see data that a power failure can still undo, and after a failed fsync every
+// reader would. Each reader therefore compares the ID of its transaction with that of the last
+// transaction that was synced.
+type committer struct {
 	db     database
-	resync func() error // writes and syncs that page again
+	resync func() error // writes and syncs the meta pages again
 
-	durable atomic.Int64 // the newest transaction that was synced
+	durable atomic.Int64 // ID of the newest transaction that was synced
 
 	mu      sync.Mutex
 	pending []*change
 
-	turn     sync.RWMutex // held while writing, and by readers who wait for a write
-	healed   time.Time    // time of the last resync
-	unhealed error        // its error
+	writing    sync.RWMutex // held while writing; readers take it to wait for a write to finish
+	resyncedAt time.Time    // time of the last resync
+	resyncErr  error        // error of the last resync
 }
 
-// newCommits assumes that no transaction is durable: the last sync of an earlier
+// newCommitter initially treats no transaction as durable, because the last fsync of a previous
 // process may have failed.
-func newCommits(db database, resync func() error) *commits { return &commits{db: db, resync: resync} }
+func newCommitter(db database, resync func() error) *committer {
+	return &committer{db: db, resync: resync}
+}
 
-// change is one of several changes in a transaction. If it returns a refusal, it must
-// not have changed anything.
+// change is one of several changes in a transaction. If do returns a refusal (see isRefusal), it
+// must not have changed anything.
 type change struct {
 	do   func(*bbolt.Tx) error
 	err  error
 	done bool
 }
 
-// write makes a change. It returns once the change is durable or refused.
-func (c *commits) write(do func(*bbolt.Tx) error) error {
+// write applies a change. It returns when the change is durable, or has been refused or has failed.
+func (c *committer) write(do func(*bbolt.Tx) error) error {
 	own := &change{do: do}
 	c.mu.Lock()
 	c.pending = append(c.pending, own)
 	c.mu.Unlock()
 
-	c.turn.Lock()
-	defer c.turn.Unlock()
-	if !own.done { // not written together with an earlier change
-		runtime.Gosched() // for requests that have arrived, but did not run yet
-		c.writeAll(c.take())
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	if !own.done { // no earlier writer has included it in its transaction
+		runtime.Gosched() // let requests that have already arrived add their changes
+		c.writeAll(c.takePending())
 	}
 	if !own.done {
 		return errPanicked
@@ -73,11 +77,10 @@ func (c *commits) write(do func(*bbolt.Tx) error) error {
 	return own.err
 }
 
-// errPanicked is the error of a change in a transaction in which another change
-// panicked.
+// errPanicked is returned for a change if another change in the same transaction panicked.
 var errPanicked = errors.New("the change was not written")
 
-func (c *commits) take() []*change {
+func (c *committer) takePending() []*change {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := c.pending
@@ -85,10 +88,10 @@ func (c *commits) take() []*change {
 	return all
 }
 
-// writeAll makes the changes in one transaction. An error other than a refusal undoes
-// all of them.
-func (c *commits) writeAll(all []*change) {
-	failed := c.heal()
+// writeAll applies the changes in one transaction. Any error other than a refusal rolls all of them
+// back.
+func (c *committer) writeAll(all []*change) {
+	failed := c.ensureDurable()
 	if failed == nil {
 		failed = c.update(all)
 	}
@@ -100,12 +103,13 @@ func (c *commits) writeAll(all []*change) {
 	}
 }
 
-func (c *commits) update(all []*change) error {
+func (c *committer) update(all []*change) error {
 	var id int
 	err := c.db.Update(func(tx *bbolt.Tx) error {
 		id = tx.ID()
 		for _, one := range all {
-			if one.err = one.do(tx); one.err != nil && !isRefusal(one.err) {
+			one.err = one.do(tx)
+			if one.err != nil && !isRefusal(one.err) {
 				return one.err
 			}
 		}
@@ -117,20 +121,20 @@ func (c *commits) update(all []*change) error {
 	return err
 }
 
-// view reads durable data.
-func (c *commits) view(read func(*bbolt.Tx) error) error {
-	seen, err := c.try(read)
+// view calls read with a transaction that contains only durable data.
+func (c *committer) view(read func(*bbolt.Tx) error) error {
+	seen, err := c.tryView(read)
 	if !seen && err == nil {
-		seen, err = c.tryBetween(read)
+		seen, err = c.tryViewBetweenWrites(read)
 	}
 	if !seen && err == nil {
-		err = c.viewHealed(read)
+		err = c.viewAfterResync(read)
 	}
 	return err
 }
 
-// try reads, unless the newest transaction is not durable yet.
-func (c *commits) try(read func(*bbolt.Tx) error) (seen bool, err error) {
+// tryView calls read, unless the newest transaction is not durable yet. It reports whether it did.
+func (c *committer) tryView(read func(*bbolt.Tx) error) (seen bool, err error) {
 	tx, err := c.db.Begin(false)
 	if err != nil {
 		return false, err
@@ -142,42 +146,43 @@ func (c *commits) try(read func(*bbolt.Tx) error) (seen bool, err error) {
 	return true, read(tx)
 }
 
-// tryBetween reads while no change is being written.
-func (c *commits) tryBetween(read func(*bbolt.Tx) error) (bool, error) {
-	c.turn.RLock()
-	defer c.turn.RUnlock()
-	return c.try(read)
+// tryViewBetweenWrites is like tryView, but first waits until no change is being written.
+func (c *committer) tryViewBetweenWrites(read func(*bbolt.Tx) error) (bool, error) {
+	c.writing.RLock()
+	defer c.writing.RUnlock()
+	return c.tryView(read)
 }
 
-func (c *commits) viewHealed(read func(*bbolt.Tx) error) error {
-	c.turn.Lock()
-	defer c.turn.Unlock()
-	if err := c.heal(); err != nil {
+func (c *committer) viewAfterResync(read func(*bbolt.Tx) error) error {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	if err := c.ensureDurable(); err != nil {
 		return err
 	}
-	_, err := c.try(read)
+	_, err := c.tryView(read)
 	return err
 }
 
-// heal makes the newest transaction durable after a failed sync. It was never
-// acknowledged, but all later ones build on it. Its other pages are synced already. The
-// kernel does not retry a failed write of a page, so the page is written again.
-func (c *commits) heal() error {
+// ensureDurable makes the newest transaction durable after a failed fsync. That transaction was
+// never acknowledged, but all later ones build on it. Its data pages have been synced already. The
+// meta page must be written again, because the kernel does not retry a page whose write has failed.
+func (c *committer) ensureDurable() error {
 	newest, err := c.newest()
 	if err != nil || newest <= c.durable.Load() {
 		return err
 	}
-	if c.unhealed != nil && time.Since(c.healed) < healPause {
-		return c.unhealed
+	if c.resyncErr != nil && time.Since(c.resyncedAt) < resyncPause {
+		return c.resyncErr
 	}
-	c.unhealed = c.resync()
-	if c.healed = time.Now(); c.unhealed == nil {
+	c.resyncErr = c.resync()
+	c.resyncedAt = time.Now()
+	if c.resyncErr == nil {
 		c.durable.Store(newest)
 	}
-	return c.unhealed
+	return c.resyncErr
 }
 
-func (c *commits) newest() (int64, error) {
+func (c *committer) newest() (int64, error) {
 	tx, err := c.db.Begin(false)
 	if err != nil {
 		return 0, err
@@ -186,7 +191,8 @@ func (c *commits) newest() (int64, error) {
 	return int64(tx.ID()), nil
 }
 
-// isRefusal reports whether an error is a defined answer of a Store, not a failure.
+// isRefusal reports whether err is one of the errors by which a Store rejects a request, as opposed
+// to a failure of the store.
 func isRefusal(err error) bool {
 	for _, refusal := range []error{ErrUnknownToken, ErrUnknownMember, ErrExists, ErrFull, ErrFounder, ErrClash, ErrNoRoom, ErrQuota} {
 		if errors.Is(err, refusal) {

@@ -29,7 +29,7 @@ func TestChangesTogether(t *testing.T) {
 	}
 	refuse := func(*bbolt.Tx) error { return fmt.Errorf("no: %w", ErrFull) }
 	broken := errors.New("broken")
-	c := newCommits(db, func() error { return nil })
+	c := newCommitter(db, func() error { return nil })
 	write := func(does ...func(*bbolt.Tx) error) (errs []error) {
 		var all []*change
 		for _, do := range does {
@@ -65,10 +65,10 @@ func TestChangesAreGathered(t *testing.T) {
 	}
 	defer db.Close()
 	const writers = 50
-	c := newCommits(db, func() error { return nil })
+	c := newCommitter(db, func() error { return nil })
 	transactions := map[int]bool{}
 	var all sync.WaitGroup
-	c.turn.Lock() // as during a write
+	c.writing.Lock() // as during a write
 	for range writers {
 		all.Go(func() {
 			if err := c.write(func(tx *bbolt.Tx) error { transactions[tx.ID()] = true; return nil }); err != nil {
@@ -77,7 +77,7 @@ func TestChangesAreGathered(t *testing.T) {
 		})
 	}
 	awaitPending(t, c, writers)
-	c.turn.Unlock()
+	c.writing.Unlock()
 	all.Wait()
 	if len(transactions) != 1 {
 		t.Errorf("%d transactions", len(transactions))
@@ -91,7 +91,7 @@ func TestAPanicAcknowledgesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	c := newCommits(db, func() error { return nil })
+	c := newCommitter(db, func() error { return nil })
 	ends := make(chan error, 2)
 	write := func(do func(*bbolt.Tx) error) {
 		defer func() {
@@ -101,12 +101,12 @@ func TestAPanicAcknowledgesNothing(t *testing.T) {
 		}()
 		ends <- c.write(do)
 	}
-	c.turn.Lock() // as during a write
+	c.writing.Lock() // as during a write
 	for range 2 {
 		go write(func(*bbolt.Tx) error { panic("broken") })
 	}
 	awaitPending(t, c, 2)
-	c.turn.Unlock()
+	c.writing.Unlock()
 	if first, second := <-ends, <-ends; (first == nil) == (second == nil) {
 		t.Errorf("one is to panic, the other to fail and not to be acknowledged: %v, %v", first, second)
 	}
@@ -153,7 +153,7 @@ func TestNothingIsSeenBeforeItIsSynced(t *testing.T) {
 		registered <- err
 	}()
 	<-syncing
-	if seen, err := store.commits.try(func(*bbolt.Tx) error { return nil }); seen || err != nil {
+	if seen, err := store.commits.tryView(func(*bbolt.Tx) error { return nil }); seen || err != nil {
 		t.Errorf("seen %v, %v", seen, err)
 	}
 	read := make(chan Directory)
@@ -191,7 +191,7 @@ func TestNothingIsSeenWhoseSyncFailed(t *testing.T) {
 	if _, err := store.Load(t.Context(), "t"); !errors.Is(err, broken) {
 		t.Errorf("tried again without a pause: %v", err)
 	}
-	store.commits.healed = time.Time{}
+	store.commits.resyncedAt = time.Time{}
 	if dir, err := store.Load(t.Context(), "t"); err != nil || len(dir.Entries) != 1 || dir.Entries[0].Index != 2 {
 		t.Errorf("synced: %+v, %v", dir, err)
 	}
@@ -232,7 +232,7 @@ func TestSyncMeta(t *testing.T) {
 	}
 }
 
-func awaitPending(t *testing.T, c *commits, n int) {
+func awaitPending(t *testing.T, c *committer, n int) {
 	t.Helper()
 	eventually(t, "changes to be waiting", func() bool {
 		c.mu.Lock()

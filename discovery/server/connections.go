@@ -7,21 +7,22 @@ import (
 	"sync"
 )
 
-// connections limits the connections of one address, because each needs a file
+// connections limits the number of connections per address, because each one uses a file
 // descriptor.
 type connections struct {
-	most int
+	limit int
 
 	mu     sync.Mutex
 	byAddr map[netip.Prefix]int
 }
 
-// changed is the ConnState of an http.Server. It closes excess connections.
+// changed is the ConnState hook of the http.Server. It closes connections over the limit.
 func (c *connections) changed(conn net.Conn, state http.ConnState) {
 	addr := network(conn.RemoteAddr().String())
 	switch state {
 	case http.StateNew:
-		if c.add(addr, 1) > c.most {
+		count := c.add(addr, 1)
+		if count > c.limit {
 			conn.Close() // the server then reports StateClosed
 		}
 	case http.StateClosed, http.StateHijacked:

@@ -16,8 +16,8 @@ import (
 // defaultSize is the default of discovery.etcd.io.
 const defaultSize = 3
 
-// create makes a token and answers with its URL. The answer has no newline, because
-// scripts use it as it is.
+// create creates a token and responds with its URL. The response has no trailing newline, because
+// scripts use it verbatim.
 func (s *Server) create(w http.ResponseWriter, r *http.Request, f form) error {
 	if !s.mayCreate(r) {
 		w.Header().Set("WWW-Authenticate", "Bearer")
@@ -40,17 +40,17 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request, f form) error {
 		return nil
 	}
 	token := registry.NewToken()
-	secret, kept := newSecret()
-	if err := s.wrote(s.store.Create(r.Context(), token, NewToken{Size: size, By: creator(r.RemoteAddr), Secret: kept})); err != nil {
-		return notCreated(w, err)
+	secret, hash := newSecret()
+	if err := s.recordWrite(s.store.Create(r.Context(), token, NewToken{Size: size, By: creator(r.RemoteAddr), Secret: hash})); err != nil {
+		return writeCreateError(w, err)
 	}
 	w.Header().Set(registry.SecretHeader, secret)
 	return writeText(w, base+"/"+token)
 }
 
-// notCreated answers if there is no room for a token. Other errors are failures of the
-// service.
-func notCreated(w http.ResponseWriter, err error) error {
+// writeCreateError responds to the client if the store is full or the quota is exhausted. It
+// returns any other error, which is a failure of the service.
+func writeCreateError(w http.ResponseWriter, err error) error {
 	switch {
 	case errors.Is(err, ErrNoRoom):
 		http.Error(w, ErrNoRoom.Error(), http.StatusInsufficientStorage)
@@ -62,7 +62,7 @@ func notCreated(w http.ResponseWriter, err error) error {
 	return nil
 }
 
-// quotaText names the remedies, for the client and for the operator.
+// quotaText tells the client what it, or the operator, can do about an exhausted quota.
 const quotaText = "this address has reached its limit for discovery tokens: " +
 	"delete some (elastic-etcd discovery delete), or ask the operator to raise --address-tokens or --address-limit"
 
@@ -80,12 +80,12 @@ func (s *Server) parseSize(value string) (int, error) {
 	}
 	size, err := strconv.ParseUint(value, 10, 31)
 	if err != nil || size < 1 || size > uint64(s.options.MaxSize) {
-		return 0, fmt.Errorf("size %.40q: want a number of members from 1 to %d", value, s.options.MaxSize)
+		return 0, fmt.Errorf("size %.40q: expected a number of members from 1 to %d", value, s.options.MaxSize)
 	}
 	return int(size), nil
 }
 
-// baseURL returns the configured URL, or the one that the client used. X-Forwarded
+// baseURL returns the configured base URL, or else the one that the client used. X-Forwarded
 // headers are ignored, because any client can send them.
 func (s *Server) baseURL(r *http.Request) (string, error) {
 	if s.options.BaseURL != "" {
@@ -100,7 +100,8 @@ func (s *Server) baseURL(r *http.Request) (string, error) {
 	return "http://" + r.Host, nil
 }
 
-// isHost checks the Host header. The client chooses it, and the answer contains it.
+// isHost validates a Host header. That is necessary because the client chooses it, and the response
+// contains it.
 func isHost(hostport string) bool {
 	host, port, err := net.SplitHostPort(hostport)
 	if err != nil {
@@ -119,8 +120,8 @@ func isHost(hostport string) bool {
 	return isHostName(host)
 }
 
-// isHostName accepts names, IPv4 addresses, and underscores, which container networks
-// use.
+// isHostName accepts DNS names and IPv4 addresses. It allows underscores, because container
+// networks use them in names.
 func isHostName(host string) bool {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 	if len(host) > 253 {

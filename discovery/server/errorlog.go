@@ -9,9 +9,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// errorLog receives the messages of an http.Server. It reports failures of the service,
-// such as a panic or an error of accept, at a limited rate. It drops messages that any
-// client can cause.
+// errorLog receives the log messages of an http.Server. It reports failures of the service, such as
+// a panic or a failed accept, at a limited rate. It discards messages that any client can provoke.
 type errorLog struct {
 	report func(error)
 	limit  *rate.Limiter
@@ -21,7 +20,7 @@ func newErrorLog(report func(error)) *log.Logger {
 	return log.New(errorLog{report, rate.NewLimiter(rate.Every(10*time.Second), 5)}, "", 0)
 }
 
-// Write receives one message. That of a panic includes the stack.
+// Write receives one message, which for a panic includes the stack trace.
 func (c errorLog) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	noise := strings.HasPrefix(text, "http: TLS handshake error") || strings.HasPrefix(text, "http: URL query contains semicolon")

@@ -5,20 +5,22 @@ import (
 	"time"
 )
 
-// Ages are how long tokens are kept; 0 = forever.
+// Ages say how long tokens are kept before they expire. Zero means forever.
 type Ages struct {
 	Open time.Duration // for incomplete tokens, since their creation
 	Idle time.Duration // for complete tokens, since their last use
 }
 
-// ExpireEvery deletes expired tokens now, and then at the interval `every`, until ctx
-// ends. It calls told after a round that deleted tokens or failed.
-func ExpireEvery(ctx context.Context, s Store, ages Ages, every time.Duration, told func(n int, err error)) {
-	tick := time.NewTicker(every)
+// ExpireEvery deletes expired tokens immediately, and then once per interval, until ctx is done. It
+// calls report after each pass that has deleted tokens or has failed.
+func ExpireEvery(ctx context.Context, s Store, ages Ages, interval time.Duration, report func(n int, err error)) {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
-		if n, err := expireOnce(ctx, s, ages, time.Now()); n > 0 || err != nil && ctx.Err() == nil {
-			told(n, err)
+		n, err := expireOnce(ctx, s, ages, time.Now())
+		failed := err != nil && ctx.Err() == nil
+		if n > 0 || failed {
+			report(n, err)
 		}
 		select {
 		case <-tick.C:
@@ -28,8 +30,8 @@ func ExpireEvery(ctx context.Context, s Store, ages Ages, every time.Duration, t
 	}
 }
 
-// expireOnce deletes no complete token before the service has run for as long as one
-// may be idle.
+// expireOnce deletes the expired tokens. Complete tokens expire only once the service has been
+// running for at least ages.Idle, because hosts could not use them while it was down.
 func expireOnce(ctx context.Context, s Store, ages Ages, now time.Time) (int, error) {
 	var open, idle time.Time
 	if ages.Open > 0 {

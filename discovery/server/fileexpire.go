@@ -7,7 +7,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// expireBatch bounds a transaction, because other writers wait for it.
+// expireBatch limits the number of tokens that one transaction deletes, because other writers have
+// to wait for it.
 const expireBatch = 100
 
 // Expire implements Store.
@@ -25,14 +26,14 @@ func (f *FileStore) Expire(ctx context.Context, open, idle time.Time) (n int, er
 		for _, token := range batch {
 			f.changes.Notify(token)
 		}
-		if err == nil { // otherwise the transaction was undone
+		if err == nil { // otherwise the transaction was rolled back
 			n += dropped
 		}
 	}
 	return n, wrap("expire discovery tokens", err)
 }
 
-// expired lists the tokens that may be deleted.
+// expired lists the tokens that have expired.
 func (f *FileStore) expired(isOld func(*bbolt.Bucket) (bool, error)) (old []string, err error) {
 	err = f.commits.view(func(tx *bbolt.Tx) error {
 		root := tx.Bucket([]byte(rootBucket))
@@ -47,19 +48,20 @@ func (f *FileStore) expired(isOld func(*bbolt.Bucket) (bool, error)) (old []stri
 	return old, err
 }
 
-// isExpired checks a token. If its age cannot be read, it stays.
+// isExpired reports whether a token has expired. A token whose age cannot be read is kept.
 func isExpired(b *bbolt.Bucket, open, idle time.Time) (bool, error) {
-	born, err := time.Parse(time.RFC3339, string(b.Get([]byte(bornKey))))
+	born, err := time.Parse(time.RFC3339, string(b.Get([]byte(createdKey))))
 	isOld, isUnused := err == nil && born.Before(open), lastUse(b).Before(idle)
 	if !isOld && !isUnused {
 		return false, nil
 	}
 	dir, err := load(b)
-	return isOld && !dir.Complete() || dir.Idle(idle), err
+	abandoned := isOld && !dir.Complete()
+	return abandoned || dir.Idle(idle), err
 }
 
-// dropAll checks each token again, because a member may have registered in the
-// meantime.
+// dropAll deletes the given tokens. It checks each one again, because a member may have registered
+// since they were listed.
 func (f *FileStore) dropAll(tx *bbolt.Tx, tokens []string, isOld func(*bbolt.Bucket) (bool, error)) (n int, err error) {
 	root := tx.Bucket([]byte(rootBucket))
 	for _, token := range tokens {
@@ -79,7 +81,7 @@ func (f *FileStore) dropAll(tx *bbolt.Tx, tokens []string, isOld func(*bbolt.Buc
 	return n, nil
 }
 
-// drop deletes a token, and releases the share of its creator.
+// drop deletes a token, and releases its part of the creator's quota.
 func (f *FileStore) drop(tx *bbolt.Tx, token string) error {
 	root := tx.Bucket([]byte(rootBucket))
 	dir, err := load(root.Bucket([]byte(token)))

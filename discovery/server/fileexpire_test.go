@@ -27,7 +27,7 @@ func TestExpireCountsWhatIsWritten(t *testing.T) {
 		err error
 	}
 	ends := make(chan end, 1)
-	f.commits.turn.Lock() // as during a write
+	f.commits.writing.Lock() // as during a write
 	go func() {
 		n, err := f.Expire(t.Context(), later, time.Time{})
 		ends <- end{n, err}
@@ -35,7 +35,7 @@ func TestExpireCountsWhatIsWritten(t *testing.T) {
 	awaitPending(t, f.commits, 1)
 	go f.commits.write(func(*bbolt.Tx) error { return broken })
 	awaitPending(t, f.commits, 2)
-	f.commits.turn.Unlock()
+	f.commits.writing.Unlock()
 	if got := <-ends; got.n != 0 || !errors.Is(got.err, broken) {
 		t.Errorf("undone: %d have expired, %v", got.n, got.err)
 	}
@@ -58,7 +58,7 @@ func TestExpireOfADeletedToken(t *testing.T) {
 		}
 	}
 	ends := make(chan error, 2)
-	f.commits.turn.Lock() // as during a write
+	f.commits.writing.Lock() // as during a write
 	go func() { ends <- f.Delete(t.Context(), "old") }()
 	awaitPending(t, f.commits, 1)
 	go func() {
@@ -69,7 +69,7 @@ func TestExpireOfADeletedToken(t *testing.T) {
 		ends <- err
 	}()
 	awaitPending(t, f.commits, 2)
-	f.commits.turn.Unlock()
+	f.commits.writing.Unlock()
 	if err := errors.Join(<-ends, <-ends); err != nil {
 		t.Error(err)
 	}

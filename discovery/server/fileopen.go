@@ -13,24 +13,24 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// lockTimeout is how long Open waits for another process that holds the file. It is
-// enough for an overlapping restart.
+// lockTimeout is how long Open waits for another process to release the file. That is long enough
+// for a restart in which the old and the new process overlap.
 const lockTimeout = time.Second
 
-// ErrDamaged means that a store file cannot be read.
+// ErrDamaged means that the store file is corrupt and cannot be read.
 var ErrDamaged = errors.New("damaged")
 
 // ErrForeign means that the file is the database of another program.
 var ErrForeign = errors.New("not a discovery store")
 
-// Open opens the store in a file. It creates a missing file with mode 0600. It fails
-// after a second if another process holds the file, and at once if the file is damaged
-// or not a discovery store.
+// Open opens the store in a file, and creates the file with mode 0600 if it does not exist. It
+// fails after a second if another process has locked the file, and immediately if the file is
+// damaged or is not a discovery store.
 func Open(path string) (*FileStore, error) {
 	store, err := open(path)
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return nil, fmt.Errorf("open discovery store %s: another process uses it", path)
+		return nil, fmt.Errorf("open discovery store %s: another process is using it", path)
 	case isDamage(err):
 		return nil, fmt.Errorf("open discovery store: the file %s is %w: restore it from a copy (%w)", path, ErrDamaged, err)
 	case err != nil:
@@ -39,20 +39,20 @@ func Open(path string) (*FileStore, error) {
 	return store, nil
 }
 
-// isDamage reports whether a file is damaged. Then both pages that name the newest
-// transaction are missing or invalid. An empty file is new, or a power failure
+// isDamage reports whether err means that the file is damaged. bbolt returns these errors if both
+// meta pages are missing or invalid. An empty file is not damaged: it is new, or a power failure
 // interrupted its creation.
 func isDamage(err error) bool {
-	for _, word := range []error{ErrDamaged, bolterrors.ErrInvalid, bolterrors.ErrVersionMismatch, bolterrors.ErrChecksum} {
-		if errors.Is(err, word) {
+	for _, damage := range []error{ErrDamaged, bolterrors.ErrInvalid, bolterrors.ErrVersionMismatch, bolterrors.ErrChecksum} {
+		if errors.Is(err, damage) {
 			return true
 		}
 	}
 	return err != nil && strings.HasPrefix(err.Error(), "file size too small") // bbolt exports no variable for it
 }
 
-// open treats a panic, even one for a missing page, as damage. It then closes nothing,
-// because bbolt may still hold its locks. The process ends anyway.
+// open treats a panic, including a memory fault for a missing page, as damage. In that case it
+// closes nothing, because bbolt may still hold its locks, and the process is about to exit anyway.
 func open(path string) (_ *FileStore, err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -60,7 +60,7 @@ func open(path string) (_ *FileStore, err error) {
 			err = fmt.Errorf("%w: %v", ErrDamaged, broken)
 		}
 	}()
-	var file *os.File // opened by bbolt: the path may lead to another file later
+	var file *os.File // the file that bbolt opened; later the path may refer to a different one
 	openFile := func(name string, flag int, mode os.FileMode) (_ *os.File, err error) {
 		file, err = os.OpenFile(name, flag, mode)
 		return file, err
@@ -69,7 +69,7 @@ func open(path string) (_ *FileStore, err error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newCommits(db, func() error { return syncMeta(file, db.Info().PageSize) })
+	c := newCommitter(db, func() error { return syncMeta(file, db.Info().PageSize) })
 	if err := prepare(db, c, path); err != nil {
 		db.Close()
 		return nil, err
@@ -77,10 +77,10 @@ func open(path string) (_ *FileStore, err error) {
 	return &FileStore{db: db, commits: c}, nil
 }
 
-// prepare checks the file before it writes: the path may lead to the database of an
-// etcd. It syncs the directory, because bbolt only syncs the file.
-func prepare(db *bbolt.DB, c *commits, path string) error {
-	for _, check := range []func(*bbolt.Tx) error{checkOurs, checkSize, checkPages} {
+// prepare initializes the file. It checks the file before writing to it, because the path might be
+// that of an etcd database. It also syncs the directory, because bbolt syncs only the file.
+func prepare(db *bbolt.DB, c *committer, path string) error {
+	for _, check := range []func(*bbolt.Tx) error{checkIsDiscoveryStore, checkSize, checkPages} {
 		if err := db.View(check); err != nil {
 			return err
 		}
@@ -97,16 +97,15 @@ func prepare(db *bbolt.DB, c *commits, path string) error {
 	return syncDir(filepath.Dir(path))
 }
 
-func checkOurs(tx *bbolt.Tx) error {
+func checkIsDiscoveryStore(tx *bbolt.Tx) error {
 	first, _ := tx.Cursor().First()
 	if first != nil && tx.Bucket([]byte(rootBucket)) == nil {
-		return fmt.Errorf("%w: it holds bucket %q", ErrForeign, first)
+		return fmt.Errorf("%w: it contains the bucket %q", ErrForeign, first)
 	}
 	return nil
 }
 
-// checkSize checks that the file has all its pages. A read behind its end would kill
-// the process.
+// checkSize checks that the file is not truncated. Reading past its end would crash the process.
 func checkSize(tx *bbolt.Tx) error {
 	info, err := os.Stat(tx.DB().Path())
 	if err == nil && info.Size() < tx.Size() {
@@ -115,7 +114,7 @@ func checkSize(tx *bbolt.Tx) error {
 	return err
 }
 
-// checkPages reads everything. bbolt panics on an invalid page, which would end the
+// checkPages reads all data once. bbolt panics on an invalid page, which would otherwise crash the
 // service later.
 func checkPages(tx *bbolt.Tx) error {
 	root := tx.Bucket([]byte(rootBucket))
@@ -127,7 +126,7 @@ func checkPages(tx *bbolt.Tx) error {
 	})
 }
 
-// syncMeta writes and syncs both pages that name the newest transaction.
+// syncMeta rewrites and syncs bbolt's two meta pages, which identify the newest transaction.
 func syncMeta(file *os.File, pageSize int) error {
 	pages := make([]byte, 2*pageSize)
 	if _, err := file.ReadAt(pages, 0); err != nil {

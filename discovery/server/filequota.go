@@ -8,11 +8,13 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 )
 
-// creatorsBucket maps an address to what its tokens use: two numbers of 8 bytes. It is
-// computed again at each start, because an older version may have written to the file.
+// creatorsBucket maps an address to the Usage of its tokens, encoded as two 8-byte numbers. It is
+// recomputed at every start, because an older version may have written to the file without updating
+// it.
 const creatorsBucket = "discovery-v1-creators"
 
-// charge adds a change for an address, or returns ErrQuota before it changes anything.
+// charge adds change to the usage of an address. If that would exceed the quota, it returns
+// ErrQuota and changes nothing.
 func (f *FileStore) charge(tx *bbolt.Tx, by string, change Usage) error {
 	if by == "" || change == (Usage{}) {
 		return nil
@@ -43,7 +45,7 @@ func decodeUsage(b []byte) Usage {
 	return Usage{int(binary.BigEndian.Uint64(b)), int64(binary.BigEndian.Uint64(b[8:]))}
 }
 
-// recount counts the tokens of all addresses.
+// recount recomputes the usage of all addresses.
 func recount(tx *bbolt.Tx) error {
 	if err := tx.DeleteBucket([]byte(creatorsBucket)); err != nil && !errors.Is(err, bolterrors.ErrBucketNotFound) {
 		return err
@@ -64,7 +66,8 @@ func recount(tx *bbolt.Tx) error {
 	return nil
 }
 
-// usages skips unreadable tokens. Only the hosts of that token see the error.
+// usages returns the usage per address. It skips unreadable tokens, so that such a token causes
+// errors only for its own hosts.
 func usages(root *bbolt.Bucket) (map[string]Usage, error) {
 	all := map[string]Usage{}
 	err := root.ForEachBucket(func(token []byte) error {

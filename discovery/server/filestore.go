@@ -16,39 +16,39 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server/internal/wake"
 )
 
-// The file has one bucket named after the format, with one bucket for each token. The
-// sequence of a token's bucket is the token's index. Its keys are member IDs, with
-// encoded entries as values. Other keys start with an underscore, so they never collide
-// with a member ID.
+// The file has a root bucket, named after the format version, which contains one bucket per token.
+// The sequence number of a token's bucket is the token's index. In that bucket, each member ID maps
+// to an encoded entry. All other keys start with an underscore, so they cannot collide with a
+// member ID.
 const (
 	rootBucket = "discovery-v1"
 	sizeKey    = "_size"    // encoded entry: index and size of the token
-	bornKey    = "_created" // wall clock, RFC 3339, for expiry
-	byKey      = "_by"      // address that made the token
+	createdKey = "_created" // wall clock, RFC 3339, for expiry
+	byKey      = "_by"      // address that created the token
 	usedKey    = "_used"    // day of the last use
 	secretKey  = "_secret"  // hash of the admin secret
 )
 
-// FileStore is a Store in a bbolt file that one process uses.
+// FileStore is a Store in a bbolt file. Only one process can use the file at a time.
 type FileStore struct {
 	db      *bbolt.DB
-	most    int64 // in bytes, 0 = no limit
+	limit   int64 // in bytes, 0 = no limit
 	quota   Quota
-	commits *commits
+	commits *committer
 	changes wake.Tokens
 }
 
-// Bound sets the size, in bytes, at which the store accepts only founders of existing
-// tokens. 0 means no limit. Call it before other methods.
-func (f *FileStore) Bound(most int64) { f.most = most }
+// Bound sets the size limit of the store, in bytes. Once it is reached, the store accepts only the
+// initial members of existing tokens. 0 means no limit. Call Bound before any other method.
+func (f *FileStore) Bound(limit int64) { f.limit = limit }
 
-// Allot sets the quota for the tokens of one address. Call it after Bound and before
-// other methods.
-func (f *FileStore) Allot(q Quota) { f.quota = q.Of(f.most) }
+// Allot sets the quota for the tokens of one address. Call it after Bound, and before any other
+// method.
+func (f *FileStore) Allot(q Quota) { f.quota = q.Of(f.limit) }
 
-// room returns ErrNoRoom if the used pages have reached the limit.
-func (f *FileStore) room(tx *bbolt.Tx) error {
-	if f.most > 0 && f.usedBytes(tx) >= f.most {
+// checkSpace returns ErrNoRoom if the pages in use have reached the size limit.
+func (f *FileStore) checkSpace(tx *bbolt.Tx) error {
+	if f.limit > 0 && f.usedBytes(tx) >= f.limit {
 		return ErrNoRoom
 	}
 	return nil
@@ -56,13 +56,13 @@ func (f *FileStore) room(tx *bbolt.Tx) error {
 
 func (f *FileStore) usedBytes(tx *bbolt.Tx) int64 { return tx.Size() - int64(f.db.Stats().FreeAlloc) }
 
-// Close closes the file after the running transactions.
+// Close waits for running transactions, and closes the file.
 func (f *FileStore) Close() error { return f.db.Close() }
 
 // Create implements Store.
 func (f *FileStore) Create(_ context.Context, token string, n NewToken) error {
 	err := f.commits.write(func(tx *bbolt.Tx) error {
-		if err := f.room(tx); err != nil {
+		if err := f.checkSpace(tx); err != nil {
 			return err
 		}
 		if tx.Bucket([]byte(rootBucket)).Bucket([]byte(token)) != nil {
@@ -87,10 +87,10 @@ func create(tx *bbolt.Tx, token string, n NewToken) error {
 	}
 	now := time.Now()
 	for key, value := range map[string][]byte{
-		bornKey:   []byte(now.UTC().Format(time.RFC3339)),
-		byKey:     []byte(n.By),
-		secretKey: n.Secret,
-		sizeKey:   encode(index, strconv.Itoa(n.Size)),
+		createdKey: []byte(now.UTC().Format(time.RFC3339)),
+		byKey:      []byte(n.By),
+		secretKey:  n.Secret,
+		sizeKey:    encode(index, strconv.Itoa(n.Size)),
 	} {
 		if err := b.Put([]byte(key), value); err != nil {
 			return err
@@ -154,13 +154,13 @@ func (f *FileStore) register(tx *bbolt.Tx, b *bbolt.Bucket, e Entry, limit int) 
 	return e, index, touch(b, time.Now())
 }
 
-// admit returns an error if an entry may not be added, or else charges its size to the
-// creator of the token. Founders always have room.
+// admit returns an error if the entry must be rejected. Otherwise it charges the entry's size to
+// the creator of the token. Neither the size limit nor the quota applies to initial members.
 func (f *FileStore) admit(tx *bbolt.Tx, dir Directory, e Entry, limit int) error {
 	if err := dir.Admit(e.Value, limit); err != nil || !dir.Complete() {
 		return err
 	}
-	if err := f.room(tx); err != nil {
+	if err := f.checkSpace(tx); err != nil {
 		return err
 	}
 	return f.charge(tx, dir.By, Usage{Bytes: dir.Grows(e)})
@@ -258,7 +258,7 @@ func load(b *bbolt.Bucket) (Directory, error) {
 	return dir, err
 }
 
-// encode writes the index, 8 bytes big endian, before the value.
+// encode returns the index, as 8 big-endian bytes, followed by the value.
 func encode(index uint64, value string) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, index), value...)
 }

@@ -71,7 +71,7 @@ func TestOpenSaysWhoHoldsTheFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(path); err == nil || !strings.Contains(err.Error(), path+": another process uses it") {
+	if _, err := Open(path); err == nil || !strings.Contains(err.Error(), path+": another process is using it") {
 		t.Errorf("second open: %v", err)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
@@ -102,7 +102,7 @@ func TestOpenRefusesWhatIsNotADiscoveryStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		foreign: `it holds bucket "members"`, garbage: "invalid database", dir: "is a directory",
+		foreign: `it contains the bucket "members"`, garbage: "invalid database", dir: "is a directory",
 		filepath.Join(dir, "missing", "d.db"): "no such file",
 	} {
 		before, _ := os.ReadFile(path)

@@ -10,7 +10,7 @@ import (
 // Totals implements Store. It skips unreadable tokens.
 func (f *FileStore) Totals(ctx context.Context) (t Totals, err error) {
 	err = f.db.View(func(tx *bbolt.Tx) error {
-		t.Bytes, t.Limit = f.usedBytes(tx), f.most
+		t.Bytes, t.Limit = f.usedBytes(tx), f.limit
 		root := tx.Bucket([]byte(rootBucket))
 		return root.ForEachBucket(func(token []byte) error {
 			b := root.Bucket(token)
@@ -31,7 +31,7 @@ func readSize(b *bbolt.Bucket) (n int, ok bool) {
 	return n, err == nil
 }
 
-// registrations counts the keys of members.
+// registrations returns the number of registrations in a token's bucket.
 func registrations(b *bbolt.Bucket) (n int) {
 	_ = b.ForEach(func(k, _ []byte) error { // never fails
 		if k[0] != '_' {

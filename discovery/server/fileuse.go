@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The bucket for data of the service itself, and its only key.
+// The bucket for the service's own data, and the only key in it, which stores a Span.
 const (
 	serviceBucket = "discovery-v1-service"
 	aliveKey      = "alive"
@@ -33,7 +33,7 @@ func touch(b *bbolt.Bucket, at time.Time) error {
 	return b.Put([]byte(usedKey), []byte(day))
 }
 
-// lastUse returns the day of the last use, zero if unknown.
+// lastUse returns the day on which the token was last used, or the zero time if that is unknown.
 func lastUse(b *bbolt.Bucket) time.Time {
 	day, _ := time.Parse(time.DateOnly, string(b.Get([]byte(usedKey))))
 	return day
@@ -54,5 +54,5 @@ func (f *FileStore) Alive(_ context.Context, now time.Time) (since time.Time, er
 		since = span.Since
 		return b.Put([]byte(aliveKey), []byte(span.String()))
 	})
-	return since, wrap("record that the service runs", err)
+	return since, wrap("record the uptime of the service", err)
 }

@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// form has the fields of query and body. The body takes precedence.
+// form holds the fields of the query and of the body. The body takes precedence.
 type form struct{ url.Values }
 
-// boolean reads a flag. A missing or empty one is false.
+// boolean parses a boolean field. A missing or empty field is false.
 func (f form) boolean(name string) (bool, error) {
 	value := f.Get(name)
 	if value == "" {
@@ -24,8 +24,8 @@ func (f form) boolean(name string) (bool, error) {
 	return b, nil
 }
 
-// booleans checks flags that have no effect.
-func (f form) booleans(names ...string) error {
+// checkBooleans validates boolean fields that the service accepts but ignores.
+func (f form) checkBooleans(names ...string) error {
 	for _, name := range names {
 		if _, err := f.boolean(name); err != nil {
 			return err
@@ -34,8 +34,9 @@ func (f form) booleans(names ...string) error {
 	return nil
 }
 
-// unset refuses fields with features that the service does not have.
-func (f form) unset(why string, names ...string) error {
+// rejectFields returns an error if any of the fields is set. They request features that the service
+// does not have.
+func (f form) rejectFields(why string, names ...string) error {
 	for _, name := range names {
 		if f.Get(name) != "" {
 			return invalidField(fmt.Sprintf("%q: %s", name, why))
@@ -44,10 +45,10 @@ func (f form) unset(why string, names ...string) error {
 	return nil
 }
 
-// registration returns the value to register, and whether the client requires that it
-// is new.
+// registration returns the value to register, and whether the client requires that the key does not
+// exist yet.
 func (f form) registration(maxValue int) (value string, createOnly bool, err error) {
-	if err := f.unset("a registration never changes and never expires",
+	if err := f.rejectFields("a registration never changes and never expires",
 		"prevValue", "prevIndex", "ttl", "refresh", "dir"); err != nil {
 		return "", false, err
 	}
@@ -65,8 +66,8 @@ func (f form) registration(maxValue int) (value string, createOnly bool, err err
 	return value, createOnly, err
 }
 
-// checkValue accepts values that survive JSON unchanged and that etcd accepts as
-// registrations.
+// checkValue accepts a value only if JSON encoding preserves it, and etcd accepts it as a
+// registration.
 func checkValue(value string, limit int) (string, error) {
 	switch {
 	case value == "":
@@ -87,10 +88,10 @@ type query struct {
 }
 
 func (f form) query() (q query, err error) {
-	if err := f.booleans("quorum"); err != nil {
+	if err := f.checkBooleans("quorum"); err != nil {
 		return q, err
 	}
-	if err := f.unset("one event per request is served", "stream"); err != nil {
+	if err := f.rejectFields("the service sends only one event per request", "stream"); err != nil {
 		return q, err
 	}
 	for name, flag := range map[string]*bool{"wait": &q.wait, "recursive": &q.recursive, "sorted": &q.sorted} {

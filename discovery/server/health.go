@@ -12,30 +12,30 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/registry"
 )
 
-// noSpaceTime is how long a write that failed for lack of space is remembered. Without
-// writes, there is no other way to know.
+// noSpaceTime is how long the service reports itself unhealthy after a write has failed for lack of
+// space. It needs a timeout because only another write can show that there is space again.
 const noSpaceTime = time.Minute
 
-// fullTime is the time between two reports of a full store. Refused clients keep
-// trying.
-const fullTime = time.Minute
+// fullReportInterval is the minimum time between two reports that the store is full. Rejected
+// clients keep retrying, and would otherwise flood the log.
+const fullReportInterval = time.Minute
 
-// healthTime is how long the result of a read is reused.
-const healthTime = time.Second
+// healthCacheTime is how long the result of a health check's read is reused.
+const healthCacheTime = time.Second
 
-// health is what is known about the store.
+// health tracks whether the store can be read and written.
 type health struct {
-	mu      sync.Mutex
-	noSpace time.Time // time of the last write, if that failed for lack of space
-	full    time.Time // time of the last report of a full store
+	mu             sync.Mutex
+	noSpace        time.Time // time of the last write, if that failed for lack of space
+	fullReportedAt time.Time // time of the last report of a full store
 
 	reading sync.Mutex
 	checked time.Time
-	unread  error
+	readErr error
 }
 
-// wrote remembers how a write ended, and returns its error.
-func (h *health) wrote(err error) error {
+// recordWrite records the result of a write, and returns err unchanged.
+func (h *health) recordWrite(err error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
@@ -47,24 +47,25 @@ func (h *health) wrote(err error) error {
 	return err
 }
 
-// tellsFull reports whether it is time for another report of a full store.
-func (h *health) tellsFull() bool {
+// allowFullReport reports whether it is time to report a full store again, and if so, restarts the
+// interval.
+func (h *health) allowFullReport() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if time.Since(h.full) < fullTime {
+	if time.Since(h.fullReportedAt) < fullReportInterval {
 		return false
 	}
-	h.full = time.Now()
+	h.fullReportedAt = time.Now()
 	return true
 }
 
-// wrote remembers how a write ended, and returns its error. It reports a full store,
-// because the operator must act, not the client.
-func (s *Server) wrote(err error) error {
-	if errors.Is(err, ErrNoRoom) && s.health.tellsFull() {
+// recordWrite records the result of a write, and returns err unchanged. It also reports a full
+// store, because only the operator can fix that.
+func (s *Server) recordWrite(err error) error {
+	if errors.Is(err, ErrNoRoom) && s.health.allowFullReport() {
 		s.options.Report(err)
 	}
-	return s.health.wrote(err)
+	return s.health.recordWrite(err)
 }
 
 func (h *health) space() error {
@@ -76,7 +77,8 @@ func (h *health) space() error {
 	return nil
 }
 
-// checkHealth answers whether the store can be read and, as far as known, written.
+// checkHealth serves /health. The service is healthy if the store can be read, and no recent write
+// has failed for lack of space.
 func (s *Server) checkHealth(w http.ResponseWriter, r *http.Request) error {
 	err := s.health.space()
 	if err == nil {
@@ -89,19 +91,19 @@ func (s *Server) checkHealth(w http.ResponseWriter, r *http.Request) error {
 	return writeText(w, "OK")
 }
 
-// read returns the result of the last read, if that is less than healthTime ago. These
-// requests have no rate limit.
+// read runs check, or returns its previous result if that is less than healthCacheTime old. The
+// cache protects the store, because health checks are not rate-limited.
 func (h *health) read(check func() error) error {
 	h.reading.Lock()
 	defer h.reading.Unlock()
-	if time.Since(h.checked) > healthTime {
-		h.unread = check()
+	if time.Since(h.checked) > healthCacheTime {
+		h.readErr = check()
 		h.checked = time.Now()
 	}
-	return h.unread
+	return h.readErr
 }
 
-// readStore reads a token that does not exist.
+// readStore tests the store by reading a token that does not exist.
 func (s *Server) readStore(ctx context.Context) error {
 	_, err := s.store.Load(ctx, strings.Repeat("0", registry.TokenLen))
 	if err == nil || errors.Is(err, ErrUnknownToken) {

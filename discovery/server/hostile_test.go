@@ -21,8 +21,8 @@ import (
 )
 
 // shortTimes makes the timeouts short, so that a slow client soon exceeds them.
-func shortTimes() times {
-	return times{header: 300 * time.Millisecond, read: 600 * time.Millisecond, write: time.Second, idle: time.Minute}
+func shortTimes() timeouts {
+	return timeouts{header: 300 * time.Millisecond, read: 600 * time.Millisecond, write: time.Second, idle: time.Minute}
 }
 
 // dial connects to the service and sends the start of a request.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// read serves GET of a token, its size and its members.
+// read serves a GET of a token, of its size, or of one of its members.
 func (s *Server) read(w http.ResponseWriter, r *http.Request, t target, f form) error {
 	q, err := f.query()
 	if err != nil {
@@ -21,7 +21,7 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, t target, f form) 
 	if err != nil {
 		return storeError(err, t, 0)
 	}
-	s.used(t.token, dir)
+	s.recordUse(t.token, dir)
 	n, ok := dir.node(t, q.sorted)
 	if !ok {
 		return keyNotFound(t.key(), dir.Index)
@@ -29,8 +29,8 @@ func (s *Server) read(w http.ResponseWriter, r *http.Request, t target, f form) 
 	return s.writeEvent(w, r, http.StatusOK, dir.Index, event{Action: "get", Node: n})
 }
 
-// node returns the target of a read. As in etcd, a directory does not list keys with a
-// leading underscore, so recursive has no effect.
+// node returns the node that a read asks for. As in etcd, a directory listing omits keys with a
+// leading underscore, so the option recursive has no effect.
 func (d Directory) node(t target, sorted bool) (*node, bool) {
 	switch t.kind {
 	case kindSize:
@@ -50,14 +50,15 @@ func (d Directory) node(t target, sorted bool) (*node, bool) {
 	return n, true
 }
 
-// register serves PUT of a member.
+// register serves a PUT of a member.
 func (s *Server) register(w http.ResponseWriter, r *http.Request, t target, f form) error {
 	value, createOnly, err := f.registration(s.options.MaxValue)
 	if err != nil {
 		return err
 	}
 	e, index, err := s.store.Register(r.Context(), t.token, t.member, value, s.options.MaxEntries)
-	if s.wrote(err) == nil {
+	err = s.recordWrite(err)
+	if err == nil {
 		return s.writeEvent(w, r, http.StatusCreated, index, event{Action: "create", Node: e.node(t.token)})
 	}
 	if errors.Is(err, ErrExists) && !createOnly && e.Value == value {
@@ -67,19 +68,20 @@ func (s *Server) register(w http.ResponseWriter, r *http.Request, t target, f fo
 	return storeError(err, t, index)
 }
 
-// remove serves DELETE of a member.
+// remove serves a DELETE of a member.
 func (s *Server) remove(w http.ResponseWriter, r *http.Request, t target, f form) error {
-	if err := f.booleans("dir", "recursive"); err != nil {
+	if err := f.checkBooleans("dir", "recursive"); err != nil {
 		return err
 	}
-	if err := f.unset("a registration never changes", "prevValue", "prevIndex"); err != nil {
+	if err := f.rejectFields("a registration never changes", "prevValue", "prevIndex"); err != nil {
 		return err
 	}
-	if err := s.spend(w, r, 1); err != nil {
+	if err := s.limitRemovals(w, r, 1); err != nil {
 		return err
 	}
 	e, index, err := s.store.Remove(r.Context(), t.token, t.member)
-	if s.wrote(err) != nil {
+	err = s.recordWrite(err)
+	if err != nil {
 		return storeError(err, t, index)
 	}
 	gone := &node{Key: t.key(), CreatedIndex: e.Index, ModifiedIndex: index}

@@ -22,7 +22,7 @@ func TestWaiters(t *testing.T) {
 	addr := netip.MustParsePrefix("10.0.0.1/32")
 	enter := func(token string, want bool) func() {
 		t.Helper()
-		leave, ok := w.enter(token, addr, most{3, 2, 9})
+		leave, ok := w.enter(token, addr, waiterLimits{3, 2, 9})
 		if ok != want {
 			t.Fatalf("%s: entered %v, want %v", token, ok, want)
 		}
@@ -41,7 +41,7 @@ func TestWaiters(t *testing.T) {
 // TestWaitersOfAddress: one address cannot use up all long polls.
 func TestWaitersOfAddress(t *testing.T) {
 	var w waiters
-	bounds := most{10, 10, 2}
+	bounds := waiterLimits{10, 10, 2}
 	one, other := netip.MustParsePrefix("10.0.0.1/32"), netip.MustParsePrefix("10.0.0.2/32")
 	leave, _ := w.enter("a", one, bounds)
 	if _, ok := w.enter("b", one, bounds); !ok {
@@ -150,7 +150,7 @@ func TestNoRoomIsTold(t *testing.T) {
 			t.Errorf("/new: %d %s", re.status, re.body)
 		}
 	}
-	s.srv.health.full = time.Now().Add(-fullTime)
+	s.srv.health.fullReportedAt = time.Now().Add(-fullReportInterval)
 	for range 10 {
 		if re := s.do("PUT", token+"/2", url.Values{"value": {"b=http://h:2"}}); re.status != 507 {
 			t.Errorf("a late one: %d %s", re.status, re.body)
@@ -191,7 +191,7 @@ func TestAnswersUnderWay(t *testing.T) {
 	}
 	s.put(small+"/1", "a=http://a:1")
 	size := len(s.do("GET", token, nil).body)
-	s.srv.answers = &answers{most: 2 * size, mostOfAddr: size}
+	s.srv.responses = &responseBudget{limit: 2 * size, limitPerAddr: size}
 	get := func(w http.ResponseWriter, path, from string) {
 		r := httptest.NewRequest(http.MethodGet, "http://disco"+path, nil)
 		r.RemoteAddr = from + ":1"

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// metrics are shown at /metrics. Clients cannot choose the value of a label.
+// metrics are served at /metrics. No label takes an arbitrary value from a client.
 type metrics struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
@@ -22,21 +22,21 @@ func newMetrics(s *Server) metrics {
 	r := prometheus.NewRegistry()
 	m := metrics{requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "elastic_etcd_discovery_requests_total",
-		Help: "Requests answered, by what they were about, the method and the status code.",
+		Help: "Requests answered, by kind of path, method and status code.",
 	}, []string{"what", "method", "code"}), seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "elastic_etcd_discovery_request_seconds",
-		Help:    "Time that requests took, without long polls.",
-		Buckets: prometheus.ExponentialBuckets(0.0005, 4, 8), // to 8 s
+		Help:    "Duration of requests, excluding long polls.",
+		Buckets: prometheus.ExponentialBuckets(0.0005, 4, 8), // up to 8 s
 	}, []string{"what"}), expired: prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "elastic_etcd_discovery_expired_tokens_total",
 		Help: "Expired tokens that this instance deleted.",
 	})}
 	r.MustRegister(m.requests, m.seconds, m.expired, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		gauge("waiting_clients", "Long polls under way.", nil, s.waiters.count),
+		gauge("waiting_clients", "Number of open long polls.", nil, s.waiters.count),
 		fixed("build_info", "The version of the service. The value is 1.", prometheus.Labels{"version": s.options.Version, "goversion": runtime.Version()}, 1),
 		fixed("expire_seconds", expireHelp, prometheus.Labels{"tokens": "incomplete"}, s.options.Ages.Open.Seconds()),
 		fixed("expire_seconds", expireHelp, prometheus.Labels{"tokens": "complete"}, s.options.Ages.Idle.Seconds()),
-		storeCollector{s.totalsNow})
+		storeCollector{s.cachedTotals})
 	m.handler = promhttp.HandlerFor(r, promhttp.HandlerOpts{})
 	return m
 }
@@ -58,10 +58,11 @@ func (m metrics) count(s Served) {
 	}
 }
 
-// Expired adds to the number of deleted tokens in the metrics, see ExpireEvery.
+// Expired adds n to the metric of expired tokens. Call it from the callback of ExpireEvery.
 func (s *Server) Expired(n int) { s.metrics.expired.Add(float64(n)) }
 
-// knownMethod limits the number of labels, because clients can send any method.
+// knownMethod maps unusual methods to "other". Clients can send any method, so the number of label
+// values would otherwise be unlimited.
 func knownMethod(method string) string {
 	switch method {
 	case http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPost, http.MethodDelete:
@@ -70,14 +71,14 @@ func knownMethod(method string) string {
 	return "other"
 }
 
-// recorder remembers the status code of an answer, and whether it was a long poll.
+// recorder records the status code of a response, and whether the request was a long poll.
 type recorder struct {
 	http.ResponseWriter
 	code   int
 	polled bool
 }
 
-// WriteHeader remembers the first code.
+// WriteHeader records the first status code that is written.
 func (r *recorder) WriteHeader(code int) {
 	if r.code == 0 {
 		r.code = code

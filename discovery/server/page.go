@@ -15,15 +15,16 @@ import (
 //go:embed page.html page.css
 var pageFiles embed.FS
 
-// pages renders answers for browsers.
+// pages renders the HTML pages for browsers.
 type pages struct {
 	templates *template.Template
 	style     template.CSS
 	policy    string // Content-Security-Policy
 }
 
-// newPages allows a page nothing but its own style and an empty icon. So a registered
-// text that a browser reads as markup could neither run nor load anything.
+// newPages loads the templates. The content security policy allows only the page's own style sheet
+// and an empty icon. Even if a browser interpreted a registration as markup, it could therefore
+// neither run a script nor load anything.
 func newPages() pages {
 	style, _ := pageFiles.ReadFile("page.css") // embedded
 	sum := sha256.Sum256(style)
@@ -36,35 +37,37 @@ func newPages() pages {
 	}
 }
 
-// isBrowser reports whether a request gets a page instead of the protocol. Browsers ask
-// for text/html first. Clients of etcd do not name it. A query belongs to the protocol.
+// isBrowser reports whether a request gets an HTML page instead of a protocol response. Browsers
+// list text/html first in Accept, whereas etcd's clients do not list it at all. A request with a
+// query string is always a protocol request.
 func isBrowser(r *http.Request, t target) bool {
 	first, _, _ := strings.Cut(r.Header.Get("Accept"), ",")
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
-	return reads && (t.kind == 0 || t.kind == kindDir) && r.URL.RawQuery == "" && strings.TrimSpace(first) == "text/html"
+	hasPage := t.kind == 0 || t.kind == kindDir
+	return reads && hasPage && r.URL.RawQuery == "" && strings.TrimSpace(first) == "text/html"
 }
 
-// page is an answer for a browser. The template has the name of its kind.
+// page holds the data for one HTML page. kind is the name of its template.
 type page struct {
 	kind   string
 	status int
 	Title  string
-	Text   string // of a note
-	Secret bool   // new tokens need one
+	Text   string // the message of an error page
+	Secret bool   // creating a token requires a secret
 
-	places
+	tokenView
 
 	// set by render
 	Base  string
 	Style template.CSS
 }
 
-// note returns a page with one sentence.
-func note(status int, title, text string) *page {
-	return &page{kind: "note", status: status, Title: title, Text: text}
+// errorPage returns a page that consists of a title and one sentence.
+func errorPage(status int, title, text string) *page {
+	return &page{kind: "error", status: status, Title: title, Text: text}
 }
 
-// browse answers a browser.
+// browse serves a request from a browser.
 func (s *Server) browse(w http.ResponseWriter, r *http.Request, t target) {
 	base, err := s.baseURL(r)
 	if err != nil {
@@ -73,7 +76,7 @@ func (s *Server) browse(w http.ResponseWriter, r *http.Request, t target) {
 	}
 	p := s.page(r, t, base)
 	text := s.render(p, base)
-	end, ok := s.answers.begin(network(r.RemoteAddr), len(text))
+	end, ok := s.responses.begin(network(r.RemoteAddr), len(text))
 	if !ok {
 		p = busy()
 		text, end = s.render(p, base), func() {}
@@ -82,7 +85,7 @@ func (s *Server) browse(w http.ResponseWriter, r *http.Request, t target) {
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", s.pages.policy)
-	h.Set("Referrer-Policy", "no-referrer") // the URL has the token
+	h.Set("Referrer-Policy", "no-referrer") // the URL contains the token
 	w.WriteHeader(p.status)
 	_, _ = w.Write(text) // fails if the client is gone
 }
@@ -97,7 +100,7 @@ func (s *Server) render(p *page, base string) []byte {
 }
 
 func busy() *page {
-	return note(http.StatusServiceUnavailable, "Too many requests", "Load the page again in a moment.")
+	return errorPage(http.StatusServiceUnavailable, "Too many requests", "Load the page again in a moment.")
 }
 
 func (s *Server) page(r *http.Request, t target, base string) *page {
@@ -107,16 +110,17 @@ func (s *Server) page(r *http.Request, t target, base string) *page {
 	case t.kind == kindDir:
 		return s.tokenPage(r, t.token, base)
 	case r.URL.EscapedPath() == "/":
-		return &page{kind: "about", status: http.StatusOK, Title: "Found an etcd cluster", Secret: s.options.MayCreate != nil}
+		return &page{kind: "about", status: http.StatusOK, Title: "Bootstrap an etcd cluster", Secret: s.options.MayCreate != nil}
 	}
 	return noToken()
 }
 
 func noToken() *page {
-	return note(http.StatusNotFound, "No such token", "The URL is incomplete, or its token expired or was deleted.")
+	return errorPage(http.StatusNotFound, "No such token", "The URL is incomplete, or its token expired or was deleted.")
 }
 
-// tokenPage reads a token. It does not count as a use, because no host asks.
+// tokenPage returns the page for a token. Viewing it does not count as a use of the token, because
+// the request does not come from a host.
 func (s *Server) tokenPage(r *http.Request, token, base string) *page {
 	dir, err := s.store.Load(r.Context(), token)
 	if errors.Is(err, ErrUnknownToken) {
@@ -124,7 +128,7 @@ func (s *Server) tokenPage(r *http.Request, token, base string) *page {
 	}
 	if err != nil {
 		s.options.Report(err)
-		return note(http.StatusInternalServerError, "The store failed", "The log of the service has the reason.")
+		return errorPage(http.StatusInternalServerError, "The store failed", "See the log of the service for the reason.")
 	}
 	return dir.page(base + "/" + token)
 }

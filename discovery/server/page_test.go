@@ -73,13 +73,13 @@ func TestPages(t *testing.T) {
 		}
 	}
 	wants("/", 200, "elastic-etcd discovery new --server "+s.http.URL+" --size 3", "curl ")
-	wants(token, 200, "<h1>1 of 2 founders registered", "<bdi>a</bdi>", "http://a:1", "http://b:1", "awaited", s.http.URL+token, `http-equiv="refresh"`)
+	wants(token, 200, "<h1>1 of 2 initial members registered", "<bdi>a</bdi>", "http://a:1", "http://b:1", "not registered yet", s.http.URL+token, `http-equiv="refresh"`)
 	s.put(token+"/2", "c=http://c:1")
 	s.put(token+"/3", "d=http://d:1")
-	wants(token+"/", 200, "<h1>2 of 2 founders registered", "Registered later: 1", "<bdi>d</bdi>")
+	wants(token+"/", 200, "<h1>2 of 2 initial members registered", "Registered later: 1", "<bdi>d</bdi>")
 	wants("/"+strings.Repeat("0", registry.TokenLen), 404, "No such token")
 	wants(token[:9], 404, "No such token")
-	if body := s.ask("GET", token, firefox).body; strings.Contains(body, "awaited") || strings.Contains(body, "refresh") {
+	if body := s.ask("GET", token, firefox).body; strings.Contains(body, "not registered yet") || strings.Contains(body, "refresh") {
 		t.Errorf("complete: %s", body)
 	}
 	if re := s.ask("HEAD", token, firefox); re.status != 200 || re.body != "" {
@@ -159,7 +159,7 @@ func TestPagesAreBounded(t *testing.T) {
 	if !strings.Contains(re.body, "2 more are not shown") || len(re.body) > 100<<10 {
 		t.Errorf("%d bytes: %s", len(re.body), re.body[len(re.body)-500:])
 	}
-	s.srv.answers.most = len(re.body) - 1
+	s.srv.responses.limit = len(re.body) - 1
 	if re := s.ask("GET", token, firefox); re.status != 503 || !strings.Contains(re.body, "Too many requests") {
 		t.Errorf("beyond the limit: %d %.300s", re.status, re.body)
 	}

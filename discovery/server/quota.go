@@ -5,17 +5,18 @@ import (
 	"slices"
 )
 
-// Quota limits the tokens of one address, so that no address can fill the store for
-// all.
+// Quota limits the tokens that one address has created, so that a single client cannot fill the
+// store.
 type Quota struct {
 	Tokens int   // number of tokens; 0 = no limit
 	Bytes  int64 // sum of their Directory.Charge; 0 = no limit, see Eighth
 }
 
-// Eighth sets Quota.Bytes to an eighth of the store's limit.
+// Eighth is a special value for Quota.Bytes that stands for an eighth of the store's size limit.
 const Eighth = -1
 
-// Of resolves Eighth for a store with this limit in bytes; 0 = no limit.
+// Of returns the quota with Eighth resolved, for a store whose size limit is limit bytes (0 for no
+// limit).
 func (q Quota) Of(limit int64) Quota {
 	if q.Bytes < 0 {
 		q.Bytes = limit / 8
@@ -23,62 +24,64 @@ func (q Quota) Of(limit int64) Quota {
 	return q
 }
 
-// Usage is what the tokens of one address use.
+// Usage is the part of its quota that one address has used.
 type Usage struct {
 	Tokens int
 	Bytes  int64
 }
 
-// Plus adds a change. The sum is never negative.
+// Plus returns the sum of u and change. No field of the result is negative.
 func (u Usage) Plus(change Usage) Usage {
 	return Usage{max(0, u.Tokens+change.Tokens), max(0, u.Bytes+change.Bytes)}
 }
 
-// Admits reports whether the quota allows a change. It always allows a change that uses
-// no more than before.
+// Admits reports whether the quota allows a change to the usage now. A change that does not
+// increase the usage is always allowed.
 func (q Quota) Admits(now, change Usage) bool {
 	next := now.Plus(change)
-	tooMany := q.Tokens > 0 && change.Tokens > 0 && next.Tokens > q.Tokens
-	tooMuch := q.Bytes > 0 && change.Bytes > 0 && next.Bytes > q.Bytes
-	return !tooMany && !tooMuch
+	tooManyTokens := q.Tokens > 0 && change.Tokens > 0 && next.Tokens > q.Tokens
+	tooManyBytes := q.Bytes > 0 && change.Bytes > 0 && next.Bytes > q.Bytes
+	return !tooManyTokens && !tooManyBytes
 }
 
-// Upper bounds for the size of a token in the store. Pages of a B+ tree may be half
-// empty, so values count twice.
+// Upper bounds for the space that a token occupies in the store. The pages of a B+ tree may be half
+// empty, so values are counted twice.
 const (
-	tokenBytes   = 4 << 10 // a page for the token itself
-	entryBytes   = 64      // key and index of an entry
-	founderBytes = 2 * (maxValue + entryBytes)
-	lateStep     = 4 << 10 // later entries count in steps
+	tokenBytes         = 4 << 10 // a page for the token itself
+	entryBytes         = 64      // key and index of an entry
+	initialMemberBytes = 2 * (maxValue + entryBytes)
+	lateStep           = 4 << 10 // registrations after the initial members are charged in steps of this size
 )
 
-// Charge returns the number of bytes that a token counts against the quota. Founders'
-// places count from the beginning, so founders always have room.
+// Charge returns the number of bytes that a token counts against the quota. The slots of the
+// initial members are charged when the token is created, so the quota never rejects an initial
+// member.
 func (d Directory) Charge() int64 {
 	late := 0
 	for _, e := range d.Entries[min(d.Size, len(d.Entries)):] {
 		late += len(e.Value) + entryBytes
 	}
 	steps := late/lateStep + 1
-	return int64(tokenBytes + d.Size*founderBytes + 2*steps*lateStep)
+	return int64(tokenBytes + d.Size*initialMemberBytes + 2*steps*lateStep)
 }
 
-// Grows returns by how much another entry increases the charge.
+// Grows returns the amount by which adding e would increase the token's charge.
 func (d Directory) Grows(e Entry) int64 {
 	more := d
 	more.Entries = append(slices.Clip(d.Entries), e)
 	return more.Charge() - d.Charge()
 }
 
-// Shrinks returns the change of the charge, zero or negative, if an entry is removed.
+// Shrinks returns the amount, zero or negative, by which removing e would change the token's
+// charge.
 func (d Directory) Shrinks(e Entry) int64 {
 	less := d
 	less.Entries = slices.DeleteFunc(slices.Clone(d.Entries), func(other Entry) bool { return other == e })
 	return less.Charge() - d.Charge()
 }
 
-// creator returns the address of a client for the quota. All clients without an
-// address, as at a local socket, count as one.
+// creator returns the address whose quota applies to a client. All clients without an IP address,
+// such as those on a Unix socket, share one quota.
 func creator(remote string) string {
 	if of := network(remote); of != (netip.Prefix{}) {
 		return of.String()

@@ -9,44 +9,47 @@ import (
 )
 
 const (
-	// burstSeconds is how many seconds of requests an address may send at once. Hosts
-	// boot at the same time, and after a power failure often behind one address.
+	// burstSeconds is how many seconds' worth of requests an address is allowed to send in one
+	// burst. Many hosts boot simultaneously, for example after a power failure, and often share one
+	// address.
 	burstSeconds = 10
 
-	// maxAddresses bounds the number of buckets, twice. A single client may have many
-	// addresses.
+	// maxAddresses limits the number of buckets in each of the two generations, because a single
+	// client may have many addresses.
 	maxAddresses = 10000
 )
 
-// rates has a token bucket for each remote address. It deletes buckets after the time
-// that they need to fill: a new bucket is full, too.
+// rates is a rate limiter with one token bucket per remote address. It keeps the buckets in two
+// generations, and discards one that has been unused for long enough to be full again, because a
+// new bucket is full too.
 type rates struct {
-	limit rate.Limit
-	burst int
-	fills time.Duration // time to fill an empty bucket
+	limit    rate.Limit
+	burst    int
+	fillTime time.Duration // time to fill an empty bucket
 
 	mu           sync.Mutex
 	fresh, older map[netip.Prefix]*rate.Limiter
-	turn         time.Time // time at which fresh becomes older
+	rotateAt     time.Time // time at which fresh becomes older
 }
 
-// newRates returns buckets for requests per second; 0 = no limit.
+// newRates returns a limiter for perSecond requests per second, with the default burst. 0 means no
+// limit.
 func newRates(perSecond float64) *rates {
 	return newBuckets(perSecond, max(1, int(burstSeconds*perSecond)))
 }
 
-// newBuckets returns buckets with this burst.
+// newBuckets is like newRates, but with the given burst.
 func newBuckets(perSecond float64, burst int) *rates {
 	if perSecond <= 0 {
 		return &rates{}
 	}
-	return &rates{limit: rate.Limit(perSecond), burst: burst, fills: time.Duration(float64(burst) / perSecond * float64(time.Second))}
+	return &rates{limit: rate.Limit(perSecond), burst: burst, fillTime: time.Duration(float64(burst) / perSecond * float64(time.Second))}
 }
 
-// allow takes one from the bucket of an address.
+// allow is take for a single request.
 func (r *rates) allow(remote string, now time.Time) bool { return r.take(remote, now, 1) }
 
-// take takes n from the bucket of an address, if it has enough.
+// take removes n from the bucket of an address, and reports whether the bucket had enough.
 func (r *rates) take(remote string, now time.Time, n int) bool {
 	if r.limit <= 0 {
 		return true
@@ -57,9 +60,9 @@ func (r *rates) take(remote string, now time.Time, n int) bool {
 }
 
 func (r *rates) bucket(of netip.Prefix, now time.Time) *rate.Limiter {
-	if now.After(r.turn) || len(r.fresh) >= maxAddresses {
+	if now.After(r.rotateAt) || len(r.fresh) >= maxAddresses {
 		r.fresh, r.older = map[netip.Prefix]*rate.Limiter{}, r.fresh
-		r.turn = now.Add(r.fills)
+		r.rotateAt = now.Add(r.fillTime)
 	}
 	b := r.fresh[of]
 	if b == nil {
@@ -72,9 +75,9 @@ func (r *rates) bucket(of netip.Prefix, now time.Time) *rate.Limiter {
 	return b
 }
 
-// network returns the key of a bucket: an IPv4 address, or the /64 network of an IPv6
-// address, which a single host may own. All other addresses, such as the path of a
-// socket, share one.
+// network returns the key under which a remote address is limited: an IPv4 address, or the /64
+// network of an IPv6 address, since a single host may own a whole /64. All other addresses, such as
+// the path of a socket, share one key.
 func network(remote string) netip.Prefix {
 	at, err := netip.ParseAddrPort(remote)
 	if err != nil {

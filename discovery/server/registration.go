@@ -13,26 +13,26 @@ import (
 	"unicode"
 )
 
-// checkRegistration accepts only what every host of the token can read:
-// name=url[,name=url], with one name and different URLs. In a founder's place, any
-// other value would make the token unusable: every etcd and elastic-etcd would fail on
-// it (types.NewURLsMap, types.NewURLs, joiner.PeerURLs).
+// checkRegistration accepts only a value that every host of the token can parse:
+// name=url[,name=url], with a single name and distinct URLs. In the slot of an initial member, any
+// other value would make the token unusable, because every etcd and elastic-etcd would fail on it
+// (types.NewURLsMap, types.NewURLs, joiner.PeerURLs).
 func checkRegistration(value string) error {
 	list := pairs(value)
 	if len(list) == 0 || len(list) != 1+strings.Count(value, ",") {
-		return badRegistration("want name=url[,name=url]")
+		return badRegistration("expected name=url[,name=url]")
 	}
 	if err := checkName(list[0].name); err != nil {
 		return badRegistration(err.Error())
 	}
 	for i, p := range list {
 		if p.name != list[0].name {
-			return badRegistration("want one name")
+			return badRegistration("expected one name")
 		}
 		if err := checkPeerURL(p.url); err != nil {
 			return badRegistration(fmt.Sprintf("peer URL %.80q: %v", p.url, err))
 		}
-		if slices.ContainsFunc(list[:i], func(other pair) bool { return same(other.url, p.url) }) {
+		if slices.ContainsFunc(list[:i], func(other pair) bool { return sameURL(other.url, p.url) }) {
 			return badRegistration(fmt.Sprintf("peer URL %.80q appears twice", p.url))
 		}
 	}
@@ -43,17 +43,17 @@ func badRegistration(cause string) error {
 	return &protocolError{status: http.StatusBadRequest, code: codeInvalidForm, cause: "value: " + cause}
 }
 
-// checkName refuses spaces around a name. etcd treats them as part of the name, but
-// people would not see the difference.
+// checkName validates a member name. It rejects surrounding spaces, which etcd treats as part of
+// the name although people cannot see them.
 func checkName(name string) error {
-	const most = 255
+	const maxLen = 255
 	switch {
-	case name == "" || len(name) > most:
-		return fmt.Errorf("want a name of 1 to %d bytes", most)
+	case name == "" || len(name) > maxLen:
+		return fmt.Errorf("expected a name of 1 to %d bytes", maxLen)
 	case strings.TrimSpace(name) != name:
-		return errors.New("want a name without spaces around it")
+		return errors.New("expected a name without spaces around it")
 	case strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return errors.New("want a printable name")
+		return errors.New("expected a printable name")
 	}
 	return nil
 }
@@ -64,32 +64,36 @@ func checkPeerURL(s string) error {
 		return errors.New("it cannot be parsed")
 	}
 	if u.Scheme != "http" && u.Scheme != "https" {
-		return errors.New("want http or https")
+		return errors.New("expected http or https")
 	}
 	host, port, err := net.SplitHostPort(u.Host)
 	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 {
-		return errors.New("want scheme://host:port")
+		return errors.New("expected scheme://host:port")
 	}
 	if !isHostName(host) && !isIP(host) {
-		return errors.New("want a host name or an IP address")
+		return errors.New("expected a host name or an IP address")
 	}
 	if u.User != nil || u.Path != "" || u.RawQuery != "" || strings.ContainsAny(s, "?#") {
-		return errors.New("want scheme://host:port and nothing else")
+		return errors.New("expected scheme://host:port and nothing else")
 	}
 	return nil
 }
 
-// isIP accepts a zone only if it can be the name of an interface.
+// isIP reports whether host is an IP address. It accepts an IPv6 zone only if that could be the
+// name of an interface.
 func isIP(host string) bool {
 	addr, err := netip.ParseAddr(host)
-	return err == nil && (addr.Zone() == "" || isHostName(addr.Zone()))
+	if err != nil {
+		return false
+	}
+	return addr.Zone() == "" || isHostName(addr.Zone())
 }
 
 // pair is one name=url of a registration.
 type pair struct{ name, url string }
 
-// pairs reads a registration as etcd does: it trims URLs, but not names. It skips
-// invalid parts.
+// pairs parses a registration as etcd does, trimming white space around URLs but not around names.
+// It skips invalid parts.
 func pairs(value string) []pair {
 	var list []pair
 	for p := range strings.SplitSeq(value, ",") {
@@ -100,12 +104,12 @@ func pairs(value string) []pair {
 	return list
 }
 
-// same reports whether two peer URLs differ only in spelling.
-func same(a, b string) bool { return strings.EqualFold(plain(a), plain(b)) }
+// sameURL reports whether two peer URLs differ at most in spelling.
+func sameURL(a, b string) bool { return strings.EqualFold(normalizeURL(a), normalizeURL(b)) }
 
-// plain returns the normal form of a URL: one spelling for an address, no final dot, no
-// leading zeros in the port.
-func plain(s string) string {
+// normalizeURL returns a URL with its IP address in canonical form, no trailing dot in the host
+// name, and no leading zeros in the port.
+func normalizeURL(s string) string {
 	u, err := url.Parse(s)
 	if err != nil {
 		return s

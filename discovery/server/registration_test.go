@@ -116,7 +116,7 @@ func TestOneNameIsRegisteredOnce(t *testing.T) {
 			member := string("123456789abcdef"[id])
 			all.Go(func() {
 				re := s.do("PUT", token+"/"+member+"?prevExist=false", url.Values{"value": {value(member)}})
-				if re.status != 201 && (re.status != 412 || re.errorCode() != 105 || !strings.Contains(re.body, "a founder has this name or peer URL already")) {
+				if re.status != 201 && (re.status != 412 || re.errorCode() != 105 || !strings.Contains(re.body, "an initial member already has this name or peer URL")) {
 					t.Errorf("%s: %d %s", name, re.status, re.body)
 				}
 				codes <- re.status

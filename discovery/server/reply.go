@@ -23,8 +23,8 @@ const (
 	codeInternal      = 300
 )
 
-// message returns etcd's text for a code. That of 107 differs, because etcd's text is
-// about the root directory.
+// message returns etcd's text for an error code. The text for 107 differs from etcd's, which refers
+// to the root directory.
 func message(code int) string {
 	switch code {
 	case codeKeyNotFound:
@@ -68,13 +68,13 @@ func invalidField(cause string) error {
 	return &protocolError{status: http.StatusBadRequest, code: codeInvalidField, cause: cause}
 }
 
-// unavailable is a temporary error: etcd's clients wait and try again.
+// unavailable returns a temporary error, on which etcd's clients wait and retry.
 func unavailable(cause string) error {
 	return &protocolError{status: http.StatusServiceUnavailable, code: codeInternal, cause: cause}
 }
 
-// storeError turns an error of a Store into a v2 error. Failures of the service stay as
-// they are and become a 500: etcd's clients retry after that, but not after a 4xx.
+// storeError converts a refusal by the Store to a v2 error. It returns failures of the service
+// unchanged, so that they become a 500: etcd's clients retry after a 500, but not after a 4xx.
 func storeError(err error, t target, index uint64) error {
 	switch {
 	case errors.Is(err, ErrUnknownToken), errors.Is(err, ErrUnknownMember):
@@ -90,13 +90,13 @@ func storeError(err error, t target, index uint64) error {
 	case errors.Is(err, ErrFull):
 		return &protocolError{http.StatusForbidden, codeTooMany, t.key(), index}
 	case errors.Is(err, ErrFounder):
-		return &protocolError{http.StatusForbidden, codeReadOnly, t.key() + ": a founder's place is never freed", index}
+		return &protocolError{http.StatusForbidden, codeReadOnly, t.key() + ": the slot of an initial member is never freed", index}
 	}
 	return err
 }
 
-// writeError answers with a v2 error. If the error is a failure of the service, it is
-// reported, and the client gets no details.
+// writeError responds with a v2 error. If err is a failure of the service, it is passed to
+// Options.Report, and the client gets no details.
 func (s *Server) writeError(w http.ResponseWriter, err error) {
 	var e *protocolError
 	if !errors.As(err, &e) {
@@ -114,7 +114,7 @@ func (s *Server) writeError(w http.ResponseWriter, err error) {
 	_, _ = w.Write(body) // fails if the client is gone
 }
 
-// event is the body of a successful v2 answer.
+// event is the body of a successful v2 response.
 type event struct {
 	Action   string `json:"action"`
 	Node     *node  `json:"node"`
@@ -139,8 +139,8 @@ func (e Entry) node(token string) *node {
 	}
 }
 
-// setIndex sets the headers of v2 answers. The service has no raft, so it sends its own
-// index and a constant term.
+// setIndex sets the headers of a v2 response. The service does not use raft, so it sends the
+// token's index and a constant term.
 func setIndex(w http.ResponseWriter, index uint64) {
 	value := strconv.FormatUint(index, 10)
 	h := w.Header()
@@ -150,7 +150,7 @@ func setIndex(w http.ResponseWriter, index uint64) {
 	h.Set("X-Raft-Term", "1")
 }
 
-// toJSON does not escape HTML.
+// toJSON encodes v as JSON, without escaping HTML characters.
 func toJSON(v any) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -159,16 +159,16 @@ func toJSON(v any) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// writeEvent answers with an event, unless too many large answers are being sent.
+// writeEvent responds with an event, or returns a 503 if too many large responses are being sent.
 func (s *Server) writeEvent(w http.ResponseWriter, r *http.Request, status int, index uint64, e event) error {
 	body, err := toJSON(e)
 	if err != nil {
 		return err
 	}
-	end, ok := s.answers.begin(network(r.RemoteAddr), len(body))
+	end, ok := s.responses.begin(network(r.RemoteAddr), len(body))
 	if !ok {
 		w.Header().Set("Retry-After", "1")
-		return unavailable("too many large answers are under way")
+		return unavailable("too many large responses are being sent")
 	}
 	defer end()
 	setIndex(w, index)

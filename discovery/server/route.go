@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/registry"
 )
 
-// kind is the kind of a path.
+// kind classifies the path of a request. Zero means an unknown path.
 type kind int
 
 const (
@@ -32,8 +32,8 @@ type target struct {
 	token, member string
 }
 
-// key returns the name of the target in answers. As in answers of discovery.etcd.io, it
-// is below registry.Dir. Clients read only the last element.
+// key returns the target's key as it appears in responses. As at discovery.etcd.io, it is below
+// registry.Dir. Clients look only at its last element.
 func (t target) key() string {
 	dir := registry.Dir + "/" + t.token
 	switch t.kind {
@@ -46,8 +46,8 @@ func (t target) key() string {
 	}
 }
 
-// parsePath reads a path in its escaped form. Valid paths need no escapes, dots or
-// double slashes, so tricks with them never match.
+// parsePath parses a path in its escaped form. No valid path contains escapes, dots or double
+// slashes, so attempts at path traversal never match.
 func parsePath(path string) (target, bool) {
 	switch path {
 	case "/new":
@@ -72,8 +72,8 @@ func parsePath(path string) (target, bool) {
 	return target{}, false
 }
 
-// isMemberID accepts an uint64 as %x prints it. With a second spelling, a member could
-// take two places.
+// isMemberID accepts a uint64 only in the form that %x prints. If an ID had a second spelling, one
+// member could take two slots.
 func isMemberID(s string) bool {
 	if len(s) == 0 || len(s) > 16 || !isHex(s) {
 		return false
@@ -85,8 +85,9 @@ func isHex(s string) bool {
 	return strings.Trim(s, "0123456789abcdef") == ""
 }
 
-// methods returns the allowed methods. Members register only with PUT, because POST
-// would create a new key. HEAD of /new would make a token that the client never sees.
+// methods returns the allowed HTTP methods. Members can register only with PUT, because a POST
+// would create a key with a new name. HEAD is not allowed for /new, because it would create a token
+// that the client never sees.
 func (k kind) methods() []string {
 	switch k {
 	case kindNew:
@@ -100,5 +101,6 @@ func (k kind) methods() []string {
 	}
 }
 
-// limited reports whether requests have a rate limit. Those of monitoring have none.
+// limited reports whether requests for the target are rate-limited. Health checks and metrics are
+// not.
 func (t target) limited() bool { return t.kind != kindHealth && t.kind != kindMetrics }

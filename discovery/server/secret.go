@@ -12,11 +12,11 @@ import (
 // secretBytes is the length of a token's admin secret.
 const secretBytes = 32
 
-// newSecret returns a new admin secret, and its hash for the store. The hash needs no
-// salt, because 256 random bits cannot be guessed.
-func newSecret() (secret string, kept []byte) {
+// newSecret returns a new admin secret, and the hash of it that is stored. The hash needs no salt,
+// because 256 random bits cannot be guessed.
+func newSecret() (secret string, hash []byte) {
 	b := make([]byte, secretBytes)
-	rand.Read(b) // never fails: crypto/rand ends the process instead
+	rand.Read(b) // never fails: crypto/rand crashes the process instead
 	secret = hex.EncodeToString(b)
 	return secret, hashed(secret)
 }
@@ -26,8 +26,8 @@ func hashed(secret string) []byte {
 	return sum[:]
 }
 
-// Opens reports whether a secret is the admin secret of the token. Tokens of older
-// services have none.
+// Opens reports whether secret is the token's admin secret. A token that an older version created
+// has none.
 func (d Directory) Opens(secret string) bool {
 	return len(d.Secret) == sha256.Size && subtle.ConstantTimeCompare(d.Secret, hashed(secret)) == 1
 }

@@ -10,39 +10,39 @@ import (
 )
 
 const (
-	drainTime   = 5 * time.Second
-	headerBytes = 16 << 10
+	drainTimeout = 5 * time.Second
+	headerBytes  = 16 << 10
 )
 
-// times bound a connection. A long poll extends its write time, see sendHeader.
-type times struct{ header, read, write, idle time.Duration }
+// timeouts are the timeouts of a connection. A long poll extends the write timeout, see sendHeader.
+type timeouts struct{ header, read, write, idle time.Duration }
 
-func usualTimes() times {
-	return times{header: 5 * time.Second, read: 10 * time.Second, write: 20 * time.Second, idle: 30 * time.Second}
+func defaultTimeouts() timeouts {
+	return timeouts{header: 5 * time.Second, read: 10 * time.Second, write: 20 * time.Second, idle: 30 * time.Second}
 }
 
-// Serve serves s until the context ends. Then it closes the listener, ends the long
-// polls, and gives other requests five seconds. It returns nil after such an end, and
-// an error if the listener failed. It always closes the listener and s.
+// Serve serves s on l until ctx is done. It then closes the listener, ends the long polls, and
+// gives other requests five seconds to finish. It returns nil after such a shutdown, and an error
+// if the listener has failed. In either case it closes both l and s.
 func Serve(ctx context.Context, l net.Listener, s *Server) error {
-	return serve(ctx, l, s, usualTimes())
+	return serve(ctx, l, s, defaultTimeouts())
 }
 
-func serve(ctx context.Context, l net.Listener, s *Server, most times) error {
+func serve(ctx context.Context, l net.Listener, s *Server, limits timeouts) error {
 	server := &http.Server{
 		Handler:           s,
-		ReadHeaderTimeout: most.header,
-		ReadTimeout:       most.read,
-		WriteTimeout:      most.write,
-		IdleTimeout:       most.idle,
+		ReadHeaderTimeout: limits.header,
+		ReadTimeout:       limits.read,
+		WriteTimeout:      limits.write,
+		IdleTimeout:       limits.idle,
 		MaxHeaderBytes:    headerBytes,
 		ErrorLog:          newErrorLog(s.options.Report),
 	}
 	if s.options.Rate > 0 {
-		server.ConnState = (&connections{most: s.options.MaxWaitersPerAddress}).changed
+		server.ConnState = (&connections{limit: s.options.MaxWaitersPerAddress}).changed
 	}
-	// End the long polls only after the listener is closed. Their clients reconnect at
-	// once, and back off only if the connection fails.
+	// End the long polls only after the listener is closed, because their clients reconnect
+	// immediately, and back off only if the connection fails.
 	server.RegisterOnShutdown(s.Close)
 	drained := make(chan error, 1)
 	stop := context.AfterFunc(ctx, func() { drained <- shutdown(server, s) })
@@ -59,9 +59,9 @@ func serve(ctx context.Context, l net.Listener, s *Server, most times) error {
 	return nil
 }
 
-// shutdown drains the server, and closes what does not finish in time.
+// shutdown drains the server, and closes the connections that do not finish in time.
 func shutdown(server *http.Server, s *Server) error {
-	ctx, cancel := context.WithTimeout(context.Background(), drainTime)
+	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	err := server.Shutdown(ctx)
 	if err != nil {

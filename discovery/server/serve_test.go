@@ -16,10 +16,10 @@ import (
 // serving runs Serve, and returns its URL, a function that ends it, and its result.
 func serving(t *testing.T) (base string, stop context.CancelFunc, ended <-chan error) {
 	t.Helper()
-	return servingWithin(t, usualTimes())
+	return servingWithin(t, defaultTimeouts())
 }
 
-func servingWithin(t *testing.T, most times) (base string, stop context.CancelFunc, ended <-chan error) {
+func servingWithin(t *testing.T, most timeouts) (base string, stop context.CancelFunc, ended <-chan error) {
 	t.Helper()
 	store, err := Open(filepath.Join(t.TempDir(), "d.db"))
 	if err != nil {

@@ -1,27 +1,28 @@
-// Package server is a discovery service. It implements the v2 protocol of
-// discovery.etcd.io, as far as the discovery clients of etcd 2.3 to 3.6 and
-// elastic-etcd use it.
+// Package server is a discovery service for etcd. It implements the v2 protocol of
+// discovery.etcd.io, as far as the discovery clients of etcd 2.3 to 3.6 and of elastic-etcd
+// (package discovery) use it. Tokens are kept in a Store: either a FileStore, or an etcd cluster
+// (package etcdstore).
 //
-// /new?size=N makes a token. Members register with a create-only PUT. The first N of
-// them, in the order of their createdIndex, found the cluster. Two founders that see
-// different lists would found different clusters. So some rules are stricter than in an
-// etcd with v2 keys:
+// A request to /new?size=N creates a token. Members register under it with a create-only PUT. The
+// first N registrations, in the order of their createdIndex, take the N slots of the initial
+// members, which bootstrap the cluster. (Exported names and metrics call an initial member a
+// "founder".) If two initial members saw different lists, they would bootstrap different clusters.
+// Some rules are therefore stricter than in etcd's v2 key space:
 //
-//   - A registration never changes. A PUT on an existing member fails with 412 and
-//     errorCode 105, whatever its prevExist is. Only a PUT without prevExist and with the
-//     same value gets 200, so that a client can retry after a lost answer. Conditions
-//     (prevValue, prevIndex, prevExist=true), ttl and dir fail with 400 and errorCode
-//     209.
-//   - A founder with the name or a peer URL of another founder is refused with 412 and
-//     errorCode 105. It takes no place.
-//   - The first N places are never freed: their DELETE fails with 403 and errorCode 107.
-//     Later entries can be deleted. Watchers receive only registrations, because etcd's
-//     client treats every event as a new member.
+//   - A registration never changes. A PUT on an existing member fails with 412 and errorCode 105,
+//     regardless of prevExist. The one exception is a PUT without prevExist and with the same
+//     value, which gets 200 so that a client can retry after a lost response. Conditions
+//     (prevValue, prevIndex, prevExist=true), ttl and dir fail with 400 and errorCode 209.
+//   - An initial member that has the name or a peer URL of another initial member is rejected with
+//     412 and errorCode 105, and does not take a slot.
+//   - The first N slots are never freed: a DELETE of one fails with 403 and errorCode 107. Later
+//     registrations can be deleted. Watchers are not notified of deletions, because etcd's client
+//     treats every event as a new member.
 //
-// A browser gets pages instead, see isBrowser.
+// The response to /new also contains an admin secret, in the header registry.SecretHeader. A DELETE
+// of the token with that secret as the bearer token deletes the whole token.
 //
-// /new also returns an admin secret, in the header registry.SecretHeader. DELETE of a
-// token with this bearer token deletes the whole token.
+// A browser gets HTML pages instead of the protocol, see isBrowser.
 package server
 
 import (
@@ -39,58 +40,58 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Options of a Server. The zero value is usable.
+// Options configure a Server. The zero value is usable.
 type Options struct {
-	// BaseURL is the absolute http or https URL before the token in answers of /new.
-	// Default: the scheme and Host of the request.
+	// BaseURL is the absolute http or https URL to which /new appends the token. Default: the
+	// scheme and Host of the request.
 	BaseURL string
 
-	// PollTimeout bounds a long poll. It then ends with an empty 200, and etcd's
-	// clients ask again. Default: 5 minutes.
+	// PollTimeout limits a long poll. When it expires, the poll ends with an empty 200, and etcd's
+	// clients poll again. Default: 5 minutes.
 	PollTimeout time.Duration
 
-	// MaxSize bounds the cluster size of a token. Default: the maximum that hosts
-	// accept.
+	// MaxSize limits the cluster size of a token. Default: the maximum that hosts accept.
 	MaxSize int
 
-	// MaxEntries bounds the registrations of a token, including later hosts. Default:
-	// 1000, at least MaxSize.
+	// MaxEntries limits the number of registrations in a token, including those of hosts that join
+	// later. Default: 1000. It is raised to MaxSize if that is greater.
 	MaxEntries int
 
-	// MaxValue bounds the value of a registration, in bytes. Default: 2048.
+	// MaxValue limits the length of a registration, in bytes. Default: 2048.
 	MaxValue int
 
-	// MayCreate reports whether a client with this bearer token may make discovery
-	// tokens. Default: every client may.
+	// MayCreate reports whether a client with this bearer token is allowed to create discovery
+	// tokens. Default: every client is allowed to.
 	MayCreate func(bearer string) bool
 
-	// MayDelete reports whether this bearer token is that of the operator, who may
-	// delete any token. Default: only the admin secret of a token deletes it.
+	// MayDelete reports whether this bearer token belongs to the operator, who is allowed to delete
+	// any token. Default: a token can be deleted only with its own admin secret.
 	MayDelete func(bearer string) bool
 
-	// Limits for concurrent long polls: in total, for one token, and for one remote
-	// address (IPv4, or IPv6 /64). Excess ones get a 503, and etcd's clients back off.
-	// Default: 20000, 1000 and 5000. Without a Rate, as behind a load balancer, an
-	// address has no separate limit.
+	// Limits for concurrent long polls: in total, per token, and per remote address (an IPv4
+	// address or an IPv6 /64). A poll over the limit gets a 503, on which etcd's clients back off.
+	// Default: 20000, 1000 and 5000. If Rate is not set, as is usual behind a load balancer, there
+	// is no default limit per address.
 	MaxWaiters, MaxWaitersPerToken, MaxWaitersPerAddress int
 
-	// Rate bounds the requests per second of one remote address, and NewRate its new
-	// tokens. Both allow a burst of ten seconds. Excess requests get a 503, on which
-	// etcd's clients back off, or a 429 for a new token.
+	// Rate limits the requests per second of one remote address, and NewRate limits the tokens that
+	// it creates per second. Both allow a burst of ten seconds' worth. A request over the limit
+	// gets a 503, on which etcd's clients back off, or a 429 if it exceeds NewRate for a new token.
 	//
-	// NewRate also bounds the removed entries, with a burst of MaxEntries. Default: no
-	// limits.
+	// NewRate also limits the number of registrations that an address deletes per second, with a
+	// burst that is enough for one full token. Default: no limits.
 	Rate, NewRate float64
 
-	// Version of the program, and the Ages at which tokens are deleted, for metrics.
+	// Version is the version of the program, and Ages are the ages at which tokens expire. Both are
+	// used only for metrics.
 	Version string
 	Ages    Ages
 
-	// Served is called after every answered request.
+	// Served is called after every request has been answered.
 	Served func(Served)
 
-	// Report is called for every failure of the service: requests that got a 500,
-	// errors of Serve, and once a minute for a full store.
+	// Report is called for every failure of the service: for requests that got a 500, for errors of
+	// Serve, and at most once a minute while the store is full.
 	Report func(error)
 }
 
@@ -129,24 +130,23 @@ type Server struct {
 	store      Store
 	options    Options
 	waiters    waiters
-	parked     sync.WaitGroup // long polls, see park
+	parked     sync.WaitGroup // long polls that have taken over their connection, see park
 	broadcasts broadcasts
 	rates      *rates // for all requests
 	newRate    *rates // for new tokens
-	answers    *answers
+	responses  *responseBudget
 	health     health
 	metrics    metrics
 	totals     totals
 	closing    context.Context // done when long polls must end
 	close      context.CancelFunc
 
-	removals *rates // for removed entries
+	removals *rates // for deleted registrations
 	uses     *uses
 	pages    pages
 }
 
-// New returns the service for a store, which the caller closes. It fails if BaseURL is
-// invalid.
+// New returns a service for the store, which the caller must close. It fails if BaseURL is invalid.
 func New(store Store, options Options) (*Server, error) {
 	public, err := cleanBaseURL(options.BaseURL)
 	if err != nil {
@@ -154,7 +154,7 @@ func New(store Store, options Options) (*Server, error) {
 	}
 	options = options.withDefaults()
 	options.BaseURL = public
-	s := &Server{store: store, broadcasts: broadcasts{store: store}, options: options, rates: newRates(options.Rate), newRate: newRates(options.NewRate), answers: newAnswers(options.Rate)}
+	s := &Server{store: store, broadcasts: broadcasts{store: store}, options: options, rates: newRates(options.Rate), newRate: newRates(options.NewRate), responses: newResponseBudget(options.Rate)}
 	s.uses = newUses()
 	s.pages = newPages()
 	s.removals = newBuckets(options.NewRate, options.MaxEntries+1)
@@ -163,7 +163,7 @@ func New(store Store, options Options) (*Server, error) {
 	return s, nil
 }
 
-// Check returns an error if New would refuse the options.
+// Check returns an error if New would reject the options.
 func (o Options) Check() error {
 	_, err := cleanBaseURL(o.BaseURL)
 	return err
@@ -177,16 +177,17 @@ func cleanBaseURL(public string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("base URL of the discovery service: %w", err)
 	}
-	plain := u.User == nil && u.RawQuery == "" && u.Fragment == "" && !u.ForceQuery
-	if u.Scheme != "http" && u.Scheme != "https" || !isHost(u.Host) || !plain {
-		return "", fmt.Errorf("base URL of the discovery service %q: want http(s)://host[:port][/path]", u.Redacted())
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	noExtras := u.User == nil && u.RawQuery == "" && u.Fragment == "" && !u.ForceQuery
+	if !isHTTP || !isHost(u.Host) || !noExtras {
+		return "", fmt.Errorf("base URL of the discovery service %q: expected http(s)://host[:port][/path]", u.Redacted())
 	}
 	return strings.TrimRight(public, "/"), nil
 }
 
-// Close ends the running long polls with an empty answer. New ones get a 503, on which
-// etcd's clients back off and try again. Other requests are still served, so that a
-// server can drain.
+// Close ends all running long polls with an empty response. New long polls get a 503, on which
+// etcd's clients back off and retry. Other requests are still served, so that the HTTP server can
+// drain.
 func (s *Server) Close() { s.close() }
 
 // ServeHTTP implements http.Handler.
@@ -195,7 +196,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	t, _ := parsePath(r.URL.EscapedPath())
 	out := &recorder{ResponseWriter: w}
 	s.answer(out, r, t)
-	done := Served{What: t.kind.String(), Method: knownMethod(r.Method), Code: out.status(), Token: t.secretless(), Remote: r.RemoteAddr,
+	done := Served{What: t.kind.String(), Method: knownMethod(r.Method), Code: out.status(), Token: t.tokenHash(), Remote: r.RemoteAddr,
 		Took: time.Since(start), Polled: out.polled}
 	s.metrics.count(done)
 	s.options.Served(done)
@@ -245,7 +246,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t target) erro
 	case r.Method == http.MethodPut:
 		return s.register(w, r, t, form)
 	case r.Method == http.MethodDelete && t.kind == kindDir:
-		return s.drop(w, r, t)
+		return s.deleteToken(w, r, t)
 	case r.Method == http.MethodDelete:
 		return s.remove(w, r, t, form)
 	default:
@@ -253,8 +254,8 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, t target) erro
 	}
 }
 
-// parseForm reads the query and the body. Escaping may triple the length of a value;
-// the rest is for the other fields.
+// parseForm parses the query and the body. The limit for the body allows for URL encoding, which
+// can triple the length of the value, plus 1024 bytes for the other fields.
 func (s *Server) parseForm(w http.ResponseWriter, r *http.Request) (form, error) {
 	r.Body = http.MaxBytesReader(w, r.Body, int64(3*s.options.MaxValue+1024))
 	err := r.ParseForm()
@@ -265,7 +266,7 @@ func (s *Server) parseForm(w http.ResponseWriter, r *http.Request) (form, error)
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		w.Header().Set("Connection", "close")
-		return form{}, unavailable("the body came too slowly") // after a 4xx, etcd would not retry
+		return form{}, unavailable("timed out while reading the request body") // after a 4xx, etcd would not retry
 	}
 	if err != nil {
 		return form{}, &protocolError{status: http.StatusBadRequest, code: codeInvalidForm, cause: err.Error()}

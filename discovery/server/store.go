@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// Store keeps tokens and their registrations. It must be safe for concurrent use, and
-// acknowledge a change only when it is durable.
+// Store stores tokens and their registrations. It must be safe for concurrent use, and must
+// acknowledge a change only once it is durable.
 //
-// Every token has an index that grows with each change and survives restarts. The index
-// of an entry is that of its creation. Index 0 is before all changes.
+// Every token has an index, which increases with each change and survives restarts. The index of an
+// entry is the token's index when the entry was created. Index 0 precedes all changes.
 type Store interface {
 	// Create adds a token. It fails with ErrNoRoom if the store is full, and with
 	// ErrQuota if the address has reached its quota.
@@ -20,63 +20,67 @@ type Store interface {
 	// Load returns a token with its entries, or ErrUnknownToken.
 	Load(ctx context.Context, token string) (Directory, error)
 
-	// Register adds an entry in the next place, and returns it with the token's index.
-	// Errors are:
-	// - ErrUnknownToken
-	// - ErrExists, with the existing entry
-	// - ErrFull, if the token has limit entries
-	// - ErrClash, for a founder with the name or a peer URL of another founder
-	// - ErrNoRoom and ErrQuota, but not for founders
+	// Register adds an entry in the next slot, and returns it with the token's index. It fails
+	// with:
+	//
+	//   - ErrUnknownToken
+	//   - ErrExists, in which case it also returns the existing entry
+	//   - ErrFull, if the token already has limit entries
+	//   - ErrClash, for an initial member with the name or a peer URL of another one
+	//   - ErrNoRoom or ErrQuota, but never for an initial member
 	Register(ctx context.Context, token, id, value string, limit int) (Entry, uint64, error)
 
 	// Remove deletes an entry, and returns it with the token's new index. It fails with
-	// ErrUnknownToken, ErrUnknownMember, and ErrFounder for the first size places,
-	// which are never freed.
+	// ErrUnknownToken, with ErrUnknownMember, or with ErrFounder for an initial member, whose slot
+	// is never freed.
 	Remove(ctx context.Context, token, id string) (Entry, uint64, error)
 
-	// Delete deletes a token with its entries, and ends all Waits for it. It fails with
-	// ErrUnknownToken.
+	// Delete deletes a token and its entries, and makes all calls of Wait for it return. It fails
+	// with ErrUnknownToken.
 	Delete(ctx context.Context, token string) error
 
-	// Wait returns nil as soon as the token's index is greater than after, or the
-	// context's error if that ends first.
+	// Wait returns nil as soon as the token's index is greater than after. If ctx is done first, it
+	// returns ctx's error.
 	Wait(ctx context.Context, token string, after uint64) error
 
 	// Touch records the day of a token's last use. It does not change the index.
 	Touch(ctx context.Context, token string, at time.Time) error
 
-	// Expire deletes the incomplete tokens that were made before open, and the complete
-	// ones that are Idle before idle. It returns their number, and ends all Waits for
-	// them. A zero time deletes none.
+	// Expire deletes the incomplete tokens that were created before open, and the complete tokens
+	// that were last used before idle (see Directory.Idle). A zero time deletes no tokens of that
+	// kind. Expire returns the number of deleted tokens, and makes all calls of Wait for them
+	// return.
 	Expire(ctx context.Context, open, idle time.Time) (int, error)
 
-	// Alive records that the service runs now. It returns since when it has run without
-	// a long break, see Span.
+	// Alive records that the service is running at the time now. It returns the time since which
+	// the service has run without a long interruption, see Span.
 	Alive(ctx context.Context, now time.Time) (since time.Time, err error)
 
-	// Totals counts all tokens. It need not see the latest changes.
+	// Totals counts all tokens. The result does not have to include the latest changes.
 	Totals(ctx context.Context) (Totals, error)
 
 	// Close closes the store.
 	Close() error
 }
 
-// NewToken is what a store records when a token is made.
+// NewToken is what a store records when a token is created.
 type NewToken struct {
-	Size   int    // number of founders
-	By     string // address that made it, for the quota; "" = no quota
+	Size   int    // number of initial members
+	By     string // address that created it, for the quota; "" = no quota
 	Secret []byte // hash of the admin secret, nil = none
 }
 
-// Errors of a Store that are answers, not failures.
+// Errors by which a Store rejects a request. ErrFounder means that the entry belongs to an initial
+// member. ErrNoRoom means that the store has reached its size limit, whereas ErrNoSpace means that
+// the disk, or the quota of the etcd, is full.
 var (
 	ErrUnknownToken  = errors.New("unknown discovery token")
 	ErrUnknownMember = errors.New("unknown member")
 	ErrExists        = errors.New("member is already registered")
 	ErrFull          = errors.New("too many members are registered")
-	ErrFounder       = errors.New("member holds one of the founders' places")
-	ErrNoRoom        = errors.New("the store is full: it accepts only founders of existing tokens")
-	ErrQuota         = errors.New("the address that made the token has reached its quota")
+	ErrFounder       = errors.New("member is one of the initial members")
+	ErrNoRoom        = errors.New("the store is full: it accepts only the initial members of existing tokens")
+	ErrQuota         = errors.New("the address that created the token has reached its quota")
 	ErrNoSpace       = errors.New("the store has no space left")
 )
 
@@ -84,9 +88,9 @@ var (
 type Directory struct {
 	Index   uint64  // of the last change
 	Created uint64  // index of the token itself
-	Size    int     // number of founders
-	Entries []Entry // in the order of their places, which is that of their indexes
-	By      string  // address that made it, "" = unknown
+	Size    int     // number of initial members
+	Entries []Entry // sorted by index, which is the order of their slots
+	By      string  // address that created it, "" = unknown
 	Secret  []byte  // hash of the admin secret, nil = none
 
 	Used time.Time // day of the last use, zero = unknown
@@ -109,19 +113,20 @@ func (d Directory) Find(id string) (Entry, bool) {
 	return Entry{}, false
 }
 
-// Complete reports whether all founders' places are taken.
+// Complete reports whether all initial members have registered.
 func (d Directory) Complete() bool { return len(d.Entries) >= d.Size }
 
-// maxBytes bounds the total length of a token's registrations, because clients always
-// read all of them. Founders are always accepted.
+// maxBytes limits the total length of a token's registrations, because clients always read all of
+// them. An initial member is accepted even above this limit.
 const maxBytes = 256 << 10
 
-// Admit returns why a new entry may not be added: nil, ErrFull or ErrClash.
+// Admit returns nil if a new entry with this value can be added, and ErrFull or ErrClash otherwise.
 func (d Directory) Admit(value string, limit int) error {
+	tooLarge := d.Complete() && d.bytes()+len(value) > maxBytes
 	switch {
-	case len(d.Entries) >= limit || d.Complete() && d.bytes()+len(value) > maxBytes:
+	case len(d.Entries) >= limit || tooLarge:
 		return ErrFull
-	case d.clashes(value):
+	case d.conflicts(value):
 		return ErrClash
 	}
 	return nil
@@ -135,14 +140,15 @@ func (d Directory) bytes() int {
 	return n
 }
 
-// Removable returns an entry that may be removed, or ErrUnknownMember or ErrFounder.
+// Removable returns the entry of a member if it can be removed, and ErrUnknownMember or ErrFounder
+// otherwise.
 func (d Directory) Removable(id string) (Entry, error) {
-	place := slices.IndexFunc(d.Entries, func(e Entry) bool { return e.ID == id })
+	slot := slices.IndexFunc(d.Entries, func(e Entry) bool { return e.ID == id })
 	switch {
-	case place < 0:
+	case slot < 0:
 		return Entry{}, ErrUnknownMember
-	case place < d.Size:
+	case slot < d.Size:
 		return Entry{}, ErrFounder
 	}
-	return d.Entries[place], nil
+	return d.Entries[slot], nil
 }

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// Totals describe all tokens of a store, for metrics.
+// Totals summarize all tokens of a store, for metrics.
 type Totals struct {
 	Complete, Incomplete int // tokens
 
-	Awaited int   // founders that incomplete tokens wait for
-	Bytes   int64 // used
-	Limit   int64 // of Bytes, at which only founders register; 0 = none
+	Awaited int   // initial members that have not registered yet
+	Bytes   int64 // in use
+	Limit   int64 // the value of Bytes at which only initial members can register; 0 = no limit
 }
 
-// Count adds a token of this size with this number of registrations.
+// Count adds one token, given its size and its number of registrations.
 func (t *Totals) Count(size, registered int) {
 	if registered >= size {
 		t.Complete++
@@ -27,15 +27,16 @@ func (t *Totals) Count(size, registered int) {
 }
 
 const (
-	// countTime is how long Totals are reused: a store reads all its tokens for them,
-	// and monitoring has no rate limit.
-	countTime = time.Minute
+	// totalsCacheTime is how long Totals are reused. The store has to read all tokens to compute
+	// them, and requests for metrics are not rate-limited.
+	totalsCacheTime = time.Minute
 
-	// countMost bounds the count. A scrape of Prometheus takes at most ten seconds.
-	countMost = 8 * time.Second
+	// totalsTimeout limits the time for counting. It is below Prometheus's default scrape timeout
+	// of ten seconds.
+	totalsTimeout = 8 * time.Second
 )
 
-// totals are the last ones that the store counted.
+// totals caches the last result of Store.Totals.
 type totals struct {
 	mu   sync.Mutex
 	at   time.Time
@@ -43,15 +44,15 @@ type totals struct {
 	err  error
 }
 
-// totalsNow returns Totals that are at most countTime old. A failure is reported once
-// in that time.
-func (s *Server) totalsNow() (Totals, error) {
+// cachedTotals returns Totals that are at most totalsCacheTime old. A failure is cached too, so it
+// is reported only once in that time.
+func (s *Server) cachedTotals() (Totals, error) {
 	s.totals.mu.Lock()
 	defer s.totals.mu.Unlock()
-	if time.Since(s.totals.at) < countTime {
+	if time.Since(s.totals.at) < totalsCacheTime {
 		return s.totals.last, s.totals.err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), countMost)
+	ctx, cancel := context.WithTimeout(context.Background(), totalsTimeout)
 	defer cancel()
 	s.totals.last, s.totals.err = s.store.Totals(ctx)
 	s.totals.at = time.Now()

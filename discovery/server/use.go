@@ -10,73 +10,77 @@ import (
 )
 
 const (
-	// useDay is the precision of the last use. Only the first read of a day causes a
-	// write.
+	// useDay is the precision with which a token's last use is stored. Only the first read on each
+	// day causes a write.
 	useDay = 24 * time.Hour
 
-	// useTime bounds the recording of a use.
-	useTime = 10 * time.Second
+	// touchTimeout limits the write that records a use.
+	touchTimeout = 10 * time.Second
 
-	// maxUses bounds the concurrent recordings. The next read makes up for a skipped
-	// one.
+	// maxUses limits how many such writes run concurrently. If one is skipped, the next read of the
+	// token records the use.
 	maxUses = 64
 )
 
-// UseDay returns the day of a time, as it is stored for the last use.
+// UseDay truncates a time to its day in UTC, which is how the last use is stored.
 func UseDay(at time.Time) time.Time { return at.UTC().Truncate(useDay) }
 
-// unrecorded reports whether today's use of a complete token must be recorded. A day in
-// the far future comes from a wrong clock.
-func (d Directory) unrecorded(now time.Time) bool {
-	return d.Complete() && (d.Used.Before(UseDay(now)) || d.Used.After(now.Add(2*useDay)))
+// needsTouch reports whether the token is complete, and today's use of it has not been recorded
+// yet. A recorded day far in the future comes from a wrong clock, and is overwritten too.
+func (d Directory) needsTouch(now time.Time) bool {
+	outdated := d.Used.Before(UseDay(now)) || d.Used.After(now.Add(2*useDay))
+	return d.Complete() && outdated
 }
 
-// Idle reports whether a complete token was last used before a time. If the last use is
-// unknown, as in tokens of older services, it is not idle.
+// Idle reports whether the token is complete, and was last used before the given time. A token
+// whose last use is unknown, because an older version created it, is not idle.
 func (d Directory) Idle(before time.Time) bool {
 	return d.Complete() && !d.Used.IsZero() && d.Used.Add(useDay).Before(before)
 }
 
-// uses records the use of tokens in the background.
+// uses tracks the background writes that record the use of tokens.
 type uses struct {
-	mu       sync.Mutex
-	underway map[string]bool
-	told     rate.Sometimes
+	mu          sync.Mutex
+	inProgress  map[string]bool
+	reportLimit rate.Sometimes
 }
 
 func newUses() *uses {
-	return &uses{underway: map[string]bool{}, told: rate.Sometimes{Interval: time.Minute}}
+	return &uses{inProgress: map[string]bool{}, reportLimit: rate.Sometimes{Interval: time.Minute}}
 }
 
 func (u *uses) begin(token string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if len(u.underway) >= maxUses || u.underway[token] {
+	if len(u.inProgress) >= maxUses || u.inProgress[token] {
 		return false
 	}
-	u.underway[token] = true
+	u.inProgress[token] = true
 	return true
 }
 
 func (u *uses) end(token string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	delete(u.underway, token)
+	delete(u.inProgress, token)
 }
 
-// used records that a token is in use, at most once a day.
-func (s *Server) used(token string, dir Directory) {
+// recordUse records in the background that a token is in use, at most once a day.
+func (s *Server) recordUse(token string, dir Directory) {
 	now := time.Now()
-	if !dir.unrecorded(now) || !s.uses.begin(token) {
+	if !dir.needsTouch(now) {
+		return
+	}
+	if started := s.uses.begin(token); !started {
 		return
 	}
 	go func() {
 		defer s.uses.end(token)
-		ctx, cancel := context.WithTimeout(context.Background(), useTime)
+		ctx, cancel := context.WithTimeout(context.Background(), touchTimeout)
 		defer cancel()
-		err := s.wrote(s.store.Touch(ctx, token, now))
+		err := s.recordWrite(s.store.Touch(ctx, token, now))
 		if err != nil && !errors.Is(err, ErrUnknownToken) && s.closing.Err() == nil {
-			s.uses.told.Do(func() { s.options.Report(err) })
+			s.uses.reportLimit.Do(func() { s.options.Report(err) })
 		}
 	}()
 }

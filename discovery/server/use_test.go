@@ -96,7 +96,7 @@ func TestTheFirstReadOfADayIsRecorded(t *testing.T) {
 			t.Errorf("%s: %d %s", query, re.status, re.body)
 		}
 		s.srv.uses.mu.Lock()
-		underway := s.srv.uses.underway[token[1:]]
+		underway := s.srv.uses.inProgress[token[1:]]
 		s.srv.uses.mu.Unlock()
 		if underway != recorded {
 			t.Errorf("used on %v: recorded %v, want %v", day, underway, recorded)

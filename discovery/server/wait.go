@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// sendTime is the time to send the answer of a long poll.
-const sendTime = 10 * time.Second
+// sendTimeout limits the time for sending the response to a long poll.
+const sendTimeout = 10 * time.Second
 
-// wait serves a long poll. It returns the first registration with an index of at least
-// waitIndex, an existing or a future one. The entries are the history, so a client may
-// ask for any index, even after a restart.
+// wait serves a long poll. It responds with the first registration whose index is at least
+// waitIndex, whether that exists already or is made during the poll. The entries themselves serve
+// as the event history, so a client can ask for any index, even after a restart of the service.
 //
-// The header is sent at once, as etcd does. A poll without an event ends with an empty
-// body, and etcd's clients ask again.
+// As in etcd, the header is sent immediately. If no event occurs, the poll ends with an empty body,
+// and etcd's clients poll again.
 func (s *Server) wait(w http.ResponseWriter, r *http.Request, t target, q query) error {
 	if s.closing.Err() != nil {
 		return unavailable("shutting down")
 	}
-	leave, ok := s.waiters.enter(t.token, network(r.RemoteAddr), most{s.options.MaxWaiters, s.options.MaxWaitersPerToken, s.options.MaxWaitersPerAddress})
+	leave, ok := s.waiters.enter(t.token, network(r.RemoteAddr), waiterLimits{s.options.MaxWaiters, s.options.MaxWaitersPerToken, s.options.MaxWaitersPerAddress})
 	if !ok {
 		return unavailable("too many long polls")
 	}
@@ -34,30 +34,30 @@ func (s *Server) wait(w http.ResponseWriter, r *http.Request, t target, q query)
 	if err != nil {
 		return storeError(err, t, 0)
 	}
-	s.used(t.token, dir)
-	l.knows(dir)
+	s.recordUse(t.token, dir)
+	l.startFrom(dir)
 	s.poll(w, r, p, dir)
 	return nil
 }
 
-// longPoll is a long poll under way.
+// longPoll is a long poll in progress.
 type longPoll struct {
 	listener *listener
 	target   target
 	query    query
-	end      func() // releases all that the poll holds
-	parked   bool   // it outlives the request, see park
+	end      func() // releases the poll's resources
+	parked   bool   // the poll continues after the handler has returned, see park
 }
 
-// poll answers with the first event, or with an empty body at the end of the time.
+// poll responds with the first event, or with an empty body when the poll times out.
 func (s *Server) poll(w http.ResponseWriter, r *http.Request, p *longPoll, dir Directory) {
 	if p.query.waitIndex == 0 {
 		p.query.waitIndex = dir.Index + 1
 	}
-	if _, now := firstEvent(dir, p.target, p.query); !now && canPark(r) {
+	if _, ready := firstEvent(dir, p.target, p.query); !ready && canPark(r) {
 		w.Header().Set("Connection", "close")
-		sendHeader(w, dir.Index, s.options.PollTimeout+sendTime)
-		if s.park(w, p) {
+		sendHeader(w, dir.Index, s.options.PollTimeout+sendTimeout)
+		if parked := s.park(w, p); parked {
 			return
 		}
 	}
@@ -65,11 +65,11 @@ func (s *Server) poll(w http.ResponseWriter, r *http.Request, p *longPoll, dir D
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
 
-	sendHeader(w, dir.Index, s.options.PollTimeout+sendTime)
+	sendHeader(w, dir.Index, s.options.PollTimeout+sendTimeout)
 	_, _ = w.Write(p.body(ctx, dir)) // fails if the client is gone
 }
 
-// body waits for the event. It is empty if the context ends first.
+// body waits for the event, and returns the response body. That is empty if ctx is done first.
 func (p *longPoll) body(ctx context.Context, dir Directory) []byte {
 	e, ok := p.listener.event(ctx, p.target, p.query, dir)
 	if !ok {
@@ -79,8 +79,9 @@ func (p *longPoll) body(ctx context.Context, dir Directory) []byte {
 	return body
 }
 
-// sendHeader starts the answer of a long poll. It extends the write timeout of the
-// http.Server for the length of the poll. The read timeout ends with the request.
+// sendHeader starts the response to a long poll. It extends the http.Server's write timeout to
+// cover the whole poll. The read timeout needs no extension, because it applies only until the
+// request has been read.
 func sendHeader(w http.ResponseWriter, index uint64, d time.Duration) {
 	if r, ok := w.(*recorder); ok {
 		r.polled = true
@@ -93,9 +94,9 @@ func sendHeader(w http.ResponseWriter, index uint64, d time.Duration) {
 	_ = rc.Flush()
 }
 
-// event returns the event that a client waits for, or false if the context ends first.
-// A failure of the store ends the poll, too: the client asks again and gets the error.
-// A waiting poll keeps no state in memory.
+// event returns the registration that a client is waiting for, or false if ctx is done first. A
+// failure of the store also ends the poll; the client then polls again, and gets the error. While
+// it waits, a poll keeps no copy of the token in memory.
 func (l *listener) event(ctx context.Context, t target, q query, dir Directory) (Entry, bool) {
 	for {
 		if e, ok := firstEvent(dir, t, q); ok {
@@ -108,14 +109,17 @@ func (l *listener) event(ctx context.Context, t target, q query, dir Directory) 
 	}
 }
 
-// firstEvent returns the first matching registration: any in a directory if recursive
-// is set, or that of the member.
+// firstEvent returns the first registration at or after waitIndex that matches the target. A
+// recursive poll on the token matches every registration, and a poll on a member matches only that
+// member's.
 func firstEvent(dir Directory, t target, q query) (Entry, bool) {
 	if dir.Index < q.waitIndex {
 		return Entry{}, false
 	}
+	anyMember := t.kind == kindDir && q.recursive
 	for _, e := range dir.Entries {
-		match := t.kind == kindDir && q.recursive || t.kind == kindMember && t.member == e.ID
+		thisMember := t.kind == kindMember && t.member == e.ID
+		match := anyMember || thisMember
 		if match && e.Index >= q.waitIndex {
 			return e, true
 		}

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// waiters counts the long polls, because each needs a connection and some memory.
+// waiters counts and limits the long polls, because each one uses a connection and some memory.
 type waiters struct {
 	mu      sync.Mutex
 	all     int
@@ -13,14 +13,15 @@ type waiters struct {
 	byAddr  map[netip.Prefix]int
 }
 
-// most are the limits of waiters: in total, for one token, for one address.
-type most struct{ all, token, addr int }
+// waiterLimits are the limits for long polls: in total, per token, and per address.
+type waiterLimits struct{ all, token, addr int }
 
-// enter counts a long poll, unless there are too many. leave releases it.
-func (w *waiters) enter(token string, addr netip.Prefix, most most) (leave func(), ok bool) {
+// enter counts a long poll, or returns false if that would exceed a limit. The caller calls leave
+// when the poll has ended.
+func (w *waiters) enter(token string, addr netip.Prefix, limits waiterLimits) (leave func(), ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.all >= most.all || w.byToken[token] >= most.token || w.byAddr[addr] >= most.addr {
+	if w.all >= limits.all || w.byToken[token] >= limits.token || w.byAddr[addr] >= limits.addr {
 		return nil, false
 	}
 	if w.byToken == nil {

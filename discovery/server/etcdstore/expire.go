@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// page is the number of keys in one read.
-const page = 500
+// pageSize is the maximum number of keys in one read.
+const pageSize = 500
 
 // Expire implements server.Store.
 func (s *Store) Expire(ctx context.Context, open, idle time.Time) (n int, err error) {
@@ -35,7 +35,7 @@ func (s *Store) Expire(ctx context.Context, open, idle time.Time) (n int, err er
 	return n, wrap("expire discovery tokens", err)
 }
 
-// each calls do for all keys with a prefix. After a page with errors it stops.
+// each calls do for all keys with the prefix. If do fails, each stops after the current page.
 func (s *Store) each(ctx context.Context, prefix string, do func(*mvccpb.KeyValue) error) (err error) {
 	for from, more := prefix, true; more && err == nil; {
 		var list []*mvccpb.KeyValue
@@ -50,33 +50,33 @@ func (s *Store) each(ctx context.Context, prefix string, do func(*mvccpb.KeyValu
 	return err
 }
 
-// list reads a page of the keys with this prefix.
+// list reads one page of the keys with the prefix, starting at the key from.
 func (s *Store) list(ctx context.Context, from, prefix string) (kvs []*mvccpb.KeyValue, more bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, opTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	client, err := s.login.get(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	resp, err := client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(page))
+	resp, err := client.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(pageSize))
 	if err != nil {
 		return nil, false, err
 	}
 	return resp.Kvs, resp.More, nil
 }
 
-// expireOpen deletes an old token that is not complete. If its age cannot be read, it
-// stays.
+// expireOpen deletes a token if it is incomplete, and was created before the given time. A token
+// whose age cannot be read is kept.
 func (s *Store) expireOpen(ctx context.Context, kv *mvccpb.KeyValue, before time.Time) (gone bool, err error) {
-	b, err := parseBirth(string(kv.Value))
-	if err != nil || !b.at.Before(before) {
+	b, err := parseTokenRecord(string(kv.Value))
+	if err != nil || !b.created.Before(before) {
 		return false, nil
 	}
 	return s.expireIf(ctx, strings.TrimPrefix(string(kv.Key), tokenKey("")), func(st state) bool { return !st.Complete() })
 }
 
-// expireIdle deletes a complete token without recent use. If its last use cannot be
-// read, it stays.
+// expireIdle deletes a token if it is complete, and was last used before the given time. A token
+// whose last use cannot be read is kept.
 func (s *Store) expireIdle(ctx context.Context, kv *mvccpb.KeyValue, before time.Time) (gone bool, err error) {
 	o, err := parseOwner(string(kv.Value))
 	if err != nil || !o.used.Before(before) {
@@ -86,7 +86,7 @@ func (s *Store) expireIdle(ctx context.Context, kv *mvccpb.KeyValue, before time
 }
 
 func (s *Store) expireIf(ctx context.Context, token string, isOld func(state) bool) (gone bool, err error) {
-	err = s.persist(ctx, token, func(ctx context.Context) error {
+	err = s.retryLocked(ctx, token, func(ctx context.Context) error {
 		st, err := s.load(ctx, token)
 		if err != nil || !isOld(st) {
 			return err
@@ -96,33 +96,33 @@ func (s *Store) expireIf(ctx context.Context, token string, isOld func(state) bo
 		return err
 	})
 	if errors.Is(err, server.ErrUnknownToken) {
-		return gone, nil // deleted by another instance, or the answer was lost
+		return gone, nil // deleted by another instance, or by an attempt whose response was lost
 	}
 	return gone, err
 }
 
-// drop deletes a token, and releases the share of its creator.
+// drop deletes a token, and releases its part of the creator's quota.
 func (s *Store) drop(ctx context.Context, token string, st state) error {
 	c, err := s.charge(ctx, st.owner.by, server.Usage{Tokens: -1, Bytes: -st.owner.charge})
 	if err != nil {
 		return err
 	}
-	c.cmps = append(c.cmps, st.unchanged(token))
+	c.cmps = append(c.cmps, st.ownerUnchanged(token))
 	_, err = s.commit(ctx, token, st.Index, c.and(clientv3.OpDelete(tokenKey(token)), clientv3.OpDelete(memberPrefix(token), clientv3.WithPrefix()), clientv3.OpDelete(ownerKey(token))))
 	return err
 }
 
 // Delete implements server.Store.
 func (s *Store) Delete(ctx context.Context, token string) error {
-	tried := false // a try without an answer may have deleted it
-	err := s.persist(ctx, token, func(ctx context.Context) error {
+	tried := false // an attempt whose response was lost may have deleted the token
+	err := s.retryLocked(ctx, token, func(ctx context.Context) error {
 		st, err := s.load(ctx, token)
 		if tried && errors.Is(err, server.ErrUnknownToken) {
 			return nil
 		}
 		if err == nil {
 			err = s.drop(ctx, token, st)
-			tried = tried || !errors.Is(err, errMoved)
+			tried = tried || !errors.Is(err, errConflict)
 		}
 		return err
 	})

@@ -13,20 +13,20 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// ErrLogin means that the etcd does not know the user, or refuses the password.
+// ErrLogin means that etcd does not know the user, or rejects the password.
 var ErrLogin = errors.New("refused")
 
-// loginPause is the pause between two logins.
+// loginPause is the pause between two attempts to log in.
 const loginPause = time.Second
 
-// login is a client that is logged in. client/v3 logs in when a client is created,
-// which fails while the etcd is down. So this happens in the background, and requests
-// wait for it.
+// login provides a client that is logged in. client/v3 logs in when a client is created, which
+// fails while etcd is down. The client is therefore created in the background, and requests wait
+// for it.
 type login struct {
-	mu     sync.Mutex // guards the fields below
-	client *clientv3.Client
-	err    error         // why there is no client
-	told   chan struct{} // closed at the next change
+	mu      sync.Mutex // guards the fields below
+	client  *clientv3.Client
+	err     error         // why there is no client
+	changed chan struct{} // is closed when client or err is next set
 }
 
 // open retries the login until it succeeds or the context ends.
@@ -34,17 +34,18 @@ func (l *login) open(ctx context.Context, conf clientv3.Config) {
 	conf.Context = ctx
 	for {
 		client, err := clientv3.New(conf)
-		l.tell(client, refusal(conf.Username, err))
+		l.set(client, loginError(conf.Username, err))
 		if err == nil || !sleep.For(ctx, loginPause) {
 			return
 		}
 	}
 }
 
-// refusal returns the error of a refused login, nil if the etcd does not answer.
-func refusal(user string, err error) error {
+// loginError returns the error for a login that etcd has rejected. It returns nil if the login
+// succeeded, or if etcd did not respond.
+func loginError(user string, err error) error {
 	switch {
-	case err == nil || passes(err):
+	case err == nil || isTransient(err):
 		return nil
 	case errors.Is(err, rpctypes.ErrAuthFailed):
 		err = fmt.Errorf("%w: %w", ErrLogin, err)
@@ -52,29 +53,29 @@ func refusal(user string, err error) error {
 	return fmt.Errorf("log in to etcd as %q: %w", user, err)
 }
 
-func (l *login) tell(client *clientv3.Client, err error) {
+func (l *login) set(client *clientv3.Client, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.client, l.err = client, err
-	close(l.told)
-	l.told = make(chan struct{})
+	close(l.changed)
+	l.changed = make(chan struct{})
 }
 
 func (l *login) state() (*clientv3.Client, <-chan struct{}, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.client, l.told, l.err
+	return l.client, l.changed, l.err
 }
 
-// get waits for the client, unless the etcd has refused the login.
+// get waits for the client. It returns an error if etcd has rejected the login.
 func (l *login) get(ctx context.Context) (*clientv3.Client, error) {
 	for {
-		client, told, err := l.state()
+		client, changed, err := l.state()
 		if client != nil || err != nil {
 			return client, err
 		}
 		select {
-		case <-told:
+		case <-changed:
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

@@ -10,16 +10,16 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// owner is the value of OWNERS/TOKEN, the second key of a token. It can change without
-// a new index of the token. Tokens of older services have none.
+// owner is the value of PREFIX/owners/TOKEN. It is separate from the token's key so that it can
+// change without changing the token's index. A token that an older version created has no owner.
 type owner struct {
-	by     string    // the address that made the token, "" = unknown
+	by     string    // the address that created the token, "" = unknown
 	charge int64     // counted against the quota of that address
 	secret []byte    // hash of the admin secret, nil = none
 	used   time.Time // day of the last use, zero = unknown
 }
 
-// none replaces an empty word.
+// none is stored in place of an empty field.
 const none = "-"
 
 func (o owner) String() string {
@@ -27,41 +27,42 @@ func (o owner) String() string {
 	if !o.used.IsZero() {
 		used = o.used.Format(time.DateOnly)
 	}
-	return fmt.Sprintf("%s %d %s %s", word(o.by), o.charge, word(hex.EncodeToString(o.secret)), word(used))
+	return fmt.Sprintf("%s %d %s %s", encodeField(o.by), o.charge, encodeField(hex.EncodeToString(o.secret)), encodeField(used))
 }
 
-func word(s string) string {
+func encodeField(s string) string {
 	if s == "" {
 		return none
 	}
 	return s
 }
 
-func unword(s string) string {
+func decodeField(s string) string {
 	if s == none {
 		return ""
 	}
 	return s
 }
 
-// parseOwner ignores additional words, which a later version may write.
+// parseOwner parses the result of String. It ignores additional fields, which a later version may
+// write.
 func parseOwner(s string) (o owner, err error) {
-	words := strings.Split(s, " ")
-	if len(words) < 4 {
-		return o, fmt.Errorf("damaged owner of a token: %d words", len(words))
+	fields := strings.Split(s, " ")
+	if len(fields) < 4 {
+		return o, fmt.Errorf("damaged owner record of a token: only %d fields", len(fields))
 	}
-	o.by = unword(words[0])
-	o.charge, err = strconv.ParseInt(words[1], 10, 64)
+	o.by = decodeField(fields[0])
+	o.charge, err = strconv.ParseInt(fields[1], 10, 64)
 	if err == nil {
-		o.secret, err = hex.DecodeString(unword(words[2]))
+		o.secret, err = hex.DecodeString(decodeField(fields[2]))
 	}
-	if used := unword(words[3]); err == nil && used != "" {
+	if used := decodeField(fields[3]); err == nil && used != "" {
 		o.used, err = time.Parse(time.DateOnly, used)
 	}
-	return o, wrap("damaged owner of a token", err)
+	return o, wrap("damaged owner record of a token", err)
 }
 
 func ownerKey(token string) string { return root + "owners/" + token }
 
-// put writes the owner of a token.
+// put returns the operation that writes the owner of a token.
 func (o owner) put(token string) clientv3.Op { return clientv3.OpPut(ownerKey(token), o.String()) }

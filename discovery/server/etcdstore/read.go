@@ -12,36 +12,38 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// state is a token, read at one revision.
+// state is a token as it was at one revision.
 type state struct {
 	server.Directory
-	birth birth
-	owner owner
-	marks map[string]string // by member ID
+	record tokenRecord
+	owner  owner
+	nonces map[string]string // by member ID
 
-	ownerMod int64 // revision of the owner, 0 = none
+	ownerMod int64 // modification revision of the owner, or 0 if there is none
 }
 
 // Load implements server.Store.
 func (s *Store) Load(ctx context.Context, token string) (server.Directory, error) {
-	ctx, cancel := context.WithTimeout(ctx, opTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	var st state
-	err := s.again(ctx, func(ctx context.Context) (err error) {
+	err := s.retry(ctx, func(ctx context.Context) (err error) {
 		st, err = s.load(ctx, token)
 		return err
 	})
 	if err == nil {
-		s.remember(token, st)
+		s.cacheState(token, st)
 	}
 	return st.Directory, wrap("read discovery token", err)
 }
 
-// with calls f with the state of a token. A remembered state may be old. So if f fails
-// with it, f gets the newest one.
-func (s *Store) with(ctx context.Context, token string, f func(state) error) error {
-	if st, known := s.known.get(token); known && f(st) == nil {
-		return nil
+// withState calls f with the cached state of a token, if there is one. That may be stale, so if f
+// fails, withState reads the current state and calls f again.
+func (s *Store) withState(ctx context.Context, token string, f func(state) error) error {
+	if st, cached := s.states.get(token); cached {
+		if err := f(st); err == nil {
+			return nil
+		}
 	}
 	st, err := s.load(ctx, token)
 	if err != nil {
@@ -50,20 +52,22 @@ func (s *Store) with(ctx context.Context, token string, f func(state) error) err
 	return f(st)
 }
 
-// fewFounders is the size up to which a token is remembered. It bounds the memory.
-const fewFounders = 9
+// maxCachedSize is the largest cluster size for which a token is cached. It limits the memory of
+// the cache.
+const maxCachedSize = 9
 
-// remember keeps the state of a token for its next founder.
-func (s *Store) remember(token string, st state) {
-	if !st.Complete() && st.Size <= fewFounders {
-		s.known.put(token, st)
+// cacheState caches the state of an incomplete token, which saves a read when its next initial
+// member registers.
+func (s *Store) cacheState(token string, st state) {
+	if !st.Complete() && st.Size <= maxCachedSize {
+		s.states.put(token, st)
 	}
 }
 
-// forget drops a state that is older than a revision.
-func (s *Store) forget(token string, revision int64) {
-	if st, known := s.known.get(token); known && int64(st.Index) < revision {
-		s.known.drop(token)
+// invalidate removes a token from the cache if its state is older than revision.
+func (s *Store) invalidate(token string, revision int64) {
+	if st, cached := s.states.get(token); cached && int64(st.Index) < revision {
+		s.states.drop(token)
 	}
 }
 
@@ -80,32 +84,32 @@ func (s *Store) load(ctx context.Context, token string) (state, error) {
 	if err != nil {
 		return state{}, err
 	}
-	of := resp.Responses[0].GetResponseRange().Kvs
-	if len(of) == 0 {
+	tokens := resp.Responses[0].GetResponseRange().Kvs
+	if len(tokens) == 0 {
 		return state{}, server.ErrUnknownToken
 	}
-	return read(token, of[0], resp.Responses[1].GetResponseRange().Kvs, resp.Responses[2].GetResponseRange().Kvs)
+	return decodeState(token, tokens[0], resp.Responses[1].GetResponseRange().Kvs, resp.Responses[2].GetResponseRange().Kvs)
 }
 
-func read(token string, of *mvccpb.KeyValue, members, owners []*mvccpb.KeyValue) (st state, err error) {
-	if st.birth, err = parseBirth(string(of.Value)); err != nil {
+func decodeState(token string, tokenKV *mvccpb.KeyValue, members, owners []*mvccpb.KeyValue) (st state, err error) {
+	if st.record, err = parseTokenRecord(string(tokenKV.Value)); err != nil {
 		return st, err
 	}
-	st.Size, st.Index, st.Created = st.birth.size, uint64(of.ModRevision), uint64(of.CreateRevision)
+	st.Size, st.Index, st.Created = st.record.size, uint64(tokenKV.ModRevision), uint64(tokenKV.CreateRevision)
 	for _, kv := range owners { // at most one
 		if st.owner, err = parseOwner(string(kv.Value)); err != nil {
 			return st, err
 		}
 		st.By, st.Secret, st.Used, st.ownerMod = st.owner.by, st.owner.secret, st.owner.used, kv.ModRevision
 	}
-	st.marks = map[string]string{}
+	st.nonces = map[string]string{}
 	for _, kv := range members {
 		id := strings.TrimPrefix(string(kv.Key), memberPrefix(token))
-		mark, value, err := unmark(string(kv.Value))
+		nonce, value, err := cutNonce(string(kv.Value))
 		if err != nil {
 			return st, err
 		}
-		st.marks[id] = mark
+		st.nonces[id] = nonce
 		st.Entries = append(st.Entries, server.Entry{ID: id, Value: value, Index: uint64(kv.CreateRevision)})
 	}
 	slices.SortFunc(st.Entries, func(a, b server.Entry) int { return cmp.Compare(a.Index, b.Index) })
@@ -114,9 +118,9 @@ func read(token string, of *mvccpb.KeyValue, members, owners []*mvccpb.KeyValue)
 
 // index reads only the index of a token.
 func (s *Store) index(ctx context.Context, token string) (index uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, opTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err = s.again(ctx, func(ctx context.Context) (err error) {
+	err = s.retry(ctx, func(ctx context.Context) (err error) {
 		index, err = s.readIndex(ctx, token)
 		return err
 	})

@@ -1,17 +1,17 @@
-// Package etcdstore keeps the tokens of the discovery service in an etcd v3 cluster.
-// Any number of instances of the service may share it.
+// Package etcdstore implements server.Store on an etcd v3 cluster, so that any number of instances
+// of the discovery service can share their tokens.
 //
-// A token is the key PREFIX/tokens/TOKEN. The revision of its last change is the index
-// of the token. Its members are PREFIX/members/TOKEN/ID. Every change of a token also
-// writes the token's key in the same transaction, on condition that it is unchanged.
-// This makes the changes of all instances sequential.
+// A token is stored in the key PREFIX/tokens/TOKEN, whose modification revision is the token's
+// index. Its registrations are stored in PREFIX/members/TOKEN/ID. Every transaction that changes a
+// token also rewrites the token's key, on condition that this key has not changed since it was
+// read. That serializes the changes of all instances.
 //
-// Two more keys are for quotas: PREFIX/owners/TOKEN names the creator of the token, and
-// PREFIX/creators/ADDRESS counts what the tokens of an address use.
+// Two more keys implement quotas: PREFIX/owners/TOKEN records who created the token, and
+// PREFIX/creators/ADDRESS records how much of its quota an address has used.
 //
-// A request is usually one transaction: an instance remembers the tokens that it wrote
-// or read last, and the transaction applies only if they are unchanged. Changes that
-// arrive at the same time share a transaction, each in a part of its own.
+// A request usually needs a single transaction, because each instance caches the tokens that it has
+// recently read or written, and the transaction applies only if the cached state is still current.
+// Concurrent changes are batched into one transaction, in which each is a nested transaction.
 package etcdstore
 
 import (
@@ -33,17 +33,18 @@ import (
 )
 
 const (
-	// root is outside of the keys of etcd's own v3 discovery. That computes member IDs
+	// root is outside the key space of etcd's own v3 discovery. That protocol computes member IDs
 	// differently, so the two must never share a token.
 	root = "/elastic-etcd/discovery-v1/"
 
-	// opTime bounds a whole request, including an election.
-	opTime = 10 * time.Second
+	// requestTimeout limits a whole request with all its retries. It is long enough for a leader
+	// election.
+	requestTimeout = 10 * time.Second
 
-	dialTime      = 5 * time.Second
-	keepAliveTime = 5 * time.Second // a dead connection is closed after two
+	dialTimeout   = 5 * time.Second
+	keepAliveTime = 5 * time.Second // a dead connection is closed after twice this time
 
-	// stripes is the number of locks in this instance.
+	// stripes is the number of locks over which this instance distributes the tokens.
 	stripes = 256
 )
 
@@ -53,26 +54,25 @@ type Config struct {
 	TLS            *tls.Config // nil = no TLS
 	User, Password string
 
-	// Limit is for an etcd that does not report its quota: the size of its database, in
-	// bytes, at which the store accepts only founders of existing tokens. If the etcd
-	// reports a quota, 80% of that is the limit. 0 means no limit.
+	// Limit is the database size, in bytes, at which the store accepts only the initial members of
+	// existing tokens. 0 means no limit. It applies only if etcd does not report its quota.
+	// Otherwise the limit is 80% of that quota.
 	Limit int64
 
-	// Quota bounds the tokens of one address. server.Eighth refers to the limit of the
-	// store.
+	// Quota limits the tokens of one address. server.Eighth refers to the size limit of the store.
 	Quota server.Quota
 }
 
 // Store is a server.Store in an etcd v3 cluster.
 type Store struct {
-	anonymous *clientv3.Client // without a login
-	login     login            // the same client if there is no user
-	gauge     gauge
+	anonymous *clientv3.Client // a client that is not logged in
+	login     login            // provides the anonymous client if no user is configured
+	space     spaceChecker
 	quota     server.Quota
 	changes   wake.Tokens
 	writes    chan write
-	known     recent[state] // incomplete tokens
-	shares    recent[share]
+	states    cache[state] // incomplete tokens
+	usages    cache[addressUsage]
 	seed      maphash.Seed
 	locks     [stripes]chan struct{}
 
@@ -80,16 +80,17 @@ type Store struct {
 	running sync.WaitGroup
 }
 
-// Open connects to a cluster. If that is down, the store works as soon as it is up.
+// Open connects to a cluster. It succeeds even if the cluster is down, and the store starts to work
+// as soon as the cluster is up.
 func Open(c Config) (*Store, error) {
 	conf := clientv3.Config{
 		Endpoints: c.Endpoints, TLS: c.TLS,
-		DialTimeout: dialTime, DialKeepAliveTime: keepAliveTime, DialKeepAliveTimeout: keepAliveTime,
+		DialTimeout: dialTimeout, DialKeepAliveTime: keepAliveTime, DialKeepAliveTimeout: keepAliveTime,
 		Logger: zap.NewNop(),
 		// Reconnect to an etcd that was down within seconds, not minutes.
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 200 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 2 * time.Second},
-			MinConnectTimeout: dialTime,
+			MinConnectTimeout: dialTimeout,
 		})},
 	}
 	anonymous, err := clientv3.New(conf)
@@ -102,18 +103,18 @@ func Open(c Config) (*Store, error) {
 
 func start(anonymous *clientv3.Client, conf clientv3.Config, c Config) *Store {
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &Store{anonymous: anonymous, login: login{told: make(chan struct{})}, seed: maphash.MakeSeed(), quota: c.Quota, writes: make(chan write), stop: cancel}
-	s.gauge = gauge{endpoints: c.Endpoints, status: s.status, limit: c.Limit}
+	s := &Store{anonymous: anonymous, login: login{changed: make(chan struct{})}, seed: maphash.MakeSeed(), quota: c.Quota, writes: make(chan write), stop: cancel}
+	s.space = spaceChecker{endpoints: c.Endpoints, status: s.status, limit: c.Limit}
 	for i := range s.locks {
 		s.locks[i] = make(chan struct{}, 1)
 	}
 	if c.User == "" {
-		s.login.tell(anonymous, nil)
+		s.login.set(anonymous, nil)
 	} else {
 		s.running.Go(func() { s.login.open(ctx, conf) })
 	}
 	s.running.Go(func() { s.watch(ctx) })
-	s.running.Go(func() { s.writeGroups(ctx) })
+	s.running.Go(func() { s.writeBatches(ctx) })
 	return s
 }
 
@@ -136,7 +137,7 @@ func (s *Store) Close() error {
 	return err
 }
 
-// lock serializes the changes of one token in this instance, which would otherwise
+// lock serializes the changes to one token within this instance, because concurrent ones would
 // conflict.
 func (s *Store) lock(ctx context.Context, token string) (unlock func(), err error) {
 	l := s.locks[maphash.String(s.seed, token)%stripes]

@@ -12,12 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// txnOps is the number of operations in a transaction. The default limit of etcd is
-// 128.
+// txnOps is the maximum number of operations in one transaction. By default etcd allows 128.
 const txnOps = 100
 
-// sweep deletes the owners of deleted tokens. An older instance of the service, or an
-// operator with etcdctl, deletes only the token.
+// sweep deletes the owner records of tokens that no longer exist. They are left behind if an older
+// version of the service, or an operator with etcdctl, deletes only the token.
 func (s *Store) sweep(ctx context.Context) error {
 	for from, more := ownerKey(""), true; more; {
 		var owners []*mvccpb.KeyValue
@@ -36,7 +35,7 @@ func (s *Store) sweep(ctx context.Context) error {
 }
 
 func (s *Store) sweepSome(ctx context.Context, owners []*mvccpb.KeyValue) error {
-	ctx, cancel := context.WithTimeout(ctx, opTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	client, err := s.login.get(ctx)
 	if err != nil {
@@ -62,7 +61,7 @@ func tokenOf(owner *mvccpb.KeyValue) string {
 	return strings.TrimPrefix(string(owner.Key), ownerKey(""))
 }
 
-// sweepOne deletes the owner of a token that does not exist. An unreadable owner stays.
+// sweepOne deletes the owner record of a token that does not exist. An unreadable record is kept.
 func (s *Store) sweepOne(ctx context.Context, kv *mvccpb.KeyValue) error {
 	o, err := parseOwner(string(kv.Value))
 	if err != nil {
@@ -79,8 +78,8 @@ func (s *Store) sweepOne(ctx context.Context, kv *mvccpb.KeyValue) error {
 	}
 	c.cmps = append(c.cmps, clientv3.Compare(clientv3.ModRevision(string(kv.Key)), "=", kv.ModRevision))
 	_, err = s.commit(ctx, tokenOf(kv), 0, c.and(clientv3.OpDelete(string(kv.Key))))
-	if errors.Is(err, errMoved) {
-		return nil // the next round checks it again
+	if errors.Is(err, errConflict) {
+		return nil // the next sweep checks it again
 	}
 	return err
 }

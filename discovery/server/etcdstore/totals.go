@@ -13,7 +13,7 @@ import (
 
 // Totals implements server.Store. It skips unreadable tokens.
 func (s *Store) Totals(ctx context.Context) (t server.Totals, err error) {
-	t.Bytes, t.Limit = s.gauge.size(ctx)
+	t.Bytes, t.Limit = s.space.size(ctx)
 	for from, more := tokenKey(""), true; more && err == nil; {
 		var list []*mvccpb.KeyValue
 		if list, more, err = s.list(ctx, from, tokenKey("")); err != nil {
@@ -29,7 +29,7 @@ func (s *Store) Totals(ctx context.Context) (t server.Totals, err error) {
 	return t, wrap("count discovery tokens", err)
 }
 
-// count adds some tokens. It reads only the number of their registrations.
+// count adds the given tokens to t. It reads only the number of their registrations.
 func (s *Store) count(ctx context.Context, t *server.Totals, tokens []*mvccpb.KeyValue) error {
 	client, err := s.login.get(ctx)
 	if err != nil {
@@ -45,7 +45,7 @@ func (s *Store) count(ctx context.Context, t *server.Totals, tokens []*mvccpb.Ke
 		return err
 	}
 	for i, kv := range tokens {
-		if b, err := parseBirth(string(kv.Value)); err == nil {
+		if b, err := parseTokenRecord(string(kv.Value)); err == nil {
 			t.Count(b.size, int(resp.Responses[i].GetResponseRange().Count))
 		}
 	}

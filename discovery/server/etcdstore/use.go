@@ -12,28 +12,27 @@ import (
 // Touch implements server.Store. It does not write the token's key, so the index stays
 // the same.
 func (s *Store) Touch(ctx context.Context, token string, at time.Time) error {
-	err := s.persist(ctx, token, func(ctx context.Context) error {
+	err := s.retryLocked(ctx, token, func(ctx context.Context) error {
 		st, err := s.load(ctx, token)
 		if err != nil || st.owner.used.Equal(server.UseDay(at)) {
 			return err
 		}
 		o := st.owner
 		o.used = server.UseDay(at)
-		_, err = s.commit(ctx, token, st.Index, change{cmps: []clientv3.Cmp{st.unchanged(token)}, ops: []clientv3.Op{o.put(token)}})
+		_, err = s.commit(ctx, token, st.Index, change{cmps: []clientv3.Cmp{st.ownerUnchanged(token)}, ops: []clientv3.Op{o.put(token)}})
 		return err
 	})
 	return wrap("record the use of a token", err)
 }
 
-// aliveKey holds the time during which the service ran.
+// aliveKey stores the uptime of the service, as a server.Span.
 const aliveKey = root + "alive"
 
-// Alive implements server.Store. If two instances write at the same time, one value
-// remains.
+// Alive implements server.Store. If two instances write simultaneously, the last write wins.
 func (s *Store) Alive(ctx context.Context, now time.Time) (since time.Time, err error) {
-	ctx, cancel := context.WithTimeout(ctx, opTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err = s.again(ctx, func(ctx context.Context) error {
+	err = s.retry(ctx, func(ctx context.Context) error {
 		span, err := s.span(ctx)
 		if err != nil {
 			return err
@@ -46,7 +45,7 @@ func (s *Store) Alive(ctx context.Context, now time.Time) (since time.Time, err 
 		}
 		return err
 	})
-	return since, wrap("record that the service runs", err)
+	return since, wrap("record the uptime of the service", err)
 }
 
 func (s *Store) span(ctx context.Context) (server.Span, error) {
@@ -61,7 +60,8 @@ func (s *Store) span(ctx context.Context) (server.Span, error) {
 	return server.ParseSpan(string(resp.Kvs[0].Value))
 }
 
-// unchanged returns the condition that the owner of the token is the one that was read.
-func (st state) unchanged(token string) clientv3.Cmp {
+// ownerUnchanged returns the comparison that the token's owner record has not changed since st was
+// read.
+func (st state) ownerUnchanged(token string) clientv3.Cmp {
 	return clientv3.Compare(clientv3.ModRevision(ownerKey(token)), "=", st.ownerMod)
 }

@@ -34,20 +34,22 @@ func (s *Store) Wait(ctx context.Context, token string, after uint64) error {
 	}
 }
 
-// watch wakes all waiting requests. One watch covers all tokens.
+// watch wakes up the calls of Wait whose token has changed, until ctx is done. A single etcd watch
+// covers all tokens.
 func (s *Store) watch(ctx context.Context) {
 	for {
 		s.watchOnce(ctx)
 		if !sleep.For(ctx, watchPause) {
 			return
 		}
-		// A watch does not renew an expired login, another request does.
+		// A watch does not renew an expired auth token, but any other request does.
 		_, _ = s.index(ctx, "")
 	}
 }
 
-// watchOnce watches until an error, such as the loss of the leader. Earlier changes are
-// not reported, so all waiting requests read their token again at the start.
+// watchOnce watches until an error occurs, such as the loss of the leader. The watch does not
+// report changes from before it was created, so at its start all waiting requests are woken up to
+// read their token again.
 func (s *Store) watchOnce(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -65,7 +67,7 @@ func (s *Store) watchOnce(ctx context.Context) {
 		}
 		for _, e := range resp.Events {
 			token := strings.TrimPrefix(string(e.Kv.Key), prefix)
-			s.forget(token, e.Kv.ModRevision)
+			s.invalidate(token, e.Kv.ModRevision)
 			s.changes.Notify(token)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// deletes: a deleted token has no entries left, and no longer counts against the quota.
-// Its secret is stored unchanged.
+// deletes checks that a deleted token has no entries left, and no longer counts against the quota.
+// It also checks that the secret is stored unchanged.
 func deletes(s *suite) {
 	by, secret := s.address(), bytes.Repeat([]byte{0, 'x', 0xff, '\n'}, 8)
 	var list []string
@@ -53,8 +53,8 @@ func deletes(s *suite) {
 
 func (s *suite) err(_ server.Directory, err error) error { return err }
 
-// deleteRaces: a token that is deleted while members register has no entries left. It
-// is deleted once, and counted once.
+// deleteRaces deletes a token while members register. No entries may be left, and the deletion must
+// succeed, and release the quota, exactly once.
 func deleteRaces(s *suite) {
 	by := s.address()
 	for range 10 {

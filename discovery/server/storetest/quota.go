@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// Quota returns the quota for the stores of Run. It allows three tokens of size 1 with
-// four steps of late entries, because a token includes the first step.
+// Quota returns the quota with which the stores for Run must be configured. It allows three tokens
+// of size 1, and four steps of later entries, of which a token's initial charge includes the first.
 func Quota() server.Quota {
 	one := server.Directory{Size: 1}.Charge()
 	late := one - server.Directory{}.Charge()
@@ -26,14 +26,14 @@ func (s *suite) address() string {
 	return fmt.Sprintf("2001:db8:%x:%x::/64", uint16(time.Now().UnixNano()), addresses.Add(1))
 }
 
-// tokenBy makes a token for an address at one instance.
+// tokenBy creates a token on behalf of an address, on the given instance.
 func (s *suite) tokenBy(at server.Store, by string, size int) (string, error) {
 	token := s.unused()
 	return token, at.Create(s.ctx, token, server.NewToken{Size: size, By: by})
 }
 
-// quotaOfTokens: the number of tokens of one address is limited. Expired ones no longer
-// count.
+// quotaOfTokens checks that the number of tokens per address is limited, and that expired tokens no
+// longer count.
 func quotaOfTokens(s *suite) {
 	by := s.address()
 	for i := range Quota().Tokens + 1 {
@@ -56,8 +56,8 @@ func quotaOfTokens(s *suite) {
 	}
 }
 
-// quotaRaces: one address cannot exceed its quota with concurrent requests to several
-// instances.
+// quotaRaces checks that an address cannot exceed its quota by sending concurrent requests to
+// several instances.
 func quotaRaces(s *suite) {
 	by := s.address()
 	var all sync.WaitGroup
@@ -78,8 +78,8 @@ func quotaRaces(s *suite) {
 	}
 }
 
-// quotaOfBytes: founders count from the beginning, and always have room. Later entries
-// count from their registration to their removal.
+// quotaOfBytes checks that initial members are charged when the token is created, and are never
+// rejected. Later entries are charged from their registration until their removal.
 func quotaOfBytes(s *suite) {
 	by := s.address()
 	if _, err := s.tokenBy(s, by, 99); !errors.Is(err, server.ErrQuota) {
@@ -129,7 +129,9 @@ func (s *suite) fill(token string) (n int) {
 			s.Fatal(err)
 		}
 	}
-	if dir := s.load(token); n == 0 || n == 1000 || len(dir.Entries) != n+1 || dir.Index != before+uint64(n) && len(s.all) == 1 {
+	dir := s.load(token)
+	wrongIndex := dir.Index != before+uint64(n) && len(s.all) == 1
+	if n == 0 || n == 1000 || len(dir.Entries) != n+1 || wrongIndex {
 		s.Errorf("%d late ones fit: %+v", n, dir)
 	}
 	return n

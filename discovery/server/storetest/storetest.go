@@ -1,4 +1,5 @@
-// Package storetest tests a Store of the discovery service.
+// Package storetest is a test suite for implementations of server.Store, the storage of the
+// discovery service.
 package storetest
 
 import (
@@ -14,11 +15,11 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// patience bounds every wait. Only a failure uses it up.
+// patience limits every wait. It is reached only if a test fails.
 const patience = 30 * time.Second
 
-// Run runs all tests on a store with Quota. Each test uses new tokens. Several stores
-// are instances that share their data.
+// Run runs all tests against a store that is configured with Quota. Each test uses new tokens. If
+// several stores are given, they must be instances that share their data.
 func Run(t *testing.T, stores ...server.Store) {
 	for name, test := range map[string]func(*suite){
 		"Register": register, "Places": places, "Refused": refused, "Remove": remove, "RemoveRaces": removeRaces, "Unknown": unknown, "Wait": waits, "WaitEnds": waitEnds,
@@ -43,7 +44,7 @@ type suite struct {
 
 var tokens atomic.Uint64
 
-// token makes a new token.
+// token creates a new token.
 func (s *suite) token(size int) string {
 	s.Helper()
 	token := s.unused()
@@ -104,7 +105,8 @@ func places(s *suite) {
 	}
 	dir := s.load(token)
 	for i, id := range ids {
-		if dir.Entries[i].ID != id || i > 0 && dir.Entries[i].Index <= dir.Entries[i-1].Index {
+		outOfOrder := i > 0 && dir.Entries[i].Index <= dir.Entries[i-1].Index
+		if dir.Entries[i].ID != id || outOfOrder {
 			s.Errorf("place %d: %+v, want %s", i, dir.Entries, id)
 		}
 	}
@@ -142,7 +144,7 @@ func refused(s *suite) {
 	}
 	s.put(token, "b")
 	if _, _, err := s.Register(s.ctx, token, "c", "ma=http://new:1", limit); err != nil {
-		s.Errorf("a founder's name behind the founders: %v", err)
+		s.Errorf("a later registration with the name of an initial member: %v", err)
 	}
 }
 
@@ -170,7 +172,7 @@ func remove(s *suite) {
 	}
 }
 
-// removeRaces: of concurrent removals, exactly one succeeds.
+// removeRaces checks that exactly one of several concurrent removals succeeds.
 func removeRaces(s *suite) {
 	token := s.token(1)
 	s.put(token, "1")
@@ -243,8 +245,8 @@ func waitEnds(s *suite) {
 	}
 }
 
-// race registers many members concurrently, at all instances in turn. It returns those
-// without an error. Every other error must be want.
+// race registers n members concurrently, spread over all instances, and returns the IDs of those
+// that succeeded. All others must fail with want.
 func (s *suite) race(n int, want error, token string, of func(id string) (as, value string)) (won []string) {
 	var all sync.WaitGroup
 	winners := make(chan string, n)
@@ -320,8 +322,7 @@ func expire(s *suite) {
 	}
 }
 
-// expireRaces: a token that becomes complete during the expiry stays with all its
-// entries.
+// expireRaces checks that a token which becomes complete during Expire keeps all its entries.
 func expireRaces(s *suite) {
 	for range 10 {
 		token := s.token(2)
@@ -344,7 +345,7 @@ func expireRaces(s *suite) {
 	}
 }
 
-// long: long values are stored unchanged.
+// long checks that long values are stored unchanged.
 func long(s *suite) {
 	token := s.token(1)
 	odd := strings.Repeat("a\"\\<&>\u00e9\u2028 %41+\x00\n", 200) + "=http://h:1"

@@ -2,7 +2,8 @@ package storetest
 
 import "github.com/sttts/elastic-etcd/discovery/server"
 
-// totals: each token is counted once, with the founders that it waits for.
+// totals checks that each token is counted once, with the number of initial members that it still
+// needs.
 func totals(s *suite) {
 	count := func() server.Totals {
 		s.Helper()
@@ -14,13 +15,13 @@ func totals(s *suite) {
 	}
 	before := count()
 	full, open := s.token(1), s.token(5)
-	for _, id := range []string{"1", "2", "3"} { // two behind the founder
+	for _, id := range []string{"1", "2", "3"} { // the initial member, and two later hosts
 		s.put(full, id)
 	}
 	s.put(open, "1")
 	s.put(open, "2")
 	var rest []string
-	for range 150 { // more than one transaction of an etcd
+	for range 150 { // more than fit into one etcd transaction
 		rest = append(rest, s.token(2))
 	}
 	after := count()

@@ -9,8 +9,8 @@ import (
 
 const day = 24 * time.Hour
 
-// touches: the last use is stored by day, without a change of the index. A registration
-// is a use.
+// touches checks that the last use is stored with the precision of a day, and does not change the
+// index. A registration counts as a use.
 func touches(s *suite) {
 	token := s.token(1)
 	today := server.UseDay(time.Now())
@@ -37,8 +37,8 @@ func touches(s *suite) {
 	}
 }
 
-// idle: only complete tokens without recent use expire. They no longer count against
-// the quota.
+// idle checks that only complete tokens without a recent use expire, and that they then no longer
+// count against the quota.
 func idle(s *suite) {
 	now := time.Now()
 	by := s.address()
@@ -75,7 +75,7 @@ func idle(s *suite) {
 	}
 }
 
-// alive: all instances agree on when the last long break ended.
+// alive checks that all instances agree on when the last long downtime ended.
 func alive(s *suite) {
 	start := time.Now().Add(1000 * day).Truncate(time.Second) // later than in all other tests
 	since := start

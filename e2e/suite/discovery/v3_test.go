@@ -242,7 +242,7 @@ func TestGCHostile(t *testing.T) {
 	dry := r.Lab.Elastic(append([]string{"discovery", "gc", "--dry-run"}, r.source...)...)
 	gc := r.Lab.Elastic(append([]string{"discovery", "gc"}, r.source...)...)
 	for _, r := range []cluster.Result{dry, gc} {
-		if r.Code != 75 || r.Stdout != gone || !strings.Contains(r.Stderr, "delete it by hand; forget ") {
+		if r.Code != 75 || r.Stdout != gone || !strings.Contains(r.Stderr, "delete it by hand; delete registration ") {
 			t.Errorf("gc: %s", r)
 		}
 	}

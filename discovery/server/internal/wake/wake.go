@@ -1,4 +1,5 @@
-// Package wake notifies goroutines that wait for a change of a token.
+// Package wake notifies goroutines that are waiting for a discovery token to change. Both stores of
+// the discovery service use it to implement Store.Wait.
 package wake
 
 import "sync"
@@ -10,8 +11,8 @@ type Tokens struct {
 	byToken map[string]map[chan struct{}]struct{}
 }
 
-// Subscribe returns a channel that receives a value after changes of the token, one for
-// several changes, and a function that ends the subscription.
+// Subscribe returns a channel that receives a value after the token has changed, and a function
+// that ends the subscription. Several changes may be coalesced into one value.
 func (w *Tokens) Subscribe(token string) (<-chan struct{}, func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -35,15 +36,15 @@ func (w *Tokens) unsubscribe(token string, ch chan struct{}) {
 	}
 }
 
-// Notify reports a change. It never blocks: a subscriber that has not read the last
-// value will read the newest state anyway.
+// Notify tells the subscribers that a token has changed. It never blocks: a subscriber that has not
+// received the previous notification yet will read the newest state anyway.
 func (w *Tokens) Notify(token string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	wakeUp(w.byToken[token])
 }
 
-// NotifyAll reports a possible change of every token.
+// NotifyAll tells all subscribers that their token may have changed.
 func (w *Tokens) NotifyAll() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

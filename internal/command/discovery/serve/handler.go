@@ -39,7 +39,7 @@ func newHandler(o Options, env environ.Vars, log *logrus.Logger) (*server.Server
 }
 
 // secretChecker returns a function that compares a bearer token with the secret in file, or nil if
-// file is empty. flag names the file's flag in errors.
+// no file is given. flag is the name of the flag that errors mention.
 func secretChecker(flag, file string) (func(sent string) bool, error) {
 	if file == "" {
 		return nil, nil

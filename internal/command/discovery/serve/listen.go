@@ -42,7 +42,7 @@ func activatedListener() (net.Listener, error) {
 	case err != nil:
 		return nil, err
 	case len(listeners) > 1:
-		return nil, fmt.Errorf("systemd passes %d sockets, want one", len(listeners))
+		return nil, fmt.Errorf("systemd passes %d sockets, but the service accepts only one", len(listeners))
 	case len(listeners) == 0:
 		return nil, nil
 	case listeners[0] == nil:

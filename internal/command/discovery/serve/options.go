@@ -54,11 +54,11 @@ func (o Options) Check(env environ.Vars) error {
 	}
 	switch idle := o.Ages.Idle; {
 	case o.AddressTokens < 0:
-		return exit.Usagef("--address-tokens=%d: want a number of tokens, or 0 (no limit)", o.AddressTokens)
+		return exit.Usagef("--address-tokens=%d: expected a number of tokens, or 0 (no limit)", o.AddressTokens)
 	case o.Ages.Open < 0:
-		return exit.Usagef("--expire=%v: want a duration, or 0 (for ever)", o.Ages.Open)
+		return exit.Usagef("--expire=%v: expected a duration, or 0 (never expire)", o.Ages.Open)
 	case idle != 0 && idle < minIdle:
-		return exit.Usagef("--expire-complete=%v: want %v at least, or 0 (for ever)", idle, minIdle)
+		return exit.Usagef("--expire-complete=%v: expected at least %v, or 0 (never expire)", idle, minIdle)
 	}
 	return o.checkStore(env)
 }
@@ -67,14 +67,14 @@ func checkRate(flag string, rate float64) error {
 	if rate >= 0 && rate <= maxRate { // false for NaN, too
 		return nil
 	}
-	return exit.Usagef("--%s=%v: want a number from 0 (no limit) to %d", flag, rate, int(maxRate))
+	return exit.Usagef("--%s=%v: expected a number from 0 (no limit) to %d", flag, rate, int(maxRate))
 }
 
 func checkMegabytes(flag string, limit int) error {
 	if limit >= 0 && limit <= maxMegabytes {
 		return nil
 	}
-	return exit.Usagef("--%s=%d: want a number of megabytes, or 0 (no limit)", flag, limit)
+	return exit.Usagef("--%s=%d: expected a number of megabytes, or 0 (no limit)", flag, limit)
 }
 
 // minIdle is the lower bound of --expire-complete. Hosts read a complete token only when they boot,
@@ -92,7 +92,8 @@ func (o Options) checkStore(env environ.Vars) error {
 		}
 		return nil
 	}
-	if endpoints != "" || o.Given.Endpoints && !setByVariable(env, "discovery-store-endpoints", endpoints) {
+	givenAsFlag := o.Given.Endpoints && !setByVariable(env, "discovery-store-endpoints", endpoints)
+	if endpoints != "" || givenAsFlag {
 		return exit.Usagef("--endpoints=%q has no URL: give client URLs of an etcd, or --data", endpoints)
 	}
 	return nil

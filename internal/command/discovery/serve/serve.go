@@ -1,5 +1,6 @@
-// Package serve runs the discovery service as a program: its listener, its store, its log and its
-// notifications to systemd.
+// Package serve implements the command "elastic-etcd discovery serve". It runs the HTTP handler of
+// package server as a daemon: it opens the listener and the store, writes the log, deletes expired
+// tokens, and notifies systemd.
 package serve
 
 import (
@@ -15,9 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Run serves discovery until ctx ends. It listens before it opens the store, so that a wrong
-// address leaves no file behind. Once everything is open it calls confine, which sandboxes the
-// process.
+// Run runs the discovery service until ctx is done. It listens before it opens the store, so that a
+// wrong address leaves no file behind. Once everything is open it calls confine, which sandboxes
+// the process.
 func Run(ctx context.Context, o Options, env environ.Vars, log *logrus.Logger, confine func() error) error {
 	l, err := listen(o)
 	if err != nil {
@@ -50,8 +51,8 @@ func Run(ctx context.Context, o Options, env environ.Vars, log *logrus.Logger, c
 	return nil
 }
 
-const openWarning = "every host that reaches %s can make discovery tokens: " +
-	"give --new-token-file=FILE, or --trusted-ca-file=FILE, or listen at a loopback address"
+const openWarning = "every host that reaches %s can create discovery tokens. To restrict that, " +
+	"set --new-token-file=FILE or --trusted-ca-file=FILE, or listen on a loopback address"
 
 // anyoneCanCreate reports whether every host on the network can create tokens.
 func anyoneCanCreate(o Options, at net.Addr) bool {

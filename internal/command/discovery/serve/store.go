@@ -89,7 +89,7 @@ func probeStore(ctx context.Context, store server.Store, log *logrus.Logger) err
 	case errors.Is(err, etcdstore.ErrLogin):
 		return exit.Refused(err)
 	case err != nil && !errors.Is(err, server.ErrUnknownToken):
-		log.Warnf("cannot read the store, trying again with every request: %v", err)
+		log.Warnf("cannot read the store, and will retry on every request: %v", err)
 	}
 	return nil
 }

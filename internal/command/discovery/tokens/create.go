@@ -1,4 +1,6 @@
-// Package tokens creates, inspects and deletes discovery tokens, and the registrations in them.
+// Package tokens implements the commands "elastic-etcd discovery new", "show", "gc" and "delete",
+// which create, inspect and delete discovery tokens and the registrations in them. The requests
+// themselves are sent by package discovery.
 package tokens
 
 import (
@@ -16,9 +18,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Request says where to create a token, and for how many founders.
+// Request says where to create a token, and for how many initial members.
 type Request struct {
-	Size int // the number of founders
+	Size int // the number of initial members
 	// Server is the URL of a discovery service or, with V2, of an etcd that serves the v2 keys API.
 	Server      string
 	ServerGiven bool // --server was set, and is not just the default
@@ -39,11 +41,13 @@ func (r Request) Check() error {
 	if r.Size < 1 || r.Size > joiner.MaxDiscoverySize {
 		return exit.Usagef("--size=%d is not a size from 1 to %d", r.Size, joiner.MaxDiscoverySize)
 	}
-	if r.Endpoints != "" && (r.ServerGiven || r.V2) {
-		return exit.Usagef("--endpoints makes a v3 token, --server and --v2 make a v2 token: give one kind")
+	asksForV2 := r.ServerGiven || r.V2
+	if r.Endpoints != "" && asksForV2 {
+		return exit.Usagef("--endpoints cannot be combined with --server or --v2: it creates a v3 token, and they create a v2 token")
 	}
-	if r.SecretFile != "" && (r.Endpoints != "" || r.V2) {
-		return exit.Usagef("--secret-file: only elastic-etcd discovery serve hands out an admin secret, an etcd does not")
+	storedInEtcd := r.Endpoints != "" || r.V2
+	if r.SecretFile != "" && storedInEtcd {
+		return exit.Usagef("--secret-file: a token in an etcd has no admin secret; only elastic-etcd discovery serve issues one")
 	}
 	return nil
 }
@@ -61,7 +65,7 @@ func (r Request) Create(ctx context.Context, env environ.Vars) (string, error) {
 // createV2 creates a v2 token, which is a URL on r.Server.
 func createV2(ctx context.Context, r Request) (string, error) {
 	base, err := url.Parse(r.Server)
-	if err != nil || base.Host == "" || base.Scheme != "http" && base.Scheme != "https" {
+	if err != nil || base.Host == "" || !isHTTP(base) {
 		return "", exit.Usagef("--server=%s is not a URL such as http://127.0.0.1:8087", joiner.ShownURL(r.Server))
 	}
 	if base.User != nil {
@@ -82,6 +86,8 @@ func createV2(ctx context.Context, r Request) (string, error) {
 	}
 	return token, nil
 }
+
+func isHTTP(u *url.URL) bool { return u.Scheme == "http" || u.Scheme == "https" }
 
 // createWithSecretFile calls create, and writes the admin secret of the new token to path unless
 // that is empty.
@@ -104,10 +110,10 @@ func createWithSecretFile(path string, create func() (discovery.Token, error)) (
 		return "", classify(err)
 	case token.Secret == "":
 		file.discard()
-		return "", exit.Refused(fmt.Errorf("the service made %s without an admin secret: use the token as it is, or run again without --secret-file", token.URL))
+		return "", exit.Refused(fmt.Errorf("the service created %s without an admin secret: use the token as it is, or run again without --secret-file", token.URL))
 	}
 	if err := file.write(token.Secret); err != nil {
-		return "", exit.Unexpected(fmt.Errorf("the service made %s, but the admin secret could not be written: %w", token.URL, err))
+		return "", exit.Unexpected(fmt.Errorf("the service created %s, but the admin secret could not be written: %w", token.URL, err))
 	}
 	return token.URL, nil
 }

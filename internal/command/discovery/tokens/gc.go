@@ -22,14 +22,14 @@ func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, 
 	switch {
 	case err != nil:
 		return nil, err
-	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // only a quorum can tell which later hosts have left
+	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // only a quorum knows which of the later hosts have left
 		return nil, exit.With(t.noCluster.Code, fmt.Errorf("nothing deleted: %w", t.noCluster.Err))
 	}
-	return forgetAll(ctx, t.collectable(), f, dryRun)
+	return deleteAll(ctx, t.collectable(), f, dryRun)
 }
 
-// forgetAll deletes the registrations in list. A dry run only checks that each could be deleted.
-func forgetAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRun bool) (*Deletion, error) {
+// deleteAll deletes the registrations in list. A dry run only checks that each could be deleted.
+func deleteAll(ctx context.Context, list []joiner.Entry, f host.Forgetter, dryRun bool) (*Deletion, error) {
 	gone := &Deletion{Deleted: []joiner.Entry{}, DryRun: dryRun}
 	var failures error
 	for _, e := range list {

@@ -15,7 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Token is the content of a discovery token, matched against the cluster that its founders formed.
+// Token is the content of a discovery token, matched against the cluster that its initial members
+// bootstrapped.
 type Token struct {
 	discovery joiner.Discovery
 	cluster   *joiner.Cluster // nil if no quorum of it answers
@@ -23,11 +24,11 @@ type Token struct {
 	entries   []registration
 }
 
-// registration is an entry of a token, with the member that it belongs to today.
+// registration is an entry of a token, with the member that it currently belongs to.
 type registration struct {
 	joiner.Entry
 	peer    joiner.Peer // empty if the entry is not a valid registration
-	founder bool
+	initial bool
 	member  *joiner.Member // nil if the host is not a member, or the cluster is unknown
 }
 
@@ -59,7 +60,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 
 // setCluster picks the token's cluster from the result of a probe, or records why it is not there.
 func (t *Token) setCluster(s etcdapi.Snapshot) {
-	if t.cluster = foundedCluster(t.discovery, s.Clusters); t.cluster != nil {
+	if t.cluster = bootstrappedCluster(t.discovery, s.Clusters); t.cluster != nil {
 		t.noCluster = nil
 		return
 	}
@@ -89,9 +90,10 @@ type unreadableError string
 
 func (e unreadableError) Error() string { return string(e) }
 
-// foundedCluster returns the cluster that the founders of the token formed, or nil. There can be
-// others, because a registered address may belong to another cluster by now.
-func foundedCluster(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
+// bootstrappedCluster returns the cluster that the initial members of the token bootstrapped, or
+// nil. clusters can contain others, because a registered address may belong to another cluster by
+// now.
+func bootstrappedCluster(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
 	i := slices.IndexFunc(clusters, func(c joiner.Cluster) bool { return d.Founded(c.ID) })
 	if i < 0 {
 		return nil
@@ -103,7 +105,7 @@ func foundedCluster(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Clust
 func registrations(d joiner.Discovery, c *joiner.Cluster) []registration {
 	var list []registration
 	for i, e := range d.Entries {
-		r := registration{Entry: e, founder: i < d.Size}
+		r := registration{Entry: e, initial: i < d.Size}
 		r.peer, _ = e.Peer()
 		if c != nil {
 			r.member = r.findMember(c.Members)
@@ -113,8 +115,8 @@ func registrations(d joiner.Discovery, c *joiner.Cluster) []registration {
 	return list
 }
 
-// findMember returns the member of a registration, or nil. It matches by peer URL, or by ID for a
-// founder whose address has changed.
+// findMember returns the member of a registration, or nil. It matches by peer URL, or by ID for an
+// initial member whose address has changed.
 func (r registration) findMember(members []joiner.Member) *joiner.Member {
 	for i, m := range members {
 		at := func(url string) bool { return slices.Contains(m.PeerURLs, url) }
@@ -148,12 +150,12 @@ func (t Token) unregistered() []joiner.Member {
 	})
 }
 
-// collectable returns the registrations that can be deleted: those that belong to neither a founder
-// nor a current member. Without a quorum it returns none.
+// collectable returns the registrations that can be deleted: those that belong to neither an
+// initial member nor a current member. Without a quorum it returns none.
 func (t Token) collectable() []joiner.Entry {
 	var gone []joiner.Entry
 	for _, e := range t.entries {
-		if t.cluster != nil && !e.founder && e.member == nil {
+		if t.cluster != nil && !e.initial && e.member == nil {
 			gone = append(gone, e.Entry)
 		}
 	}

@@ -19,11 +19,11 @@ func WriteText(w io.Writer, t Token) error {
 	if t.cluster == nil {
 		fmt.Fprintln(&b, format.Printable(t.noCluster.Error()))
 	} else {
-		fmt.Fprintf(&b, "cluster %s, by %s\n", t.cluster.ID, format.Printable(t.cluster.From))
+		fmt.Fprintf(&b, "cluster %s, reported by %s\n", t.cluster.ID, format.Printable(t.cluster.From))
 	}
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table)
-	format.Row(table, "PLACE", "KEY", "NAME", "PEER URLS", "TODAY")
+	format.Row(table, "SLOT", "KEY", "NAME", "PEER URLS", "STATE")
 	for i, e := range t.entries {
 		name, urls := fmt.Sprintf("%q", e.peer.Name), strings.Join(e.peer.URLs, " ")
 		if len(e.peer.URLs) == 0 {
@@ -39,20 +39,20 @@ func WriteText(w io.Writer, t Token) error {
 	return err
 }
 
-// position returns the PLACE column for the registration at index i.
+// position returns the SLOT column for the registration at index i.
 func position(i int, e registration) string {
-	if e.founder {
-		return fmt.Sprintf("founder %d", i+1)
+	if e.initial {
+		return fmt.Sprintf("%d (initial)", i+1)
 	}
 	return fmt.Sprintf("%d", i+1)
 }
 
-// stateText returns the TODAY column for a registration.
+// stateText returns the STATE column for a registration.
 func stateText(t Token, e registration) string {
 	if e.member != nil {
 		return "member " + e.member.ID.String()
 	}
-	return map[string]string{"invalid": "no registration", "unknown": "unknown", "gone": "no member"}[t.state(e)]
+	return map[string]string{"invalid": "invalid registration", "unknown": "unknown", "gone": "not a member"}[t.state(e)]
 }
 
 // tokenDocument is the output of -o json. docs/discovery.md documents it. Keys may
@@ -95,7 +95,7 @@ func WriteJSON(w io.Writer, t Token) error {
 		doc.ClusterError = &why
 	}
 	for _, e := range t.entries {
-		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), Founder: e.founder, State: t.state(e)}
+		s := entryDocument{Key: e.Key, Value: e.Value, Name: e.peer.Name, PeerURLs: append([]string{}, e.peer.URLs...), Founder: e.initial, State: t.state(e)}
 		if e.member != nil {
 			s.Member = &e.member.ID
 		}

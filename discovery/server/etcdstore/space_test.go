@@ -30,7 +30,7 @@ func TestRoom(t *testing.T) {
 		"one does not answer": {1 * mb, map[string]*clientv3.StatusResponse{"a": nil, "b": {DbSize: 2 * mb}}, server.ErrNoRoom},
 		"no answer":           {1 * mb, map[string]*clientv3.StatusResponse{"a": nil, "b": nil}, nil},
 	} {
-		g := gauge{limit: c.limit, status: func(_ context.Context, endpoint string) (*clientv3.StatusResponse, error) {
+		g := spaceChecker{limit: c.limit, status: func(_ context.Context, endpoint string) (*clientv3.StatusResponse, error) {
 			if c.told[endpoint] == nil {
 				return nil, context.DeadlineExceeded
 			}
@@ -41,7 +41,7 @@ func TestRoom(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel() // the client may have disconnected
-		if err := g.room(ctx); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
+		if err := g.check(ctx); !errors.Is(err, c.want) || (err == nil) != (c.want == nil) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 	}
@@ -54,14 +54,14 @@ func told(size, quota int64) map[string]*clientv3.StatusResponse {
 // TestRoomIsRemembered: not every new token causes a check.
 func TestRoomIsRemembered(t *testing.T) {
 	asked := 0
-	g := gauge{endpoints: []string{"a"}, status: func(ctx context.Context, _ string) (*clientv3.StatusResponse, error) {
+	g := spaceChecker{endpoints: []string{"a"}, status: func(ctx context.Context, _ string) (*clientv3.StatusResponse, error) {
 		asked++
 		return &clientv3.StatusResponse{}, ctx.Err()
 	}}
 	for range 2 {
-		_ = g.room(t.Context())
+		_ = g.check(t.Context())
 	}
-	if g.at = time.Now().Add(-roomTime - time.Second); g.room(t.Context()) != nil || asked != 2 {
+	if g.at = time.Now().Add(-spaceCacheTime - time.Second); g.check(t.Context()) != nil || asked != 2 {
 		t.Errorf("asked %d times", asked)
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// shellOnly are the characters that a shell would act on outside of quotes. Inside
-// double quotes only the last two matter.
+// shellOnly lists the characters that have a special meaning to a shell outside of quotes. Inside
+// double quotes, only the last two are special.
 const shellOnly = ";&|<>()`$"
 
-// splitWords splits a command line like a POSIX shell: at white space, with backslash,
-// single and double quotes. Other features of a shell are errors, because the command
-// would not do what was meant.
+// splitWords splits a command line into words like a POSIX shell: at white space, honouring
+// backslashes, single quotes and double quotes. Any other shell syntax is an error, because without
+// a shell the command would not do what the user intended.
 func splitWords(line string) ([]string, error) {
 	var w splitter
 	for _, r := range line {
@@ -21,7 +21,7 @@ func splitWords(line string) ([]string, error) {
 		}
 	}
 	if w.quote != 0 || w.escaped {
-		return nil, errors.New("a quote or a backslash is open at its end")
+		return nil, errors.New("it has an unterminated quote, or ends with a backslash")
 	}
 	w.end()
 	return w.words, nil
@@ -37,11 +37,11 @@ type splitter struct {
 
 func (w *splitter) next(r rune) error {
 	switch {
-	case w.escaped && r == '\n': // the line continues
+	case w.escaped && r == '\n': // line continuation
 		w.escaped = false
 	case w.escaped:
 		if w.quote == '"' && !strings.ContainsRune("\"\\$`", r) {
-			w.word.WriteRune('\\') // the backslash stays before all other characters
+			w.word.WriteRune('\\') // in double quotes, a backslash before any other character is literal
 		}
 		w.escaped = false
 		w.add(r)

@@ -5,30 +5,31 @@ import (
 	"time"
 )
 
-// drop deletes a token with all its registrations. It needs the admin secret of the
-// token or of the operator.
-func (s *Server) drop(w http.ResponseWriter, r *http.Request, t target) error {
+// deleteToken deletes a token and all its registrations. It requires the admin secret of the token,
+// or that of the operator.
+func (s *Server) deleteToken(w http.ResponseWriter, r *http.Request, t target) error {
 	dir, err := s.store.Load(r.Context(), t.token)
 	if err != nil {
 		return storeError(err, t, 0)
 	}
-	if status, why := s.mayDrop(r, dir); why != "" {
+	if status, why := s.authorizeDelete(r, dir); why != "" {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 		http.Error(w, why, status)
 		return nil
 	}
-	if err := s.spend(w, r, 1+len(dir.Entries)); err != nil {
+	if err := s.limitRemovals(w, r, 1+len(dir.Entries)); err != nil {
 		return err
 	}
-	if err := s.wrote(s.store.Delete(r.Context(), t.token)); err != nil {
+	if err := s.recordWrite(s.store.Delete(r.Context(), t.token)); err != nil {
 		return storeError(err, t, 0)
 	}
 	gone := &node{Key: t.key(), Dir: true, CreatedIndex: dir.Created, ModifiedIndex: dir.Index}
 	return s.writeEvent(w, r, http.StatusOK, dir.Index, event{Action: "delete", Node: gone})
 }
 
-// mayDrop returns why a client may not delete a token, "" if it may.
-func (s *Server) mayDrop(r *http.Request, dir Directory) (status int, why string) {
+// authorizeDelete returns the status code and the reason if the client is not allowed to delete the
+// token. Otherwise why is empty.
+func (s *Server) authorizeDelete(r *http.Request, dir Directory) (status int, why string) {
 	sent, found := bearer(r)
 	switch {
 	case !found:
@@ -41,9 +42,9 @@ func (s *Server) mayDrop(r *http.Request, dir Directory) (status int, why string
 	return http.StatusForbidden, "this is not the admin secret of the token"
 }
 
-// spend limits how much one address removes. An etcd keeps the history of removed keys,
-// so repeated registrations and removals would fill it.
-func (s *Server) spend(w http.ResponseWriter, r *http.Request, entries int) error {
+// limitRemovals limits the rate at which one address deletes registrations. etcd keeps the history
+// of deleted keys, so a client could otherwise fill it by registering and deleting repeatedly.
+func (s *Server) limitRemovals(w http.ResponseWriter, r *http.Request, entries int) error {
 	if s.removals.take(r.RemoteAddr, time.Now(), entries) {
 		return nil
 	}

@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	// groupSize is the number of changes in a transaction. Each has at most three
-	// operations, and the default limit of etcd is 128 for all.
-	groupSize = 30
+	// batchSize is the maximum number of changes in one transaction. Each change has at most three
+	// operations, and by default etcd allows 128 per transaction.
+	batchSize = 30
 
-	// overtakeTime is how long the next group waits for the last one. A member that
-	// hangs must not delay all changes.
-	overtakeTime = 200 * time.Millisecond
+	// maxBatchWait is how long a batch waits for the previous one to finish, so that a member that
+	// hangs does not delay all changes.
+	maxBatchWait = 200 * time.Millisecond
 )
 
-// change is a change of one token. It applies only if all comparisons hold.
+// change is a change to one token. It applies only if all its comparisons are true.
 type change struct {
 	cmps []clientv3.Cmp
 	ops  []clientv3.Op
-	by   string       // address whose share changes, "" = none
-	more server.Usage // by which that share grows
+	by   string       // the address whose usage changes, or ""
+	more server.Usage // the amount by which that usage grows
 }
 
 func (c change) and(ops ...clientv3.Op) change {
@@ -36,19 +36,19 @@ func (c change) and(ops ...clientv3.Op) change {
 	return c
 }
 
-// write is a change that waits for its result.
+// write is a change whose caller is waiting for the result.
 type write struct {
 	change
 	result chan result
 }
 
-// result has the revision of a change, or why it does not apply.
+// result holds the revision at which a change was applied, or the reason why it was not.
 type result struct {
 	revision int64
 	err      error
 }
 
-// write makes a change, and returns its revision.
+// write applies a change, and returns its revision.
 func (s *Store) write(ctx context.Context, c change) (revision int64, err error) {
 	w := write{c, make(chan result, 1)}
 	select {
@@ -60,9 +60,9 @@ func (s *Store) write(ctx context.Context, c change) (revision int64, err error)
 	return r.revision, r.err
 }
 
-// writeGroups sends changes to the etcd. All that arrive while a group is being written
-// share the next transaction, and so one sync of the disks.
-func (s *Store) writeGroups(ctx context.Context) {
+// writeBatches sends changes to etcd. All changes that arrive while one batch is being written go
+// into the next transaction, and so share one fsync.
+func (s *Store) writeBatches(ctx context.Context) {
 	for {
 		select {
 		case first := <-s.writes:
@@ -75,7 +75,7 @@ func (s *Store) writeGroups(ctx context.Context) {
 			})
 			select {
 			case <-written:
-			case <-time.After(overtakeTime):
+			case <-time.After(maxBatchWait):
 			}
 		case <-ctx.Done():
 			return
@@ -83,11 +83,11 @@ func (s *Store) writeGroups(ctx context.Context) {
 	}
 }
 
-// gather returns a change with all others that wait.
+// gather returns first together with the other changes that are waiting, up to batchSize.
 func (s *Store) gather(first write) []write {
-	runtime.Gosched() // for requests that have arrived, but did not run yet
+	runtime.Gosched() // let requests that have already arrived add their changes
 	all := []write{first}
-	for len(all) < groupSize {
+	for len(all) < batchSize {
 		select {
 		case w := <-s.writes:
 			all = append(all, w)
@@ -98,16 +98,16 @@ func (s *Store) gather(first write) []write {
 	return all
 }
 
-// part is a part of a transaction that applies as a whole, whatever happens to the
-// others.
+// part is a nested transaction within a batch. It succeeds or fails as a whole, independently of
+// the other parts.
 type part struct {
 	change
 	writes []write
-	share  share // of the address, after the change
+	usage  addressUsage // the address's usage after the change
 }
 
-// parts returns one part for each address whose share changes, and one for each other
-// change.
+// parts splits a batch into one part for each address whose usage changes, and one for each
+// remaining change.
 func (s *Store) parts(all []write) (parts []part) {
 	byAddress := map[string][]write{}
 	for _, w := range all {
@@ -118,7 +118,7 @@ func (s *Store) parts(all []write) (parts []part) {
 		byAddress[w.by] = append(byAddress[w.by], w)
 	}
 	for by, writes := range byAddress {
-		if p := s.ofAddress(by, writes); len(p.writes) > 0 {
+		if p := s.partForAddress(by, writes); len(p.writes) > 0 {
 			parts = append(parts, p)
 		}
 	}
@@ -127,17 +127,17 @@ func (s *Store) parts(all []write) (parts []part) {
 
 func (p part) op() clientv3.Op { return clientv3.OpTxn(p.cmps, p.ops, nil) }
 
-func (p part) end(r result) {
+func (p part) finish(r result) {
 	for _, w := range p.writes {
 		w.result <- r
 	}
 }
 
-// send writes all parts in one transaction. If the etcd refuses it, as without space,
-// each part gets its own.
+// send writes all parts in one transaction. If etcd rejects that transaction, for example because
+// it is out of space, send retries each part in a transaction of its own.
 func (s *Store) send(ctx context.Context, parts []part) {
 	resp, err := s.txn(ctx, parts)
-	if err != nil && !passes(err) && len(parts) > 1 {
+	if err != nil && !isTransient(err) && len(parts) > 1 {
 		for i := range parts {
 			s.send(ctx, parts[i:i+1])
 		}
@@ -148,13 +148,13 @@ func (s *Store) send(ctx context.Context, parts []part) {
 		if err == nil {
 			r = resultOf(resp, i)
 		}
-		s.learn(p, r)
-		p.end(r)
+		s.cacheUsage(p, r)
+		p.finish(r)
 	}
 }
 
 func (s *Store) txn(ctx context.Context, parts []part) (*clientv3.TxnResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, tryTime)
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	client, err := s.login.get(ctx)
 	if err != nil {
@@ -173,7 +173,7 @@ func (s *Store) txn(ctx context.Context, parts []part) (*clientv3.TxnResponse, e
 
 func resultOf(resp *clientv3.TxnResponse, i int) result {
 	if !resp.Responses[i].GetResponseTxn().Succeeded {
-		return result{err: errMoved}
+		return result{err: errConflict}
 	}
 	return result{revision: resp.Header.Revision}
 }

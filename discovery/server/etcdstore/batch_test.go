@@ -14,11 +14,11 @@ import (
 func TestGather(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Store{writes: make(chan write)}
-		for range groupSize + 5 {
+		for range batchSize + 5 {
 			go s.write(t.Context(), change{})
 		}
 		synctest.Wait()
-		for _, want := range []int{groupSize, 5} {
+		for _, want := range []int{batchSize, 5} {
 			all := s.gather(<-s.writes)
 			if len(all) != want {
 				t.Errorf("%d changes in a group, want %d", len(all), want)
@@ -34,7 +34,7 @@ func TestGather(t *testing.T) {
 // others apply by themselves.
 func TestParts(t *testing.T) {
 	s := &Store{quota: server.Quota{Tokens: 3}}
-	s.shares.put("a", share{by: "a", used: server.Usage{Tokens: 1}})
+	s.usages.put("a", addressUsage{by: "a", used: server.Usage{Tokens: 1}})
 	token := func(by string) write {
 		c := change{ops: []clientv3.Op{clientv3.OpPut("k", "v")}, by: by}
 		if by != "" {
@@ -47,11 +47,11 @@ func TestParts(t *testing.T) {
 	if len(parts) != 3 || len(parts[0].writes) != 1 || len(parts[1].writes) != 1 || len(parts[2].writes) != 2 {
 		t.Fatalf("%d parts: %+v", len(parts), parts)
 	}
-	if of := parts[2]; of.share.used.Tokens != 3 || len(of.ops) != 3 || len(of.cmps) != 1 {
+	if of := parts[2]; of.usage.used.Tokens != 3 || len(of.ops) != 3 || len(of.cmps) != 1 {
 		t.Errorf("the part of an address: %+v", of)
 	}
 	for _, w := range []write{unknown, late} { // they look at the share again
-		if r := <-w.result; !errors.Is(r.err, errMoved) {
+		if r := <-w.result; !errors.Is(r.err, errConflict) {
 			t.Errorf("%+v", r)
 		}
 	}

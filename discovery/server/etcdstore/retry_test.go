@@ -25,7 +25,7 @@ func TestAgain(t *testing.T) {
 		"denied":          {rpctypes.ErrPermissionDenied, 1},
 		"full disk":       {rpctypes.ErrNoSpace, 1},
 		"cancelled":       {context.Canceled, 1},
-		"another writer":  {errMoved, 2},
+		"another writer":  {errConflict, 2},
 		"no leader":       {fmt.Errorf("load: %w", rpctypes.ErrNoLeader), 2},
 		"leader lost":     {rpctypes.ErrTimeoutDueToLeaderFail, 2},
 		"connection lost": {status.Error(codes.Unavailable, "transport is closing"), 2},
@@ -33,7 +33,7 @@ func TestAgain(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			tries := 0
-			err := again(t.Context(), func(context.Context) error {
+			err := retry(t.Context(), func(context.Context) error {
 				if tries++; tries == 1 {
 					return c.first
 				}
@@ -49,8 +49,8 @@ func TestAgain(t *testing.T) {
 func TestAgainEnds(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	for _, e := range []error{errMoved, rpctypes.ErrNoLeader} {
-		if err := again(ctx, func(context.Context) error { return e }); !errors.Is(err, e) {
+	for _, e := range []error{errConflict, rpctypes.ErrNoLeader} {
+		if err := retry(ctx, func(context.Context) error { return e }); !errors.Is(err, e) {
 			t.Errorf("%v: %v", e, err)
 		}
 	}
@@ -71,23 +71,23 @@ func TestAnEtcdThatIsDownIsExplained(t *testing.T) {
 }
 
 func TestRecords(t *testing.T) {
-	b := birth{3, time.Unix(1e9, 0).UTC(), newMark()}
-	if got, err := parseBirth(b.String()); err != nil || got != b {
+	b := tokenRecord{3, time.Unix(1e9, 0).UTC(), newNonce()}
+	if got, err := parseTokenRecord(b.String()); err != nil || got != b {
 		t.Errorf("%q: %+v, %v", b.String(), got, err)
 	}
 	for _, bad := range []string{"", "3", "3 x y", "x 2001-09-09T01:46:40Z y", "3 2001-09-09T01:46:40Z y z"} {
-		if got, err := parseBirth(bad); err == nil {
+		if got, err := parseTokenRecord(bad); err == nil {
 			t.Errorf("%q: %+v", bad, got)
 		}
 	}
-	mark, value, err := unmark(marked("m", " a b "))
+	mark, value, err := cutNonce(withNonce("m", " a b "))
 	if mark != "m" || value != " a b " || err != nil {
 		t.Errorf("%q %q %v", mark, value, err)
 	}
-	if _, _, err := unmark("x"); err == nil {
+	if _, _, err := cutNonce("x"); err == nil {
 		t.Error("no mark is one")
 	}
-	if first, second := newMark(), newMark(); first == second {
+	if first, second := newNonce(), newNonce(); first == second {
 		t.Error("one mark twice")
 	}
 }

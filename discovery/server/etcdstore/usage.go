@@ -1,0 +1,106 @@
+package etcdstore
+
+import (
+	"context"
+	"fmt"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/discovery/server"
+)
+
+// addressUsage is the part of its quota that one address has used. It is stored in
+// PREFIX/creators/ADDRESS.
+type addressUsage struct {
+	by   string
+	mod  int64 // modification revision of the key, or 0 if it does not exist
+	used server.Usage
+}
+
+func creatorKey(by string) string { return root + "creators/" + by }
+
+func (s *Store) readUsage(ctx context.Context, by string) (addressUsage, error) {
+	u := addressUsage{by: by}
+	client, err := s.login.get(ctx)
+	if err != nil {
+		return u, err
+	}
+	resp, err := client.Get(ctx, creatorKey(by))
+	if err != nil || len(resp.Kvs) == 0 {
+		return u, err
+	}
+	u.mod = resp.Kvs[0].ModRevision
+	_, err = fmt.Sscanf(string(resp.Kvs[0].Value), "%d %d", &u.used.Tokens, &u.used.Bytes)
+	return u, wrap("damaged usage record of an address", err)
+}
+
+// change returns the change that writes the usage, provided that nobody else has written it since
+// it was read.
+func (u addressUsage) change() change {
+	key := creatorKey(u.by)
+	op := clientv3.OpPut(key, fmt.Sprintf("%d %d", u.used.Tokens, u.used.Bytes))
+	if u.used.Tokens == 0 {
+		op = clientv3.OpDelete(key)
+	}
+	return change{cmps: []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", u.mod)}, ops: []clientv3.Op{op}}
+}
+
+// charge returns a change that adds more to the usage of an address, or ErrQuota if that would
+// exceed the quota.
+func (s *Store) charge(ctx context.Context, by string, more server.Usage) (change, error) {
+	if by == "" || more == (server.Usage{}) {
+		return change{}, nil
+	}
+	u, known := s.usages.get(by)
+	if known && s.admits(u, more) {
+		return change{by: by, more: more}, nil
+	}
+	u, err := s.readUsage(ctx, by) // never reject a request because of a cached value
+	if err != nil {
+		return change{}, err
+	}
+	s.usages.put(by, u)
+	if !s.admits(u, more) {
+		return change{}, server.ErrQuota
+	}
+	return change{by: by, more: more}, nil
+}
+
+func (s *Store) admits(u addressUsage, more server.Usage) bool {
+	return s.quota.Of(s.space.effectiveLimit()).Admits(u.used, more)
+}
+
+// partForAddress merges the changes that are charged to one address into one part. A change that
+// does not fit into the cached usage fails with errConflict, so that its caller checks the quota
+// again.
+func (s *Store) partForAddress(by string, writes []write) (p part) {
+	u, known := s.usages.get(by)
+	for _, w := range writes {
+		if !known || !s.admits(u, w.more) {
+			w.result <- result{err: errConflict}
+			continue
+		}
+		u.used = u.used.Plus(w.more)
+		p.cmps, p.ops, p.writes = append(p.cmps, w.cmps...), append(p.ops, w.ops...), append(p.writes, w)
+	}
+	c := u.change()
+	p.cmps, p.ops, p.usage = append(p.cmps, c.cmps...), append(p.ops, c.ops...), u
+	return p
+}
+
+// cacheUsage caches the usage that a part has written, or drops it from the cache if the part
+// failed.
+func (s *Store) cacheUsage(p part, r result) {
+	u := p.usage
+	switch {
+	case u.by == "":
+	case r.err != nil:
+		s.usages.drop(u.by)
+	default:
+		u.mod = r.revision
+		if u.used.Tokens == 0 {
+			u.mod = 0 // deleted
+		}
+		s.usages.put(u.by, u)
+	}
+}
