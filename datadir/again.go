@@ -2,20 +2,23 @@ package datadir
 
 import "fmt"
 
-// earlier is what spares a Reader most of the data once the files have changed.
+// earlier holds results of earlier inspections, so that a Reader need not read most of the data again
+// after the files have changed.
 type earlier struct {
-	// segments counts all but the last one, and files is their fingerprint if the data was intact.
+	// segments is the number of WAL segments, not counting the last one. files is their fingerprint if the
+	// data was intact, and "" otherwise.
 	segments int
 	files    string
 
-	// who are the members of a running etcd as long as its database lists these.
+	// who caches the members of a running etcd. It is valid as long as the member list in the database,
+	// formatted as a string, equals listed.
 	listed string
 	who    roster
 }
 
-// inspect does not read all again if intact data has gone on with a snapshot in a new segment, as
-// after a recovery has been carried out. It leaves out the segments that have not changed, and the
-// pages of the database.
+// inspect inspects the data, and takes a shortcut if data that was intact has been continued with a
+// snapshot in a new segment, as after a recovery. It then skips the unchanged segments and the check of
+// the database pages.
 func (e *earlier) inspect(p *place, segments []string) (found finding, err error) {
 	if n := e.segments; e.files != "" && n+1 < len(segments) && p.fingerprintOf(segments[:n], nil) == e.files {
 		known := *p
@@ -27,13 +30,14 @@ func (e *earlier) inspect(p *place, segments []string) (found finding, err error
 	if found.sound == nil {
 		found, err = p.inspect(segments)
 	}
-	if e.segments, e.files = complete, files; found.sound == nil {
+	e.segments, e.files = complete, files
+	if found.sound == nil {
 		e.files = ""
 	}
 	return found, err
 }
 
-// whileRunning works like that of an inspection.
+// whileRunning is inspection.whileRunning with a cache.
 func (e *earlier) whileRunning(i *inspection) roster {
 	listed := fmt.Sprint(i.db.version, i.db.members, i.db.removed)
 	if listed == e.listed {

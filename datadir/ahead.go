@@ -10,12 +10,16 @@ import (
 // (etcdserver/raft.go). If it is killed then, its database is ahead of its WAL. It has not
 // acknowledged these entries, so its leader sends them again, and etcd skips them.
 
-// ahead reports whether the database has entries that the WAL does not. The WAL may even be the
-// longer one: it then ends with entries of a former leader, which were about to be replaced.
-// Only a database of etcd 3.6 or later is asked for its term, as etcd 3.4 leaves a stale one there.
+// ahead reports whether the database contains entries that the WAL lacks. That is possible even if the WAL
+// is longer: it then ends with entries of a former leader, which were about to be replaced. The terms are
+// only compared for a database of etcd 3.6 or later, because etcd 3.4 leaves a stale term in the database.
 func (i *inspection) ahead() bool {
 	end, err := i.log.End(i.mark)
-	return err == nil && (i.db.applied > end.Index || i.db.format.Known() && i.db.term > end.Term)
+	if err != nil {
+		return false
+	}
+	hasLaterTerm := i.db.format.Known() && i.db.term > end.Term
+	return i.db.applied > end.Index || hasLaterTerm
 }
 
 // end returns the last entry that the data has, in the WAL or in the database.
@@ -27,8 +31,9 @@ func (i *inspection) end() (raftlog.Mark, error) {
 	return end, err
 }
 
-// aheadWarning describes a database that is ahead, or returns "". A WAL that lost entries after
-// they were acknowledged looks the same. Only the leader can tell (joiner, rolledBack).
+// aheadWarning returns a warning if the database is ahead of the WAL, and "" otherwise. A WAL that has
+// lost acknowledged entries looks the same. Only the leader knows the difference, so package joiner checks
+// for that case.
 func (i *inspection) aheadWarning() string {
 	if !i.ahead() {
 		return ""
@@ -37,5 +42,5 @@ func (i *inspection) aheadWarning() string {
 	if len(i.roster().members) < 2 {
 		return text + "no other member has the missing entries, so etcd skips as many writes, and may not serve"
 	}
-	return text + "that is usual if etcd was killed while it caught up, and the leader sends the entries again"
+	return text + "this is normal if etcd was killed while it was catching up, and the leader will send the entries again"
 }

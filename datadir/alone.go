@@ -12,19 +12,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MakeAlone makes this host's member the only one of its cluster, and its whole log
-// committed, as the recorded plan says. etcd must not run. One rename changes the data (sequel),
-// so after a crash another call either does all of it or finds it done. Then it writes into the
-// record that the plan is carried out.
+// MakeAlone carries out the recorded recovery plan: it makes this host's member the only member of its
+// cluster, and commits its whole log. etcd must not be running. A single rename switches to the new data
+// (see continuation), so after a crash another call either does all the work or finds it done. Finally it
+// marks the plan as carried out in the recovery record.
 //
-// etcd 3 then has the mark from its first moment, and its revision, index and term jump. It takes
-// no writes until the alarm joiner.RecoveryAlarm is cleared. An etcd 2.3 gets only the removals of
-// the others, at the end of its WAL. If a crash tears them, another call writes them again.
+// etcd 3 then has the recovery marker from the moment it starts, and its revision, index and term jump
+// ahead. It rejects writes until the alarm joiner.RecoveryAlarm is cleared. For etcd 2.3, only the
+// removals of the other members are appended to the WAL. If a crash leaves them incomplete, another call
+// writes them again.
 func MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 	return new(Reader).MakeAlone(dataDir, walDir, mark)
 }
 
-// MakeAlone works like the function MakeAlone. It does not read again what Read has found intact.
+// MakeAlone is like the function MakeAlone, but does not reread data that Read has found to be intact.
 func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {
@@ -66,29 +67,31 @@ func (r *Reader) makeAlone(p *place, mark joiner.Recovered) error {
 	return p.append(tail, s.unchanged, func() error { return nil })
 }
 
-// isAlone reports whether the log has a member alone, and knows that to be committed.
+// isAlone reports whether, according to the log, self is the only member and no membership change is
+// uncommitted.
 func (i *inspection) isAlone(self joiner.ID) bool {
 	r, pending, ok := i.settled()
 	return ok && len(pending)+len(r.others(self)) == 0
 }
 
-var errOwnRemoval = errors.New("its log has the removal of this member")
+var errOwnRemoval = errors.New("its log contains the removal of this member")
 
-// alone returns what is left to do after the whole log: the promotion of this member if it is a
-// learner, and the members to remove. reinstates reports that its own removal is undone.
+// alone returns the changes that must follow the whole log to leave self as the only voter: its promotion
+// if it is a learner, and the members to remove. reinstates is true if the removal of self is being
+// undone.
 func (i *inspection) alone(self joiner.ID, reinstates bool) (promotion []byte, others []uint64, err error) {
 	r, pending, ok := i.settled()
 	if !ok {
 		return nil, nil, errChanges
 	}
-	for _, c := range pending { // they count once the whole log does
+	for _, c := range pending { // the recovery commits the whole log, including these
 		r.apply(c)
 	}
 	m, listed := r.members[self]
 	if !listed && !reinstates {
 		return nil, nil, errOwnRemoval
 	}
-	if !listed { // its removal is undone. etcd rejects the promotion of a voter
+	if !listed { // its removal is being undone. If it is a voter, etcd just rejects the promotion
 		m = member{Member: joiner.Member{ID: self, Learner: true}}
 	}
 	if m.Learner {
@@ -113,8 +116,9 @@ func contextOf(m joiner.Member, promote bool) []byte {
 	return b
 }
 
-// append writes the end of the WAL if the data is still as it was, and calls then. Meanwhile it
-// locks the segment as etcd does, so an etcd that starts now fails and leaves the log as it is.
+// append writes the end of the WAL, provided that the data is unchanged, and then calls then. Throughout,
+// it locks the segment in the same way as etcd, so an etcd that starts in the meantime fails without
+// touching the log.
 func (p *place) append(t raftlog.Tail, unchanged func() bool, then func() error) error {
 	f, err := p.wal.OpenFile(filepath.Base(t.Segment), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -130,7 +134,7 @@ func (p *place) append(t raftlog.Tail, unchanged func() bool, then func() error)
 	if err == nil {
 		_, err = f.WriteAt(t.Bytes, t.At)
 	}
-	if err != nil { // a full disk may have taken a part
+	if err != nil { // on a full disk, the write may have been partial
 		return errors.Join(err, f.Truncate(t.At), f.Close())
 	}
 	if err = f.Sync(); err == nil {

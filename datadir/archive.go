@@ -13,14 +13,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxArchives is how many archives may exist before an operator must clean up. Each may
-// have gigabytes. Those of unused data are counted apart: a liar can cause them, and they
-// must not prevent the archive of real data. Those of members that left at a power-off have no
-// limit but the free space, because nobody logs in to the hosts of a group.
+// maxArchives is the number of archives that may exist before an operator must clean up, since each can
+// take gigabytes. Archives of unused data are counted separately, because false answers from another host
+// can cause them, and they must not prevent real data from being archived. Archives of members that left
+// at a power-off are limited only by the free space, because nobody logs in to the hosts of a group.
 const maxArchives = 3
 
-// Archive renames the data of a removed member, or data that an operator gives up, so
-// that the host is fresh. It deletes nothing.
+// Archive renames the data of a removed member, or data that an operator has abandoned, so that the host
+// can start as a new member. It deletes nothing.
 //
 // member/ becomes member.removed-<UTC time>, member.left-<UTC time> if its member left at a
 // power-off, or member.unused-<UTC time> if it never took part in a cluster.
@@ -36,15 +36,19 @@ func Archive(dataDir, walDir string, now time.Time) ([]string, error) {
 	return archiveIf(mayArchive, dataDir, walDir, now)
 }
 
-// ArchiveToRestore is Archive without its demand for free space. A rename takes none, and
-// what a restore needs depends on the snapshot, not on the old data: see Room.
+// ArchiveToRestore is like Archive, but does not require free space. A rename needs none, and the space
+// that a restore needs depends on the snapshot, not on the old data: see Room.
 func ArchiveToRestore(dataDir, walDir string, now time.Time) ([]string, error) {
 	return archiveIf(mayRename, dataDir, walDir, now)
 }
 
 // NoArchiveToRestore returns the reason why ArchiveToRestore would refuse the data d, or "".
 func NoArchiveToRestore(dataDir, walDir string, d joiner.Disk) string {
-	if dirs, err := archived(dataDir, walDir); d.NoArchive == "" || err == nil && mayRename(dirs, suffixOf(d)) == nil {
+	dirs, err := archived(dataDir, walDir)
+	if d.NoArchive == "" {
+		return ""
+	}
+	if err == nil && mayRename(dirs, suffixOf(d)) == nil {
 		return ""
 	}
 	return d.NoArchive
@@ -81,7 +85,7 @@ func idle(dataDir, walDir string) (d joiner.Disk, dirs []string, err error) {
 	return d, dirs, err
 }
 
-// ErrRunning is the error for data that an etcd uses now.
+// ErrRunning is the error for data that a running etcd is using.
 var ErrRunning = errors.New("a running etcd uses it")
 
 // The name of an archive contains the time at which it was made.
@@ -102,9 +106,9 @@ func suffixOf(d joiner.Disk) string {
 	return removedSuffix
 }
 
-// archived lists the existing directories to archive. member/ is first. A crash between
-// the two renames then leaves a WAL without member/, which the next run detects as data
-// and archives. The other order would leave a damaged disk.
+// archived lists the existing directories that must be archived, member/ first. In that order, a crash
+// between the two renames leaves a WAL without member/, which the next run recognizes as data and
+// archives. The opposite order would leave data that looks damaged.
 func archived(dataDir, walDir string) ([]string, error) {
 	dirs, err := placesOf(dataDir, walDir)
 	if err != nil {
@@ -126,7 +130,7 @@ func archived(dataDir, walDir string) ([]string, error) {
 // WAL dir.
 func placesOf(dataDir, walDir string) ([]string, error) {
 	member := filepath.Join(dataDir, "member")
-	if walDir == "" || inside(member, walDir) || inside(member, filepath.Dir(filepath.Clean(walDir))) { // a link there moves with it
+	if walDir == "" || inside(member, walDir) || inside(member, filepath.Dir(filepath.Clean(walDir))) { // a symlink inside member/ moves with it
 		return []string{member}, nil
 	}
 	if inside(walDir, dataDir) {
@@ -184,11 +188,11 @@ func archives(dir, suffix string) ([]string, error) {
 	return slices.DeleteFunc(list, func(name string) bool { return !strings.HasPrefix(name, filepath.Base(dir)+suffix) }), err
 }
 
-// maxListed bounds the archives that are reported.
+// maxListed is the maximum number of archives that are reported.
 const maxListed = 16
 
-// archivesOf returns the archives of this data dir and its WAL dir, by the names that
-// Archive gives. It skips unused data, and directories that cannot be listed.
+// archivesOf returns the archives of a data directory and its WAL directory, which it recognizes by the
+// names that Archive gives them. It skips archives of unused data, and directories that cannot be listed.
 func archivesOf(dataDir, walDir string) []string {
 	dirs, _ := placesOf(dataDir, walDir)
 	var paths []string
@@ -199,8 +203,8 @@ func archivesOf(dataDir, walDir string) []string {
 	return paths[:min(len(paths), maxListed)]
 }
 
-// stamped returns the archives of a directory since a time, the newest last. Of those from
-// power-offs, which may be many, it returns only the newest.
+// stamped returns the archives of a directory that were made since the given time, newest last. Of the
+// archives from power-offs, which may be numerous, it returns only the newest.
 func stamped(dir string, since time.Time) []string {
 	left := stampedAs(dir, leftSuffix, since)
 	paths := append(stampedAs(dir, removedSuffix, since), left[max(0, len(left)-1):]...)
@@ -209,7 +213,8 @@ func stamped(dir string, since time.Time) []string {
 	return paths
 }
 
-// stampedAs returns the archives of a directory with one suffix since a time, the newest last.
+// stampedAs returns the archives of a directory that have the given suffix and were made since the given
+// time, newest last.
 func stampedAs(dir, suffix string, since time.Time) (paths []string) {
 	list, _ := archives(dir, suffix)
 	for _, name := range list {
@@ -221,8 +226,9 @@ func stampedAs(dir, suffix string, since time.Time) (paths []string) {
 	return paths
 }
 
-// LastArchive returns the member in the newest archive of this data dir since a time, and the
-// mark of the restore that made its data. It returns a zero Disk if there is none.
+// LastArchive describes the newest archive of this data directory that was made since the given time: its
+// member, and the recovery marker if the data came from a restore. It returns a zero Disk if there is no
+// such archive.
 func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 	dirs, _ := placesOf(dataDir, walDir)
 	var newest []string // member/, and a separate WAL dir
@@ -284,7 +290,8 @@ func spaceFor(dirs []string) error {
 		if err != nil {
 			return wrap("archive", err)
 		}
-		if needed[device] += usedIn(dir); needed[device] > free {
+		needed[device] += usedIn(dir)
+		if needed[device] > free {
 			return fmt.Errorf("archive %q: the data takes %d MB, and a new member needs as much, but only %d MB are free beside it",
 				dirs, needed[device]>>20, free>>20)
 		}
@@ -292,8 +299,7 @@ func spaceFor(dirs []string) error {
 	return nil
 }
 
-// These bounds limit the walk. etcd has two levels of directories and some hundred
-// files.
+// These limit the directory walk. etcd has two levels of directories and a few hundred files.
 const (
 	maxCounted = 1 << 16
 	maxLevels  = 8
@@ -309,7 +315,8 @@ func usedIn(dir string) (sum uint64) {
 	defer root.Close()
 	counted := 0
 	_ = fs.WalkDir(root.FS(), ".", func(path string, e fs.DirEntry, err error) error {
-		if counted++; counted > maxCounted {
+		counted++
+		if counted > maxCounted {
 			return fs.SkipAll
 		}
 		if err != nil {
@@ -328,7 +335,7 @@ func usedIn(dir string) (sum uint64) {
 
 type move struct{ from, to string }
 
-// aside plans a rename to an unused name for every directory.
+// aside plans the renames that append suffix to each directory. It fails if a new name already exists.
 func aside(dirs []string, suffix string) ([]move, error) {
 	var moves []move
 	for _, dir := range dirs {
@@ -356,8 +363,8 @@ func moveAll(moves []move) ([]string, error) {
 	return moved(moves), nil
 }
 
-// undo reverts the moves, the last one first. It stops at the first failure, because
-// member/ without its WAL would be a damaged disk.
+// undo reverts the moves, the last one first. It stops at the first failure, because member/ without its
+// WAL would look like damaged data.
 func undo(moves []move) error {
 	for _, m := range slices.Backward(moves) {
 		err := move{m.to, m.from}.do()

@@ -16,19 +16,19 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 )
 
-// Auth is who may log in to an etcd 3, according to its database.
+// Auth is the authentication state in the database of an etcd 3: who can log in.
 type Auth struct {
 	On       bool
 	Revision uint64 // grows with each change of a user or a role
 	Users    map[string]User
 }
 
-// User has digests, which serve only to compare two databases.
+// User holds digests of a user's password and permissions. They serve only to compare two databases.
 type User struct {
 	Password, Rights [sha256.Size]byte
 }
 
-// SnapshotAuth reads the auth of a snapshot.
+// SnapshotAuth reads the authentication state of a snapshot.
 func SnapshotAuth(f *os.File) (Auth, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -37,11 +37,11 @@ func SnapshotAuth(f *os.File) (Auth, error) {
 	return readAuth(f, info.Size())
 }
 
-// ReadAuth reads the auth of a member whose etcd is stopped. The last entries of its log may be
-// missing from that.
+// ReadAuth reads the authentication state of a member whose etcd is stopped. The result may not reflect
+// the last entries of the member's log.
 func ReadAuth(dataDir string) (Auth, error) { return memberAuth(filepath.Join(dataDir, "member")) }
 
-// LastArchivedAuth is ReadAuth for the newest archive that was made since a time.
+// LastArchivedAuth is like ReadAuth, but reads the newest archive that was made since the given time.
 func LastArchivedAuth(dataDir string, since time.Time) (Auth, error) {
 	archives := stamped(filepath.Join(dataDir, "member"), since)
 	if len(archives) == 0 {

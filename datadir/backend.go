@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxBackend bounds the pages of a database that are checked, in bytes. Their number takes
-// memory. etcd recommends at most 8 GB.
+// maxBackend limits how many bytes of database pages are checked, because the check needs memory for each
+// page. etcd recommends a database of at most 8 GB.
 const maxBackend = 64 << 30
 
 // backend is the database of an etcd 3.
@@ -25,7 +25,7 @@ type backend struct {
 	path        string
 	there       bool
 	size        int64
-	unread      string         // why this package cannot read it, although etcd may
+	unread      string         // why this package cannot read the file, although etcd might
 	damage      string         // why etcd would crash on it
 	applied     uint64         // the last entry that it contains (its consistent index)
 	term        uint64         // of that entry. etcd 3.4 does not store it
@@ -84,12 +84,12 @@ func (d *backend) read(f *os.File, pagesChecked bool) error {
 	if !pagesChecked {
 		err = d.check(f, file)
 	}
-	// The members of a damaged database still say whom to ask for the cluster.
+	// Even in a damaged database, the member list shows which hosts to ask about the cluster.
 	return cmp.Or(err, d.readMeta(file), d.readMembers(file))
 }
 
-// check verifies all pages. It first fills the page cache with the used part of the file, which
-// etcd then needs, too. Reading the pages in tree order would take minutes on a slow disk.
+// check verifies all pages. It first reads the used part of the file into the page cache, which also
+// benefits the start of etcd. Reading the pages in tree order would take minutes on a slow disk.
 func (d *backend) check(f *os.File, file *bolt.File) error {
 	prefetch(f, min(file.Used(), maxBackend))
 	err := file.Check(maxBackend)
@@ -128,15 +128,17 @@ func (d *backend) readMeta(file *bolt.File) error {
 	return nil
 }
 
-// versionOf returns the oldest etcd that runs on a database. The version of its cluster says
-// that best. etcd 3.5 added the term and 3.6 the format, but both stay when an older etcd goes on,
-// and a newer etcdutl writes the term into any database that it restores.
+// versionOf returns the oldest etcd version that can run on a database. The cluster version is the best
+// indicator. etcd 3.5 added the term and 3.6 the storage version (format), but both remain when an older
+// etcd continues with the database, and a newer etcdutl writes the term into any database that it
+// restores.
 func versionOf(cluster, format joiner.Version, hasTerm bool) joiner.Version {
 	decided := cluster.Major == 3 && cluster.Minor > 0 // a new cluster begins with 3.0
+	formatApplies := cluster.Minor >= 6 && format.Known()
 	switch {
-	case decided && (cluster.Minor < 6 || !format.Known()):
+	case decided && !formatApplies:
 		return joiner.Version{Major: 3, Minor: max(cluster.Minor, 4)}
-	case format.Known(): // etcd 3.6 and later refuse a newer one
+	case format.Known(): // etcd 3.6 and later refuse a newer storage version
 		return format
 	case hasTerm:
 		return joiner.Version{Major: 3, Minor: 5}
@@ -168,7 +170,7 @@ func (d *backend) readMembers(file *bolt.File) error {
 	return errors.Join(err1, err2, err3)
 }
 
-// promote marks the voters of the raft state as voters. etcd 3.5.1 to 3.5.19 did not
+// promote marks members as voters if the raft state lists them as voters. etcd 3.5.1 to 3.5.19 did not
 // update the member list after a promotion (etcd-io/etcd#19557).
 func (d *backend) promote(state []byte) {
 	var conf struct {

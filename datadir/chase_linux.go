@@ -21,7 +21,7 @@ type walk struct {
 	path    []string // its path, without links
 	rest    []string // the remaining names
 	links   int
-	planted []link // links that belong to neither root nor this user
+	planted []link // symlinks that belong to neither root nor the current user
 }
 
 type link struct {
@@ -29,7 +29,8 @@ type link struct {
 	owner        uint32
 }
 
-// chase resolves a path. It returns the path without links.
+// chase resolves all symlinks in a path. It fails with ErrLink for a symlink that belongs to neither root,
+// nor the current user, nor the owner of the file that the path leads to.
 func chase(path string) (string, fs.FileInfo, error) {
 	if path == "" {
 		return "", nil, unix.ENOENT
@@ -88,7 +89,8 @@ func (w *walk) step() error {
 }
 
 func (w *walk) follow(at int, name string, owner uint32) error {
-	if w.links++; w.links > maxLinks {
+	w.links++
+	if w.links > maxLinks {
 		return unix.ELOOP
 	}
 	buf := make([]byte, unix.PathMax)

@@ -14,15 +14,15 @@ import (
 	"time"
 )
 
-// The name of a copy has the time of the plan for which it was made.
+// The name of a copy contains the time of the recovery plan for which it was made.
 const (
 	copySuffix    = ".before-recovery-"
 	partialSuffix = ".partial"
 )
 
-// Copy copies the data of a member before a recovery changes it, to
-// member.before-recovery-<UTC time>, and a separate WAL dir in the same way. It returns
-// the copies. etcd must not run. Nothing deletes the copies.
+// Copy backs up the data of a member before a recovery changes it. It copies member/ to
+// member.before-recovery-<UTC time>, and a separate WAL directory in the same way, and returns the paths
+// of the copies. etcd must not be running. The copies are never deleted.
 //
 // Another call with the same time keeps a complete copy, and completes a partial one.
 func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
@@ -55,8 +55,9 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 	return copies, nil
 }
 
-// roomToCopy checks that etcd can go on beside the copies. Before it starts, the database in member
-// is there once more for a moment (sequel).
+// roomToCopy checks that there is enough space for the copies, and for etcd to run afterwards. That
+// includes a second copy of the database in member, which the recovery makes temporarily (see
+// continuation).
 func roomToCopy(missing []move, member string) error {
 	needed := map[uint64]uint64{} // by device
 	for _, m := range missing {
@@ -68,7 +69,8 @@ func roomToCopy(missing []move, member string) error {
 		if m.from == member {
 			needed[device] += usedIn(filepath.Join(member, "snap")) + usedByLink(member, "snap") + usedByLink(member, "wal")
 		}
-		if needed[device] += usedIn(m.from) + reserve; needed[device] > free {
+		needed[device] += usedIn(m.from) + reserve
+		if needed[device] > free {
 			return fmt.Errorf("copy %q: the copy and the next start of etcd need %d MB, but %d MB are free beside it: %w",
 				m.from, needed[device]>>20, free>>20, syscall.ENOSPC)
 		}
@@ -76,7 +78,8 @@ func roomToCopy(missing []move, member string) error {
 	return nil
 }
 
-// usedByLink returns the disk space of a directory in dir if that is a link, which usedIn(dir) skips.
+// usedByLink returns the disk space used by the directory name in dir if name is a symlink, and 0
+// otherwise. usedIn(dir) does not follow symlinks.
 func usedByLink(dir, name string) uint64 {
 	if _, err := os.Readlink(filepath.Join(dir, name)); err != nil {
 		return 0
@@ -87,7 +90,7 @@ func usedByLink(dir, name string) uint64 {
 // reserve is what etcd needs for its next WAL file, in bytes.
 const reserve = 64 << 20
 
-// copy copies a directory under a partial name, and then renames it. wal is the name of the WAL dir.
+// copy copies a directory to a temporary name, and then renames it. wal is the name of the WAL directory.
 func (m move) copy(wal string) error {
 	from, err := openDir(m.from)
 	if err != nil {
@@ -106,23 +109,24 @@ func (m move) copy(wal string) error {
 	return move{m.to + partialSuffix, m.to}.do()
 }
 
-// copyDir copies all regular files, and what the links lead to that etcd follows. A recovery does
-// not touch the rest.
+// copyDir copies all regular files, and the targets of the symlinks that etcd follows. A recovery does not
+// touch anything else.
 func copyDir(from, parent *os.Root, into, wal string) error {
 	return fs.WalkDir(from.FS(), ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		if strings.Count(name, "/") >= maxLevels {
-			return fmt.Errorf("%q is more than %d directories deep, which is a bound of elastic-etcd: etcd has no such files, so move them away", name, maxLevels)
+			return fmt.Errorf("%q is more than %d directories deep, which is a limit of elastic-etcd: etcd has no such files, so move them away", name, maxLevels)
 		}
 		to := path.Join(into, name)
+		isEtcdDir := name == wal || name == "snap"
 		switch {
 		case e.IsDir():
 			return mkdirIn(parent, to)
 		case e.Type().IsRegular(), e.Type() == fs.ModeSymlink && isEtcdFile(e.Name()):
 			return copyFile(from, name, parent, to)
-		case e.Type() == fs.ModeSymlink && wal != "" && (name == wal || name == "snap"):
+		case e.Type() == fs.ModeSymlink && wal != "" && isEtcdDir:
 			return copyLinkedDir(filepath.Join(from.Name(), name), parent, to)
 		}
 		return nil
@@ -133,7 +137,8 @@ func isEtcdFile(name string) bool {
 	return name == "db" || isSegment(name) || snapName.MatchString(name) || strings.HasSuffix(name, ".snap.db")
 }
 
-// copyLinkedDir follows no further link to a directory, so that links cannot lead it in a circle.
+// copyLinkedDir copies the directory that a symlink points to. It follows no further symlinks to
+// directories, so that it cannot get into a loop.
 func copyLinkedDir(link string, parent *os.Root, into string) error {
 	from, err := openDir(link)
 	if err != nil {
@@ -149,7 +154,7 @@ func copyFile(from *os.Root, name string, parent *os.Root, to string) error {
 		return fmt.Errorf("%q: %w", name, err)
 	}
 	defer in.Close()
-	if err := parent.Remove(to); err != nil && !errors.Is(err, fs.ErrNotExist) { // of a partial copy
+	if err := parent.Remove(to); err != nil && !errors.Is(err, fs.ErrNotExist) { // left over from a partial copy
 		return err
 	}
 	out, err := parent.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)

@@ -9,12 +9,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// departureFile is the record of a departure, in the directory member/. So it is archived with the
-// data, and never describes the member that this host becomes later.
+// departureFile is the file in member/ that records that the member left its cluster. Because it is in
+// member/, it is archived with the data, and never describes a member that this host becomes later.
 const departureFile = "elastic-etcd-left.json"
 
-// RecordDeparture records that this host's member has left its cluster at a power-off. Call it only
-// after the cluster has confirmed the removal. c is the cluster before or after it. etcd may still run.
+// RecordDeparture records that this host's member has left its cluster at a power-off. Call it only after
+// the cluster has confirmed the removal. c may describe the cluster before or after the removal. etcd may
+// still be running.
 func RecordDeparture(dataDir string, c joiner.Cluster, member joiner.ID, now time.Time) error {
 	b, err := json.Marshal(c.DepartureOf(member, now))
 	if err != nil {
@@ -25,8 +26,8 @@ func RecordDeparture(dataDir string, c joiner.Cluster, member joiner.ID, now tim
 	})
 }
 
-// departure returns the record that belongs to the data d, or nil. A record that cannot be read
-// counts as missing, because a power cut may leave none either.
+// departure returns the departure record that belongs to the data d, or nil. An unreadable record is
+// treated as missing, which callers must handle anyway, because a power cut may leave no record.
 func (p *place) departure(d joiner.Disk) *joiner.Departure {
 	if p.data == nil || d.MemberID == 0 {
 		return nil
@@ -49,7 +50,8 @@ type LeftArchives struct {
 	Size  int64    // bytes
 }
 
-// ReadLeftArchives skips what it cannot read.
+// ReadLeftArchives describes the archives of members that left at a power-off. It skips what it cannot
+// read.
 func ReadLeftArchives(dataDir, walDir string) (a LeftArchives) {
 	dirs, _ := placesOf(dataDir, walDir)
 	for _, dir := range dirs {

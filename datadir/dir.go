@@ -42,7 +42,7 @@ func openDir(path string) (*os.Root, error) {
 	return root, nil
 }
 
-// sameDir reports whether two open directories are one.
+// sameDir reports whether two open directories are the same directory.
 func sameDir(a, b *os.Root) bool {
 	one, err := a.Stat(".")
 	other, failed := b.Stat(".")
@@ -71,12 +71,12 @@ func leadsOut(root *os.Root, name string) error {
 	return nil
 }
 
-// maxNames bounds the names that are kept of a directory. etcd creates some dozens, and in a
-// crash loop one more at each start.
+// maxNames is the maximum number of names that are read from a directory. etcd creates a few dozen files,
+// and in a crash loop one more at each start.
 const maxNames = 1 << 18
 
-// names returns the sorted names in a directory that have one of the suffixes, or all names if
-// none is given. A nil root has none.
+// names returns the sorted names in a directory that end in one of the suffixes, or all names if no suffix
+// is given. It returns nil for a nil root.
 func names(root *os.Root, suffixes ...string) (list []string, err error) {
 	if root == nil {
 		return nil, nil
@@ -100,7 +100,7 @@ func names(root *os.Root, suffixes ...string) (list []string, err error) {
 		}
 		list = append(list, slices.DeleteFunc(some, other)...)
 	}
-	return nil, uncheckedf("%q has more than %d files, which is a bound of elastic-etcd", root.Name(), maxNames)
+	return nil, uncheckedf("%q has more than %d files, which is a limit of elastic-etcd", root.Name(), maxNames)
 }
 
 var errNotRegular = errors.New("not a regular file")
@@ -127,8 +127,8 @@ func openFile(root *os.Root, name string) (*os.File, fs.FileInfo, error) {
 	return f, info, nil
 }
 
-// openLinked is openFile for a file of etcd, which an operator may have moved to another
-// disk. It follows a link by the rule of openDir.
+// openLinked is like openFile, but for a file of etcd, which an operator may have moved to another disk.
+// It follows a symlink under the same conditions as openDir.
 func openLinked(root *os.Root, name string) (*os.File, fs.FileInfo, error) {
 	if !isLink(root, name) {
 		return openFile(root, name)
@@ -154,12 +154,12 @@ func isLink(root *os.Root, name string) bool {
 	return err == nil && info.Mode().Type() == fs.ModeSymlink
 }
 
-// place is the opened directories of one member. A missing directory is nil.
+// place holds the open directories of one member. A missing directory is nil.
 type place struct {
 	dataDir, walDir string
 	data, snap, wal *os.Root
-	etcd            joiner.Version // of the etcd that will open them, zero if it is not known
-	pagesChecked    bool           // see earlier.inspect
+	etcd            joiner.Version // the version of the etcd that will open the data, zero if unknown
+	pagesChecked    bool           // see inspectionCache.inspect
 }
 
 // openPlace opens the directories of a member. walDir "" means etcd's default.
@@ -190,8 +190,9 @@ func (p *place) close() {
 	}
 }
 
-// Paths returns where the files of a member are: its directories, each of which may be a link
-// to another disk, those of its files that are such links, and the founder mark beside the data dir.
+// Paths returns the paths that hold a member's files: its directories, each of which may be a symlink to
+// another disk, the files in them that are such symlinks, and the bootstrap marker next to the data
+// directory.
 func Paths(dataDir, walDir string) []string {
 	p := place{dataDir: dataDir, walDir: walDirOf(dataDir, walDir)}
 	dirs := []string{dataDir, filepath.Dir(p.snapDir()), p.snapDir(), p.walDir, filepath.Join(founderFile(dataDir))}

@@ -23,8 +23,8 @@ const (
 // errNoContent is the error for a file that elastic-etcd cannot have written.
 var errNoContent = errors.New("not a small regular file")
 
-// Passing reports whether an error of this package is temporary, such as a full or
-// failing disk, exhausted resources or a running etcd.
+// Passing reports whether an error of this package is transient, such as a full or failing disk, exhausted
+// resources or a running etcd.
 func Passing(err error) bool {
 	return exit.MayPass(err, errMoved, ErrRunning, ErrCarriedOut, errGivenUp)
 }
@@ -49,7 +49,7 @@ func locking(dataDir, doing string, change func(*os.Root) error) error {
 	return wrap(fmt.Sprintf("%s in %q", doing, dataDir), change(root))
 }
 
-// lockPatience bounds the wait for another elastic-etcd, which holds the lock for
+// lockPatience is how long to wait for another elastic-etcd process, which normally holds the lock for
 // milliseconds.
 const lockPatience = 5 * time.Second
 
@@ -158,5 +158,5 @@ func (o *Owner) mkdirIn(root *os.Root, name string) error {
 	return errors.Join(o.own(root, path.Dir(name), dir), dir.Close(), syncDir(root, path.Dir(name)))
 }
 
-// own gives a new file or directory to the owner of its parent directory.
+// own changes the owner of a new file or directory to the owner of its parent directory.
 func own(root *os.Root, dir string, f *os.File) error { return inherited.own(root, dir, f) }

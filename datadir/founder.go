@@ -7,13 +7,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// founderSuffix ends the name of the founder mark. This file lies beside the data dir
-// and records that a founder of a list ran here. It survives the loss of the data dir.
-// A list cannot tell which hosts have founded already.
+// founderSuffix is the suffix of the bootstrap marker. This file is stored next to the data directory, so
+// that it survives the loss of that directory. It records that an initial member from a host list has run
+// here, because a host list keeps no record of which hosts have already bootstrapped.
 const founderSuffix = ".elastic-etcd-founder.json"
 
-// founderFile returns the directory and the name of the founder mark. Both are "" if
-// the data dir has no parent directory.
+// founderFile returns the directory and the name of the bootstrap marker. Both are "" if the data
+// directory has no parent.
 func founderFile(dataDir string) (dir, name string) {
 	path, err := filepath.Abs(dataDir)
 	if err != nil || path == filepath.Dir(path) {
@@ -22,9 +22,9 @@ func founderFile(dataDir string) (dir, name string) {
 	return filepath.Dir(path), filepath.Base(path) + founderSuffix
 }
 
-// MarkFounder records beside the data dir that this host founds under a token as a
-// member. Call it after WriteRecord: if the founder record is missing, the mark counts
-// as a spent one.
+// MarkFounder writes the bootstrap marker next to the data directory. It records the token and the member
+// ID with which this host bootstraps. Call it after WriteRecord: if the bootstrap record is missing, the
+// marker is read as a spent record.
 func MarkFounder(dataDir string, r joiner.Record) error {
 	dir, name := founderFile(dataDir)
 	if dir == "" {
@@ -32,17 +32,17 @@ func MarkFounder(dataDir string, r joiner.Record) error {
 	}
 	root, err := openDir(dir)
 	if err != nil {
-		return wrap("write founder mark", err)
+		return wrap("write bootstrap marker", err)
 	}
 	defer root.Close()
 	b, err := json.Marshal(joiner.Record{Token: r.Token, MemberID: r.MemberID, Spent: true})
 	if err != nil {
-		return wrap("write founder mark", err)
+		return wrap("write bootstrap marker", err)
 	}
-	return wrap("write founder mark", writeFile(root, name, append(b, '\n')))
+	return wrap("write bootstrap marker", writeFile(root, name, append(b, '\n')))
 }
 
-// founderMark returns the founder mark as a spent record, or nil if it cannot be read.
+// founderMark returns the bootstrap marker as a spent record, or nil if it cannot be read.
 func founderMark(dataDir string) *joiner.Record {
 	dir, name := founderFile(dataDir)
 	if dir == "" {

@@ -11,7 +11,8 @@ func FreeBesideDatabase(dataDir string) (int64, error) {
 	return int64(min(free, math.MaxInt64)), err
 }
 
-// LeastFree returns the free bytes beside the database or beside the log, whichever are fewer.
+// LeastFree returns the free bytes on the file system of the database or on that of the WAL, whichever is
+// less.
 func LeastFree(dataDir, walDir string) (int64, error) {
 	db, err := FreeBesideDatabase(dataDir)
 	if err != nil {

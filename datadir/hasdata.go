@@ -19,6 +19,6 @@ func hasMatch(dir, pattern string) bool {
 	if dir == "" {
 		return false
 	}
-	found, _ := fs.Glob(os.DirFS(dir), pattern) // what cannot be read counts as missing
+	found, _ := fs.Glob(os.DirFS(dir), pattern) // unreadable files are treated as missing
 	return len(found) > 0
 }

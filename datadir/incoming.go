@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// incoming returns how many bytes of a raft snapshot a running etcd has received, 0 if it
-// receives none. etcd writes the database to snap/tmpNUMBER. Broken transfers may have left older
-// files of that name.
+// incoming returns how many bytes of a raft snapshot a running etcd has received, or 0 if it is not
+// receiving one. etcd writes the incoming database to snap/tmpNUMBER. Interrupted transfers may have left
+// older files with such names.
 func (p *place) incoming() int64 {
 	list, _ := names(p.snap) // only a message depends on this
 	var newest fs.FileInfo
@@ -15,7 +15,11 @@ func (p *place) incoming() int64 {
 		if !strings.HasPrefix(name, "tmp") {
 			continue
 		}
-		if info, err := p.snap.Lstat(name); err == nil && (newest == nil || info.ModTime().After(newest.ModTime())) {
+		info, err := p.snap.Lstat(name)
+		if err != nil {
+			continue
+		}
+		if newest == nil || info.ModTime().After(newest.ModTime()) {
 			newest = info
 		}
 	}

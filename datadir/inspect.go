@@ -31,15 +31,15 @@ type inspection struct {
 	skipped joiner.Version // the cluster version in the newest skipped snapshot file
 }
 
-// unused reports whether neither the log nor any other file shows that the member took part.
-// A disk may have lost a part of the files.
+// unused reports whether neither the log nor any other file shows that the member ever took part in a
+// cluster. All files are checked because the disk may have lost some of them.
 func (i *inspection) unused() bool {
 	snapshots, err := i.p.snapshots()
 	return err == nil && len(snapshots) == 0 && i.log.Unused() && i.db.applied == 0 && len(i.db.members)+len(i.db.removed) == 0 && !i.p.otherLog()
 }
 
-// otherLog reports whether there may be a log in etcd's default WAL dir beside the one in
-// use. An etcd 2.3 that is started once with another WAL dir does not notice that.
+// otherLog reports whether etcd's default WAL directory may contain a log in addition to the configured
+// one. etcd 2.3 does not notice such a log if it is started once with a different WAL directory.
 func (p *place) otherLog() bool {
 	dir, err := openDirIfAny(walDirOf(p.dataDir, ""))
 	if dir == nil {
@@ -53,9 +53,9 @@ func (p *place) otherLog() bool {
 	return err != nil || len(list) > 0
 }
 
-// examine follows the steps of etcd. It returns an error of type damaged if etcd would
-// crash, and of type unchecked if not everything was read. The inspection then has what was
-// read until that step.
+// examine follows etcd's startup steps. It returns an error of type damaged if etcd would crash, and of
+// type unchecked if some data was not read. After an error, the inspection contains what was read up to
+// that step.
 func (p *place) examine(segments []string) (*inspection, error) {
 	i := &inspection{p: p}
 	for _, step := range []func() error{i.database, func() error { return i.read(segments) }, i.choose, i.fit, i.open} {
@@ -112,12 +112,13 @@ func (i *inspection) read(segments []string) error {
 	case errors.Is(err, ErrLink):
 		return unchecked(err.Error())
 	case err == nil && i.log.Unread():
-		return uncheckedf("the WAL in %q is beyond a bound of elastic-etcd", i.p.walDir)
+		return uncheckedf("the WAL in %q exceeds a limit of elastic-etcd", i.p.walDir)
 	}
 	return wrap("wal dir", err)
 }
 
-// opener opens a segment in the place that the inspection has then: a Reader keeps it longer than that.
+// opener returns a function that opens a segment. The function looks up i.p when it is called, because a
+// Reader caches the inspection and later gives it newly opened directories.
 func (i *inspection) opener(name string) func() (io.ReadCloser, int64, error) {
 	return func() (io.ReadCloser, int64, error) {
 		f, info, err := openLinked(i.p.wal, name)
@@ -128,8 +129,8 @@ func (i *inspection) opener(name string) func() (io.ReadCloser, int64, error) {
 	}
 }
 
-// etcd returns the version whose rules apply to the WAL. If there is no database, the
-// newest snapshot has the version: the data is of etcd 2.3, or the database is lost.
+// etcd returns the version whose rules apply to the WAL. If there is no database, the data was written by
+// etcd 2.3 or the database is lost, and the version is taken from the newest snapshot.
 func (i *inspection) etcd() (raftlog.Etcd, error) {
 	if !i.db.version.Known() {
 		if err := i.newest(func(snapFile) bool { return true }); err != nil {
@@ -149,8 +150,8 @@ func (i *inspection) etcd() (raftlog.Etcd, error) {
 	return raftlog.Etcd35, nil
 }
 
-// rules returns the version of the etcd that opens the data. That is the installed one, which
-// is newer than the data during an upgrade. If it is not known, the data has to say.
+// rules returns the version of the etcd that will open the data. That is the installed version, which is
+// newer than the data during an upgrade. If it is unknown, the version of the data is used.
 func (i *inspection) rules() joiner.Version {
 	if i.p.etcd.Major == 3 && i.db.version.Major != 2 {
 		return i.p.etcd
@@ -182,14 +183,13 @@ func (i *inspection) newest(matches func(snapFile) bool) error {
 	return nil
 }
 
-// choose finds the snapshot that etcd loads. etcd 2.3 loads the newest readable file.
-// etcd 3.4 to 3.6 load the newest file that the WAL records. From 3.7 on, only the WAL
-// counts.
+// choose finds the snapshot that etcd loads. etcd 2.3 loads the newest readable file. etcd 3.4 to 3.6 load
+// the newest file that the WAL records. From 3.7 on, etcd uses only the record in the WAL.
 func (i *inspection) choose() error {
 	valid := i.log.Valid()
 	switch v := i.rules(); {
 	case v.Major == 2 || !v.Known():
-		i.mark = i.snap.Mark // set by etcd()
+		i.mark = i.snap.Mark // i.snap was set by walRules
 		return nil
 	case v.Major == 3 && v.Minor < 7:
 		err := i.newest(func(s snapFile) bool { return slices.Contains(valid, s.Mark) })
@@ -201,8 +201,8 @@ func (i *inspection) choose() error {
 	return nil
 }
 
-// fit checks that the database contains the entries before the snapshot. A database
-// that the leader sent has its own name until etcd renames it.
+// fit checks that the database contains all entries up to the snapshot. It also considers a database
+// received from the leader, which is named *.snap.db until etcd renames it.
 func (i *inspection) fit() error {
 	if i.db.unread != "" {
 		return unchecked(i.db.unread)
@@ -227,7 +227,7 @@ func (i *inspection) fit() error {
 	case i.db.size == 0:
 		return damagef("%q is empty, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.mark.Index)
 	case i.db.applied == 0 && i.upgraded():
-		return unchecked("it is of etcd 2.3, and etcd 3 has not converted it yet")
+		return unchecked("it was written by etcd 2.3, and etcd 3 has not converted it yet")
 	}
 	return damagef("%q is older than the newest snapshot: it has the data up to entry %d, but etcd loads the snapshot of entry %d", i.db.path, i.db.applied, i.mark.Index)
 }

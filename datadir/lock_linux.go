@@ -21,11 +21,12 @@ import (
 func locked(f *os.File, info fs.FileInfo) bool {
 	l := unix.Flock_t{Type: unix.F_RDLCK} // conflicts with etcd's write lock
 	err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &l)
-	return err == nil && l.Type != unix.F_UNLCK || listed(info)
+	hasOFDLock := err == nil && l.Type != unix.F_UNLCK
+	return hasOFDLock || listed(info)
 }
 
-// lockSegment locks a WAL segment as etcd 3 does, until the file is closed. Where such
-// locks do not work, etcd has none either.
+// lockSegment locks a WAL segment in the same way as etcd 3, until the file is closed. It succeeds on a
+// file system without such locks, where etcd cannot lock either.
 func lockSegment(f *os.File) error {
 	err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
 	if errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {

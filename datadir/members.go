@@ -12,10 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// These bounds protect against a forged data dir.
+// These limits protect against a forged data directory.
 const (
 	maxMembers = 256
-	maxGone    = 1 << 10 // removed members that a decision is told
+	maxGone    = 1 << 10 // removed members that are passed to the decision
 	maxURLs    = 64      // of a member
 	maxText    = 1024    // bytes of a URL or a name
 	maxJSON    = 64 << 10
@@ -42,7 +42,8 @@ func parseMember(b []byte) (member, bool) {
 	}
 	m := member{joiner.Member{ID: joiner.ID(raw.ID), PeerURLs: raw.PeerURLs, Learner: raw.IsLearner}, raw.IsPromote}
 	m.setAttributes(raw.Name, raw.ClientURLs)
-	return m, raw.ID != 0 && (raw.IsPromote || len(raw.PeerURLs) > 0) && sane(raw.PeerURLs...) && len(raw.PeerURLs) <= maxURLs
+	hasURLsIfNeeded := raw.IsPromote || len(raw.PeerURLs) > 0
+	return m, raw.ID != 0 && hasURLsIfNeeded && sane(raw.PeerURLs...) && len(raw.PeerURLs) <= maxURLs
 }
 
 // setAttributes sets the published name and client URLs if they are printable.
@@ -69,9 +70,9 @@ type roster struct {
 	leaving map[joiner.ID]bool // their removal is logged, but not known to be committed
 }
 
-// newRoster takes one that is both a member and removed for a member, as etcd lists it. A
-// removal deletes the member in the same transaction, so it was added again afterwards: by a
-// restore, or by an etcd 3.5 that replayed a log of 3.4.
+// newRoster builds a member list. An ID that is both a member and removed is treated as a member, as etcd
+// does. A removal deletes the member in the same transaction, so such a member must have been added again
+// afterwards: by a restore, or by an etcd 3.5 that replayed a log of 3.4.
 func newRoster(members []joiner.Member, removed []joiner.ID) roster {
 	r := roster{map[joiner.ID]member{}, map[joiner.ID]bool{}, map[joiner.ID]bool{}}
 	for _, id := range removed {
@@ -173,14 +174,18 @@ func (r roster) publish(c raftlog.Change) {
 		Name       string   `json:"name"`
 		ClientURLs []string `json:"clientURLs"`
 	}{c.Name, c.ClientURLs}
-	if !known || c.JSON != nil && json.Unmarshal(c.JSON, &attributes) != nil {
+	if !known {
+		return
+	}
+	if c.JSON != nil && json.Unmarshal(c.JSON, &attributes) != nil {
 		return
 	}
 	m.setAttributes(attributes.Name, attributes.ClientURLs)
 	r.members[m.ID] = m
 }
 
-// drop removes members with a pending removal. Knowing too few members is safe.
+// drop removes the members whose removal is logged but not known to be committed. Listing too few members
+// is the safe error.
 func (r roster) drop(pending []raftlog.Change) {
 	for _, c := range pending {
 		if c.Kind == raftlog.RemoveMember {
@@ -190,8 +195,7 @@ func (r roster) drop(pending []raftlog.Change) {
 	}
 }
 
-// describe sets what the data says about the members, and about the member that it
-// belongs to.
+// describe fills in the fields of d that describe the member list and the removal of d's own member.
 func (r roster) describe(d *joiner.Disk) {
 	d.Members, d.Removed, d.RemovalLogged = r.list(), r.removed[d.MemberID], r.leaving[d.MemberID]
 	if gone := slices.Sorted(maps.Keys(r.removed)); len(gone) > 0 {

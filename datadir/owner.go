@@ -10,12 +10,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Owner is the user who runs etcd. What this package creates belongs to the owner of the directory
-// above it, which is wrong where that is root. A nil Owner means that the user is not known.
+// Owner is the user who runs etcd. By default, the files that this package creates get the owner of their
+// parent directory, which is wrong if that is root. The methods of Owner use this user instead. A nil
+// Owner means that the user is unknown.
 type Owner struct{ UID, GID int }
 
-// MakeDirs creates what etcd's user may lack the right to create: the data dir, and the directory
-// above a separate WAL dir. Directories that exist keep their owner.
+// MakeDirs creates the directories that etcd's user may not be allowed to create: the data directory, and
+// the parent of a separate WAL directory. Existing directories keep their owner.
 func (o *Owner) MakeDirs(dataDir, walDir string) error {
 	if walDir == "" {
 		return o.make(dataDir)
@@ -23,10 +24,10 @@ func (o *Owner) MakeDirs(dataDir, walDir string) error {
 	return o.make(dataDir, filepath.Dir(filepath.Clean(walDir)))
 }
 
-// WriteRecord is the function WriteRecord, with directories that belong to o.
+// WriteRecord is like the function WriteRecord, but the directories that it creates belong to o.
 func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	dirs := []string{dataDir}
-	if member := filepath.Join(dataDir, "member"); missing(member) { // WriteRecord judges a link
+	if member := filepath.Join(dataDir, "member"); missing(member) { // WriteRecord checks whether a symlink is safe
 		dirs = append(dirs, member)
 	}
 	if walDir != "" && r.WALMarker {
@@ -38,7 +39,7 @@ func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	return WriteRecord(dataDir, walDir, r)
 }
 
-// NewSite is the function NewSite, for a member that belongs to o.
+// NewSite is like the function NewSite, but the files of the new member will belong to o.
 func (o *Owner) NewSite(dataDir, walDir string) (*Site, error) {
 	if err := o.MakeDirs(dataDir, walDir); err != nil {
 		return nil, err
@@ -69,7 +70,8 @@ func (o *Owner) make(dirs ...string) error {
 	return nil
 }
 
-// of returns o, or else the owner of a directory. It is nil if this process cannot give files away.
+// of returns the owner for a new file in dir: o if it is not nil, and otherwise the owner of dir. It
+// returns nil if this process is not root, and so cannot change owners.
 func (o *Owner) of(root *os.Root, dir string) (*Owner, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
@@ -87,9 +89,9 @@ func (o *Owner) of(root *os.Root, dir string) (*Owner, error) {
 	return nil, nil
 }
 
-// own gives a new file or directory to o, or else to the owner of its parent directory. root
-// creates it, but etcd seldom runs as root. It uses the open file, because the name may have been
-// replaced.
+// own changes the owner of a new file or directory to o or, if o is nil, to the owner of its parent
+// directory. That is needed because root creates the file, and etcd seldom runs as root. It acts on the
+// open file, because the name may have been replaced.
 func (o *Owner) own(root *os.Root, dir string, f *os.File) error {
 	to, err := o.of(root, dir)
 	if to == nil {
@@ -98,5 +100,5 @@ func (o *Owner) own(root *os.Root, dir string, f *os.File) error {
 	return f.Chown(to.UID, to.GID)
 }
 
-// inherited is no Owner: the directory above decides.
+// inherited is the nil Owner: new files get the owner of their parent directory.
 var inherited *Owner

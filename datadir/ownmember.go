@@ -2,9 +2,9 @@ package datadir
 
 import "github.com/sttts/elastic-etcd/joiner"
 
-// ReadMembers returns the member of a data dir and the others, as its database lists them. It is far
-// quicker than Read, because it checks nothing and leaves out the end of the log. So the lists may
-// lack the last change, and are zero if anything cannot be read.
+// ReadMembers returns the member that a data directory belongs to, and the other members, as its database
+// lists them. It is much faster than Read, because it checks nothing and skips the end of the log. The
+// results may therefore lack the latest change. They are zero if anything cannot be read.
 func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Member) {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {

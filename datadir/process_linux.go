@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Process returns the ID of the etcd that has the database open, or 0 if there is none that this
-// process can see.
+// Process returns the PID of the etcd that has the database open, or 0 if this process cannot see one.
 func Process(dataDir string) int {
 	var db unix.Stat_t
 	if unix.Stat(filepath.Join(dataDir, "member", "snap", "db"), &db) != nil {
@@ -33,9 +32,10 @@ func Process(dataDir string) int {
 	return 0
 }
 
-// Spares identifies the files that etcd has prepared for its log. etcd deletes its spare when it shuts
-// down, and takes over one that it finds at its start. So the same spare means that it has not shut down.
-// known is false on a file system that does not tell when a file was created.
+// Spares identifies the preallocated WAL files by name and creation time. etcd deletes its preallocated
+// file on a clean shutdown, and reuses one that it finds at startup. So if the same file is still there,
+// etcd has not shut down cleanly in the meantime. known is false if the file system does not record
+// creation times.
 func Spares(dataDir, walDir string) (spares []string, known bool) {
 	dir := walDirOf(dataDir, walDir)
 	if _, known = birth(dir); !known {

@@ -19,17 +19,18 @@ func Read(dataDir, walDir string) (joiner.Disk, error) {
 	return new(Reader).Read(dataDir, walDir)
 }
 
-// Reader reads a data dir repeatedly. It caches the result for unchanged files, because
-// a WAL has some hundred megabytes.
+// Reader reads a data directory repeatedly. It caches the result for unchanged files, because a WAL can
+// have several hundred megabytes.
 type Reader struct {
-	// Etcd is the version of the etcd that would start on the data, zero if it is not known.
-	// Minor versions differ in what they end on.
+	// Etcd is the version of the etcd that would start on the data, or zero if it is unknown. Minor
+	// versions differ in which damage makes them crash.
 	Etcd joiner.Version
-	// Lenient leaves damage to etcd: see joiner.Disk.Detail. Data without a WAL that names its
-	// member stays DiskDamaged, because etcd cannot go on as that member.
+	// Lenient reports damage only in joiner.Disk.Detail, and leaves it to etcd whether to start. Data
+	// without a WAL that identifies its member is still DiskDamaged, because etcd cannot continue as that
+	// member.
 	Lenient bool
-	// PeerURLs are those of this host. MakeAlone needs them for a member that has left, because its
-	// data may have dropped them.
+	// PeerURLs are the peer URLs of this host. MakeAlone needs them for a member that has left, because
+	// the data may no longer contain them.
 	PeerURLs []string
 
 	files   string // fingerprint of the files at the last inspection
@@ -62,7 +63,8 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	if d.Recovery, err = recoveryOf(dataDir, d, r.found.who); err != nil {
 		return d, err
 	}
-	if d.Record, err = p.readRecord(walDir, d); d.Record == nil && err == nil && d.State == joiner.DiskFresh {
+	d.Record, err = p.readRecord(walDir, d)
+	if d.Record == nil && err == nil && d.State == joiner.DiskFresh {
 		d.Record = founderMark(dataDir)
 	}
 	return d, err
@@ -84,10 +86,11 @@ func (r *Reader) read(p *place) (joiner.Disk, error) {
 	return r.lookInto(p, segments, d)
 }
 
-// lookInto inspects the data: can an etcd run on it, and who are its members? If an
-// etcd is running, the members come from its database.
+// lookInto determines whether etcd can run on the data, and which members the data lists. If an etcd is
+// running, it only reads the members from the database.
 func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Disk, error) {
-	if d.Running = d.Running || p.dbLocked(); d.Running {
+	d.Running = d.Running || p.dbLocked()
+	if d.Running {
 		p.runningRoster(&r.earlier).describe(&d)
 		d.Incoming = p.incoming()
 		return d, nil
@@ -105,7 +108,8 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 		d.V2 = r.found.sound.v2()
 	}
 	d.Warning = r.found.warning
-	if r.found.who.describe(&d); r.found.damage == "" {
+	r.found.who.describe(&d)
+	if r.found.damage == "" {
 		return d, nil
 	}
 	again, err := p.readWAL(segments)
@@ -120,7 +124,7 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 	return joiner.Disk{State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Detail: r.found.damage}, err
 }
 
-// holdsFile reports whether there is a file. A nil root has none.
+// holdsFile reports whether root contains a file with this name. It returns false for a nil root.
 func holdsFile(root *os.Root, name string) bool {
 	if root == nil {
 		return false
@@ -151,8 +155,8 @@ func wrap(what string, err error) error {
 	return fmt.Errorf("%s: %w", what, err)
 }
 
-// segments lists the files by which etcd 3 detects a WAL (storage/wal/util.go, Exist),
-// in the order of their writing. It skips preallocated files, whose names end in .tmp.
+// segments lists the files by which etcd 3 detects a WAL (storage/wal/util.go, Exist), oldest first. It
+// skips preallocated files, whose names end in .tmp.
 func (p *place) segments() ([]string, error) {
 	list, err := names(p.wal)
 	list = slices.DeleteFunc(list, func(name string) bool { return !strings.HasSuffix(name, ".wal") })

@@ -14,9 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The founder record is a file in the data dir. It is valid only with a marker file of
-// the same nonce inside member/. If an operator deletes member/, or Archive moves it,
-// the marker is gone and the record is spent.
+// The bootstrap record is a file in the data directory. It is only valid together with a marker file in
+// member/ that contains the same nonce. If an operator deletes member/, or Archive moves it, the marker is
+// gone and the record is spent: it no longer proves that etcd has never run here.
 const (
 	recordFile = "elastic-etcd-founder.json"
 	markerFile = "member/elastic-etcd-founder"
@@ -25,10 +25,10 @@ const (
 	maxFile    = 64 << 10               // more than any token, the longest part of a record
 )
 
-// WriteRecord records that this host is about to register as a founder and that its
-// etcd never ran. The record has the token and member ID of r, with a new nonce.
-// WriteRecord creates a missing data dir. A crash leaves no record or a complete one.
-// An equal unspent record is kept.
+// WriteRecord writes the bootstrap record. It states that this host is about to register as an initial
+// member, and that its etcd has never run. The record has the token and member ID of r, and a new nonce.
+// WriteRecord creates the data directory if it is missing. A crash leaves either no record or a complete
+// one. An equal record that is not spent is kept.
 //
 // With r.WALMarker, the WAL dir gets a marker too. etcd 3 deletes it when it creates
 // its WAL (storage/wal/wal.go, renameWAL). This detects a WAL that is lost later, even
@@ -40,7 +40,7 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 		return wrap("make data dir", err)
 	}
 	defer made.Close()
-	return locking(dataDir, "write founder record", func(root *os.Root) error {
+	return locking(dataDir, "write bootstrap record", func(root *os.Root) error {
 		if err := leadsOut(root, "member"); err != nil {
 			return err
 		}
@@ -64,9 +64,10 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	})
 }
 
-// SetAsideEmptyWAL renames a WAL without any entry or vote, so that etcd bootstraps again. The new name
-// is that of etcd's temporary WAL dir, which etcd replaces when it creates a WAL. An archive would not
-// do: while the cause of the failure lasts, every start leaves such a WAL of 64 MB.
+// SetAsideEmptyWAL renames a WAL without any entry or vote, so that etcd bootstraps again. The new name is
+// that of etcd's temporary WAL directory, which etcd replaces when it creates a WAL. Archiving the WAL
+// would fill the disk, because every start leaves another one of 64 MB for as long as the cause of the
+// failure persists.
 func SetAsideEmptyWAL(dataDir, walDir string) error {
 	d, _, err := idle(dataDir, walDir)
 	if err != nil {
@@ -102,17 +103,17 @@ func writeWALMarker(data *os.Root, walDir string, r joiner.Record) error {
 // MarkSpent records that etcd has run. It does nothing if no record exists or if the
 // record is already spent.
 func MarkSpent(dataDir string) error {
-	return updateRecord(dataDir, "mark founder record spent", func(r *joiner.Record) { r.Spent = true })
+	return updateRecord(dataDir, "mark bootstrap record as spent", func(r *joiner.Record) { r.Spent = true })
 }
 
 // MarkRegistered records that the discovery service acknowledged the registration. It
 // changes only an existing, unspent record.
 func MarkRegistered(dataDir string) error {
-	return updateRecord(dataDir, "mark founder record registered", func(r *joiner.Record) { r.Registered = true })
+	return updateRecord(dataDir, "mark bootstrap record as registered", func(r *joiner.Record) { r.Registered = true })
 }
 
-// updateRecord changes the founder record. It does nothing if no record exists or if the
-// record is spent.
+// updateRecord modifies the bootstrap record. It does nothing if no record exists or if the record is
+// spent.
 func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 	root, err := openDirIfAny(dataDir)
 	if root == nil {
@@ -125,34 +126,41 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 			return err
 		}
 		r := *old
-		if how(&r); r == *old {
+		how(&r)
+		if r == *old {
 			return nil
 		}
 		return store(root, &r)
 	})
 }
 
-// RecordRun records that an etcd has run here under a token. It is called before the
-// data is archived. The host must not found under that token again, nor start again as
-// that member. member 0 means unknown.
+// RecordRun records that an etcd has run here with this discovery token. Call it before the data is
+// archived. The host must then neither bootstrap with that token again, nor start again as that member.
+// member is 0 if it is unknown.
 func RecordRun(dataDir, token string, member joiner.ID) error {
 	return locking(dataDir, "record that an etcd has run", func(root *os.Root) error {
 		r, err := load(root)
-		if err != nil || r != nil && r.Token == token && (member == 0 || r.MemberID == member) {
-			return err // Archive marks it as spent
+		if err != nil {
+			return err
+		}
+		sameToken := r != nil && r.Token == token
+		sameMember := r != nil && r.MemberID == member
+		memberMatches := member == 0 || sameMember
+		if sameToken && memberMatches {
+			return nil // Archive marks the record as spent
 		}
 		return store(root, &joiner.Record{Token: token, MemberID: member, Spent: true})
 	})
 }
 
-// readRecord returns the founder record, or nil if none exists.
+// readRecord returns the bootstrap record, or nil if none exists.
 func (p *place) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error) {
 	if p.data == nil {
 		return nil, nil
 	}
 	r, err := load(p.data)
 	if err != nil || r == nil {
-		return nil, wrap("founder record in "+p.dataDir, err)
+		return nil, wrap("bootstrap record in "+p.dataDir, err)
 	}
 	r.Spent = p.spent(walDir, d, r)
 	return r, nil
@@ -181,9 +189,9 @@ func (p *place) spent(walDir string, d joiner.Disk, r *joiner.Record) bool {
 // so neither voted nor acknowledged a write.
 //
 // etcd 3.4 to 3.7 create the database, then the WAL, then commit the bucket "key" with an fsync
-// (mvcc.New), and only then start their transport and their raft loop (etcdserver.NewServer). That
-// the database has no members would be no proof, because etcd commits those up to 100 ms after it
-// has applied them. A missing database proves nothing either: it may be lost with the WAL.
+// (mvcc.New), and only then start their transport and their raft loop (etcdserver.NewServer). An empty
+// member list would be no proof, because etcd commits the members up to 100 ms after it has applied them.
+// A missing database proves nothing either, because it may have been lost with the WAL.
 func (p *place) failedBeforeRaft() bool {
 	if p.snap == nil {
 		return false
@@ -237,8 +245,8 @@ func holds(root *os.Root, name, nonce string) bool {
 	return err == nil && strings.TrimSpace(string(b)) == nonce
 }
 
-// load reads the record file. An invalid file counts as a spent record: it proves
-// nothing, but a record once existed.
+// load reads the bootstrap record. An invalid file is returned as a spent record: it does not prove that
+// etcd has never run, but it shows that a record once existed.
 func load(root *os.Root) (*joiner.Record, error) {
 	b, err := readFile(root, recordFile)
 	switch {

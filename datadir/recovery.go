@@ -12,13 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// recoveryFile is the record of a recovery, in the directory member/. So it is archived
-// with the data, and an older copy of the data has none.
+// recoveryFile is the file in member/ that records a recovery. Because it is in member/, it is archived
+// with the data, and an older copy of the data does not contain it.
 const recoveryFile = "elastic-etcd-recovery.json"
 
-// BeginRecovery records that this host's member becomes the only one of its cluster. The
-// next start of etcd under elastic-etcd carries that out. It returns an error if another
-// plan is recorded, or if an etcd runs.
+// BeginRecovery records the plan to make this host's member the only member of its cluster. elastic-etcd
+// carries out the plan at the next start of etcd. BeginRecovery returns an error if another plan is
+// recorded, or if etcd is running.
 func BeginRecovery(dataDir, walDir string, r joiner.RecoveryRecord) error {
 	return locking(filepath.Join(dataDir, "member"), "record the recovery", func(root *os.Root) error {
 		old, err := loadRecovery(root)
@@ -47,7 +47,8 @@ func saveRecovery(root *os.Root, r joiner.RecoveryRecord) error {
 	return writeFile(root, recoveryFile, append(b, '\n'))
 }
 
-// notRunning returns ErrRunning if an etcd uses the data. It reads only the first bytes of that.
+// notRunning returns ErrRunning if an etcd is using the data. It reads only the first bytes of each WAL
+// segment.
 func notRunning(dataDir, walDir string) error {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {
@@ -59,10 +60,13 @@ func notRunning(dataDir, walDir string) error {
 		return err
 	}
 	d, err := p.readWAL(segments)
-	if err == nil && (d.Running || p.dbLocked()) {
+	if err != nil {
+		return err
+	}
+	if d.Running || p.dbLocked() {
 		return ErrRunning
 	}
-	return err
+	return nil
 }
 
 // inspected returns the state of the data, and its members if no etcd runs.
@@ -77,19 +81,19 @@ func inspected(dataDir, walDir string) (joiner.Disk, roster, error) {
 	return d, r.found.who, err
 }
 
-// EndRecovery removes the record of a plan. It does nothing if that has none.
+// EndRecovery removes the recovery record of a plan. It does nothing if that plan is not recorded.
 func EndRecovery(dataDir, plan string) error {
 	return endRecovery(dataDir, plan, func(joiner.RecoveryRecord) error { return nil })
 }
 
-// GiveUpRecovery is EndRecovery for a plan that has not been carried out. If MakeAlone has
-// done that meanwhile, it returns ErrCarriedOut, and the record stays.
+// GiveUpRecovery cancels a plan that has not been carried out, by removing its record. If MakeAlone has
+// carried it out in the meantime, GiveUpRecovery keeps the record and returns ErrCarriedOut.
 func GiveUpRecovery(dataDir, walDir, plan string) error {
 	return endRecovery(dataDir, plan, func(r joiner.RecoveryRecord) error {
 		if r.CarriedOut {
 			return ErrCarriedOut
 		}
-		// A crash may have come before the record said so.
+		// MakeAlone may have crashed after it changed the data, but before it updated the record.
 		d, found, err := inspected(dataDir, walDir)
 		listed := func(id joiner.ID) bool { return slices.Contains(found.others(d.MemberID), id) }
 		if err == nil && d.State == joiner.DiskData && !d.Running && !slices.ContainsFunc(r.Barred, listed) {
@@ -99,10 +103,12 @@ func GiveUpRecovery(dataDir, walDir, plan string) error {
 	})
 }
 
-// ErrCarriedOut is the error for a plan that can no longer be given up.
+// ErrCarriedOut is the error for a recovery plan that can no longer be cancelled, because it has been
+// carried out.
 var ErrCarriedOut = errors.New("the plan was carried out meanwhile")
 
-// errGivenUp is the error for a plan that cannot be carried out any more.
+// errGivenUp is the error for a recovery plan that can no longer be carried out, because it has been
+// cancelled.
 var errGivenUp = errors.New("the plan was given up meanwhile")
 
 func endRecovery(dataDir, plan string, check func(joiner.RecoveryRecord) error) error {
@@ -118,7 +124,8 @@ func endRecovery(dataDir, plan string, check func(joiner.RecoveryRecord) error) 
 	})
 }
 
-// recovery returns the record that belongs to the data, with the members in found.
+// recoveryOf returns the recovery record that belongs to the data d, or nil. Unless etcd is running, it
+// sets the record's Listed field to the other members in found.
 func recoveryOf(dataDir string, d joiner.Disk, found roster) (*joiner.RecoveryRecord, error) {
 	if d.State != joiner.DiskData {
 		return nil, nil
@@ -130,7 +137,8 @@ func recoveryOf(dataDir string, d joiner.Disk, found roster) (*joiner.RecoveryRe
 	defer member.Close()
 	r, err := loadRecovery(member)
 	if r != nil && !r.CarriedOut && d.Running {
-		// MakeAlone may have the lock of the WAL, not an etcd. Before it ends, it completes the record.
+		// The WAL may be locked by MakeAlone rather than by etcd. MakeAlone updates the record before it
+		// releases the directory lock, so wait for that lock and read again.
 		err = locking(filepath.Join(dataDir, "member"), "read", func(root *os.Root) error {
 			r, err = loadRecovery(root)
 			return err
@@ -146,8 +154,8 @@ func recoveryOf(dataDir string, d joiner.Disk, found roster) (*joiner.RecoveryRe
 	return r, nil
 }
 
-// loadRecovery returns nil if there is no record, or none that BeginRecovery can have
-// written.
+// loadRecovery reads the recovery record. It returns nil if there is none, or if BeginRecovery cannot have
+// written the file.
 func loadRecovery(root *os.Root) (*joiner.RecoveryRecord, error) {
 	b, err := readFile(root, recoveryFile)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoContent) {
@@ -163,8 +171,7 @@ func loadRecovery(root *os.Root) (*joiner.RecoveryRecord, error) {
 	return &r, nil
 }
 
-// others returns all members but one, also those whose removal is not known to be
-// committed.
+// others returns all members except self, including those whose removal is not known to be committed.
 func (r roster) others(self joiner.ID) []joiner.ID {
 	var ids []joiner.ID
 	for id := range r.members {

@@ -10,9 +10,10 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// The data of a member that left may have its own removal. The last host to leave always has it, because a
-// cluster of two commits nothing without both. etcd exits on such data, so a recovery undoes the removal:
-// the new segment leaves out its entry, and the database gets the member back.
+// The data of a member that left its cluster may contain the member's own removal. For the last host to
+// leave, it always does, because a cluster of two commits nothing without both members. etcd exits on such
+// data, so a recovery undoes the removal: it omits the entry from the new segment, and adds the member
+// back to the database.
 
 // canReinstate reports whether a removal of this member, if the data has one, can be undone. It cannot
 // once a raft snapshot includes it, or if the database has entries that the WAL lacks.
@@ -25,8 +26,9 @@ func (i *inspection) canReinstate(self joiner.ID) bool {
 	return ok && !i.ahead() && slices.ContainsFunc(slices.Concat(committed, pending), isOwnRemoval)
 }
 
-// left returns what a recovery has to know of a departure. It returns nil if there was none, or if its
-// removal cannot be undone: the data then counts as that of any removed member.
+// left returns what a recovery needs to know about the member's departure. It returns nil if the member
+// did not leave, or if its removal cannot be undone. The data is then treated like that of any other
+// removed member.
 func (i *inspection) left(d joiner.Disk) *recovery.Left {
 	departure := i.p.departure(d)
 	if departure == nil || !i.canReinstate(d.MemberID) {

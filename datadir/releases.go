@@ -2,8 +2,10 @@ package datadir
 
 import "github.com/sttts/elastic-etcd/joiner"
 
-// tested reports whether the verdicts were held against real servers of a version. Another one
-// may start on what they end on. An unknown version counts as one of them.
+// tested reports whether the verdicts of this package were tested against real servers of a version.
+// Another version might start on data that makes the tested ones crash. An unknown version is treated as
+// tested.
 func tested(v joiner.Version) bool {
-	return !v.Known() || v == joiner.Version{Major: 2, Minor: 3} || v.Major == 3 && v.Minor >= 4 && v.Minor <= 7
+	testedV3 := v.Major == 3 && v.Minor >= 4 && v.Minor <= 7
+	return !v.Known() || v == joiner.Version{Major: 2, Minor: 3} || testedV3
 }

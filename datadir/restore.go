@@ -13,18 +13,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// restoring ends the name of a directory in which a member is made. A killed run leaves
-// it behind, and the next one deletes it.
+// restoring is the name, or the end of the name, of a directory in which a restore builds a member. A
+// killed restore leaves it behind, and the next one deletes it.
 const restoring = "elastic-etcd-restoring"
 
-// restoredFile is the copy of the mark beside the data, for this host itself.
+// restoredFile is the file in member/ with this host's own copy of the recovery marker of a restore.
 const restoredFile = "elastic-etcd-restored.json"
 
-// firstLog is what etcd needs beside its database, in bytes.
+// firstLog is the space that etcd needs for its first WAL segment, in bytes.
 const firstLog = 64 << 20
 
-// Room returns an error if there is no room to restore a database of this size, in bytes. What
-// a killed restore left counts as free, because NewSite deletes it.
+// Room returns an error if there is not enough free space to restore a database of size bytes. Files left
+// by a killed restore count as free space, because NewSite deletes them.
 func Room(dataDir, walDir string, size int64) error {
 	left := []string{filepath.Join(dataDir, restoring)}
 	if walDir != "" {
@@ -54,13 +54,14 @@ func roomAt(dir string, left []string, needed uint64) error {
 	return nil
 }
 
-// scratchOfWAL returns the name of the directory beside a separate WAL dir in which its WAL is
-// made.
+// scratchOfWAL returns the name of the staging directory for a separate WAL directory. It is created next
+// to the WAL directory.
 func scratchOfWAL(walDir string) string { return "." + filepath.Base(walDir) + "." + restoring }
 
-// Site is where the data of a new member is made: empty directories that only this user
-// can enter, on the file systems of the data dir and the WAL dir. The etcd user may own
-// the directories above. So a program should reach them by the open files.
+// Site is the staging area in which a restore builds the data of a new member. It consists of empty
+// directories that only the current user can enter, on the file systems of the data directory and the WAL
+// directory. The etcd user may own their parents, so a program should access them through the open files
+// that Dirs returns.
 type Site struct {
 	data, wal *scratch // wal is nil if it is below the data dir
 	dataDir   string
@@ -68,7 +69,7 @@ type Site struct {
 	owner     *Owner
 }
 
-// scratch is one of these directories.
+// scratch is one directory of a Site.
 type scratch struct {
 	parent *os.Root
 	name   string
@@ -76,8 +77,8 @@ type scratch struct {
 	dir    *os.File
 }
 
-// NewSite prepares the place for a new member. The data dir must have no member. Close
-// the Site.
+// NewSite creates the staging area for a new member. The data directory must not contain a member. The
+// caller must close the Site.
 func NewSite(dataDir, walDir string) (*Site, error) {
 	made, err := makeDir(dataDir)
 	if err != nil {
@@ -97,7 +98,7 @@ func NewSite(dataDir, walDir string) (*Site, error) {
 	return s, nil
 }
 
-// newScratch makes an empty directory. It takes over the parent.
+// newScratch creates an empty staging directory. It takes responsibility for closing parent.
 func newScratch(parent *os.Root, name string) (s *scratch, err error) {
 	s = &scratch{parent: parent, name: name}
 	if err = errors.Join(parent.RemoveAll(name), parent.Mkdir(name, dirMode)); err == nil {
@@ -122,7 +123,11 @@ func ownedByMe(dir *os.File) error {
 	if err != nil {
 		return err
 	}
-	if s, ok := info.Sys().(*syscall.Stat_t); ok && (int(s.Uid) != os.Geteuid() || info.Mode().Perm() != dirMode) {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return nil
+	}
+	if int(s.Uid) != os.Geteuid() || info.Mode().Perm() != dirMode {
 		return errMoved
 	}
 	return nil
@@ -156,23 +161,23 @@ func (s *Site) Dirs() (data, wal *os.File) {
 	return s.data.dir, s.wal.dir
 }
 
-// Mark is Finish without the snapshot.
+// Mark is like Finish, but does not read the raft index and term from the snapshot.
 //
-// Deprecated: Use Finish, which also works if the clock of the host is late.
+// Deprecated: Use Finish, which also works if the host's clock is behind.
 func (s *Site) Mark(member, wal, key string, mark joiner.Recovered) error {
 	_, err := s.finish(member, wal, key, mark, raftlog.Mark{})
 	return err
 }
 
-// Finished is what the operator has to know of restored data.
+// Finished describes properties of the restored data that the operator needs to know.
 type Finished struct {
-	Alarms []string // the kinds of those that remain
-	Auth   bool     // it is enabled
+	Alarms []string // the types of the alarms that are still active
+	Auth   bool     // authentication is enabled
 }
 
-// Finish adds the mark of the restore to the member that etcdutl has made of a snapshot, so that
-// its cluster has it from the first moment. It lets the raft index and term jump, which etcdutl has
-// reset. member and wal are those of Place.
+// Finish adds the recovery marker to the member that etcdutl has restored from a snapshot, so that the new
+// cluster has the marker from the moment it starts. It also advances the raft index and term, which
+// etcdutl has reset. member and wal have the same meaning as for Place.
 func (s *Site) Finish(member, wal, key string, mark joiner.Recovered, snapshot *os.File) (f Finished, err error) {
 	info, err := snapshot.Stat()
 	if err != nil {
@@ -212,7 +217,8 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 	return alarms, wrap("mark the restored data", err)
 }
 
-// restored reports whether the data was restored from a snapshot, and returns the mark of that.
+// restored reports whether the data was restored from a snapshot, and returns the recovery marker of that
+// restore.
 func (p *place) restored() (bool, joiner.Recovered) {
 	member, _ := openDirIfAny(filepath.Dir(p.snapDir())) // it may be a link
 	if member != nil {
@@ -225,13 +231,13 @@ func restoredIn(root *os.Root, name string) (bool, joiner.Recovered) {
 	if !holdsFile(root, name) {
 		return false, joiner.Recovered{}
 	}
-	b, _ := readFile(root, name) // a mark that cannot be read leaves nothing behind
+	b, _ := readFile(root, name) // an unreadable marker is treated as one that names no cluster and no member
 	return true, joiner.ParseRecovered(b)
 }
 
-// Place moves a finished member to where etcd looks for it. member is its directory in the
-// directory for data, wal that of the WAL in the other one. After a crash in between, the
-// data counts as damaged.
+// Place moves a finished member to where etcd looks for it. member is the member's directory within the
+// staging directory for the data, and wal is the WAL's directory within the staging directory for the WAL.
+// After a crash between the two renames, the data is reported as damaged.
 func (s *Site) Place(member, wal string) error {
 	return locking(s.dataDir, "restore", func(*os.Root) error {
 		d, err := Read(s.dataDir, s.walDir)
@@ -258,7 +264,8 @@ func (s *Site) Place(member, wal string) error {
 	})
 }
 
-// hand gives all files below a directory to an owner, or else to that of the parent, and syncs them.
+// hand syncs all files below a directory, and changes their owner to the given one or, if that is nil, to
+// the owner of the staging directory's parent.
 func (s *scratch) hand(name string, to *Owner) error {
 	return fs.WalkDir(s.root.FS(), filepath.ToSlash(name), func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
@@ -275,8 +282,9 @@ func (s *scratch) hand(name string, to *Owner) error {
 	})
 }
 
-// replace moves a directory to a name in the parent. What a founder record left there is
-// deleted first. Anything else there makes it fail.
+// replace moves a directory out of the staging directory, to the name to in its parent. It first deletes
+// the markers and empty directories that belong to a bootstrap record. It fails if the destination
+// contains anything else.
 func (s *scratch) replace(from, to string) error {
 	for _, marker := range []string{markerFile, defaultWAL + "/" + walMarker, filepath.Base(to) + "/" + walMarker} {
 		if err := s.parent.Remove(marker); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {

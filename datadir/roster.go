@@ -8,12 +8,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The data has its members twice: in the database, and in the v2 store of the snapshot. Before
-// 3.6, etcd reads only the store, and nothing mends the database if it differs. It does after
-// "etcdctl snapshot restore" of 3.4, which leaves the members and the removed members of the
-// former cluster there (etcd-io/etcd#20967), and can after --force-new-cluster.
+// The data contains the member list twice: in the database, and in the v2 store of the snapshot. Before
+// 3.6, etcd reads only the store, and nothing repairs the database if the two differ. They differ after
+// "etcdctl snapshot restore" of 3.4, which leaves the members and the removed members of the former
+// cluster in the database (etcd-io/etcd#20967). They can also differ after --force-new-cluster.
 
-var errChanges = unchecked("its log has more changes of the members than elastic-etcd keeps in memory: that is no damage")
+var errChanges = unchecked("its log has more membership changes than elastic-etcd keeps in memory, which does not mean that it is damaged")
 
 // roster returns the members in the database or the snapshot, updated by later changes
 // in the WAL.
@@ -29,8 +29,11 @@ func (i *inspection) roster() roster {
 // settled returns the members after the last change that is known to be committed, and
 // the changes that follow. ok is false if not all changes are known.
 func (i *inspection) settled() (r roster, pending []raftlog.Change, ok bool) {
-	if !i.db.there || i.db.besideStore() && !i.ahead() {
-		if r, pending, ok = i.fromStore(); !i.db.there || ok && len(r.members) > 0 {
+	storeIsCurrent := i.db.there && i.db.besideStore() && !i.ahead()
+	if !i.db.there || storeIsCurrent {
+		r, pending, ok = i.fromStore()
+		storeHasMembers := ok && len(r.members) > 0
+		if !i.db.there || storeHasMembers {
 			return r, pending, ok
 		}
 	}
@@ -45,15 +48,17 @@ func (i *inspection) settled() (r roster, pending []raftlog.Change, ok bool) {
 	return r, pending, ok
 }
 
-// besideStore reports whether the v2 store counts, and not this database.
+// besideStore reports whether etcd reads its members from the v2 store rather than from this database.
 func (d *backend) besideStore() bool { return d.version.Major == 3 && d.version.Minor < 6 }
 
 // fromStore replays the log on the store of the snapshot.
 func (i *inspection) fromStore() (r roster, pending []raftlog.Change, ok bool) {
 	r = storeRoster(i.snap.Store)
 	committed, pending, ok := i.log.Changes(i.mark.Index)
-	founded := len(committed) > 0 && committed[0].Index == 1 // a log begins by adding the founders
-	ok = ok && (!i.db.there || founded || len(r.members) > 0 && i.snap.Mark == i.mark)
+	fromBootstrap := len(committed) > 0 && committed[0].Index == 1 // a log begins by adding the initial members
+	storeMatches := len(r.members) > 0 && i.snap.Mark == i.mark
+	hasBase := !i.db.there || fromBootstrap || storeMatches
+	ok = ok && hasBase
 	applied := 0 // the database may know of a later commit than the WAL
 	for applied < len(pending) && pending[applied].Index <= i.db.applied {
 		applied++
@@ -68,8 +73,8 @@ func (i *inspection) fromStore() (r roster, pending []raftlog.Change, ok bool) {
 	return r, pending[applied:], ok
 }
 
-// rejected reports whether etcd did not add a learner, because it had too many. The limit is
-// a flag from 3.5 on, so only the database tells.
+// rejected reports whether etcd rejected the addition of a learner because the cluster had too many. From
+// 3.5 on the limit is a flag, so only the database shows whether the change was applied.
 func (d *backend) rejected(c raftlog.Change, r roster) bool {
 	id := joiner.ID(c.Member)
 	if c.Kind != raftlog.AddLearner || !r.hasLearner() || slices.Contains(d.removed, id) ||
@@ -79,14 +84,15 @@ func (d *backend) rejected(c raftlog.Change, r roster) bool {
 	return c.Index <= d.applied || d.version.Minor == 4
 }
 
-// roughRoster returns the members of data whose WAL may be unread: those of the database, or
-// else of the newest snapshot. If etcd starts, they are asked whether a recovery has left it behind.
+// roughRoster returns the members of data whose WAL may not have been read: those in the database or, if
+// it lists none, those in the newest snapshot. If etcd is to start on the data, these members are asked
+// whether a recovery has left this member behind.
 func (i *inspection) roughRoster() roster {
 	store := i.newestStore()
 	switch {
 	case len(i.db.members) == 0:
 		return store
-	case i.db.besideStore(): // a removal in the database may be of a former cluster
+	case i.db.besideStore(): // a removal in the database may stem from a former cluster
 		return newRoster(i.db.members, slices.DeleteFunc(slices.Clone(i.db.removed), store.has))
 	}
 	return newRoster(i.db.members, i.db.removed)
@@ -95,20 +101,22 @@ func (i *inspection) roughRoster() roster {
 // newestStore returns the members of the newest snapshot that can be read.
 func (i *inspection) newestStore() roster {
 	other := inspection{p: i.p}
-	_ = other.newest(func(snapFile) bool { return true }) // then there are none
+	_ = other.newest(func(snapFile) bool { return true }) // on an error, the result is empty
 	return storeRoster(other.snap.Store)
 }
 
-// whileRunning returns the members of data that an etcd is writing to. It reads the WAL only
-// if the database may be stale. Every restore leaves a snapshot, so without one it is not.
-// final is false if the result may change although the database does not.
+// whileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the member
+// list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot,
+// so without a snapshot the database is used. final is false if the result can change even while the
+// database stays the same.
 func (i *inspection) whileRunning() (r roster, final bool) {
 	r = newRoster(i.db.members, i.db.removed)
 	if !i.db.besideStore() {
 		return r, true
 	}
 	store := i.newestStore()
-	if len(store.members) == 0 || maps.Equal(store.removed, r.removed) && sameIDs(store, r) {
+	storeAgrees := maps.Equal(store.removed, r.removed) && sameIDs(store, r)
+	if len(store.members) == 0 || storeAgrees {
 		return r, true
 	}
 	segments, err := i.p.segments()

@@ -47,13 +47,13 @@ func (p *place) runningRoster(e *earlier) roster {
 	return roster{}
 }
 
-// fingerprint changes when a file changes that inspect reads.
+// fingerprint returns a value that changes whenever one of the files that inspect reads changes.
 func (p *place) fingerprint(segments []string) string {
 	others, _ := names(p.snap, ".snap", "db") // also *.snap.db
 	return p.fingerprintOf(segments, others)
 }
 
-// fingerprintOf is that of some files in the WAL dir and in member/snap.
+// fingerprintOf returns the fingerprint of the given files in the WAL directory and in member/snap.
 func (p *place) fingerprintOf(segments, others []string) string {
 	sum := sha256.New()
 	add := func(root *os.Root, name string) {

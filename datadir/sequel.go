@@ -16,33 +16,35 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// sequel lets a member go on alone after a recovery or a restore, at a higher revision, index and
-// term. It leaves the files as etcd does when its leader has sent it a snapshot:
+// sequel rewrites a member's data so that it continues as a single-member cluster after a recovery or a
+// restore, at a higher revision, index and term. It leaves the same files as etcd does after it has
+// received a snapshot from its leader:
 //
 //  1. a database that contains the entry of the snapshot,
 //  2. a snapshot file,
-//  3. a WAL that records the snapshot. That is a new segment, and until it has its name, etcd
-//     ignores the other two.
+//  3. a WAL that records the snapshot. The record is in a new segment, and until that segment
+//     is renamed into place, etcd ignores the other two files.
 //
-// The segment has the entries that the database lacks, under new indexes, then the removals of
-// the other members and the mark. etcd applies them before it serves.
+// The segment contains the entries that the database lacks, under new indexes, then the removals of the
+// other members, and the recovery marker. etcd applies them before it serves clients.
 type sequel struct {
 	*inspection
 	self      joiner.ID
-	unchanged func() bool // the files are as they were read
+	unchanged func() bool // reports whether the files are still as they were read
 
-	// key and value are the mark of the recovery or the restore.
+	// key and value are the recovery marker.
 	key   string
 	value joiner.Recovered
-	// recovers is false in a restore. etcdutl has then made the revision jump.
+	// recovers is false in a restore, where etcdutl has already advanced the revision.
 	recovers bool
 	now      time.Time
 	to       raftlog.Mark // of the new snapshot
-	moved    bool         // nextSnapshot is written
+	moved    bool         // the file nextSnapshot has been written
 	segment  *raftlog.Sequel
-	alarms   []revbump.Alarm // that remain
+	alarms   []revbump.Alarm // the alarms that remain active
 
-	// reinstates reports that the member has left, and that its removal is undone. peerURLs are those of its host.
+	// reinstates is true if the member has left and its removal is being undone. peerURLs are the peer
+	// URLs of its host.
 	reinstates bool
 	peerURLs   []string
 }
@@ -83,12 +85,13 @@ func (r *Reader) newSequel(p *place, key string, mark joiner.Recovered) (*sequel
 	return s, nil
 }
 
-// recover changes a copy of the database, since the old log must never meet the new database.
+// recover performs a recovery. It modifies a copy of the database, because etcd must never start with the
+// old log and the new database.
 func (s *sequel) recover() error {
 	s.recovers = true
 	defer func() {
 		_, _, _ = remove(s.p.snap, nextDatabase), remove(s.p.snap, nextSnapshot), remove(s.p.wal, nextSegment)
-	}() // if it fails
+	}() // clean up after a failure
 	db, err := s.copyDatabase()
 	if err != nil {
 		return err
@@ -104,15 +107,16 @@ func (s *sequel) recover() error {
 		if err := rename(s.p.snap, nextDatabase, sent); err != nil {
 			return err
 		}
-		if err := rename(s.p.wal, nextSegment, s.segment.Name); err != nil { // from here on, the data is the new one
+		if err := rename(s.p.wal, nextSegment, s.segment.Name); err != nil { // this rename commits the recovery
 			return err
 		}
-		return rename(s.p.snap, sent, "db") // after a crash, etcd does that
+		return rename(s.p.snap, sent, "db") // after a crash, etcd does this rename itself
 	})
 }
 
-// restore changes the database itself, since no etcd finds this data before it is complete.
-// reached is the last entry in the snapshot. It returns the kinds of the alarms that remain.
+// restore performs a restore. It modifies the database in place, because no etcd can find this data before
+// it is complete. reached is the last entry in the snapshot. It returns the types of the alarms that
+// remain active.
 func (s *sequel) restore(reached raftlog.Mark) (kinds []string, err error) {
 	db, err := s.p.snap.OpenFile("db", os.O_RDWR, 0)
 	if err != nil {
@@ -173,7 +177,7 @@ func (s *sequel) prepare(db *os.File, reached raftlog.Mark) error {
 
 var errTooHigh = errors.New("its revision, index or term is higher than any that etcd reaches")
 
-// target returns the mark of the new snapshot.
+// target returns the index and term of the new snapshot.
 func (s *sequel) target(reached raftlog.Mark) (raftlog.Mark, error) {
 	end, err := s.end()
 	index, term := max(end.Index, s.last, reached.Index), max(end.Term, s.log.Term, reached.Term)
@@ -185,8 +189,8 @@ func (s *sequel) target(reached raftlog.Mark) (raftlog.Mark, error) {
 
 func snapshotName(m raftlog.Mark) string { return fmt.Sprintf("%016x-%016x.snap", m.Term, m.Index) }
 
-// moveSnapshot writes the snapshot file that etcd loads so far under the new mark, and returns the
-// members in it. An etcd 3.7 that has lost the file needs none.
+// moveSnapshot writes a copy of the snapshot file that etcd currently loads, with the new index and term,
+// and returns the members in it. If the file is lost, nothing is written: etcd 3.7 does not need it.
 func (s *sequel) moveSnapshot() (members []byte, err error) {
 	file := raftlog.NoSnapshot()
 	if from := s.mark; from != (raftlog.Mark{}) {
@@ -213,7 +217,7 @@ func (s *sequel) moveSnapshot() (members []byte, err error) {
 	return members, errors.Join(err, out.Sync(), out.Close())
 }
 
-// write writes the entries of the segment, and makes the database fit them.
+// write writes the entries of the segment, and updates the database to match them.
 func (s *sequel) write(db revbump.Database) error {
 	shift, err := s.shift(db)
 	if err != nil {
@@ -236,7 +240,7 @@ func (s *sequel) write(db revbump.Database) error {
 	return cmp.Or(s.segment.Commit(), db.SetApplied(applied, s.to.Term))
 }
 
-// shift lets the revision of a recovery jump.
+// shift advances the revision in a recovery. It does nothing in a restore.
 func (s *sequel) shift(db revbump.Database) (revbump.Shift, error) {
 	switch from := db.Revision(); {
 	case !s.recovers:
@@ -249,11 +253,11 @@ func (s *sequel) shift(db revbump.Database) (revbump.Shift, error) {
 	}
 }
 
-// carry adds what etcd still needs of the old log. It returns the new index of the last entry
-// that the database contains.
+// carry copies the entries that etcd still needs from the old log to the new segment. It returns the new
+// index of the last entry that the database contains.
 func (s *sequel) carry(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
 	last := uint64(math.MaxUint64)
-	if s.ahead() { // a later leader may have replaced the others
+	if s.ahead() { // a later leader may have replaced the entries after last
 		last = min(s.log.Commit, s.db.applied)
 	}
 	if s.reinstates {
@@ -276,8 +280,9 @@ func (s *sequel) carry(shift revbump.Shift, state *revbump.State) (applied uint6
 	return applied, err
 }
 
-// catchUp adds the changes of the members that the database may have and the WAL lacks. Before
-// 3.7, raft learns its members from the log alone. etcd rejects the changes that it has had.
+// catchUp adds the membership changes that the database may contain and the WAL lacks. Before 3.7, raft
+// learns its members from the log alone. Duplicates are harmless, because etcd rejects changes that it has
+// already applied.
 func (s *sequel) catchUp() {
 	for _, id := range s.db.removed {
 		s.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: uint64(id)})
@@ -295,7 +300,8 @@ func (s *sequel) catchUp() {
 	}
 }
 
-// leaveAlone adds what etcd writes for --force-new-cluster, and promotes a learner first.
+// leaveAlone adds the member removals that etcd writes for --force-new-cluster. If this member is a
+// learner, it is promoted first.
 func (s *sequel) leaveAlone() error {
 	promotion, others, err := s.alone(s.self, s.reinstates)
 	if promotion != nil {
@@ -307,8 +313,9 @@ func (s *sequel) leaveAlone() error {
 	return err
 }
 
-// closing returns what follows the old log. A hold or a join in it is of a host that is gone. The
-// alarm of an earlier recovery ends, as nothing else would clear it.
+// closing returns the requests that follow the old log. They delete the restart lock, the membership lock
+// and any pending join, which belong to hosts that are gone. They also drop the alarm of an earlier
+// recovery, because nothing else would clear it.
 func (s *sequel) closing(state *revbump.State, shift revbump.Shift) revbump.Closing {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
 	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier })

@@ -11,9 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// readSnap looks for traces of a member if the WAL is missing. If it finds some, the WAL
-// is lost and the disk is damaged. A database without members is the remains of a
-// failed first start, and the disk is fresh.
+// readSnap looks for traces of a member when the WAL is missing. If it finds any, the WAL was lost and the
+// data is damaged. A database without members is left over from a failed first start, so the data
+// directory is still reported as fresh.
 func (p *place) readSnap(d *joiner.Disk) error {
 	list, err := names(p.snap, ".snap")
 	if p.snap == nil || err != nil {
@@ -48,7 +48,8 @@ func (p *place) readDB(d *joiner.Disk) error {
 	if info.Size() == 0 {
 		return nil // etcd was stopped before its first write
 	}
-	if d.Running = dbLocked(f); d.Running {
+	d.Running = dbLocked(f)
+	if d.Running {
 		return nil
 	}
 	switch members, err := hasMembers(f, info.Size()); {

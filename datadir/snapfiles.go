@@ -17,7 +17,7 @@ type snapFile struct {
 	raftlog.Snapshot
 	version joiner.Version // of the cluster at the time of the snapshot
 	broken  error          // why etcd skips it
-	unread  string         // why this package cannot read it, although etcd may
+	unread  string         // why this package cannot read the file, although etcd might
 }
 
 // snapName is how etcd names a snapshot file: by its term and index.
@@ -51,7 +51,7 @@ func (p *place) readSnapshot(name string) (snapFile, error) {
 	defer f.Close()
 	s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())
 	if errors.Is(s.broken, raftlog.ErrTooMuch) {
-		s.unread = fmt.Sprintf("%q is beyond a bound of elastic-etcd", s.path)
+		s.unread = fmt.Sprintf("%q exceeds a limit of elastic-etcd", s.path)
 	}
 	s.version, _ = parseVersion(s.Store.Version)
 	return s, nil

@@ -24,8 +24,8 @@ type Snapshot struct {
 // ErrNoHash is the error for a file without a hash at its end.
 var ErrNoHash = errors.New("it does not end with a hash: it is cut off, or a copy of member/snap/db (docs/disaster.md says how to use one)")
 
-// sector is the unit of a database. The remainder of a file's size shows whether it has
-// a hash, as for etcdutl (snapshot/v3_snapshot.go, hasChecksum).
+// sector is the unit of a database's size. The remainder of a file's size shows whether the file ends with
+// a hash. etcdutl uses the same test (snapshot/v3_snapshot.go, hasChecksum).
 const sector = 512
 
 // ReadSnapshot reads and checks a whole snapshot. The file may be forged.
@@ -40,7 +40,7 @@ func ReadSnapshot(f *os.File) (Snapshot, error) {
 	return ReadSnapshotAt(f, info.Size())
 }
 
-// ReadSnapshotAt is ReadSnapshot for content of this size that need not be a file.
+// ReadSnapshotAt is like ReadSnapshot, but reads total bytes from a source that need not be a file.
 func ReadSnapshotAt(f io.ReaderAt, total int64) (Snapshot, error) {
 	if total%sector != sha256.Size {
 		return Snapshot{}, ErrNoHash
@@ -54,7 +54,7 @@ func ReadSnapshotAt(f io.ReaderAt, total int64) (Snapshot, error) {
 	return s, err
 }
 
-// checkHash compares the first bytes of a file with the hash behind them.
+// checkHash compares the SHA-256 of the first size bytes of a file with the hash that follows them.
 func checkHash(f io.ReaderAt, size int64) error {
 	h, want := sha256.New(), make([]byte, sha256.Size)
 	if _, err := io.Copy(h, io.NewSectionReader(f, 0, size)); err != nil {
@@ -89,8 +89,8 @@ func readDatabase(f io.ReaderAt, size int64) (s Snapshot, err error) {
 	return s, err
 }
 
-// revisionOf returns the revision that an etcd has after it read the database: the last
-// one in it, or that of the last compaction (mvcc/kvstore.go, restore).
+// revisionOf returns the revision at which etcd starts with this database: the last revision in it, or
+// that of the last compaction if it is higher (mvcc/kvstore.go, restore).
 func revisionOf(file *bolt.File) (revision int64, err error) {
 	revision = 1 // without any key
 	last, err1 := file.LastKey("key")

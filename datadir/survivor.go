@@ -16,14 +16,14 @@ import (
 // ErrNoData is the error for a data dir without data of a member.
 var ErrNoData = errors.New("it has no data of an etcd member")
 
-// ReadSurvivor returns what a recovery has to know of the data. Like Read it changes
-// nothing. It returns ErrRunning while an etcd uses the data, ErrNoData if there is none,
-// and an error that says what is wrong if etcd could not start on it.
+// ReadSurvivor returns what a recovery needs to know about the data. Like Read, it changes nothing. It
+// returns ErrRunning while an etcd is using the data, ErrNoData if there is no data, and an error that
+// describes the damage if etcd could not start on it.
 func ReadSurvivor(dataDir, walDir string) (recovery.Survivor, error) {
 	return new(Reader).Survivor(dataDir, walDir)
 }
 
-// Survivor works like ReadSurvivor. It does not read again what Read has found intact.
+// Survivor is like ReadSurvivor, but does not reread data that Read has found to be intact.
 func (r *Reader) Survivor(dataDir, walDir string) (recovery.Survivor, error) {
 	p, err := openPlace(dataDir, walDir)
 	if err != nil {
@@ -70,7 +70,8 @@ func (r *Reader) survivor(p *place) (s recovery.Survivor, err error) {
 	return s, i.describe(&s)
 }
 
-// examine returns the last inspection if the files still have this fingerprint, or else a new one.
+// examine returns the cached inspection if the files still have the same fingerprint, and otherwise
+// inspects them again.
 func (r *Reader) examine(p *place, segments []string, files string) (*inspection, error) {
 	if r.found.sound == nil || r.files != files+r.Etcd.String() {
 		return p.examine(segments)
@@ -79,7 +80,7 @@ func (r *Reader) examine(p *place, segments []string, files string) (*inspection
 	return r.found.sound, nil
 }
 
-// noWAL returns why a data dir without a WAL is of no use.
+// noWAL returns the reason why a data directory without a WAL cannot be used for a recovery.
 func (p *place) noWAL() error {
 	d := joiner.Disk{State: joiner.DiskFresh}
 	switch err := p.readSnap(&d); {
@@ -123,8 +124,8 @@ func (i *inspection) describe(s *recovery.Survivor) error {
 	return nil
 }
 
-// bothLists returns the members now, and after the pending changes if these make a
-// difference.
+// bothLists returns the current members and, if a membership change is uncommitted, the members after all
+// pending changes.
 func (i *inspection) bothLists(r roster, pending []raftlog.Change) (now, next []recovery.Member) {
 	now = shortened(r.list())
 	changes := false
@@ -138,7 +139,7 @@ func (i *inspection) bothLists(r roster, pending []raftlog.Change) (now, next []
 	return now, next
 }
 
-// shortened leaves out what a recovery does not need.
+// shortened converts members to the form that a recovery uses, which has fewer fields.
 func shortened(members []joiner.Member) []recovery.Member {
 	var list []recovery.Member
 	for _, m := range members {

@@ -12,22 +12,23 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unformedSuffix names the archive of a cluster that never formed.
+// unformedSuffix is the suffix for the archive of a cluster whose bootstrap never completed.
 const unformedSuffix = ".unformed-"
 
-// Unformed returns nil if the data is proven to be that of a founder that never heard of a leader,
-// and otherwise what speaks against it. Such a member has acknowledged nothing, so no cluster can
-// miss its data.
+// Unformed returns nil if the data provably belongs to an initial member that has never heard from a
+// leader. Otherwise the error says why that is not proven. Such a member has acknowledged nothing, so no
+// cluster depends on its data.
 //
-// A founder begins its log with one entry of term 1 for each founder. The first leader has a later
-// term, and appends an entry at once. While an etcd runs, the answer may be outdated at once.
+// An initial member begins its log with one entry of term 1 for each initial member. The first leader has
+// a later term, and immediately appends an entry. While etcd is running, the result can become outdated at
+// any moment.
 func Unformed(dataDir, walDir string) error {
 	d, err := Read(dataDir, walDir)
 	if err != nil {
 		return err
 	}
 	if d.State != joiner.DiskData || d.Restored || !slices.ContainsFunc(d.Members, func(m joiner.Member) bool { return m.ID == d.MemberID }) {
-		return errors.New("it is not the data of a founder")
+		return errors.New("it is not the data of an initial member")
 	}
 	log, err := wholeHistory(dataDir, walDir)
 	if err != nil {
@@ -39,9 +40,10 @@ func Unformed(dataDir, walDir string) error {
 	return nil
 }
 
-// ArchiveUnformed is Archive for data that Unformed accepts, which it checks once no etcd runs.
-// member/ becomes member.unformed-<UTC time>. This host may found again afterwards, because the
-// FounderFiles are removed. They go first: beside a WAL they mean nothing.
+// ArchiveUnformed is like Archive, but only for data that Unformed accepts, which it checks after making
+// sure that etcd is not running. member/ becomes member.unformed-<UTC time>. The FounderFiles are removed,
+// so that this host can bootstrap again. They are removed first, which is safe because they have no effect
+// while a WAL exists.
 func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 	_, dirs, err := idle(dataDir, walDir)
 	if err != nil {
@@ -62,8 +64,8 @@ func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 	return moveAll(moves)
 }
 
-// FounderFiles returns the paths of the founder record and of the founder mark, which keep a host
-// that has founded from founding again.
+// FounderFiles returns the paths of the bootstrap record and the bootstrap marker. These files prevent a
+// host from taking part in a bootstrap twice.
 func FounderFiles(dataDir string) []string {
 	paths := []string{filepath.Join(dataDir, recordFile)}
 	if dir, name := founderFile(dataDir); dir != "" {

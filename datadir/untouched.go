@@ -10,19 +10,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// packageSuffix names the archive of the cluster that a package has started.
+// packageSuffix is the suffix for the archive of the cluster that a distribution's etcd package started on
+// installation.
 const packageSuffix = ".package-"
 
-// Untouched returns nil if the data is proven to be that of a cluster of one in which nothing was
-// ever stored, and otherwise what speaks against it. The proof is the whole log from its first
-// entry, and a database that agrees. While an etcd runs, the answer may be outdated at once.
+// Untouched returns nil if the data provably belongs to a single-member cluster in which nothing was ever
+// stored. Otherwise the error says why that is not proven. The proof requires the whole log from its first
+// entry, and a database that agrees with it. While etcd is running, the result can become outdated at any
+// moment.
 func Untouched(dataDir, walDir string) error {
 	log, err := wholeHistory(dataDir, walDir)
 	if err != nil {
 		return err
 	}
 	if log.Stored() {
-		return errors.New("its log has writes of clients, or changes of the members")
+		return errors.New("its log contains client writes or membership changes")
 	}
 	return nil
 }
@@ -42,7 +44,7 @@ func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
 		return nil, err
 	}
 	i := &inspection{p: p}
-	i.db.version = joiner.Version{Major: 3, Minor: 5} // its rules take a record that etcd is writing
+	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
 	if err := i.read(segments); err != nil {
 		return nil, err
 	}
@@ -52,7 +54,7 @@ func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
 	return i.log, nil
 }
 
-// emptyDatabase returns an error if the database has, or ever had, anything of a client.
+// emptyDatabase returns an error if the database contains, or ever contained, client data.
 func (p *place) emptyDatabase() error {
 	f, info, err := p.openSnap("db")
 	if err != nil {
@@ -79,8 +81,8 @@ func (p *place) emptyDatabase() error {
 	return nil
 }
 
-// ArchiveUntouched is Archive for data that Untouched accepts, which it checks once no etcd runs.
-// member/ becomes member.package-<UTC time>.
+// ArchiveUntouched is like Archive, but only for data that Untouched accepts, which it checks after making
+// sure that etcd is not running. member/ becomes member.package-<UTC time>.
 func ArchiveUntouched(dataDir, walDir string, now time.Time) ([]string, error) {
 	_, dirs, err := idle(dataDir, walDir)
 	if err != nil {

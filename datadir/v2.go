@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ReadV2 returns what a data dir has of the API v2. Read tells that only while no etcd runs: it
-// takes the whole WAL.
+// ReadV2 returns the v2 API content of a data directory, even while etcd is running. Read reports this
+// only while etcd is stopped, because it requires reading the whole WAL.
 func ReadV2(dataDir, walDir string) joiner.V2Data {
 	i, err := readLiveLog(dataDir, walDir)
 	if err != nil {
@@ -16,14 +16,15 @@ func ReadV2(dataDir, walDir string) joiner.V2Data {
 	return i.v2()
 }
 
-// V2Replay is what a start would replay in the format of the API v2.
+// V2Replay describes the log entries in the v2 API format that etcd would replay at its next start.
 type V2Replay struct {
-	Entries  bool // any, even those that each member up to etcd 3.5 writes
-	Requests bool // of clients
+	Entries  bool // any such entries, even those that every member writes up to etcd 3.5
+	Requests bool // requests from clients
 	Writes   bool // requests other than quorum reads
 }
 
-// ReadV2Replay reads it from the log after the raft snapshot, even while etcd runs.
+// ReadV2Replay finds the v2 API entries that follow the raft snapshot in the log, even while etcd is
+// running.
 func ReadV2Replay(dataDir, walDir string) (V2Replay, error) {
 	i, err := readLiveLog(dataDir, walDir)
 	if err != nil {
@@ -44,7 +45,7 @@ func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 		return none, err
 	}
 	i := &inspection{p: p}
-	i.db.version = joiner.Version{Major: 3, Minor: 5} // its rules take a record that etcd is writing
+	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
 	if err := i.read(segments); err != nil {
 		return none, err
 	}
@@ -54,7 +55,7 @@ func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 	return i, nil
 }
 
-// v2 returns what the snapshot that etcd loads has of the API v2, and the WAL after it.
+// v2 returns the v2 API content of the snapshot that etcd loads, and of the WAL after it.
 func (i *inspection) v2() joiner.V2Data {
 	saved := i.snap.Store.V2
 	now, logged := i.log.V2After(i.mark, saved)

@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// finding is the verdict on the data, and what it contains. doc.go lists the verdicts.
+// finding is the result of an inspection: the verdict on the data, and what the data contains. doc.go
+// lists the verdicts.
 type finding struct {
 	who         roster
 	last        uint64         // the last entry of the WAL, 0 if not known
@@ -17,9 +18,9 @@ type finding struct {
 	downgrading bool           // see joiner.Disk
 	lost        int            // see lostPromotions
 	unused      bool           // see joiner.Disk
-	damage      string         // why etcd would end
-	warning     string         // what is odd or not known, and left to etcd
-	sound       *inspection    // nil unless all was read, and is intact. Its place is closed
+	damage      string         // why etcd would crash
+	warning     string         // what is unusual or unchecked, and left for etcd to judge
+	sound       *inspection    // nil unless all data was read and is intact. Its directories are closed
 }
 
 func (p *place) inspect(segments []string) (finding, error) {
@@ -37,7 +38,7 @@ func (p *place) inspect(segments []string) (finding, error) {
 	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, downgrading: i.db.downgrading, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
 }
 
-// damaged is damage that would crash etcd.
+// damaged is the error for damage that would crash etcd.
 type damaged string
 
 func (d damaged) Error() string { return string(d) }
@@ -49,7 +50,7 @@ func isDamage(err error) bool {
 
 func damagef(format string, args ...any) error { return damaged(fmt.Sprintf(format, args...)) }
 
-// unchecked is why the data was not read completely. That says nothing about the data.
+// unchecked is the error for data that was not read completely. It does not mean that the data is damaged.
 type unchecked string
 
 func (u unchecked) Error() string { return "the data is not checked: " + string(u) }

@@ -21,7 +21,7 @@ import (
 const (
 	typeMetadata = 1
 	typeCRC      = 4
-	maxRecord    = 4096 // each of these two has some thirty bytes
+	maxRecord    = 4096 // each of these two records has about thirty bytes
 )
 
 // segment is the content of the first records of a WAL file.
@@ -103,7 +103,7 @@ func readFrame(r io.Reader) ([]byte, error) {
 	if int64(word) < 0 {
 		padding = word >> 56 & 7
 	}
-	switch { // errors do not quote the size: the file may be any, even a secret
+	switch { // the errors do not quote the size, because the file could be anything, even a secret
 	case size == 0:
 		return nil, errors.New("found zeros instead of the metadata")
 	case size > maxRecord:

@@ -19,7 +19,8 @@ type Cmdline struct {
 	Flags []string // --flag=value
 }
 
-// Configures reports whether it has any option but elastic_etcd=no.
+// Configures reports whether the command line sets the unit or any flag. elastic_etcd=no alone configures
+// nothing.
 func (c Cmdline) Configures() bool { return c.Unit != "" || len(c.Flags) > 0 }
 
 // ReadCmdline reads the command line of the running kernel.
@@ -33,8 +34,8 @@ func ReadCmdline(root string) (Cmdline, error) {
 
 var flagName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
 
-// ParseCmdline reads the text of /proc/cmdline. It skips bad words, and returns an
-// error for the first.
+// ParseCmdline parses the contents of /proc/cmdline. It skips malformed options, and returns an error for
+// the first of them.
 func ParseCmdline(text string) (Cmdline, error) {
 	var c Cmdline
 	var bad error
@@ -66,11 +67,11 @@ func off(value string) bool {
 	return false
 }
 
-// secret matches from where a word may contain a secret. -user may contain a password,
-// too.
+// secret matches the part of an option from which on it may contain a secret. "user" is included because
+// the value of --user may contain a password.
 var secret = regexp.MustCompile(`(?i)(password|user|secret).*`)
 
-// shorten returns the start of a word for the log, without secrets.
+// shorten truncates an option for the log, and removes anything that may be a secret.
 func shorten(s string) string {
 	const most = 80
 	s = secret.ReplaceAllString(s, "$1...")

@@ -20,18 +20,17 @@ import (
 // configDirs hold the configuration, in ascending priority.
 var configDirs = [...]string{"usr/lib/elastic-etcd", "run/elastic-etcd", "etc/elastic-etcd"}
 
-// ConfigName is the main configuration file. Only the one in the directory of the
-// highest priority counts. Then ConfigName.d/*.conf of all directories are read by
-// name.
+// ConfigName is the name of the main configuration file. Only the copy in the directory with the highest
+// priority is read. After it, the files ConfigName.d/*.conf of all directories are read, sorted by name.
 const ConfigName = "elastic-etcd.conf"
 
 // Config is the configuration of a host. systemd reads the same files as
 // EnvironmentFile=.
 type Config struct {
-	Files []string          // in the order for systemd
-	Vars  map[string]string // variables of all files; the last value counts
-	Lines []Assignment      // of all files, in their order
-	Slips []Slip            // lines that are valid, but hardly mean what systemd reads
+	Files []string          // in the order in which systemd must read them
+	Vars  map[string]string // variables of all files; the last assignment wins
+	Lines []Assignment      // the assignments of all files, in order
+	Slips []Slip            // lines that are valid, but that systemd probably does not read as their author intended
 	// Lost reports that systemd would drop settings, because it cannot read or parse a file. A bad line
 	// that leaves the others intact does not set it.
 	Lost bool
@@ -47,9 +46,9 @@ type Assignment struct {
 // Configured reports whether there is a configuration.
 func (c Config) Configured() bool { return len(c.Files) > 0 }
 
-// ReadConfig reads the configuration below a root directory. The error lists every bad
-// line, and every path that cannot be read or that other users than root can change.
-// Config has the good files even then.
+// ReadConfig reads the configuration below a root directory. The error lists every invalid line, and every
+// path that cannot be read or that a user other than root can modify. Even with an error, the Config
+// contains whatever could be read.
 func ReadConfig(root string) (Config, error) {
 	root = filepath.Join("/", root) // not the working directory
 	c := Config{Vars: map[string]string{}}
@@ -66,8 +65,8 @@ func ReadConfig(root string) (Config, error) {
 	return c, errors.Join(errs...)
 }
 
-// onlyRootsConfig returns an error if other users can change a file: root runs commands
-// that it names.
+// onlyRootsConfig returns an error if a user other than root can modify a configuration file. That is
+// unsafe because the configuration can name commands that run as root.
 func onlyRootsConfig(root, file string) error {
 	err := boundedfile.OnlyRoot(root, file)
 	if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
@@ -76,8 +75,8 @@ func onlyRootsConfig(root, file string) error {
 	return err
 }
 
-// configFiles lists the files that count: the main file, then the others by name. A
-// link to /dev/null masks files of the same name with a lower priority.
+// configFiles lists the files to read: the main file, then the drop-in files sorted by name. A symlink to
+// /dev/null masks files that have the same name and a lower priority.
 func configFiles(root string) ([]string, error) {
 	var files []string
 	var errs []error
@@ -130,8 +129,8 @@ func isMask(path string) bool {
 	return err == nil && target == os.DevNull
 }
 
-// checkLink returns an error for a dangling link. Its target may be on a disk that is not mounted, so
-// it must not pass for a host without a configuration.
+// checkLink returns an error for a dangling symlink. Its target may be on a disk that is not mounted, so
+// the host must not be treated as if it had no configuration.
 func checkLink(path string) error {
 	target, notLink := os.Readlink(path)
 	if _, err := os.Stat(path); notLink == nil && errors.Is(err, fs.ErrNotExist) {
@@ -148,11 +147,11 @@ func exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-// assigned matches the start of a line that systemd, a shell and this reader read
-// alike.
+// assigned matches the start of an assignment that systemd, a shell and this parser all interpret in the
+// same way.
 var assigned = regexp.MustCompile(`^(ELASTIC_ETCD_[A-Z0-9_]+|ETCD_[A-Z0-9_]+)=`)
 
-// maxLine bounds a line of the configuration, in bytes.
+// maxLine is the maximum length of a configuration line, in bytes.
 const maxLine = 64 << 10
 
 // read adds the NAME=value lines of a file. Only variables of elastic-etcd and etcd are
@@ -171,7 +170,8 @@ func (c *Config) read(path string) error {
 	return err
 }
 
-// dropsLines reports whether systemd reads nothing from a file with bad lines, or misses a good one.
+// dropsLines reports whether the invalid lines of a file make systemd ignore the whole file, or one of the
+// valid assignments in it.
 func dropsLines(content string, good []Assignment) bool {
 	loaded := parseEnvFile(content, false)
 	return len(loaded) == 0 || slices.ContainsFunc(good, func(l Assignment) bool {
@@ -180,11 +180,12 @@ func dropsLines(content string, good []Assignment) bool {
 	})
 }
 
-// DraftConfig returns the configuration that this host would have with this text as its main file
-// at path. Files does not list that, because it is not written yet.
+// DraftConfig returns the configuration that this host would have if text were its main file, stored at
+// path. Config.Files does not include path, because the file has not been written yet.
 func DraftConfig(path, text string) (Config, error) { return DraftConfigBelow("/", path, text) }
 
-// DraftConfigBelow is DraftConfig with the other files below a root directory, as for ReadConfig.
+// DraftConfigBelow is like DraftConfig, but reads the other files below a root directory, as ReadConfig
+// does.
 func DraftConfigBelow(root, path, text string) (Config, error) {
 	root = filepath.Join("/", root) // not the working directory
 	c := Config{Vars: map[string]string{}}
@@ -219,13 +220,13 @@ func (c *Config) parse(path string, content []byte) error {
 	if err := lines.Err(); err != nil {
 		errs = append(errs, fmt.Errorf("%s: %w", path, err))
 	}
-	if len(errs) == 0 { // or a line would be named twice
+	if len(errs) == 0 { // otherwise the same line could be reported twice
 		c.Slips = addSlips(c.Slips, path, string(content))
 	}
 	return errors.Join(errs...)
 }
 
-// slipped returns an error for each slip that is beyond doubt.
+// slipped returns an error for each Slip that is certainly a mistake.
 func (c Config) slipped() error {
 	var errs []error
 	for _, s := range c.Slips {
@@ -260,8 +261,9 @@ func readLine(line string) ([]variable, error) {
 	return p.found, checkLine(line, p.found)
 }
 
-// isCommentAfterBOM reports whether a line has a byte order mark, and then at most a comment. systemd
-// takes it for a variable with a bad name, and ignores it, unless its value runs on.
+// isCommentAfterBOM reports whether a line consists of a byte order mark and, optionally, a comment.
+// systemd parses such a line as a variable with an invalid name and ignores it, which is harmless unless
+// the value continues on the next line.
 func isCommentAfterBOM(line string) bool {
 	rest, marked := strings.CutPrefix(line, "\ufeff")
 	if !marked || strings.Contains(rest, "\r") {
@@ -270,15 +272,17 @@ func isCommentAfterBOM(line string) bool {
 	var p envParser
 	p.read(line + "\n")
 	rest = strings.TrimLeft(rest, " \t")
-	return (rest == "" || rest[0] == '#' || rest[0] == ';') && p.state == beforeName && isText(line)
+	blankOrComment := rest == "" || rest[0] == '#' || rest[0] == ';'
+	return blankOrComment && p.state == beforeName && isText(line)
 }
 
-// checkLine refuses other names and several assignments. systemd ends a line at a
-// carriage return, too.
+// checkLine rejects variables that belong to neither etcd nor elastic-etcd, and lines with several
+// assignments. The latter can occur because systemd also ends a line at a carriage return.
 func checkLine(line string, found []variable) error {
 	line = strings.TrimLeft(line, " \t")
+	blankOrComment := line == "" || line[0] == '#' || line[0] == ';'
 	switch isAssignment := assigned.MatchString(line); {
-	case len(found) == 0 && (line == "" || line[0] == '#' || line[0] == ';'):
+	case len(found) == 0 && blankOrComment:
 		return nil
 	case len(found) != 1 || !isAssignment:
 		return notAssignment(line)
@@ -290,7 +294,8 @@ func checkLine(line string, found []variable) error {
 	return nil
 }
 
-// notAssignment does not quote the line: it may be a part of a password.
+// notAssignment returns the error for a line that is not a valid assignment. The error does not quote the
+// line, which may contain part of a password.
 func notAssignment(line string) error {
 	if strings.HasPrefix(line, "\ufeff") {
 		return errors.New("the file starts with a byte order mark: save it as UTF-8 without BOM")

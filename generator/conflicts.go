@@ -16,12 +16,13 @@ import (
 // forbidden are flags that make etcd ignore the configuration in a drop-in.
 var forbidden = []string{"discovery", "discovery-srv", "discovery-token", "discovery-endpoints", "force-new-cluster"}
 
-// kept are flags whose values a host must keep when its configuration moves to variables.
+// kept are the flags whose values must be preserved when a host's configuration moves from flags to
+// variables.
 var kept = []string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}
 
-// Check returns an error if a drop-in for the unit has no effect on its etcd, and says
-// why. A flag on etcd's command line overrides the variable of the same name, or since
-// 3.4 fails with it.
+// Check returns an error that explains why a drop-in for the unit would have no effect on its etcd, or nil
+// if the drop-in would work. A flag on etcd's command line overrides the variable of the same name. Since
+// 3.4, etcd refuses to start if both are set.
 func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 	if err := u.checkComments(ownFile); err != nil {
 		return err
@@ -41,12 +42,12 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 	return u.CheckFile(ownFile)
 }
 
-// CheckShell returns an error if a shell or env sets what the drop-in should set. A new
-// member would not find its cluster, or look for its data elsewhere. An etcd with data starts
-// all the same, so this is for joins.
+// CheckShell returns an error if ExecStart= uses a shell or env to set something that the drop-in must
+// set. A new member would then not find its cluster, or would look for its data in the wrong place. An
+// etcd that already has data starts regardless, so the check only matters for a join.
 //
-// Deprecated: elastic-etcd does not use this check. Its command check-config also follows the scripts
-// that start etcd.
+// Deprecated: elastic-etcd does not use this check. Use the check-config command, which also analyzes the
+// scripts that start etcd.
 func (u Unit) CheckShell(c joiner.EtcdConfig) error {
 	words := u.started()
 	if _, found := firstEtcd(words); !found {
@@ -63,15 +64,17 @@ func (u Unit) CheckShell(c joiner.EtcdConfig) error {
 			variable = unitfile.Variable(strings.TrimLeft(name, "-"))
 		}
 		same, decided := allowed[variable]
-		if decided && !strings.Contains(value, variable) && (isFlag || value != same) { // --name="${ETCD_NAME}" obeys the drop-in
+		usesDropIn := strings.Contains(value, variable) // as in --name="${ETCD_NAME}"
+		overrides := isFlag || value != same
+		if decided && !usesDropIn && overrides {
 			return fmt.Errorf("%s sets %s in a command of ExecStart=, which a drop-in cannot override: remove it there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1", u.Name, name)
 		}
 	}
 	return nil
 }
 
-// decidedVariables returns the variables that a decision sets or unsets, with the value that
-// is right in any case.
+// decidedVariables returns the variables that the drop-in sets or unsets. Each maps to the value that is
+// correct for every start, or to "" if there is no such value.
 func decidedVariables(c joiner.EtcdConfig) map[string]string {
 	values := map[string]string{unitfile.Variable("config-file"): ""}
 	for _, flag := range forbidden {
@@ -93,8 +96,8 @@ func pronoun(flags []string) string {
 	return "them"
 }
 
-// instead names the variables that replace flags. Without its data dir, a host would start
-// as a new member.
+// instead returns the part of an error message that names the variables to set in place of the flags. They
+// matter because a host that loses its data-dir setting would start as a new member.
 func instead(c joiner.EtcdConfig, flags []string) string {
 	var variables []string
 	for _, s := range c.Settings() {
@@ -108,8 +111,8 @@ func instead(c joiner.EtcdConfig, flags []string) string {
 	return ", and set " + strings.Join(variables, " ") + " instead"
 }
 
-// CheckFile returns an error if etcd has a configuration file. Then it ignores all
-// variables, also those of a drop-in.
+// CheckFile returns an error if etcd is started with a configuration file. etcd then ignores all
+// variables, including those of a drop-in.
 func (u Unit) CheckFile(ownFile string) error {
 	env := u.environment(ownFile)
 	file, found := flag(u.arguments(env), "config-file")
@@ -120,8 +123,8 @@ func (u Unit) CheckFile(ownFile string) error {
 		u.Name, cmp.Or(file, env["ETCD_CONFIG_FILE"]))
 }
 
-// checkComments refuses files that versions of systemd read differently, if that
-// matters to etcd. Otherwise an upgrade could change the data dir.
+// checkComments returns an error if different versions of systemd would read different etcd settings from
+// the environment files. An upgrade of systemd could otherwise change the data directory.
 func (u Unit) checkComments(ownFile string) error {
 	old := u
 	old.joined = true
@@ -140,8 +143,8 @@ func ofEtcds(env map[string]string) map[string]string {
 	return vars
 }
 
-// Beaten lists the variables that an EnvironmentFile= of the unit sets to another
-// value. It would override a drop-in.
+// Beaten lists the variables of c that an EnvironmentFile= of the unit overrides with a different value.
+// An EnvironmentFile= takes precedence over the Environment= lines of a drop-in.
 func (u Unit) Beaten(c joiner.EtcdConfig, ownFile string) []string {
 	files := u.fromFiles(ownFile)
 	var names []string
@@ -154,8 +157,8 @@ func (u Unit) Beaten(c joiner.EtcdConfig, ownFile string) []string {
 	return names
 }
 
-// Beats reports whether an EnvironmentFile= of the unit sets any variable of the
-// configuration.
+// Beats reports whether an EnvironmentFile= of the unit sets any variable of c, and so would override a
+// drop-in.
 func (u Unit) Beats(c joiner.EtcdConfig, ownFile string) bool {
 	files := u.fromFiles(ownFile)
 	return slices.ContainsFunc(c.Settings(), func(s joiner.Setting) bool {
@@ -164,8 +167,9 @@ func (u Unit) Beats(c joiner.EtcdConfig, ownFile string) bool {
 	})
 }
 
-// Outranked reports whether a drop-in that sorts after ours names variables of etcd, such as
-// override.conf of systemctl edit. Only an EnvironmentFile= overrides its Environment=.
+// Outranked reports whether a drop-in that sorts after elastic-etcd's, such as the override.conf of
+// systemctl edit, mentions variables of etcd. Only an EnvironmentFile= can override the Environment= lines
+// of such a drop-in.
 func (u Unit) Outranked() bool {
 	return slices.ContainsFunc(u.DropIns, func(path string) bool {
 		if filepath.Base(path) <= DropInName {
@@ -176,8 +180,8 @@ func (u Unit) Outranked() bool {
 	})
 }
 
-// Has reports whether systemd has loaded a drop-in with this configuration. The file
-// alone proves nothing: the reload may have failed.
+// Has reports whether systemd has loaded a drop-in with this configuration. It is not enough that the file
+// exists, because the reload may have failed.
 func (u Unit) Has(c joiner.EtcdConfig, dropIn, envFile string) bool {
 	if !slices.Contains(u.DropIns, dropIn) {
 		return false

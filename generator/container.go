@@ -11,17 +11,17 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// CheckContainer returns an error if podman, docker or nerdctl starts etcd without the
-// variables of the drop-in. A new etcd would then found a cluster of its own. An etcd with
-// data needs none of them, so this is for joins.
+// CheckContainer returns an error if podman, docker or nerdctl starts etcd without passing on the
+// variables of the drop-in. A new etcd would then bootstrap a cluster of its own. An etcd that already has
+// data needs none of the variables, so the check only matters for a join.
 //
-// Deprecated: elastic-etcd does not use this check. Its command check-config also follows the scripts
-// that start etcd.
+// Deprecated: elastic-etcd does not use this check. Use the check-config command, which also analyzes the
+// scripts that start etcd.
 func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 	right := decidedVariables(c)
 	env := u.environment("")
 	for name := range right {
-		env[name] = "${" + name + "}" // -e ETCD_NAME=${ETCD_NAME} obeys the drop-in
+		env[name] = "${" + name + "}" // -e ETCD_NAME=${ETCD_NAME} uses the value from the drop-in
 	}
 	engine, options := u.container(env)
 	if engine == "" || passesAll.MatchString(options) {
@@ -30,7 +30,7 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 	var missing []string
 	for _, s := range c.Settings() {
 		name := unitfile.Variable(s.Flag)
-		if s.Flag == "data-dir" || s.Flag == "wal-dir" { // the container may have them elsewhere
+		if s.Flag == "data-dir" || s.Flag == "wal-dir" { // the paths may differ inside the container
 			continue
 		}
 		if !passed(engine, options, name, right[name]) {
@@ -44,11 +44,11 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 	if engine == "podman" {
 		add = "--env=ETCD_* before the image, or PodmanArgs=--env=ETCD_* in a quadlet"
 	}
-	return fmt.Errorf("%s starts etcd by %s run without the variables that say how it joins, so it would found a cluster of its own: add %s", u.Name, engine, add)
+	return fmt.Errorf("%s starts etcd by %s run without the variables that say how it joins, so it would bootstrap a cluster of its own: add %s", u.Name, engine, add)
 }
 
-// container returns the program that runs a container, "" for none, and its options. It
-// also finds them in a shell.
+// container returns the container engine that the unit runs, and the engine's options. It also finds them
+// inside a shell command. engine is "" if the unit runs no container.
 func (u Unit) container(env map[string]string) (engine, options string) {
 	u.Command = strings.Fields(strings.Join(u.Command, " "))
 	for i, word := range u.Command {
@@ -78,14 +78,17 @@ var (
 	passesOne = regexp.MustCompile(` (?:--env[= ]|-e[= ]?)(\S+)`)
 )
 
-// passed reports whether options pass on a variable of the drop-in, or set the right value.
+// passed reports whether the options pass a variable of the drop-in to the container, or set it to the
+// correct value.
 func passed(engine, options, name, right string) bool {
 	return slices.ContainsFunc(passesOne.FindAllStringSubmatch(options, -1), func(found []string) bool {
 		given, value, assigned := strings.Cut(strings.Trim(found[1], `"'`), "=")
 		prefix, all := strings.CutSuffix(given, "*")
 		switch {
 		case assigned:
-			return given == name && (strings.Contains(value, name) || right != "" && value == right)
+			correct := right != "" && value == right
+			keepsValue := strings.Contains(value, name) || correct
+			return given == name && keepsValue
 		case all && engine == "podman": // docker and nerdctl take the star literally
 			return strings.HasPrefix(name, prefix)
 		}

@@ -7,20 +7,20 @@ import (
 	"time"
 )
 
-// State is how far systemd is with a unit.
+// State is the runtime state of a unit.
 type State struct {
 	Load, Active, Sub string    // as in systemctl list-units
 	File              string    // as systemctl is-enabled prints it
 	Status            string    // the line "Status:" of systemctl status
-	Queued            bool      // it has a job, which may wait for other units
+	Queued            bool      // the unit has a job, which may be waiting for other units
 	Since             time.Time // when it entered this state
 	Invocation        string    // systemd's ID of its last start
 	MainStarted       uint64    // when its ExecStart= last began, in microseconds since the boot
-	MainStatus        int32     // the exit code with which that has ended, or its signal
+	MainStatus        int32     // the exit status of ExecStart=, or the signal that killed it
 	Outcome           Outcome   // of its last start
 }
 
-// Masked reports whether the unit is masked, for good or until the next boot.
+// Masked reports whether the unit is masked, either permanently or until the next boot.
 func (s State) Masked() bool { return s.Load == "masked" }
 
 // State returns the state of a unit of any type.
@@ -88,8 +88,8 @@ func (m *Manager) SetMasked(ctx context.Context, unit string, masked, runtime bo
 	return nil
 }
 
-// Restart requests the start of a unit, after its stop if it is up, and does not wait for it. The units
-// that depend on it keep running, unless Dependents.SurviveRestart says otherwise.
+// Restart asks systemd to restart a unit, or to start it if it is not running, and does not wait for the
+// result. The units that depend on it keep running if Dependents.SurviveRestart is true.
 func (m *Manager) Restart(ctx context.Context, unit string) error {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
@@ -98,7 +98,7 @@ func (m *Manager) Restart(ctx context.Context, unit string) error {
 		return err
 	}
 	switch {
-	case d.down && len(d.Running) > 0: // unlike a restart, a start is not passed on
+	case d.down && len(d.Running) > 0: // systemd propagates a restart to the dependents, but not a start
 		_, err = m.conn.StartUnitContext(ctx, unit, modeReplace, nil)
 	case d.SurviveRestart():
 		_, err = m.conn.RestartUnitContext(ctx, unit, d.jobMode(), nil)
@@ -111,7 +111,8 @@ func (m *Manager) Restart(ctx context.Context, unit string) error {
 	return nil
 }
 
-// requestStop leaves the dependents of a unit running. systemd still stops those with BindsTo=.
+// requestStop queues a stop job that leaves the dependents of the unit running. systemd still stops
+// dependents with BindsTo=.
 func (m *Manager) requestStop(ctx context.Context, unit string, done chan<- string) error {
 	d, err := m.Dependents(ctx, unit)
 	if err != nil {
@@ -123,7 +124,7 @@ func (m *Manager) requestStop(ctx context.Context, unit string, done chan<- stri
 	return nil
 }
 
-// StopAndWait is Stop, and returns once the unit has stopped.
+// StopAndWait is like Stop, but returns only once the unit has stopped.
 func (m *Manager) StopAndWait(ctx context.Context, unit string) error {
 	done := make(chan string, 1)
 	if err := m.requestStop(ctx, unit, done); err != nil {

@@ -8,30 +8,31 @@ import (
 	"strings"
 )
 
-// Dependents are the running units to which systemd passes on a stop or a restart of a unit.
+// Dependents describes the running units to which systemd propagates a stop or a restart of a unit.
 type Dependents struct {
 	Unit  string
-	Names []string // of Unit, with its aliases
-	// Running has the services, scopes and mounts, however indirect their dependency is. It lacks the units
-	// of elastic-etcd, and the Prerequisites.
+	Names []string // the name and the aliases of Unit
+	// Running lists the services, scopes and mounts that depend on Unit, directly or indirectly. It
+	// excludes the units of elastic-etcd, and the Prerequisites.
 	Running []string
-	// Causes are the direct dependencies on Unit that lead to them.
+	// Causes are the direct dependencies on Unit through which the Running units are affected.
 	Causes []Dependency
 	// Prerequisites are the units that systemd runs between the stop and the start of Unit, such as a
-	// required oneshot service. It is only filled if Running is.
+	// required oneshot service. It is only set if Running is not empty.
 	Prerequisites []string
 
 	down bool // Unit is inactive or has failed
 }
 
-// Dependency is a setting by which a unit stops with another.
+// Dependency is a setting that makes one unit stop when another stops.
 type Dependency struct {
-	Unit    string   // the one that stops
+	Unit    string   // the dependent unit
 	Setting string   // such as Requires
 	Files   []string // the unit files and drop-ins that may have the setting
 }
 
-// propagations maps the properties of a unit that list its dependents to the settings of those.
+// propagations pairs each property that lists the dependents of a unit with the setting by which a
+// dependent gets into that list.
 var propagations = []struct{ property, setting string }{
 	{"RequiredBy", "Requires"},
 	{"RequisiteOf", "Requisite"},
@@ -40,15 +41,16 @@ var propagations = []struct{ property, setting string }{
 	{"PropagatesStopTo", "StopPropagatedFrom"}, // systemd 249 and later
 }
 
-// The modes of systemd's jobs. A job that ignores requirements reaches no other unit: it neither stops
-// the dependents, nor starts what the unit itself requires. The order of units still applies.
+// The job modes of systemd. A job that ignores requirements affects no other unit: it neither stops the
+// dependents, nor starts what the unit itself requires. Ordering dependencies still apply.
 const (
 	modeReplace            = "replace"
 	modeIgnoreRequirements = "ignore-requirements"
 )
 
-// SurviveRestart reports whether Manager.Restart leaves them running. It cannot if the unit has
-// prerequisites, because no mode of a job starts those and spares the dependents.
+// SurviveRestart reports whether Manager.Restart leaves the dependents running. That is impossible if the
+// unit has prerequisites, because no job mode starts the prerequisites without also restarting the
+// dependents.
 func (d Dependents) SurviveRestart() bool { return len(d.Prerequisites) == 0 }
 
 // jobMode returns the mode for a stop or a restart that leaves the dependents running.
@@ -59,7 +61,7 @@ func (d Dependents) jobMode() string {
 	return modeIgnoreRequirements
 }
 
-// Dependents asks systemd for those of a unit.
+// Dependents asks systemd which running units depend on a unit.
 func (m *Manager) Dependents(ctx context.Context, unit string) (Dependents, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()
@@ -73,7 +75,7 @@ func (m *Manager) Dependents(ctx context.Context, unit string) (Dependents, erro
 	return d, nil
 }
 
-// properties are those of a unit, as D-Bus has them.
+// properties are the D-Bus properties of a unit.
 type properties map[string]any
 
 func (p properties) list(name string) []string {
@@ -93,7 +95,7 @@ func (p properties) files() []string {
 	return dropIns
 }
 
-// unitGraph reads each unit once, and keeps the first error.
+// unitGraph caches the properties of units, and keeps the first error from reading them.
 type unitGraph struct {
 	read  func(unit string) (properties, error)
 	known map[string]properties
@@ -121,7 +123,7 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 				continue
 			}
 			cause := Dependency{Unit: direct, Setting: p.setting, Files: g.get(direct).files()}
-			if p.property == "PropagatesStopTo" { // either unit may have that dependency
+			if p.property == "PropagatesStopTo" { // either of the two units may declare this dependency
 				cause.Files = append(cause.Files, own.files()...)
 			}
 			d.Running, d.Causes = append(d.Running, running...), append(d.Causes, cause)
@@ -139,7 +141,8 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 	return d
 }
 
-// reach appends a unit and all that stop with it to seen. systemd passes no restart on through a unit that is down.
+// reach appends a unit, and all units that stop with it, to seen. It skips inactive units, because systemd
+// does not propagate a restart through them.
 func (g *unitGraph) reach(unit string, seen []string) []string {
 	if strings.HasPrefix(unit, "elastic-etcd") || slices.Contains(seen, unit) || g.get(unit).isDown() {
 		return seen
@@ -153,19 +156,20 @@ func (g *unitGraph) reach(unit string, seen []string) []string {
 	return seen
 }
 
-// doesWork reports whether the restart of a unit interrupts anything, unlike that of a target or a timer.
+// doesWork reports whether restarting a unit interrupts anything. Restarting a target or a timer does not.
 func doesWork(unit string) bool {
 	return slices.Contains([]string{".service", ".scope", ".mount"}, filepath.Ext(unit))
 }
 
-// startedBefore returns the units that a start of this one pulls in, and waits for.
+// startedBefore returns the units that systemd pulls in, and waits for, when it starts the unit with these
+// properties.
 func startedBefore(p properties) []string {
 	pulledIn := slices.Concat(p.list("Requires"), p.list("BindsTo"), p.list("Wants"))
 	return slices.DeleteFunc(p.list("After"), func(unit string) bool { return !slices.Contains(pulledIn, unit) })
 }
 
-// wouldStart reports whether the next start of a unit runs another. A target that it merely wants, such as
-// network-online.target, matters only at boot.
+// wouldStart reports whether the next start of the unit with the properties own would also start other. A
+// target that is only wanted, such as network-online.target, is ignored because it matters only at boot.
 func (g *unitGraph) wouldStart(own properties, other string) bool {
 	required := slices.Contains(slices.Concat(own.list("Requires"), own.list("BindsTo")), other)
 	if !required && !doesWork(other) {

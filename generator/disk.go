@@ -12,15 +12,17 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// If a mount that a unit requires fails, systemd cancels the start of that unit, and neither Restart= nor
-// the arrival of the disk repeats it. But it does start the unit's OnFailure=, which here waits for the disk.
-// Wants= in place of RequiresMountsFor= would not do, because StateDirectory= and WorkingDirectory= require
-// their mounts, too.
+// If a mount that a unit requires fails, systemd cancels the start of the unit, and does not retry it:
+// neither because of Restart=, nor when the disk appears. systemd does start the unit's OnFailure= unit,
+// so the generator points that to a unit that waits for the disk. Using Wants= in place of
+// RequiresMountsFor= would not help, because StateDirectory= and WorkingDirectory= also require their
+// mounts.
 
 // DiskUnit returns the name of the unit that waits for the disks of etcd's unit.
 func DiskUnit(etcd string) string { return BesideName("elastic-etcd-disk", etcd) }
 
-// writeDiskUnit writes that unit. It is a part of etcd's, so that systemctl stop ends the wait.
+// writeDiskUnit writes the unit that DiskUnit names. It is PartOf= etcd's unit, so that systemctl stop
+// also ends the wait.
 func (j job) writeDiskUnit() error {
 	line, err := commandLine([]string{j.host.Binary, "apply", "--await-mounts", "--unit=" + j.unit})
 	if err != nil {
@@ -40,8 +42,9 @@ func (j job) writeDiskUnit() error {
 	return err
 }
 
-// StartOnceMounted tries the mounts that a unit requires until they are active, and then requests the
-// start of the unit. It does nothing if none is missing, because then the unit has failed for another reason.
+// StartOnceMounted retries the mounts that a unit requires until they are active, and then asks systemd to
+// start the unit. It does nothing if no mount is missing, because the unit must then have failed for
+// another reason.
 func (m *Manager) StartOnceMounted(ctx context.Context, name string, logf func(format string, args ...any)) error {
 	missing, err := m.missingMounts(ctx, name)
 	if err != nil || len(missing) == 0 {
@@ -50,7 +53,7 @@ func (m *Manager) StartOnceMounted(ctx context.Context, name string, logf func(f
 	logf("%s needs a disk that is not mounted (%s), and starts once it is; elastic-etcd plan says how to go on without it", name, strings.Join(missing, ", "))
 	for len(missing) > 0 {
 		for _, mount := range missing {
-			_, _ = m.conn.StartUnitContext(ctx, mount, "fail", nil) // the journal has the errors of the mount
+			_, _ = m.conn.StartUnitContext(ctx, mount, "fail", nil) // systemd logs mount errors to the journal
 		}
 		sleep.For(ctx, RetryPause)
 		if ctx.Err() != nil { // etcd's unit was stopped

@@ -10,9 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// environment returns the variables of the unit's process, as far as files show. An
-// EnvironmentFile= overrides Environment=, and a later file an earlier one
-// (systemd.exec(5)). Files that cannot be read are skipped.
+// environment returns the variables of the unit's process, as far as they can be determined from files. An
+// EnvironmentFile= overrides Environment=, and a later file overrides an earlier one (systemd.exec(5)).
+// The file except, and files that cannot be read, are skipped.
 func (u Unit) environment(except string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, u.Environment)
@@ -56,7 +56,8 @@ func readEnvFile(path string, joined bool) map[string]string {
 // arguments returns the words that etcd gets from the unit's command.
 func (u Unit) arguments(env map[string]string) []string { return ofEtcd(u.words(env)) }
 
-// maxCommand limits the bytes that variables add to a command. Linux starts none that is longer.
+// maxCommand limits the number of bytes that variable expansion adds to a command. Linux cannot execute a
+// longer command.
 const maxCommand = 6 << 20
 
 // words returns the words of the unit's command. It expands variables as systemd does.
@@ -87,20 +88,21 @@ func (u Unit) words(env map[string]string) []string {
 // inWord matches what systemd replaces inside a word.
 var inWord = regexp.MustCompile(`\$\$|\$\{\w+\}`)
 
-// split returns the words of a variable. Quotes keep white space, and a backslash keeps the
-// next character.
+// split splits the value of a variable into words. Quotes protect white space, and a backslash protects
+// the next character.
 func split(text string) []string {
 	var words []string
 	var word []byte // nil = between words
 	quote := byte(0)
 	for i := 0; i < len(text); i++ {
+		isQuote := text[i] == '"' || text[i] == '\''
 		switch c := text[i]; {
 		case c == '\\' && i+1 < len(text):
 			i++
 			word = append(word, text[i])
 		case quote != 0 && c == quote:
 			quote = 0
-		case quote == 0 && (c == '"' || c == '\''):
+		case quote == 0 && isQuote:
 			quote, word = c, append([]byte{}, word...)
 		case quote == 0 && strings.IndexByte(" \t\r\n", c) >= 0:
 			if word != nil {
@@ -120,8 +122,8 @@ func split(text string) []string {
 // imageOfEtcd matches the name of an image, but not a volume such as data:/var/lib/etcd.
 var imageOfEtcd = regexp.MustCompile(`^(\w+://)?[^-/:=][^/:=]*(:\d+)?(/[^/:=]+)*/etcd([:@][^/]*)?$`)
 
-// ofEtcd skips the arguments of podman, docker and the like before the image of etcd.
-// They have flags of the same names, such as --name.
+// ofEtcd skips the arguments of podman, docker and similar programs that precede the etcd image, because
+// these programs have flags with the same names as etcd's, such as --name.
 func ofEtcd(words []string) []string {
 	for i, word := range words {
 		if i > 0 && imageOfEtcd.MatchString(word) {
@@ -152,9 +154,8 @@ func flag(arguments []string, name string) (value string, found bool) {
 	return "", false
 }
 
-// Setting returns what the unit sets for a flag of etcd, by command line or
-// environment, "" for nothing. It ignores ownFile, and files that other users than root
-// can change.
+// Setting returns the value that the unit gives an etcd flag, on the command line or in the environment,
+// or "" if it gives none. It ignores ownFile, and files that a user other than root can modify.
 func (u Unit) Setting(name, ownFile string) string { return u.trusted().setting(name, ownFile) }
 
 func (u Unit) setting(name, ownFile string) string {
@@ -165,7 +166,7 @@ func (u Unit) setting(name, ownFile string) string {
 	return env[unitfile.Variable(name)]
 }
 
-// Path returns a path of the unit as an absolute path.
+// Path makes a path absolute, relative to the unit's working directory.
 func (u Unit) Path(path string) string {
 	if path == "" || filepath.IsAbs(path) {
 		return path

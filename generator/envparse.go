@@ -15,8 +15,8 @@ type envParser struct {
 	// blanks is the number of unprotected blanks at the end of the value. They are
 	// dropped if the line ends there.
 	blanks int
-	// joined selects systemd before 254, where a backslash at the end of a comment
-	// makes the next line a comment, too.
+	// joined selects the behaviour of systemd before 254, where a backslash at the end of a comment
+	// continues the comment on the next line.
 	joined bool
 	found  []variable
 }
@@ -39,7 +39,7 @@ const (
 	inCommentEscape
 )
 
-// envStates says what a byte does in each state, and which comes next.
+// envStates has a function for each state, which consumes one byte and returns the next state.
 var envStates = [...]func(*envParser, byte) envState{
 	beforeName:           (*envParser).beforeName,
 	inName:               (*envParser).inName,
@@ -59,8 +59,8 @@ func (p *envParser) read(text string) {
 	}
 }
 
-// end handles the end of the file. An open value counts, a name without a value does
-// not.
+// end handles the end of the file. An unterminated value is assigned, and a name without a value is
+// ignored.
 func (p *envParser) end() {
 	switch p.state {
 	case beforeName, inName, inComment, inCommentEscape:
@@ -78,7 +78,7 @@ func (p *envParser) assign() envState {
 	return beforeName
 }
 
-// keep appends bytes to the value. Blanks before them are part of it.
+// keep appends bytes to the value. Any blanks before them become part of the value.
 func (p *envParser) keep(next envState, c ...byte) envState {
 	p.value, p.blanks = append(p.value, c...), 0
 	return next
@@ -194,8 +194,8 @@ func isBlank(c byte) bool { return c == ' ' || c == '\t' }
 
 func isNewline(c byte) bool { return c == '\n' || c == '\r' }
 
-// parseEnvFile returns what systemd reads from an EnvironmentFile=: nothing if systemd
-// would refuse the file, and no variables with bad names. For joined see envParser.
+// parseEnvFile returns the variables that systemd reads from an EnvironmentFile=. It returns nil if
+// systemd would reject the file, and omits variables with invalid names. For joined, see envParser.
 func parseEnvFile(text string, joined bool) map[string]string {
 	p := envParser{joined: joined}
 	p.read(text)
@@ -225,7 +225,8 @@ func allText(found []variable) bool {
 // noncharacters of Unicode.
 func isText(s string) bool {
 	for _, r := range s {
-		if r >= 0xFDD0 && r <= 0xFDEF || r&0xFFFE == 0xFFFE {
+		inNonCharacterBlock := r >= 0xFDD0 && r <= 0xFDEF
+		if inNonCharacterBlock || r&0xFFFE == 0xFFFE {
 			return false
 		}
 	}
@@ -234,9 +235,11 @@ func isText(s string) bool {
 
 func isEnvName(s string) bool {
 	for i, r := range s {
-		letter := r == '_' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
+		lower := r >= 'a' && r <= 'z'
+		upper := r >= 'A' && r <= 'Z'
 		digit := r >= '0' && r <= '9'
-		if !letter && (!digit || i == 0) {
+		allowedDigit := digit && i > 0
+		if r != '_' && !lower && !upper && !allowedDigit {
 			return false
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// EtcdVariables returns the variables of all flags that an etcd from 2.3 to 3.7 has.
+// EtcdVariables returns the environment variables for the flags of all etcd versions from 2.3 to 3.7.
 func EtcdVariables() []string {
 	var names []string
 	for _, flag := range strings.Fields(etcdFlags) {
@@ -15,8 +15,8 @@ func EtcdVariables() []string {
 	return append(names, "ETCD_UNSUPPORTED_ARCH")
 }
 
-// etcdFlags are from "etcd --help" of each minor. The first line has those without a
-// line of their own there.
+// etcdFlags are taken from "etcd --help" of each minor version. The first line lists the flags that have
+// no entry of their own in that output.
 const etcdFlags = `
 ca-file config-file peer-ca-file
 advertise-client-urls auth-token auth-token-ttl auto-compaction-mode

@@ -6,24 +6,24 @@ import (
 	"strings"
 )
 
-// Execution is what a unit does around its ExecStart=: see systemd.exec(5).
+// Execution describes the execution environment of a unit's ExecStart=: see systemd.exec(5).
 type Execution struct {
 	Before     [][]string // the ExecStartPre= commands, without those of elastic-etcd
-	Privileged bool       // the permissions of files do not bind the process
+	Privileged bool       // file permissions do not restrict the process
 	OwnRoot    bool       // RootDirectory= or RootImage=
 	OwnNetwork bool       // it has a network namespace of its own
 	OwnDomain  bool       // SELinuxContext=
 
-	Decider     string   // the elastic-etcd that systemd runs before a start, "" if it runs none
+	Decider     string   // the path of the elastic-etcd that systemd runs before each start, or ""
 	Credentials []string // the files of LoadCredential=, which systemd reads
 
-	EnvironmentFiles []string // those without the prefix -, which must exist
+	EnvironmentFiles []string // the environment files without the prefix -, which must exist
 
-	Managed  []string // StateDirectory= and the like, which systemd makes and gives to the user
-	Mounted  []string // where the process sees other files than the host has
+	Managed  []string // StateDirectory= and similar directories, which systemd creates for the unit's user
+	Mounted  []string // paths at which the process sees other files than the host does
 	Hidden   []string // ProtectHome= and InaccessiblePaths=
 	ReadOnly bool     // ProtectSystem=strict
-	Writable []string // the exceptions from that
+	Writable []string // ReadWritePaths= and other exceptions to ReadOnly
 }
 
 var managedBelow = [][2]string{{"StateDirectory", "/var/lib"}, {"RuntimeDirectory", "/run"}, {"LogsDirectory", "/var/log"}, {"CacheDirectory", "/var/cache"}}
@@ -65,7 +65,8 @@ func readExecution(props map[string]any) (e Execution) {
 	if props["ProtectHome"] == "yes" || props["ProtectHome"] == "tmpfs" {
 		e.Hidden = append(e.Hidden, homes...)
 	}
-	if e.ReadOnly = props["ProtectSystem"] == "strict"; e.ReadOnly && props["ProtectHome"] == "no" {
+	e.ReadOnly = props["ProtectSystem"] == "strict"
+	if e.ReadOnly && props["ProtectHome"] == "no" {
 		e.Writable = append(e.Writable, homes...)
 	}
 	return e

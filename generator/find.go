@@ -39,9 +39,9 @@ func (h Host) searchPath() []string {
 	return unitDirs
 }
 
-// finds returns the file of a unit, or one that another generator turns into it, "" if there
-// is none. systemd does not start a masked unit, so that counts as none. Paths that cannot be
-// checked are errors.
+// finds returns the file of a unit, or the file from which another generator creates the unit. It returns
+// "" if there is none, and also if the unit is masked, because systemd does not start a masked unit. If no
+// file is found, the error lists the paths that could not be checked.
 func (h Host) finds(unit string, generated []string) (file string, err error) {
 	var places []string
 	for _, name := range namesOf(unit) {
@@ -74,8 +74,8 @@ func (h Host) finds(unit string, generated []string) (file string, err error) {
 // startTimeout matches a line that sets the start timeout of a unit, or of all units.
 var startTimeout = regexp.MustCompile(`(?m)^\s*(Default)?Timeout(Start)?Sec\s*=`)
 
-// hasStartTimeout reports whether the file of a unit, a drop-in or the administrator's
-// settings of systemd set a start timeout.
+// hasStartTimeout reports whether a start timeout is set in the unit file, in one of its drop-ins, or in
+// the administrator's system.conf.
 func (h Host) hasStartTimeout(unit, file string) bool {
 	const manager = "/etc/systemd/system.conf"
 	ofManager := readTexts(filepath.Join(h.Root, manager), filepath.Join(h.Root, manager+".d"))
@@ -103,7 +103,7 @@ func readTexts(file string, dirs ...string) (texts [][]byte) {
 		}
 	}
 	for _, file := range files {
-		text, _ := boundedfile.Read(file) // systemd cannot read it either
+		text, _ := boundedfile.Read(file) // if this fails, systemd cannot read the file either
 		texts = append(texts, text)
 	}
 	return texts
@@ -118,7 +118,7 @@ func namesOf(unit string) []string {
 	return []string{unit}
 }
 
-// etcdUnits returns the units that start an etcd, judged by name or command, sorted.
+// etcdUnits returns the sorted names of the units that start an etcd, judging by their name or command.
 func (h Host) etcdUnits() []string {
 	var found []string
 	seen := map[string]bool{}
@@ -126,7 +126,8 @@ func (h Host) etcdUnits() []string {
 		paths, _ := filepath.Glob(filepath.Join(h.Root, dir, "*.service"))
 		for _, path := range paths {
 			name := filepath.Base(path)
-			if !seen[name] && unitName.MatchString(name) && (namedLikeEtcd(name) || startsEtcd(path)) {
+			isNewUnit := !seen[name] && unitName.MatchString(name)
+			if isNewUnit && isEtcdUnit(name, path) {
 				found = append(found, name)
 			}
 			seen[name] = true
@@ -136,12 +137,14 @@ func (h Host) etcdUnits() []string {
 	return found
 }
 
+func isEtcdUnit(name, path string) bool { return namedLikeEtcd(name) || startsEtcd(path) }
+
 func namedLikeEtcd(unit string) bool {
 	name, _, _ := strings.Cut(strings.TrimSuffix(unit, ".service"), "@")
 	return slices.Contains([]string{"etcd", "etcd2", "etcd-member"}, name)
 }
 
-// startsEtcd reads only the ExecStart= lines of a unit file.
+// startsEtcd reports whether a unit file starts etcd. It looks only at the ExecStart= lines.
 func startsEtcd(path string) bool {
 	text, err := boundedfile.Read(path)
 	if err != nil {
@@ -157,15 +160,18 @@ func startsEtcd(path string) bool {
 	return false
 }
 
-// runsEtcd reports whether a command starts etcd: as the program, through a shell or
-// env, or as a container image. A path with etcd in an argument does not count.
+// runsEtcd reports whether a command starts etcd: as the program, through a shell or env, or as a
+// container image. An argument that merely contains "etcd" in a path is ignored.
 func runsEtcd(command string) bool {
 	command = strings.TrimLeft(command, "@-:+!|")
 	for _, part := range strings.FieldsFunc(command, func(r rune) bool { return strings.ContainsRune(`"';&|`, r) }) {
 		words := slices.DeleteFunc(strings.Fields(part), func(w string) bool {
 			return w == "exec" || filepath.Base(w) == "env" || assignment.MatchString(w)
 		})
-		if len(words) > 0 && (isEtcd(words[0]) || len(ofEtcd(words)) != len(words)) {
+		if len(words) == 0 {
+			continue
+		}
+		if isEtcd(words[0]) || len(ofEtcd(words)) != len(words) {
 			return true
 		}
 	}

@@ -20,9 +20,9 @@ type Host struct {
 // writes the drop-in for etcd's unit to the first output directory. It writes nothing
 // without a configuration, in the initrd, or if the kernel command line disables it.
 //
-// A bad or unreadable configuration is an error, and so is a missing unit. Then the
-// drop-in keeps etcd down: etcd must not start with its defaults. A Slip is an error too, but
-// the unit is wired, so that a member with data resumes.
+// An invalid or unreadable configuration is an error, and so is a missing unit. The drop-in then prevents
+// etcd from starting, because etcd must not start with its default settings. A Slip is an error too, but
+// the normal drop-in is still written, so that a member with data can resume.
 func Generate(h Host, normal string, others ...string) error {
 	initrd, _ := exists(filepath.Join(h.Root, "/etc/initrd-release"))
 	if initrd || slices.Contains(h.Environ, "SYSTEMD_IN_INITRD=1") {
@@ -37,7 +37,7 @@ func Generate(h Host, normal string, others ...string) error {
 	case config.Configured() || cmdline.Configures() || fileErr != nil:
 	case lineErr == nil:
 		return nil
-	case errors.Is(lineErr, fs.ErrNotExist): // the file cannot configure this host
+	case errors.Is(lineErr, fs.ErrNotExist): // without /proc/cmdline, the kernel command line cannot configure this host
 		return lineErr
 	}
 	j := job{host: h, config: config, cmdline: cmdline, normal: normal}
@@ -67,7 +67,7 @@ func UnitOf(c Config, k Cmdline) (unit string, named bool) {
 // DefaultUnit is the unit of etcd in most distributions.
 const DefaultUnit = "etcd.service"
 
-// job is a run of the generator that writes something.
+// job holds the state of one generator run on a configured host.
 type job struct {
 	host    Host
 	config  Config
@@ -87,10 +87,11 @@ func (j job) wire() error {
 	return errors.Join(err, j.writeDiskUnit(), j.wantLeaveUnit(), j.openSandboxes())
 }
 
-// usualDataDir is what the units of distributions use, or the directory above.
+// usualDataDir is the data directory in the units of distributions, or its parent.
 const usualDataDir = "/var/lib/etcd"
 
-// dirs returns the data dir and the WAL dir, as far as the configuration names them.
+// dirs returns the data directory, which defaults to usualDataDir, and the WAL directory if one is
+// configured. Relative paths are omitted.
 func (j job) dirs() []string {
 	var dirs []string
 	for _, flag := range []string{"data-dir", "wal-dir"} {
@@ -113,8 +114,8 @@ func (j job) source() string {
 	return strings.Join(files, ", ")
 }
 
-// refuse keeps etcd down. The unreadable configuration may name any unit, so this
-// affects all units that start an etcd.
+// refuse writes drop-ins that prevent etcd from starting. It writes one for every unit that starts an
+// etcd, because the configuration that could not be read may name any of them.
 func (j job) refuse(why error) error {
 	units := append(j.host.etcdUnits(), DefaultUnit)
 	if CheckUnit(j.unit) == nil {
@@ -123,8 +124,9 @@ func (j job) refuse(why error) error {
 	return j.refuseIn(units, why)
 }
 
-// refuseOthers handles a missing unit. Another generator may create it. Or its name is
-// misspelled, and the real unit would start etcd with its defaults.
+// refuseOthers handles a configured unit that was not found, by preventing all other etcd units from
+// starting. Another generator may still create the unit. But its name may also be misspelled, and the real
+// unit would then start etcd with its default settings.
 func (j job) refuseOthers(err error) error {
 	units := j.host.etcdUnits()
 	if j.named {

@@ -8,11 +8,12 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 )
 
-// HoldUnit delays a shutdown until the etcd of this host may stop.
+// HoldUnit is the unit that takes the restart lock. It delays a shutdown until this host's etcd can stop
+// safely.
 const HoldUnit = "elastic-etcd-hold.service"
 
-// HoldStopsAlone reports whether this process belongs to HoldUnit, and systemd is about to stop neither
-// the host nor the unit of etcd. An error counts as no.
+// HoldStopsAlone reports whether HoldUnit is being stopped on its own: this process belongs to it, and
+// systemd is neither shutting down the host nor stopping etcd's unit. It returns false on any error.
 func HoldStopsAlone(ctx context.Context, etcdUnit string) bool {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -29,12 +30,14 @@ func HoldStopsAlone(ctx context.Context, etcdUnit string) bool {
 	return err == nil && !stopsEtcd(jobs, etcdUnit)
 }
 
-// stopsEtcd reports whether one of systemd's jobs ends etcd. Every kind of shutdown and reboot starts
-// shutdown.target. SystemState does not show that on all releases while the host still boots.
+// stopsEtcd reports whether one of systemd's jobs stops etcd. Every kind of shutdown and reboot starts
+// shutdown.target. The SystemState property is no substitute, because some systemd releases do not show a
+// shutdown there while the host is still booting.
 func stopsEtcd(jobs []dbus.JobStatus, etcdUnit string) bool {
 	return slices.ContainsFunc(jobs, func(j dbus.JobStatus) bool {
 		shutsDown := j.Unit == "shutdown.target" && j.JobType == "start"
 		stops := j.JobType == "stop" || j.JobType == "restart"
-		return shutsDown || (stops && j.Unit == etcdUnit)
+		stopsUnit := stops && j.Unit == etcdUnit
+		return shutsDown || stopsUnit
 	})
 }

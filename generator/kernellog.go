@@ -8,8 +8,8 @@ import (
 // Name is the name under which systemd calls the generator.
 const Name = "elastic-etcd-generator"
 
-// LogToKernel writes an error to the kernel log, because standard error of a generator is
-// /dev/null. If that fails, there is no other place.
+// LogToKernel writes an error to the kernel log, because the standard error of a generator is /dev/null. A
+// failure is ignored, as there is nowhere else to report it.
 func LogToKernel(err error) {
 	f, openErr := os.OpenFile("/dev/kmsg", os.O_WRONLY, 0)
 	if openErr != nil {
@@ -19,7 +19,8 @@ func LogToKernel(err error) {
 	_, _ = f.WriteString(kernelLine(err))
 }
 
-// maxKernelLine bounds a line, in bytes. The kernel drops those of about 1000 or more.
+// maxKernelLine is the maximum length of a log line, in bytes. The kernel drops lines of about 1000 bytes
+// or more.
 const maxKernelLine = 900
 
 func kernelLine(err error) string {

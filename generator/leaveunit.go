@@ -11,7 +11,7 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 )
 
-// LeaveUnit takes a host of a group out of its cluster when it powers off.
+// LeaveUnit is the unit that removes the member of a group host from its cluster when the host powers off.
 const LeaveUnit = "elastic-etcd-leave.service"
 
 // leaveName is the drop-in that pulls in LeaveUnit.
@@ -22,11 +22,13 @@ func inGroup(setting func(flag string) string) bool {
 	return group
 }
 
-// wantLeaveUnit makes LeaveUnit start with etcd on a host of a group. Unlike Requires=, Wants= does not
-// stop it with etcd. The timer of maintain starts it on a host that got --group while its etcd was running.
+// wantLeaveUnit makes LeaveUnit start with etcd on a host of a group. It uses Wants= rather than
+// Requires=, so that LeaveUnit is not stopped with etcd. The maintenance service wants LeaveUnit too,
+// which starts it on a host where --group was set while etcd was already running.
 //
-// etcd exits with status 0 when it learns that its member was removed: after an eviction, or after a
-// power-off that left no record. Only its next start joins again, and nobody logs in to start it.
+// The drop-in also restarts etcd after exit status 0. etcd exits with that status when it learns that its
+// member was removed: after an eviction, or after a power-off that left no departure record. The host only
+// rejoins at the next start of etcd, and nobody logs in to a group host to start it.
 func (j job) wantLeaveUnit() error {
 	if !inGroup(j.setting) {
 		return nil
@@ -63,7 +65,8 @@ func PowersOff(ctx context.Context) (bool, error) {
 	return powersOff(jobs), nil
 }
 
-// powersOff is false if a reboot is queued as well, because either may come first.
+// powersOff reports whether the jobs power off or halt the host. It returns false if a reboot is queued as
+// well, because either may happen first.
 func powersOff(jobs []dbus.JobStatus) bool {
 	starts := func(targets ...string) bool {
 		return slices.ContainsFunc(jobs, func(j dbus.JobStatus) bool { return j.JobType == "start" && slices.Contains(targets, j.Unit) })

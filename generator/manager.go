@@ -15,19 +15,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
 
-// managerTimeout bounds a request to systemd. A reload takes 0.1 s, or as long as the
-// slowest generator of the host.
+// managerTimeout is the timeout of a request to systemd. A reload takes 0.1 s, or as long as the slowest
+// generator on the host.
 const managerTimeout = 100 * time.Second
 
 // Manager is a connection to systemd.
 type Manager struct{ conn *dbus.Conn }
 
-// systemBus is the socket of the system bus. DBUS_SYSTEM_BUS_ADDRESS is ignored,
-// because a file of another user may set it, and root acts on the answers.
+// systemBus is the socket of the system bus. DBUS_SYSTEM_BUS_ADDRESS is ignored, because an environment
+// file that belongs to another user could set it, and root acts on the replies.
 const systemBus = "/var/run/dbus/system_bus_socket"
 
-// helloTimeout bounds the greeting of the bus. Early at boot, its socket exists before
-// the bus answers.
+// helloTimeout is the timeout of the D-Bus handshake. Early during boot, the socket exists before the bus
+// responds.
 const helloTimeout = 20 * time.Second
 
 // Connect connects to systemd over the system bus. Without a bus, early at boot or in a
@@ -47,7 +47,7 @@ func Connect(ctx context.Context) (*Manager, error) {
 	return &Manager{conn}, nil
 }
 
-// dialBus connects to a bus. The connection ends with ctx.
+// dialBus connects to a bus. The connection is closed when ctx is done.
 func dialBus(ctx context.Context, address string) (*godbus.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	late := time.AfterFunc(helloTimeout, cancel)
@@ -68,7 +68,7 @@ func dialBus(ctx context.Context, address string) (*godbus.Conn, error) {
 	return nil, errors.Join(err, context.Cause(ctx))
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (m *Manager) Close() { m.conn.Close() }
 
 // ErrRateLimited means that systemd refused a reload because there were too many
@@ -125,8 +125,8 @@ func (m *Manager) UnitOf(ctx context.Context, pid int) (*Unit, error) {
 	return &u, err
 }
 
-// Stopping reports whether systemd is stopping the unit of this process. It only
-// improves the exit code of an interrupted command, so an error counts as no.
+// Stopping reports whether systemd is stopping the unit of this process. It returns false on any error,
+// because the result only serves to choose the exit status of an interrupted command.
 func Stopping() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()

@@ -8,7 +8,7 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 )
 
-// Unmounted returns a mount point at or above dir that systemd knows and has not mounted, "" if
+// Unmounted returns a mount point at or above dir that is configured in systemd but not mounted, or "" if
 // there is none.
 func (m *Manager) Unmounted(ctx context.Context, dir string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
@@ -35,8 +35,9 @@ func (m *Manager) Unmounted(ctx context.Context, dir string) (string, error) {
 	return "", nil
 }
 
-// isConfigured reports whether a mount unit has a file, as from /etc/fstab. systemd also makes a unit
-// for each mount of another program, and may keep it after the unmount.
+// isConfigured reports whether a mount unit has a unit file, such as one generated from /etc/fstab.
+// systemd also creates a unit for each file system that another program mounts, and may keep that unit
+// after the unmount.
 func (m *Manager) isConfigured(ctx context.Context, name string) bool {
 	path, err := m.conn.GetUnitPropertyContext(ctx, name, "FragmentPath")
 	return err != nil || path.Value.Value() != ""

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Outcome is what systemd remembers of the last start of a service. Parts of it may be left over from an
-// earlier start, which their times show.
+// Outcome is what systemd has recorded about the last start of a service. Some fields may be left over
+// from an earlier start, which their timestamps reveal.
 type Outcome struct {
 	Result string // such as "exit-code", "timeout" or "oom-kill": see $SERVICE_RESULT in systemd.exec(5)
 	Main   Exit   // of ExecStart=
@@ -20,7 +20,7 @@ type Outcome struct {
 	Needs string
 }
 
-// Exit is how a command of a unit has ended.
+// Exit describes how a command of a unit exited.
 type Exit struct {
 	Directive, Command string // such as "ExecStartPre" and "/bin/false"
 	Own                bool   // the command is elastic-etcd
@@ -29,14 +29,15 @@ type Exit struct {
 	Status             int32
 }
 
-// The values of si_code for a process that a signal has ended, from waitid(2).
+// The values of si_code for a process that was killed by a signal, from waitid(2).
 const cldKilled, cldDumped = 2, 3
 
 func readOutcome(props map[string]any) (o Outcome) {
 	o.Result, _ = props["Result"].(string)
 	o.Main = exitOf(props["ExecMainStartTimestamp"], props["ExecMainCode"], props["ExecMainStatus"])
 	for _, directive := range []string{"ExecCondition", "ExecStartPre", "ExecStartPost"} {
-		// A row has the path, the words, the prefix -, two times each of the start and the exit, the PID, the code and the status.
+		// A row contains the path, the arguments, the prefix -, two timestamps each for the start and the
+		// exit, the PID, the code and the status.
 		for _, c := range rows(props[directive]) {
 			if len(c) < 10 || c[2] == true {
 				continue

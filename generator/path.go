@@ -7,11 +7,12 @@ import (
 	"strings"
 )
 
-// DropInName is the drop-in with the configuration. It sorts after the drop-ins of
-// distributions and administrators.
+// DropInName is the name of the drop-in with etcd's settings. It sorts after the drop-ins of distributions
+// and administrators.
 const DropInName = "99-elastic-etcd.conf"
 
-// RuntimeDir holds the units of this boot. A decision must not outlive a reboot.
+// RuntimeDir is the directory for units that last until the next boot. The drop-in goes there because a
+// decision must not outlive a reboot.
 const RuntimeDir = "/run/systemd/system"
 
 // unitName matches the names that systemd allows for services, including instances of a

@@ -8,30 +8,32 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 )
 
-// priorityName is the drop-in of --priority=yes.
+// priorityName is the name of the drop-in that --priority=yes adds.
 const priorityName = "10-elastic-etcd-priority.conf"
 
-// etcdNice leaves room above etcd, for watchdogs and the like.
+// etcdNice is etcd's nice value. It leaves higher priorities for watchdogs and similar processes.
 const etcdNice = -10
 
-// permissions are the calls that the kernel lets a child of systemd make.
+// permissions records which priorities the kernel allows a child of systemd to set.
 type permissions struct{ nice, ioPriority bool }
 
-// These match the lines by which a unit has its own priority for a resource.
+// These match the lines with which a unit sets its own priority for a resource.
 var (
 	ownCPUPriority    = regexp.MustCompile(`(?m)^\s*(Nice|CPUWeight|CPUShares|CPUSchedulingPolicy)\s*=`)
 	ownIOPriority     = regexp.MustCompile(`(?m)^\s*(IOSchedulingClass|IOSchedulingPriority|IOWeight|BlockIOWeight)\s*=`)
 	ownMemoryPriority = regexp.MustCompile(`(?m)^\s*OOMScoreAdjust\s*=`)
 )
 
-// priorities returns the settings that prefer etcd to other processes. A resource for which the
-// texts of its unit have any setting is left alone, because a weight would outdo the unit's Nice=.
+// priorities returns the settings that give etcd priority over other processes. texts are the unit file
+// and its drop-ins. If they contain any setting for a resource, that resource is left alone, because a
+// weight would take precedence over the unit's own Nice=.
 //
-// None may keep etcd down. systemd only logs a weight or an OOMScoreAdjust= that it may not set, but
-// it can fail a start for Nice= and the I/O class. So these two need the permission.
+// No setting may prevent etcd from starting. If systemd is not allowed to set a weight or OOMScoreAdjust=,
+// it only logs that. But it can fail the start because of Nice= or the I/O class, so these two are only
+// added if they are permitted.
 //
-// MemoryLow= is missing because it has no effect unless the slice above has it too. The realtime
-// class of I/O would let a defragmentation starve a database on the same disk.
+// MemoryLow= is not set because it has no effect unless the parent slice sets it too. The realtime I/O
+// class is not used because a defragmentation could then starve a database on the same disk.
 func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
 	if !slices.ContainsFunc(texts, ownCPUPriority.Match) {
@@ -48,13 +50,13 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 		}
 	}
 	if !slices.ContainsFunc(texts, ownMemoryPriority.Match) {
-		add("OOMScoreAdjust", "-900") // with -1000, an etcd that leaks would outlive all else
+		add("OOMScoreAdjust", "-900") // with -1000, the kernel would kill everything else before a leaking etcd
 	}
 	return options
 }
 
-// prioritize writes the drop-in for a unit with this file, if the configuration asks for it. It tries
-// the permissions at each boot, because an image may move into a container.
+// prioritize writes the priority drop-in if the configuration asks for it. file is the unit file. The
+// permissions are probed at each boot, because the same image may later run in a container.
 func (j job) prioritize(file string) error {
 	if j.setting("priority") != "yes" {
 		return nil

@@ -5,8 +5,9 @@ import (
 	"syscall"
 )
 
-// tryPermissions makes the calls that systemd would make for etcd. A generator has the capabilities
-// and the filter of system calls that a service starts with. Both calls affect only one thread.
+// tryPermissions probes the permissions by making the system calls that systemd would make for etcd. A
+// generator has the same capabilities and system call filter as a service starts with. Both calls affect
+// only one thread.
 func tryPermissions() permissions {
 	const ioprioWhoProcess, bestEffortHighest = 1, 2 << 13 // ioprio_set(2)
 	result := make(chan permissions)

@@ -6,7 +6,7 @@ import "slices"
 type Process struct {
 	Words   []string          // the command, with its variables expanded
 	Environ map[string]string // its variables
-	Files   map[string]string // for each variable that an EnvironmentFile= sets, that file
+	Files   map[string]string // maps each variable that an EnvironmentFile= sets to that file
 }
 
 // Process returns what systemd would start if the unit did not have these environment files.
@@ -22,13 +22,13 @@ func (u Unit) Process(ownFiles ...string) Process {
 	return p
 }
 
-// OnlyRoots returns the unit without the environment files that other users than root can change.
+// OnlyRoots returns the unit without the environment files that a user other than root can modify.
 func (u Unit) OnlyRoots() Unit { return u.trusted() }
 
-// Expand returns the words that systemd makes of one word of a command.
+// Expand returns the words to which systemd expands one word of a command.
 func (p Process) Expand(word string) []string { return Unit{Command: []string{word}}.words(p.Environ) }
 
-// Split returns the words of a text. Quotes keep white space, and a backslash the next character.
+// Split splits a text into words. Quotes protect white space, and a backslash protects the next character.
 func Split(text string) []string { return split(text) }
 
 // CheckComments returns an error if versions of systemd read etcd's settings differently from the

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Program returns the etcd that the unit starts, "" if it is unknown or a bare name in
-// PATH. It looks through env, and through a shell that runs a single command. Fedora's
-// unit has bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd".
+// Program returns the path of the etcd that the unit starts, or "" if the path is unknown or is a bare
+// name to be looked up in PATH. It recognizes a start through env, and through a shell that runs a single
+// command, such as bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd" in Fedora's unit.
 func (u Unit) Program() string {
 	if len(u.Command) == 0 {
 		return ""
@@ -24,8 +24,8 @@ func (u Unit) Program() string {
 	return program
 }
 
-// started returns the words that a shell or env starts, nil if there may be several
-// commands.
+// started returns the words of the command that ExecStart= runs through a shell or env. It returns nil if
+// there is no such wrapper, or if the shell may run several commands.
 func (u Unit) started() []string {
 	if len(u.Command) == 0 {
 		return nil

@@ -18,11 +18,11 @@ Restart=no
 RestartForceExitStatus=
 `
 
-// KeepDown makes the failure of an ExecCondition= final, and reports whether it has done
-// so. It does nothing unless the unit runs its ExecCondition= now.
+// KeepDown prevents systemd from restarting the unit after its ExecCondition= has failed, and reports
+// whether it has done so. It does nothing unless the unit is running its ExecCondition= now.
 //
-// An exit code that skips the unit would keep it down too. But then systemctl start
-// returns 0, and neither systemctl --failed nor OnFailure= notices.
+// An exit status that makes systemd skip the unit would also leave it stopped. But systemctl start would
+// then return 0, and neither systemctl --failed nor OnFailure= would notice.
 func KeepDown(ctx context.Context, unit string) (bool, error) {
 	m, err := Connect(ctx)
 	if err != nil {
@@ -57,7 +57,7 @@ func LetRestart(ctx context.Context, unit string) error {
 		err = m.Reload(ctx)
 	}
 	if err != nil {
-		_, again := Write(path, []byte(noRestart), 0o644) // systemd still obeys it: the next start tries again
+		_, again := Write(path, []byte(noRestart), 0o644) // the drop-in is still loaded, so restore the file for the next start to retry
 		return errors.Join(err, again)
 	}
 	return nil

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// RunningEtcds returns the running services that start an etcd, judged by name or command, sorted.
+// RunningEtcds returns the sorted names of the running services that start an etcd, judging by their name
+// or command.
 func (m *Manager) RunningEtcds(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
 	defer cancel()

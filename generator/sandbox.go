@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Sandbox is a unit of elastic-etcd that may write only below one directory, with the directories that the
-// configuration makes it write.
+// Sandbox describes a unit of elastic-etcd that is only allowed to write below one directory, and lists
+// the directories that it needs to write to with the given configuration.
 type Sandbox struct {
 	Unit   string
 	Timed  bool // a timer or another unit starts it, so it is never enabled itself
@@ -38,7 +38,7 @@ func (w Written) mkdir() string {
 
 const snapshotUnit = "elastic-etcd-snapshot.service"
 
-// Sandboxes returns the units that read the configuration. setting returns the value of a flag.
+// Sandboxes returns the sandboxed units that read the configuration. setting returns the value of a flag.
 func Sandboxes(setting func(flag string) string) []Sandbox {
 	dir := func(flag string) Written { return Written{Flag: flag, Dir: setting(flag)} }
 	parent := func(flag string) Written {
@@ -59,7 +59,7 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 		{"elastic-etcd-hold.service", false, []Written{created(history)}},
 		{"elastic-etcd-fleetlock.service", false, []Written{created(history)}},
 		{secretUnit, false, []Written{parent("secret-file")}},
-		// The archives of the data lie beside it.
+		// Archives are created next to the directory that they replace, so the parents must be writable.
 		{"elastic-etcd.service", false, []Written{parent("data-dir"), parent("wal-dir"), parent("tls-dir"), created(history), dir("metrics-dir")}},
 	}
 	if inGroup(setting) {
@@ -71,10 +71,10 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 	return all
 }
 
-// sandboxName is the drop-in that opens a sandbox for the paths of the configuration.
+// sandboxName is the name of the drop-in that gives a sandboxed unit access to the configured paths.
 const sandboxName = "10-elastic-etcd-paths.conf"
 
-// openSandboxes writes that drop-in for each unit that needs one.
+// openSandboxes writes the sandboxName drop-in for each unit that needs one.
 func (j job) openSandboxes() error {
 	var errs []error
 	for _, s := range Sandboxes(j.setting) {
@@ -91,11 +91,12 @@ func (j job) openSandboxes() error {
 	return errors.Join(errs...)
 }
 
-// openings returns the settings that let a unit use the paths of the configuration. They depend on no file,
-// because a generator runs before the disks are mounted.
+// openings returns the settings that give a unit access to the configured paths. It does not look at the
+// file system, because a generator runs before the disks are mounted.
 func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
-	uploads := (s.Unit == snapshotUnit || s.Unit == LeaveUnit) && j.setting("snapshot-run") != "" // its credentials are usually in /root
+	takesSnapshots := s.Unit == snapshotUnit || s.Unit == LeaveUnit
+	uploads := takesSnapshots && j.setting("snapshot-run") != "" // the upload's credentials are usually in /root
 	if uploads || j.namesPathBelow(homes...) {
 		add("ProtectHome", "read-only")
 	}
@@ -103,7 +104,7 @@ func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 		add("PrivateTmp", "no")
 		add("ReadWritePaths", "/tmp")
 	}
-	open := "/var/" // by the unit itself
+	open := "/var/" // the unit file already makes this writable
 	if s.Unit == secretUnit {
 		open = "/etc/elastic-etcd/"
 	}
@@ -111,9 +112,9 @@ func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 		dir := filepath.Clean(w.Dir)
 		mkdir, err := commandLine([]string{"-+/bin/sh", "-c", w.mkdir(), dir})
 		if err != nil || !filepath.IsAbs(dir) || dir == "/" || strings.HasPrefix(dir+"/", open) {
-			continue // check-config names a directory that stays closed
+			continue // check-config reports a directory that remains read-only
 		}
-		if w.Creates { // systemd can open only a directory that exists
+		if w.Creates { // ReadWritePaths= only works for a directory that exists
 			add("ExecStartPre", mkdir)
 		}
 		add("ReadWritePaths", `"-`+inUnit.Replace(dir)+`"`)
@@ -121,8 +122,8 @@ func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 	return options
 }
 
-// namesPathBelow reports whether a setting has a path in one of the directories, also in a list or
-// among the words of a command.
+// namesPathBelow reports whether any setting contains a path below one of the directories, even as an
+// element of a list or as a word of a command.
 func (j job) namesPathBelow(dirs ...string) bool {
 	values := slices.AppendSeq(slices.Clone(j.cmdline.Flags), maps.Values(j.config.Vars))
 	for word := range strings.FieldsFuncSeq(strings.Join(values, " "), func(r rune) bool { return strings.ContainsRune(" ,=", r) }) {

@@ -11,7 +11,8 @@ import (
 // secretUnit is the template of the unit that changes the secret file.
 const secretUnit = "elastic-etcd-secret@.service"
 
-// EditSecret runs that unit with an instance, and waits for its end. The error has its reason.
+// EditSecret starts an instance of elastic-etcd-secret@.service, which modifies the secret file, and waits
+// for it to finish. If the unit fails, the error contains the reason that it reported.
 func (m *Manager) EditSecret(ctx context.Context, instance string) error {
 	unit := strings.Replace(secretUnit, "@", "@"+instance, 1)
 	done := make(chan string, 1)
@@ -27,6 +28,6 @@ func (m *Manager) EditSecret(ctx context.Context, instance string) error {
 		return fmt.Errorf("wait for %s: %w", unit, context.Cause(ctx))
 	}
 	state, _ := m.State(ctx, unit)
-	_ = m.conn.ResetFailedUnitContext(ctx, unit) // the caller reports it, and nothing would ever clear it
+	_ = m.conn.ResetFailedUnitContext(ctx, unit) // the caller reports the failure, and nothing else would clear the failed state
 	return errors.New(cmp.Or(state.Status, unit+" has failed, and its journal says why"))
 }

@@ -10,24 +10,24 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
-// Slip is a line of an EnvironmentFile= that systemd reads otherwise than its author meant,
-// mostly because it was written as for a shell. A member may have run with it for years, so
-// a slip is no reason to keep etcd down.
+// Slip is a likely syntax error: a line of an EnvironmentFile= that systemd reads differently from what
+// its author meant, usually because it was written in shell syntax. A member may have been running with
+// the line for years, so it is no reason to prevent etcd from starting.
 type Slip struct {
 	File string
 	Line int
 	Name string // of the variable
 	Why  string // the cause, and what to do. It never quotes the value, which may be a secret
-	// Doubtful is set if the line may be meant, or if it does no harm to the cluster. If etcd ends
-	// on its value, the check of etcd's settings finds that.
+	// Doubtful marks a mere warning: the line may be intentional, or cannot harm the cluster. If etcd
+	// would exit because of the value, the check of etcd's settings reports that.
 	Doubtful bool
 	Assigns  bool // systemd sets the variable, and does not ignore the line
-	Swallows bool // the value has taken in the assignment of a variable that places the member
+	Swallows bool // the value has absorbed the assignment of the member's name, of a path or of a URL
 }
 
 func (s Slip) Error() string { return fmt.Sprintf("%s:%d: %s %s", s.File, s.Line, s.Name, s.Why) }
 
-// Slips returns the slips in the EnvironmentFile= files of the unit, but for ownFile.
+// Slips returns the likely syntax errors in the unit's environment files, except for ownFile.
 func (u Unit) Slips(ownFile string) []Slip {
 	var all []Slip
 	for _, file := range u.files(ownFile) {
@@ -38,8 +38,8 @@ func (u Unit) Slips(ownFile string) []Slip {
 	return all
 }
 
-// addSlips adds the slips of a file to those of the files before it, and drops the ones that it
-// overrides.
+// addSlips appends the likely syntax errors of a file to those of the preceding files. It drops earlier
+// errors in variables that this file assigns again.
 func addSlips(all []Slip, file, text string) []Slip {
 	for _, t := range typedIn(text) {
 		slip := Slip{File: file, Line: t.line, Name: t.name}
@@ -60,11 +60,12 @@ func addSlips(all []Slip, file, text string) []Slip {
 // isSetting reports whether etcd or elastic-etcd reads a variable. Others, such as ETCD_OPTS, may
 // pass through a shell.
 func isSetting(name string) bool {
-	return strings.HasPrefix(name, "ELASTIC_ETCD_") && isEnvName(name) || slices.Contains(EtcdVariables(), name)
+	ownVariable := strings.HasPrefix(name, "ELASTIC_ETCD_") && isEnvName(name)
+	return ownVariable || slices.Contains(EtcdVariables(), name)
 }
 
-// placesMember reports whether a variable says which member a host is, where its data is, or where
-// it is reached. A wrong value there replaces a healthy member, or adds one that is of no use.
+// placesMember reports whether a variable determines the member's name, the location of its data, or its
+// URLs. A wrong value in one of these would replace a healthy member, or add a useless one.
 func placesMember(name string) bool {
 	return slices.Contains([]string{
 		"ETCD_NAME", "ETCD_DATA_DIR", "ETCD_WAL_DIR", "ETCD_CONFIG_FILE",
@@ -72,7 +73,7 @@ func placesMember(name string) bool {
 	}, strings.TrimPrefix(name, "ELASTIC_"))
 }
 
-// isFreeText reports whether any character may be meant in the value of a variable.
+// isFreeText reports whether the value of a variable can legitimately contain any character.
 func isFreeText(name string) bool {
 	last := name[strings.LastIndexByte(name, '_')+1:]
 	return slices.Contains([]string{"PASSWORD", "SECRET", "USER", "COMMAND", "JSON"}, last)
@@ -93,17 +94,17 @@ func ignored(t typed) (name, why string) {
 	return "", ""
 }
 
-// typed is a line as it was written. In its two forms of the value, a "_" stands for each
-// character that is protected by a backslash or by quotes.
+// typed is a line as its author wrote it. It holds the value in two forms. In both, "_" replaces each
+// character that a backslash or quotes protect.
 type typed struct {
 	line     int
 	name     string
 	assigns  bool   // the line has a "="
-	bare     []byte // the value, with all quotes as protection
-	expanded []byte // the value, with only single quotes as protection, as in a shell
+	bare     []byte // the value, where both kinds of quotes protect
+	expanded []byte // the value, where only single quotes protect, as for expansion in a shell
 }
 
-// typedIn follows systemd's parser through a file.
+// typedIn returns the lines of a file as they were written, by tracing the states of systemd's parser.
 func typedIn(text string) []typed {
 	var all []typed
 	var p envParser
@@ -131,8 +132,9 @@ func typedIn(text string) []typed {
 // add appends a byte of the value, which took the parser from one state to the next.
 func (t *typed) add(c byte, from, to envState) {
 	bare, expanded := byte('_'), byte('_')
+	unquoted := from == beforeValue || from == inValue
 	switch {
-	case from == beforeValue && to == beforeValue, (from == beforeValue || from == inValue) && to == inValue:
+	case from == beforeValue && to == beforeValue, unquoted && to == inValue:
 		bare, expanded = c, c
 	case from == inDoubleQuotes && to == inDoubleQuotes, from == inSingleQuotes && c == '\n':
 		expanded = c
@@ -143,11 +145,11 @@ func (t *typed) add(c byte, from, to envState) {
 	t.bare, t.expanded = append(t.bare, bare), append(t.expanded, expanded)
 }
 
-// habit is a way to write a value that systemd takes literally.
+// habit is a common mistake in a value: syntax that systemd takes literally.
 type habit struct {
 	pattern  *regexp.Regexp
-	inQuotes bool // it is a slip in double quotes, too
-	anywhere bool // it is odd even in free text
+	inQuotes bool // it is a mistake inside double quotes, too
+	anywhere bool // it is suspicious even in free text
 	why      string
 }
 
@@ -182,7 +184,8 @@ func (t typed) misread() string {
 		if h.inQuotes {
 			value = t.expanded
 		}
-		if (h.anywhere || !isFreeText(t.name)) && h.pattern.Match(value) {
+		applies := h.anywhere || !isFreeText(t.name)
+		if applies && h.pattern.Match(value) {
 			return h.why
 		}
 	}
@@ -198,5 +201,6 @@ func (t typed) swallows() bool {
 	return false
 }
 
-// isOdd reports whether a byte is one without which no habit matches.
+// isOdd reports whether a byte is special. Every pattern of a common mistake needs at least one such byte,
+// so values without any can be skipped.
 func isOdd(c byte) bool { return c >= 0x80 || strings.IndexByte("\n \t;$`%~{\"'", c) >= 0 }

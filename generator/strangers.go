@@ -8,9 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
-// Strangers lists the EnvironmentFile= files that other users than root can change, and
-// why. systemd passes their variables to every command of the unit, even to those that
-// run as root.
+// Strangers returns an error for each untrusted EnvironmentFile=, which is one that a user other than root
+// can modify. systemd passes its variables to every command of the unit, even to those that run as root.
 func (u Unit) Strangers() []error {
 	var errs []error
 	for _, pattern := range u.EnvironmentFiles {
@@ -21,11 +20,12 @@ func (u Unit) Strangers() []error {
 	return errs
 }
 
-// onlyRoots checks every file that matches a pattern, and every directory on the way: a
-// file may have been replaced there.
+// onlyRoots returns an error if a user other than root can modify a file that matches the pattern, or any
+// directory on its path, in which that user could replace the file.
 func onlyRoots(pattern string) error {
 	for i := range len(pattern) + 1 {
-		if i < len(pattern) && pattern[i] != '/' || i == 0 {
+		insideName := i < len(pattern) && pattern[i] != '/'
+		if insideName || i == 0 {
 			continue
 		}
 		matches, err := filepath.Glob(pattern[:i])
@@ -41,7 +41,8 @@ func onlyRoots(pattern string) error {
 	return nil
 }
 
-// literal returns a pattern without wildcards as a file, which may not exist.
+// literal returns the pattern itself if it has no wildcards. Glob would omit such a file if it does not
+// exist.
 func literal(pattern string) []string {
 	if strings.ContainsAny(pattern, `*?[\`) {
 		return nil
@@ -64,8 +65,8 @@ func (u Unit) trusted() Unit {
 // Trusted returns the variables of the unit's process that only root can set.
 func (u Unit) Trusted() map[string]string { return u.trusted().environment("") }
 
-// Distrusted returns the flags of etcd that another user may have set. Setting ignores
-// those values.
+// Distrusted returns those of the named etcd flags whose value a user other than root may have set.
+// Setting ignores such values.
 func (u Unit) Distrusted(names []string, ownFile string) []string {
 	var set []string
 	trusted := u.trusted()

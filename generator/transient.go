@@ -10,10 +10,10 @@ import (
 	godbus "github.com/godbus/dbus/v5"
 )
 
-// Beside is a command that runs beside a unit, in a transient unit. It may take
-// minutes, and its failure does not affect the first unit.
+// Beside describes a command that runs in a transient unit alongside another unit. The command may take
+// minutes, and its failure does not affect the other unit.
 type Beside struct {
-	Unit        string // the unit that it runs beside; it stops with it
+	Unit        string // the other unit; the command stops when it stops
 	Name        string // of the transient unit
 	Description string
 	Command     []string // absolute path first
@@ -45,7 +45,7 @@ func (m *Manager) StartBeside(ctx context.Context, b Beside) error {
 	if !u.Up {
 		return fmt.Errorf("%s %w", b.Unit, ErrDown)
 	}
-	_ = m.conn.ResetFailedUnitContext(ctx, b.Name) // a failed unit keeps its name
+	_ = m.conn.ResetFailedUnitContext(ctx, b.Name) // a failed unit would block its name
 	_, err = m.conn.StartTransientUnitContext(ctx, b.Name, "replace", b.properties(u), nil)
 	var bus godbus.Error
 	if errors.As(err, &bus) && bus.Name == "org.freedesktop.systemd1.UnitExists" {
@@ -117,7 +117,7 @@ func BesideName(prefix, unit string) string {
 	return prefix + "-" + strings.ReplaceAll(strings.TrimSuffix(unit, ".service"), "@", "-") + ".service"
 }
 
-// unexpanded escapes the words of a command, in which systemd expands variables.
+// unexpanded escapes the words of a command, so that systemd does not expand variables in them.
 func unexpanded(words []string) []string {
 	escaped := make([]string, len(words))
 	for i, word := range words {

@@ -27,7 +27,7 @@ type Unit struct {
 	DynamicUser      bool
 	Execution        Execution
 	Stale            bool   // a file of the unit has changed since systemd read it
-	Wired            bool   // it calls elastic-etcd before each start
+	Wired            bool   // the unit runs elastic-etcd before each start
 	Deciding         bool   // systemd runs its ExecCondition= now
 	MainPID          uint32 // 0 if it does not run
 	Invocation       string // systemd's ID of its last start
@@ -35,17 +35,17 @@ type Unit struct {
 	joined bool // read files as systemd before 254 does, see envParser
 }
 
-// Generated reports whether the generator has wired the unit.
+// Generated reports whether the unit has the generator's drop-in.
 func (u Unit) Generated() bool {
 	return slices.Contains(u.DropIns, DropInPath("/run/systemd/generator", u.Name, WiringName))
 }
 
-// KeptDown reports whether the last start was refused for good, see KeepDown.
+// KeptDown reports whether the last start was refused, and systemd was told not to retry it. See KeepDown.
 func (u Unit) KeptDown() bool {
 	return slices.Contains(u.DropIns, DropInPath(RuntimeDir, u.Name, RefusedName))
 }
 
-// Refusal returns why the generator keeps the unit down, "" if it does not.
+// Refusal returns the reason why the generator prevents the unit from starting, or "" if it does not.
 func (u Unit) Refusal() string {
 	if len(u.Decision) == 3 && u.Decision[1] == "refuse" {
 		return u.Decision[2]
@@ -53,8 +53,8 @@ func (u Unit) Refusal() string {
 	return ""
 }
 
-// readUnit reads the properties of D-Bus. Missing ones, and those of another type than
-// documented, stay empty.
+// readUnit builds a Unit from D-Bus properties. A field stays empty if its property is missing or does not
+// have the documented type.
 func readUnit(name string, props map[string]any) Unit {
 	u := Unit{Name: name, Environment: map[string]string{}}
 	u.Loaded = props["LoadState"] == "loaded"
@@ -120,8 +120,8 @@ func calls(commands any) bool {
 	})
 }
 
-// command returns the words of a command. The first may be any name (@), so the path
-// replaces it.
+// command returns the words of a command. With the prefix @, the first word can be any name, so it is
+// replaced by the path of the program.
 func command(list []any) []string {
 	path, _ := list[0].(string)
 	words, _ := list[1].([]string)

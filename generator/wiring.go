@@ -15,22 +15,23 @@ import (
 // drop-ins of administrators, who can override it.
 const WiringName = "10-elastic-etcd.conf"
 
-// RetryPause is the pause between two tries.
+// RetryPause is the delay between two attempts to start.
 const RetryPause = 5 * time.Second
 
-// Wiring is the content of this drop-in.
+// Wiring describes the drop-in WiringName, which makes etcd's unit run elastic-etcd before and after each
+// start.
 type Wiring struct {
 	Binary  string   // absolute path of elastic-etcd
 	Unit    string   // the unit of the drop-in
-	Patient bool     // set the start timeout
-	Dirs    []string // absolute paths that must be mounted before
+	Patient bool     // extend the start timeout
+	Dirs    []string // absolute paths that must be mounted before the start
 	Files   []string // EnvironmentFile= lines
 	Flags   []string // of elastic-etcd apply
 	Source  string   // origin of the configuration, for the comment in the file
 }
 
-// render returns the drop-in. If a value cannot be written to a unit file, it returns a
-// drop-in that keeps etcd down: without one, etcd would start with its defaults.
+// render returns the drop-in. If a value cannot be written to a unit file, it returns a drop-in that
+// prevents etcd from starting, because without any drop-in etcd would start with its default settings.
 func (w Wiring) render() ([]byte, error) {
 	content, err := w.wired()
 	if err != nil {
@@ -39,22 +40,23 @@ func (w Wiring) render() ([]byte, error) {
 	return content, nil
 }
 
-// wired returns the drop-in that makes a unit call elastic-etcd.
+// wired returns the drop-in that makes a unit run elastic-etcd. The reasons for its settings are:
 //
-// The decision runs in ExecCondition=. If systemd does not obey KeepDown, an exit code of
-// 1 to 254 still keeps etcd down after a refusal. systemd would retry a failed
-// ExecStartPre= in any case.
+// The decision runs in ExecCondition=. Even if KeepDown has no effect, an exit status of 1 to 254 then
+// leaves etcd stopped after a refusal. systemd would always retry a failed ExecStartPre=.
 //
-// Each "not now" counts as a start. A start limit of the unit would end the tries for good.
+// The start limit is disabled. Each attempt that ends in waiting counts as a start, so a limit would stop
+// the retries permanently.
 //
-// An empty data dir looks like a lost disk, and the member would be replaced. So etcd waits
-// until its disks are mounted.
+// etcd waits until its disks are mounted. An empty data directory looks like a lost disk, and the member
+// would be replaced.
 //
-// An etcd that joins is ready once it has applied the snapshot of the leader. That may take
-// longer than the 90 s of systemd, and each new start would fetch it again.
+// The start timeout is extended. A joining etcd is only ready once it has applied the leader's snapshot.
+// That may take longer than systemd's default of 90 s, and each new start would download the snapshot
+// again.
 //
-// The promotion needs a running etcd. It continues in a separate unit, because a failed
-// ExecStartPost= would stop etcd.
+// The promotion needs a running etcd. It continues in a separate unit, because a failed ExecStartPost=
+// would stop etcd.
 func (w Wiring) wired() ([]byte, error) {
 	decide := []string{"+" + w.Binary, "apply", "--gate", "--promotes", "--unit=" + w.Unit}
 	promote := []string{"-+" + w.Binary, "promote", "--no-block", "--unit=" + w.Unit}
@@ -100,8 +102,8 @@ func (w Wiring) wired() ([]byte, error) {
 // onlyApply are the flags of apply that promote does not have.
 var onlyApply = []string{"runtime-dir", "root", "no-reload", "env-file", "standby", "promotes", "retry", "metrics-dir", "gate", "await-mounts"}
 
-// forPromote returns the flags without those that only apply has. With one of them,
-// promote would end at once, and this host would stay a learner.
+// forPromote removes the flags that only apply accepts. Given one of them, promote would exit immediately,
+// and this host would remain a learner.
 func forPromote(flags []string) []string {
 	return slices.DeleteFunc(slices.Clone(flags), func(flag string) bool {
 		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
@@ -109,7 +111,7 @@ func forPromote(flags []string) []string {
 	})
 }
 
-// refusal returns a drop-in that keeps etcd down and shows the reason in the log of its
+// refusal returns a drop-in that prevents etcd from starting, and logs the reason in the journal of its
 // unit.
 func refusal(binary, source, why string) ([]byte, error) {
 	line, err := commandLine([]string{"+" + binary, "refuse", bounded(why, maxReason)})
@@ -122,11 +124,11 @@ func refusal(binary, source, why string) ([]byte, error) {
 	})
 }
 
-// maxReason bounds the reason, in bytes. systemd ignores a drop-in with a line of more
-// than a megabyte, and would start etcd.
+// maxReason is the maximum length of the reason, in bytes. systemd ignores a drop-in with a line of more
+// than a megabyte, and would then start etcd.
 const maxReason = 4 << 10
 
-// bounded returns the start of a text of more than most bytes.
+// bounded truncates a text that is longer than most bytes, and appends an ellipsis.
 func bounded(text string, most int) string {
 	if len(text) <= most {
 		return text
@@ -137,7 +139,7 @@ func bounded(text string, most int) string {
 func serialize(source string, options []*unit.UnitOption) ([]byte, error) {
 	b, err := io.ReadAll(unit.Serialize(options))
 	if err != nil {
-		return nil, fmt.Errorf("serialize the wiring: %w", err)
+		return nil, fmt.Errorf("serialize the drop-in: %w", err)
 	}
 	source = strings.ReplaceAll(printable(source), `\`, "?") // a final backslash would continue the comment
 	return append([]byte("# Generated by elastic-etcd-generator from "+source+"\n"), b...), nil

@@ -6,9 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// Write writes a file atomically: a reader sees the old or the new content, even after
-// a crash. It does not touch a file that has the content already. It creates missing
-// directories.
+// Write writes a file atomically: a reader sees either the old or the new content, even after a crash. It
+// does not touch a file that already has this content. It creates missing directories.
 func Write(path string, content []byte, mode fs.FileMode) (changed bool, err error) {
 	return atomicfile.Write(path, content, mode)
 }

@@ -13,11 +13,11 @@ import (
 // an environment (MAX_ARG_STRLEN), without the final NUL.
 const maxVariable = 128<<10 - 1
 
-// carries returns an error if the reader of a format would not get back the same value.
+// carries returns an error if a value would not survive being written in format f and read back.
 func carries(f Format, s joiner.Setting) error {
 	why := whyNot(s.Value)
 	if why == "" && len(Variable(s.Flag))+1+len(s.Value) > maxVariable {
-		why = fmt.Sprintf("it is longer than a variable may be (%d bytes)", maxVariable)
+		why = fmt.Sprintf("it exceeds the maximum length of a variable (%d bytes)", maxVariable)
 	}
 	if why == "" && f == Flags {
 		why = whyNotWord(s.Value)
@@ -28,8 +28,8 @@ func carries(f Format, s joiner.Setting) error {
 	return fmt.Errorf("%s cannot be printed as %s: the value %s: %s", s.Flag, f, short(s.Value), why)
 }
 
-// whyNot returns why no format can carry a value. One byte of invalid UTF-8, or one
-// noncharacter, makes systemd silently drop the rest of a drop-in.
+// whyNot returns why a value cannot be written in any format, or "" if it can. A single byte of invalid
+// UTF-8, or a single noncharacter, makes systemd silently drop the rest of a drop-in.
 func whyNot(value string) string {
 	for i, r := range value {
 		switch {
@@ -45,15 +45,16 @@ func whyNot(value string) string {
 }
 
 func nonCharacter(r rune) bool {
-	return r >= 0xFDD0 && r <= 0xFDEF || r&0xFFFE == 0xFFFE
+	inNonCharacterBlock := r >= 0xFDD0 && r <= 0xFDEF
+	return inNonCharacterBlock || r&0xFFFE == 0xFFFE
 }
 
 // whyNotWord returns why a value does not survive an unquoted $(...): the shell splits
 // it at white space and expands wildcards.
 //
-// Brackets of an IPv6 address are allowed. As a wildcard they would have to match a
-// path below a directory "-initial-cluster=...:". Only bash with nullglob or failglob
-// fails there.
+// The brackets of an IPv6 address are allowed. As a wildcard, they could only match a path below a
+// directory named "-initial-cluster=...:". Only bash with nullglob or failglob set has a problem with
+// them.
 func whyNotWord(value string) string {
 	plain := strings.ReplaceAll(value, "://[", "://")
 	if i := strings.IndexAny(plain, " *?["); i >= 0 {

@@ -9,10 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Conflicts returns an error if variables in an environment would override the
-// configuration. That applies to an etcd that a shell starts with the output of Env or
-// Flags. The error names the variables, and how to unset them. A drop-in and a
-// configuration file are read in another environment.
+// Conflicts returns an error if variables in environ would override the configuration. The error names the
+// variables and says how to unset them. Only the formats Env and Flags are checked, because a shell then
+// starts etcd in this same environment. With a drop-in or a configuration file, etcd runs in a different
+// one.
 func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 	if f != Env && f != Flags {
 		return nil
@@ -30,7 +30,7 @@ func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 	slices.Sort(bad)
 	names := strings.Join(slices.Compact(bad), " ")
 	if slices.Contains(bad, "ETCD_CONFIG_FILE") {
-		return fmt.Errorf("etcd would also read %s from the environment: give -o yaml, and start etcd with the file that it prints, or unset %s", names, names)
+		return fmt.Errorf("etcd would also read %s from the environment: use -o yaml, and start etcd with the file that it prints, or unset %s", names, names)
 	}
 	return fmt.Errorf("etcd would also read %s from the environment: unset %s", names, names)
 }
@@ -48,7 +48,7 @@ func spoils(f Format, name, value string, c joiner.EtcdConfig) bool {
 	case "ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_DISCOVERY_TOKEN", "ETCD_DISCOVERY_ENDPOINTS":
 		return true // fatal or ignored, depending on the version
 	case "ETCD_CONFIG_FILE":
-		return true // etcd would read nothing else, and found a new cluster
+		return true // etcd would ignore all other settings, and bootstrap a new cluster
 	case "ETCD_DISCOVERY_FALLBACK":
 		return value != "exit" // fatal since 3.6
 	case "ETCD_PROXY":
@@ -57,9 +57,9 @@ func spoils(f Format, name, value string, c joiner.EtcdConfig) bool {
 		forced, err := strconv.ParseBool(value)
 		return forced || err != nil
 	case "ETCD_DATA_DIR":
-		return c.DataDir == "" // etcd would use another directory than elastic-etcd
+		return c.DataDir == "" // etcd and elastic-etcd would use different directories
 	case "ETCD_WAL_DIR":
-		return c.WALDir == "" // the same
+		return c.WALDir == "" // as for ETCD_DATA_DIR
 	}
 	return false
 }

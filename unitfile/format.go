@@ -1,7 +1,9 @@
-// Package unitfile renders the configuration of etcd: for a shell, a systemd drop-in, a
-// command line or a configuration file. It does no I/O. The reader of a format gets
-// back each value byte for byte. If a value does not allow that, nothing is rendered,
-// and the error names it.
+// Package unitfile renders the etcd settings that package joiner has decided on: as environment variables,
+// as a systemd drop-in, as a command line or as a configuration file. It does no I/O. Package generator
+// writes the drop-in and reloads systemd.
+//
+// Values are escaped so that the program that reads a format gets each value back byte for byte. If that
+// is impossible for a value, nothing is rendered, and the error names the value.
 package unitfile
 
 import (
@@ -45,13 +47,13 @@ type Options struct {
 	// EnvironmentFile is the path of a file with the variables, instead of Environment=
 	// lines (DropIn). It is read last, so it overrides other files of the unit.
 	EnvironmentFile string
-	// ConfigFile is the path of a configuration file that has the settings. Only its variable is
-	// set (Env, DropIn).
+	// ConfigFile is the path of an etcd configuration file that contains the settings. If it is set, the
+	// output sets only ETCD_CONFIG_FILE (Env, DropIn).
 	ConfigFile string
 }
 
-// Render returns the configuration in a format. The same input gives the same bytes.
-// The error names the first value that the format cannot carry.
+// Render returns the configuration in a format. The output is deterministic. The error names the first
+// value that the format cannot represent.
 func Render(f Format, c joiner.EtcdConfig, o Options) ([]byte, error) {
 	settings := c.Settings()
 	if o.ConfigFile != "" {

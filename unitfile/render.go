@@ -60,14 +60,14 @@ func jsonString(s string) (string, error) {
 	return strings.TrimSuffix(b.String(), "\n"), err
 }
 
-// inUnit escapes for a quoted word of a unit file. systemd expands specifiers after it
-// removes the quotes, so only %% protects a percent sign. Environment= does not expand
-// $. What no escape protects is refused before: see whyNot.
+// inUnit escapes a quoted word of a unit file. systemd expands specifiers after it removes the quotes, so
+// only %% protects a percent sign. Environment= does not expand $. Values that cannot be escaped have been
+// rejected earlier: see whyUnrepresentable.
 var inUnit = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 
 // bootstrap are the flags whose variables would override the configuration. What an
 // inherited variable does to etcd 2.3 to 3.7:
-//   - discovery, discovery-srv, discovery-token, discovery-endpoints: fatal beside a
+//   - discovery, discovery-srv, discovery-token, discovery-endpoints: fatal together with a
 //     static cluster, or ignored by an etcd of the other generation. discovery-srv-name
 //     and discovery-proxy only have an effect with them.
 //   - discovery-fallback: "proxy" is fatal since 3.6, even without discovery.
@@ -75,12 +75,12 @@ var inUnit = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 //   - initial-cluster, initial-cluster-token: no effect on a resume. But etcd 2.3 fails
 //     on a list that does not parse.
 //   - force-new-cluster: removes all other members from the data.
-//   - config-file: etcd 3 reads nothing else, and silently founds a new cluster. Without
-//     the file, etcd lacks its TLS and listener settings: that is noticed, because no
-//     client reaches it.
+//   - config-file: etcd 3 ignores all other settings, and silently bootstraps a new cluster.
+//     Without the file, etcd lacks its TLS and listener settings, but that does not go
+//     unnoticed, because no client can connect.
 //
-// data-dir and wal-dir are not in the list: etcd must go on finding a WAL where the
-// unit sets it.
+// data-dir and wal-dir are not in the list, because etcd must still find its WAL at the path that the unit
+// sets.
 var bootstrap = []string{
 	"discovery", "discovery-srv", "discovery-srv-name", "discovery-proxy", "discovery-fallback",
 	"discovery-token", "discovery-endpoints", "proxy",
@@ -124,11 +124,12 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 	return b, nil
 }
 
-// unitPath escapes a path for a unit file. There it has no quotes, and a wildcard would
+// unitPath escapes a path for EnvironmentFile=. That setting supports no quotes, and a wildcard would
 // match other files.
 func unitPath(path string) (string, error) {
 	why := whyNot(path)
-	if why == "" && (!strings.HasPrefix(path, "/") || strings.ContainsAny(path, " *?[\\")) {
+	plainAbsolute := strings.HasPrefix(path, "/") && !strings.ContainsAny(path, " *?[\\")
+	if why == "" && !plainAbsolute {
 		why = "want an absolute path without spaces, wildcards and backslashes"
 	}
 	if why != "" {

@@ -2,8 +2,8 @@ package bolt
 
 import "errors"
 
-// maxBucket bounds the pages and values of a bucket that Each reads, in bytes. The buckets
-// that are read here have some kilobytes.
+// maxBucket limits the bytes of pages and values that Each reads from a bucket. The buckets that
+// elastic-etcd reads have a few kilobytes.
 const maxBucket = 32 << 20
 
 // errFound ends a walk early.
@@ -56,7 +56,7 @@ func (w *walker) find(bucket string) (top page, found bool, err error) {
 	return page{}, false, err
 }
 
-// open returns the first page of the bucket that an entry is.
+// open returns the first page of the bucket that the entry e represents.
 func (w *walker) open(p page, e element) (page, error) {
 	root, err := p.root(e)
 	if err != nil {

@@ -19,7 +19,7 @@ func (f *File) Check(budget int64) error {
 	return f.CheckAll(budget)
 }
 
-// CheckAll works like Check, also if the file contains the freelist.
+// CheckAll is like Check, but checks the pages even if the file contains the freelist.
 func (f *File) CheckAll(budget int64) error {
 	w := f.walker(budget)
 	err := w.check(f.root, 0)
@@ -51,7 +51,12 @@ func (w *walker) ordered(id uint64, depth, nested int, min, max []byte) ([]byte,
 		if err != nil {
 			return nil, err
 		}
-		if c := bytes.Compare(last, key); last != nil && (c > 0 || c == 0 && i > 0) || max != nil && bytes.Compare(key, max) >= 0 {
+		c := bytes.Compare(last, key)
+		repeated := c == 0 && i > 0
+		notAscending := c > 0 || repeated
+		tooLow := last != nil && notAscending
+		tooHigh := max != nil && bytes.Compare(key, max) >= 0
+		if tooLow || tooHigh {
 			return nil, fmt.Errorf("the keys of page %d are out of order", id)
 		}
 		if last, err = w.below(p, i, depth, nested, key, max); err != nil {

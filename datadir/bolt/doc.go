@@ -1,8 +1,8 @@
-// Package bolt reads the file of a bbolt database that no process writes to, and checks
-// it as bbolt does when it opens one. It uses no memory map and no lock. The file may
-// be forged. So cycles, depth and sizes are bounded, no content causes a panic, and no
-// error quotes content.
+// Package bolt reads a bbolt database file, such as etcd's member/snap/db, and checks it as bbolt does
+// when it opens the file. It uses neither a memory map nor a lock, and assumes that no process is writing
+// to the file. Package datadir uses it to inspect etcd's data.
 //
-// bbolt itself trusts its pages. A broken page causes a panic, a memory fault or an
-// endless recursion.
+// bbolt itself is not used because it trusts its pages: a broken page causes a panic, a memory fault or an
+// endless recursion. This package assumes that the file may be forged. It detects cycles and limits depth
+// and sizes, no content causes a panic, and no error quotes content.
 package bolt

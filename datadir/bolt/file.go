@@ -60,8 +60,8 @@ func Open(r io.ReaderAt, size int64) (*File, error) {
 	return f, err
 }
 
-// OpenCut is Open for a file that may have lost its end. bbolt does not notice that if only free
-// pages were there. To find out, it reads up to budget bytes of pages.
+// OpenCut is like Open, but accepts a truncated file if only free pages were lost, because bbolt does not
+// notice that. To find out, it reads up to budget bytes of pages.
 func OpenCut(r io.ReaderAt, size, budget int64) (*File, error) {
 	f, err := open(r, size)
 	if err != nil || !f.cut() {
@@ -98,7 +98,8 @@ func open(r io.ReaderAt, size int64) (*File, error) {
 // Tx returns the ID of the newest transaction.
 func (f *File) Tx() uint64 { return f.tx }
 
-// Used returns the size of the part that has pages, in bytes. The rest is allocated only.
+// Used returns the size of the part of the file that contains pages, in bytes. The rest is only
+// preallocated.
 func (f *File) Used() int64 { return int64(f.limit * f.pageSize) }
 
 // findPageSize reads the page size from the first meta page. If that is invalid, it
@@ -113,7 +114,7 @@ func findPageSize(r io.ReaderAt, size int64) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if m != nil && (at == 0 || uint64(at) == m.pageSize()) && m.saneSize() {
+		if m != nil && m.fitsOffset(at) && m.saneSize() {
 			return m.pageSize(), nil
 		}
 		if at+metaSize > size {
@@ -130,6 +131,9 @@ func (m meta) root() uint64     { return order.Uint64(m[16:]) }
 func (m meta) freelist() uint64 { return order.Uint64(m[32:]) }
 func (m meta) limit() uint64    { return order.Uint64(m[40:]) }
 func (m meta) tx() uint64       { return order.Uint64(m[48:]) }
+
+// fitsOffset reports whether a meta page with this page size can be at the offset at.
+func (m meta) fitsOffset(at int64) bool { return at == 0 || uint64(at) == m.pageSize() }
 
 func (m meta) saneSize() bool {
 	n := m.pageSize()
@@ -164,7 +168,10 @@ func (f *File) readMetas() error {
 		if err != nil {
 			return err
 		}
-		if m != nil && (best == nil || m.tx() > best.tx()) {
+		if m == nil {
+			continue
+		}
+		if best == nil || m.tx() > best.tx() {
 			best = m
 		}
 	}

@@ -2,7 +2,7 @@ package bolt
 
 import "bytes"
 
-// UsedByHead returns File.Used for a database of which only the first pages are at hand.
+// UsedByHead returns File.Used for a database of which only the first pages are available.
 func UsedByHead(head []byte) (int64, error) {
 	f, err := open(bytes.NewReader(head), int64(len(head)))
 	if err != nil {

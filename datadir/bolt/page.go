@@ -6,14 +6,14 @@ import (
 	"io"
 )
 
-// page is a branch or leaf page, including its overflow pages. bbolt keeps up to four values
-// in a leaf, however large they are. So only the table of the entries is in memory, and keys
-// and values behind it are read when they are needed.
+// page is a branch or leaf page, including its overflow pages. bbolt keeps up to four values in a leaf,
+// however large they are. So only the table of entries is held in memory, and the keys and values after it
+// are read on demand.
 type page struct {
-	overlong bool // it claims overflow pages beyond the end of the file, which run leaves out
+	overlong bool // it claims overflow pages beyond the end of the file, which run does not count
 	id       uint64
 	run      uint64 // number of pages including overflow
-	size     uint64 // bytes of all these
+	size     uint64 // their total size in bytes
 	b        []byte // the first bytes
 	rest     io.ReaderAt
 }
@@ -78,7 +78,7 @@ func (p page) key(i int) ([]byte, error) {
 	return p.read(span{s.at, min(s.size, maxKey)})
 }
 
-// root returns the root page of the bucket that an entry is, or 0 if the bucket is inline.
+// root returns the root page of the bucket that the entry e represents, or 0 if the bucket is inline.
 func (p page) root(e element) (uint64, error) {
 	if e.value.size < bucketSize {
 		return 0, errShortBucket

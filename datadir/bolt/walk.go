@@ -7,10 +7,10 @@ import (
 
 // ErrTooMuch is the error for a database that is too large to check completely. It may
 // be intact.
-var ErrTooMuch = errors.New("too large to read: that is a bound of elastic-etcd, and no damage")
+var ErrTooMuch = errors.New("too large to read: this is a limit of elastic-etcd, not damage")
 
 // ErrOverlong is the error for a database whose only fault is a page that extends beyond the end of the
-// file. bbolt opens it, because that page covers no other that is in use.
+// file. bbolt opens such a database, because the page overlaps no other page that is in use.
 var ErrOverlong = errors.New("its last page in use extends beyond the end of the file")
 
 // maxDepth bounds the depth of a tree. With two entries per page, the largest disk
@@ -22,7 +22,7 @@ type walker struct {
 	left int64             // bytes of pages that may still be visited
 	seen map[uint64]uint64 // a bit for each visited page, including overflow pages, 64 to a key
 
-	overlong bool // a visited page is
+	overlong bool // one of the visited pages is overlong
 }
 
 func (f *File) walker(budget int64) *walker {
@@ -51,7 +51,8 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 
 // spend takes bytes from the budget.
 func (w *walker) spend(n uint64) error {
-	if w.left -= int64(n); w.left < 0 {
+	w.left -= int64(n)
+	if w.left < 0 {
 		return ErrTooMuch
 	}
 	return nil

@@ -7,14 +7,14 @@ import (
 	"slices"
 )
 
-// end is the position behind the last valid record.
+// end is the position after the last valid record.
 type end struct {
 	segment int
 	at      int64
 }
 
-// Tail is what to write at the end of a log: the bytes, and where they begin. What the
-// file has there is a partial record or zeros.
+// Tail holds the bytes to write at the end of a log, and their offset. At that offset, the file contains
+// zeros or a partial record.
 type Tail struct {
 	Segment string // name
 	At      int64
@@ -24,23 +24,23 @@ type Tail struct {
 // errNoEnd is the error for a log to which nothing can be added.
 var errNoEnd = errors.New("the last segment of the WAL is incomplete")
 
-// Alone returns the records after which this member is the only one of its cluster, and
-// the whole log counts. last is the last entry, from OpenAt.
+// Alone returns the records that make this member the only member of its cluster, and commit the whole
+// log. last is the last entry, as returned by OpenAt.
 //
-// They are what etcd writes for --force-new-cluster: an entry for each other member that
-// removes it. A hard state follows that commits them, and with them every entry before.
-// etcd drops the entries whose commit it does not know. So it loses acknowledged writes
-// of a member that followed. With these records it starts without that flag.
+// As for etcd's --force-new-cluster, there is one entry for each other member that removes it. A hard
+// state follows that commits these entries, and with them all earlier ones. etcd itself would drop the
+// entries that it does not know to be committed, and so could lose acknowledged writes on a former
+// follower. With these records, etcd starts without that flag.
 //
-// A learner is promoted first. promotion is the JSON of that change, nil for a voter. The
-// requests follow in the end. The log of an etcd 2.3 gets none, as it has others.
+// A learner is promoted first: promotion is the JSON of that change, or nil for a voter. The requests come
+// last. They are omitted from a log of etcd 2.3, which has a different request format.
 func (l *Log) Alone(last uint64, promotion []byte, others []uint64, requests ...[]byte) (Tail, error) {
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
 		return Tail{}, errNoEnd
 	}
 	e := encoder{sum: l.Sum, unpadded: !l.padded}
 	term, vote := l.Term, l.vote
-	if l.tail.Term > term { // the state of a new term was lost with the end of the log
+	if l.tail.Term > term { // the hard state of a new term was lost with the end of the log
 		term, vote = l.tail.Term, 0
 	}
 	if promotion != nil {

@@ -2,8 +2,8 @@ package raftlog
 
 import "slices"
 
-// These bounds limit the changes kept in memory. Past them, the oldest are forgotten, which a
-// snapshot or the database usually has.
+// These limit the changes that are kept in memory. Beyond them, the oldest changes are dropped. A snapshot
+// or the database usually contains those.
 const (
 	maxChanges = 1 << 16
 	maxChange  = 64 << 10 // bytes of one change
@@ -15,10 +15,10 @@ const (
 type changes struct {
 	list      []Change
 	kept      int    // bytes
-	forgotten uint64 // the last entry that is a change and not in the list
+	forgotten uint64 // the index of the last change that is missing from the list
 }
 
-// add takes the next entry of a log that is committed up to commit.
+// add processes the next entry of a log that is committed up to the index commit.
 func (c *changes) add(e entry, commit uint64) {
 	for n := len(c.list); n > 0 && c.list[n-1].Index >= e.index; n-- {
 		c.list, c.kept = c.list[:n-1], c.kept-c.list[n-1].size()
@@ -58,7 +58,7 @@ func (c *changes) dropRepeated(commit uint64) {
 	})
 }
 
-// forget drops the oldest changes until an eighth of the room is free.
+// forget drops the oldest changes until an eighth of the capacity is free.
 func (c *changes) forget() {
 	n := 0
 	for ; len(c.list)-n > maxChanges/8*7 || c.kept > maxKept/8*7; n++ {

@@ -23,11 +23,11 @@ const (
 	frameSize  = 8
 	sectorSize = 512
 
-	// maxRecord bounds the memory for a record. Longer records may be intact. etcd warns of
-	// requests above 10 MB.
+	// maxRecord limits the memory for a record. Longer records may be intact. etcd warns about requests
+	// above 10 MB.
 	maxRecord = 64 << 20
-	// maxRecord34 is the limit of etcd 3.4, which repairs no longer record. An intact one is
-	// no damage: etcd 3.5 starts on it.
+	// maxRecord34 is the length from which etcd 3.4 does not repair a truncated record. An intact record
+	// of that length is not damage, because etcd 3.5 starts on it.
 	maxRecord34 = 10 << 20
 	// maxAlloc is about the size at which the runtime of etcd 2.3 panics.
 	maxAlloc = 1 << 46
@@ -40,7 +40,7 @@ var (
 
 	// ErrTooMuch is the error for a log that is too large to read completely. It may be
 	// intact.
-	ErrTooMuch = errors.New("too large to read: that is a bound of elastic-etcd, and no damage")
+	ErrTooMuch = errors.New("too large to read: this is a limit of elastic-etcd, not damage")
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -100,7 +100,8 @@ func (d *decoder) record(size, padding int64) (record, error) {
 	}
 	r, err := parseRecord(data[:size])
 	if err == nil && r.kind != kindChecksum {
-		if d.sum = crc32.Update(d.sum, castagnoli, r.data); d.sum != r.sum {
+		d.sum = crc32.Update(d.sum, castagnoli, r.data)
+		if d.sum != r.sum {
 			err = errors.New("its checksum is wrong")
 		}
 	}
@@ -137,10 +138,11 @@ func (d *decoder) frame() (size, padding int64, err error) {
 // bounded checks a length by the rules of the etcd version. Zero marks the end of the
 // written part, because segments are preallocated.
 func (d *decoder) bounded(word uint64, size, padding int64) error {
+	invalidFor23 := int64(word) < 0 || size > maxAlloc
 	switch {
 	case word == 0:
 		return errEnd
-	case d.etcd == Etcd23 && (int64(word) < 0 || size > maxAlloc):
+	case d.etcd == Etcd23 && invalidFor23:
 		return errLength
 	case size > d.size-d.at-padding:
 		return errTorn

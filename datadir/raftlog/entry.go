@@ -62,7 +62,7 @@ type Change struct {
 	ClientURLs []string
 }
 
-// maxPathSeen is the number of bytes of a request within which its path lies.
+// maxPathSeen is how many bytes at the start of a request are searched for its path.
 const maxPathSeen = 512
 
 func parseChange(e entry) (Change, bool) {

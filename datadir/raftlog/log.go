@@ -11,7 +11,7 @@ import (
 // Etcd selects the rules by which a log is read. Versions differ in what they repair.
 type Etcd int
 
-// These versions have different rules. Later versions follow those of the last.
+// These versions have different rules. Later versions follow the rules of Etcd35.
 const (
 	Etcd23 Etcd = iota
 	Etcd34
@@ -35,7 +35,7 @@ func ParseName(name string) (number, first uint64, ok bool) {
 	return number, first, err == nil
 }
 
-// Mark is the position of a snapshot in a log.
+// Mark is a position in a log, such as that of a snapshot: a raft index and its term.
 type Mark struct{ Index, Term uint64 }
 
 // Log is the content of a WAL.
@@ -79,7 +79,7 @@ type stop struct {
 	err     error
 }
 
-// maxRuns bounds the runs. Each segment begins one, and so does a new leader that
+// maxRuns is the maximum number of runs. A run begins with each segment, and whenever a new leader
 // replaces entries.
 const maxRuns = 1 << 18
 
@@ -93,7 +93,8 @@ func Read(segments []Segment, etcd Etcd, budget int64) (*Log, error) {
 	}
 	for i := range l.segments {
 		n, err := l.readSegment(d, i, budget)
-		if budget -= n; err != nil || l.stop != nil {
+		budget -= n
+		if err != nil || l.stop != nil {
 			return l, err
 		}
 	}
@@ -164,7 +165,8 @@ func (l *Log) entry(s *segment, index uint64) error {
 		s.runs[n-1].to = index
 		return nil
 	}
-	if l.runs++; l.runs > maxRuns {
+	l.runs++
+	if l.runs > maxRuns {
 		return ErrTooMuch
 	}
 	s.runs = append(s.runs, run{index, index})
@@ -204,7 +206,7 @@ func (l *Log) metadata(s *segment, b []byte) error {
 	})
 }
 
-// maxMarks bounds the snapshots that are remembered. etcd loads one of the newest.
+// maxMarks is the maximum number of snapshot records that are kept. etcd loads one of the newest.
 const maxMarks = 1 << 16
 
 func (l *Log) snapshot(b []byte) error {
@@ -232,7 +234,7 @@ func (l *Log) Valid() []Mark {
 // Unread reports whether reading stopped because the log is too large.
 func (l *Log) Unread() bool { return l.stop != nil && errors.Is(l.stop.err, ErrTooMuch) }
 
-// Whole reports whether everything was read that etcd reads.
+// Whole reports whether the log was read as far as etcd would read it.
 func (l *Log) Whole() bool { return l.stop == nil || errors.Is(l.stop.err, errTorn) }
 
 // Unused reports whether the log has no entry, no snapshot and no state, such as a vote.
@@ -241,8 +243,8 @@ func (l *Log) Unused() bool {
 	return l.Whole() && len(l.segments) == 1 && l.tail == Mark{} && !l.hasState && !taken
 }
 
-// Led reports whether the log shows that its cluster has had a leader: it has an entry after those
-// of term 1, which each founder writes by itself, or a snapshot.
+// Led reports whether the log shows that its cluster has had a leader: it contains a snapshot, or an entry
+// after those of term 1, which each initial member writes by itself.
 func (l *Log) Led() bool {
 	return l.tail.Term > 1 || slices.ContainsFunc(l.marks, func(m Mark) bool { return m != Mark{} })
 }

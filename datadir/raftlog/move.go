@@ -12,14 +12,16 @@ import (
 // emptyStore is the v2 store of an etcd that has applied nothing.
 const emptyStore = `{"Root":{"Path":"/","Children":{"0":{"Path":"/0","Children":{}},"1":{"Path":"/1","Children":{}}}},"CurrentVersion":2}`
 
-// NoSnapshot returns what MoveSnapshot takes for a member before the first entry of its log.
+// NoSnapshot returns an empty snapshot file. It is the input of MoveSnapshot for a member that has no
+// snapshot yet.
 func NoSnapshot() *io.SectionReader {
 	file := slices.Concat(number(1, 0), text(2, text(1, []byte(emptyStore))))
 	return io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
 }
 
-// MoveSnapshot writes a snapshot file with another mark, and returns its raftpb.ConfState. The
-// store may be large, so it is read twice instead of kept: the checksum comes before it.
+// MoveSnapshot copies a snapshot file to w with a different index and term, and returns its
+// raftpb.ConfState. The checksum precedes the store, which may be large, so the store is read twice rather
+// than held in memory.
 func MoveSnapshot(w io.Writer, file *io.SectionReader, to Mark) (members []byte, err error) {
 	at, size, err := findStore(file)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// OpenAt returns the last entry of an etcd that loads the snapshot at m and continues
-// with the log from there. The zero mark means no snapshot. It returns an error if etcd
-// would crash. Parts that were too large to read count as intact.
+// OpenAt returns the index of the last entry that etcd has after it loads the snapshot at m and replays
+// the log from there. The zero Mark means no snapshot. It returns an error if etcd would crash. Parts that
+// were too large to read are assumed to be intact.
 func (l *Log) OpenAt(m Mark) (last uint64, err error) {
 	from, err := l.find(m.Index)
 	if err == nil {
@@ -28,7 +28,8 @@ func (l *Log) OpenAt(m Mark) (last uint64, err error) {
 	if last, err = l.lastFrom(from, m.Index); err != nil {
 		return 0, err
 	}
-	if l.hasState && (l.Commit < m.Index || l.Commit > last) {
+	commitOutOfRange := l.Commit < m.Index || l.Commit > last
+	if l.hasState && commitOutOfRange {
 		return 0, fmt.Errorf("entry %d is committed, but the WAL ends with entry %d", l.Commit, last)
 	}
 	return last, nil
@@ -77,16 +78,20 @@ func (l *Log) stopped(from int) error {
 		}
 	}
 	s := l.stop
+	skipsEarlierDamage := s != nil && l.skipsBeforeSnapshot(s.err)
 	switch {
 	case s == nil, errors.Is(s.err, ErrTooMuch):
 		return nil
-	case s.segment < from && (l.etcd == Etcd23 || errors.Is(s.err, errTorn)):
+	case s.segment < from && skipsEarlierDamage:
 		return nil // etcd does not read that far
 	case errors.Is(s.err, errTorn) && s.segment == len(l.segments)-1:
 		return nil // etcd truncates the log there
 	}
 	return fmt.Errorf("%q: the record at byte %d: %w", l.segments[s.segment].Name, s.at, s.err)
 }
+
+// skipsBeforeSnapshot reports whether etcd tolerates this error in a segment before its snapshot.
+func (l *Log) skipsBeforeSnapshot(err error) bool { return l.etcd == Etcd23 || errors.Is(err, errTorn) }
 
 func (l *Log) sameMetadata(from int) error {
 	var metadata []byte

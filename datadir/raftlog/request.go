@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// The requests are those that etcd 3 puts into its log for its clients: an
-// InternalRaftRequest (raft_internal.proto).
+// These functions encode the InternalRaftRequest (raft_internal.proto) that etcd 3 writes to its log for a
+// client request.
 
 // CreateKey returns the request that writes a key if the cluster does not have it.
 func CreateKey(key, value string) []byte {
@@ -20,8 +20,8 @@ func RaiseCorrupt(member uint64) []byte {
 	return request(10, slices.Concat(number(1, 1), number(2, member), number(3, 2)))
 }
 
-// request returns a request of the user root, whom each cluster with auth has. The
-// revision of auth is the latest one.
+// request encodes a request by the user root, who exists in every cluster that has authentication enabled.
+// Its auth revision is the highest possible, so that etcd never rejects it as outdated.
 func request(kind uint64, body []byte) []byte {
 	header := slices.Concat(number(1, 1), text(2, []byte("root")), number(3, math.MaxUint64))
 	return slices.Concat(text(kind, body), text(100, header))

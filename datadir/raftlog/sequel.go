@@ -8,30 +8,31 @@ import (
 	"slices"
 )
 
-// Sequel writes the next segment of a log, in which the log goes on at a higher index and
-// term. It begins with a snapshot, which is the one that etcd has loaded so far under a new
-// mark. So etcd reads no earlier entry, and what it still needs of them is carried over.
+// Sequel writes a continuation segment: the next WAL segment, in which the log continues at a higher index
+// and term. The segment begins with a record of the snapshot that etcd currently loads, under a new index
+// and term. etcd therefore reads no earlier entry, and Carry copies those that it still needs.
 type Sequel struct {
 	// Name is the name of the segment. Previous is where the segment before it has to end.
 	Name     string
 	Previous Tail
 	// Last is the index of the last entry so far.
 	Last uint64
-	// Keep is a member whose removal Carry leaves out, or zero.
+	// Keep is a member whose removal Carry omits, or zero.
 	Keep uint64
 
 	log      *Log
 	from, to Mark
 	w        io.Writer
 	e        encoder
-	err      error // the first one of w
+	err      error // the first error from w
 }
 
-// Padded reports whether an etcd 3 has written to the log. Only then it can have a Sequel.
+// Padded reports whether etcd 3 has written to the log, which shows in the padding of its records. Only
+// such a log can have a Sequel.
 func (l *Log) Padded() bool { return l.padded }
 
-// Sequel begins the next segment. from is the snapshot that etcd loads so far, zero for none,
-// to its new mark, and members the raftpb.ConfState in it.
+// Sequel begins the next segment. from is the snapshot that etcd currently loads, or zero for none. to is
+// the new position of that snapshot, and members is the raftpb.ConfState in it.
 func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error) {
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
 		return nil, errNoEnd
@@ -48,9 +49,9 @@ func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error
 	return s, nil
 }
 
-// Carry adds the entries after the old snapshot up to last, committed or not. revise returns
-// what to add for the request with this index, or nil for nothing. Carry returns the new index of
-// the last entry up to applied.
+// Carry copies the entries after the old snapshot, up to the index last, whether or not they are
+// committed. revise returns the request to write in place of the one at an index, or nil to omit it. Carry
+// returns the new index of the last entry up to applied.
 func (s *Sequel) Carry(applied, last uint64, revise func(index uint64, request []byte) []byte) (uint64, error) {
 	now := s.Last
 	err := s.log.each(s.from, func(e entry) error {
@@ -82,7 +83,7 @@ func (s *Sequel) removesKept(e entry) bool {
 // Request adds a request.
 func (s *Sequel) Request(request []byte) { s.add(entryNormal, request) }
 
-// Change adds a change of the members.
+// Change adds a membership change.
 func (s *Sequel) Change(c Change) { s.add(entryConfChange, confChangeOf(c.Kind, c.Member, c.JSON)) }
 
 func (s *Sequel) add(kind uint64, data []byte) {
@@ -124,7 +125,8 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 			if run < 0 || e.index != previous+1 {
 				run++
 			}
-			if previous = e.index; run >= len(ends) || e.index != next || e.index >= ends[run] {
+			previous = e.index
+			if run >= len(ends) || e.index != next || e.index >= ends[run] {
 				return nil
 			}
 			next++
@@ -147,7 +149,8 @@ func (l *Log) replacedAt(from int, snapshot uint64) [][]uint64 {
 	for i, s := range slices.Backward(l.segments[from:]) {
 		all[i] = make([]uint64, len(s.runs))
 		for j, r := range slices.Backward(s.runs) {
-			if all[i][j] = least; r.to > snapshot {
+			all[i][j] = least
+			if r.to > snapshot {
 				least = min(least, r.from)
 			}
 		}

@@ -8,9 +8,8 @@ import (
 	"io"
 )
 
-// Snapshot is a snapshot file: the v2 store at a mark. In etcd 2.3 it contains all keys
-// and the last thousand changes. etcd 3 keeps its keys in the database, and only the
-// members here.
+// Snapshot is a snapshot file: the v2 store at one position of the log. In etcd 2.3 it contains all keys
+// and the last thousand changes. etcd 3 keeps its keys in the database, and only the members here.
 type Snapshot struct {
 	Mark
 	Store Store // the part that could be read
@@ -153,7 +152,8 @@ func (c *counter) uvarint() (n uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if n |= uint64(b&0x7f) << shift; b < 0x80 {
+		n |= uint64(b&0x7f) << shift
+		if b < 0x80 {
 			return n, nil
 		}
 	}

@@ -12,7 +12,7 @@ type Store struct {
 	Version string // of the cluster, "" if it has none yet
 	Members []StoredMember
 	Removed []uint64
-	V2      V2 // as far as it is within maxStore
+	V2      V2 // only what lies within the first maxStore bytes
 }
 
 // StoredMember is a member in a v2 store. Both attributes are JSON.
@@ -39,7 +39,7 @@ func readStore(r io.Reader) (Store, error) {
 	if children(d, func(name string) error { return s.read(d, name) }) != nil {
 		return Store{}, errStore
 	}
-	_ = rest(d, func(name string) error { return s.V2.read(d, name) }) // what was read counts
+	_ = rest(d, func(name string) error { return s.V2.read(d, name) }) // after an error, keep what was read
 	return s, nil
 }
 
@@ -73,7 +73,7 @@ func object(d *json.Decoder, read func(key string) error) error {
 	return rest(d, read)
 }
 
-// rest is object for an object that has begun.
+// rest is like object, for an object whose opening brace has already been read.
 func rest(d *json.Decoder, read func(key string) error) error {
 	for d.More() {
 		token, err := d.Token()

@@ -14,8 +14,8 @@ var idleFields = []uint64{
 	1300, 1301, 1302, // the cluster's version, a member's attributes, the state of a downgrade
 }
 
-// stores reports whether an entry is anything but what an idle cluster of one logs. A request that
-// is not known counts as one that stores.
+// stores reports whether an entry is anything other than what an idle single-member cluster logs. An
+// unknown request is assumed to store data.
 func stores(e entry) bool {
 	if e.kind != entryNormal {
 		return e.index != 1

@@ -6,26 +6,27 @@ import (
 	"strings"
 )
 
-// Up to etcd 3.5, clients of the API v2 keep their keys below /1 of the v2 store, and their users
-// and roles below /2. None of it is in the database.
+// Up to etcd 3.5, clients of the v2 API keep their keys below /1 of the v2 store, and their users and
+// roles below /2. None of this is in the database.
 const (
 	keysDir = "1"
 	authDir = "2"
 )
 
-// maxTopKeys bounds the keys that are named. One is enough for any verdict.
+// maxTopKeys is the maximum number of top-level keys that are listed. One key is enough for any verdict.
 const maxTopKeys = 64
 
-// V2 is what clients of the API v2 keep in a store.
+// V2 is what clients of the v2 API keep in a store.
 type V2 struct {
-	// Keys are the keys and directories at the top, sorted. An empty directory counts. A hidden
-	// one, whose name begins with an underscore, does not: etcd does not list it.
+	// Keys are the top-level keys and directories, sorted. Empty directories are included. Hidden keys,
+	// whose names begin with an underscore, are not, because etcd does not list them.
 	Keys []string
-	// Auth reports users or roles.
+	// Auth is true if the store has users or roles.
 	Auth bool
 }
 
-// Empty reports whether etcd 3.6 takes the store (membership.IsMetaStoreOnly).
+// Empty reports whether the store has no client data, so that etcd 3.6 accepts it
+// (membership.IsMetaStoreOnly).
 func (v V2) Empty() bool { return len(v.Keys) == 0 && !v.Auth }
 
 func (v *V2) addKey(name string) {
@@ -48,14 +49,13 @@ func (v *V2) read(d *json.Decoder, name string) error {
 	return skip(d)
 }
 
-// v2Request is an entry in the format of the API v2.
+// v2Request is a log entry in the format of the v2 API.
 type v2Request struct {
 	index        uint64
 	method, path string
 }
 
-// v2Methods are those of an etcdserverpb.Request. QGET is a read through the log, and SYNC lets
-// keys expire.
+// v2Methods are the methods of an etcdserverpb.Request. QGET is a quorum read, and SYNC expires keys.
 var v2Methods = []string{"PUT", "POST", "DELETE", "QGET", "SYNC"}
 
 // parseV2Request parses an etcdserverpb.Request, alone or in field 2 of an InternalRaftRequest.
@@ -75,24 +75,27 @@ func parseV2Request(e entry) (r v2Request, is bool) {
 	return r, slices.Contains(v2Methods, r.method)
 }
 
-// byMember reports whether a member has written the request, not a client. etcd 3.6 takes those.
+// byMember reports whether a member wrote the request, rather than a client. etcd 3.6 accepts such
+// requests.
 func (r v2Request) byMember() bool { return r.method == "PUT" && strings.HasPrefix(r.path, "/0/") }
 
-// HasV2FormatAfter reports whether any request of the API v2 follows a snapshot, even one of a member.
+// HasV2FormatAfter reports whether any v2 API request follows the snapshot at m, even one that a member
+// wrote.
 func (l *Log) HasV2FormatAfter(m Mark) bool {
 	return len(l.v2) > 0 && l.v2[len(l.v2)-1].index > m.Index
 }
 
-// HasV2WritesAfter reports whether a client's request of the API v2 follows a snapshot, other than a quorum read.
+// HasV2WritesAfter reports whether a client's v2 API request, other than a quorum read, follows the
+// snapshot at m.
 func (l *Log) HasV2WritesAfter(m Mark) bool {
 	return slices.ContainsFunc(l.v2, func(r v2Request) bool { return r.index > m.Index && !r.byMember() && r.method != "QGET" })
 }
 
-// maxV2Requests bounds the requests that are remembered.
+// maxV2Requests is the maximum number of requests that are kept in memory.
 const maxV2Requests = 1 << 12
 
-// v2Requests are the requests of a log, oldest first. Of those that have the same effect at the
-// top of the store, only the newest is sure to be kept.
+// v2Requests are the v2 API requests of a log, oldest first. Of several requests that affect the same
+// top-level key, all but the newest may be dropped.
 type v2Requests []v2Request
 
 func (l *v2Requests) add(e entry) {
@@ -109,7 +112,7 @@ func (l *v2Requests) add(e entry) {
 	*l = append(*l, r)
 }
 
-// thin keeps the newest request for each key at the top, and frees at least half of the room.
+// thin keeps only the newest request for each top-level key, and frees at least half of the capacity.
 func (l *v2Requests) thin() {
 	newest := map[string]uint64{}
 	for _, r := range *l {
@@ -123,14 +126,18 @@ func (l *v2Requests) thin() {
 // "1/service", or "".
 func (r v2Request) top() string {
 	parts := strings.SplitN(strings.Trim(r.path, "/"), "/", 3)
-	if len(parts) >= 2 && (r.method == "PUT" || r.method == "POST") || len(parts) == 2 && r.method == "DELETE" {
+	writes := r.method == "PUT" || r.method == "POST"
+	createsTop := len(parts) >= 2 && writes
+	deletesTop := len(parts) == 2 && r.method == "DELETE"
+	if createsTop || deletesTop {
 		return parts[0] + "/" + parts[1]
 	}
 	return ""
 }
 
-// V2After returns what a store has after the requests that follow its snapshot, and whether there
-// are any. It takes each request as successful, and knows of no expiry and no deleted user.
+// V2After returns the content of a store after the requests that follow its snapshot at m, and whether
+// there are any such client requests. It assumes that each request succeeded, and ignores the expiry of
+// keys and the deletion of users.
 func (l *Log) V2After(m Mark, saved V2) (now V2, requests bool) {
 	now = V2{slices.Clone(saved.Keys), saved.Auth}
 	for _, r := range l.v2 {

@@ -1,6 +1,6 @@
-// Command elastic-etcd-generator is the systemd generator of the packages. It does what
-// "elastic-etcd generator" does. systemd runs it at each boot and each reload, and it
-// starts in a third of the time, because it has no code for the network.
+// Command elastic-etcd-generator is the systemd generator that the distribution packages install. It does
+// the same as "elastic-etcd generator". It is a separate binary because systemd runs it at each boot and
+// each reload, and without the networking code it starts in a third of the time.
 package main
 
 import (

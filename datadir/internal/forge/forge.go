@@ -1,4 +1,5 @@
-// Package forge creates valid and damaged files of etcd's raft log for tests.
+// Package forge builds valid and damaged WAL segments and snapshot files for the tests of datadir and its
+// subpackages. It also loads the sample data that real etcd servers wrote.
 package forge
 
 import (

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// Real returns the data of real etcd servers: by version, the content of each file by
-// its name in the data dir. dir is the path of datadir/testdata.
+// Real returns the sample data of real etcd servers. The result maps each version to the contents of its
+// files, by their path in the data directory. dir is the path of datadir/testdata.
 func Real(t testing.TB, dir string) map[string]map[string]string {
 	t.Helper()
 	archives, err := filepath.Glob(filepath.Join(dir, "*.tar.gz"))
