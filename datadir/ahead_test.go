@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// TestSurvivorAhead: a survivor counts with the entries in its database. Those that its WAL has
-// instead are of a former leader, and so are their changes of the members.
+// TestSurvivorAhead: the entries in a survivor's database take precedence. The conflicting entries in its
+// WAL, including their membership changes, come from a former leader.
 func TestSurvivorAhead(t *testing.T) {
 	wal := string(forge.NewWAL(1, 2).Snapshot(0, 0).Entries(1, 9).Commit(9).Change(10, 1, 10, "").Entries(11, 12).Bytes)
 	for name, c := range map[string]struct {
@@ -34,7 +34,7 @@ func TestSurvivorAhead(t *testing.T) {
 	}
 }
 
-// inTerm returns a database whose last entry is of another term.
+// inTerm returns a database whose last entry has a different term.
 func inTerm(t *testing.T, term uint64, content string) string {
 	t.Helper()
 	path := filepath.Join(tree(t, map[string]string{"db": content}), "db")

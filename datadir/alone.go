@@ -27,15 +27,15 @@ func MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
 
 // MakeAlone is like the function MakeAlone, but does not reread data that Read has found to be intact.
 func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error {
-	p, err := openPlace(dataDir, walDir)
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return err
 	}
 	defer p.close()
-	return locking(filepath.Join(dataDir, "member"), "make the member the only one", func(root *os.Root) error {
+	return withLock(filepath.Join(dataDir, "member"), "make the member the only one", func(root *os.Root) error {
 		record, err := loadRecovery(root)
 		if err != nil || record == nil || record.Plan != mark.Plan {
-			return cmp.Or(err, errGivenUp)
+			return cmp.Or(err, errCancelled)
 		}
 		if err := r.makeAlone(p, mark); err != nil {
 			return err
@@ -48,15 +48,15 @@ func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error 
 	})
 }
 
-func (r *Reader) makeAlone(p *place, mark joiner.Recovered) error {
-	s, err := r.newSequel(p, joiner.RecoveredKey, mark)
+func (r *Reader) makeAlone(p *memberDirs, mark joiner.Recovered) error {
+	s, err := r.newContinuation(p, joiner.RecoveredKey, mark)
 	switch {
 	case err != nil || s.isAlone(s.self):
 		return err
 	case s.log.Padded():
 		return s.recover()
 	}
-	_, others, err := s.alone(s.self, false)
+	_, others, err := s.changesToBeAlone(s.self, false)
 	if err != nil {
 		return err
 	}
@@ -70,19 +70,19 @@ func (r *Reader) makeAlone(p *place, mark joiner.Recovered) error {
 // isAlone reports whether, according to the log, self is the only member and no membership change is
 // uncommitted.
 func (i *inspection) isAlone(self joiner.ID) bool {
-	r, pending, ok := i.settled()
+	r, pending, ok := i.committedMembership()
 	return ok && len(pending)+len(r.others(self)) == 0
 }
 
 var errOwnRemoval = errors.New("its log contains the removal of this member")
 
-// alone returns the changes that must follow the whole log to leave self as the only voter: its promotion
-// if it is a learner, and the members to remove. reinstates is true if the removal of self is being
-// undone.
-func (i *inspection) alone(self joiner.ID, reinstates bool) (promotion []byte, others []uint64, err error) {
-	r, pending, ok := i.settled()
+// changesToBeAlone returns the changes that must follow the whole log to leave self as the only voter: its
+// promotion if it is a learner, and the members to remove. reinstates is true if the removal of self is
+// being undone.
+func (i *inspection) changesToBeAlone(self joiner.ID, reinstates bool) (promotion []byte, others []uint64, err error) {
+	r, pending, ok := i.committedMembership()
 	if !ok {
-		return nil, nil, errChanges
+		return nil, nil, errTooManyChanges
 	}
 	for _, c := range pending { // the recovery commits the whole log, including these
 		r.apply(c)
@@ -95,7 +95,7 @@ func (i *inspection) alone(self joiner.ID, reinstates bool) (promotion []byte, o
 		m = member{Member: joiner.Member{ID: self, Learner: true}}
 	}
 	if m.Learner {
-		promotion = contextOf(m.Member, true)
+		promotion = confChangeContext(m.Member, true)
 	}
 	for _, id := range r.others(self) {
 		others = append(others, uint64(id))
@@ -103,9 +103,9 @@ func (i *inspection) alone(self joiner.ID, reinstates bool) (promotion []byte, o
 	return promotion, others, nil
 }
 
-// contextOf returns the JSON by which etcd adds a member, or promotes it
+// confChangeContext returns the JSON by which etcd adds a member, or promotes it
 // (membership.ConfigChangeContext).
-func contextOf(m joiner.Member, promote bool) []byte {
+func confChangeContext(m joiner.Member, promote bool) []byte {
 	b, _ := json.Marshal(struct { // cannot fail
 		ID       uint64   `json:"id"`
 		PeerURLs []string `json:"peerURLs"`
@@ -119,7 +119,7 @@ func contextOf(m joiner.Member, promote bool) []byte {
 // append writes the end of the WAL, provided that the data is unchanged, and then calls then. Throughout,
 // it locks the segment in the same way as etcd, so an etcd that starts in the meantime fails without
 // touching the log.
-func (p *place) append(t raftlog.Tail, unchanged func() bool, then func() error) error {
+func (p *memberDirs) append(t raftlog.Tail, unchanged func() bool, then func() error) error {
 	f, err := p.wal.OpenFile(filepath.Base(t.Segment), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err

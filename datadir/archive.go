@@ -22,40 +22,39 @@ const maxArchives = 3
 // Archive renames the data of a removed member, or data that an operator has abandoned, so that the host
 // can start as a new member. It deletes nothing.
 //
-// member/ becomes member.removed-<UTC time>, member.left-<UTC time> if its member left at a
-// power-off, or member.unused-<UTC time> if it never took part in a cluster.
-// A separate WAL dir is renamed in the same way. Each archive stays
-// in the same parent directory, since a data dir may be a mount point. Archive moves both or
-// neither, and returns the archives that exist then. It refuses to make more than
+// member/ becomes member.removed-<UTC time>, member.left-<UTC time> if its member left at a power-off, or
+// member.unused-<UTC time> if it never took part in a cluster. A separate WAL directory is renamed in the
+// same way. Each archive stays in the same parent directory, since a data directory may be a mount point.
+// Archive moves both or neither, and returns the archives that exist then. It refuses to make more than
 // maxArchives. After a crash, another call completes the work.
 //
-// A WAL dir that is a mount point cannot be renamed, so Archive refuses it. etcd 3
-// cannot use one either: it deletes and renames the WAL dir when it creates a WAL. It
-// would also delete an archive inside that directory.
+// A WAL directory that is a mount point cannot be renamed, so Archive refuses it. etcd 3 cannot use one
+// either: it deletes and renames the WAL directory when it creates a WAL. It would also delete an archive
+// inside that directory.
 func Archive(dataDir, walDir string, now time.Time) ([]string, error) {
-	return archiveIf(mayArchive, dataDir, walDir, now)
+	return archiveIf(checkCanArchive, dataDir, walDir, now)
 }
 
 // ArchiveToRestore is like Archive, but does not require free space. A rename needs none, and the space
 // that a restore needs depends on the snapshot, not on the old data: see Room.
 func ArchiveToRestore(dataDir, walDir string, now time.Time) ([]string, error) {
-	return archiveIf(mayRename, dataDir, walDir, now)
+	return archiveIf(checkCanRename, dataDir, walDir, now)
 }
 
 // NoArchiveToRestore returns the reason why ArchiveToRestore would refuse the data d, or "".
 func NoArchiveToRestore(dataDir, walDir string, d joiner.Disk) string {
-	dirs, err := archived(dataDir, walDir)
+	dirs, err := dirsToArchive(dataDir, walDir)
 	if d.NoArchive == "" {
 		return ""
 	}
-	if err == nil && mayRename(dirs, suffixOf(d)) == nil {
+	if err == nil && checkCanRename(dirs, suffixOf(d)) == nil {
 		return ""
 	}
 	return d.NoArchive
 }
 
 func archiveIf(may func(dirs []string, suffix string) error, dataDir, walDir string, now time.Time) ([]string, error) {
-	d, dirs, err := idle(dataDir, walDir)
+	d, dirs, err := readIfStopped(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +62,7 @@ func archiveIf(may func(dirs []string, suffix string) error, dataDir, walDir str
 	if err := may(dirs, suffix); err != nil {
 		return nil, err
 	}
-	moves, err := aside(dirs, suffix+now.UTC().Format(stampFormat))
+	moves, err := planRenames(dirs, suffix+now.UTC().Format(stampFormat))
 	if err != nil {
 		return nil, err
 	}
@@ -73,15 +72,15 @@ func archiveIf(may func(dirs []string, suffix string) error, dataDir, walDir str
 	return moveAll(moves)
 }
 
-// idle reads the data and lists its directories. It fails if an etcd is running on them.
-func idle(dataDir, walDir string) (d joiner.Disk, dirs []string, err error) {
+// readIfStopped reads the data and lists its directories. It fails if an etcd is running on them.
+func readIfStopped(dataDir, walDir string) (d joiner.Disk, dirs []string, err error) {
 	if d, err = Read(dataDir, walDir); err != nil {
 		return d, nil, wrap("archive", err)
 	}
 	if d.Running {
 		return d, nil, fmt.Errorf("archive %q: %w", dataDir, ErrRunning)
 	}
-	dirs, err = archived(dataDir, walDir)
+	dirs, err = dirsToArchive(dataDir, walDir)
 	return d, dirs, err
 }
 
@@ -106,11 +105,11 @@ func suffixOf(d joiner.Disk) string {
 	return removedSuffix
 }
 
-// archived lists the existing directories that must be archived, member/ first. In that order, a crash
-// between the two renames leaves a WAL without member/, which the next run recognizes as data and
+// dirsToArchive lists the existing directories that must be archived, member/ first. In that order, a
+// crash between the two renames leaves a WAL without member/, which the next run recognizes as data and
 // archives. The opposite order would leave data that looks damaged.
-func archived(dataDir, walDir string) ([]string, error) {
-	dirs, err := placesOf(dataDir, walDir)
+func dirsToArchive(dataDir, walDir string) ([]string, error) {
+	dirs, err := memberPaths(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
@@ -126,15 +125,14 @@ func archived(dataDir, walDir string) ([]string, error) {
 	return there, nil
 }
 
-// placesOf returns the directories that hold a member's data: member/, and a separate
-// WAL dir.
-func placesOf(dataDir, walDir string) ([]string, error) {
+// memberPaths returns the directories that hold a member's data: member/, and a separate WAL directory.
+func memberPaths(dataDir, walDir string) ([]string, error) {
 	member := filepath.Join(dataDir, "member")
 	if walDir == "" || inside(member, walDir) || inside(member, filepath.Dir(filepath.Clean(walDir))) { // a symlink inside member/ moves with it
 		return []string{member}, nil
 	}
 	if inside(walDir, dataDir) {
-		return nil, fmt.Errorf("archive %q: it contains the data dir %q", walDir, dataDir)
+		return nil, fmt.Errorf("archive %q: it contains the data directory %q", walDir, dataDir)
 	}
 	return []string{member, filepath.Clean(walDir)}, nil
 }
@@ -170,7 +168,7 @@ func resolve(path string) string {
 	return path
 }
 
-func roomFor(dir, suffix string) error {
+func checkArchiveLimit(dir, suffix string) error {
 	old, err := archives(dir, suffix)
 	if err != nil || len(old) < maxArchives || suffix == leftSuffix {
 		return wrap("archive", err)
@@ -194,28 +192,28 @@ const maxListed = 16
 // archivesOf returns the archives of a data directory and its WAL directory, which it recognizes by the
 // names that Archive gives them. It skips archives of unused data, and directories that cannot be listed.
 func archivesOf(dataDir, walDir string) []string {
-	dirs, _ := placesOf(dataDir, walDir)
+	dirs, _ := memberPaths(dataDir, walDir)
 	var paths []string
 	for _, dir := range dirs {
-		paths = append(paths, stamped(dir, time.Time{})...)
+		paths = append(paths, archivesSince(dir, time.Time{})...)
 	}
 	slices.Sort(paths)
 	return paths[:min(len(paths), maxListed)]
 }
 
-// stamped returns the archives of a directory that were made since the given time, newest last. Of the
-// archives from power-offs, which may be numerous, it returns only the newest.
-func stamped(dir string, since time.Time) []string {
-	left := stampedAs(dir, leftSuffix, since)
-	paths := append(stampedAs(dir, removedSuffix, since), left[max(0, len(left)-1):]...)
+// archivesSince returns the archives of a directory that were made since the given time, newest last. Of
+// the archives from power-offs, which may be numerous, it returns only the newest.
+func archivesSince(dir string, since time.Time) []string {
+	left := archivesWithSuffix(dir, leftSuffix, since)
+	paths := append(archivesWithSuffix(dir, removedSuffix, since), left[max(0, len(left)-1):]...)
 	stamp := func(path string) string { return path[len(path)-len(stampFormat):] }
 	slices.SortStableFunc(paths, func(a, b string) int { return strings.Compare(stamp(a), stamp(b)) })
 	return paths
 }
 
-// stampedAs returns the archives of a directory that have the given suffix and were made since the given
-// time, newest last.
-func stampedAs(dir, suffix string, since time.Time) (paths []string) {
+// archivesWithSuffix returns the archives of a directory that have the given suffix and were made since
+// the given time, newest last.
+func archivesWithSuffix(dir, suffix string, since time.Time) (paths []string) {
 	list, _ := archives(dir, suffix)
 	for _, name := range list {
 		stamp := strings.TrimPrefix(name, filepath.Base(dir)+suffix)
@@ -230,10 +228,10 @@ func stampedAs(dir, suffix string, since time.Time) (paths []string) {
 // member, and the recovery marker if the data came from a restore. It returns a zero Disk if there is no
 // such archive.
 func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
-	dirs, _ := placesOf(dataDir, walDir)
-	var newest []string // member/, and a separate WAL dir
+	dirs, _ := memberPaths(dataDir, walDir)
+	var newest []string // member/, and a separate WAL directory
 	for _, dir := range dirs {
-		paths := stamped(dir, since)
+		paths := archivesSince(dir, since)
 		if len(paths) == 0 {
 			return d
 		}
@@ -242,7 +240,7 @@ func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 	if len(newest) == 0 {
 		return d
 	}
-	p := &place{walDir: newest[len(newest)-1]}
+	p := &memberDirs{walDir: newest[len(newest)-1]}
 	if len(newest) == 1 {
 		below, err := filepath.Rel(dirs[0], walDirOf(dataDir, walDir))
 		if err != nil {
@@ -259,20 +257,20 @@ func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 	return d
 }
 
-// mayArchive returns an error if these directories cannot be archived now.
-func mayArchive(dirs []string, suffix string) error {
-	if err := mayRename(dirs, suffix); err != nil {
+// checkCanArchive returns an error if these directories cannot be archived now.
+func checkCanArchive(dirs []string, suffix string) error {
+	if err := checkCanRename(dirs, suffix); err != nil {
 		return err
 	}
-	return spaceFor(dirs)
+	return checkArchiveSpace(dirs)
 }
 
-func mayRename(dirs []string, suffix string) error {
+func checkCanRename(dirs []string, suffix string) error {
 	for _, dir := range dirs {
-		if err := roomFor(dir, suffix); err != nil {
+		if err := checkArchiveLimit(dir, suffix); err != nil {
 			return err
 		}
-		if err := movable(dir); err != nil {
+		if err := checkMovable(dir); err != nil {
 			return fmt.Errorf("archive %q: %w", dir, err)
 		}
 	}
@@ -281,9 +279,9 @@ func mayRename(dirs []string, suffix string) error {
 
 var errMountPoint = errors.New("it is a mount point, which cannot be renamed")
 
-// spaceFor checks that the archive leaves room for the new member, which will need
+// checkArchiveSpace checks that the archive leaves room for the new member, which will need
 // about as much space on the same file systems.
-func spaceFor(dirs []string) error {
+func checkArchiveSpace(dirs []string) error {
 	needed := map[uint64]uint64{} // by device
 	for _, dir := range dirs {
 		device, free, err := spaceAt(dir)
@@ -335,8 +333,8 @@ func usedIn(dir string) (sum uint64) {
 
 type move struct{ from, to string }
 
-// aside plans the renames that append suffix to each directory. It fails if a new name already exists.
-func aside(dirs []string, suffix string) ([]move, error) {
+// planRenames plans the renames that append suffix to each directory. It fails if a new name already exists.
+func planRenames(dirs []string, suffix string) ([]move, error) {
 	var moves []move
 	for _, dir := range dirs {
 		m := move{dir, dir + suffix}

@@ -41,8 +41,8 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// TestArchiveDamaged: data that would crash etcd is archived like any other. Read
-// reports before whether that is possible.
+// TestArchiveDamaged: data that would crash etcd is archived like any other. Read reports in advance
+// whether that is possible.
 func TestArchiveDamaged(t *testing.T) {
 	for name, files := range map[string]map[string]string{
 		"a flipped bit": sound(t, flipIn(wal1, "entry 7")),
@@ -84,11 +84,11 @@ func TestArchiveWALDir(t *testing.T) {
 	}
 }
 
-// TestLastArchive reads which member and cluster the newest archive is of, and the mark of a
+// TestLastArchive reads the member and cluster IDs of the newest archive, and the recovery marker of a
 // restore in it.
 func TestLastArchive(t *testing.T) {
 	_, mark := joiner.RestoredFrom([]joiner.ID{7}, []joiner.ID{8, 9}, noon)
-	for name, separate := range map[string]bool{"the default WAL dir": false, "a separate WAL dir": true} {
+	for name, separate := range map[string]bool{"the default WAL directory": false, "a separate WAL directory": true} {
 		dir, walDir := tree(t, map[string]string{seg0: ran}), ""
 		if separate {
 			dir, walDir = withWALDir(t)
@@ -106,11 +106,11 @@ func TestLastArchive(t *testing.T) {
 		}
 	}
 	if d := LastArchive(filepath.Join(t.TempDir(), "none"), "", time.Time{}); d.ClusterID != 0 {
-		t.Errorf("without a data dir: %+v", d)
+		t.Errorf("without a data directory: %+v", d)
 	}
 }
 
-// withWALDir returns a data dir and a WAL dir with different parents.
+// withWALDir returns a data directory and a WAL directory with different parents.
 func withWALDir(t *testing.T) (dir, walDir string) {
 	t.Helper()
 	dir, walDir = recorded(t, nil), filepath.Join(t.TempDir(), "wal")
@@ -157,7 +157,7 @@ func TestArchiveWALDirInside(t *testing.T) {
 	dir = tree(t, map[string]string{"x/" + seg0: ran})
 	for _, walDir := range []string{dir, filepath.Join(dir, "x")} {
 		if made, err := Archive(filepath.Join(dir, "x"), walDir, noon); err == nil || len(made) != 0 {
-			t.Errorf("WAL dir %s over the data dir: %q, %v", walDir, made, err)
+			t.Errorf("WAL directory %s over the data directory: %q, %v", walDir, made, err)
 		}
 	}
 }
@@ -189,8 +189,8 @@ func TestArchiveTooManyWALs(t *testing.T) {
 	}
 }
 
-// TestArchiveUnused: archives of unused data are counted apart, so that they never prevent
-// the archive of real data.
+// TestArchiveUnused: archives of unused data are counted separately, so that they never prevent real data
+// from being archived.
 func TestArchiveUnused(t *testing.T) {
 	dir := tree(t, nil)
 	for i := range maxArchives + 1 {

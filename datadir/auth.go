@@ -43,7 +43,7 @@ func ReadAuth(dataDir string) (Auth, error) { return memberAuth(filepath.Join(da
 
 // LastArchivedAuth is like ReadAuth, but reads the newest archive that was made since the given time.
 func LastArchivedAuth(dataDir string, since time.Time) (Auth, error) {
-	archives := stamped(filepath.Join(dataDir, "member"), since)
+	archives := archivesSince(filepath.Join(dataDir, "member"), since)
 	if len(archives) == 0 {
 		return Auth{}, ErrNoData
 	}
@@ -55,7 +55,7 @@ func memberAuth(member string) (Auth, error) {
 	if err != nil {
 		return Auth{}, err
 	}
-	p := &place{snap: snap}
+	p := &memberDirs{snap: snap}
 	defer p.close()
 	f, info, err := p.openSnap("db")
 	if err != nil {

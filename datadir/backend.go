@@ -22,39 +22,39 @@ const maxBackend = 64 << 30
 
 // backend is the database of an etcd 3.
 type backend struct {
-	path        string
-	there       bool
-	size        int64
-	unread      string         // why this package cannot read the file, although etcd might
-	damage      string         // why etcd would crash on it
-	applied     uint64         // the last entry that it contains (its consistent index)
-	term        uint64         // of that entry. etcd 3.4 does not store it
-	version     joiner.Version // see versionOf
-	format      joiner.Version // as etcd 3.6 and later store it
-	cluster     joiner.Version // see joiner.Disk
-	downgrading bool           // see joiner.Disk
-	members     []joiner.Member
-	removed     []joiner.ID
-	lost        []joiner.ID // voters that it still lists as learners
+	path           string
+	exists         bool
+	size           int64
+	unread         string         // why this package cannot read the file, although etcd might
+	damage         string         // why etcd would crash on it
+	applied        uint64         // the last entry that it contains (its consistent index)
+	term           uint64         // of that entry. etcd 3.4 does not store it
+	version        joiner.Version // see versionOf
+	format         joiner.Version // as etcd 3.6 and later store it
+	cluster        joiner.Version // see joiner.Disk
+	downgrading    bool           // see joiner.Disk
+	members        []joiner.Member
+	removed        []joiner.ID
+	lostPromotions []joiner.ID // voters that it still lists as learners
 }
 
-func (p *place) readBackend(name string) (backend, error) {
+func (p *memberDirs) readBackend(name string) (backend, error) {
 	db := backend{path: filepath.Join(p.snapDir(), name)}
 	f, info, err := p.openSnap(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return db, nil
 	case errors.Is(err, ErrLink):
-		db.there, db.unread = true, err.Error()
+		db.exists, db.unread = true, err.Error()
 		return db, nil
 	case errors.Is(err, errNotRegular):
-		db.there, db.damage = true, fmt.Sprintf("%q is not a regular file", db.path)
+		db.exists, db.damage = true, fmt.Sprintf("%q is not a regular file", db.path)
 		return db, nil
 	case err != nil:
-		return db, wrap("data dir", err)
+		return db, wrap("data directory", err)
 	}
 	defer f.Close()
-	db.there, db.size = true, info.Size()
+	db.exists, db.size = true, info.Size()
 	if db.size == 0 { // etcd treats an empty file as a new database
 		return db, nil
 	}
@@ -69,7 +69,7 @@ func (p *place) readBackend(name string) (backend, error) {
 	return db, nil
 }
 
-func (p *place) openSnap(name string) (*os.File, fs.FileInfo, error) {
+func (p *memberDirs) openSnap(name string) (*os.File, fs.FileInfo, error) {
 	if p.snap == nil {
 		return nil, nil, fs.ErrNotExist
 	}
@@ -182,7 +182,7 @@ func (d *backend) promote(state []byte) {
 	for i, m := range d.members {
 		if m.Learner && slices.Contains(conf.Voters, uint64(m.ID)) {
 			d.members[i].Learner = false
-			d.lost = append(d.lost, m.ID)
+			d.lostPromotions = append(d.lostPromotions, m.ID)
 		}
 	}
 }

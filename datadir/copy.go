@@ -29,7 +29,7 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 	if err := notRunning(dataDir, walDir); err != nil {
 		return nil, wrap("copy the data", err)
 	}
-	dirs, err := archived(dataDir, walDir)
+	dirs, err := dirsToArchive(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 			missing = append(missing, m)
 		}
 	}
-	if err := roomToCopy(missing, filepath.Join(dataDir, "member")); err != nil {
+	if err := checkCopySpace(missing, filepath.Join(dataDir, "member")); err != nil {
 		return nil, err
 	}
 	for _, m := range missing {
@@ -55,10 +55,10 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 	return copies, nil
 }
 
-// roomToCopy checks that there is enough space for the copies, and for etcd to run afterwards. That
+// checkCopySpace checks that there is enough space for the copies, and for etcd to run afterwards. That
 // includes a second copy of the database in member, which the recovery makes temporarily (see
 // continuation).
-func roomToCopy(missing []move, member string) error {
+func checkCopySpace(missing []move, member string) error {
 	needed := map[uint64]uint64{} // by device
 	for _, m := range missing {
 		device, free, err := spaceAt(m.from)
@@ -69,7 +69,7 @@ func roomToCopy(missing []move, member string) error {
 		if m.from == member {
 			needed[device] += usedIn(filepath.Join(member, "snap")) + usedByLink(member, "snap") + usedByLink(member, "wal")
 		}
-		needed[device] += usedIn(m.from) + reserve
+		needed[device] += usedIn(m.from) + walReserve
 		if needed[device] > free {
 			return fmt.Errorf("copy %q: the copy and the next start of etcd need %d MB, but %d MB are free beside it: %w",
 				m.from, needed[device]>>20, free>>20, syscall.ENOSPC)
@@ -87,8 +87,8 @@ func usedByLink(dir, name string) uint64 {
 	return usedIn(filepath.Join(dir, name))
 }
 
-// reserve is what etcd needs for its next WAL file, in bytes.
-const reserve = 64 << 20
+// walReserve is what etcd needs for its next WAL file, in bytes.
+const walReserve = 64 << 20
 
 // copy copies a directory to a temporary name, and then renames it. wal is the name of the WAL directory.
 func (m move) copy(wal string) error {
@@ -161,7 +161,7 @@ func copyFile(from *os.Root, name string, parent *os.Root, to string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(copySparse(out, in), own(parent, path.Dir(to), out), out.Sync(), out.Close(), syncDir(parent, path.Dir(to)))
+	return errors.Join(copySparse(out, in), chownToParent(parent, path.Dir(to), out), out.Sync(), out.Close(), syncDir(parent, path.Dir(to)))
 }
 
 // copySparse leaves holes for zeros. etcd allocates its WAL in files of 64 MB, which are

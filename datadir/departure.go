@@ -21,14 +21,14 @@ func RecordDeparture(dataDir string, c joiner.Cluster, member joiner.ID, now tim
 	if err != nil {
 		return wrap("record the departure", err)
 	}
-	return locking(filepath.Join(dataDir, "member"), "record the departure", func(root *os.Root) error {
+	return withLock(filepath.Join(dataDir, "member"), "record the departure", func(root *os.Root) error {
 		return writeFile(root, departureFile, append(b, '\n'))
 	})
 }
 
 // departure returns the departure record that belongs to the data d, or nil. An unreadable record is
 // treated as missing, which callers must handle anyway, because a power cut may leave no record.
-func (p *place) departure(d joiner.Disk) *joiner.Departure {
+func (p *memberDirs) departure(d joiner.Disk) *joiner.Departure {
 	if p.data == nil || d.MemberID == 0 {
 		return nil
 	}
@@ -53,9 +53,9 @@ type LeftArchives struct {
 // ReadLeftArchives describes the archives of members that left at a power-off. It skips what it cannot
 // read.
 func ReadLeftArchives(dataDir, walDir string) (a LeftArchives) {
-	dirs, _ := placesOf(dataDir, walDir)
+	dirs, _ := memberPaths(dataDir, walDir)
 	for _, dir := range dirs {
-		paths := stampedAs(dir, leftSuffix, time.Time{})
+		paths := archivesWithSuffix(dir, leftSuffix, time.Time{})
 		a.Count, a.Paths = max(a.Count, len(paths)), append(a.Paths, paths...)
 	}
 	for _, path := range a.Paths {

@@ -25,7 +25,7 @@ var errMoved = errors.New("the path changed during the check")
 // which no link can leave. A link on the path itself is followed if it belongs to root,
 // to this user, or to the owner of its target. Such an owner gains nothing by the link.
 func openDir(path string) (*os.Root, error) {
-	real, info, err := chase(path)
+	real, info, err := resolveLinks(path)
 	if err == nil && !info.IsDir() {
 		err = syscall.ENOTDIR
 	}
@@ -58,15 +58,15 @@ func openDirIfAny(path string) (*os.Root, error) {
 	return root, err
 }
 
-// leadsOut returns an error if the name is a link that leaves the root or has no
+// checkLinkStaysInside returns an error if the name is a link that leaves the root or has no
 // target.
-func leadsOut(root *os.Root, name string) error {
+func checkLinkStaysInside(root *os.Root, name string) error {
 	target, err := root.Readlink(name)
 	if err != nil {
 		return nil // not a link
 	}
 	if _, err := root.Stat(name); err != nil {
-		return fmt.Errorf("%s is %w: it leads out of the data dir, to %q", name, ErrLink, target)
+		return fmt.Errorf("%s is %w: it leads out of the data directory, to %q", name, ErrLink, target)
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func openLinked(root *os.Root, name string) (*os.File, fs.FileInfo, error) {
 	if !isLink(root, name) {
 		return openFile(root, name)
 	}
-	real, info, err := chase(filepath.Join(root.Name(), name))
+	real, info, err := resolveLinks(filepath.Join(root.Name(), name))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -154,35 +154,35 @@ func isLink(root *os.Root, name string) bool {
 	return err == nil && info.Mode().Type() == fs.ModeSymlink
 }
 
-// place holds the open directories of one member. A missing directory is nil.
-type place struct {
+// memberDirs holds the open directories of one member. A missing directory is nil.
+type memberDirs struct {
 	dataDir, walDir string
 	data, snap, wal *os.Root
 	etcd            joiner.Version // the version of the etcd that will open the data, zero if unknown
 	pagesChecked    bool           // see inspectionCache.inspect
 }
 
-// openPlace opens the directories of a member. walDir "" means etcd's default.
-func openPlace(dataDir, walDir string) (*place, error) {
-	p := &place{dataDir: dataDir, walDir: walDirOf(dataDir, walDir)}
+// openMemberDirs opens the directories of a member. walDir "" means etcd's default.
+func openMemberDirs(dataDir, walDir string) (*memberDirs, error) {
+	p := &memberDirs{dataDir: dataDir, walDir: walDirOf(dataDir, walDir)}
 	var err error
 	if p.data, err = openDirIfAny(dataDir); err == nil {
 		p.snap, err = openDirIfAny(p.snapDir())
 	}
 	if err != nil {
 		p.close()
-		return nil, wrap("data dir", err)
+		return nil, wrap("data directory", err)
 	}
 	if p.wal, err = openDirIfAny(p.walDir); err != nil {
 		p.close()
-		return nil, wrap("wal dir", err)
+		return nil, wrap("WAL directory", err)
 	}
 	return p, nil
 }
 
-func (p *place) snapDir() string { return filepath.Join(p.dataDir, "member", "snap") }
+func (p *memberDirs) snapDir() string { return filepath.Join(p.dataDir, "member", "snap") }
 
-func (p *place) close() {
+func (p *memberDirs) close() {
 	for _, root := range []*os.Root{p.data, p.snap, p.wal} {
 		if root != nil {
 			_ = root.Close()
@@ -191,11 +191,11 @@ func (p *place) close() {
 }
 
 // Paths returns the paths that hold a member's files: its directories, each of which may be a symlink to
-// another disk, the files in them that are such symlinks, and the bootstrap marker next to the data
-// directory.
+// another disk, the files in them that are such symlinks, and the fallback copy of the bootstrap record
+// next to the data directory.
 func Paths(dataDir, walDir string) []string {
-	p := place{dataDir: dataDir, walDir: walDirOf(dataDir, walDir)}
-	dirs := []string{dataDir, filepath.Dir(p.snapDir()), p.snapDir(), p.walDir, filepath.Join(founderFile(dataDir))}
+	p := memberDirs{dataDir: dataDir, walDir: walDirOf(dataDir, walDir)}
+	dirs := []string{dataDir, filepath.Dir(p.snapDir()), p.snapDir(), p.walDir, filepath.Join(fallbackPath(dataDir))}
 	return slices.Concat(dirs, linkedIn(p.snapDir()), linkedIn(p.walDir))
 }
 

@@ -26,13 +26,13 @@ var errNoContent = errors.New("not a small regular file")
 // Passing reports whether an error of this package is transient, such as a full or failing disk, exhausted
 // resources or a running etcd.
 func Passing(err error) bool {
-	return exit.MayPass(err, errMoved, ErrRunning, ErrCarriedOut, errGivenUp)
+	return exit.MayPass(err, errMoved, ErrRunning, ErrCarriedOut, errCancelled)
 }
 
-// locking makes one change in the data dir while it holds a lock against other
-// elastic-etcd processes. It locks the directory itself, which etcd does not lock. It
-// works only inside the directory, because the etcd user may have planted links.
-func locking(dataDir, doing string, change func(*os.Root) error) error {
+// withLock makes one change in the data directory while it holds a lock against other elastic-etcd
+// processes. It locks the directory itself, which etcd does not lock. It works only inside the directory,
+// because the etcd user may have planted links.
+func withLock(dataDir, doing string, change func(*os.Root) error) error {
 	root, err := openDir(dataDir)
 	if err != nil {
 		return wrap(doing, err)
@@ -49,13 +49,13 @@ func locking(dataDir, doing string, change func(*os.Root) error) error {
 	return wrap(fmt.Sprintf("%s in %q", doing, dataDir), change(root))
 }
 
-// lockPatience is how long to wait for another elastic-etcd process, which normally holds the lock for
+// lockTimeout is how long to wait for another elastic-etcd process, which normally holds the lock for
 // milliseconds.
-const lockPatience = 5 * time.Second
+const lockTimeout = 5 * time.Second
 
 // lockDir locks a directory. It returns EWOULDBLOCK if another process keeps the lock.
 func lockDir(dir *os.File) error {
-	for end := time.Now().Add(lockPatience); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(lockTimeout); ; time.Sleep(20 * time.Millisecond) {
 		err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if !errors.Is(err, syscall.EWOULDBLOCK) || time.Now().After(end) {
 			return err
@@ -90,7 +90,7 @@ func writeFile(root *os.Root, name string, data []byte) error {
 		return err
 	}
 	_, err = f.Write(data)
-	if err := errors.Join(err, own(root, path.Dir(name), f), f.Sync(), f.Close()); err != nil {
+	if err := errors.Join(err, chownToParent(root, path.Dir(name), f), f.Sync(), f.Close()); err != nil {
 		return err
 	}
 	if err := root.Rename(tmp, name); err != nil {
@@ -155,8 +155,8 @@ func (o *Owner) mkdirIn(root *os.Root, name string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(o.own(root, path.Dir(name), dir), dir.Close(), syncDir(root, path.Dir(name)))
+	return errors.Join(o.chown(root, path.Dir(name), dir), dir.Close(), syncDir(root, path.Dir(name)))
 }
 
-// own changes the owner of a new file or directory to the owner of its parent directory.
-func own(root *os.Root, dir string, f *os.File) error { return inherited.own(root, dir, f) }
+// chownToParent changes the owner of a new file or directory to the owner of its parent directory.
+func chownToParent(root *os.Root, dir string, f *os.File) error { return inherited.chown(root, dir, f) }

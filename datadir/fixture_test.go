@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// tree creates a data dir with these files. A name that ends in / is a directory.
+// tree creates a data directory with these files. A name that ends in / is a directory.
 func tree(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
@@ -132,8 +132,8 @@ func list(t *testing.T, dir string) string {
 	return strings.Join(all, "\n")
 }
 
-// unprivileged runs the rest of a test as an unprivileged user, because root may do
-// everything.
+// unprivileged runs the rest of a test as an unprivileged user, because file permissions do not restrict
+// root.
 func unprivileged(t *testing.T) {
 	t.Helper()
 	if os.Geteuid() != 0 {

@@ -8,7 +8,7 @@ import (
 // incoming returns how many bytes of a raft snapshot a running etcd has received, or 0 if it is not
 // receiving one. etcd writes the incoming database to snap/tmpNUMBER. Interrupted transfers may have left
 // older files with such names.
-func (p *place) incoming() int64 {
+func (p *memberDirs) incoming() int64 {
 	list, _ := names(p.snap) // only a message depends on this
 	var newest fs.FileInfo
 	for _, name := range list {

@@ -29,7 +29,7 @@ func TestIncoming(t *testing.T) {
 		if err := os.Chtimes(path, at, at); err != nil {
 			t.Fatal(err)
 		}
-		p, err := openPlace(dir, "")
+		p, err := openMemberDirs(dir, "")
 		if err != nil {
 			t.Fatal(err)
 		}

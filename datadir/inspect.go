@@ -20,13 +20,13 @@ import (
 //  3. Load the newest snapshot that the WAL records.
 //  4. Continue with the WAL from there.
 type inspection struct {
-	p    *place
-	db   backend
-	log  *raftlog.Log
-	snap snapFile     // the newest readable snapshot file that matches
-	mark raftlog.Mark // the snapshot that etcd loads, zero for none
-	from string       // why newer snapshot files were skipped
-	last uint64       // the last entry of the WAL
+	p          *memberDirs
+	db         backend
+	log        *raftlog.Log
+	snap       snapFile     // the newest readable snapshot file that matches
+	mark       raftlog.Mark // the snapshot that etcd loads, zero for none
+	skipReason string       // why newer snapshot files were skipped
+	last       uint64       // the last entry of the WAL
 
 	skipped joiner.Version // the cluster version in the newest skipped snapshot file
 }
@@ -35,12 +35,12 @@ type inspection struct {
 // cluster. All files are checked because the disk may have lost some of them.
 func (i *inspection) unused() bool {
 	snapshots, err := i.p.snapshots()
-	return err == nil && len(snapshots) == 0 && i.log.Unused() && i.db.applied == 0 && len(i.db.members)+len(i.db.removed) == 0 && !i.p.otherLog()
+	return err == nil && len(snapshots) == 0 && i.log.Unused() && i.db.applied == 0 && len(i.db.members)+len(i.db.removed) == 0 && !i.p.hasOtherLog()
 }
 
-// otherLog reports whether etcd's default WAL directory may contain a log in addition to the configured
+// hasOtherLog reports whether etcd's default WAL directory may contain a log in addition to the configured
 // one. etcd 2.3 does not notice such a log if it is started once with a different WAL directory.
-func (p *place) otherLog() bool {
+func (p *memberDirs) hasOtherLog() bool {
 	dir, err := openDirIfAny(walDirOf(p.dataDir, ""))
 	if dir == nil {
 		return err != nil
@@ -56,9 +56,9 @@ func (p *place) otherLog() bool {
 // examine follows etcd's startup steps. It returns an error of type damaged if etcd would crash, and of
 // type unchecked if some data was not read. After an error, the inspection contains what was read up to
 // that step.
-func (p *place) examine(segments []string) (*inspection, error) {
+func (p *memberDirs) examine(segments []string) (*inspection, error) {
 	i := &inspection{p: p}
-	for _, step := range []func() error{i.database, func() error { return i.read(segments) }, i.choose, i.fit, i.open} {
+	for _, step := range []func() error{i.openDatabase, func() error { return i.read(segments) }, i.chooseSnapshot, i.checkDatabaseCoversSnapshot, i.checkWALContinues} {
 		if err := step(); err != nil {
 			return i, err
 		}
@@ -66,7 +66,7 @@ func (p *place) examine(segments []string) (*inspection, error) {
 	return i, nil
 }
 
-func (i *inspection) database() (err error) {
+func (i *inspection) openDatabase() (err error) {
 	if i.db, err = i.p.readBackend("db"); err == nil && i.db.damage != "" {
 		return damaged(i.db.damage)
 	}
@@ -84,8 +84,8 @@ func (i *inspection) lastKnown() uint64 {
 // lostPromotions counts the voters that the database still lists as learners. etcd 3.6
 // repairs those that are voters in the snapshot.
 func (i *inspection) lostPromotions() int {
-	snapshot := storeRoster(i.snap.Store)
-	return len(slices.DeleteFunc(slices.Clone(i.db.lost), func(id joiner.ID) bool {
+	snapshot := storeMembership(i.snap.Store)
+	return len(slices.DeleteFunc(slices.Clone(i.db.lostPromotions), func(id joiner.ID) bool {
 		m, known := snapshot.members[id]
 		return known && !m.Learner
 	}))
@@ -101,7 +101,7 @@ func (i *inspection) read(segments []string) error {
 	if len(list) == 0 {
 		return damagef("no file in %q has the name of a WAL segment, such as %016x-%016x.wal", i.p.walDir, 0, 0)
 	}
-	etcd, err := i.etcd()
+	etcd, err := i.walRules()
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (i *inspection) read(segments []string) error {
 	case err == nil && i.log.Unread():
 		return uncheckedf("the WAL in %q exceeds a limit of elastic-etcd", i.p.walDir)
 	}
-	return wrap("wal dir", err)
+	return wrap("WAL directory", err)
 }
 
 // opener returns a function that opens a segment. The function looks up i.p when it is called, because a
@@ -129,11 +129,11 @@ func (i *inspection) opener(name string) func() (io.ReadCloser, int64, error) {
 	}
 }
 
-// etcd returns the version whose rules apply to the WAL. If there is no database, the data was written by
-// etcd 2.3 or the database is lost, and the version is taken from the newest snapshot.
-func (i *inspection) etcd() (raftlog.Etcd, error) {
+// walRules returns the version whose rules apply to the WAL. If there is no database, the data was written
+// by etcd 2.3 or the database is lost, and the version is taken from the newest snapshot.
+func (i *inspection) walRules() (raftlog.Etcd, error) {
 	if !i.db.version.Known() {
-		if err := i.newest(func(snapFile) bool { return true }); err != nil {
+		if err := i.findNewestSnapshot(func(snapFile) bool { return true }); err != nil {
 			return 0, err
 		}
 		i.db.version = i.snap.version
@@ -141,7 +141,7 @@ func (i *inspection) etcd() (raftlog.Etcd, error) {
 			i.db.version = i.skipped
 		}
 	}
-	switch v := i.rules(); {
+	switch v := i.effectiveVersion(); {
 	case v.Major == 2:
 		return raftlog.Etcd23, nil
 	case v.Major == 3 && v.Minor <= 4:
@@ -150,22 +150,22 @@ func (i *inspection) etcd() (raftlog.Etcd, error) {
 	return raftlog.Etcd35, nil
 }
 
-// rules returns the version of the etcd that will open the data. That is the installed version, which is
-// newer than the data during an upgrade. If it is unknown, the version of the data is used.
-func (i *inspection) rules() joiner.Version {
+// effectiveVersion returns the version of the etcd that will open the data. That is the installed version,
+// which is newer than the data during an upgrade. If it is unknown, the version of the data is used.
+func (i *inspection) effectiveVersion() joiner.Version {
 	if i.p.etcd.Major == 3 && i.db.version.Major != 2 {
 		return i.p.etcd
 	}
 	return i.db.version
 }
 
-// newest finds the newest readable snapshot file that matches.
-func (i *inspection) newest(matches func(snapFile) bool) error {
+// findNewestSnapshot finds the newest readable snapshot file that matches.
+func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 	list, err := i.p.snapshots()
 	if err != nil {
 		return err
 	}
-	i.snap, i.from = snapFile{}, ""
+	i.snap, i.skipReason = snapFile{}, ""
 	for _, name := range list {
 		s, err := i.p.readSnapshot(name)
 		switch {
@@ -173,8 +173,8 @@ func (i *inspection) newest(matches func(snapFile) bool) error {
 			return err
 		case s.unread != "":
 			return unchecked(s.unread)
-		case s.broken != nil && i.from == "":
-			i.from, i.skipped = fmt.Sprintf(" (%q: %v)", s.path, s.broken), s.version
+		case s.broken != nil && i.skipReason == "":
+			i.skipReason, i.skipped = fmt.Sprintf(" (%q: %v)", s.path, s.broken), s.version
 		case s.broken == nil && matches(s):
 			i.snap = s
 			return nil
@@ -183,16 +183,16 @@ func (i *inspection) newest(matches func(snapFile) bool) error {
 	return nil
 }
 
-// choose finds the snapshot that etcd loads. etcd 2.3 loads the newest readable file. etcd 3.4 to 3.6 load
-// the newest file that the WAL records. From 3.7 on, etcd uses only the record in the WAL.
-func (i *inspection) choose() error {
+// chooseSnapshot finds the snapshot that etcd loads. etcd 2.3 loads the newest readable file. etcd 3.4 to
+// 3.6 load the newest file that the WAL records. From 3.7 on, etcd uses only the record in the WAL.
+func (i *inspection) chooseSnapshot() error {
 	valid := i.log.Valid()
-	switch v := i.rules(); {
+	switch v := i.effectiveVersion(); {
 	case v.Major == 2 || !v.Known():
 		i.mark = i.snap.Mark // i.snap was set by walRules
 		return nil
 	case v.Major == 3 && v.Minor < 7:
-		err := i.newest(func(s snapFile) bool { return slices.Contains(valid, s.Mark) })
+		err := i.findNewestSnapshot(func(s snapFile) bool { return slices.Contains(valid, s.Mark) })
 		i.mark = i.snap.Mark
 		return err
 	case len(valid) > 0:
@@ -201,16 +201,16 @@ func (i *inspection) choose() error {
 	return nil
 }
 
-// fit checks that the database contains all entries up to the snapshot. It also considers a database
-// received from the leader, which is named *.snap.db until etcd renames it.
-func (i *inspection) fit() error {
+// checkDatabaseCoversSnapshot checks that the database contains all entries up to the snapshot. It also
+// considers a database received from the leader, which is named *.snap.db until etcd renames it.
+func (i *inspection) checkDatabaseCoversSnapshot() error {
 	if i.db.unread != "" {
 		return unchecked(i.db.unread)
 	}
-	if i.mark.Index <= i.db.applied || i.rules().Major != 3 {
+	if i.mark.Index <= i.db.applied || i.effectiveVersion().Major != 3 {
 		return nil
 	}
-	if !i.db.there {
+	if !i.db.exists {
 		return damagef("%q is missing, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.mark.Index)
 	}
 	sent, err := i.p.readBackend(fmt.Sprintf("%016x.snap.db", i.mark.Index))
@@ -221,7 +221,7 @@ func (i *inspection) fit() error {
 		return unchecked(sent.unread)
 	case sent.damage != "":
 		return damaged(sent.damage)
-	case sent.there && sent.applied >= i.mark.Index:
+	case sent.exists && sent.applied >= i.mark.Index:
 		i.db = sent
 		return nil
 	case i.db.size == 0:
@@ -235,10 +235,10 @@ func (i *inspection) fit() error {
 // upgraded reports whether etcd 2.3 made the snapshot. etcd 3.0 migrates such data.
 func (i *inspection) upgraded() bool { return i.snap.Mark == i.mark && i.snap.version.Major == 2 }
 
-// open checks that the WAL continues from the snapshot.
-func (i *inspection) open() (err error) {
+// checkWALContinues checks that the WAL continues from the snapshot.
+func (i *inspection) checkWALContinues() (err error) {
 	if i.last, err = i.log.OpenAt(i.mark); err != nil {
-		return damagef("%v%s", err, i.from)
+		return damagef("%v%s", err, i.skipReason)
 	}
 	return nil
 }

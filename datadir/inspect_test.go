@@ -70,7 +70,7 @@ func etcdDB(t *testing.T, index uint64, version string, members map[string]strin
 	return made.(string)
 }
 
-// databases are what etcdDB has made, by its arguments.
+// databases caches the results of etcdDB by its arguments.
 var databases sync.Map
 
 func makeDB(t *testing.T, index uint64, version string, members map[string]string, removed []string) string {
@@ -269,7 +269,7 @@ func TestRealData(t *testing.T) {
 	}
 }
 
-// TestInspectWALDir: errors name the files of a separate WAL dir by their paths.
+// TestInspectWALDir: errors name the files of a separate WAL directory by their paths.
 func TestInspectWALDir(t *testing.T) {
 	files := sound(t, flipIn(wal1, "entry 7"))
 	data, walDir := tree(t, files), filepath.Join(t.TempDir(), "wal")
@@ -440,8 +440,8 @@ func TestUnused(t *testing.T) {
 	}
 }
 
-// TestUnusedBesideLog: etcd 2.3 was started once with another WAL dir. All that the member
-// has written is in the former one, which would be archived too.
+// TestUnusedBesideLog: etcd 2.3 was started once with another WAL directory. Everything that the member
+// wrote is in the former directory, which would be archived too.
 func TestUnusedBesideLog(t *testing.T) {
 	dir, walDir := tree(t, map[string]string{wal0: ran}), t.TempDir()
 	plant(t, walDir, map[string]string{filepath.Base(wal0): string(forge.NewWAL(1, 2).Snapshot(0, 0).Bytes)})
@@ -461,7 +461,7 @@ func TestUnusedBesideLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := read(t, dir, walDir); !d.Unused {
-		t.Errorf("a link to the WAL dir: %+v", d)
+		t.Errorf("a link to the WAL directory: %+v", d)
 	}
 }
 
@@ -509,7 +509,7 @@ func FuzzMember(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte, kind byte) {
 		w := forge.NewWAL(1, 2).Snapshot(0, 0).Change(1, 0, 1, twoMembers["1"]).Change(2, uint64(kind), 10, string(b)).Change(3, uint64(kind), 1, string(b)).Commit(3)
 		for _, m := range read(t, tree(t, map[string]string{wal0: string(w.Bytes)}), "").Members {
-			if m.ID == 0 || len(m.PeerURLs) == 0 || !sane(m.Name) || !sane(m.PeerURLs...) || !sane(m.ClientURLs...) {
+			if m.ID == 0 || len(m.PeerURLs) == 0 || !isPrintable(m.Name) || !isPrintable(m.PeerURLs...) || !isPrintable(m.ClientURLs...) {
 				t.Errorf("%q: %+v", b, m)
 			}
 		}

@@ -10,8 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLeftToEtcd: damage that is left to etcd is still named, and so are the members, which the
-// rules against two clusters need. Without a WAL that names the member, nothing is left to etcd.
+// TestLeftToEtcd: damage that is left for etcd to judge is still reported, and so are the members, which
+// the rules against a second cluster need. Without a WAL that identifies the member, the data is always
+// reported as damaged.
 func TestLeftToEtcd(t *testing.T) {
 	of := func(minor int64) joiner.Version { return joiner.Version{Major: 3, Minor: minor} }
 	broken, purged := flipIn(wal1, "entry 7"), without(snap, old, wal0)

@@ -101,8 +101,8 @@ func contents(t *testing.T, dir string) string {
 	return all
 }
 
-// TestAdminsLinks: reading follows a link of root, wherever it leads. It also follows a
-// link whose owner owns the target.
+// TestAdminsLinks: reading follows a symlink that root owns, wherever it leads. It also follows a symlink
+// whose owner owns the target.
 func TestAdminsLinks(t *testing.T) {
 	needRoot(t)
 	for _, owner := range []int{0, etcdUser} {
@@ -123,8 +123,8 @@ func TestAdminsLinks(t *testing.T) {
 	}
 }
 
-// TestWriteRecordWALLink: the founder marker is written into the data dir or the given
-// WAL dir, never through a link. etcd 3 deletes a link in place of the WAL dir when it
+// TestWriteRecordWALLink: the marker of a bootstrap record is written into the data directory or the given
+// WAL directory, never through a symlink. etcd 3 deletes a symlink in place of the WAL directory when it
 // creates its WAL.
 func TestWriteRecordWALLink(t *testing.T) {
 	disk := t.TempDir()

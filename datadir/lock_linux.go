@@ -22,7 +22,7 @@ func locked(f *os.File, info fs.FileInfo) bool {
 	l := unix.Flock_t{Type: unix.F_RDLCK} // conflicts with etcd's write lock
 	err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &l)
 	hasOFDLock := err == nil && l.Type != unix.F_UNLCK
-	return hasOFDLock || listed(info)
+	return hasOFDLock || inProcLocks(info)
 }
 
 // lockSegment locks a WAL segment in the same way as etcd 3, until the file is closed. It succeeds on a
@@ -46,9 +46,9 @@ func dbLocked(f *os.File) bool {
 	return errors.Is(err, unix.EWOULDBLOCK)
 }
 
-// listed reports whether /proc/locks lists a lock on the file. It returns false if that
+// inProcLocks reports whether /proc/locks lists a lock on the file. It returns false if that
 // file cannot be read.
-func listed(info fs.FileInfo) bool {
+func inProcLocks(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	f, err := os.Open("/proc/locks")
 	if !ok || err != nil {

@@ -15,7 +15,7 @@ import (
 // These limits protect against a forged data directory.
 const (
 	maxMembers = 256
-	maxGone    = 1 << 10 // removed members that are passed to the decision
+	maxRemoved = 1 << 10 // removed members that are passed to the decision
 	maxURLs    = 64      // of a member
 	maxText    = 1024    // bytes of a URL or a name
 	maxJSON    = 64 << 10
@@ -43,38 +43,38 @@ func parseMember(b []byte) (member, bool) {
 	m := member{joiner.Member{ID: joiner.ID(raw.ID), PeerURLs: raw.PeerURLs, Learner: raw.IsLearner}, raw.IsPromote}
 	m.setAttributes(raw.Name, raw.ClientURLs)
 	hasURLsIfNeeded := raw.IsPromote || len(raw.PeerURLs) > 0
-	return m, raw.ID != 0 && hasURLsIfNeeded && sane(raw.PeerURLs...) && len(raw.PeerURLs) <= maxURLs
+	return m, raw.ID != 0 && hasURLsIfNeeded && isPrintable(raw.PeerURLs...) && len(raw.PeerURLs) <= maxURLs
 }
 
 // setAttributes sets the published name and client URLs if they are printable.
 func (m *member) setAttributes(name string, clientURLs []string) {
-	if sane(name) {
+	if isPrintable(name) {
 		m.Name = name
 	}
-	if sane(clientURLs...) && len(clientURLs) <= maxURLs {
+	if isPrintable(clientURLs...) && len(clientURLs) <= maxURLs {
 		m.ClientURLs = clientURLs
 	}
 }
 
-func sane(texts ...string) bool {
+func isPrintable(texts ...string) bool {
 	return !slices.ContainsFunc(texts, func(s string) bool {
 		return len(s) > maxText || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsGraphic(r) || r == unicode.ReplacementChar })
 	})
 }
 
-// roster is the member list. It applies changes by the same rules as etcd
+// membership is the member list. It applies changes by the same rules as etcd
 // (server/etcdserver/api/membership/cluster.go).
-type roster struct {
+type membership struct {
 	members map[joiner.ID]member
 	removed map[joiner.ID]bool
 	leaving map[joiner.ID]bool // their removal is logged, but not known to be committed
 }
 
-// newRoster builds a member list. An ID that is both a member and removed is treated as a member, as etcd
-// does. A removal deletes the member in the same transaction, so such a member must have been added again
-// afterwards: by a restore, or by an etcd 3.5 that replayed a log of 3.4.
-func newRoster(members []joiner.Member, removed []joiner.ID) roster {
-	r := roster{map[joiner.ID]member{}, map[joiner.ID]bool{}, map[joiner.ID]bool{}}
+// newMembership builds a member list. An ID that is both a member and removed is treated as a member, as
+// etcd does. A removal deletes the member in the same transaction, so such a member must have been added
+// again afterwards: by a restore, or by an etcd 3.5 that replayed a log of 3.4.
+func newMembership(members []joiner.Member, removed []joiner.ID) membership {
+	r := membership{map[joiner.ID]member{}, map[joiner.ID]bool{}, map[joiner.ID]bool{}}
 	for _, id := range removed {
 		r.removed[id] = true
 	}
@@ -85,9 +85,9 @@ func newRoster(members []joiner.Member, removed []joiner.ID) roster {
 	return r
 }
 
-// storeRoster reads the members of a v2 store.
-func storeRoster(s raftlog.Store) roster {
-	r := newRoster(nil, nil)
+// storeMembership reads the members of a v2 store.
+func storeMembership(s raftlog.Store) membership {
+	r := newMembership(nil, nil)
 	for _, id := range s.Removed {
 		r.removed[joiner.ID(id)] = true
 	}
@@ -96,7 +96,7 @@ func storeRoster(s raftlog.Store) roster {
 			PeerURLs  []string `json:"peerURLs"`
 			IsLearner bool     `json:"isLearner"`
 		}
-		if json.Unmarshal([]byte(stored.RaftAttributes), &raft) != nil || stored.ID == 0 || len(raft.PeerURLs) == 0 || len(raft.PeerURLs) > maxURLs || !sane(raft.PeerURLs...) {
+		if json.Unmarshal([]byte(stored.RaftAttributes), &raft) != nil || stored.ID == 0 || len(raft.PeerURLs) == 0 || len(raft.PeerURLs) > maxURLs || !isPrintable(raft.PeerURLs...) {
 			continue
 		}
 		m := member{Member: joiner.Member{ID: joiner.ID(stored.ID), PeerURLs: raft.PeerURLs, Learner: raft.IsLearner}}
@@ -109,7 +109,7 @@ func storeRoster(s raftlog.Store) roster {
 }
 
 // apply makes a committed change. It ignores changes that etcd rejects.
-func (r roster) apply(c raftlog.Change) {
+func (r membership) apply(c raftlog.Change) {
 	id := joiner.ID(c.Member)
 	switch c.Kind {
 	case raftlog.AddMember, raftlog.AddLearner:
@@ -131,7 +131,7 @@ func (r roster) apply(c raftlog.Change) {
 	}
 }
 
-func (r roster) add(m member) {
+func (r membership) add(m member) {
 	old, known := r.members[m.ID]
 	switch {
 	case m.promoted:
@@ -144,12 +144,12 @@ func (r roster) add(m member) {
 	}
 }
 
-func (r roster) has(id joiner.ID) bool {
+func (r membership) has(id joiner.ID) bool {
 	_, known := r.members[id]
 	return known
 }
 
-func (r roster) hasLearner() bool {
+func (r membership) hasLearner() bool {
 	for _, m := range r.members {
 		if m.Learner {
 			return true
@@ -159,7 +159,7 @@ func (r roster) hasLearner() bool {
 }
 
 // uses reports whether another member has one of these peer URLs.
-func (r roster) uses(urls []string, id joiner.ID) bool {
+func (r membership) uses(urls []string, id joiner.ID) bool {
 	for other, m := range r.members {
 		if other != id && slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(urls, u) }) {
 			return true
@@ -168,7 +168,7 @@ func (r roster) uses(urls []string, id joiner.ID) bool {
 	return false
 }
 
-func (r roster) publish(c raftlog.Change) {
+func (r membership) publish(c raftlog.Change) {
 	m, known := r.members[joiner.ID(c.Member)]
 	attributes := struct {
 		Name       string   `json:"name"`
@@ -184,9 +184,9 @@ func (r roster) publish(c raftlog.Change) {
 	r.members[m.ID] = m
 }
 
-// drop removes the members whose removal is logged but not known to be committed. Listing too few members
-// is the safe error.
-func (r roster) drop(pending []raftlog.Change) {
+// dropPendingRemovals removes the members whose removal is logged but not known to be committed. Listing
+// too few members is the safe error.
+func (r membership) dropPendingRemovals(pending []raftlog.Change) {
 	for _, c := range pending {
 		if c.Kind == raftlog.RemoveMember {
 			delete(r.members, joiner.ID(c.Member))
@@ -196,15 +196,15 @@ func (r roster) drop(pending []raftlog.Change) {
 }
 
 // describe fills in the fields of d that describe the member list and the removal of d's own member.
-func (r roster) describe(d *joiner.Disk) {
+func (r membership) describe(d *joiner.Disk) {
 	d.Members, d.Removed, d.RemovalLogged = r.list(), r.removed[d.MemberID], r.leaving[d.MemberID]
 	if gone := slices.Sorted(maps.Keys(r.removed)); len(gone) > 0 {
-		d.Gone = gone[:min(len(gone), maxGone)]
+		d.Gone = gone[:min(len(gone), maxRemoved)]
 	}
 }
 
 // list returns the members sorted by ID. It returns nil for none or too many.
-func (r roster) list() []joiner.Member {
+func (r membership) list() []joiner.Member {
 	if len(r.members) == 0 || len(r.members) > maxMembers {
 		return nil
 	}

@@ -12,8 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestArchiveMountPoint: a WAL dir that is a mount point is not moved, and neither is
-// member/.
+// TestArchiveMountPoint: a WAL directory that is a mount point is not moved, and neither is member/.
 func TestArchiveMountPoint(t *testing.T) {
 	for name, mount := range map[string]func(dir string) error{
 		"a disk of its own": func(dir string) error { return unix.Mount("none", dir, "tmpfs", 0, "") },
@@ -33,8 +32,7 @@ func TestArchiveMountPoint(t *testing.T) {
 	}
 }
 
-// wantUnmoved checks that neither directory was moved, and that Read reported the
-// reason before.
+// wantUnmoved checks that neither directory was moved, and that Read reported the reason in advance.
 func wantUnmoved(t *testing.T, dir, walDir, says string) {
 	t.Helper()
 	before := list(t, dir) + list(t, filepath.Dir(walDir))

@@ -2,5 +2,5 @@
 
 package datadir
 
-// movable always returns nil: the rename itself fails if it is impossible.
-func movable(string) error { return nil }
+// checkMovable always returns nil: the rename itself fails if it is impossible.
+func checkMovable(string) error { return nil }

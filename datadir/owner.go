@@ -70,9 +70,9 @@ func (o *Owner) make(dirs ...string) error {
 	return nil
 }
 
-// of returns the owner for a new file in dir: o if it is not nil, and otherwise the owner of dir. It
-// returns nil if this process is not root, and so cannot change owners.
-func (o *Owner) of(root *os.Root, dir string) (*Owner, error) {
+// forNewFile returns the owner for a new file in dir: o if it is not nil, and otherwise the owner of dir.
+// It returns nil if this process is not root, and so cannot change owners.
+func (o *Owner) forNewFile(root *os.Root, dir string) (*Owner, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}
@@ -89,11 +89,11 @@ func (o *Owner) of(root *os.Root, dir string) (*Owner, error) {
 	return nil, nil
 }
 
-// own changes the owner of a new file or directory to o or, if o is nil, to the owner of its parent
+// chown changes the owner of a new file or directory to o or, if o is nil, to the owner of its parent
 // directory. That is needed because root creates the file, and etcd seldom runs as root. It acts on the
 // open file, because the name may have been replaced.
-func (o *Owner) own(root *os.Root, dir string, f *os.File) error {
-	to, err := o.of(root, dir)
+func (o *Owner) chown(root *os.Root, dir string, f *os.File) error {
+	to, err := o.forNewFile(root, dir)
 	if to == nil {
 		return err
 	}

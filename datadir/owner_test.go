@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestOwnerBelowRoot: what is made in a directory of root belongs to etcd's user.
+// TestOwnerBelowRoot: files that are created in a directory that root owns belong to etcd's user.
 func TestOwnerBelowRoot(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: giving files away needs root (.ci/run has it)")

@@ -6,7 +6,7 @@ import "github.com/sttts/elastic-etcd/joiner"
 // lists them. It is much faster than Read, because it checks nothing and skips the end of the log. The
 // results may therefore lack the latest change. They are zero if anything cannot be read.
 func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Member) {
-	p, err := openPlace(dataDir, walDir)
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return self, nil
 	}
@@ -19,7 +19,7 @@ func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Me
 	if err != nil || d.State != joiner.DiskData {
 		return self, nil
 	}
-	for _, m := range p.runningRoster(new(earlier)).list() {
+	for _, m := range p.runningMembership(new(inspectionCache)).list() {
 		if m.ID == d.MemberID {
 			self = m
 		} else {

@@ -38,18 +38,18 @@ func Process(dataDir string) int {
 // creation times.
 func Spares(dataDir, walDir string) (spares []string, known bool) {
 	dir := walDirOf(dataDir, walDir)
-	if _, known = birth(dir); !known {
+	if _, known = creationTime(dir); !known {
 		return nil, false
 	}
 	for _, name := range []string{"0.tmp", "1.tmp"} {
-		if born, exists := birth(filepath.Join(dir, name)); exists {
+		if born, exists := creationTime(filepath.Join(dir, name)); exists {
 			spares = append(spares, name+"@"+born)
 		}
 	}
 	return spares, true
 }
 
-func birth(path string) (string, bool) {
+func creationTime(path string) (string, bool) {
 	var s unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_BTIME, &s)
 	return fmt.Sprintf("%d.%09d", s.Btime.Sec, s.Btime.Nsec), err == nil && s.Mask&unix.STATX_BTIME != 0

@@ -11,10 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Read returns what a data dir contains. walDir "" means etcd's default,
-// <dataDir>/member/wal. Read writes nothing and keeps no lock, so it does not disturb a
-// running or starting etcd. An error names a path that cannot be read. Invalid data is
-// not an error, but the state DiskDamaged.
+// Read returns what a data directory contains. walDir "" means etcd's default, <dataDir>/member/wal. Read
+// writes nothing and keeps no lock, so it does not disturb a running or starting etcd. An error names a
+// path that cannot be read. Invalid data is not an error, but the state DiskDamaged.
 func Read(dataDir, walDir string) (joiner.Disk, error) {
 	return new(Reader).Read(dataDir, walDir)
 }
@@ -33,14 +32,14 @@ type Reader struct {
 	// the data may no longer contain them.
 	PeerURLs []string
 
-	files   string // fingerprint of the files at the last inspection
-	found   finding
-	earlier earlier
+	files  string // fingerprint of the files at the last inspection
+	result inspectionResult
+	cache  inspectionCache
 }
 
 // Read works like the function Read.
 func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
-	p, err := openPlace(dataDir, walDir)
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return joiner.Disk{}, err
 	}
@@ -52,26 +51,26 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	}
 	d.ReadOnly = readOnly(dataDir, p.walDir)
 	if d.State == joiner.DiskFresh {
-		d.Short = short(p.walDir)
+		d.Short = spaceShortage(p.walDir)
 	}
 	d.Departure = p.departure(d)
-	d.NoArchive = noArchive(dataDir, walDir, d)
+	d.NoArchive = whyNotArchivable(dataDir, walDir, d)
 	d.Archives = archivesOf(dataDir, walDir)
 	if d.State == joiner.DiskData {
 		d.Restored, d.Restore = p.restored()
 	}
-	if d.Recovery, err = recoveryOf(dataDir, d, r.found.who); err != nil {
+	if d.Recovery, err = recoveryOf(dataDir, d, r.result.members); err != nil {
 		return d, err
 	}
 	d.Record, err = p.readRecord(walDir, d)
 	if d.Record == nil && err == nil && d.State == joiner.DiskFresh {
-		d.Record = founderMark(dataDir)
+		d.Record = readFallback(dataDir)
 	}
 	return d, err
 }
 
 // read looks for a WAL, and without one for other traces of a member.
-func (r *Reader) read(p *place) (joiner.Disk, error) {
+func (r *Reader) read(p *memberDirs) (joiner.Disk, error) {
 	d := joiner.Disk{State: joiner.DiskFresh}
 	segments, err := p.segments()
 	switch {
@@ -83,33 +82,33 @@ func (r *Reader) read(p *place) (joiner.Disk, error) {
 	if d, err = p.readWAL(segments); err != nil || d.State != joiner.DiskData {
 		return d, err
 	}
-	return r.lookInto(p, segments, d)
+	return r.inspectData(p, segments, d)
 }
 
-// lookInto determines whether etcd can run on the data, and which members the data lists. If an etcd is
+// inspectData determines whether etcd can run on the data, and which members the data lists. If an etcd is
 // running, it only reads the members from the database.
-func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Disk, error) {
+func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (joiner.Disk, error) {
 	d.Running = d.Running || p.dbLocked()
 	if d.Running {
-		p.runningRoster(&r.earlier).describe(&d)
+		p.runningMembership(&r.cache).describe(&d)
 		d.Incoming = p.incoming()
 		return d, nil
 	}
 	if files := p.fingerprint(segments) + r.Etcd.String(); files != r.files {
-		found, err := r.earlier.inspect(p, segments)
+		found, err := r.cache.inspect(p, segments)
 		if err != nil {
 			return d, err
 		}
-		r.files, r.found = files, found
+		r.files, r.result = files, found
 	}
-	d.Last, d.LostPromotions, d.Unused = r.found.last, r.found.lost, r.found.unused
-	d.StorageVersion, d.ClusterVersion, d.Downgrading = r.found.format, r.found.cluster, r.found.downgrading
-	if r.found.sound != nil {
-		d.V2 = r.found.sound.v2()
+	d.Last, d.LostPromotions, d.Unused = r.result.last, r.result.lostPromotions, r.result.unused
+	d.StorageVersion, d.ClusterVersion, d.Downgrading = r.result.format, r.result.cluster, r.result.downgrading
+	if r.result.intact != nil {
+		d.V2 = r.result.intact.v2()
 	}
-	d.Warning = r.found.warning
-	r.found.who.describe(&d)
-	if r.found.damage == "" {
+	d.Warning = r.result.warning
+	r.result.members.describe(&d)
+	if r.result.damage == "" {
 		return d, nil
 	}
 	again, err := p.readWAL(segments)
@@ -117,15 +116,15 @@ func (r *Reader) lookInto(p *place, segments []string, d joiner.Disk) (joiner.Di
 		d.Running, r.files = true, ""
 		return d, err
 	}
-	if r.Lenient || !tested(r.Etcd) || !tested(d.StorageVersion) {
-		d.Detail = r.found.damage
+	if r.Lenient || !isTestedVersion(r.Etcd) || !isTestedVersion(d.StorageVersion) {
+		d.Detail = r.result.damage
 		return d, err
 	}
-	return joiner.Disk{State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Detail: r.found.damage}, err
+	return joiner.Disk{State: joiner.DiskDamaged, MemberID: d.MemberID, ClusterID: d.ClusterID, Detail: r.result.damage}, err
 }
 
-// holdsFile reports whether root contains a file with this name. It returns false for a nil root.
-func holdsFile(root *os.Root, name string) bool {
+// hasFile reports whether root contains a file with this name. It returns false for a nil root.
+func hasFile(root *os.Root, name string) bool {
 	if root == nil {
 		return false
 	}
@@ -133,14 +132,14 @@ func holdsFile(root *os.Root, name string) bool {
 	return err == nil
 }
 
-// noArchive returns the reason why Archive would refuse, or "".
-func noArchive(dataDir, walDir string, d joiner.Disk) string {
+// whyNotArchivable returns the reason why Archive would refuse, or "".
+func whyNotArchivable(dataDir, walDir string, d joiner.Disk) string {
 	if d.State == joiner.DiskFresh || d.Running {
 		return ""
 	}
-	dirs, err := archived(dataDir, walDir)
+	dirs, err := dirsToArchive(dataDir, walDir)
 	if err == nil {
-		err = mayArchive(dirs, suffixOf(d))
+		err = checkCanArchive(dirs, suffixOf(d))
 	}
 	if err != nil {
 		return err.Error()
@@ -157,13 +156,13 @@ func wrap(what string, err error) error {
 
 // segments lists the files by which etcd 3 detects a WAL (storage/wal/util.go, Exist), oldest first. It
 // skips preallocated files, whose names end in .tmp.
-func (p *place) segments() ([]string, error) {
+func (p *memberDirs) segments() ([]string, error) {
 	list, err := names(p.wal)
 	list = slices.DeleteFunc(list, func(name string) bool { return !strings.HasSuffix(name, ".wal") })
 	if slices.ContainsFunc(list, isSegment) { // etcd skips the others, which may be of any member
 		list = slices.DeleteFunc(list, func(name string) bool { return !isSegment(name) })
 	}
-	return list, wrap("wal dir", err)
+	return list, wrap("WAL directory", err)
 }
 
 func isSegment(name string) bool {
@@ -173,12 +172,12 @@ func isSegment(name string) bool {
 
 // readWAL reads the IDs from the first readable segment. Every segment begins with
 // them.
-func (p *place) readWAL(segments []string) (joiner.Disk, error) {
+func (p *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
 	d := joiner.Disk{State: joiner.DiskDamaged}
 	for _, name := range segments {
 		s, err := readSegment(p.wal, name)
 		if err != nil {
-			return d, wrap("wal dir", err)
+			return d, wrap("WAL directory", err)
 		}
 		d.Running = d.Running || s.locked
 		switch {

@@ -23,7 +23,7 @@ func TestReadFresh(t *testing.T) {
 		"no directory":                  nil,
 		"empty":                         {"./": ""},
 		"a mount point":                 {"lost+found/": ""},
-		"empty wal dir":                 {"member/wal/": ""},
+		"empty WAL directory":           {"member/wal/": ""},
 		"allocated ahead":               {"member/wal/0.tmp": "", "member/wal/1.tmp": ""},
 		"cut off while making the WAL":  {"member/wal.tmp/0000000000000000-0000000000000000.wal": ""},
 		"failed first start of etcd 2":  {"member/": ""},
@@ -65,17 +65,17 @@ func TestReadWALDir(t *testing.T) {
 	walDir := t.TempDir()
 	data := tree(t, map[string]string{seg0: wal(1, 2, 0)})
 	if d := read(t, data, walDir); d.State != joiner.DiskFresh {
-		t.Errorf("empty WAL dir: %+v", d)
+		t.Errorf("empty WAL directory: %+v", d)
 	}
 	plant(t, walDir, map[string]string{filepath.Base(seg0): wal(3, 4, 0)})
 	for _, data := range []string{data, filepath.Join(t.TempDir(), "none")} {
 		if d := read(t, data, walDir); d.MemberID != 3 || d.ClusterID != 4 {
-			t.Errorf("WAL dir of another: %+v", d)
+			t.Errorf("WAL directory of another: %+v", d)
 		}
 	}
 }
 
-// TestReadWALElsewhere: an administrator sets a WAL dir, and leaves the WAL where it was.
+// TestReadWALElsewhere: an administrator sets a WAL directory, and leaves the WAL where it was.
 func TestReadWALElsewhere(t *testing.T) {
 	data := tree(t, map[string]string{seg0: wal(1, 2, 0), "member/snap/db": database(t, "members")})
 	if d := read(t, data, t.TempDir()); d.State != joiner.DiskDamaged || !strings.Contains(d.Detail, "move it there") {
@@ -136,12 +136,12 @@ func TestReadErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	plant(t, filepath.Dir(file), map[string]string{"file": ""})
 	for name, c := range map[string]struct{ data, wal, want string }{
-		"a file":               {file, "", "data dir: open " + file + ": not a directory"},
-		"below a file":         {file + "/data", "", "not a directory"},
-		"member is a file":     {tree(t, map[string]string{"member": ""}), "", "not a directory"},
-		"the WAL dir a file":   {t.TempDir(), file, "wal dir: open " + file + ": not a directory"},
-		"too long":             {"/" + strings.Repeat("x", 300), "", "file name too long"},
-		"no path of this kind": {"a\x00b", "", "invalid argument"},
+		"a file":                   {file, "", "data directory: open " + file + ": not a directory"},
+		"below a file":             {file + "/data", "", "not a directory"},
+		"member is a file":         {tree(t, map[string]string{"member": ""}), "", "not a directory"},
+		"the WAL directory a file": {t.TempDir(), file, "WAL directory: open " + file + ": not a directory"},
+		"too long":                 {"/" + strings.Repeat("x", 300), "", "file name too long"},
+		"no path of this kind":     {"a\x00b", "", "invalid argument"},
 	} {
 		if _, err := Read(c.data, c.wal); err == nil || !strings.HasSuffix(strings.ReplaceAll(err.Error(), "readdirent", "open"), c.want) {
 			t.Errorf("%s: got %v, want %s", name, err, c.want)

@@ -21,7 +21,7 @@ const (
 	recordFile = "elastic-etcd-founder.json"
 	markerFile = "member/elastic-etcd-founder"
 	defaultWAL = "member/wal"
-	walMarker  = "elastic-etcd-founder" // in the WAL dir
+	walMarker  = "elastic-etcd-founder" // in the WAL directory
 	maxFile    = 64 << 10               // more than any token, the longest part of a record
 )
 
@@ -30,21 +30,20 @@ const (
 // WriteRecord creates the data directory if it is missing. A crash leaves either no record or a complete
 // one. An equal record that is not spent is kept.
 //
-// With r.WALMarker, the WAL dir gets a marker too. etcd 3 deletes it when it creates
-// its WAL (storage/wal/wal.go, renameWAL). This detects a WAL that is lost later, even
-// if member/ still exists.
+// With r.WALMarker, the WAL directory gets a marker too. etcd 3 deletes it when it creates its WAL
+// (storage/wal/wal.go, renameWAL). This detects a WAL that is lost later, even if member/ still exists.
 func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	r.Nonce, r.Spent, r.Registered = rand.Text(), false, false
 	made, err := makeDir(dataDir)
 	if err != nil {
-		return wrap("make data dir", err)
+		return wrap("create data directory", err)
 	}
 	defer made.Close()
-	return locking(dataDir, "write bootstrap record", func(root *os.Root) error {
-		if err := leadsOut(root, "member"); err != nil {
+	return withLock(dataDir, "write bootstrap record", func(root *os.Root) error {
+		if err := checkLinkStaysInside(root, "member"); err != nil {
 			return err
 		}
-		if old, err := load(root); err == nil && old != nil && markersIntact(root, walDir, old) && old.Token == r.Token && old.MemberID == r.MemberID {
+		if old, err := loadRecord(root); err == nil && old != nil && markersIntact(root, walDir, old) && old.Token == r.Token && old.MemberID == r.MemberID {
 			return nil
 		}
 		// Remove the old record first: with the new marker it would look spent.
@@ -60,7 +59,7 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 		if err := writeWALMarker(root, walDir, r); err != nil {
 			return err
 		}
-		return store(root, &r)
+		return saveRecord(root, &r)
 	})
 }
 
@@ -69,7 +68,7 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 // would fill the disk, because every start leaves another one of 64 MB for as long as the cause of the
 // failure persists.
 func SetAsideEmptyWAL(dataDir, walDir string) error {
-	d, _, err := idle(dataDir, walDir)
+	d, _, err := readIfStopped(dataDir, walDir)
 	if err != nil {
 		return err
 	}
@@ -80,14 +79,14 @@ func SetAsideEmptyWAL(dataDir, walDir string) error {
 	return move{wal, wal + ".tmp"}.do()
 }
 
-// writeWALMarker writes the marker into the WAL dir, which may be on another disk.
+// writeWALMarker writes the marker into the WAL directory, which may be on another disk.
 func writeWALMarker(data *os.Root, walDir string, r joiner.Record) error {
 	if !r.WALMarker {
 		return nil
 	}
 	content := []byte(r.Nonce + "\n")
 	if walDir == "" {
-		if err := errors.Join(mkdirIn(data, defaultWAL), leadsOut(data, defaultWAL)); err != nil {
+		if err := errors.Join(mkdirIn(data, defaultWAL), checkLinkStaysInside(data, defaultWAL)); err != nil {
 			return err
 		}
 		return writeFile(data, defaultWAL+"/"+walMarker, content)
@@ -120,8 +119,8 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 		return wrap(doing, err)
 	}
 	defer root.Close()
-	return locking(dataDir, doing, func(root *os.Root) error {
-		old, err := load(root)
+	return withLock(dataDir, doing, func(root *os.Root) error {
+		old, err := loadRecord(root)
 		if err != nil || old == nil || old.Spent {
 			return err
 		}
@@ -130,7 +129,7 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 		if r == *old {
 			return nil
 		}
-		return store(root, &r)
+		return saveRecord(root, &r)
 	})
 }
 
@@ -138,8 +137,8 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 // archived. The host must then neither bootstrap with that token again, nor start again as that member.
 // member is 0 if it is unknown.
 func RecordRun(dataDir, token string, member joiner.ID) error {
-	return locking(dataDir, "record that an etcd has run", func(root *os.Root) error {
-		r, err := load(root)
+	return withLock(dataDir, "record that an etcd has run", func(root *os.Root) error {
+		r, err := loadRecord(root)
 		if err != nil {
 			return err
 		}
@@ -149,16 +148,16 @@ func RecordRun(dataDir, token string, member joiner.ID) error {
 		if sameToken && memberMatches {
 			return nil // Archive marks the record as spent
 		}
-		return store(root, &joiner.Record{Token: token, MemberID: member, Spent: true})
+		return saveRecord(root, &joiner.Record{Token: token, MemberID: member, Spent: true})
 	})
 }
 
 // readRecord returns the bootstrap record, or nil if none exists.
-func (p *place) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error) {
+func (p *memberDirs) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error) {
 	if p.data == nil {
 		return nil, nil
 	}
-	r, err := load(p.data)
+	r, err := loadRecord(p.data)
 	if err != nil || r == nil {
 		return nil, wrap("bootstrap record in "+p.dataDir, err)
 	}
@@ -167,20 +166,20 @@ func (p *place) readRecord(walDir string, d joiner.Disk) (*joiner.Record, error)
 }
 
 // spent reports whether etcd may have run since the record was written.
-func (p *place) spent(walDir string, d joiner.Disk, r *joiner.Record) bool {
+func (p *memberDirs) spent(walDir string, d joiner.Disk, r *joiner.Record) bool {
 	switch {
 	case r.Spent:
 		return true
 	case d.State != joiner.DiskFresh: // a WAL exists
 		return true
-	case !r.WALMarker && ran23(p.data): // a WAL of etcd 2.3 existed
+	case !r.WALMarker && lostEtcd23WAL(p.data): // a WAL of etcd 2.3 existed
 		return true
 	case markersIntact(p.data, walDir, r):
 		return false
-	case r.Nonce == "" || !holds(p.data, markerFile, r.Nonce): // member/ was replaced
+	case r.Nonce == "" || !hasNonce(p.data, markerFile, r.Nonce): // member/ was replaced
 		return true
 	}
-	// etcd 3 has deleted the marker in the WAL dir. Either it failed to put its WAL there, or the
+	// etcd 3 has deleted the marker in the WAL directory. Either it failed to put its WAL there, or the
 	// WAL is lost.
 	return d.Running || !p.failedBeforeRaft()
 }
@@ -192,7 +191,7 @@ func (p *place) spent(walDir string, d joiner.Disk, r *joiner.Record) bool {
 // (mvcc.New), and only then start their transport and their raft loop (etcdserver.NewServer). An empty
 // member list would be no proof, because etcd commits the members up to 100 ms after it has applied them.
 // A missing database proves nothing either, because it may have been lost with the WAL.
-func (p *place) failedBeforeRaft() bool {
+func (p *memberDirs) failedBeforeRaft() bool {
 	if p.snap == nil {
 		return false
 	}
@@ -209,11 +208,10 @@ func (p *place) failedBeforeRaft() bool {
 	return err == nil && !started
 }
 
-// ran23 reports whether etcd 2.3 wrote a WAL that is now lost. etcd 2.3 creates
-// member/snap right before the WAL. etcd 3 creates it early, and since 3.6 it may fail
-// before it creates the database. For etcd 3, the marker in the WAL dir detects the
-// loss.
-func ran23(root *os.Root) bool {
+// lostEtcd23WAL reports whether etcd 2.3 wrote a WAL that is now lost. etcd 2.3 creates member/snap right
+// before the WAL. etcd 3 creates it early, and since 3.6 it may fail before it creates the database. For
+// etcd 3, the marker in the WAL directory detects the loss.
+func lostEtcd23WAL(root *os.Root) bool {
 	if _, err := root.Stat("member/snap"); err != nil {
 		return false
 	}
@@ -223,31 +221,31 @@ func ran23(root *os.Root) bool {
 
 // markersIntact reports whether all markers of a record are in place.
 func markersIntact(root *os.Root, walDir string, r *joiner.Record) bool {
-	if r.Nonce == "" || r.Spent || !holds(root, markerFile, r.Nonce) {
+	if r.Nonce == "" || r.Spent || !hasNonce(root, markerFile, r.Nonce) {
 		return false
 	}
 	if !r.WALMarker {
 		return true
 	}
 	if walDir == "" {
-		return holds(root, defaultWAL+"/"+walMarker, r.Nonce)
+		return hasNonce(root, defaultWAL+"/"+walMarker, r.Nonce)
 	}
 	wal, err := openDir(walDir)
 	if err != nil {
 		return false
 	}
 	defer wal.Close()
-	return holds(wal, walMarker, r.Nonce)
+	return hasNonce(wal, walMarker, r.Nonce)
 }
 
-func holds(root *os.Root, name, nonce string) bool {
+func hasNonce(root *os.Root, name, nonce string) bool {
 	b, err := readFile(root, name)
 	return err == nil && strings.TrimSpace(string(b)) == nonce
 }
 
-// load reads the bootstrap record. An invalid file is returned as a spent record: it does not prove that
-// etcd has never run, but it shows that a record once existed.
-func load(root *os.Root) (*joiner.Record, error) {
+// loadRecord reads the bootstrap record. An invalid file is returned as a spent record: it does not prove
+// that etcd has never run, but it shows that a record once existed.
+func loadRecord(root *os.Root) (*joiner.Record, error) {
 	b, err := readFile(root, recordFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -264,7 +262,7 @@ func load(root *os.Root) (*joiner.Record, error) {
 	return &r, nil
 }
 
-func store(root *os.Root, r *joiner.Record) error {
+func saveRecord(root *os.Root, r *joiner.Record) error {
 	b, err := json.Marshal(r)
 	if err != nil {
 		return err

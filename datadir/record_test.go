@@ -16,7 +16,7 @@ import (
 
 var mine = joiner.Record{Token: "http://d/t", MemberID: 0xfedcba9876543210}
 
-// recorded returns a data dir with a founder record and these files.
+// recorded returns a data directory with a bootstrap record and these files.
 func recorded(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := tree(t, files)
@@ -61,13 +61,13 @@ func TestWriteRecord(t *testing.T) {
 	}
 }
 
-// TestRecordSpent covers what can happen to a data dir after the record was written.
+// TestRecordSpent covers what can happen to a data directory after the record was written.
 func TestRecordSpent(t *testing.T) {
 	unspent := map[string]map[string]string{
-		"nothing":                      nil,
-		"a failed first start":         {"member/snap/db": database(t)},
-		"a failed start, wal dir made": {"member/snap/db": database(t), "member/wal/": "", "member/wal.tmp/": ""},
-		"a mount point":                {"lost+found/": ""},
+		"nothing":                            nil,
+		"a failed first start":               {"member/snap/db": database(t)},
+		"a failed start, WAL directory made": {"member/snap/db": database(t), "member/wal/": "", "member/wal.tmp/": ""},
+		"a mount point":                      {"lost+found/": ""},
 	}
 	for name, files := range unspent {
 		wantRecord(t, name, recorded(t, files), false)
@@ -131,7 +131,7 @@ func TestRecordGarbage(t *testing.T) {
 
 func TestMarkSpent(t *testing.T) {
 	if err := MarkSpent(filepath.Join(t.TempDir(), "none")); err != nil {
-		t.Errorf("no data dir: %v", err)
+		t.Errorf("no data directory: %v", err)
 	}
 	empty := t.TempDir()
 	if err := MarkSpent(empty); err != nil || list(t, empty) != list(t, t.TempDir()) {
@@ -242,8 +242,8 @@ func TestWriteRecordAtOnce(t *testing.T) {
 	wantRecord(t, "written by eight", dir, false)
 }
 
-// TestWriteRecordLinks: root does not write through links that lead out of the data
-// dir, because another user may have planted them.
+// TestWriteRecordLinks: root does not write through links that lead out of the data directory, because
+// another user may have planted them.
 func TestWriteRecordLinks(t *testing.T) {
 	for _, name := range []string{recordFile, markerFile, recordFile + ".tmp", markerFile + ".tmp", "member"} {
 		victim := filepath.Join(t.TempDir(), "victim")
@@ -267,7 +267,7 @@ func TestWriteRecordLinks(t *testing.T) {
 	}
 }
 
-// A link inside the data dir is allowed. A link without a target is an error.
+// A link inside the data directory is allowed. A link without a target is an error.
 func TestWriteRecordLinkInside(t *testing.T) {
 	dir := tree(t, map[string]string{"real/": ""})
 	if err := os.Symlink("real", filepath.Join(dir, "member")); err != nil {
@@ -302,8 +302,8 @@ func TestWriteRecordErrors(t *testing.T) {
 	}
 }
 
-// TestOwner: files that root creates belong to the owner of the data dir, because etcd
-// runs as that user.
+// TestOwner: files that root creates belong to the owner of the data directory, because etcd runs as that
+// user.
 func TestOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: to give files away needs root (.ci/run has it)")
@@ -350,8 +350,8 @@ func FuzzRecord(f *testing.F) {
 	})
 }
 
-// TestWALMarker: etcd 3 deletes the marker when it creates its WAL. So a lost WAL is
-// detected wherever the WAL dir was, also if an empty mount point is left.
+// TestWALMarker: etcd 3 deletes the marker when it creates its WAL. So a lost WAL is detected wherever the
+// WAL directory was, even if an empty mount point is left.
 func TestWALMarker(t *testing.T) {
 	for _, elsewhere := range []bool{false, true} {
 		dir, wal := filepath.Join(t.TempDir(), "data"), ""

@@ -20,7 +20,7 @@ const recoveryFile = "elastic-etcd-recovery.json"
 // carries out the plan at the next start of etcd. BeginRecovery returns an error if another plan is
 // recorded, or if etcd is running.
 func BeginRecovery(dataDir, walDir string, r joiner.RecoveryRecord) error {
-	return locking(filepath.Join(dataDir, "member"), "record the recovery", func(root *os.Root) error {
+	return withLock(filepath.Join(dataDir, "member"), "record the recovery", func(root *os.Root) error {
 		old, err := loadRecovery(root)
 		switch {
 		case err != nil:
@@ -50,7 +50,7 @@ func saveRecovery(root *os.Root, r joiner.RecoveryRecord) error {
 // notRunning returns ErrRunning if an etcd is using the data. It reads only the first bytes of each WAL
 // segment.
 func notRunning(dataDir, walDir string) error {
-	p, err := openPlace(dataDir, walDir)
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return err
 	}
@@ -70,15 +70,15 @@ func notRunning(dataDir, walDir string) error {
 }
 
 // inspected returns the state of the data, and its members if no etcd runs.
-func inspected(dataDir, walDir string) (joiner.Disk, roster, error) {
-	p, err := openPlace(dataDir, walDir)
+func inspected(dataDir, walDir string) (joiner.Disk, membership, error) {
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
-		return joiner.Disk{}, roster{}, err
+		return joiner.Disk{}, membership{}, err
 	}
 	defer p.close()
 	var r Reader
 	d, err := r.read(p)
-	return d, r.found.who, err
+	return d, r.result.members, err
 }
 
 // EndRecovery removes the recovery record of a plan. It does nothing if that plan is not recorded.
@@ -107,12 +107,12 @@ func GiveUpRecovery(dataDir, walDir, plan string) error {
 // carried out.
 var ErrCarriedOut = errors.New("the plan was carried out meanwhile")
 
-// errGivenUp is the error for a recovery plan that can no longer be carried out, because it has been
+// errCancelled is the error for a recovery plan that can no longer be carried out, because it has been
 // cancelled.
-var errGivenUp = errors.New("the plan was given up meanwhile")
+var errCancelled = errors.New("the plan was given up meanwhile")
 
 func endRecovery(dataDir, plan string, check func(joiner.RecoveryRecord) error) error {
-	return locking(filepath.Join(dataDir, "member"), "end the recovery", func(root *os.Root) error {
+	return withLock(filepath.Join(dataDir, "member"), "end the recovery", func(root *os.Root) error {
 		r, err := loadRecovery(root)
 		if err != nil || r == nil || r.Plan != plan {
 			return err
@@ -126,20 +126,20 @@ func endRecovery(dataDir, plan string, check func(joiner.RecoveryRecord) error) 
 
 // recoveryOf returns the recovery record that belongs to the data d, or nil. Unless etcd is running, it
 // sets the record's Listed field to the other members in found.
-func recoveryOf(dataDir string, d joiner.Disk, found roster) (*joiner.RecoveryRecord, error) {
+func recoveryOf(dataDir string, d joiner.Disk, found membership) (*joiner.RecoveryRecord, error) {
 	if d.State != joiner.DiskData {
 		return nil, nil
 	}
 	member, err := openDirIfAny(filepath.Join(dataDir, "member"))
 	if member == nil {
-		return nil, wrap("data dir", err)
+		return nil, wrap("data directory", err)
 	}
 	defer member.Close()
 	r, err := loadRecovery(member)
 	if r != nil && !r.CarriedOut && d.Running {
 		// The WAL may be locked by MakeAlone rather than by etcd. MakeAlone updates the record before it
 		// releases the directory lock, so wait for that lock and read again.
-		err = locking(filepath.Join(dataDir, "member"), "read", func(root *os.Root) error {
+		err = withLock(filepath.Join(dataDir, "member"), "read", func(root *os.Root) error {
 			r, err = loadRecovery(root)
 			return err
 		})
@@ -172,7 +172,7 @@ func loadRecovery(root *os.Root) (*joiner.RecoveryRecord, error) {
 }
 
 // others returns all members except self, including those whose removal is not known to be committed.
-func (r roster) others(self joiner.ID) []joiner.ID {
+func (r membership) others(self joiner.ID) []joiner.ID {
 	var ids []joiner.ID
 	for id := range r.members {
 		ids = append(ids, id)

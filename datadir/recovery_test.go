@@ -54,8 +54,8 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// TestRecoveryTorn: a crash of the machine may leave a part of the records that MakeAlone adds for
-// an etcd 2.3. The next call completes them. Until the last one is there, the others count as listed.
+// TestRecoveryTorn: a crash of the machine may leave only some of the records that MakeAlone adds for etcd
+// 2.3. The next call completes them. Until the last record is written, the other members are still listed.
 func TestRecoveryTorn(t *testing.T) {
 	log := forge.NewWAL23(1, 2).Snapshot(0, 0).Change(1, 0, 1, twoMembers["1"]).Change(2, 0, 10, twoMembers["a"]).Entries(3, 9).Commit(9)
 	dir := tree(t, map[string]string{wal0: string(log.Bytes)})
@@ -84,8 +84,8 @@ func TestRecoveryTorn(t *testing.T) {
 	}
 }
 
-// TestRecoveryWhileEtcdRuns: the record says whether the plan is carried out, as the WAL of an etcd
-// that runs is not read.
+// TestRecoveryWhileEtcdRuns: the record says whether the plan has been carried out, because the WAL of a
+// running etcd is not read.
 func TestRecoveryWhileEtcdRuns(t *testing.T) {
 	dir := tree(t, sound(t))
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
@@ -125,8 +125,8 @@ func TestRecoveryWhileEtcdRuns(t *testing.T) {
 	}
 }
 
-// TestRecoveryUnderWay: MakeAlone locks the WAL as etcd does. A plan that it carries out now is not
-// one that an etcd has ignored.
+// TestRecoveryUnderWay: MakeAlone locks the WAL as etcd does. A plan that it is carrying out must not be
+// mistaken for one that a running etcd has ignored.
 func TestRecoveryUnderWay(t *testing.T) {
 	dir := tree(t, sound(t))
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
@@ -139,7 +139,7 @@ func TestRecoveryUnderWay(t *testing.T) {
 	}
 	defer f.Close()
 	seen := make(chan joiner.Disk)
-	err = locking(filepath.Join(dir, "member"), "carry out", func(root *os.Root) error {
+	err = withLock(filepath.Join(dir, "member"), "carry out", func(root *os.Root) error {
 		err := lockSegment(f)
 		go func() {
 			d, _ := Read(dir, "")
@@ -154,7 +154,7 @@ func TestRecoveryUnderWay(t *testing.T) {
 	}
 }
 
-// waitForReader waits until another one has opened the directory that the test has locked.
+// waitForReader waits until a reader has opened the directory that the test has locked.
 func waitForReader(t *testing.T, dir string) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); runtime.Gosched() {
@@ -172,8 +172,8 @@ func waitForReader(t *testing.T, dir string) {
 	t.Error("no reader has come")
 }
 
-// TestRecoveryUnmarked: a crash comes after the WAL is complete, and before the record says so. An
-// older elastic-etcd left such records, too. The next call completes only the record.
+// TestRecoveryUnmarked: a crash happens after the WAL is complete, but before the record is updated. Older
+// versions of elastic-etcd left such records, too. The next call only updates the record.
 func TestRecoveryUnmarked(t *testing.T) {
 	dir := tree(t, sound(t))
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
@@ -209,14 +209,14 @@ func TestRecoveryUnmarked(t *testing.T) {
 	}
 }
 
-// TestRecoveryGivenUp: an etcd that starts meanwhile must not carry the plan out.
+// TestRecoveryGivenUp: an etcd that starts while the plan is being cancelled must not carry it out.
 func TestRecoveryGivenUp(t *testing.T) {
 	dir := tree(t, sound(t))
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
 	if err := errors.Join(BeginRecovery(dir, "", begun), GiveUpRecovery(dir, "", begun.Plan)); err != nil {
 		t.Fatal(err)
 	}
-	if err := MakeAlone(dir, "", begun.Mark(time.Time{})); !errors.Is(err, errGivenUp) || !Passing(err) {
+	if err := MakeAlone(dir, "", begun.Mark(time.Time{})); !errors.Is(err, errCancelled) || !Passing(err) {
 		t.Errorf("carried out: %v", err)
 	}
 }
@@ -296,7 +296,7 @@ func same(t *testing.T, a, b string) {
 	}
 }
 
-// TestCopyWAL copies a WAL dir elsewhere, beside itself.
+// TestCopyWAL copies a WAL directory elsewhere, beside itself.
 func TestCopyWAL(t *testing.T) {
 	files := sound(t)
 	walFiles := map[string]string{}

@@ -18,12 +18,12 @@ import (
 // canReinstate reports whether a removal of this member, if the data has one, can be undone. It cannot
 // once a raft snapshot includes it, or if the database has entries that the WAL lacks.
 func (i *inspection) canReinstate(self joiner.ID) bool {
-	if r, _, _ := i.settled(); r.has(self) {
+	if r, _, _ := i.committedMembership(); r.has(self) {
 		return true
 	}
 	committed, pending, ok := i.log.Changes(i.mark.Index)
 	isOwnRemoval := func(c raftlog.Change) bool { return c.Kind == raftlog.RemoveMember && joiner.ID(c.Member) == self }
-	return ok && !i.ahead() && slices.ContainsFunc(slices.Concat(committed, pending), isOwnRemoval)
+	return ok && !i.databaseAhead() && slices.ContainsFunc(slices.Concat(committed, pending), isOwnRemoval)
 }
 
 // left returns what a recovery needs to know about the member's departure. It returns nil if the member
@@ -43,10 +43,10 @@ func (i *inspection) left(d joiner.Disk) *recovery.Left {
 
 var errNoPeerURLs = errors.New("its member has left, and the peer URLs of this host are unknown")
 
-// reinstate puts the member back into a database that has applied its removal. etcd publishes its name when
-// it starts.
-func (s *sequel) reinstate(db revbump.Database) error {
-	if r := newRoster(s.db.members, s.db.removed); !s.reinstates || !r.removed[s.self] {
+// reinstate puts the member back into a database that has applied its removal. etcd publishes its name
+// when it starts.
+func (s *continuation) reinstate(db revbump.Database) error {
+	if r := newMembership(s.db.members, s.db.removed); !s.reinstates || !r.removed[s.self] {
 		return nil
 	}
 	if len(s.peerURLs) == 0 {

@@ -9,7 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestReinstate recovers from data that has its own removal as entry 6. Only the record of a departure permits that.
+// TestReinstate recovers from data that has its own removal as entry 6. Only the record of a departure
+// permits that.
 func TestReinstate(t *testing.T) {
 	other := map[string]string{"a": twoMembers["a"]}
 	for name, c := range map[string]struct {

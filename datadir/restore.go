@@ -13,9 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// restoring is the name, or the end of the name, of a directory in which a restore builds a member. A
+// stagingName is the name, or the end of the name, of a directory in which a restore builds a member. A
 // killed restore leaves it behind, and the next one deletes it.
-const restoring = "elastic-etcd-restoring"
+const stagingName = "elastic-etcd-restoring"
 
 // restoredFile is the file in member/ with this host's own copy of the recovery marker of a restore.
 const restoredFile = "elastic-etcd-restored.json"
@@ -26,23 +26,23 @@ const firstLog = 64 << 20
 // Room returns an error if there is not enough free space to restore a database of size bytes. Files left
 // by a killed restore count as free space, because NewSite deletes them.
 func Room(dataDir, walDir string, size int64) error {
-	left := []string{filepath.Join(dataDir, restoring)}
+	left := []string{filepath.Join(dataDir, stagingName)}
 	if walDir != "" {
-		left = append(left, filepath.Join(filepath.Dir(walDir), scratchOfWAL(walDir)))
+		left = append(left, filepath.Join(filepath.Dir(walDir), walStagingName(walDir)))
 	}
-	err := roomAt(dataDir, left, uint64(size)+firstLog)
+	err := checkSpaceAt(dataDir, left, uint64(size)+firstLog)
 	if err == nil && walDir != "" {
-		err = roomAt(filepath.Dir(walDir), left, firstLog)
+		err = checkSpaceAt(filepath.Dir(walDir), left, firstLog)
 	}
 	return wrap("restore", err)
 }
 
-func roomAt(dir string, left []string, needed uint64) error {
+func checkSpaceAt(dir string, left []string, needed uint64) error {
 	free, err := freeAt(dir)
 	if err != nil {
 		return err
 	}
-	device, _, err := spaceAt(filepath.Join(dir, restoring))
+	device, _, err := spaceAt(filepath.Join(dir, stagingName))
 	for _, old := range left {
 		if at, _, failed := spaceAt(old); err == nil && failed == nil && at == device {
 			needed -= min(needed, usedIn(old))
@@ -54,23 +54,23 @@ func roomAt(dir string, left []string, needed uint64) error {
 	return nil
 }
 
-// scratchOfWAL returns the name of the staging directory for a separate WAL directory. It is created next
-// to the WAL directory.
-func scratchOfWAL(walDir string) string { return "." + filepath.Base(walDir) + "." + restoring }
+// walStagingName returns the name of the staging directory for a separate WAL directory. It is created
+// next to the WAL directory.
+func walStagingName(walDir string) string { return "." + filepath.Base(walDir) + "." + stagingName }
 
 // Site is the staging area in which a restore builds the data of a new member. It consists of empty
 // directories that only the current user can enter, on the file systems of the data directory and the WAL
 // directory. The etcd user may own their parents, so a program should access them through the open files
 // that Dirs returns.
 type Site struct {
-	data, wal *scratch // wal is nil if it is below the data dir
+	data, wal *stagingDir // wal is nil if it is below the data directory
 	dataDir   string
 	walDir    string
 	owner     *Owner
 }
 
-// scratch is one directory of a Site.
-type scratch struct {
+// stagingDir is one directory of a Site.
+type stagingDir struct {
 	parent *os.Root
 	name   string
 	root   *os.Root
@@ -85,10 +85,10 @@ func NewSite(dataDir, walDir string) (*Site, error) {
 		return nil, wrap("restore", err)
 	}
 	s := &Site{dataDir: dataDir, walDir: walDir}
-	if s.data, err = newScratch(made, restoring); err == nil && walDir != "" {
+	if s.data, err = newStagingDir(made, stagingName); err == nil && walDir != "" {
 		var above *os.Root
 		if above, err = makeDir(filepath.Dir(walDir)); err == nil {
-			s.wal, err = newScratch(above, scratchOfWAL(walDir))
+			s.wal, err = newStagingDir(above, walStagingName(walDir))
 		}
 	}
 	if err != nil {
@@ -98,9 +98,9 @@ func NewSite(dataDir, walDir string) (*Site, error) {
 	return s, nil
 }
 
-// newScratch creates an empty staging directory. It takes responsibility for closing parent.
-func newScratch(parent *os.Root, name string) (s *scratch, err error) {
-	s = &scratch{parent: parent, name: name}
+// newStagingDir creates an empty staging directory. It takes responsibility for closing parent.
+func newStagingDir(parent *os.Root, name string) (s *stagingDir, err error) {
+	s = &stagingDir{parent: parent, name: name}
 	if err = errors.Join(parent.RemoveAll(name), parent.Mkdir(name, dirMode)); err == nil {
 		s.root, err = parent.OpenRoot(name)
 	}
@@ -133,7 +133,7 @@ func ownedByMe(dir *os.File) error {
 	return nil
 }
 
-func (s *scratch) close() {
+func (s *stagingDir) close() {
 	if s == nil {
 		return
 	}
@@ -202,12 +202,12 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 	if s.wal != nil {
 		walDir = filepath.Join(filepath.Dir(s.walDir), s.wal.name, wal)
 	}
-	p, err := openPlace(filepath.Dir(filepath.Join(s.dataDir, s.data.name, member)), walDir)
+	p, err := openMemberDirs(filepath.Dir(filepath.Join(s.dataDir, s.data.name, member)), walDir)
 	if err != nil {
 		return nil, err
 	}
 	defer p.close()
-	next, err := p.newSequel(key, mark)
+	next, err := p.newContinuation(key, mark)
 	if err == nil {
 		alarms, err = next.restore(reached)
 	}
@@ -219,7 +219,7 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 
 // restored reports whether the data was restored from a snapshot, and returns the recovery marker of that
 // restore.
-func (p *place) restored() (bool, joiner.Recovered) {
+func (p *memberDirs) restored() (bool, joiner.Recovered) {
 	member, _ := openDirIfAny(filepath.Dir(p.snapDir())) // it may be a link
 	if member != nil {
 		defer member.Close()
@@ -228,7 +228,7 @@ func (p *place) restored() (bool, joiner.Recovered) {
 }
 
 func restoredIn(root *os.Root, name string) (bool, joiner.Recovered) {
-	if !holdsFile(root, name) {
+	if !hasFile(root, name) {
 		return false, joiner.Recovered{}
 	}
 	b, _ := readFile(root, name) // an unreadable marker is treated as one that names no cluster and no member
@@ -239,7 +239,7 @@ func restoredIn(root *os.Root, name string) (bool, joiner.Recovered) {
 // staging directory for the data, and wal is the WAL's directory within the staging directory for the WAL.
 // After a crash between the two renames, the data is reported as damaged.
 func (s *Site) Place(member, wal string) error {
-	return locking(s.dataDir, "restore", func(*os.Root) error {
+	return withLock(s.dataDir, "restore", func(*os.Root) error {
 		d, err := Read(s.dataDir, s.walDir)
 		switch {
 		case err != nil:
@@ -249,11 +249,11 @@ func (s *Site) Place(member, wal string) error {
 		case d.State != joiner.DiskFresh:
 			return fmt.Errorf("%q has the data of a member", s.dataDir)
 		}
-		if err := s.data.hand(member, s.owner); err != nil {
+		if err := s.data.syncAndChown(member, s.owner); err != nil {
 			return err
 		}
 		if s.wal != nil {
-			if err := s.wal.hand(wal, s.owner); err != nil {
+			if err := s.wal.syncAndChown(wal, s.owner); err != nil {
 				return err
 			}
 		}
@@ -264,9 +264,9 @@ func (s *Site) Place(member, wal string) error {
 	})
 }
 
-// hand syncs all files below a directory, and changes their owner to the given one or, if that is nil, to
-// the owner of the staging directory's parent.
-func (s *scratch) hand(name string, to *Owner) error {
+// syncAndChown syncs all files below a directory, and changes their owner to the given one or, if that is
+// nil, to the owner of the staging directory's parent.
+func (s *stagingDir) syncAndChown(name string, to *Owner) error {
 	return fs.WalkDir(s.root.FS(), filepath.ToSlash(name), func(path string, _ fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -276,7 +276,7 @@ func (s *scratch) hand(name string, to *Owner) error {
 			return err
 		}
 		if err = f.Sync(); err == nil {
-			err = to.own(s.parent, ".", f)
+			err = to.chown(s.parent, ".", f)
 		}
 		return errors.Join(err, f.Close())
 	})
@@ -285,7 +285,7 @@ func (s *scratch) hand(name string, to *Owner) error {
 // replace moves a directory out of the staging directory, to the name to in its parent. It first deletes
 // the markers and empty directories that belong to a bootstrap record. It fails if the destination
 // contains anything else.
-func (s *scratch) replace(from, to string) error {
+func (s *stagingDir) replace(from, to string) error {
 	for _, marker := range []string{markerFile, defaultWAL + "/" + walMarker, filepath.Base(to) + "/" + walMarker} {
 		if err := s.parent.Remove(marker); err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			return err

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestRoomAfterKilledRestore: what a killed restore left does not keep the next one from
-// running. Other files do.
+// TestRoomAfterKilledRestore: the files that a killed restore left behind count as free space for the next
+// one. Other files do not.
 func TestRoomAfterKilledRestore(t *testing.T) {
 	mountsApart(t)
 	mount := func() string {
@@ -25,14 +25,14 @@ func TestRoomAfterKilledRestore(t *testing.T) {
 		plant(t, filepath.Dir(path), map[string]string{filepath.Base(path): string(make([]byte, 40<<20))})
 	}
 	for name, c := range map[string]struct {
-		data, wal string // files below the data dir, and beside the WAL dir
+		data, wal string // files below the data directory, and beside the WAL directory
 		fits      bool
 	}{
 		"nothing left":       {"", "", true},
-		"killed":             {restoring + "/data/member/snap/db", "", true},
-		"killed, the WAL":    {"", ".wal." + restoring + "/wal/0.tmp", true},
+		"killed":             {stagingName + "/data/member/snap/db", "", true},
+		"killed, the WAL":    {"", ".wal." + stagingName + "/wal/0.tmp", true},
 		"another file":       {"db", "", false},
-		"another WAL's file": {"", ".other." + restoring + "/wal/0.tmp", false},
+		"another WAL's file": {"", ".other." + stagingName + "/wal/0.tmp", false},
 	} {
 		dir, logs := mount(), mount()
 		if c.data != "" {
@@ -47,6 +47,6 @@ func TestRoomAfterKilledRestore(t *testing.T) {
 		}
 	}
 	if err := Room(filepath.Join(t.TempDir(), "none", "yet"), "", 1<<20); err != nil {
-		t.Errorf("no data dir: %v", err)
+		t.Errorf("no data directory: %v", err)
 	}
 }

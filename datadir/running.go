@@ -13,7 +13,7 @@ import (
 
 // dbLocked reports whether an etcd 3 has the database open. etcd opens the database
 // before the WAL.
-func (p *place) dbLocked() bool {
+func (p *memberDirs) dbLocked() bool {
 	f, _, err := p.openSnap("db")
 	if err != nil {
 		return false
@@ -22,16 +22,16 @@ func (p *place) dbLocked() bool {
 	return dbLocked(f)
 }
 
-// runningRoster reads the members from a database that an etcd is writing to. bbolt
+// runningMembership reads the members from a database that an etcd is writing to. bbolt
 // does not reuse the pages of a transaction until the second transaction after it.
-func (p *place) runningRoster(e *earlier) roster {
+func (p *memberDirs) runningMembership(e *inspectionCache) membership {
 	f, info, err := p.openSnap("db")
 	if err != nil {
-		return roster{}
+		return membership{}
 	}
 	defer f.Close()
 	for range 3 {
-		db := backend{there: true, size: info.Size()}
+		db := backend{exists: true, size: info.Size()}
 		before, err := bolt.Open(f, db.size)
 		if err == nil {
 			err = cmp.Or(db.readMeta(before), db.readMembers(before))
@@ -41,20 +41,20 @@ func (p *place) runningRoster(e *earlier) roster {
 			return e.whileRunning(&inspection{p: p, db: db})
 		}
 		if info, err = f.Stat(); err != nil {
-			return roster{}
+			return membership{}
 		}
 	}
-	return roster{}
+	return membership{}
 }
 
 // fingerprint returns a value that changes whenever one of the files that inspect reads changes.
-func (p *place) fingerprint(segments []string) string {
+func (p *memberDirs) fingerprint(segments []string) string {
 	others, _ := names(p.snap, ".snap", "db") // also *.snap.db
 	return p.fingerprintOf(segments, others)
 }
 
 // fingerprintOf returns the fingerprint of the given files in the WAL directory and in member/snap.
-func (p *place) fingerprintOf(segments, others []string) string {
+func (p *memberDirs) fingerprintOf(segments, others []string) string {
 	sum := sha256.New()
 	add := func(root *os.Root, name string) {
 		info, err := os.Stat(filepath.Join(root.Name(), name)) // of the target, for a link

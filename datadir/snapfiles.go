@@ -25,17 +25,17 @@ var snapName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.snap$`)
 
 // snapshots lists the snapshot files, newest first. etcd tries every *.snap. Those with
 // other names come last here: they are an operator's copies, or backups of the database.
-func (p *place) snapshots() ([]string, error) {
+func (p *memberDirs) snapshots() ([]string, error) {
 	list, err := names(p.snap, ".snap")
 	if err != nil {
-		return nil, wrap("data dir", err)
+		return nil, wrap("data directory", err)
 	}
 	slices.Reverse(list)
 	others := slices.DeleteFunc(slices.Clone(list), snapName.MatchString)
 	return append(slices.DeleteFunc(list, func(name string) bool { return !snapName.MatchString(name) }), others...), nil
 }
 
-func (p *place) readSnapshot(name string) (snapFile, error) {
+func (p *memberDirs) readSnapshot(name string) (snapFile, error) {
 	s := snapFile{path: filepath.Join(p.snapDir(), name)}
 	f, info, err := p.openSnap(name)
 	switch {
@@ -46,7 +46,7 @@ func (p *place) readSnapshot(name string) (snapFile, error) {
 		s.broken = err
 		return s, nil
 	case err != nil:
-		return s, wrap("data dir", err)
+		return s, wrap("data directory", err)
 	}
 	defer f.Close()
 	s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())

@@ -68,7 +68,8 @@ func TestReadSnapshot(t *testing.T) {
 	}
 }
 
-// TestRestored reads the mark beside restored data. Without one that can be read, it names nothing.
+// TestRestored reads the recovery marker of restored data. An unreadable marker names no cluster and no
+// member.
 func TestRestored(t *testing.T) {
 	_, mark := joiner.RestoredFrom([]joiner.ID{7}, []joiner.ID{8, 9}, noon)
 	for file, want := range map[string]joiner.Recovered{mark.Value(): mark, "{": {Plan: "unknown"}} {
@@ -84,14 +85,14 @@ func TestRestored(t *testing.T) {
 	}
 }
 
-// TestPlace: a restored member replaces the markers of a founder record, and no data.
+// TestPlace: a restored member replaces the markers of a bootstrap record, but never any data.
 func TestPlace(t *testing.T) {
 	for _, separate := range []bool{false, true} {
 		dir, walDir := recorded(t, nil), ""
 		if separate {
 			walDir = filepath.Join(t.TempDir(), "wal")
 		}
-		plant(t, dir, map[string]string{restoring + "/left/by/a/killed/run": "x"})
+		plant(t, dir, map[string]string{stagingName + "/left/by/a/killed/run": "x"})
 		place := func() error {
 			s, err := NewSite(dir, walDir)
 			if err != nil {
@@ -113,7 +114,7 @@ func TestPlace(t *testing.T) {
 		if d := read(t, dir, walDir); d.State == joiner.DiskFresh || d.MemberID != 2 || d.Record == nil || !d.Record.Spent {
 			t.Errorf("separate %v: %+v", separate, d)
 		}
-		if _, err := os.Stat(filepath.Join(dir, restoring)); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(filepath.Join(dir, stagingName)); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("separate %v: left behind: %v", separate, err)
 		}
 		if err := place(); err == nil || !strings.Contains(err.Error(), "has the data of a member") {

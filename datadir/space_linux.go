@@ -24,9 +24,9 @@ func spaceAt(dir string) (device, free uint64, err error) {
 // (wal.SegmentSizeBytes).
 const firstWAL = 64 << 20 // bytes
 
-// short returns a message if less than firstWAL is free for the WAL dir, else "". It
-// ignores file systems without blocks, such as /proc, and those that it cannot query.
-func short(walDir string) string {
+// spaceShortage returns a message if less than firstWAL is free for the WAL directory, else "". It ignores
+// file systems without blocks, such as /proc, and those that it cannot query.
+func spaceShortage(walDir string) string {
 	var s unix.Statfs_t
 	err := nearest(walDir, func(dir string) error { return unix.Statfs(dir, &s) })
 	if free := s.Bavail * uint64(s.Bsize); err == nil && s.Blocks > 0 && free < firstWAL {

@@ -12,6 +12,6 @@ func spaceAt(string) (device, free uint64, err error) { return 0, math.MaxUint64
 
 func freeAt(string) (free uint64, err error) { return math.MaxUint64, nil }
 
-func short(string) string { return "" }
+func spaceShortage(string) string { return "" }
 
 func allocated(info fs.FileInfo) uint64 { return uint64(info.Size()) }

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// ErrNoData is the error for a data dir without data of a member.
+// ErrNoData is the error for a data directory without data of a member.
 var ErrNoData = errors.New("it has no data of an etcd member")
 
 // ReadSurvivor returns what a recovery needs to know about the data. Like Read, it changes nothing. It
@@ -25,7 +25,7 @@ func ReadSurvivor(dataDir, walDir string) (recovery.Survivor, error) {
 
 // Survivor is like ReadSurvivor, but does not reread data that Read has found to be intact.
 func (r *Reader) Survivor(dataDir, walDir string) (recovery.Survivor, error) {
-	p, err := openPlace(dataDir, walDir)
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return recovery.Survivor{}, err
 	}
@@ -35,13 +35,13 @@ func (r *Reader) Survivor(dataDir, walDir string) (recovery.Survivor, error) {
 		err = fmt.Errorf("%w; it was archived as %s: to use it, rename it back", err, strings.Join(old, " and "))
 	}
 	if err != nil {
-		return s, fmt.Errorf("data dir %q: %w", dataDir, err)
+		return s, fmt.Errorf("data directory %q: %w", dataDir, err)
 	}
 	s.Format, s.DataDir = recovery.Format, dataDir
 	return s, nil
 }
 
-func (r *Reader) survivor(p *place) (s recovery.Survivor, err error) {
+func (r *Reader) survivor(p *memberDirs) (s recovery.Survivor, err error) {
 	segments, err := p.segments()
 	if err != nil {
 		return s, err
@@ -66,22 +66,22 @@ func (r *Reader) survivor(p *place) (s recovery.Survivor, err error) {
 	if err != nil {
 		return s, err
 	}
-	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.written(segments), Left: i.left(d)}
+	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.lastWriteTime(segments), Left: i.left(d)}
 	return s, i.describe(&s)
 }
 
 // examine returns the cached inspection if the files still have the same fingerprint, and otherwise
 // inspects them again.
-func (r *Reader) examine(p *place, segments []string, files string) (*inspection, error) {
-	if r.found.sound == nil || r.files != files+r.Etcd.String() {
+func (r *Reader) examine(p *memberDirs, segments []string, files string) (*inspection, error) {
+	if r.result.intact == nil || r.files != files+r.Etcd.String() {
 		return p.examine(segments)
 	}
-	r.found.sound.p = p
-	return r.found.sound, nil
+	r.result.intact.p = p
+	return r.result.intact, nil
 }
 
 // noWAL returns the reason why a data directory without a WAL cannot be used for a recovery.
-func (p *place) noWAL() error {
+func (p *memberDirs) noWAL() error {
 	d := joiner.Disk{State: joiner.DiskFresh}
 	switch err := p.readSnap(&d); {
 	case err != nil:
@@ -94,8 +94,8 @@ func (p *place) noWAL() error {
 	return ErrNoData
 }
 
-// written returns when etcd last wrote to its log.
-func (p *place) written(segments []string) time.Time {
+// lastWriteTime returns when etcd last wrote to its log.
+func (p *memberDirs) lastWriteTime(segments []string) time.Time {
 	info, err := p.wal.Lstat(segments[len(segments)-1])
 	if err != nil || info.Mode().Type() == fs.ModeSymlink {
 		return time.Time{}
@@ -109,13 +109,13 @@ func (i *inspection) describe(s *recovery.Survivor) error {
 	if err != nil {
 		return err
 	}
-	r, pending, ok := i.settled()
+	r, pending, ok := i.committedMembership()
 	if !ok {
-		return errChanges
+		return errTooManyChanges
 	}
 	s.LastTerm, s.LastIndex = end.Term, end.Index
 	s.Commit, s.Checksum = max(i.log.Commit, i.db.applied, i.mark.Index), fmt.Sprintf("%08x", i.log.Sum)
-	s.Members, s.Next = i.bothLists(r, pending)
+	s.Members, s.Next = i.currentAndNextMembers(r, pending)
 	for _, m := range slices.Concat(s.Members, s.Next) {
 		if m.ID == s.Member {
 			s.Name = m.Name
@@ -124,23 +124,23 @@ func (i *inspection) describe(s *recovery.Survivor) error {
 	return nil
 }
 
-// bothLists returns the current members and, if a membership change is uncommitted, the members after all
-// pending changes.
-func (i *inspection) bothLists(r roster, pending []raftlog.Change) (now, next []recovery.Member) {
-	now = shortened(r.list())
+// currentAndNextMembers returns the current members and, if a membership change is uncommitted, the
+// members after all pending changes.
+func (i *inspection) currentAndNextMembers(r membership, pending []raftlog.Change) (now, next []recovery.Member) {
+	now = recoveryMembers(r.list())
 	changes := false
 	for _, c := range pending {
 		r.apply(c)
 		changes = changes || c.Kind != raftlog.SetAttributes
 	}
 	if changes {
-		next = shortened(r.list())
+		next = recoveryMembers(r.list())
 	}
 	return now, next
 }
 
-// shortened converts members to the form that a recovery uses, which has fewer fields.
-func shortened(members []joiner.Member) []recovery.Member {
+// recoveryMembers converts members to the form that a recovery uses, which has fewer fields.
+func recoveryMembers(members []joiner.Member) []recovery.Member {
 	var list []recovery.Member
 	for _, m := range members {
 		list = append(list, recovery.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})

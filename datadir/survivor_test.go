@@ -82,7 +82,7 @@ func TestNoSurvivor(t *testing.T) {
 		t.Errorf("beside a running etcd: %v", err)
 	}
 	if _, err := ReadSurvivor(filepath.Join(t.TempDir(), "none"), ""); !errors.Is(err, ErrNoData) {
-		t.Errorf("without a data dir: %v", err)
+		t.Errorf("without a data directory: %v", err)
 	}
 	archived := tree(t, sound(t))
 	if err := os.Rename(filepath.Join(archived, "member"), filepath.Join(archived, "member.removed-20260101T000000Z")); err != nil {

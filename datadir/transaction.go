@@ -4,7 +4,7 @@ import "github.com/sttts/elastic-etcd/datadir/bolt"
 
 // Transaction returns the number of the last transaction of the database, 0 if it cannot be read.
 func Transaction(dataDir string) uint64 {
-	p, err := openPlace(dataDir, "")
+	p, err := openMemberDirs(dataDir, "")
 	if err != nil {
 		return 0
 	}

@@ -45,14 +45,14 @@ func Unformed(dataDir, walDir string) error {
 // so that this host can bootstrap again. They are removed first, which is safe because they have no effect
 // while a WAL exists.
 func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
-	_, dirs, err := idle(dataDir, walDir)
+	_, dirs, err := readIfStopped(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
 	if err := Unformed(dataDir, walDir); err != nil {
 		return nil, fmt.Errorf("archive %q: %w", dataDir, err)
 	}
-	moves, err := aside(dirs, unformedSuffix+now.UTC().Format(stampFormat))
+	moves, err := planRenames(dirs, unformedSuffix+now.UTC().Format(stampFormat))
 	if err != nil {
 		return nil, err
 	}
@@ -64,11 +64,11 @@ func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 	return moveAll(moves)
 }
 
-// FounderFiles returns the paths of the bootstrap record and the bootstrap marker. These files prevent a
-// host from taking part in a bootstrap twice.
+// FounderFiles returns the paths of the bootstrap record and its fallback copy. These files prevent a host
+// from taking part in a bootstrap twice.
 func FounderFiles(dataDir string) []string {
 	paths := []string{filepath.Join(dataDir, recordFile)}
-	if dir, name := founderFile(dataDir); dir != "" {
+	if dir, name := fallbackPath(dataDir); dir != "" {
 		paths = append(paths, filepath.Join(dir, name))
 	}
 	return paths

@@ -31,7 +31,7 @@ func Untouched(dataDir, walDir string) error {
 
 // wholeHistory returns the log if it is complete from its first entry, and the database is empty.
 func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
-	p, err := openPlace(dataDir, walDir)
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := p.emptyDatabase(); err != nil {
+	if err := p.checkDatabaseEmpty(); err != nil {
 		return nil, err
 	}
 	i := &inspection{p: p}
@@ -48,17 +48,17 @@ func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
 	if err := i.read(segments); err != nil {
 		return nil, err
 	}
-	if _, err := i.log.OpenAt(i.mark); err != nil || !i.log.Whole() || i.log.First() != 0 || p.otherLog() {
+	if _, err := i.log.OpenAt(i.mark); err != nil || !i.log.Whole() || i.log.First() != 0 || p.hasOtherLog() {
 		return nil, errors.New("its log does not show its whole history")
 	}
 	return i.log, nil
 }
 
-// emptyDatabase returns an error if the database contains, or ever contained, client data.
-func (p *place) emptyDatabase() error {
+// checkDatabaseEmpty returns an error if the database contains, or ever contained, client data.
+func (p *memberDirs) checkDatabaseEmpty() error {
 	f, info, err := p.openSnap("db")
 	if err != nil {
-		return wrap("data dir", err)
+		return wrap("data directory", err)
 	}
 	defer f.Close()
 	file, err := bolt.OpenCut(f, info.Size(), maxBackend)
@@ -84,14 +84,14 @@ func (p *place) emptyDatabase() error {
 // ArchiveUntouched is like Archive, but only for data that Untouched accepts, which it checks after making
 // sure that etcd is not running. member/ becomes member.package-<UTC time>.
 func ArchiveUntouched(dataDir, walDir string, now time.Time) ([]string, error) {
-	_, dirs, err := idle(dataDir, walDir)
+	_, dirs, err := readIfStopped(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
 	if err := Untouched(dataDir, walDir); err != nil {
 		return nil, fmt.Errorf("archive %q: %w", dataDir, err)
 	}
-	moves, err := aside(dirs, packageSuffix+now.UTC().Format(stampFormat))
+	moves, err := planRenames(dirs, packageSuffix+now.UTC().Format(stampFormat))
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 func ReadV2(dataDir, walDir string) joiner.V2Data {
 	i, err := readLiveLog(dataDir, walDir)
 	if err != nil {
-		return joiner.V2Data{Unread: fmt.Sprintf("read the data dir %q: %v", dataDir, err)}
+		return joiner.V2Data{Unread: fmt.Sprintf("read the data directory %q: %v", dataDir, err)}
 	}
 	return i.v2()
 }
@@ -35,7 +35,7 @@ func ReadV2Replay(dataDir, walDir string) (V2Replay, error) {
 
 // readLiveLog reads the WAL and its snapshot, even while etcd runs.
 func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
-	p, err := openPlace(dataDir, walDir)
+	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return none, err
 	}
@@ -49,7 +49,7 @@ func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 	if err := i.read(segments); err != nil {
 		return none, err
 	}
-	if err := i.choose(); err != nil {
+	if err := i.chooseSnapshot(); err != nil {
 		return none, err
 	}
 	return i, nil

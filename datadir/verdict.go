@@ -8,34 +8,34 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// finding is the result of an inspection: the verdict on the data, and what the data contains. doc.go
-// lists the verdicts.
-type finding struct {
-	who         roster
-	last        uint64         // the last entry of the WAL, 0 if not known
-	format      joiner.Version // see joiner.Disk
-	cluster     joiner.Version // see joiner.Disk
-	downgrading bool           // see joiner.Disk
-	lost        int            // see lostPromotions
-	unused      bool           // see joiner.Disk
-	damage      string         // why etcd would crash
-	warning     string         // what is unusual or unchecked, and left for etcd to judge
-	sound       *inspection    // nil unless all data was read and is intact. Its directories are closed
+// inspectionResult is the result of an inspection: the verdict on the data, and what the data contains.
+// doc.go lists the verdicts.
+type inspectionResult struct {
+	members        membership
+	last           uint64         // the last entry of the WAL, 0 if not known
+	format         joiner.Version // see joiner.Disk
+	cluster        joiner.Version // see joiner.Disk
+	downgrading    bool           // see joiner.Disk
+	lostPromotions int            // see lostPromotions
+	unused         bool           // see joiner.Disk
+	damage         string         // why etcd would crash
+	warning        string         // what is unusual or unchecked, and left for etcd to judge
+	intact         *inspection    // nil unless all data was read and is intact. Its directories are closed
 }
 
-func (p *place) inspect(segments []string) (finding, error) {
+func (p *memberDirs) inspect(segments []string) (inspectionResult, error) {
 	i, err := p.examine(segments)
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // an etcd started and purges old files
-		return finding{}, nil
+		return inspectionResult{}, nil
 	case isUnchecked(err):
-		return finding{who: i.roughRoster(), format: i.db.format, cluster: i.db.cluster, warning: err.Error()}, nil
+		return inspectionResult{members: i.approximateMembership(), format: i.db.format, cluster: i.db.cluster, warning: err.Error()}, nil
 	case isDamage(err):
-		return finding{who: i.roughRoster(), format: i.db.format, cluster: i.db.cluster, damage: err.Error()}, nil
+		return inspectionResult{members: i.approximateMembership(), format: i.db.format, cluster: i.db.cluster, damage: err.Error()}, nil
 	case err != nil:
-		return finding{}, err
+		return inspectionResult{}, err
 	}
-	return finding{who: i.roster(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, downgrading: i.db.downgrading, lost: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), sound: i}, nil
+	return inspectionResult{members: i.membership(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, downgrading: i.db.downgrading, lostPromotions: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), intact: i}, nil
 }
 
 // damaged is the error for damage that would crash etcd.

@@ -46,10 +46,10 @@ func ParseCmdline(text string) (Cmdline, error) {
 		flag = strings.ReplaceAll(flag, "_", "-")
 		switch {
 		case name == "elastic_etcd":
-			c.Off = off(value)
+			c.Off = isOff(value)
 		case !isFlag:
 		case !flagName.MatchString(flag) || value == "":
-			bad = cmp.Or(bad, fmt.Errorf("kernel command line: %q is not elastic_etcd.FLAG=VALUE", shorten(word)))
+			bad = cmp.Or(bad, fmt.Errorf("kernel command line: %q is not elastic_etcd.FLAG=VALUE", redactForLog(word)))
 		case flag == "unit":
 			c.Unit = value
 		default:
@@ -59,7 +59,7 @@ func ParseCmdline(text string) (Cmdline, error) {
 	return c, bad
 }
 
-func off(value string) bool {
+func isOff(value string) bool {
 	switch strings.ToLower(value) {
 	case "0", "no", "n", "off", "f", "false":
 		return true
@@ -67,14 +67,14 @@ func off(value string) bool {
 	return false
 }
 
-// secret matches the part of an option from which on it may contain a secret. "user" is included because
-// the value of --user may contain a password.
-var secret = regexp.MustCompile(`(?i)(password|user|secret).*`)
+// secretPattern matches the part of an option from which on it may contain a secret. "user" is included
+// because the value of --user may contain a password.
+var secretPattern = regexp.MustCompile(`(?i)(password|user|secret).*`)
 
-// shorten truncates an option for the log, and removes anything that may be a secret.
-func shorten(s string) string {
+// redactForLog truncates an option for the log, and removes anything that may be a secret.
+func redactForLog(s string) string {
 	const most = 80
-	s = secret.ReplaceAllString(s, "$1...")
+	s = secretPattern.ReplaceAllString(s, "$1...")
 	if len(s) > most {
 		return s[:most] + "..."
 	}

@@ -15,8 +15,8 @@ var needed = regexp.MustCompile(`^(/|/etc|/etc/initrd-release|/proc/.*|/sys/.*|/
 
 var firstPath = regexp.MustCompile(`^[^"]*"([^"]*)"`)
 
-// TestSystemCalls holds what the command touches. systemd runs it before the network, D-Bus
-// and most mounts are there.
+// TestSystemCalls checks which files and sockets the command accesses. systemd runs it before the network,
+// D-Bus and most mounts are available.
 func TestSystemCalls(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: builds the generator and traces it")

@@ -56,7 +56,7 @@ func ReadConfig(root string) (Config, error) {
 	c.Lost = err != nil
 	errs := []error{err}
 	for _, file := range files {
-		errs = append(errs, onlyRootsConfig(root, file), c.read(filepath.Join(root, file)))
+		errs = append(errs, checkOnlyRootCanModify(root, file), c.read(filepath.Join(root, file)))
 		c.Files = append(c.Files, "/"+file)
 	}
 	for _, l := range c.Lines {
@@ -65,9 +65,9 @@ func ReadConfig(root string) (Config, error) {
 	return c, errors.Join(errs...)
 }
 
-// onlyRootsConfig returns an error if a user other than root can modify a configuration file. That is
-// unsafe because the configuration can name commands that run as root.
-func onlyRootsConfig(root, file string) error {
+// checkOnlyRootCanModify returns an error if a user other than root can modify a configuration file. That
+// is unsafe because the configuration can name commands that run as root.
+func checkOnlyRootCanModify(root, file string) error {
 	err := boundedfile.OnlyRoot(root, file)
 	if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
 		return fmt.Errorf("%w, but root runs commands from the configuration: %s", c, c.Mend)
@@ -86,7 +86,7 @@ func configFiles(root string) ([]string, error) {
 		if there, err := exists(filepath.Join(root, main)); there || err != nil {
 			files, errs = []string{main}, append(errs, err)
 		}
-		names, err := piecesIn(filepath.Join(root, dir, ConfigName+".d"))
+		names, err := confFilesIn(filepath.Join(root, dir, ConfigName+".d"))
 		errs = append(errs, err, checkLink(filepath.Join(root, dir)), checkLink(filepath.Join(root, dir, ConfigName+".d")))
 		for _, name := range names {
 			pieces[name] = filepath.Join(dir, ConfigName+".d", name)
@@ -98,7 +98,7 @@ func configFiles(root string) ([]string, error) {
 	return withoutMasked(root, files), errors.Join(errs...)
 }
 
-func piecesIn(dir string) ([]string, error) {
+func confFilesIn(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -147,9 +147,9 @@ func exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-// assigned matches the start of an assignment that systemd, a shell and this parser all interpret in the
-// same way.
-var assigned = regexp.MustCompile(`^(ELASTIC_ETCD_[A-Z0-9_]+|ETCD_[A-Z0-9_]+)=`)
+// assignmentStart matches the start of an assignment that systemd, a shell and this parser all interpret
+// in the same way.
+var assignmentStart = regexp.MustCompile(`^(ELASTIC_ETCD_[A-Z0-9_]+|ETCD_[A-Z0-9_]+)=`)
 
 // maxLine is the maximum length of a configuration line, in bytes.
 const maxLine = 64 << 10
@@ -193,7 +193,7 @@ func DraftConfigBelow(root, path, text string) (Config, error) {
 	errs := []error{err, c.parse(path, []byte(text))}
 	for _, file := range files {
 		if filepath.Base(filepath.Dir(file)) == ConfigName+".d" {
-			errs = append(errs, onlyRootsConfig(root, file), c.read(filepath.Join(root, file)))
+			errs = append(errs, checkOnlyRootCanModify(root, file), c.read(filepath.Join(root, file)))
 			c.Files = append(c.Files, "/"+file)
 		}
 	}
@@ -221,13 +221,13 @@ func (c *Config) parse(path string, content []byte) error {
 		errs = append(errs, fmt.Errorf("%s: %w", path, err))
 	}
 	if len(errs) == 0 { // otherwise the same line could be reported twice
-		c.Slips = addSlips(c.Slips, path, string(content))
+		c.Slips = appendSyntaxErrors(c.Slips, path, string(content))
 	}
 	return errors.Join(errs...)
 }
 
-// slipped returns an error for each Slip that is certainly a mistake.
-func (c Config) slipped() error {
+// syntaxErrors returns an error for each Slip that is certainly a mistake.
+func (c Config) syntaxErrors() error {
 	var errs []error
 	for _, s := range c.Slips {
 		if !s.Doubtful {
@@ -281,7 +281,7 @@ func isCommentAfterBOM(line string) bool {
 func checkLine(line string, found []variable) error {
 	line = strings.TrimLeft(line, " \t")
 	blankOrComment := line == "" || line[0] == '#' || line[0] == ';'
-	switch isAssignment := assigned.MatchString(line); {
+	switch isAssignment := assignmentStart.MatchString(line); {
 	case len(found) == 0 && blankOrComment:
 		return nil
 	case len(found) != 1 || !isAssignment:

@@ -13,12 +13,12 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// forbidden are flags that make etcd ignore the configuration in a drop-in.
-var forbidden = []string{"discovery", "discovery-srv", "discovery-token", "discovery-endpoints", "force-new-cluster"}
+// forbiddenFlags are flags that make etcd ignore the configuration in a drop-in.
+var forbiddenFlags = []string{"discovery", "discovery-srv", "discovery-token", "discovery-endpoints", "force-new-cluster"}
 
-// kept are the flags whose values must be preserved when a host's configuration moves from flags to
-// variables.
-var kept = []string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}
+// preservedFlags are the flags whose values must be preserved when a host's configuration moves from flags
+// to variables.
+var preservedFlags = []string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}
 
 // Check returns an error that explains why a drop-in for the unit would have no effect on its etcd, or nil
 // if the drop-in would work. A flag on etcd's command line overrides the variable of the same name. Since
@@ -30,14 +30,14 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 	env := u.environment(ownFile)
 	arguments := u.arguments(env)
 	var flags []string
-	for _, name := range append(settingNames(c), forbidden...) {
+	for _, name := range append(settingNames(c), forbiddenFlags...) {
 		if _, found := flag(arguments, name); found {
 			flags = append(flags, "--"+name)
 		}
 	}
 	if len(flags) > 0 {
 		return fmt.Errorf("%s sets %s in ExecStart=, which a drop-in cannot override: remove %s there%s",
-			u.Name, strings.Join(flags, " "), pronoun(flags), instead(c, flags))
+			u.Name, strings.Join(flags, " "), pronoun(flags), replacementHint(c, flags))
 	}
 	return u.CheckFile(ownFile)
 }
@@ -49,11 +49,11 @@ func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 // Deprecated: elastic-etcd does not use this check. Use the check-config command, which also analyzes the
 // scripts that start etcd.
 func (u Unit) CheckShell(c joiner.EtcdConfig) error {
-	words := u.started()
+	words := u.wrappedCommand()
 	if _, found := firstEtcd(words); !found {
 		return nil
 	}
-	allowed := decidedVariables(c)
+	allowed := dropInVariables(c)
 	for i, word := range words {
 		name, value, assigned := strings.Cut(strings.Trim(word, `"'`), "=")
 		if !assigned && i+1 < len(words) {
@@ -73,16 +73,16 @@ func (u Unit) CheckShell(c joiner.EtcdConfig) error {
 	return nil
 }
 
-// decidedVariables returns the variables that the drop-in sets or unsets. Each maps to the value that is
+// dropInVariables returns the variables that the drop-in sets or unsets. Each maps to the value that is
 // correct for every start, or to "" if there is no such value.
-func decidedVariables(c joiner.EtcdConfig) map[string]string {
+func dropInVariables(c joiner.EtcdConfig) map[string]string {
 	values := map[string]string{unitfile.Variable("config-file"): ""}
-	for _, flag := range forbidden {
+	for _, flag := range forbiddenFlags {
 		values[unitfile.Variable(flag)] = ""
 	}
 	for _, s := range c.Settings() {
 		values[unitfile.Variable(s.Flag)] = ""
-		if slices.Contains(kept, s.Flag) {
+		if slices.Contains(preservedFlags, s.Flag) {
 			values[unitfile.Variable(s.Flag)] = s.Value
 		}
 	}
@@ -96,12 +96,12 @@ func pronoun(flags []string) string {
 	return "them"
 }
 
-// instead returns the part of an error message that names the variables to set in place of the flags. They
-// matter because a host that loses its data-dir setting would start as a new member.
-func instead(c joiner.EtcdConfig, flags []string) string {
+// replacementHint returns the part of an error message that names the variables to set in place of the
+// flags. They matter because a host that loses its data-dir setting would start as a new member.
+func replacementHint(c joiner.EtcdConfig, flags []string) string {
 	var variables []string
 	for _, s := range c.Settings() {
-		if slices.Contains(kept, s.Flag) && slices.Contains(flags, "--"+s.Flag) {
+		if slices.Contains(preservedFlags, s.Flag) && slices.Contains(flags, "--"+s.Flag) {
 			variables = append(variables, unitfile.Variable(s.Flag)+"="+s.Value)
 		}
 	}
@@ -127,17 +127,17 @@ func (u Unit) CheckFile(ownFile string) error {
 // the environment files. An upgrade of systemd could otherwise change the data directory.
 func (u Unit) checkComments(ownFile string) error {
 	old := u
-	old.joined = true
+	old.joinsComments = true
 	ours, theirs := u.environment(ownFile), old.environment(ownFile)
-	if maps.Equal(ofEtcds(ours), ofEtcds(theirs)) && slices.Equal(u.arguments(ours), u.arguments(theirs)) {
+	if maps.Equal(etcdVariablesIn(ours), etcdVariablesIn(theirs)) && slices.Equal(u.arguments(ours), u.arguments(theirs)) {
 		return nil
 	}
 	return fmt.Errorf("a comment in an EnvironmentFile= of %s (%s) ends with a backslash: remove it, because some versions of systemd ignore the next line",
 		u.Name, strings.Join(u.files(ownFile), ", "))
 }
 
-// ofEtcds returns the variables that etcd reads.
-func ofEtcds(env map[string]string) map[string]string {
+// etcdVariablesIn returns the variables that etcd reads.
+func etcdVariablesIn(env map[string]string) map[string]string {
 	vars := maps.Clone(env)
 	maps.DeleteFunc(vars, func(name, _ string) bool { return !strings.HasPrefix(name, "ETCD_") })
 	return vars

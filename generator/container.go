@@ -18,7 +18,7 @@ import (
 // Deprecated: elastic-etcd does not use this check. Use the check-config command, which also analyzes the
 // scripts that start etcd.
 func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
-	right := decidedVariables(c)
+	right := dropInVariables(c)
 	env := u.environment("")
 	for name := range right {
 		env[name] = "${" + name + "}" // -e ETCD_NAME=${ETCD_NAME} uses the value from the drop-in
@@ -33,7 +33,7 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 		if s.Flag == "data-dir" || s.Flag == "wal-dir" { // the paths may differ inside the container
 			continue
 		}
-		if !passed(engine, options, name, right[name]) {
+		if !passesVariable(engine, options, name, right[name]) {
 			missing = append(missing, "-e "+name)
 		}
 	}
@@ -62,7 +62,7 @@ func (u Unit) container(env map[string]string) (engine, options string) {
 		return "", ""
 	}
 	words = words[start:]
-	if image := ofEtcd(words); len(image) < len(words) {
+	if image := skipContainerOptions(words); len(image) < len(words) {
 		words = words[:len(words)-len(image)]
 	}
 	if !slices.Contains(words, "run") {
@@ -78,9 +78,9 @@ var (
 	passesOne = regexp.MustCompile(` (?:--env[= ]|-e[= ]?)(\S+)`)
 )
 
-// passed reports whether the options pass a variable of the drop-in to the container, or set it to the
-// correct value.
-func passed(engine, options, name, right string) bool {
+// passesVariable reports whether the options pass a variable of the drop-in to the container, or set it to
+// the correct value.
+func passesVariable(engine, options, name, right string) bool {
 	return slices.ContainsFunc(passesOne.FindAllStringSubmatch(options, -1), func(found []string) bool {
 		given, value, assigned := strings.Cut(strings.Trim(found[1], `"'`), "=")
 		prefix, all := strings.CutSuffix(given, "*")

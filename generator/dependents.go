@@ -116,9 +116,9 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 	var allReached []string
 	for _, p := range propagations {
 		for _, direct := range own.list(p.property) {
-			reached := g.reach(direct, slices.Clone(d.Names))[len(d.Names):]
+			reached := g.appendAffected(direct, slices.Clone(d.Names))[len(d.Names):]
 			allReached = append(allReached, reached...)
-			running := slices.DeleteFunc(reached, func(u string) bool { return !doesWork(u) || slices.Contains(earlier, u) })
+			running := slices.DeleteFunc(reached, func(u string) bool { return !runsWorkload(u) || slices.Contains(earlier, u) })
 			if len(running) == 0 {
 				continue
 			}
@@ -141,23 +141,23 @@ func (g *unitGraph) dependentsOf(unit string) Dependents {
 	return d
 }
 
-// reach appends a unit, and all units that stop with it, to seen. It skips inactive units, because systemd
-// does not propagate a restart through them.
-func (g *unitGraph) reach(unit string, seen []string) []string {
+// appendAffected appends a unit, and all units that stop with it, to seen. It skips inactive units,
+// because systemd does not propagate a restart through them.
+func (g *unitGraph) appendAffected(unit string, seen []string) []string {
 	if strings.HasPrefix(unit, "elastic-etcd") || slices.Contains(seen, unit) || g.get(unit).isDown() {
 		return seen
 	}
 	seen = append(seen, unit)
 	for _, p := range propagations {
 		for _, next := range g.get(unit).list(p.property) {
-			seen = g.reach(next, seen)
+			seen = g.appendAffected(next, seen)
 		}
 	}
 	return seen
 }
 
-// doesWork reports whether restarting a unit interrupts anything. Restarting a target or a timer does not.
-func doesWork(unit string) bool {
+// runsWorkload reports whether restarting a unit interrupts anything. Restarting a target or a timer does not.
+func runsWorkload(unit string) bool {
 	return slices.Contains([]string{".service", ".scope", ".mount"}, filepath.Ext(unit))
 }
 
@@ -172,7 +172,7 @@ func startedBefore(p properties) []string {
 // target that is only wanted, such as network-online.target, is ignored because it matters only at boot.
 func (g *unitGraph) wouldStart(own properties, other string) bool {
 	required := slices.Contains(slices.Concat(own.list("Requires"), own.list("BindsTo")), other)
-	if !required && !doesWork(other) {
+	if !required && !runsWorkload(other) {
 		return false
 	}
 	return g.get(other).isDown() && g.get(other)["LoadState"] == "loaded"

@@ -23,7 +23,7 @@ func DiskUnit(etcd string) string { return BesideName("elastic-etcd-disk", etcd)
 
 // writeDiskUnit writes the unit that DiskUnit names. It is PartOf= etcd's unit, so that systemctl stop
 // also ends the wait.
-func (j job) writeDiskUnit() error {
+func (j generatorRun) writeDiskUnit() error {
 	line, err := commandLine([]string{j.host.Binary, "apply", "--await-mounts", "--unit=" + j.unit})
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (j job) writeDiskUnit() error {
 		unit.NewUnitOption("Service", "RestartSec", RetryPause.String()),
 	})
 	if err == nil {
-		_, err = Write(filepath.Join(j.normal, DiskUnit(j.unit)), content, 0o644)
+		_, err = Write(filepath.Join(j.outputDir, DiskUnit(j.unit)), content, 0o644)
 	}
 	return err
 }

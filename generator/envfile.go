@@ -17,7 +17,7 @@ func (u Unit) environment(except string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, u.Environment)
 	for _, file := range u.files(except) {
-		maps.Copy(all, readEnvFile(file, u.joined))
+		maps.Copy(all, readEnvFile(file, u.joinsComments))
 	}
 	return all
 }
@@ -54,7 +54,7 @@ func readEnvFile(path string, joined bool) map[string]string {
 }
 
 // arguments returns the words that etcd gets from the unit's command.
-func (u Unit) arguments(env map[string]string) []string { return ofEtcd(u.words(env)) }
+func (u Unit) arguments(env map[string]string) []string { return skipContainerOptions(u.words(env)) }
 
 // maxCommand limits the number of bytes that variable expansion adds to a command. Linux cannot execute a
 // longer command.
@@ -75,7 +75,7 @@ func (u Unit) words(env map[string]string) []string {
 			words = append(words, split(value(name))...)
 			continue
 		}
-		words = append(words, inWord.ReplaceAllStringFunc(word, func(found string) string {
+		words = append(words, expansionPattern.ReplaceAllStringFunc(word, func(found string) string {
 			if found == "$$" {
 				return "$"
 			}
@@ -85,8 +85,8 @@ func (u Unit) words(env map[string]string) []string {
 	return words
 }
 
-// inWord matches what systemd replaces inside a word.
-var inWord = regexp.MustCompile(`\$\$|\$\{\w+\}`)
+// expansionPattern matches what systemd replaces inside a word.
+var expansionPattern = regexp.MustCompile(`\$\$|\$\{\w+\}`)
 
 // split splits the value of a variable into words. Quotes protect white space, and a backslash protects
 // the next character.
@@ -122,9 +122,9 @@ func split(text string) []string {
 // imageOfEtcd matches the name of an image, but not a volume such as data:/var/lib/etcd.
 var imageOfEtcd = regexp.MustCompile(`^(\w+://)?[^-/:=][^/:=]*(:\d+)?(/[^/:=]+)*/etcd([:@][^/]*)?$`)
 
-// ofEtcd skips the arguments of podman, docker and similar programs that precede the etcd image, because
-// these programs have flags with the same names as etcd's, such as --name.
-func ofEtcd(words []string) []string {
+// skipContainerOptions skips the arguments of podman, docker and similar programs that precede the etcd
+// image, because these programs have flags with the same names as etcd's, such as --name.
+func skipContainerOptions(words []string) []string {
 	for i, word := range words {
 		if i > 0 && imageOfEtcd.MatchString(word) {
 			return words[i:]

@@ -15,10 +15,10 @@ type envParser struct {
 	// blanks is the number of unprotected blanks at the end of the value. They are
 	// dropped if the line ends there.
 	blanks int
-	// joined selects the behaviour of systemd before 254, where a backslash at the end of a comment
+	// joinsComments selects the behaviour of systemd before 254, where a backslash at the end of a comment
 	// continues the comment on the next line.
-	joined bool
-	found  []variable
+	joinsComments bool
+	found         []variable
 }
 
 // variable is one assignment, in the order of the file.
@@ -184,7 +184,7 @@ func (p *envParser) inComment(c byte) envState {
 }
 
 func (p *envParser) inCommentEscape(c byte) envState {
-	if isNewline(c) && !p.joined {
+	if isNewline(c) && !p.joinsComments {
 		return beforeName
 	}
 	return inComment
@@ -197,7 +197,7 @@ func isNewline(c byte) bool { return c == '\n' || c == '\r' }
 // parseEnvFile returns the variables that systemd reads from an EnvironmentFile=. It returns nil if
 // systemd would reject the file, and omits variables with invalid names. For joined, see envParser.
 func parseEnvFile(text string, joined bool) map[string]string {
-	p := envParser{joined: joined}
+	p := envParser{joinsComments: joined}
 	p.read(text)
 	p.end()
 	if strings.Contains(text, "\x00") || !allText(p.found) {

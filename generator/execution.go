@@ -26,13 +26,13 @@ type Execution struct {
 	Writable []string // ReadWritePaths= and other exceptions to ReadOnly
 }
 
-var managedBelow = [][2]string{{"StateDirectory", "/var/lib"}, {"RuntimeDirectory", "/run"}, {"LogsDirectory", "/var/log"}, {"CacheDirectory", "/var/cache"}}
+var managedDirRoots = [][2]string{{"StateDirectory", "/var/lib"}, {"RuntimeDirectory", "/run"}, {"LogsDirectory", "/var/log"}, {"CacheDirectory", "/var/cache"}}
 
 var homes = []string{"/home", "/root", "/run/user"}
 
 func readExecution(props map[string]any) (e Execution) {
 	for _, c := range rows(props["ExecStartPre"]) {
-		if len(c) > 1 && len(command(c)) > 0 && !calls([][]any{c}) {
+		if len(c) > 1 && len(command(c)) > 0 && !runsElasticEtcd([][]any{c}) {
 			e.Before = append(e.Before, command(c))
 		}
 	}
@@ -42,7 +42,7 @@ func readExecution(props map[string]any) (e Execution) {
 	context, _ := props["SELinuxContext"].([]any) // whether errors are ignored, and the label
 	e.OwnDomain = slices.ContainsFunc(context, isSet)
 	for _, c := range slices.Concat(rows(props["ExecStartPre"]), rows(props["ExecCondition"])) {
-		if calls([][]any{c}) {
+		if runsElasticEtcd([][]any{c}) {
 			e.Decider, _ = first(c).(string)
 		}
 	}
@@ -52,7 +52,7 @@ func readExecution(props map[string]any) (e Execution) {
 			e.EnvironmentFiles = append(e.EnvironmentFiles, path)
 		}
 	}
-	for _, kind := range managedBelow {
+	for _, kind := range managedDirRoots {
 		for _, name := range paths(props[kind[0]]) {
 			e.Managed = append(e.Managed, filepath.Join(kind[1], name))
 		}

@@ -39,10 +39,10 @@ func (h Host) searchPath() []string {
 	return unitDirs
 }
 
-// finds returns the file of a unit, or the file from which another generator creates the unit. It returns
-// "" if there is none, and also if the unit is masked, because systemd does not start a masked unit. If no
-// file is found, the error lists the paths that could not be checked.
-func (h Host) finds(unit string, generated []string) (file string, err error) {
+// findUnitFile returns the file of a unit, or the file from which another generator creates the unit. It
+// returns "" if there is none, and also if the unit is masked, because systemd does not start a masked
+// unit. If no file is found, the error lists the paths that could not be checked.
+func (h Host) findUnitFile(unit string, generated []string) (file string, err error) {
 	var places []string
 	for _, name := range namesOf(unit) {
 		bare := strings.TrimSuffix(name, ".service")
@@ -97,7 +97,7 @@ func (h Host) unitTexts(unit, file string) [][]byte {
 func readTexts(file string, dirs ...string) (texts [][]byte) {
 	files := []string{file}
 	for _, dir := range dirs {
-		names, _ := piecesIn(dir)
+		names, _ := confFilesIn(dir)
 		for _, name := range names {
 			files = append(files, filepath.Join(dir, name))
 		}
@@ -171,7 +171,7 @@ func runsEtcd(command string) bool {
 		if len(words) == 0 {
 			continue
 		}
-		if isEtcd(words[0]) || len(ofEtcd(words)) != len(words) {
+		if isEtcd(words[0]) || len(skipContainerOptions(words)) != len(words) {
 			return true
 		}
 	}

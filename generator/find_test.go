@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// wired lists the units below a directory that have a drop-in, and those that it
-// refuses for a reason.
+// wired lists the units below a directory that have the normal drop-in, and those whose start is refused
+// with a reason.
 func wired(t *testing.T, dir, why string) (wired, refused []string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.d", WiringName))
@@ -112,8 +112,8 @@ func TestGeneratedUnit(t *testing.T) {
 	}
 }
 
-// TestStartTimeout: etcd gets more time than the default of systemd to start. What the
-// administrator has set counts.
+// TestStartTimeout: etcd gets more time to start than systemd's default. A timeout that the administrator
+// has set takes precedence.
 func TestStartTimeout(t *testing.T) {
 	const lib, limit = "usr/lib/systemd/system/", "[Service]\nTimeoutStartSec=4s\n"
 	for path, c := range map[string]struct {
@@ -161,8 +161,8 @@ func TestConfigOfOthers(t *testing.T) {
 	}
 }
 
-// TestRunsEtcd: a command counts if it starts etcd, not if an argument names a path
-// with etcd.
+// TestRunsEtcd: a command matches if it starts etcd, but not if an argument merely contains a path with
+// etcd.
 func TestRunsEtcd(t *testing.T) {
 	for command, want := range map[string]bool{
 		"/usr/bin/etcd": true, "@-/opt/etcd2 name --data-dir=x": true, "+/usr/lib/flatcar/etcd-wrapper $ARGS": true,

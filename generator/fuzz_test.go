@@ -63,8 +63,8 @@ func secrets(text string) (all []string) {
 	return all
 }
 
-// FuzzEnvFile: an EnvironmentFile= gives variables with plain names and text. Written
-// again, every version of systemd reads the same.
+// FuzzEnvFile: an EnvironmentFile= yields variables with valid names and UTF-8 values. If they are written
+// back, every version of systemd reads the same values.
 func FuzzEnvFile(f *testing.F) {
 	for _, text := range []string{
 		"A=b\n", "# c\\\nA=b\n", "A='b\nc'\nD=\"e\\\nf\\\"\\$\\`\\x\"\n", "A=b\\\nc\n", " A = b \r\nB=\r", "export A=b\nA B=c\n1=2\n=x\n", "A=\xff", "A=\ufffe", "A=b\x00", "A=\"", "A='", "A=\\", "A", ";", strings.Repeat("A=b\n", 1000),

@@ -40,18 +40,18 @@ func Generate(h Host, normal string, others ...string) error {
 	case errors.Is(lineErr, fs.ErrNotExist): // without /proc/cmdline, the kernel command line cannot configure this host
 		return lineErr
 	}
-	j := job{host: h, config: config, cmdline: cmdline, normal: normal}
+	j := generatorRun{host: h, config: config, cmdline: cmdline, outputDir: normal}
 	j.unit, j.named = UnitOf(config, cmdline)
 	if bad := errors.Join(lineErr, fileErr, CheckUnit(j.unit)); bad != nil {
-		bad = errors.Join(config.slipped(), bad)
-		return errors.Join(bad, j.refuse(bad))
+		bad = errors.Join(config.syntaxErrors(), bad)
+		return errors.Join(bad, j.blockAllEtcdUnits(bad))
 	}
-	file, err := h.finds(j.unit, append([]string{normal}, others...))
+	file, err := h.findUnitFile(j.unit, append([]string{normal}, others...))
 	if file != "" {
-		j.patient = !h.hasStartTimeout(j.unit, file)
-		return errors.Join(config.slipped(), j.wire(), j.prioritize(file))
+		j.extendsTimeout = !h.hasStartTimeout(j.unit, file)
+		return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.writePriorityDropIn(file))
 	}
-	return errors.Join(config.slipped(), j.wire(), j.refuseOthers(err))
+	return errors.Join(config.syntaxErrors(), j.writeDropIns(), j.blockOtherEtcdUnits(err))
 }
 
 // UnitOf returns the unit to configure, and whether the configuration names it.
@@ -67,24 +67,24 @@ func UnitOf(c Config, k Cmdline) (unit string, named bool) {
 // DefaultUnit is the unit of etcd in most distributions.
 const DefaultUnit = "etcd.service"
 
-// job holds the state of one generator run on a configured host.
-type job struct {
-	host    Host
-	config  Config
-	cmdline Cmdline
-	unit    string
-	named   bool
-	patient bool // etcd gets more time to start
-	normal  string
+// generatorRun holds the state of one generator run on a configured host.
+type generatorRun struct {
+	host           Host
+	config         Config
+	cmdline        Cmdline
+	unit           string
+	named          bool
+	extendsTimeout bool // etcd gets more time to start
+	outputDir      string
 }
 
-func (j job) wire() error {
-	content, err := Wiring{Binary: j.host.Binary, Unit: j.unit, Patient: j.patient, Dirs: j.dirs(), Files: j.config.Files, Flags: j.cmdline.Flags, Source: j.source()}.render()
+func (j generatorRun) writeDropIns() error {
+	content, err := Wiring{Binary: j.host.Binary, Unit: j.unit, Patient: j.extendsTimeout, Dirs: j.dirs(), Files: j.config.Files, Flags: j.cmdline.Flags, Source: j.source()}.render()
 	if err != nil {
 		return err
 	}
-	_, err = Write(DropInPath(j.normal, j.unit, WiringName), content, 0o644)
-	return errors.Join(err, j.writeDiskUnit(), j.wantLeaveUnit(), j.openSandboxes())
+	_, err = Write(DropInPath(j.outputDir, j.unit, WiringName), content, 0o644)
+	return errors.Join(err, j.writeDiskUnit(), j.writeLeaveDropIns(), j.writeSandboxDropIns())
 }
 
 // usualDataDir is the data directory in the units of distributions, or its parent.
@@ -92,7 +92,7 @@ const usualDataDir = "/var/lib/etcd"
 
 // dirs returns the data directory, which defaults to usualDataDir, and the WAL directory if one is
 // configured. Relative paths are omitted.
-func (j job) dirs() []string {
+func (j generatorRun) dirs() []string {
 	var dirs []string
 	for _, flag := range []string{"data-dir", "wal-dir"} {
 		dir := j.setting(flag)
@@ -106,7 +106,7 @@ func (j job) dirs() []string {
 	return dirs
 }
 
-func (j job) source() string {
+func (j generatorRun) source() string {
 	files := j.config.Files
 	if j.cmdline.Configures() || len(files) == 0 {
 		files = append(slices.Clone(files), "the kernel command line")
@@ -114,20 +114,20 @@ func (j job) source() string {
 	return strings.Join(files, ", ")
 }
 
-// refuse writes drop-ins that prevent etcd from starting. It writes one for every unit that starts an
-// etcd, because the configuration that could not be read may name any of them.
-func (j job) refuse(why error) error {
+// blockAllEtcdUnits writes drop-ins that prevent etcd from starting. It writes one for every unit that
+// starts an etcd, because the configuration that could not be read may name any of them.
+func (j generatorRun) blockAllEtcdUnits(why error) error {
 	units := append(j.host.etcdUnits(), DefaultUnit)
 	if CheckUnit(j.unit) == nil {
 		units = append(units, j.unit)
 	}
-	return j.refuseIn(units, why)
+	return j.blockUnits(units, why)
 }
 
-// refuseOthers handles a configured unit that was not found, by preventing all other etcd units from
-// starting. Another generator may still create the unit. But its name may also be misspelled, and the real
-// unit would then start etcd with its default settings.
-func (j job) refuseOthers(err error) error {
+// blockOtherEtcdUnits handles a configured unit that was not found, by preventing all other etcd units
+// from starting. Another generator may still create the unit. But its name may also be misspelled, and the
+// real unit would then start etcd with its default settings.
+func (j generatorRun) blockOtherEtcdUnits(err error) error {
 	units := j.host.etcdUnits()
 	if j.named {
 		units = append(units, DefaultUnit)
@@ -140,15 +140,15 @@ func (j job) refuseOthers(err error) error {
 	if err != nil {
 		why = fmt.Errorf("%w (%w)", why, err)
 	}
-	return errors.Join(why, j.refuseIn(units, why))
+	return errors.Join(why, j.blockUnits(units, why))
 }
 
-func (j job) refuseIn(units []string, why error) error {
-	content, err := refusal(j.host.Binary, j.source(), oneLine(why))
+func (j generatorRun) blockUnits(units []string, why error) error {
+	content, err := renderRefusal(j.host.Binary, j.source(), oneLine(why))
 	errs := []error{err}
 	for _, unit := range units {
 		if err == nil {
-			_, err := Write(DropInPath(j.normal, unit, WiringName), content, 0o644)
+			_, err := Write(DropInPath(j.outputDir, unit, WiringName), content, 0o644)
 			errs = append(errs, err)
 		}
 	}

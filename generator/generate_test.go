@@ -46,7 +46,7 @@ const (
 	disco = "ELASTIC_ETCD_DISCOVERY=http://disco/1\n"
 )
 
-// head is the start of every wiring.
+// head is the start of every normal drop-in.
 const head = `[Unit]
 Wants=network-online.target
 After=network-online.target
@@ -107,7 +107,7 @@ func TestGenerate(t *testing.T) {
 	}
 }
 
-// TestPage: the configuration of docs/systemd.md leads to the wiring that it shows.
+// TestPage: the configuration in docs/systemd.md produces the drop-in that the page shows.
 func TestPage(t *testing.T) {
 	conf := page.After(t, "docs/systemd.md", "2. Write").Text
 	root, out := tree(t, map[string]string{etc: conf, "etc/systemd/system/etcd.service": ""}), t.TempDir()

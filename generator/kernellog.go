@@ -25,5 +25,5 @@ const maxKernelLine = 900
 
 func kernelLine(err error) string {
 	line := fmt.Sprintf("<3>%s[%d]: %s", Name, os.Getpid(), oneLine(err))
-	return bounded(line, maxKernelLine) + "\n"
+	return truncate(line, maxKernelLine) + "\n"
 }

@@ -22,14 +22,14 @@ func inGroup(setting func(flag string) string) bool {
 	return group
 }
 
-// wantLeaveUnit makes LeaveUnit start with etcd on a host of a group. It uses Wants= rather than
+// writeLeaveDropIns makes LeaveUnit start with etcd on a host of a group. It uses Wants= rather than
 // Requires=, so that LeaveUnit is not stopped with etcd. The maintenance service wants LeaveUnit too,
 // which starts it on a host where --group was set while etcd was already running.
 //
 // The drop-in also restarts etcd after exit status 0. etcd exits with that status when it learns that its
 // member was removed: after an eviction, or after a power-off that left no departure record. The host only
 // rejoins at the next start of etcd, and nobody logs in to a group host to start it.
-func (j job) wantLeaveUnit() error {
+func (j generatorRun) writeLeaveDropIns() error {
 	if !inGroup(j.setting) {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (j job) wantLeaveUnit() error {
 	} {
 		content, err := serialize(j.source(), options)
 		if err == nil {
-			_, err = Write(DropInPath(j.normal, name, leaveName), content, 0o644)
+			_, err = Write(DropInPath(j.outputDir, name, leaveName), content, 0o644)
 		}
 		errs = append(errs, err)
 	}

@@ -43,7 +43,7 @@ func readOutcome(props map[string]any) (o Outcome) {
 				continue
 			}
 			if e := exitOf(c[3], c[8], c[9]); e.Status != 0 && e.Started.After(o.Control.Started) {
-				e.Directive, e.Command, e.Own = directive, strings.Join(command(c), " "), calls([][]any{c})
+				e.Directive, e.Command, e.Own = directive, strings.Join(command(c), " "), runsElasticEtcd([][]any{c})
 				o.Control = e
 			}
 		}

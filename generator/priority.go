@@ -55,19 +55,19 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 	return options
 }
 
-// prioritize writes the priority drop-in if the configuration asks for it. file is the unit file. The
-// permissions are probed at each boot, because the same image may later run in a container.
-func (j job) prioritize(file string) error {
+// writePriorityDropIn writes the priority drop-in if the configuration asks for it. file is the unit file.
+// The permissions are probed at each boot, because the same image may later run in a container.
+func (j generatorRun) writePriorityDropIn(file string) error {
 	if j.setting("priority") != "yes" {
 		return nil
 	}
-	options := priorities(tryPermissions(), j.host.unitTexts(j.unit, file))
+	options := priorities(probePermissions(), j.host.unitTexts(j.unit, file))
 	if len(options) == 0 {
 		return nil
 	}
 	content, err := serialize(j.source(), options)
 	if err == nil {
-		_, err = Write(DropInPath(j.normal, j.unit, priorityName), content, 0o644)
+		_, err = Write(DropInPath(j.outputDir, j.unit, priorityName), content, 0o644)
 	}
 	return err
 }

@@ -5,10 +5,10 @@ import (
 	"syscall"
 )
 
-// tryPermissions probes the permissions by making the system calls that systemd would make for etcd. A
+// probePermissions probes the permissions by making the system calls that systemd would make for etcd. A
 // generator has the same capabilities and system call filter as a service starts with. Both calls affect
 // only one thread.
-func tryPermissions() permissions {
+func probePermissions() permissions {
 	const ioprioWhoProcess, bestEffortHighest = 1, 2 << 13 // ioprio_set(2)
 	result := make(chan permissions)
 	go func() {

@@ -2,4 +2,4 @@
 
 package generator
 
-func tryPermissions() permissions { return permissions{} }
+func probePermissions() permissions { return permissions{} }

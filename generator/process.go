@@ -14,7 +14,7 @@ func (u Unit) Process(ownFiles ...string) Process {
 	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return slices.Contains(ownFiles, file) })
 	p := Process{Environ: u.environment(""), Files: map[string]string{}}
 	for _, file := range u.files("") {
-		for name := range readEnvFile(file, u.joined) {
+		for name := range readEnvFile(file, u.joinsComments) {
 			p.Files[name] = file
 		}
 	}

@@ -15,7 +15,7 @@ func (u Unit) Program() string {
 		return ""
 	}
 	program := u.Command[0]
-	if etcd, found := firstEtcd(u.started()); found {
+	if etcd, found := firstEtcd(u.wrappedCommand()); found {
 		program = etcd
 	}
 	if !filepath.IsAbs(program) {
@@ -24,9 +24,9 @@ func (u Unit) Program() string {
 	return program
 }
 
-// started returns the words of the command that ExecStart= runs through a shell or env. It returns nil if
-// there is no such wrapper, or if the shell may run several commands.
-func (u Unit) started() []string {
+// wrappedCommand returns the words of the command that ExecStart= runs through a shell or env. It returns
+// nil if there is no such wrapper, or if the shell may run several commands.
+func (u Unit) wrappedCommand() []string {
 	if len(u.Command) == 0 {
 		return nil
 	}

@@ -74,26 +74,26 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 // sandboxName is the name of the drop-in that gives a sandboxed unit access to the configured paths.
 const sandboxName = "10-elastic-etcd-paths.conf"
 
-// openSandboxes writes the sandboxName drop-in for each unit that needs one.
-func (j job) openSandboxes() error {
+// writeSandboxDropIns writes the sandboxName drop-in for each unit that needs one.
+func (j generatorRun) writeSandboxDropIns() error {
 	var errs []error
 	for _, s := range Sandboxes(j.setting) {
-		options := j.openings(s)
+		options := j.accessOptions(s)
 		if len(options) == 0 {
 			continue
 		}
 		content, err := serialize(j.source(), options)
 		if err == nil {
-			_, err = Write(DropInPath(j.normal, s.Unit, sandboxName), content, 0o644)
+			_, err = Write(DropInPath(j.outputDir, s.Unit, sandboxName), content, 0o644)
 		}
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
 }
 
-// openings returns the settings that give a unit access to the configured paths. It does not look at the
-// file system, because a generator runs before the disks are mounted.
-func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
+// accessOptions returns the settings that give a unit access to the configured paths. It does not look at
+// the file system, because a generator runs before the disks are mounted.
+func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
 	takesSnapshots := s.Unit == snapshotUnit || s.Unit == LeaveUnit
 	uploads := takesSnapshots && j.setting("snapshot-run") != "" // the upload's credentials are usually in /root
@@ -117,14 +117,14 @@ func (j job) openings(s Sandbox) (options []*unit.UnitOption) {
 		if w.Creates { // ReadWritePaths= only works for a directory that exists
 			add("ExecStartPre", mkdir)
 		}
-		add("ReadWritePaths", `"-`+inUnit.Replace(dir)+`"`)
+		add("ReadWritePaths", `"-`+unitEscaper.Replace(dir)+`"`)
 	}
 	return options
 }
 
 // namesPathBelow reports whether any setting contains a path below one of the directories, even as an
 // element of a list or as a word of a command.
-func (j job) namesPathBelow(dirs ...string) bool {
+func (j generatorRun) namesPathBelow(dirs ...string) bool {
 	values := slices.AppendSeq(slices.Clone(j.cmdline.Flags), maps.Values(j.config.Vars))
 	for word := range strings.FieldsFuncSeq(strings.Join(values, " "), func(r rune) bool { return strings.ContainsRune(" ,=", r) }) {
 		if slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(filepath.Clean(word)+"/", dir+"/") }) {
@@ -135,7 +135,7 @@ func (j job) namesPathBelow(dirs ...string) bool {
 }
 
 // setting returns the value that the configuration gives a flag, "" for none.
-func (j job) setting(flag string) string {
+func (j generatorRun) setting(flag string) string {
 	for _, given := range slices.Backward(j.cmdline.Flags) {
 		if value, is := strings.CutPrefix(given, "--"+flag+"="); is {
 			return value

@@ -18,13 +18,13 @@ type Beside struct {
 	Description string
 	Command     []string // absolute path first
 	Environment []string // NAME=value
-	// Again is an exit code after which systemd runs the command again, and does not mark
-	// the unit as failed. Without Again and Final, systemd does so only after a crash.
+	// Again is an exit status after which systemd runs the command again, and does not mark the unit as
+	// failed. Without Again and Final, systemd does so only after a crash.
 	//
-	// Deprecated: systemd 239 refuses a transient unit with a list of exit codes. Let the
-	// command retry by itself.
+	// Deprecated: systemd 239 refuses a transient unit with a list of exit statuses. Let the command retry
+	// by itself.
 	Again int
-	// Final are the exit codes after which systemd does not run it again.
+	// Final are the exit statuses after which systemd does not run it again.
 	//
 	// Deprecated: see Again.
 	Final []int
@@ -61,7 +61,7 @@ func (b Beside) properties(u Unit) []dbus.Property {
 	return append([]dbus.Property{
 		dbus.PropDescription(b.Description),
 		dbus.PropType("simple"),
-		dbus.PropExecStart(unexpanded(b.Command), false), // true would ignore failures, like "-", whatever the parameter is called
+		dbus.PropExecStart(escapeDollars(b.Command), false), // true would ignore failures, like "-", whatever the parameter is called
 		dbus.PropBindsTo(b.Unit),
 		dbus.PropAfter(b.Unit),
 		property("Environment", b.Environment),
@@ -101,7 +101,7 @@ func optional(files []string) []optionalFile {
 	return list
 }
 
-// exitStatuses holds exit codes and signals in the format of D-Bus.
+// exitStatuses holds exit statuses and signals in the format of D-Bus.
 type exitStatuses struct{ Codes, Signals []int32 }
 
 func statuses(codes []int) exitStatuses {
@@ -117,8 +117,8 @@ func BesideName(prefix, unit string) string {
 	return prefix + "-" + strings.ReplaceAll(strings.TrimSuffix(unit, ".service"), "@", "-") + ".service"
 }
 
-// unexpanded escapes the words of a command, so that systemd does not expand variables in them.
-func unexpanded(words []string) []string {
+// escapeDollars escapes the words of a command, so that systemd does not expand variables in them.
+func escapeDollars(words []string) []string {
 	escaped := make([]string, len(words))
 	for i, word := range words {
 		escaped[i] = strings.ReplaceAll(word, "$", "$$")

@@ -9,8 +9,8 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 )
 
-// TestBesideIsTriedAgain: systemd retries after "not now" without a failure. Other
-// codes are failures. It expands no variable in the command.
+// TestBesideIsTriedAgain: systemd retries after the exit status for waiting, and does not mark the unit as
+// failed. Other statuses are failures. It expands no variable in the command.
 func TestBesideIsTriedAgain(t *testing.T) {
 	got := map[string]string{}
 	for _, p := range (Beside{Unit: "etcd.service", Command: []string{"/bin/x", "$y"}, Again: 75, Final: []int{6, 78}}).properties(Unit{}) {
@@ -30,7 +30,7 @@ func TestBesideIsTriedAgain(t *testing.T) {
 	}
 }
 
-// The systemd 239 of RHEL 8 refuses a transient unit with a list of exit codes.
+// The systemd 239 of RHEL 8 refuses a transient unit with a list of exit statuses.
 func TestBesideHasNoExitCodes(t *testing.T) {
 	for _, p := range (Beside{Unit: "etcd.service", Command: []string{"/bin/x"}}).properties(Unit{}) {
 		if strings.HasSuffix(p.Name, "ExitStatus") || (p.Name == "Restart" && p.Value.Value() != "on-abnormal") {

@@ -32,7 +32,7 @@ type Unit struct {
 	MainPID          uint32 // 0 if it does not run
 	Invocation       string // systemd's ID of its last start
 
-	joined bool // read files as systemd before 254 does, see envParser
+	joinsComments bool // read files as systemd before 254 does, see envParser
 }
 
 // Generated reports whether the unit has the generator's drop-in.
@@ -76,16 +76,16 @@ func readUnit(name string, props map[string]any) Unit {
 	u.File, _ = props["FragmentPath"].(string)
 	u.DropIns, _ = props["DropInPaths"].([]string)
 	requires, _ := props["Requires"].([]string)
-	u.Wired = slices.Contains(requires, "elastic-etcd.service") || calls(props["ExecCondition"]) || calls(props["ExecStartPre"]) ||
+	u.Wired = slices.Contains(requires, "elastic-etcd.service") || runsElasticEtcd(props["ExecCondition"]) || runsElasticEtcd(props["ExecStartPre"]) ||
 		slices.ContainsFunc(u.DropIns, func(path string) bool { return filepath.Base(path) == WiringName })
 	u.Unset, _ = props["UnsetEnvironment"].([]string)
 	for _, c := range slices.Concat(rows(props["ExecCondition"]), rows(props["ExecStartPre"])) {
-		if len(c) > 1 && calls([][]any{c}) {
+		if len(c) > 1 && runsElasticEtcd([][]any{c}) {
 			u.Decision = command(c)
 		}
 	}
 	for _, directive := range []string{"ExecCondition", "ExecStartPre", "ExecStartPost", "ExecStop", "ExecStopPost"} {
-		u.OtherCommands = u.OtherCommands || slices.ContainsFunc(rows(props[directive]), func(c []any) bool { return !calls([][]any{c}) })
+		u.OtherCommands = u.OtherCommands || slices.ContainsFunc(rows(props[directive]), func(c []any) bool { return !runsElasticEtcd([][]any{c}) })
 	}
 	env, _ := props["Environment"].([]string)
 	for _, e := range env {
@@ -111,8 +111,8 @@ func readUnit(name string, props map[string]any) Unit {
 	return u
 }
 
-// calls reports whether one of these commands is elastic-etcd.
-func calls(commands any) bool {
+// runsElasticEtcd reports whether one of these commands is elastic-etcd.
+func runsElasticEtcd(commands any) bool {
 	list, _ := commands.([][]any)
 	return slices.ContainsFunc(list, func(c []any) bool {
 		path, _ := first(c).(string)

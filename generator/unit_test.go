@@ -74,8 +74,8 @@ func TestUnitIsWired(t *testing.T) {
 	}
 }
 
-// TestUnitIsUp: a unit that is starting counts, as in its ExecStartPost=. One that is
-// stopping does not.
+// TestUnitIsUp: a unit that is starting is up, as during its ExecStartPost=. A unit that is stopping is
+// not.
 func TestUnitIsUp(t *testing.T) {
 	for state, want := range map[string]bool{"active": true, "activating": true, "reloading": true, "deactivating": false, "inactive": false, "failed": false, "": false} {
 		if u := readUnit("etcd.service", map[string]any{"ActiveState": state, "SubState": "start"}); u.Up != want || u.Deciding {
@@ -137,7 +137,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestCheckShell: a shell may start etcd, but not say how it joins.
+// TestCheckShell: a shell may start etcd, but must not set how it joins.
 func TestCheckShell(t *testing.T) {
 	for command, says := range map[string]string{
 		"GOMAXPROCS=$(nproc) /usr/bin/etcd": "",

@@ -20,7 +20,7 @@ func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 	var bad []string
 	for _, e := range environ {
 		name, value, _ := strings.Cut(e, "=")
-		if spoils(f, name, value, c) {
+		if overridesConfig(f, name, value, c) {
 			bad = append(bad, name)
 		}
 	}
@@ -35,7 +35,7 @@ func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 	return fmt.Errorf("etcd would also read %s from the environment: unset %s", names, names)
 }
 
-func spoils(f Format, name, value string, c joiner.EtcdConfig) bool {
+func overridesConfig(f Format, name, value string, c joiner.EtcdConfig) bool {
 	// Since 3.4, etcd fails if a variable and the flag of the same name are both set,
 	// even to an empty or the same value.
 	if f == Flags && slices.ContainsFunc(c.Settings(), func(s joiner.Setting) bool { return name == Variable(s.Flag) }) {

@@ -60,7 +60,7 @@ func Render(f Format, c joiner.EtcdConfig, o Options) ([]byte, error) {
 		settings = []joiner.Setting{{Flag: "config-file", Value: o.ConfigFile}}
 	}
 	for _, s := range settings {
-		if err := carries(f, s); err != nil {
+		if err := checkValue(f, s); err != nil {
 			return nil, err
 		}
 	}

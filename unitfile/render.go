@@ -12,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// inQuotes escapes for double quotes, which a POSIX shell and systemd's
+// shellEscaper escapes for double quotes, which a POSIX shell and systemd's
 // EnvironmentFile= read alike.
-var inQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`")
+var shellEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`")
 
 func renderEnv(settings []joiner.Setting, export bool) []byte {
 	var b bytes.Buffer
@@ -22,7 +22,7 @@ func renderEnv(settings []joiner.Setting, export bool) []byte {
 		if export {
 			b.WriteString("export ")
 		}
-		fmt.Fprintf(&b, "%s=\"%s\"\n", Variable(s.Flag), inQuotes.Replace(s.Value))
+		fmt.Fprintf(&b, "%s=\"%s\"\n", Variable(s.Flag), shellEscaper.Replace(s.Value))
 	}
 	return b.Bytes()
 }
@@ -60,12 +60,12 @@ func jsonString(s string) (string, error) {
 	return strings.TrimSuffix(b.String(), "\n"), err
 }
 
-// inUnit escapes a quoted word of a unit file. systemd expands specifiers after it removes the quotes, so
-// only %% protects a percent sign. Environment= does not expand $. Values that cannot be escaped have been
-// rejected earlier: see whyUnrepresentable.
-var inUnit = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
+// unitEscaper escapes a quoted word of a unit file. systemd expands specifiers after it removes the
+// quotes, so only %% protects a percent sign. Environment= does not expand $. Values that cannot be
+// escaped have been rejected earlier: see whyUnrepresentable.
+var unitEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 
-// bootstrap are the flags whose variables would override the configuration. What an
+// bootstrapFlags are the flags whose variables would override the configuration. What an
 // inherited variable does to etcd 2.3 to 3.7:
 //   - discovery, discovery-srv, discovery-token, discovery-endpoints: fatal together with a
 //     static cluster, or ignored by an etcd of the other generation. discovery-srv-name
@@ -81,7 +81,7 @@ var inUnit = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 //
 // data-dir and wal-dir are not in the list, because etcd must still find its WAL at the path that the unit
 // sets.
-var bootstrap = []string{
+var bootstrapFlags = []string{
 	"discovery", "discovery-srv", "discovery-srv-name", "discovery-proxy", "discovery-fallback",
 	"discovery-token", "discovery-endpoints", "proxy",
 	"initial-cluster", "initial-cluster-token", "force-new-cluster", "config-file",
@@ -100,7 +100,7 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 	for _, s := range settings {
 		set[s.Flag] = true
 		if o.EnvironmentFile == "" {
-			options = append(options, unit.NewUnitOption("Service", "Environment", `"`+inUnit.Replace(Variable(s.Flag)+"="+s.Value)+`"`))
+			options = append(options, unit.NewUnitOption("Service", "Environment", `"`+unitEscaper.Replace(Variable(s.Flag)+"="+s.Value)+`"`))
 		}
 	}
 	if o.EnvironmentFile != "" {
@@ -111,7 +111,7 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 		options = append(options, unit.NewUnitOption("Service", "EnvironmentFile", path))
 	}
 	var unset []string
-	for _, flag := range bootstrap {
+	for _, flag := range bootstrapFlags {
 		if !set[flag] {
 			unset = append(unset, Variable(flag))
 		}
@@ -127,13 +127,13 @@ func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 // unitPath escapes a path for EnvironmentFile=. That setting supports no quotes, and a wildcard would
 // match other files.
 func unitPath(path string) (string, error) {
-	why := whyNot(path)
+	why := whyUnrepresentable(path)
 	plainAbsolute := strings.HasPrefix(path, "/") && !strings.ContainsAny(path, " *?[\\")
 	if why == "" && !plainAbsolute {
 		why = "want an absolute path without spaces, wildcards and backslashes"
 	}
 	if why != "" {
-		return "", fmt.Errorf("the path %s cannot be an EnvironmentFile=: %s", short(path), why)
+		return "", fmt.Errorf("the path %s cannot be an EnvironmentFile=: %s", quoteTruncated(path), why)
 	}
 	return strings.ReplaceAll(path, "%", "%%"), nil
 }

@@ -26,14 +26,14 @@ import (
 func seal(m []byte) {
 	sum := fnv.New64a()
 	_, _ = sum.Write(m[:56])
-	order.PutUint64(m[56:], sum.Sum64())
+	byteOrder.PutUint64(m[56:], sum.Sum64())
 }
 
 const toOpen = "ELASTIC_ETCD_TEST_BOLT"
 
-// TestMain also runs as a child process that opens files with bbolt and may crash. It
-// prints a dot for each file without damage, and ends at the first other one: what bbolt
-// leaves behind there could crash later.
+// TestMain also runs as a child process that opens files with bbolt and may crash. It prints a dot for
+// each intact file, and exits at the first damaged one, because the state that bbolt leaves behind could
+// cause a crash later.
 func TestMain(m *testing.M) {
 	paths := filepath.SplitList(os.Getenv(toOpen))
 	if len(paths) == 0 {

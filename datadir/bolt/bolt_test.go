@@ -127,7 +127,7 @@ func TestReal(t *testing.T) {
 	}
 }
 
-// TestNewestMeta: the newer meta page counts. If it is incomplete, the older one does.
+// TestNewestMeta: the newer meta page is used. If it is incomplete, the older one is.
 func TestNewestMeta(t *testing.T) {
 	b := made(t, filled("one", 1, 1))
 	newest := opened(t, b).Tx()
@@ -172,7 +172,7 @@ func TestCycle(t *testing.T) {
 		if far {
 			to = root
 		}
-		order.PutUint64(b[branch*f.pageSize+headerSize+8:], to)
+		byteOrder.PutUint64(b[branch*f.pageSize+headerSize+8:], to)
 		f = opened(t, b)
 		if err := f.Check(1 << 30); err == nil || !strings.Contains(err.Error(), "two pages refer to page") && !strings.Contains(err.Error(), "out of order") {
 			t.Errorf("far %v: check: %v", far, err)
@@ -232,10 +232,10 @@ func TestLargeValues(t *testing.T) {
 func TestDepth(t *testing.T) {
 	b := forged(1000, func(id uint64) page {
 		p := page{id: id, b: make([]byte, 4096)}
-		order.PutUint64(p.b, id)
-		order.PutUint16(p.b[8:], branchPage)
-		order.PutUint16(p.b[10:], 1)
-		order.PutUint64(p.b[headerSize+8:], id+1)
+		byteOrder.PutUint64(p.b, id)
+		byteOrder.PutUint16(p.b[8:], branchPage)
+		byteOrder.PutUint16(p.b[10:], 1)
+		byteOrder.PutUint64(p.b[headerSize+8:], id+1)
 		return p
 	})
 	f := opened(t, b)
@@ -252,12 +252,12 @@ func TestDepth(t *testing.T) {
 func forged(pages uint64, make2 func(id uint64) page) []byte {
 	b := make([]byte, pages*4096)
 	m := b[headerSize:]
-	order.PutUint32(m, magic)
-	order.PutUint32(m[4:], version)
-	order.PutUint32(m[8:], 4096)
-	order.PutUint64(m[16:], 2)
-	order.PutUint64(m[32:], noFreelist)
-	order.PutUint64(m[40:], pages)
+	byteOrder.PutUint32(m, magic)
+	byteOrder.PutUint32(m[4:], version)
+	byteOrder.PutUint32(m[8:], 4096)
+	byteOrder.PutUint64(m[16:], 2)
+	byteOrder.PutUint64(m[32:], noFreelist)
+	byteOrder.PutUint64(m[40:], pages)
 	seal(m)
 	for id := uint64(2); id < pages; id++ {
 		copy(b[id*4096:], make2(id).b)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// maxNested bounds nested buckets. etcd has none.
+// maxNested limits nested buckets. etcd has none.
 const maxNested = 2
 
 // Check reads the keys of all pages, up to budget bytes of pages. It returns an error where bbolt would
@@ -34,13 +34,13 @@ func (w *walker) check(root uint64, nested int) error {
 	if nested > maxNested {
 		return fmt.Errorf("a bucket at level %d: %w", nested, ErrTooMuch)
 	}
-	_, err := w.ordered(root, 0, nested, nil, nil)
+	_, err := w.checkOrder(root, 0, nested, nil, nil)
 	return err
 }
 
-// ordered checks that the keys below a page ascend from min and stay below max. nil
+// checkOrder checks that the keys below a page ascend from min and stay below max. nil
 // means no bound. It returns the last key.
-func (w *walker) ordered(id uint64, depth, nested int, min, max []byte) ([]byte, error) {
+func (w *walker) checkOrder(id uint64, depth, nested int, min, max []byte) ([]byte, error) {
 	p, err := w.page(id, depth)
 	if err != nil {
 		return nil, err
@@ -59,15 +59,15 @@ func (w *walker) ordered(id uint64, depth, nested int, min, max []byte) ([]byte,
 		if tooLow || tooHigh {
 			return nil, fmt.Errorf("the keys of page %d are out of order", id)
 		}
-		if last, err = w.below(p, i, depth, nested, key, max); err != nil {
+		if last, err = w.checkChild(p, i, depth, nested, key, max); err != nil {
 			return nil, err
 		}
 	}
 	return last, nil
 }
 
-// below checks the child of an entry with this key. It returns the last key there.
-func (w *walker) below(p page, i, depth, nested int, key, max []byte) (last []byte, err error) {
+// checkChild checks the child of an entry with this key. It returns the last key there.
+func (w *walker) checkChild(p page, i, depth, nested int, key, max []byte) (last []byte, err error) {
 	e := p.element(i)
 	if p.isBranch() {
 		if i+1 < p.count() {
@@ -75,7 +75,7 @@ func (w *walker) below(p page, i, depth, nested int, key, max []byte) (last []by
 				return nil, err
 			}
 		}
-		return w.ordered(e.child, depth+1, nested, key, max)
+		return w.checkOrder(e.child, depth+1, nested, key, max)
 	}
 	if !e.bucket {
 		return key, nil

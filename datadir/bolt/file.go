@@ -34,10 +34,10 @@ const (
 )
 
 var (
-	order = binary.NativeEndian
+	byteOrder = binary.NativeEndian
 
-	errNoMeta = errors.New("neither of its two meta pages is valid")
-	errShort  = errors.New("it is truncated")
+	errNoMeta    = errors.New("neither of its two meta pages is valid")
+	errTruncated = errors.New("it is truncated")
 )
 
 // File is an open database.
@@ -54,8 +54,8 @@ type File struct {
 // Open reads the meta pages of a database of size bytes.
 func Open(r io.ReaderAt, size int64) (*File, error) {
 	f, err := open(r, size)
-	if err == nil && f.cut() {
-		return nil, f.short()
+	if err == nil && f.isTruncated() {
+		return nil, f.truncatedError()
 	}
 	return f, err
 }
@@ -64,20 +64,20 @@ func Open(r io.ReaderAt, size int64) (*File, error) {
 // notice that. To find out, it reads up to budget bytes of pages.
 func OpenCut(r io.ReaderAt, size, budget int64) (*File, error) {
 	f, err := open(r, size)
-	if err != nil || !f.cut() {
+	if err != nil || !f.isTruncated() {
 		return f, err
 	}
 	f.limit = uint64(size) / f.pageSize
 	if err := f.CheckAll(budget); err != nil && !errors.Is(err, ErrTooMuch) {
-		return nil, f.short()
+		return nil, f.truncatedError()
 	}
 	return f, nil
 }
 
-func (f *File) cut() bool { return f.limit > uint64(f.size)/f.pageSize }
+func (f *File) isTruncated() bool { return f.limit > uint64(f.size)/f.pageSize }
 
-func (f *File) short() error {
-	return fmt.Errorf("%w: it has %d bytes, but more pages", errShort, f.size)
+func (f *File) truncatedError() error {
+	return fmt.Errorf("%w: it has %d bytes, but more pages", errTruncated, f.size)
 }
 
 func open(r io.ReaderAt, size int64) (*File, error) {
@@ -87,7 +87,7 @@ func open(r io.ReaderAt, size int64) (*File, error) {
 	}
 	f := &File{r: r, size: size, pageSize: pageSize}
 	if uint64(size) < 2*pageSize {
-		return nil, fmt.Errorf("%w: it has %d bytes, less than two pages", errShort, size)
+		return nil, fmt.Errorf("%w: it has %d bytes, less than two pages", errTruncated, size)
 	}
 	if err := f.readMetas(); err != nil {
 		return nil, err
@@ -126,11 +126,11 @@ func findPageSize(r io.ReaderAt, size int64) (uint64, error) {
 
 type meta []byte
 
-func (m meta) pageSize() uint64 { return uint64(order.Uint32(m[8:])) }
-func (m meta) root() uint64     { return order.Uint64(m[16:]) }
-func (m meta) freelist() uint64 { return order.Uint64(m[32:]) }
-func (m meta) limit() uint64    { return order.Uint64(m[40:]) }
-func (m meta) tx() uint64       { return order.Uint64(m[48:]) }
+func (m meta) pageSize() uint64 { return uint64(byteOrder.Uint32(m[8:])) }
+func (m meta) root() uint64     { return byteOrder.Uint64(m[16:]) }
+func (m meta) freelist() uint64 { return byteOrder.Uint64(m[32:]) }
+func (m meta) limit() uint64    { return byteOrder.Uint64(m[40:]) }
+func (m meta) tx() uint64       { return byteOrder.Uint64(m[48:]) }
 
 // fitsOffset reports whether a meta page with this page size can be at the offset at.
 func (m meta) fitsOffset(at int64) bool { return at == 0 || uint64(at) == m.pageSize() }
@@ -143,7 +143,7 @@ func (m meta) saneSize() bool {
 func (m meta) valid() bool {
 	sum := fnv.New64a()
 	_, _ = sum.Write(m[:56])
-	return order.Uint32(m) == magic && order.Uint32(m[4:]) == version && order.Uint64(m[56:]) == sum.Sum64()
+	return byteOrder.Uint32(m) == magic && byteOrder.Uint32(m[4:]) == version && byteOrder.Uint64(m[56:]) == sum.Sum64()
 }
 
 // readMeta returns the meta of the page at an offset, or nil if it is invalid.

@@ -11,7 +11,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// TestOverlongPage: bbolt ends on a page that goes beyond the file only if it covers another in use.
+// TestOverlongPage: bbolt crashes on a page that extends beyond the file only if it overlaps another page
+// in use.
 func TestOverlongPage(t *testing.T) {
 	const pageSize = 4096
 	sound := made(t, filled("key", 300, 40))

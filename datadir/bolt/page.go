@@ -45,11 +45,11 @@ func (f *File) readPage(id uint64) (p page, err error) {
 	if p.b, err = p.read(span{0, f.pageSize}); err != nil {
 		return page{}, err
 	}
-	p.run = 1 + uint64(order.Uint32(p.b[12:]))
+	p.run = 1 + uint64(byteOrder.Uint32(p.b[12:]))
 	p.overlong = p.run > f.limit-id
 	p.run = min(p.run, f.limit-id)
 	p.size = p.run * f.pageSize
-	if order.Uint64(p.b) != id {
+	if byteOrder.Uint64(p.b) != id {
 		return page{}, fmt.Errorf("page %d contains another page number", id)
 	}
 	if table := min(p.table(), p.size); table > f.pageSize {
@@ -87,12 +87,12 @@ func (p page) root(e element) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return order.Uint64(b), nil
+	return byteOrder.Uint64(b), nil
 }
 
-func (p page) flags() uint16  { return order.Uint16(p.b[8:]) }
+func (p page) flags() uint16  { return byteOrder.Uint16(p.b[8:]) }
 func (p page) isBranch() bool { return p.flags() == branchPage }
-func (p page) count() int     { return int(order.Uint16(p.b[10:])) }
+func (p page) count() int     { return int(byteOrder.Uint16(p.b[10:])) }
 
 // table returns the size of the header and the table of the entries.
 func (p page) table() uint64 { return uint64(headerSize + p.count()*elementSize) }
@@ -116,9 +116,9 @@ func (p page) check() error {
 
 func (p page) element(i int) element {
 	at := uint64(headerSize + i*elementSize)
-	word := func(n uint64) uint64 { return uint64(order.Uint32(p.b[at+4*n:])) }
+	word := func(n uint64) uint64 { return uint64(byteOrder.Uint32(p.b[at+4*n:])) }
 	if p.isBranch() {
-		return element{key: span{at + word(0), word(1)}, child: order.Uint64(p.b[at+8:])}
+		return element{key: span{at + word(0), word(1)}, child: byteOrder.Uint64(p.b[at+8:])}
 	}
 	key := span{at + word(1), word(2)}
 	return element{key: key, value: span{key.at + key.size, word(3)}, bucket: word(0)&bucketFlag != 0}

@@ -13,8 +13,8 @@ var ErrTooMuch = errors.New("too large to read: this is a limit of elastic-etcd,
 // file. bbolt opens such a database, because the page overlaps no other page that is in use.
 var ErrOverlong = errors.New("its last page in use extends beyond the end of the file")
 
-// maxDepth bounds the depth of a tree. With two entries per page, the largest disk
-// holds a tree of about forty levels.
+// maxDepth limits the depth of a tree. With two entries per page, the largest disk holds a tree of about
+// forty levels.
 const maxDepth = 64
 
 type walker struct {

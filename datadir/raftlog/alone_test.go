@@ -11,8 +11,8 @@ import (
 // written returns the file with the tail, as the caller of Alone writes it.
 func written(file []byte, t Tail) []byte { return append(bytes.Clone(file[:t.At]), t.Bytes...) }
 
-// TestAlone continues logs with different ends. Afterwards all entries are committed, and
-// the others removed. A log that ends in a partial record loses only that.
+// TestAlone continues logs that end in different ways. Afterwards all entries are committed, and the other
+// members are removed. A log that ends in a partial record loses only that record.
 func TestAlone(t *testing.T) {
 	padded := func(w *forge.WAL) []byte { return w.Allocated().Bytes }
 	for name, c := range map[string]struct {
@@ -50,7 +50,7 @@ func TestAlone(t *testing.T) {
 	}
 }
 
-// tornAfter adds an entry of which a power failure cut off the end.
+// tornAfter adds an entry that a power failure has truncated.
 func tornAfter(w *forge.WAL) []byte {
 	good := len(w.Bytes)
 	w.Entry(0, 99, bytes.Repeat([]byte("x"), 4000))
@@ -83,8 +83,8 @@ func TestAlonePromotes(t *testing.T) {
 	}
 }
 
-// TestAloneNoEnd refuses a log whose last segment has no head: etcd would not find there
-// whose log it is.
+// TestAloneNoEnd: a log whose last segment has no metadata is refused, because etcd could not tell which
+// member it belongs to.
 func TestAloneNoEnd(t *testing.T) {
 	first := forge.NewWAL(1, 2).Snapshot(0, 0).Entries(1, 9).Commit(9).Bytes
 	if tail, err := readAll(t, Etcd35, segments([]uint64{0, 10}, first, nil)).Alone(9, nil, nil); err == nil {

@@ -13,9 +13,9 @@ const (
 // changes are the membership changes of a log in order. Entries of a new leader replace
 // older ones with the same index.
 type changes struct {
-	list      []Change
-	kept      int    // bytes
-	forgotten uint64 // the index of the last change that is missing from the list
+	list        []Change
+	kept        int    // bytes
+	lastDropped uint64 // the index of the last change that is missing from the list
 }
 
 // add processes the next entry of a log that is committed up to the index commit.
@@ -25,7 +25,7 @@ func (c *changes) add(e entry, commit uint64) {
 	}
 	if len(e.data) > maxChange {
 		if e.kind == entryConfChange {
-			c.forgotten = max(c.forgotten, e.index)
+			c.lastDropped = max(c.lastDropped, e.index)
 		}
 		return
 	}
@@ -35,7 +35,7 @@ func (c *changes) add(e entry, commit uint64) {
 	}
 	if len(c.list) >= maxChanges || c.kept > maxKept {
 		c.dropRepeated(commit)
-		c.forget()
+		c.dropOldest()
 	}
 	c.list, c.kept = append(c.list, change), c.kept+change.size()
 }
@@ -58,11 +58,11 @@ func (c *changes) dropRepeated(commit uint64) {
 	})
 }
 
-// forget drops the oldest changes until an eighth of the capacity is free.
-func (c *changes) forget() {
+// dropOldest drops the oldest changes until an eighth of the capacity is free.
+func (c *changes) dropOldest() {
 	n := 0
 	for ; len(c.list)-n > maxChanges/8*7 || c.kept > maxKept/8*7; n++ {
-		c.kept, c.forgotten = c.kept-c.list[n].size(), max(c.forgotten, c.list[n].Index)
+		c.kept, c.lastDropped = c.kept-c.list[n].size(), max(c.lastDropped, c.list[n].Index)
 	}
 	c.list = slices.Delete(c.list, 0, n)
 }
@@ -88,5 +88,5 @@ func (l *Log) Changes(after uint64) (committed, pending []Change, ok bool) {
 		return len(list)
 	}
 	from, to := upTo(after), upTo(max(after, l.Commit))
-	return slices.Clip(list[from:to]), slices.Clip(list[to:]), after >= l.changes.forgotten && l.Whole()
+	return slices.Clip(list[from:to]), slices.Clip(list[to:]), after >= l.changes.lastDropped && l.Whole()
 }

@@ -132,12 +132,12 @@ func (d *decoder) frame() (size, padding int64, err error) {
 		d.padded = true
 		padding = int64(word >> 56 & 7)
 	}
-	return size, padding, d.bounded(word, size, padding)
+	return size, padding, d.checkLength(word, size, padding)
 }
 
-// bounded checks a length by the rules of the etcd version. Zero marks the end of the
+// checkLength checks a length by the rules of the etcd version. Zero marks the end of the
 // written part, because segments are preallocated.
-func (d *decoder) bounded(word uint64, size, padding int64) error {
+func (d *decoder) checkLength(word uint64, size, padding int64) error {
 	invalidFor23 := int64(word) < 0 || size > maxAlloc
 	switch {
 	case word == 0:

@@ -62,8 +62,8 @@ type Change struct {
 	ClientURLs []string
 }
 
-// maxPathSeen is how many bytes at the start of a request are searched for its path.
-const maxPathSeen = 512
+// maxPathOffset is how many bytes at the start of a request are searched for its path.
+const maxPathOffset = 512
 
 func parseChange(e entry) (Change, bool) {
 	c, is := Change{}, false
@@ -99,21 +99,21 @@ const memberPath = "/0/members/"
 // InternalRaftRequest. Later versions use a ClusterMemberAttrSetRequest in an
 // InternalRaftRequest.
 func attributes(b []byte) (Change, bool) {
-	if bytes.Contains(b[:min(len(b), maxPathSeen)], []byte(memberPath)) {
+	if bytes.Contains(b[:min(len(b), maxPathOffset)], []byte(memberPath)) {
 		if c, is := attributesV2(b); is {
 			return c, true
 		}
-		return attributesV2(sub(b, 2))
+		return attributesV2(nestedMessage(b, 2))
 	}
 	const attrSet = 1301
 	if !bytes.Contains(b, []byte{attrSet<<3&0x7f | 0x82, attrSet >> 4}) { // the tag of the field
 		return Change{}, false
 	}
-	return attributesV3(sub(b, attrSet))
+	return attributesV3(nestedMessage(b, attrSet))
 }
 
-// sub returns a message nested in another.
-func sub(b []byte, number uint64) (found []byte) {
+// nestedMessage returns a message nested in another.
+func nestedMessage(b []byte, number uint64) (found []byte) {
 	_ = fields(b, func(f field) {
 		if f.number == number {
 			found = f.bytes
@@ -142,7 +142,7 @@ func attributesV2(b []byte) (c Change, is bool) {
 
 func attributesV3(b []byte) (c Change, is bool) {
 	c.Kind = SetAttributes
-	inner := fields(sub(b, 2), func(f field) {
+	inner := fields(nestedMessage(b, 2), func(f field) {
 		switch f.number {
 		case 1:
 			c.Name = string(f.bytes)

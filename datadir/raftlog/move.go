@@ -31,7 +31,7 @@ func MoveSnapshot(w io.Writer, file *io.SectionReader, to Mark) (members []byte,
 	if err != nil {
 		return nil, err
 	}
-	members = sub(sub(rest, 2), 1)
+	members = nestedMessage(nestedMessage(rest, 2), 1)
 	before, after := lengthOf(1, size), text(2, slices.Concat(text(1, members), number(2, to.Index), number(3, to.Term)))
 	snapshot := func() io.Reader {
 		return io.MultiReader(bytes.NewReader(before), io.NewSectionReader(file, at, size), bytes.NewReader(after))

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// TestMoveSnapshot moves the snapshots of real servers. Only the mark changes.
+// TestMoveSnapshot moves the snapshots of real servers. Only the index and the term change.
 func TestMoveSnapshot(t *testing.T) {
 	for version, files := range forge.Real(t, "../testdata") {
 		for name, file := range files {
@@ -18,7 +18,7 @@ func TestMoveSnapshot(t *testing.T) {
 			var moved strings.Builder
 			members, err := MoveSnapshot(&moved, io.NewSectionReader(strings.NewReader(file), 0, int64(len(file))), Mark{1 << 40, 99})
 			s, unread := readSnapshot(moved.String())
-			store := func(file string) string { return string(sub(sub([]byte(file), 2), 1)) }
+			store := func(file string) string { return string(nestedMessage(nestedMessage([]byte(file), 2), 1)) }
 			if err != nil || unread != nil || len(members) == 0 || s.Mark != (Mark{1 << 40, 99}) || store(moved.String()) != store(file) {
 				t.Errorf("%s %s: %+v, %d bytes of members, %v, %v", version, name, s.Mark, len(members), err, unread)
 			}

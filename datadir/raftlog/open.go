@@ -14,7 +14,7 @@ import (
 func (l *Log) OpenAt(m Mark) (last uint64, err error) {
 	from, err := l.find(m.Index)
 	if err == nil {
-		err = l.stopped(from)
+		err = l.fatalReadError(from)
 	}
 	if err != nil || !l.Whole() {
 		return math.MaxUint64, err
@@ -69,9 +69,9 @@ func (l *Log) find(index uint64) (int, error) {
 	return from, nil
 }
 
-// stopped returns why reading stopped, if an etcd that starts at segment from would
+// fatalReadError returns why reading stopped, if an etcd that starts at segment from would
 // crash there.
-func (l *Log) stopped(from int) error {
+func (l *Log) fatalReadError(from int) error {
 	for _, s := range l.segments[from:] {
 		if s.unknown != nil {
 			return s.unknown

@@ -67,7 +67,7 @@ func orEmpty(err error, size int64) error {
 	return err
 }
 
-// maxMark bounds the metadata of a snapshot, in bytes.
+// maxMark limits the metadata of a snapshot, in bytes.
 const maxMark = 1 << 20
 
 // raftSnapshot parses a raftpb.Snapshot.

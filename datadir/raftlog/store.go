@@ -21,8 +21,8 @@ type StoredMember struct {
 	RaftAttributes, Attributes string
 }
 
-// maxStore bounds the bytes read from a store. The cluster information comes before the
-// keys. A removed member takes about 180 bytes of it.
+// maxStore limits the bytes read from a store. The cluster information comes before the keys. A removed
+// member takes about 180 bytes of it.
 const maxStore = 16 << 20
 
 var errStore = errors.New("it is not a v2 store")
@@ -31,7 +31,7 @@ var errStore = errors.New("it is not a v2 store")
 func readStore(r io.Reader) (Store, error) {
 	d := json.NewDecoder(io.LimitReader(r, maxStore))
 	for _, key := range []string{"Root", "Children", "0"} {
-		if err := into(d, key); err != nil {
+		if err := seekKey(d, key); err != nil {
 			return Store{}, err
 		}
 	}
@@ -46,8 +46,8 @@ func readStore(r io.Reader) (Store, error) {
 // errFound ends a walk early.
 var errFound = errors.New("found")
 
-// into moves the decoder to the value of key in the next object.
-func into(d *json.Decoder, key string) error {
+// seekKey moves the decoder to the value of key in the next object.
+func seekKey(d *json.Decoder, key string) error {
 	err := object(d, func(name string) error {
 		if name == key {
 			return errFound
@@ -104,7 +104,7 @@ func skip(d *json.Decoder) error { return d.Decode(new(json.RawMessage)) }
 // leaf is a key of a store.
 type leaf struct{ Value string }
 
-// maxMembers bounds the members of a store, without the removed ones.
+// maxMembers limits the members of a store, without the removed ones.
 const maxMembers = 1 << 12
 
 // read reads a child of /0.

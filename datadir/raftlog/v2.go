@@ -64,14 +64,14 @@ func parseV2Request(e entry) (r v2Request, is bool) {
 		return r, false
 	}
 	request := e.data
-	if inner := sub(request, 2); !slices.Contains(v2Methods, string(inner)) {
+	if inner := nestedMessage(request, 2); !slices.Contains(v2Methods, string(inner)) {
 		request = inner
 	}
 	if len(request) == 0 {
 		return r, false
 	}
-	path := sub(request, 3)
-	r = v2Request{e.index, string(sub(request, 2)), string(path[:min(len(path), maxPathSeen)])}
+	path := nestedMessage(request, 3)
+	r = v2Request{e.index, string(nestedMessage(request, 2)), string(path[:min(len(path), maxPathOffset)])}
 	return r, slices.Contains(v2Methods, r.method)
 }
 
@@ -107,13 +107,13 @@ func (l *v2Requests) add(e entry) {
 		return
 	}
 	if len(*l) >= maxV2Requests {
-		l.thin()
+		l.compact()
 	}
 	*l = append(*l, r)
 }
 
-// thin keeps only the newest request for each top-level key, and frees at least half of the capacity.
-func (l *v2Requests) thin() {
+// compact keeps only the newest request for each top-level key, and frees at least half of the capacity.
+func (l *v2Requests) compact() {
 	newest := map[string]uint64{}
 	for _, r := range *l {
 		newest[r.top()] = r.index

@@ -72,7 +72,7 @@ func TestV2Writes(t *testing.T) {
 	}
 }
 
-// TestV2Replaced: a request may be wrapped, and counts no more once a leader has replaced it.
+// TestV2Replaced: a request may be wrapped in another, and is ignored once a leader has replaced it.
 func TestV2Replaced(t *testing.T) {
 	w := forge.NewWAL(1, 2).Entry(0, 1, forge.Bytes(2, v2Entry("PUT /1/a"))).Entry(0, 2, v2Entry("PUT /1/b")).Entries(2, 3)
 	if now, _ := readAll(t, Etcd35, segments(firsts, w.Bytes)).V2After(Mark{}, V2{}); !slices.Equal(now.Keys, []string{"/a"}) {

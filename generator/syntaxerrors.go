@@ -32,24 +32,24 @@ func (u Unit) Slips(ownFile string) []Slip {
 	var all []Slip
 	for _, file := range u.files(ownFile) {
 		if content, err := boundedfile.Read(file); err == nil {
-			all = addSlips(all, file, string(content))
+			all = appendSyntaxErrors(all, file, string(content))
 		}
 	}
 	return all
 }
 
-// addSlips appends the likely syntax errors of a file to those of the preceding files. It drops earlier
-// errors in variables that this file assigns again.
-func addSlips(all []Slip, file, text string) []Slip {
-	for _, t := range typedIn(text) {
+// appendSyntaxErrors appends the likely syntax errors of a file to those of the preceding files. It drops
+// earlier errors in variables that this file assigns again.
+func appendSyntaxErrors(all []Slip, file, text string) []Slip {
+	for _, t := range sourceLines(text) {
 		slip := Slip{File: file, Line: t.line, Name: t.name}
 		if t.assigns && isEnvName(t.name) {
 			all = slices.DeleteFunc(all, func(s Slip) bool { return s.Name == t.name })
-			slip.Why, slip.Assigns, slip.Swallows = t.misread(), true, t.swallows()
+			slip.Why, slip.Assigns, slip.Swallows = t.whyMisread(), true, t.absorbsAssignment()
 		} else {
-			slip.Name, slip.Why = ignored(t)
+			slip.Name, slip.Why = whyIgnored(t)
 		}
-		slip.Doubtful = !placesMember(slip.Name) && !slip.Swallows
+		slip.Doubtful = !identifiesMember(slip.Name) && !slip.Swallows
 		if slip.Why != "" && isSetting(slip.Name) {
 			all = append(all, slip)
 		}
@@ -64,9 +64,9 @@ func isSetting(name string) bool {
 	return ownVariable || slices.Contains(EtcdVariables(), name)
 }
 
-// placesMember reports whether a variable determines the member's name, the location of its data, or its
-// URLs. A wrong value in one of these would replace a healthy member, or add a useless one.
-func placesMember(name string) bool {
+// identifiesMember reports whether a variable determines the member's name, the location of its data, or
+// its URLs. A wrong value in one of these would replace a healthy member, or add a useless one.
+func identifiesMember(name string) bool {
 	return slices.Contains([]string{
 		"ETCD_NAME", "ETCD_DATA_DIR", "ETCD_WAL_DIR", "ETCD_CONFIG_FILE",
 		"ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_LISTEN_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS", "ETCD_LISTEN_CLIENT_URLS",
@@ -79,8 +79,8 @@ func isFreeText(name string) bool {
 	return slices.Contains([]string{"PASSWORD", "SECRET", "USER", "COMMAND", "JSON"}, last)
 }
 
-// ignored returns the variable that a line was meant to set, and why systemd ignores the line.
-func ignored(t typed) (name, why string) {
+// whyIgnored returns the variable that a line was meant to set, and why systemd ignores the line.
+func whyIgnored(t sourceLine) (name, why string) {
 	if name, is := strings.CutPrefix(t.name, "\ufeff"); is {
 		return name, "is not set, because the file starts with a byte order mark: save it as UTF-8 without BOM"
 	}
@@ -94,9 +94,9 @@ func ignored(t typed) (name, why string) {
 	return "", ""
 }
 
-// typed is a line as its author wrote it. It holds the value in two forms. In both, "_" replaces each
+// sourceLine is a line as its author wrote it. It holds the value in two forms. In both, "_" replaces each
 // character that a backslash or quotes protect.
-type typed struct {
+type sourceLine struct {
 	line     int
 	name     string
 	assigns  bool   // the line has a "="
@@ -104,18 +104,18 @@ type typed struct {
 	expanded []byte // the value, where only single quotes protect, as for expansion in a shell
 }
 
-// typedIn returns the lines of a file as they were written, by tracing the states of systemd's parser.
-func typedIn(text string) []typed {
-	var all []typed
+// sourceLines returns the lines of a file as they were written, by tracing the states of systemd's parser.
+func sourceLines(text string) []sourceLine {
+	var all []sourceLine
 	var p envParser
-	var t *typed
+	var t *sourceLine
 	line := 1
 	for i := range len(text) {
 		before := p.state
 		p.read(text[i : i+1])
 		switch {
 		case before == beforeName && p.state == inName:
-			all = append(all, typed{line: line})
+			all = append(all, sourceLine{line: line})
 			t = &all[len(all)-1]
 		case before == inName && p.state != inName:
 			t.name, t.assigns = strings.TrimRight(string(p.name), " \t"), p.state == beforeValue
@@ -130,7 +130,7 @@ func typedIn(text string) []typed {
 }
 
 // add appends a byte of the value, which took the parser from one state to the next.
-func (t *typed) add(c byte, from, to envState) {
+func (t *sourceLine) add(c byte, from, to envState) {
 	bare, expanded := byte('_'), byte('_')
 	unquoted := from == beforeValue || from == inValue
 	switch {
@@ -145,8 +145,8 @@ func (t *typed) add(c byte, from, to envState) {
 	t.bare, t.expanded = append(t.bare, bare), append(t.expanded, expanded)
 }
 
-// habit is a common mistake in a value: syntax that systemd takes literally.
-type habit struct {
+// mistake is a common mistake in a value: syntax that systemd takes literally.
+type mistake struct {
 	pattern  *regexp.Regexp
 	inQuotes bool // it is a mistake inside double quotes, too
 	anywhere bool // it is suspicious even in free text
@@ -155,10 +155,10 @@ type habit struct {
 
 const orQuote = ", or put the value in single quotes if it is meant so"
 
-// habits are compiled on demand, because the generator runs at every reload.
-var habits = sync.OnceValue(func() []habit {
+// commonMistakes are compiled on demand, because the generator runs at every reload.
+var commonMistakes = sync.OnceValue(func() []mistake {
 	re := regexp.MustCompile
-	return []habit{
+	return []mistake{
 		{re(`\n`), true, true, "runs on into the next line: close its quote"},
 		{re(`[ \t](#|;|//)`), false, true, "has a comment behind its value, which systemd takes as a part of the value: move the comment to a line of its own" + orQuote},
 		{re(`^\s*[“”„‘’‚«»]|[“”‘’«»]\s*$`), true, true, "has typographic quotes, which systemd takes as a part of the value: remove them"},
@@ -174,12 +174,12 @@ var habits = sync.OnceValue(func() []habit {
 	}
 })
 
-// misread returns why the value is not what its author meant, or "".
-func (t typed) misread() string {
-	if !slices.ContainsFunc(t.expanded, isOdd) {
+// whyMisread returns why the value is not what its author meant, or "".
+func (t sourceLine) whyMisread() string {
+	if !slices.ContainsFunc(t.expanded, isSpecial) {
 		return ""
 	}
-	for _, h := range habits() {
+	for _, h := range commonMistakes() {
 		value := t.bare
 		if h.inQuotes {
 			value = t.expanded
@@ -192,15 +192,15 @@ func (t typed) misread() string {
 	return ""
 }
 
-func (t typed) swallows() bool {
+func (t sourceLine) absorbsAssignment() bool {
 	for _, word := range strings.Fields(string(t.expanded)) {
-		if name, _, assigns := strings.Cut(word, "="); assigns && placesMember(name) {
+		if name, _, assigns := strings.Cut(word, "="); assigns && identifiesMember(name) {
 			return true
 		}
 	}
 	return false
 }
 
-// isOdd reports whether a byte is special. Every pattern of a common mistake needs at least one such byte,
-// so values without any can be skipped.
-func isOdd(c byte) bool { return c >= 0x80 || strings.IndexByte("\n \t;$`%~{\"'", c) >= 0 }
+// isSpecial reports whether a byte is special. Every pattern of a common mistake needs at least one such
+// byte, so values without any can be skipped.
+func isSpecial(c byte) bool { return c >= 0x80 || strings.IndexByte("\n \t;$`%~{\"'", c) >= 0 }

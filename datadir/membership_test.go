@@ -18,8 +18,8 @@ func idsOf(members []joiner.Member) (ids []joiner.ID) {
 	return ids
 }
 
-// TestStaleDatabase: after a restore by etcdctl 3.4, the database has a member of the former
-// cluster, and lists this one as removed. Only etcd 3.6 and later believe it.
+// TestStaleDatabase: after a restore by etcdctl 3.4, the database lists a member of the former cluster,
+// and lists this member as removed. Only etcd 3.6 and later use that list.
 func TestStaleDatabase(t *testing.T) {
 	former := map[string]string{"a": twoMembers["a"], "b": `{"id":11,"peerURLs":["http://n1:2380"]}`}
 	for format, want := range map[string][]joiner.ID{"": {1, 10}, "3.6.0": {10, 11}} {

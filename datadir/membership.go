@@ -13,51 +13,51 @@ import (
 // "etcdctl snapshot restore" of 3.4, which leaves the members and the removed members of the former
 // cluster in the database (etcd-io/etcd#20967). They can also differ after --force-new-cluster.
 
-var errChanges = unchecked("its log has more membership changes than elastic-etcd keeps in memory, which does not mean that it is damaged")
+var errTooManyChanges = unchecked("its log has more membership changes than elastic-etcd keeps in memory, which does not mean that it is damaged")
 
-// roster returns the members in the database or the snapshot, updated by later changes
+// membership returns the members in the database or the snapshot, updated by later changes
 // in the WAL.
-func (i *inspection) roster() roster {
-	r, pending, ok := i.settled()
+func (i *inspection) membership() membership {
+	r, pending, ok := i.committedMembership()
 	if !ok {
-		return i.roughRoster()
+		return i.approximateMembership()
 	}
-	r.drop(pending)
+	r.dropPendingRemovals(pending)
 	return r
 }
 
-// settled returns the members after the last change that is known to be committed, and
+// committedMembership returns the members after the last change that is known to be committed, and
 // the changes that follow. ok is false if not all changes are known.
-func (i *inspection) settled() (r roster, pending []raftlog.Change, ok bool) {
-	storeIsCurrent := i.db.there && i.db.besideStore() && !i.ahead()
-	if !i.db.there || storeIsCurrent {
+func (i *inspection) committedMembership() (r membership, pending []raftlog.Change, ok bool) {
+	storeIsCurrent := i.db.exists && i.db.usesV2Store() && !i.databaseAhead()
+	if !i.db.exists || storeIsCurrent {
 		r, pending, ok = i.fromStore()
 		storeHasMembers := ok && len(r.members) > 0
-		if !i.db.there || storeHasMembers {
+		if !i.db.exists || storeHasMembers {
 			return r, pending, ok
 		}
 	}
-	r = newRoster(i.db.members, i.db.removed)
+	r = newMembership(i.db.members, i.db.removed)
 	committed, pending, ok := i.log.Changes(i.db.applied)
 	for _, c := range committed {
 		r.apply(c)
 	}
-	if i.ahead() { // the leader has replaced these entries
+	if i.databaseAhead() { // the leader has replaced these entries
 		pending = nil
 	}
 	return r, pending, ok
 }
 
-// besideStore reports whether etcd reads its members from the v2 store rather than from this database.
-func (d *backend) besideStore() bool { return d.version.Major == 3 && d.version.Minor < 6 }
+// usesV2Store reports whether etcd reads its members from the v2 store rather than from this database.
+func (d *backend) usesV2Store() bool { return d.version.Major == 3 && d.version.Minor < 6 }
 
 // fromStore replays the log on the store of the snapshot.
-func (i *inspection) fromStore() (r roster, pending []raftlog.Change, ok bool) {
-	r = storeRoster(i.snap.Store)
+func (i *inspection) fromStore() (r membership, pending []raftlog.Change, ok bool) {
+	r = storeMembership(i.snap.Store)
 	committed, pending, ok := i.log.Changes(i.mark.Index)
 	fromBootstrap := len(committed) > 0 && committed[0].Index == 1 // a log begins by adding the initial members
 	storeMatches := len(r.members) > 0 && i.snap.Mark == i.mark
-	hasBase := !i.db.there || fromBootstrap || storeMatches
+	hasBase := !i.db.exists || fromBootstrap || storeMatches
 	ok = ok && hasBase
 	applied := 0 // the database may know of a later commit than the WAL
 	for applied < len(pending) && pending[applied].Index <= i.db.applied {
@@ -75,7 +75,7 @@ func (i *inspection) fromStore() (r roster, pending []raftlog.Change, ok bool) {
 
 // rejected reports whether etcd rejected the addition of a learner because the cluster had too many. From
 // 3.5 on the limit is a flag, so only the database shows whether the change was applied.
-func (d *backend) rejected(c raftlog.Change, r roster) bool {
+func (d *backend) rejected(c raftlog.Change, r membership) bool {
 	id := joiner.ID(c.Member)
 	if c.Kind != raftlog.AddLearner || !r.hasLearner() || slices.Contains(d.removed, id) ||
 		slices.ContainsFunc(d.members, func(m joiner.Member) bool { return m.ID == id }) {
@@ -84,34 +84,34 @@ func (d *backend) rejected(c raftlog.Change, r roster) bool {
 	return c.Index <= d.applied || d.version.Minor == 4
 }
 
-// roughRoster returns the members of data whose WAL may not have been read: those in the database or, if
-// it lists none, those in the newest snapshot. If etcd is to start on the data, these members are asked
-// whether a recovery has left this member behind.
-func (i *inspection) roughRoster() roster {
+// approximateMembership returns the members of data whose WAL may not have been read: those in the
+// database or, if it lists none, those in the newest snapshot. If etcd is to start on the data, these
+// members are asked whether a recovery has left this member behind.
+func (i *inspection) approximateMembership() membership {
 	store := i.newestStore()
 	switch {
 	case len(i.db.members) == 0:
 		return store
-	case i.db.besideStore(): // a removal in the database may stem from a former cluster
-		return newRoster(i.db.members, slices.DeleteFunc(slices.Clone(i.db.removed), store.has))
+	case i.db.usesV2Store(): // a removal in the database may stem from a former cluster
+		return newMembership(i.db.members, slices.DeleteFunc(slices.Clone(i.db.removed), store.has))
 	}
-	return newRoster(i.db.members, i.db.removed)
+	return newMembership(i.db.members, i.db.removed)
 }
 
 // newestStore returns the members of the newest snapshot that can be read.
-func (i *inspection) newestStore() roster {
+func (i *inspection) newestStore() membership {
 	other := inspection{p: i.p}
-	_ = other.newest(func(snapFile) bool { return true }) // on an error, the result is empty
-	return storeRoster(other.snap.Store)
+	_ = other.findNewestSnapshot(func(snapFile) bool { return true }) // on an error, the result is empty
+	return storeMembership(other.snap.Store)
 }
 
 // whileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the member
 // list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot,
 // so without a snapshot the database is used. final is false if the result can change even while the
 // database stays the same.
-func (i *inspection) whileRunning() (r roster, final bool) {
-	r = newRoster(i.db.members, i.db.removed)
-	if !i.db.besideStore() {
+func (i *inspection) whileRunning() (r membership, final bool) {
+	r = newMembership(i.db.members, i.db.removed)
+	if !i.db.usesV2Store() {
 		return r, true
 	}
 	store := i.newestStore()
@@ -120,17 +120,17 @@ func (i *inspection) whileRunning() (r roster, final bool) {
 		return r, true
 	}
 	segments, err := i.p.segments()
-	if err != nil || i.read(segments) != nil || i.choose() != nil {
-		return i.roughRoster(), false
+	if err != nil || i.read(segments) != nil || i.chooseSnapshot() != nil {
+		return i.approximateMembership(), false
 	}
 	r, pending, ok := i.fromStore()
 	if !ok {
-		return i.roughRoster(), false
+		return i.approximateMembership(), false
 	}
-	r.drop(pending)
+	r.dropPendingRemovals(pending)
 	return r, len(pending) == 0
 }
 
-func sameIDs(a, b roster) bool {
+func sameIDs(a, b membership) bool {
 	return maps.EqualFunc(a.members, b.members, func(_, _ member) bool { return true })
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestReadsAgain: after a change, a Reader skips the old segments only if they are as they were.
-// It goes by their size and time, so a change that keeps both shows whether it has read one.
+// TestReadsAgain: after a change, a Reader skips the old segments only if they are unchanged. It compares
+// their size and modification time, so a change that preserves both reveals whether it read a segment.
 func TestReadsAgain(t *testing.T) {
 	for keepsTime, want := range map[bool]joiner.DiskState{true: joiner.DiskData, false: joiner.DiskDamaged} {
 		files := sound(t)

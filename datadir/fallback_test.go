@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestMarkFounder: the mark survives the data dir, and counts only if there is no
-// record.
+// TestMarkFounder: the fallback copy survives the loss of the data directory, and is used only if there is
+// no bootstrap record.
 func TestMarkFounder(t *testing.T) {
 	above := t.TempDir()
 	dir := filepath.Join(above, "default")
@@ -25,9 +25,9 @@ func TestMarkFounder(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	want := joiner.Record{Token: "t", MemberID: 7, Spent: true, Mark: dir + founderSuffix}
+	want := joiner.Record{Token: "t", MemberID: 7, Spent: true, Mark: dir + fallbackSuffix}
 	if got := recordBeside(t, dir); got == nil || *got != want {
-		t.Errorf("without the data dir: %+v, want %+v", got, want)
+		t.Errorf("without the data directory: %+v, want %+v", got, want)
 	}
 	if err := os.Remove(want.Mark); err != nil {
 		t.Fatal(err)
@@ -46,7 +46,7 @@ func recordBeside(t *testing.T, dir string) *joiner.Record {
 	return d.Record
 }
 
-// TestFounderMarkHostile: any other file in its place is ignored. Links are neither
+// TestFounderMarkHostile: any other file in place of the fallback copy is ignored. Symlinks are neither
 // read nor written through.
 func TestFounderMarkHostile(t *testing.T) {
 	for name, plant := range map[string]func(path, other string) error{
@@ -61,7 +61,7 @@ func TestFounderMarkHostile(t *testing.T) {
 		if err := os.WriteFile(other, []byte(secret), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if err := plant(dir+founderSuffix, other); err != nil {
+		if err := plant(dir+fallbackSuffix, other); err != nil {
 			t.Fatal(err)
 		}
 		if got := recordBeside(t, dir); got != nil {
@@ -77,12 +77,12 @@ func TestFounderMarkHostile(t *testing.T) {
 	}
 }
 
-// TestFounderMarkOfRoot: a data dir without a parent directory has no mark.
+// TestFounderMarkOfRoot: a data directory without a parent has no fallback copy.
 func TestFounderMarkOfRoot(t *testing.T) {
 	if err := MarkFounder("/", joiner.Record{}); err != nil {
 		t.Error(err)
 	}
-	if got := founderMark("/"); got != nil {
+	if got := readFallback("/"); got != nil {
 		t.Errorf("%+v", got)
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// sequel rewrites a member's data so that it continues as a single-member cluster after a recovery or a
-// restore, at a higher revision, index and term. It leaves the same files as etcd does after it has
+// continuation rewrites a member's data so that it continues as a single-member cluster after a recovery
+// or a restore, at a higher revision, index and term. It leaves the same files as etcd does after it has
 // received a snapshot from its leader:
 //
 //  1. a database that contains the entry of the snapshot,
@@ -27,7 +27,7 @@ import (
 //
 // The segment contains the entries that the database lacks, under new indexes, then the removals of the
 // other members, and the recovery marker. etcd applies them before it serves clients.
-type sequel struct {
+type continuation struct {
 	*inspection
 	self      joiner.ID
 	unchanged func() bool // reports whether the files are still as they were read
@@ -56,12 +56,12 @@ const (
 	nextSegment  = "elastic-etcd.tmp"
 )
 
-// newSequel reads the data. It changes nothing.
-func (p *place) newSequel(key string, mark joiner.Recovered) (*sequel, error) {
-	return new(Reader).newSequel(p, key, mark)
+// newContinuation reads the data. It changes nothing.
+func (p *memberDirs) newContinuation(key string, mark joiner.Recovered) (*continuation, error) {
+	return new(Reader).newContinuation(p, key, mark)
 }
 
-func (r *Reader) newSequel(p *place, key string, mark joiner.Recovered) (*sequel, error) {
+func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovered) (*continuation, error) {
 	segments, err := p.segments()
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (r *Reader) newSequel(p *place, key string, mark joiner.Recovered) (*sequel
 		return nil, damaged(d.Detail)
 	}
 	before := p.fingerprint(segments)
-	s := &sequel{self: d.MemberID, key: key, value: mark, now: time.Now()}
+	s := &continuation{self: d.MemberID, key: key, value: mark, now: time.Now()}
 	s.unchanged = func() bool { return !p.dbLocked() && p.fingerprint(segments) == before }
 	if s.inspection, err = r.examine(p, segments, before); err != nil {
 		return s, err
@@ -87,7 +87,7 @@ func (r *Reader) newSequel(p *place, key string, mark joiner.Recovered) (*sequel
 
 // recover performs a recovery. It modifies a copy of the database, because etcd must never start with the
 // old log and the new database.
-func (s *sequel) recover() error {
+func (s *continuation) recover() error {
 	s.recovers = true
 	defer func() {
 		_, _, _ = remove(s.p.snap, nextDatabase), remove(s.p.snap, nextSnapshot), remove(s.p.wal, nextSegment)
@@ -117,7 +117,7 @@ func (s *sequel) recover() error {
 // restore performs a restore. It modifies the database in place, because no etcd can find this data before
 // it is complete. reached is the last entry in the snapshot. It returns the types of the alarms that
 // remain active.
-func (s *sequel) restore(reached raftlog.Mark) (kinds []string, err error) {
+func (s *continuation) restore(reached raftlog.Mark) (kinds []string, err error) {
 	db, err := s.p.snap.OpenFile("db", os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
@@ -135,12 +135,12 @@ func (s *sequel) restore(reached raftlog.Mark) (kinds []string, err error) {
 	return slices.Compact(kinds), rename(s.p.wal, nextSegment, s.segment.Name)
 }
 
-func (s *sequel) copyDatabase() (*os.File, error) {
+func (s *continuation) copyDatabase() (*os.File, error) {
 	if s.p.snap == nil {
 		return nil, damagef("%q is missing", s.p.snapDir())
 	}
 	out, err := create(s.p.snap, nextDatabase)
-	if err != nil || !s.db.there {
+	if err != nil || !s.db.exists {
 		return out, err
 	}
 	in, _, err := s.p.openSnap(filepath.Base(s.db.path))
@@ -155,7 +155,7 @@ func (s *sequel) copyDatabase() (*os.File, error) {
 }
 
 // prepare changes and closes the database, and writes the snapshot file and the segment.
-func (s *sequel) prepare(db *os.File, reached raftlog.Mark) error {
+func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 	return revbump.Change(db, func(db revbump.Database) (err error) {
 		if s.to, err = s.target(reached); err != nil {
 			return err
@@ -178,7 +178,7 @@ func (s *sequel) prepare(db *os.File, reached raftlog.Mark) error {
 var errTooHigh = errors.New("its revision, index or term is higher than any that etcd reaches")
 
 // target returns the index and term of the new snapshot.
-func (s *sequel) target(reached raftlog.Mark) (raftlog.Mark, error) {
+func (s *continuation) target(reached raftlog.Mark) (raftlog.Mark, error) {
 	end, err := s.end()
 	index, term := max(end.Index, s.last, reached.Index), max(end.Term, s.log.Term, reached.Term)
 	if err == nil && max(index, term) > revbump.Most {
@@ -191,7 +191,7 @@ func snapshotName(m raftlog.Mark) string { return fmt.Sprintf("%016x-%016x.snap"
 
 // moveSnapshot writes a copy of the snapshot file that etcd currently loads, with the new index and term,
 // and returns the members in it. If the file is lost, nothing is written: etcd 3.7 does not need it.
-func (s *sequel) moveSnapshot() (members []byte, err error) {
+func (s *continuation) moveSnapshot() (members []byte, err error) {
 	file := raftlog.NoSnapshot()
 	if from := s.mark; from != (raftlog.Mark{}) {
 		old := s.snap
@@ -218,30 +218,30 @@ func (s *sequel) moveSnapshot() (members []byte, err error) {
 }
 
 // write writes the entries of the segment, and updates the database to match them.
-func (s *sequel) write(db revbump.Database) error {
+func (s *continuation) write(db revbump.Database) error {
 	shift, err := s.shift(db)
 	if err != nil {
 		return err
 	}
 	state := db.State(s.key)
-	applied, err := s.carry(shift, state)
+	applied, err := s.copyEntries(shift, state)
 	if err != nil {
 		return err
 	}
 	if err := s.reinstate(db); err != nil {
 		return err
 	}
-	if err := s.leaveAlone(); err != nil {
+	if err := s.removeOthers(); err != nil {
 		return err
 	}
-	for _, request := range state.Requests(s.closing(state, shift)) {
+	for _, request := range state.Requests(s.finalRequests(state, shift)) {
 		s.segment.Request(request)
 	}
 	return cmp.Or(s.segment.Commit(), db.SetApplied(applied, s.to.Term))
 }
 
 // shift advances the revision in a recovery. It does nothing in a restore.
-func (s *sequel) shift(db revbump.Database) (revbump.Shift, error) {
+func (s *continuation) shift(db revbump.Database) (revbump.Shift, error) {
 	switch from := db.Revision(); {
 	case !s.recovers:
 		return revbump.Shift{}, nil
@@ -253,11 +253,11 @@ func (s *sequel) shift(db revbump.Database) (revbump.Shift, error) {
 	}
 }
 
-// carry copies the entries that etcd still needs from the old log to the new segment. It returns the new
-// index of the last entry that the database contains.
-func (s *sequel) carry(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
+// copyEntries copies the entries that etcd still needs from the old log to the new segment. It returns the
+// new index of the last entry that the database contains.
+func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
 	last := uint64(math.MaxUint64)
-	if s.ahead() { // a later leader may have replaced the entries after last
+	if s.databaseAhead() { // a later leader may have replaced the entries after last
 		last = min(s.log.Commit, s.db.applied)
 	}
 	if s.reinstates {
@@ -273,37 +273,37 @@ func (s *sequel) carry(shift revbump.Shift, state *revbump.State) (applied uint6
 		}
 		return request
 	})
-	if s.ahead() {
-		s.catchUp()
+	if s.databaseAhead() {
+		s.addMissingChanges()
 		applied = s.segment.Last
 	}
 	return applied, err
 }
 
-// catchUp adds the membership changes that the database may contain and the WAL lacks. Before 3.7, raft
-// learns its members from the log alone. Duplicates are harmless, because etcd rejects changes that it has
-// already applied.
-func (s *sequel) catchUp() {
+// addMissingChanges adds the membership changes that the database may contain and the WAL lacks. Before
+// 3.7, raft learns its members from the log alone. Duplicates are harmless, because etcd rejects changes
+// that it has already applied.
+func (s *continuation) addMissingChanges() {
 	for _, id := range s.db.removed {
 		s.segment.Change(raftlog.Change{Kind: raftlog.RemoveMember, Member: uint64(id)})
 	}
 	for _, m := range s.db.members {
-		add := raftlog.Change{Kind: raftlog.AddMember, Member: uint64(m.ID), JSON: contextOf(m, false)}
+		add := raftlog.Change{Kind: raftlog.AddMember, Member: uint64(m.ID), JSON: confChangeContext(m, false)}
 		if m.Learner {
 			add.Kind = raftlog.AddLearner
 		}
 		s.segment.Change(add)
 		if m.ID == s.self && !m.Learner {
-			add.JSON = contextOf(m, true)
+			add.JSON = confChangeContext(m, true)
 			s.segment.Change(add)
 		}
 	}
 }
 
-// leaveAlone adds the member removals that etcd writes for --force-new-cluster. If this member is a
+// removeOthers adds the member removals that etcd writes for --force-new-cluster. If this member is a
 // learner, it is promoted first.
-func (s *sequel) leaveAlone() error {
-	promotion, others, err := s.alone(s.self, s.reinstates)
+func (s *continuation) removeOthers() error {
+	promotion, others, err := s.changesToBeAlone(s.self, s.reinstates)
 	if promotion != nil {
 		s.segment.Change(raftlog.Change{Kind: raftlog.AddMember, Member: uint64(s.self), JSON: promotion})
 	}
@@ -313,10 +313,10 @@ func (s *sequel) leaveAlone() error {
 	return err
 }
 
-// closing returns the requests that follow the old log. They delete the restart lock, the membership lock
-// and any pending join, which belong to hosts that are gone. They also drop the alarm of an earlier
+// finalRequests returns the requests that follow the old log. They delete the restart lock, the membership
+// lock and any pending join, which belong to hosts that are gone. They also drop the alarm of an earlier
 // recovery, because nothing else would clear it.
-func (s *sequel) closing(state *revbump.State, shift revbump.Shift) revbump.Closing {
+func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.Closing {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
 	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier })
 	mark, alarms := s.value, s.alarms
@@ -329,7 +329,7 @@ func (s *sequel) closing(state *revbump.State, shift revbump.Shift) revbump.Clos
 	return revbump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}, Compact: shift.To, Alarms: alarms}
 }
 
-func (s *sequel) saveSnapshot() error {
+func (s *continuation) saveSnapshot() error {
 	if !s.moved {
 		return nil
 	}
@@ -345,7 +345,7 @@ func create(dir *os.Root, name string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := own(dir, ".", f); err != nil {
+	if err := chownToParent(dir, ".", f); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil

@@ -44,8 +44,8 @@ func only(t *testing.T, dir, pattern string) (name, content string) {
 	return name, string(b)
 }
 
-// TestSequelAfterCrash has the files as a crash leaves them after each step. The data is the old
-// one until the segment has its name, and another call completes the recovery.
+// TestSequelAfterCrash recreates the files that a crash leaves after each step. The old data remains valid
+// until the segment is renamed into place, and another call completes the recovery.
 func TestSequelAfterCrash(t *testing.T) {
 	done := tree(t, sound(t))
 	carryOut(t, done)

@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// TestLongWAL reads more than 2 GB of WAL. To take no room, its segments are one file, which
-// ends with the checksum that it begins with.
+// TestLongWAL reads more than 2 GB of WAL. To save space, all its segments are the same file, which ends
+// with the checksum that it begins with.
 func TestLongWAL(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes a second")
@@ -64,7 +64,7 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// TestOwnBound: what is too large for the reader is no damage, and the text says so.
+// TestOwnBound: data that is too large for the reader is not reported as damaged, and the message says so.
 func TestOwnBound(t *testing.T) {
 	w := forge.NewWAL(1, 2).Snapshot(0, 0).Change(1, 0, 3, strings.Repeat(" ", 1<<20)).Commit(1)
 	data := tree(t, map[string]string{wal0: string(w.Bytes), db: etcdDB(t, 0, "", twoMembers)})

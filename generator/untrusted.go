@@ -13,16 +13,16 @@ import (
 func (u Unit) Strangers() []error {
 	var errs []error
 	for _, pattern := range u.EnvironmentFiles {
-		if err := onlyRoots(pattern); err != nil {
+		if err := checkTrusted(pattern); err != nil {
 			errs = append(errs, fmt.Errorf("%s reads variables from EnvironmentFile=%s: %w", u.Name, pattern, err))
 		}
 	}
 	return errs
 }
 
-// onlyRoots returns an error if a user other than root can modify a file that matches the pattern, or any
-// directory on its path, in which that user could replace the file.
-func onlyRoots(pattern string) error {
+// checkTrusted returns an error if a user other than root can modify a file that matches the pattern, or
+// any directory on its path, in which that user could replace the file.
+func checkTrusted(pattern string) error {
 	for i := range len(pattern) + 1 {
 		insideName := i < len(pattern) && pattern[i] != '/'
 		if insideName || i == 0 {
@@ -54,7 +54,7 @@ func literal(pattern string) []string {
 func (u Unit) trusted() Unit {
 	var files []string
 	for _, pattern := range u.EnvironmentFiles {
-		if onlyRoots(pattern) == nil {
+		if checkTrusted(pattern) == nil {
 			files = append(files, pattern)
 		}
 	}

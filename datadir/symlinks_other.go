@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// chase follows every link. The owner of a link is checked only on Linux.
-func chase(path string) (string, fs.FileInfo, error) {
+// resolveLinks follows every link. The owner of a link is checked only on Linux.
+func resolveLinks(path string) (string, fs.FileInfo, error) {
 	real, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return "", nil, err

@@ -17,11 +17,11 @@ const maxLinks = 40
 // walk resolves a path step by step. It holds each directory open, so that a concurrent
 // rename cannot change what was checked.
 type walk struct {
-	dir     int      // the current directory
-	path    []string // its path, without links
-	rest    []string // the remaining names
-	links   int
-	planted []link // symlinks that belong to neither root nor the current user
+	dir          int      // the current directory
+	path         []string // its path, without links
+	rest         []string // the remaining names
+	links        int
+	foreignLinks []link // symlinks that belong to neither root nor the current user
 }
 
 type link struct {
@@ -29,9 +29,9 @@ type link struct {
 	owner        uint32
 }
 
-// chase resolves all symlinks in a path. It fails with ErrLink for a symlink that belongs to neither root,
-// nor the current user, nor the owner of the file that the path leads to.
-func chase(path string) (string, fs.FileInfo, error) {
+// resolveLinks resolves all symlinks in a path. It fails with ErrLink for a symlink that belongs to
+// neither root, nor the current user, nor the owner of the file that the path leads to.
+func resolveLinks(path string) (string, fs.FileInfo, error) {
 	if path == "" {
 		return "", nil, unix.ENOENT
 	}
@@ -53,7 +53,7 @@ func chase(path string) (string, fs.FileInfo, error) {
 			return "", nil, err
 		}
 	}
-	return w.arrive()
+	return w.checkTarget()
 }
 
 func split(path string) []string {
@@ -100,7 +100,7 @@ func (w *walk) follow(at int, name string, owner uint32) error {
 	}
 	target := string(buf[:n])
 	if owner != 0 && owner != uint32(os.Geteuid()) {
-		w.planted = append(w.planted, link{"/" + strings.Join(append(w.path, name), "/"), target, owner})
+		w.foreignLinks = append(w.foreignLinks, link{"/" + strings.Join(append(w.path, name), "/"), target, owner})
 	}
 	if strings.HasPrefix(target, "/") {
 		root, err := unix.Open("/", unix.O_PATH|unix.O_CLOEXEC, 0)
@@ -114,14 +114,14 @@ func (w *walk) follow(at int, name string, owner uint32) error {
 	return nil
 }
 
-// arrive checks the file or directory at the end of the path, and the links that led there.
-func (w *walk) arrive() (string, fs.FileInfo, error) {
+// checkTarget checks the file or directory at the end of the path, and the links that led there.
+func (w *walk) checkTarget() (string, fs.FileInfo, error) {
 	var s unix.Stat_t
 	if err := unix.Fstat(w.dir, &s); err != nil {
 		return "", nil, err
 	}
 	path := "/" + strings.Join(w.path, "/")
-	for _, l := range w.planted {
+	for _, l := range w.foreignLinks {
 		if l.owner != s.Uid {
 			return "", nil, fmt.Errorf("%q is %w: user %d owns it, but not its target %q", l.path, ErrLink, l.owner, l.target)
 		}

@@ -51,7 +51,7 @@ func TestSlips(t *testing.T) {
 		`ELASTIC_ETCD_DISCOVERY_COMMAND=awk '{print $NF}' "$HOME/all"`: "",
 		"ETCD_OPTS=--name $(hostname)\nexport PATH=$PATH:/opt":         "",
 	} {
-		got := addSlips(nil, "f", "# settings\n\n"+text+"\n")
+		got := appendSyntaxErrors(nil, "f", "# settings\n\n"+text+"\n")
 		switch {
 		case want == "" && len(got) > 0:
 			t.Errorf("%q: %v", text, got)
@@ -61,7 +61,8 @@ func TestSlips(t *testing.T) {
 	}
 }
 
-// A line that may be meant, or that does not misplace the member, stops no join.
+// A line that may be intentional, or that does not affect the member's name, paths or URLs, does not
+// prevent a join.
 func TestDoubtfulSlips(t *testing.T) {
 	for _, text := range []string{
 		"ETCD_INITIAL_CLUSTER_TOKEN=pa$sword",
@@ -70,13 +71,14 @@ func TestDoubtfulSlips(t *testing.T) {
 		"ETCD_INITIAL_CLUSTER_STATE=new # only at first",
 		"export ETCD_SNAPSHOT_COUNT=1000",
 	} {
-		if got := addSlips(nil, "f", text+"\n"); len(got) != 1 || !got[0].Doubtful {
+		if got := appendSyntaxErrors(nil, "f", text+"\n"); len(got) != 1 || !got[0].Doubtful {
 			t.Errorf("%q: %+v, want one doubtful slip", text, got)
 		}
 	}
 }
 
-// A member may have run with a slip for years: the generator names it, and wires the unit.
+// A member may have run with a syntax error for years, so the generator reports it but writes the normal
+// drop-in.
 func TestGenerateWithSlip(t *testing.T) {
 	for line, named := range map[string]bool{"ETCD_NAME=$HOSTNAME": true, "ELASTIC_ETCD_PASSWORD=a #b": false} {
 		root, out := tree(t, map[string]string{etc: disco + line, "usr/lib/systemd/system/etcd.service": "[Service]\nExecStart=/usr/bin/etcd\n", "proc/cmdline": ""}), t.TempDir()

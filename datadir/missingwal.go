@@ -14,25 +14,25 @@ import (
 // readSnap looks for traces of a member when the WAL is missing. If it finds any, the WAL was lost and the
 // data is damaged. A database without members is left over from a failed first start, so the data
 // directory is still reported as fresh.
-func (p *place) readSnap(d *joiner.Disk) error {
+func (p *memberDirs) readSnap(d *joiner.Disk) error {
 	list, err := names(p.snap, ".snap")
 	if p.snap == nil || err != nil {
-		return wrap("data dir", err)
+		return wrap("data directory", err)
 	}
 	for _, name := range list {
 		if snapName.MatchString(name) {
 			d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q is a snapshot of a member that ran", filepath.Join(p.snapDir(), name))
 		}
 	}
-	if err := p.readDB(d); err != nil || d.State != joiner.DiskDamaged || !p.otherLog() {
+	if err := p.readDB(d); err != nil || d.State != joiner.DiskDamaged || !p.hasOtherLog() {
 		return err
 	}
-	d.Detail = fmt.Sprintf("its WAL is in %q, not in %q: move it there, or remove the setting of the WAL dir", walDirOf(p.dataDir, ""), p.walDir)
+	d.Detail = fmt.Sprintf("its WAL is in %q, not in %q: move it there, or remove the setting of the WAL directory", walDirOf(p.dataDir, ""), p.walDir)
 	return nil
 }
 
 // readDB checks the database of etcd 3.
-func (p *place) readDB(d *joiner.Disk) error {
+func (p *memberDirs) readDB(d *joiner.Disk) error {
 	path := filepath.Join(p.snapDir(), "db")
 	f, info, err := p.openSnap("db")
 	switch {
@@ -42,7 +42,7 @@ func (p *place) readDB(d *joiner.Disk) error {
 		d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("%q is not a regular file", path)
 		return nil
 	case err != nil:
-		return wrap("data dir", err)
+		return wrap("data directory", err)
 	}
 	defer f.Close()
 	if info.Size() == 0 {
