@@ -2,7 +2,7 @@
 //
 // Read reports which member the data belongs to, which other members it lists, and whether etcd could
 // start on it. Package joiner bases its decision on that result. The package also keeps the bootstrap
-// record ("bootstrap record" in the exported API), archives the data of removed members, and rewrites the
+// record (exported names say "founder" for it), archives the data of removed members, and rewrites the
 // data for a recovery or a restore. The subpackages bolt and raftlog parse etcd's database and its
 // write-ahead log (WAL). The chapter docs/strategies.md describes symlinks, bootstrap records and archives
 // for operators.
