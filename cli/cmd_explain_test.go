@@ -28,7 +28,7 @@ func TestExplainRemoval(t *testing.T) {
 		t.Fatalf("exit code %d, %s", code, stderr)
 	}
 	// The file has no result. TestExplain in e2e checks the words "done after".
-	done := strings.Replace(got, "not known: the run ended first", "done after 62ms", 1)
+	done := strings.Replace(got, "not known: elastic-etcd exited before the step finished", "done after 62ms", 1)
 	page.Pasted(t, "docs/operations.md", "explain --member").Plain().Check(t, done)
 	got = clock.ReplaceAllString(got, "TIME")
 	const golden = "testdata/removal.txt"
@@ -159,7 +159,7 @@ func TestHistory(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	_, stdout, stderr := elastic(t, nil, "explain", "-history-dir="+dir, "--member=n1", "--since=1h")
-	if !strings.Contains(stdout, "host n1 stops waiting with exit code 75") || !strings.Contains(stdout, "discovery-unreachable") || strings.Contains(stdout, filepath.Base(discovery)) {
+	if !strings.Contains(stdout, "host n1 stops waiting and exits with status 75") || !strings.Contains(stdout, "discovery-unreachable") || strings.Contains(stdout, filepath.Base(discovery)) {
 		t.Errorf("explain prints %s%s", stdout, stderr)
 	}
 	if _, stdout, _ := elastic(t, nil, "explain", "-history-dir="+dir, "--member=n2"); !strings.Contains(stdout, "run this on the host that joined") {

@@ -1,7 +1,8 @@
-// Package history keeps a bounded number of small files in a directory. The oldest go
-// first.
+// Package history stores small files in a directory, up to a maximum number and total size. When a limit is exceeded,
+// it deletes the oldest files.
 //
-// It is the lower layer, and knows only names and bytes: internal/state/decisionlog stores decisions in it.
+// It does not interpret their content. Package internal/state/decisionlog uses it to store the decisions that
+// elastic-etcd explain shows.
 package history
 
 import (
@@ -17,44 +18,44 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// Ring is a directory of files, named by time and label. Several processes may use it
-// at once.
+// Ring is a size-limited directory of files, which are named by time and label. Several processes may use it
+// concurrently.
 type Ring struct {
 	Dir   string
-	Files int   // at most, without those that are being written
-	Bytes int64 // at most, in all files together
+	Files int   // the maximum number of files, not counting those that are being written
+	Bytes int64 // the maximum total size of all files
 }
 
-// stamp has a fixed width, so that names sort by time.
-const stamp = "20060102T150405.000000000Z"
+// timeLayout has a fixed width, so that names sort by time.
+const timeLayout = "20060102T150405.000000000Z"
 
 const extension = ".json"
 
-// Name returns the name of a file. The label must be fit for a file name.
+// Name returns the file name for a time and a label. The label must be valid as part of a file name.
 func Name(at time.Time, label string) string {
-	return at.UTC().Format(stamp) + "-" + label + extension
+	return at.UTC().Format(timeLayout) + "-" + label + extension
 }
 
 // label returns the part of a name that follows the time.
-func label(name string) string { return name[min(len(stamp), len(name)):] }
+func label(name string) string { return name[min(len(timeLayout), len(name)):] }
 
-// Keep writes a file, and deletes what the bounds do not allow. Of files in a row with
-// the same label, only the first and the last stay. It does not sync: after a power
-// failure, the newest file may be empty.
+// Keep writes a file, and then deletes old files until the ring is within its limits. If consecutive files have the
+// same label, it keeps only the first and the last. It does not fsync, so the newest file may be empty after a power
+// failure.
 func (r Ring) Keep(name string, data []byte) error {
 	if int64(len(data)) > r.Bytes {
-		return fmt.Errorf("keep %s: %d bytes are more than the %d of all files", name, len(data), r.Bytes)
+		return fmt.Errorf("write %s: its %d bytes exceed the limit of %d for the whole history", name, len(data), r.Bytes)
 	}
 	if err := r.makeDir(); err != nil {
-		return fmt.Errorf("make the directory of the history: %w", err)
+		return fmt.Errorf("create the history directory: %w", err)
 	}
 	if err := r.write(name, data); err != nil {
-		return fmt.Errorf("keep %s: %w", name, err)
+		return fmt.Errorf("write %s: %w", name, err)
 	}
 	return r.prune(name)
 }
 
-// write makes the file appear complete or not at all.
+// write creates the file atomically, so that readers never see a partial file.
 func (r Ring) write(name string, data []byte) error {
 	f, err := os.CreateTemp(r.Dir, ".new-") // with mode 0600
 	if err != nil {
@@ -71,7 +72,7 @@ func (r Ring) write(name string, data []byte) error {
 	return err
 }
 
-// Names lists the files, the oldest first. Without a directory there are none.
+// Names returns the file names, oldest first. A missing directory is not an error.
 func (r Ring) Names() ([]string, error) {
 	files, err := os.ReadDir(r.Dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -86,7 +87,8 @@ func (r Ring) Names() ([]string, error) {
 	return names, nil
 }
 
-// prune takes the file just written for the newest, because names follow a clock that may be wrong.
+// prune deletes repeated and excess files. It treats the file that was just written as the newest whatever its name,
+// because the names depend on a clock that may be wrong.
 func (r Ring) prune(written string) error {
 	names, err := r.Names()
 	if err != nil {
@@ -117,7 +119,7 @@ func (r Ring) size(name string) int64 {
 	return info.Size()
 }
 
-// remove deletes a file. Another process may have been faster.
+// remove deletes a file. It is not an error if another process has already done so.
 func (r Ring) remove(name string) error {
 	err := os.Remove(filepath.Join(r.Dir, name))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -126,19 +128,19 @@ func (r Ring) remove(name string) error {
 	return err
 }
 
-// removeUnfinished deletes what a process left that was killed while it wrote.
+// removeUnfinished deletes the temporary files of processes that were killed while writing.
 func (r Ring) removeUnfinished() error {
 	left, err := filepath.Glob(filepath.Join(r.Dir, ".new-*"))
 	for _, path := range left {
-		if info, gone := os.Lstat(path); gone == nil && time.Since(info.ModTime()) > time.Hour {
+		if info, statErr := os.Lstat(path); statErr == nil && time.Since(info.ModTime()) > time.Hour {
 			err = errors.Join(err, r.remove(filepath.Base(path)))
 		}
 	}
 	return err
 }
 
-// makeDir creates the directory for this user only. Its parents stay open, because etcd's
-// certificates are beside it.
+// makeDir creates the directory, accessible only to this user. Its parents remain accessible to others, because etcd's
+// certificates are stored next to it.
 func (r Ring) makeDir() error {
 	if err := atomicfile.MakeDirs(filepath.Dir(filepath.Clean(r.Dir))); err != nil {
 		return err

@@ -71,8 +71,7 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-// TestUnfinished: what a killed process left goes after an hour, what is being written
-// stays.
+// The temporary file of a killed process is deleted after an hour. A file that is being written is kept.
 func TestUnfinished(t *testing.T) {
 	r := Ring{Dir: t.TempDir(), Files: 9, Bytes: 100}
 	old, fresh := filepath.Join(r.Dir, ".new-1"), filepath.Join(r.Dir, ".new-2")

@@ -51,7 +51,7 @@ func minuteOf(member joiner.ID, from time.Time) incident.Span {
 // eventful returns facts in which the second member was killed and the third was defragmented.
 func eventful() Facts {
 	f, killed, defragmented := healthy(), minuteOf(2, night), minuteOf(3, night.Add(time.Hour))
-	killed.End, killed.Started = &incident.End{Abrupt: true}, night.Add(19*time.Second)
+	killed.Exit, killed.Started = &incident.Exit{Abrupt: true}, night.Add(19*time.Second)
 	killed.Journal = []incident.Line{{Topic: incident.LoggedSignal, Time: night.Add(12 * time.Second), Text: "etcd.service: Main process exited, code=killed, status=9/KILL"}}
 	defragmented.Defrag = joiner.Duration(2 * time.Second)
 	f.Past.Spans = []incident.Span{killed, defragmented}

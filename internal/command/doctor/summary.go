@@ -149,7 +149,7 @@ func (e Entry) headline(now time.Time) string { return e.when(now) + "  " + e.wh
 // what describes an entry without its time. For a fault, it adds the name under which the manual lists the cause.
 func (e Entry) what() string {
 	line := e.Summary
-	if !e.Cause.Ordered() {
+	if !e.Cause.Planned() {
 		line += fmt.Sprintf(" (cause: %s)", e.Cause)
 	}
 	if e.Ongoing {
@@ -157,7 +157,7 @@ func (e Entry) what() string {
 	} else if lasted := e.Lasted.Round(time.Second); lasted > 0 {
 		line += ", for about " + lasted.String()
 	}
-	if e.Election && !e.Cause.Ordered() {
+	if e.Election && !e.Cause.Planned() {
 		line += ", with a leader election in etcd"
 	}
 	return line

@@ -13,33 +13,33 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Decision is a recorded decision, together with what this version decides on the same facts. It is
-// the output of -o json. Reconsider fills in the fields from Replay on.
+// Decision is a recorded decision, together with what this version of elastic-etcd decides given the same facts. It is
+// the output of -o json. Reconsider fills in Replay and the fields after it.
 type Decision struct {
 	File string `json:"file"`
 	decisionlog.Record
 	Replay ReplayResult  `json:"replay"`
 	Now    []joiner.Plan `json:"now,omitempty"` // what this version decides
-	// Otherwise lists the single facts that would have changed the decision.
+	// Otherwise lists the changes of a single fact that would have led to a different decision.
 	Otherwise []joiner.Alternative `json:"otherwise,omitempty"`
 
-	replayedBy string // the version of elastic-etcd that decided again
+	replayedBy string // the version of elastic-etcd that replayed the decision
 }
 
-// ReplayResult says how a second decision on the same facts compares with the recorded one.
+// ReplayResult says how the replayed decision compares with the recorded one.
 type ReplayResult string
 
 // The results of a replay. Only ReplaySame confirms the recorded decision.
 const (
 	ReplaySame    ReplayResult = "same"
 	replayDiffers ReplayResult = "differs"
-	replayToken   ReplayResult = "needs-token" // the history has only the beginning of the token
-	replayNone    ReplayResult = "none"        // an attempt failed, which no rule decides
+	replayToken   ReplayResult = "needs-token" // the record has only a prefix of the discovery token
+	replayNone    ReplayResult = "none"        // the record is of a failed step, not of a decision
 )
 
-// Reconsider decides again on the recorded facts, with the rules of this version. The history has
-// only the beginning of the discovery token, so the caller passes the whole one if it is known. It
-// is shortened again in the result.
+// Reconsider replays the decision: it applies the rules of this version to the recorded facts. The record has only a
+// prefix of the discovery token, so the caller passes the full token if it is known. The token is truncated again in
+// the result.
 func (d *Decision) Reconsider(token, version string) {
 	d.replayedBy = version
 	recorded := d.Decision().WithToken(token)
@@ -80,7 +80,7 @@ func compare(then, now []joiner.Plan, tokenMissing bool) ReplayResult {
 	return replayDiffers
 }
 
-// when returns the time in the zone of this host, as the journal shows it.
+// when formats the time in this host's time zone, as the journal does.
 func (d Decision) when() string {
 	if d.Time.IsZero() {
 		return "plan"
@@ -88,7 +88,7 @@ func (d Decision) when() string {
 	return d.Time.Local().Format("2006-01-02 15:04:05 MST")
 }
 
-// what says in a few words what the host decided, and whether the step failed.
+// what summarizes what the host decided, and whether the step failed.
 func (d Decision) what() string {
 	if d.Result != nil && d.Result.Error != "" {
 		return d.decided() + ": failed"
@@ -118,7 +118,7 @@ func (d Decision) decided() string {
 	case joiner.StepUpdate:
 		return host + "updates the peer URLs of member " + member + id
 	case joiner.StepMoveLeader:
-		return host + "passes the leadership to member " + member + id
+		return host + "transfers the leadership to member " + member + id
 	case joiner.StepDefragment:
 		return host + "defragments member " + member + id
 	case joiner.StepArchive:
@@ -128,9 +128,9 @@ func (d Decision) decided() string {
 	case joiner.StepDone:
 		return host + "is done"
 	case joiner.StepRefuse:
-		return fmt.Sprintf("%sends with exit code %d", host, plan.Exit)
+		return fmt.Sprintf("%sexits with status %d", host, plan.Exit)
 	case joiner.StepWait, joiner.StepWatch:
-		return fmt.Sprintf("%sstops waiting with exit code %d", host, plan.Exit)
+		return fmt.Sprintf("%sstops waiting and exits with status %d", host, plan.Exit)
 	}
 	return host + string(plan.Step)
 }
@@ -143,7 +143,7 @@ func steps(plans []joiner.Plan) string {
 	return strings.Join(names, ", ")
 }
 
-// section is a heading of the evidence, with its lines.
+// section is one part of the evidence, with its heading.
 type section struct {
 	Heading string
 	Lines   []string
@@ -152,9 +152,9 @@ type section struct {
 // evidence returns the facts behind a decision, and what would have changed it.
 func (d Decision) evidence() []section {
 	plan := d.Plans[0]
-	var ended, then, witnesses, cluster, otherwise []string
+	var outcome, then, witnesses, cluster, otherwise []string
 	if d.Rules != "" && plan.Step.Lasting() {
-		ended = []string{d.ended()}
+		outcome = []string{d.outcome()}
 	}
 	for _, next := range d.Plans[1:] {
 		then = append(then, fmt.Sprintf("%s (%s): %s", next.Step, next.Reason, next.Text))
@@ -171,40 +171,40 @@ func (d Decision) evidence() []section {
 	for _, other := range d.Otherwise {
 		otherwise = append(otherwise, fmt.Sprintf("%s: %s (%s)", other.If, other.Plan.Step, other.Plan.Reason))
 	}
-	parts := []section{{"result", ended}, {"then", then}, {"according to", witnesses}, {"cluster", cluster}, {"would differ if", otherwise}, {"replay", []string{d.replayText()}}}
+	parts := []section{{"result", outcome}, {"then", then}, {"according to", witnesses}, {"cluster", cluster}, {"would differ if", otherwise}, {"replay", []string{d.replayText()}}}
 	return slices.DeleteFunc(parts, func(p section) bool { return len(p.Lines) == 0 })
 }
 
-// ended says how the step ended.
-func (d Decision) ended() string {
+// outcome says whether the step succeeded.
+func (d Decision) outcome() string {
 	switch {
 	case d.Result == nil:
-		return "not known: the run ended first"
+		return "not known: elastic-etcd exited before the step finished"
 	case d.Result.Error != "":
 		return "failed: " + d.Result.Error
 	}
 	return "done after " + d.Result.Time.Sub(d.Time).Round(time.Millisecond).String()
 }
 
-// replayText says what this version decides on the same facts.
+// replayText says what this version decides given the same facts.
 func (d Decision) replayText() string {
 	switch d.Replay {
 	case ReplaySame:
 		return "this version decides the same"
 	case replayNone:
-		return "not possible: an attempt failed, and no rule decides that"
+		return "not possible, because this is the record of a failed step and not of a decision"
 	case replayToken:
-		return "not possible without the discovery token: give --discovery=URL"
+		return "not possible without the discovery token: pass --discovery=URL"
 	}
 	last := d.Now[len(d.Now)-1]
 	return fmt.Sprintf("DIFFERENT: this version (%s) would %s (%s): %s", d.replayedBy, last.Step, last.Reason, last.Text)
 }
 
-// WriteJSON prints the decisions that the query asks for, without the others of their runs.
+// WriteJSON prints the decisions that match the query. It omits the other decisions of the same runs.
 func WriteJSON(w io.Writer, q Query, found []Decision) error {
 	list := struct {
 		Decisions []Decision `json:"decisions"`
-	}{slices.DeleteFunc(found, func(d Decision) bool { return !q.about(d) })}
+	}{slices.DeleteFunc(found, func(d Decision) bool { return !q.matches(d) })}
 	if list.Decisions == nil {
 		list.Decisions = []Decision{}
 	}

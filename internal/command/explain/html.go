@@ -12,7 +12,7 @@ var pageBody string
 
 // page is the data of the HTML page.
 type page struct {
-	Nothing string // why there is no run
+	Nothing string // the message to show if no decision was found
 	Runs    []timelineRun
 }
 
@@ -24,7 +24,7 @@ type timelineRun struct {
 // First returns the first decision, for the heading.
 func (r timelineRun) First() shownDecision { return r.Decisions[0] }
 
-// shownDecision has the texts of a decision.
+// shownDecision is a decision formatted for the page.
 type shownDecision struct {
 	Host, Version, When, What, Why, Hint, Reason string
 	Evidence                                     []section
@@ -38,7 +38,7 @@ func WriteHTML(w io.Writer, q Query, found []Decision) error {
 	}
 	var p page
 	if len(found) == 0 {
-		p.Nothing = q.nothing()
+		p.Nothing = q.notFoundText()
 	}
 	for _, run := range runs(found) {
 		p.Runs = append(p.Runs, newTimelineRun(run))

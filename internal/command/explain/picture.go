@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// draw shows a run over time: a row for each member, and a mark for each decision. It returns nil if the
-// times of the run are not known.
+// draw returns the timeline of a run, with a row for each member and a mark for each decision. It returns nil if the
+// times of the run are unknown.
 func draw(run []Decision) *timeline.Picture {
 	from, to := run[0].Run, run[len(run)-1].Time
 	if from.IsZero() || to.Before(from) {
@@ -26,7 +26,7 @@ func draw(run []Decision) *timeline.Picture {
 	return pic
 }
 
-// membersOf lists all members that the decisions of a run saw.
+// membersOf returns all members that appear in the decisions of a run.
 func membersOf(run []Decision) []joiner.Member {
 	var list []joiner.Member
 	seen := map[joiner.ID]bool{}
@@ -41,7 +41,8 @@ func membersOf(run []Decision) []joiner.Member {
 	return list
 }
 
-// addRow draws for how long a member was listed, silent and stalled.
+// addRow adds a row that shows when a member was in the member list, when it was unreachable, and when its log made no
+// progress.
 func addRow(pic *timeline.Picture, run []Decision, m joiner.Member) {
 	name, class := m.Name, "up"
 	if !m.Started() {

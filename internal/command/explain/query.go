@@ -1,5 +1,9 @@
-// Package explain shows earlier decisions of a host, the facts behind them, and whether this version
-// would decide the same.
+// Package explain implements elastic-etcd explain. It shows the decisions that a host has made, such as the removal of
+// a member, and the facts on which they were based. It also replays each decision, to show whether this version would
+// decide the same.
+//
+// Package joiner makes the decisions, and package decisionlog records them. A run is one invocation of elastic-etcd,
+// which may make several decisions.
 package explain
 
 import (
@@ -18,14 +22,14 @@ type Query struct {
 	Dir    string
 }
 
-// detailed reports whether the evidence is wanted, too.
+// detailed reports whether the output should include the evidence.
 func (q Query) detailed() bool { return q.Member != "" || len(q.Files) > 0 }
 
-// about reports whether a decision is about the member that is asked for.
-func (q Query) about(d Decision) bool { return q.Member == "" || d.Decision().Concerns(q.Member) }
+// matches reports whether a decision concerns the member of the query.
+func (q Query) matches(d Decision) bool { return q.Member == "" || d.Decision().Concerns(q.Member) }
 
-// Find reads the selected decisions, oldest first. If one is about the member, it returns all
-// decisions of the same run. Unreadable files of the history are passed to skipped.
+// Find reads the selected decisions, oldest first. If one decision concerns the member, it returns all decisions of
+// that run. If a file in Dir cannot be read, it passes the error to skipped and continues.
 func (q Query) Find(skipped func(error)) ([]Decision, error) {
 	paths := q.Files
 	if len(paths) == 0 {
@@ -47,7 +51,7 @@ func (q Query) Find(skipped func(error)) ([]Decision, error) {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Decision) int { return a.Time.Compare(b.Time) })
-	return slices.Concat(slices.DeleteFunc(runs(found), func(run []Decision) bool { return !slices.ContainsFunc(run, q.about) })...), nil
+	return slices.Concat(slices.DeleteFunc(runs(found), func(run []Decision) bool { return !slices.ContainsFunc(run, q.matches) })...), nil
 }
 
 // runs groups decisions by the run that made them.

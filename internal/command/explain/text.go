@@ -14,11 +14,11 @@ func WriteText(w io.Writer, q Query, found []Decision) error {
 	var b strings.Builder
 	switch {
 	case len(found) == 0:
-		b.WriteString(format.Printable(q.nothing()) + "\n")
+		b.WriteString(format.Printable(q.notFoundText()) + "\n")
 	case q.detailed():
 		for _, d := range found {
 			fmt.Fprintf(&b, "%s  %s\n", d.when(), format.Printable(d.what()))
-			if q.about(d) {
+			if q.matches(d) {
 				writeDetails(&b, d)
 			}
 		}
@@ -29,11 +29,11 @@ func WriteText(w io.Writer, q Query, found []Decision) error {
 	return err
 }
 
-// nothing says that no decision was found, and where else to look.
-func (q Query) nothing() string {
-	text := "no such decision in " + q.Dir
+// notFoundText says that no decision was found, and where else to look.
+func (q Query) notFoundText() string {
+	text := "no matching decision was found in " + q.Dir
 	if q.Member != "" {
-		text += ": run this on the host that joined, or left, when the member was removed"
+		text += ": run this on the host that joined or left at the time when the member was removed"
 	}
 	return text
 }
@@ -44,7 +44,7 @@ func writeList(b *strings.Builder, found []Decision) {
 		fmt.Fprintf(t, "%s\t%s\t%s\n", d.when(), format.Printable(d.what()), format.Printable(string(d.Plans[0].Reason)))
 	}
 	t.Flush()
-	b.WriteString("for the evidence, run: elastic-etcd explain --member=NAME\n")
+	b.WriteString("to see the evidence for a decision, run: elastic-etcd explain --member=NAME\n")
 }
 
 func writeDetails(b *strings.Builder, d Decision) {

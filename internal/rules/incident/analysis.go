@@ -1,8 +1,17 @@
-// Package incident finds the outages of a cluster and their causes in what its hosts have recorded. Its rules
-// are pure functions. Package healthlog takes the samples and stores them.
+// Package incident analyzes the health history of a cluster. It finds the outages, in which no client could write, and
+// the faults of members and links, and determines their causes. Package healthlog records that history, and package
+// doctor prints the results. The analysis is a pure function.
 //
-// A wrong cause or length is worse than none. So each cause needs evidence that no other cause leaves behind,
-// and a length that was not measured is given as bounds.
+// The input is a list of spans. A Span says what one host observed about its member between two samples, usually a
+// minute apart. Its most important signals are these:
+//   - Keepalives. Every member sends them to its peers at a fixed rate, even if its disk hangs. So missing
+//     keepalives mean that a peer was not running or could not be reached. This package calls such a peer "silent".
+//   - Unacknowledged TCP packets. The kernel acknowledges packets even for a paused process, so they distinguish a
+//     network partition from a paused etcd.
+//   - etcd's log. If it can be read, it provides exact times.
+//
+// A wrong cause or duration is worse than none. So each cause requires evidence that no other cause produces, and a
+// duration that was not measured is given as a lower and an upper bound.
 package incident
 
 import (
@@ -12,20 +21,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Input is what an analysis is made from.
+// Input is the data to analyze.
 type Input struct {
-	// Spans may be in any order. Of several spans of a member with the same beginning, the longest is used.
+	// Spans may be in any order. If several spans of a member have the same start time, the longest is used.
 	Spans []Span
-	// Members are those of today, and empty if they are unknown.
+	// Members are the current members. The list is empty if they are unknown.
 	Members []joiner.Member
 	// Unit is etcd's systemd unit, for the commands in remedies. It is empty if none is known.
 	Unit string
-	// Window selects the results. A zero From or To is no limit.
+	// Window selects the results. A zero From or To means no limit.
 	Window Period
 	Now    time.Time
 }
 
-// Analysis is what has happened to a cluster. Both lists begin with the oldest.
+// Analysis is the result of Analyze. Both lists are sorted oldest first.
 type Analysis struct {
 	Outages []Outage
 	// Incidents includes the planned events, and the causes of the outages.
@@ -35,8 +44,8 @@ type Analysis struct {
 // Analyze returns the outages and the incidents that overlap the window.
 func Analyze(in Input) (result Analysis) {
 	a := newAnalyzer(in)
-	// Each step leaves out what an earlier one has explained: a member that exits also falls silent, and a
-	// silent leader also causes an election.
+	// The order matters, because each step skips the symptoms that an earlier step has explained. For example, a member
+	// that exits also stops sending keepalives, and if it was the leader, it also causes an election.
 	a.findMembershipChanges()
 	a.findExits()
 	a.findStorageEvents()
@@ -44,17 +53,19 @@ func Analyze(in Input) (result Analysis) {
 	a.findStalls()
 	a.findElections()
 
-	selects := func(p Period, ongoing bool) bool {
-		return (ongoing || !p.To.Before(in.Window.From)) && (in.Window.To.IsZero() || !p.From.After(in.Window.To))
+	inWindow := func(p Period, ongoing bool) bool {
+		endsLateEnough := ongoing || !p.To.Before(in.Window.From)
+		beginsEarlyEnough := in.Window.To.IsZero() || !p.From.After(in.Window.To)
+		return endsLateEnough && beginsEarlyEnough
 	}
 	for _, o := range a.findOutages() {
-		if selects(o.Period, o.Ongoing) {
+		if inWindow(o.Period, o.Ongoing) {
 			a.explainOutage(&o)
 			result.Outages = append(result.Outages, o)
 		}
 	}
 	for _, f := range a.findings {
-		if f.InOutage || selects(f.Window, f.Ongoing) {
+		if f.InOutage || inWindow(f.Window, f.Ongoing) {
 			result.Incidents = append(result.Incidents, a.withCommand(f.Incident))
 		}
 	}

@@ -10,39 +10,39 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// analyzer has the evidence, and the findings so far.
+// analyzer holds the indexed spans, and the findings so far.
 type analyzer struct {
 	Input
-	all      []Span // by time, without the marks
-	byMember map[joiner.ID][]Span
-	marks    []Span
-	names    map[joiner.ID]string
-	findings []*finding
-	// byHour indexes the findings by their reach, because a month may have tens of thousands.
+	all         []Span // sorted by time, without the annotations
+	byMember    map[joiner.ID][]Span
+	annotations []Span
+	names       map[joiner.ID]string
+	findings    []*finding
+	// byHour indexes the findings by the hours of their scope, because a month may have tens of thousands of them.
 	byHour map[int64][]*finding
 }
 
-// finding is an incident with what it explains.
+// finding is an incident, together with the state that the analysis needs in order to attribute symptoms to it.
 type finding struct {
 	Incident
-	about joiner.ID
-	// reach is the period in which it explains what else happened to that member.
-	reach Period
-	// absent reports that the member did not run, so that the peers it lost say nothing about those.
+	about joiner.ID // the affected member, or 0 if the finding is not about a single member
+	// scope is the period in which this finding explains other symptoms of that member.
+	scope Period
+	// absent reports that the member was not running. Its lost connections are then no evidence against its peers.
 	absent bool
-	// exited is set for an exit of etcd, and started once it has started again.
+	// exited is set if etcd exited. started is the time at which it started again, if it has.
 	exited  bool
 	started time.Time
-	// disarmed is the period in which the alarm of a full database was cleared.
+	// disarmed is the period in which the NOSPACE alarm was cleared.
 	disarmed Period
 	// closed is the period in which a client port was certainly closed.
 	closed Period
 }
 
 const (
-	// maxAge bounds the work for a span with a forged time.
+	// maxAge limits the work that a span with a forged time can cause.
 	maxAge = 400 * 24 * time.Hour
-	// lookBack is how long before the window a fault may have begun that still has an effect in it.
+	// lookBack is how long before the window the analysis begins, because an earlier fault may still have an effect.
 	lookBack = 31 * 24 * time.Hour
 )
 
@@ -52,8 +52,8 @@ func newAnalyzer(in Input) *analyzer {
 	slices.SortStableFunc(spans, func(a, b Span) int { return cmp.Or(a.From.Compare(b.From), b.To.Compare(a.To)) })
 	for _, s := range spans {
 		switch own := a.byMember[s.Member]; {
-		case s.Did != "":
-			a.marks = append(a.marks, s)
+		case s.Action != "":
+			a.annotations = append(a.annotations, s)
 		case len(own) == 0 || !own[len(own)-1].From.Equal(s.From):
 			a.byMember[s.Member], a.all = append(own, s), append(a.all, s)
 		}
@@ -68,6 +68,7 @@ func newAnalyzer(in Input) *analyzer {
 	return a
 }
 
+// reporters returns the members for which there are spans.
 func (a *analyzer) reporters() []joiner.ID { return slices.Sorted(maps.Keys(a.byMember)) }
 
 func (a *analyzer) member(id joiner.ID) Member { return Member{id, a.names[id]} }
@@ -80,24 +81,25 @@ func (a *analyzer) named(ids []joiner.ID) (members []Member) {
 	return members
 }
 
-// today returns a member as it is today, and the zero value if it is not listed.
-func (a *analyzer) today(id joiner.ID) joiner.Member {
+// current returns the current state of a member, or the zero value if it is not in the member list.
+func (a *analyzer) current(id joiner.ID) joiner.Member {
 	if i := slices.IndexFunc(a.Members, func(m joiner.Member) bool { return m.ID == id }); i >= 0 {
 		return a.Members[i]
 	}
 	return joiner.Member{}
 }
 
-func (a *analyzer) removed(id joiner.ID) bool { return len(a.Members) > 0 && a.today(id).ID == 0 }
+func (a *analyzer) removed(id joiner.ID) bool { return len(a.Members) > 0 && a.current(id).ID == 0 }
 
-// downToday reports whether a member takes no part today.
-func (a *analyzer) downToday(id joiner.ID) bool {
-	h := a.today(id).Health
-	serves := h.QuorumConfirmed || (h.Following && h.Reached != "")
+// isDownNow reports whether a member is still in the member list, but is not healthy now.
+func (a *analyzer) isDownNow(id joiner.ID) bool {
+	h := a.current(id).Health
+	caughtUp := h.Following && h.Reached != ""
+	serves := h.QuorumConfirmed || caughtUp
 	return !serves && !a.removed(id)
 }
 
-func (a *analyzer) quorumToday() bool {
+func (a *analyzer) hasQuorumNow() bool {
 	return slices.ContainsFunc(a.Members, func(m joiner.Member) bool { return m.Health.QuorumConfirmed })
 }
 
@@ -105,59 +107,64 @@ func (a *analyzer) quorumToday() bool {
 func (a *analyzer) spansIn(id joiner.ID, p Period) (found []Span) {
 	own := a.byMember[id]
 	for i := sort.Search(len(own), func(i int) bool { return !own[i].To.Before(p.From) }); i < len(own) && !own[i].From.After(p.To); i++ {
-		if own[i].shares(p) {
+		if own[i].overlapsClearly(p) {
 			found = append(found, own[i])
 		}
 	}
 	return found
 }
 
-// during returns the sum of what a member has recorded in a period, and whether there is anything.
+// during merges the spans of a member that overlap a period. reported is false if there are none.
 func (a *analyzer) during(id joiner.ID, p Period) (_ Span, reported bool) {
 	spans := a.spansIn(id, p)
-	return sum(spans), len(spans) > 0
+	return merge(spans), len(spans) > 0
 }
 
-// marked returns when elastic-etcd last did something in a period, on the host of a member or, for 0, on any.
-func (a *analyzer) marked(did Cause, by joiner.ID, p Period) (at time.Time, found bool) {
-	for i := sort.Search(len(a.marks), func(i int) bool { return a.marks[i].From.After(p.To) }) - 1; i >= 0 && a.marks[i].Touches(p); i-- {
-		if m := a.marks[i]; m.Did == did && (by == 0 || m.Member == by) {
+// plannedAt returns when elastic-etcd last performed an action within a period, on the host of the member by. If by is
+// 0, any host counts.
+func (a *analyzer) plannedAt(action Cause, by joiner.ID, p Period) (at time.Time, found bool) {
+	for i := sort.Search(len(a.annotations), func(i int) bool { return a.annotations[i].From.After(p.To) }) - 1; i >= 0 && a.annotations[i].Touches(p); i-- {
+		m := a.annotations[i]
+		hostMatches := by == 0 || m.Member == by
+		if m.Action == action && hostMatches {
 			return m.From, true
 		}
 	}
 	return at, false
 }
 
-// begin adds a finding about a member, which began within onset.
-func (a *analyzer) begin(id joiner.ID, onset Period) *finding {
-	f := &finding{about: id, reach: onset, Incident: Incident{Member: a.member(id), Window: onset, Time: onset.middle()}}
+// addFinding adds a finding about a member. The incident began at some time within onset.
+func (a *analyzer) addFinding(id joiner.ID, onset Period) *finding {
+	f := &finding{about: id, scope: onset, Incident: Incident{Member: a.member(id), Window: onset, Time: onset.middle()}}
 	a.findings = append(a.findings, f)
 	a.extend(f, onset)
 	return f
 }
 
-// extend adds a period to the reach of a finding.
+// extend adds a period to the scope of a finding.
 func (a *analyzer) extend(f *finding, p Period) {
-	f.reach = f.reach.union(p)
-	for hour := range f.reach.hours() {
+	f.scope = f.scope.union(p)
+	for hour := range f.scope.hours() {
 		if !slices.Contains(a.byHour[hour], f) {
 			a.byHour[hour] = append(a.byHour[hour], f)
 		}
 	}
 }
 
-// setOngoing lets the absence of a member that is still down explain what has happened since.
+// setOngoing sets whether the member is still down. If it is, the finding's scope extends to the present, so that it
+// explains all later symptoms too.
 func (a *analyzer) setOngoing(f *finding, ongoing bool) {
-	if f.Ongoing = ongoing; ongoing && a.Now.After(f.reach.To) {
+	f.Ongoing = ongoing
+	if ongoing && a.Now.After(f.scope.To) {
 		a.extend(f, moment(a.Now))
 	}
 }
 
-// findingsIn returns the findings that fit and reach into a period.
-func (a *analyzer) findingsIn(p Period, fits func(*finding) bool) (found []*finding) {
+// findingsIn returns the findings that match and whose scope overlaps a period.
+func (a *analyzer) findingsIn(p Period, matches func(*finding) bool) (found []*finding) {
 	for hour := range p.hours() {
 		for _, f := range a.byHour[hour] {
-			if f.reach.shares(p) && fits(f) && !slices.Contains(found, f) {
+			if f.scope.overlapsClearly(p) && matches(f) && !slices.Contains(found, f) {
 				found = append(found, f)
 			}
 		}
@@ -165,16 +172,17 @@ func (a *analyzer) findingsIn(p Period, fits func(*finding) bool) (found []*find
 	return found
 }
 
-// findingOf returns the first finding about a member that fits and reaches into a period, or nil.
-func (a *analyzer) findingOf(id joiner.ID, p Period, fits func(*finding) bool) *finding {
-	return cmp.Or(a.findingsIn(p, func(f *finding) bool { return f.about == id && fits(f) })...)
+// findingOf returns the first finding about a member that matches and whose scope overlaps a period, or nil.
+func (a *analyzer) findingOf(id joiner.ID, p Period, matches func(*finding) bool) *finding {
+	return cmp.Or(a.findingsIn(p, func(f *finding) bool { return f.about == id && matches(f) })...)
 }
 
 func isAbsence(f *finding) bool { return f.absent }
 
 func hasCause(c Cause) func(*finding) bool { return func(f *finding) bool { return f.Cause == c } }
 
-// setLength also rules out a late beginning.
+// setLength sets the duration. If the estimated start time is too late for an incident of that length to fit into its
+// window, it moves the estimate earlier.
 func (f *finding) setLength(d time.Duration) {
 	f.Lasted, f.Longest = d, d
 	if latest := f.Window.To.Add(-d); !f.Exact && latest.Before(f.Time) {
@@ -182,14 +190,14 @@ func (f *finding) setLength(d time.Duration) {
 	}
 }
 
-// setTime sets the exact time, unless an earlier one is known.
+// setTime sets the exact start time, unless an earlier exact time is already known.
 func (f *finding) setTime(exact time.Time) {
 	if !f.Exact || exact.Before(f.Time) {
 		f.Time, f.Exact = exact, true
 	}
 }
 
-// narrow takes a period in which another host has seen the same event.
+// narrow intersects the finding's window with a period in which another host observed the same event.
 func (f *finding) narrow(p Period) {
 	if f.Window.Touches(p) {
 		f.Window = f.Window.overlap(p)
@@ -199,8 +207,8 @@ func (f *finding) narrow(p Period) {
 	}
 }
 
-// quote adds what the log of a span has on some topics, and takes the time from it.
-func (f *finding) quote(of Span, topics ...Topic) {
+// quoteLog adds the span's log lines on the given topics to the evidence, and takes the exact time from them.
+func (f *finding) quoteLog(of Span, topics ...Topic) {
 	for _, topic := range topics {
 		if l, found := of.logged(topic); found && f.Window.widened(longStall, 0).Touches(l.period()) {
 			f.setTime(l.Time)

@@ -19,8 +19,8 @@ var (
 	casesIn = flag.String("cases", "testdata", "the directory of the recordings")
 )
 
-// recording is a file that the end-to-end tests have written: the faults that were injected, the gaps in which no
-// client could write, and what the hosts recorded. Below a divider follows the analysis of that.
+// recording is a file written by the end-to-end tests. It lists the injected faults, the gaps in which no client could
+// write, and the spans that the hosts recorded. The expected analysis follows below a divider.
 type recording struct {
 	Input
 	path, content, analysis string
@@ -79,14 +79,14 @@ func (r *recording) parse(line string) error {
 func text(a Analysis) string {
 	var b strings.Builder
 	for _, o := range a.Outages {
-		fmt.Fprintf(&b, "%s to %s outage of %s to %s: %s\n", o.From.UTC().Format(time.TimeOnly), o.To.UTC().Format(time.TimeOnly), about(o.AtLeast), about(o.AtMost), o.Summary)
+		fmt.Fprintf(&b, "%s to %s outage of %s to %s: %s\n", o.From.UTC().Format(time.TimeOnly), o.To.UTC().Format(time.TimeOnly), roundDuration(o.AtLeast), roundDuration(o.AtMost), o.Summary)
 	}
 	for _, i := range a.Incidents {
 		fmt.Fprintf(&b, "%s %s: %s", i.Time.UTC().Format(time.TimeOnly), i.Cause, i.Summary)
 		for _, flag := range []struct {
 			set  bool
 			text string
-		}{{i.Exact, "exact"}, {i.Lasted > 0, about(i.Lasted).String()}, {i.Ongoing, "ongoing"}, {i.Election, "election"}} {
+		}{{i.Exact, "exact"}, {i.Lasted > 0, roundDuration(i.Lasted).String()}, {i.Ongoing, "ongoing"}, {i.Election, "election"}} {
 			if flag.set {
 				fmt.Fprintf(&b, " [%s]", flag.text)
 			}
@@ -102,7 +102,8 @@ func text(a Analysis) string {
 // clientError is how far the times of the gaps may be off.
 const clientError = 1500 * time.Millisecond
 
-// mistakes returns the incidents that name another cause or member than the faults, and the outages that fit no gap.
+// mistakes returns the incidents whose cause or member differs from the injected faults, and the outages that match no
+// gap.
 func (r recording) mistakes(a Analysis) (found []string) {
 	for _, i := range a.Incidents {
 		// If two members are paused and the third does not report, they cannot tell that they missed each other.
@@ -128,7 +129,7 @@ func TestRecordings(t *testing.T) {
 	for _, r := range readRecordings(t) {
 		a := Analyze(r.Input)
 		if wrong := r.mistakes(a); len(wrong) > 0 {
-			t.Errorf("%s: wrong are %q", r.path, wrong)
+			t.Errorf("%s: wrong findings: %q", r.path, wrong)
 		}
 		if *rewrite {
 			if err := os.WriteFile(r.path, []byte(r.content+divider+text(a)), 0o644); err != nil {
@@ -140,8 +141,9 @@ func TestRecordings(t *testing.T) {
 	}
 }
 
-// Hosts report one after the other, and some never. What is missing may leave the cause open, but not change it.
-func TestNoWrongCauseFromAPart(t *testing.T) {
+// Hosts upload their spans at different times, and some never do. Missing spans may make a cause unknown, but must not
+// lead to a wrong one.
+func TestMissingSpansCauseNoWrongDiagnosis(t *testing.T) {
 	for _, r := range readRecordings(t) {
 		for subset := range 1 << len(r.Members) {
 			part := r.Input
@@ -149,7 +151,7 @@ func TestNoWrongCauseFromAPart(t *testing.T) {
 				return subset&(1<<slices.IndexFunc(r.Members, func(m joiner.Member) bool { return m.ID == s.Member })) == 0
 			})
 			if wrong := r.mistakes(Analyze(part)); len(wrong) > 0 {
-				t.Errorf("%s, hosts %03b: wrong are %q", r.path, subset, wrong)
+				t.Errorf("%s, hosts %03b: wrong findings: %q", r.path, subset, wrong)
 			}
 		}
 	}

@@ -10,15 +10,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// explainOutage adds the causes that can explain the length of an outage. If those do not cost the quorum, a part
-// of the cause is unknown.
+// explainOutage sets the causes of an outage, which are the findings that can account for its duration. If they affect
+// too few members to break the quorum, it adds a finding with an unknown cause.
 func (a *analyzer) explainOutage(o *Outage) {
 	voters := a.votersAt(o.middle())
 	causes := a.candidateCauses(*o, voters)
 	slices.SortStableFunc(causes, func(a, b *finding) int { return cmp.Compare(a.Member.String(), b.Member.String()) })
 	affectsAll := func(f *finding) bool { return f.about == 0 || f.Cause == LostLink || f.Cause == FullDatabase }
 	if !slices.ContainsFunc(causes, affectsAll) && !faultsBreakQuorum(causes, voters) {
-		f := a.begin(0, o.Period)
+		f := a.addFinding(0, o.Period)
 		f.conclude(Unknown, "etcd had no working leader, and the history does not show why")
 		if len(causes) > 0 {
 			f.Summary = "another member failed in a way that the history does not show"
@@ -33,7 +33,7 @@ func (a *analyzer) explainOutage(o *Outage) {
 		if o.Exact() && !f.Exact && f.Time.After(o.From) && f.Window.Touches(moment(o.From.Add(time.Second))) {
 			f.Time = o.From
 		}
-		if f.Cause.Ordered() {
+		if f.Cause.Planned() {
 			f.Remedy = plannedRemedy
 		}
 		o.Causes = append(o.Causes, f.Incident)
@@ -41,16 +41,18 @@ func (a *analyzer) explainOutage(o *Outage) {
 	a.summarize(o, len(voters))
 }
 
-// candidateCauses leaves out what may only have happened nearby: a partition whose member had a leader during the
-// outage, a pause whose member ran and, if the other causes suffice, any partition and any fault without an exact time.
+// candidateCauses returns the findings that may have caused an outage. It omits those that may merely have happened at
+// about the same time: a partition of a member that had a leader during the outage, and a pause of a member that was
+// running during the outage. If the remaining causes are enough to break the quorum, it also omits all partitions, and
+// all faults without an exact time.
 func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 	causes := a.findingsIn(o.Period, func(f *finding) bool {
-		own, _ := a.during(f.about, f.reach)
+		own, _ := a.during(f.about, f.scope)
 		ranWithoutLeader := own.leaderlessIn(o.Period) >= o.AtLeast/2
 		switch {
 		case f.Cause == LostLink && f.Exact:
 			return f.explains(o) && ranWithoutLeader
-		case f.Cause == Paused && f.InOutage: // two faults fell between the same samples
+		case f.Cause == Paused && f.InOutage: // two outages fell between the same two samples
 			return f.explains(o) && !ranWithoutLeader
 		}
 		return f.explains(o)
@@ -74,10 +76,10 @@ func faultsBreakQuorum(causes []*finding, voters []joiner.ID) bool {
 	return breaksQuorum(down, voters)
 }
 
-// explains reports whether a finding that reaches into an outage kept its member down for most of it.
+// explains reports whether a finding that overlaps an outage kept its member down for most of that outage.
 func (f *finding) explains(o Outage) bool {
 	switch {
-	case len(o.Causes) > 0: // the cluster had a quorum
+	case len(o.Causes) > 0: // the cause is already known: a full database or closed client ports
 		return f.Cause == o.Causes[0].Cause
 	case f.Cause == FullDatabase || f.Cause == Unreachable:
 		return false
@@ -91,27 +93,29 @@ func (f *finding) explains(o Outage) bool {
 		return false
 	case f.about == 0:
 		return f.Cause == Unknown && !f.Election
-	case !f.Exact && !f.Ongoing && f.Lasted > 2*o.AtMost: // so it must have covered the outage, wherever it lay
-		return Period{f.reach.To.Add(-f.Lasted), f.reach.From.Add(f.Lasted)}.Touches(o.Period)
+	case !f.Exact && !f.Ongoing && f.Lasted > 2*o.AtMost: // much longer than the outage: check that it overlaps the outage whenever it began
+		return Period{f.scope.To.Add(-f.Lasted), f.scope.From.Add(f.Lasted)}.Touches(o.Period)
 	case f.absent:
 		return f.Lasted == 0 || f.Ongoing || f.Lasted >= o.AtLeast/2
 	}
 	return f.Lasted >= max(o.AtLeast/2, time.Second)
 }
 
-// several has the words for a fault that more than one member had at the same time.
-var several = map[Cause]string{
+// pluralSummaries has the summary for a cause that affected several members at the same time.
+var pluralSummaries = map[Cause]string{
 	Stop: "%s were stopped", Restart: "%s were restarted", Killed: "%s were killed, crashed or lost power", Paused: "%s were paused",
 	OutOfMemory: "%s ran out of memory", SlowDisk: "the disks of %s stalled", FullDisk: "the disks of %s were full",
 	FullDatabase: "the databases of %s reached their quota", Removal: "%s stopped answering", Unreachable: "the client ports of %s were closed",
 }
 
-// summarize words the causes of an outage, with one clause and one remedy for the members that share a cause.
+// summarize sets the summary and the remedies of an outage. Members with the same cause share one clause and one
+// remedy.
 func (a *analyzer) summarize(o *Outage, voters int) {
 	var clauses []string
 	for i, first := range o.Causes {
 		same := func(c Incident) bool {
-			return c.Cause == first.Cause && (several[c.Cause] != "" || c.Summary == first.Summary)
+			canMerge := pluralSummaries[c.Cause] != "" || c.Summary == first.Summary
+			return c.Cause == first.Cause && canMerge
 		}
 		if slices.ContainsFunc(o.Causes[:i], same) {
 			continue
@@ -123,19 +127,21 @@ func (a *analyzer) summarize(o *Outage, voters int) {
 			}
 		}
 		if len(members) > 1 {
-			first.Summary = fmt.Sprintf(several[first.Cause]+" at the same time", list(members))
+			first.Summary = fmt.Sprintf(pluralSummaries[first.Cause]+" at the same time", joinNames(members))
 			first.Member, first.Peers = Member{}, members
 		}
-		if len(members) > voters/2 && len(members) > 1 && !first.Cause.Ordered() && first.Cause != FullDatabase {
+		if len(members) > voters/2 && len(members) > 1 && !first.Cause.Planned() && first.Cause != FullDatabase {
 			first.Remedy = sharedRemedy + " " + first.Remedy
 		}
-		if o.Exact() && !first.Cause.Ordered() {
+		if o.Exact() && !first.Cause.Planned() {
 			first.Window, first.Exact = o.Period, false
 		}
 		clauses, o.Remedies = append(clauses, first.Summary), append(o.Remedies, a.withCommand(first).Remedy)
 	}
 	o.Summary, o.Remedies = strings.Join(clauses, ", and "), slices.Compact(o.Remedies)
-	if c := o.Causes[0]; c.Cause == LostLink || (c.Member.ID != 0 && c.Cause != FullDatabase && c.Cause != Unreachable) {
+	c := o.Causes[0]
+	memberWasDown := c.Member.ID != 0 && c.Cause != FullDatabase && c.Cause != Unreachable
+	if c.Cause == LostLink || memberWasDown {
 		o.Summary += ", so there was no quorum"
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// state is what a member does at some time.
+// state is the condition of a member at some time.
 type state int
 
 const (
 	serving    state = iota // it runs and has a leader, so the cluster has a quorum
-	leaderless              // it runs and has none, or it is the leader and sends no heartbeats
+	leaderless              // it runs and has no leader, or it is the leader and sends no heartbeats
 	failed                  // it is stopped, paused or stalled
 )
 
@@ -20,9 +20,10 @@ const (
 type interval struct {
 	member joiner.ID
 	state  state
-	// possible contains the interval, and certain is contained in it. certain is empty if no moment is.
+	// The exact times are often unknown. The interval lies within possible, and includes all of certain. certain is
+	// empty if no moment is known to belong to the interval.
 	possible, certain Period
-	// length is set if it was measured, which does not say when it began.
+	// length is set if the duration was measured. The start time may still be unknown.
 	length time.Duration
 }
 
@@ -32,7 +33,7 @@ type change struct {
 	to state
 }
 
-// MinStall is the length from which a stall counts as downtime. Clients outwait shorter ones.
+// MinStall is the shortest stall that counts as downtime. Clients wait out shorter ones without an error.
 const MinStall = 3 * time.Second
 
 // intervals returns what is known about the states of all members.
@@ -41,7 +42,9 @@ func (a *analyzer) intervals() (all []interval) {
 		all = append(all, a.downtimes(id)...)
 	}
 	for _, span := range a.all {
-		if isWitness := !span.Open && (len(span.Events) > 0 || (span.End == nil && span.Started.IsZero())); isWitness {
+		ranThroughout := span.Exit == nil && span.Started.IsZero()
+		stateIsKnown := len(span.Events) > 0 || ranThroughout
+		if !span.Open && stateIsKnown {
 			all = append(all, interval{member: span.Member, state: serving, possible: span.Period})
 		}
 		for _, l := range span.Events {
@@ -62,7 +65,8 @@ func (a *analyzer) intervals() (all []interval) {
 	return all
 }
 
-// stalledWithLeader returns the stall of a leader for each peer that did not miss it, and so cannot have run either.
+// stalledWithLeader returns a copy of a leader's stall for each peer that did not notice it. A running follower would
+// have noticed the missing heartbeats, so such a peer must have stalled too.
 func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []interval) {
 	noticedIn := stall.certain.widened(0, -leader.timeout()/2)
 	for _, id := range leader.Peers {
@@ -78,27 +82,31 @@ func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []inter
 	return found
 }
 
-// unloggedDowntimes returns the pauses and stalls that only the counters show, and so with a length but no time.
+// unloggedDowntimes returns the pauses and stalls that appear in the counters but not in the log. Their duration is
+// known, but their exact time is not.
 func (a *analyzer) unloggedDowntimes(f *finding) []interval {
-	stalled := (f.Cause == SlowDisk || f.Cause == Paused || f.Cause == Unknown) && f.Longest >= MinStall
-	if f.about == 0 || f.exited || (!f.absent && !stalled) {
+	mayStall := f.Cause == SlowDisk || f.Cause == Paused || f.Cause == Unknown
+	stalled := mayStall && f.Longest >= MinStall
+	wasDown := f.absent || stalled
+	if f.about == 0 || f.exited || !wasDown {
 		return nil
 	}
 	logged := map[Topic]time.Duration{}
-	own, _ := a.during(f.about, f.reach)
+	own, _ := a.during(f.about, f.scope)
 	for _, l := range own.Events {
-		if logged[l.Topic] += time.Duration(l.Took); l.Took > 0 && logged[l.Topic] >= f.Longest-keepaliveError {
+		logged[l.Topic] += time.Duration(l.Took)
+		if l.Took > 0 && logged[l.Topic] >= f.Longest-keepaliveError {
 			return nil
 		}
 	}
-	certain := own.Closed // by the samples that got no answer
+	certain := own.Closed // between the first and the last sample that got no answer
 	if f.Ongoing || a.removed(f.about) {
-		return []interval{{member: f.about, state: failed, possible: Period{f.reach.From, later(a.Now, f.reach.To)}, certain: certain}}
+		return []interval{{member: f.about, state: failed, possible: Period{f.scope.From, later(a.Now, f.scope.To)}, certain: certain}}
 	}
-	return []interval{{f.about, failed, f.reach, certain, f.Longest}}
+	return []interval{{f.about, failed, f.scope, certain, f.Longest}}
 }
 
-// downtimes follows a member through its exits, starts and elections.
+// downtimes returns the intervals in which a member was not serving, derived from its exits, starts and elections.
 func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 	last, spans := change{}, a.byMember[id]
 	changeTo := func(next change) {
@@ -116,7 +124,7 @@ func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 	}
 	// The last sample confirms the state up to its time.
 	end := spans[len(spans)-1].To
-	if a.downToday(id) || a.removed(id) {
+	if a.isDownNow(id) || a.removed(id) {
 		changeTo(change{Period: Period{end, later(end, a.Now)}})
 	} else {
 		changeTo(change{Period: Period{end, later(end, earlier(end.Add(time.Minute), a.Now))}})
@@ -124,32 +132,36 @@ func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 	return found
 }
 
-// changes returns the changes in a span: from etcd's log if that has as many as the counters, and else from those.
+// changes returns the state changes within a span. It takes them from etcd's log if the log shows as many elections as
+// the counters, and otherwise from the counters.
 func (s Span) changes(before state) (all []change) {
 	elected, exited := 0, false
 	for i, l := range s.Events {
-		// A leader that shuts down hands over first, and logs that.
+		// A leader that shuts down first transfers its leadership and logs the new leader. That does not mean that it
+		// is serving again.
 		lastExit := exited && !slices.ContainsFunc(s.Events[i:], func(l Line) bool { return l.Topic.IsExit() })
-		shuttingDown := lastExit && (s.Started.IsZero() || l.Time.Before(s.Started.Add(-time.Second)))
+		beforeRestart := s.Started.IsZero() || l.Time.Before(s.Started.Add(-time.Second))
+		shuttingDown := lastExit && beforeRestart
 		switch {
 		case shuttingDown:
 		case l.Topic == LoggedLeader:
 			all, elected = append(all, change{moment(l.Time), serving}), elected+1
-		case l.Topic == LoggedNoLeader: // which a member notices after one to two election timeouts
+		case l.Topic == LoggedNoLeader: // a member notices this only after one to two election timeouts
 			all = append(all, change{moment(l.Time).widened(2*s.timeout(), 0), leaderless})
 		case l.Topic.IsExit():
 			all, exited = append(all, change{moment(l.Time), failed}), true
 		}
 	}
 	started := !s.Started.IsZero()
-	if s.End != nil && !exited {
+	if s.Exit != nil && !exited {
 		all = append(all, change{s.exitBounds(), failed})
 	}
 	if started && !exited && s.Started.After(s.From.Add(-2*time.Second)) {
 		all = append(all, change{moment(later(s.Started, s.From)), leaderless})
 	}
 	slices.SortStableFunc(all, func(a, b change) int { return a.To.Compare(b.To) })
-	// Writes resume a moment after an election. This must not affect the order: a new leader may be lost at once.
+	// Writes resume shortly after an election. Add that delay only after sorting, because a new leader may be lost
+	// again immediately.
 	for i := range all {
 		if all[i].to == serving {
 			all[i].Period = all[i].widened(0, time.Second/2)
@@ -159,12 +171,14 @@ func (s Span) changes(before state) (all []change) {
 		all = []change{{s.Period, leaderless}, {s.Period, serving}}
 	}
 
-	// The sample at the end has the last word.
+	// The state in the sample at the end of the span takes precedence.
 	reached, rest := before, s.Period
 	if len(all) > 0 {
 		reached, rest.From = all[len(all)-1].to, all[len(all)-1].From
 	}
-	hasLeader := (started && !s.Hung) || (!started && s.End == nil && !s.Open && len(s.Voters) > 0)
+	startedAndAnswers := started && !s.Hung
+	keptAnswering := !started && s.Exit == nil && !s.Open && len(s.Voters) > 0
+	hasLeader := startedAndAnswers || keptAnswering
 	switch {
 	case s.Leaderless && reached != leaderless:
 		all = append(all, change{rest, leaderless})
@@ -174,7 +188,7 @@ func (s Span) changes(before state) (all []change) {
 	return all
 }
 
-// leaderlessFor returns for how long the member had no leader, by its log.
+// leaderlessFor returns how long the member had no leader, according to its log.
 func (s Span) leaderlessFor() time.Duration { return s.leaderlessIn(s.Period) }
 
 func (s Span) leaderlessIn(p Period) (total time.Duration) {

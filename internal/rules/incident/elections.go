@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// findElections explains the remaining changes of etcd's leader. The former leader's own span comes first,
-// because it has the evidence.
+// findElections explains the leader changes that no earlier step has explained. It looks at the former leader's own
+// spans first, because they contain the best evidence.
 func (a *analyzer) findElections() {
 	for _, ofLeader := range []bool{true, false} {
 		for _, span := range a.all {
-			if span.sawElection() && span.led() == ofLeader && !a.stillLeaderless(span) {
+			if span.sawElection() && span.wasLeader() == ofLeader && !a.stillLeaderless(span) {
 				a.explainElection(span)
 			}
 		}
@@ -25,24 +25,25 @@ func (a *analyzer) stillLeaderless(s Span) bool {
 func (a *analyzer) explainElection(seen Span) {
 	former := seen.Leader
 	canCostQuorum := func(f *finding) bool {
-		isFault := !f.Cause.Ordered() && f.Cause != FullDatabase
-		return (f.absent || f.Election || isFault) && f.Window.Touches(seen.Period)
+		isFault := !f.Cause.Planned() && f.Cause != FullDatabase
+		isDisruptive := f.absent || f.Election || isFault
+		return isDisruptive && f.Window.Touches(seen.Period)
 	}
 	f := cmp.Or(a.findingOf(former, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }), cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...))
 	if f != nil {
 		f.Election = true
-		if l, found := seen.logged(LoggedElection); found && f.about == former && !f.Cause.Ordered() && !f.exited && f.Window.Touches(moment(l.Time)) {
+		if l, found := seen.logged(LoggedElection); found && f.about == former && !f.Cause.Planned() && !f.exited && f.Window.Touches(moment(l.Time)) {
 			f.setTime(l.Time)
 		}
 		return
 	}
 	own, reported := a.during(former, seen.Period)
-	f = a.begin(former, seen.Period)
+	f = a.addFinding(former, seen.Period)
 	f.Election = true
-	asked, ours := a.marked(Handover, 0, seen.widened(longStall, 0))
+	asked, planned := a.plannedAt(Handover, 0, seen.widened(longStall, 0))
 	switch {
-	case ours:
-		f.conclude(Handover, "elastic-etcd moved etcd's leadership away from %s", f.Member)
+	case planned:
+		f.conclude(Handover, "elastic-etcd transferred etcd's leadership away from %s", f.Member)
 		f.setTime(asked)
 	case a.removed(former):
 		f.conclude(Removal, "%s gave up etcd's leadership, and has been removed", f.Member)
@@ -57,26 +58,27 @@ func (a *analyzer) explainElection(seen Span) {
 			f.addEvidence(notReported)
 		}
 	}
-	if !f.Cause.Ordered() {
-		f.quote(seen, LoggedElection)
+	if !f.Cause.Planned() {
+		f.quoteLog(seen, LoggedElection)
 	}
 }
 
-// explainLateLeader is for a leader whose loop stood still, and that its peers did not lose.
+// explainLateLeader determines why a leader sent its heartbeats late, although its peers stayed connected to it. heard
+// reports that a peer received all keepalives.
 func (f *finding) explainLateLeader(own Span, heard bool) {
 	late, _ := own.logged(LoggedHeartbeat)
 	f.addEvidence("it was etcd's leader, and its heartbeats were late")
-	f.quote(own, LoggedHeartbeat)
+	f.quoteLog(own, LoggedHeartbeat)
 	f.setLength(time.Duration(late.Took))
 	switch {
 	case len(own.directPauseEvidence(max(f.Lasted/2, own.timeout()))) > 0:
 		f.concludePause(own)
-	case f.Lasted > longStall+2*time.Second && heard: // etcd before 3.5.16 does not time its writes
+	case f.Lasted > longStall+2*time.Second && heard: // etcd before 3.5.16 does not measure its writes
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
-		f.addEvidence("its peers heard it all the time, so the process ran, and waited for a write")
+		f.addEvidence("its peers kept receiving its keepalives, so the process was running, and was waiting for a disk write")
 	default:
 		f.conclude(Unknown, "etcd's leader %s probably stalled", f.Member)
-		if f.Lasted == 0 { // late by how much is unknown
+		if f.Lasted == 0 { // the length of the delay is unknown
 			f.Member, f.Peers = Member{}, []Member{f.Member}
 		}
 		if own.Syncs.Count > 0 {

@@ -8,36 +8,37 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// episode is an unbroken run of spans in which some member missed a peer or its leader.
+// episode is a continuous series of spans in which some member lost contact with a peer or with its leader.
 type episode struct {
 	Period
 	members []joiner.ID
-	// views has the sum of the spans of each member that has reported.
+	// views has the merged spans of each member for which there are any.
 	views map[joiner.ID]Span
-	// affected is the period of those spans of a member that show the fault.
+	// affected has, for each member, the period covered by its spans that show the fault.
 	affected map[joiner.ID]Period
-	// absent has the members that are known not to have run.
+	// absent has the members that are known not to have been running.
 	absent map[joiner.ID]*finding
 }
 
-// findSilences explains why members missed each other.
+// findSilences explains why members lost contact with each other.
 func (a *analyzer) findSilences() {
 	for _, e := range a.episodes() {
-		a.fill(e)
+		a.fillViews(e)
 		silent := e.silentTimes()
-		a.timeExit(e, silent)
+		a.estimateExitTime(e, silent)
 		a.findPauses(e, silent)
 		if !a.findPartitions(e, silent) {
 			a.findUnexplained(e, silent)
 		}
 	}
-	// A peer that is down for days is reported twice: when it is lost, and when it is back.
+	// A peer that is down for days appears in only two spans: when the connection is lost, and when it is back. Extend
+	// the finding from the first to the second.
 	for _, span := range a.all {
 		for _, l := range span.Lost {
 			if l.Since.IsZero() {
 				continue
 			}
-			if f := a.findingOf(l.Peer, Period{l.Since, l.Since.Add(time.Minute)}, isAbsence); f != nil && !f.exited && span.From.After(f.reach.To) {
+			if f := a.findingOf(l.Peer, Period{l.Since, l.Since.Add(time.Minute)}, isAbsence); f != nil && !f.exited && span.From.After(f.scope.To) {
 				f.Ongoing, f.Window.To = false, span.To
 				f.setLength(span.middle().Sub(f.Time))
 				a.extend(f, span.Period)
@@ -49,8 +50,9 @@ func (a *analyzer) findSilences() {
 func (a *analyzer) episodes() (all []*episode) {
 	for _, span := range a.all {
 		continues := len(all) > 0 && span.Touches(all[len(all)-1].Period)
-		onlyReturns := len(span.Lost) > 0 && !slices.ContainsFunc(span.Lost, func(l Loss) bool { return l.Since.IsZero() })
-		if !span.sawNetworkFault() || (onlyReturns && !continues) {
+		onlyReconnects := len(span.Lost) > 0 && !slices.ContainsFunc(span.Lost, func(l Disconnect) bool { return l.Since.IsZero() })
+		faultIsOver := onlyReconnects && !continues
+		if !span.sawNetworkFault() || faultIsOver {
 			continue
 		}
 		if !continues {
@@ -70,8 +72,9 @@ func (a *analyzer) episodes() (all []*episode) {
 	return all
 }
 
-// fill adds the views, without the lost connections that an exit or a join explains.
-func (a *analyzer) fill(e *episode) {
+// fillViews sets the views of an episode, and its absent members. It drops the lost connections that an exit or a join
+// explains.
+func (a *analyzer) fillViews(e *episode) {
 	e.views, e.absent = map[joiner.ID]Span{}, map[joiner.ID]*finding{}
 	for _, id := range e.members {
 		if f := a.findingOf(id, e.Period, isAbsence); f != nil {
@@ -80,8 +83,14 @@ func (a *analyzer) fill(e *episode) {
 	}
 	for _, id := range e.members {
 		view, reported := a.during(id, e.Period)
-		view.Lost = slices.DeleteFunc(slices.Clone(view.Lost), func(l Loss) bool {
-			return e.absent[l.Peer] != nil || (!l.Still && (a.isJoining(l.Peer, e.Period) || a.isJoining(id, e.Period)))
+		view.Lost = slices.DeleteFunc(slices.Clone(view.Lost), func(l Disconnect) bool {
+			if e.absent[l.Peer] != nil {
+				return true
+			}
+			if l.Still {
+				return false
+			}
+			return a.isJoining(l.Peer, e.Period) || a.isJoining(id, e.Period)
 		})
 		if reported && e.absent[id] == nil {
 			e.views[id] = view
@@ -89,32 +98,33 @@ func (a *analyzer) fill(e *episode) {
 	}
 }
 
-// others returns the members other than one whose views have something.
-func (e *episode) others(than joiner.ID, has func(Span) bool) []joiner.ID {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.views)), func(id joiner.ID) bool { return id == than || !has(e.views[id]) })
+// others returns the members whose views match a condition, except for one member. To exclude none, pass 0.
+func (e *episode) others(except joiner.ID, matches func(Span) bool) []joiner.ID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.views)), func(id joiner.ID) bool { return id == except || !matches(e.views[id]) })
 }
 
 func (s Span) hasCounters() bool { return !s.Open }
 
 func (s Span) lost(peer joiner.ID) bool {
-	return slices.ContainsFunc(s.Lost, func(l Loss) bool { return l.Peer == peer })
+	return slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Peer == peer })
 }
 
 func (s Span) lostAllPeers() bool {
 	return len(s.Peers) > 1 && !slices.ContainsFunc(s.Peers, func(id joiner.ID) bool { return !s.lost(id) })
 }
 
-// witnesses returns the members that missed one, or nil if another has heard it all the time. A keepalive names
-// no sender, so a member that misses some and has lost no connection may have missed any peer.
+// witnesses returns the members that lost contact with the member id. It returns nil if any member stayed in contact
+// with it. Keepalives are not counted per sender, so a member that missed some without losing a connection counts as a
+// witness for every peer.
 func (e *episode) witnesses(id joiner.ID) []joiner.ID {
-	missed := e.others(id, func(s Span) bool { return s.lost(id) || (s.Unheard > 0 && len(s.Lost) == 0) })
+	missed := e.others(id, func(s Span) bool { return s.lost(id) || s.missedKeepalivesOnly() })
 	if len(missed) < len(e.others(id, Span.hasCounters)) {
 		return nil
 	}
 	return missed
 }
 
-// isolated returns the one member that lost the connections to all its peers, or 0.
+// isolated returns the member that lost its connections to all peers. It returns 0 unless there is exactly one.
 func (e *episode) isolated() joiner.ID {
 	if found := e.others(0, Span.lostAllPeers); len(found) == 1 {
 		return found[0]
@@ -122,7 +132,8 @@ func (e *episode) isolated() joiner.ID {
 	return 0
 }
 
-// frozen returns the one member whose kernel neither answered its peers nor waited for an answer itself, or 0.
+// frozen returns the member whose whole machine appears to have been frozen: all other members sent packets that were
+// not acknowledged, and it sent none. It returns 0 unless there is exactly one.
 func (e *episode) frozen() joiner.ID {
 	quiet := e.others(0, func(s Span) bool { return !s.unanswered() })
 	if len(quiet) == 1 && len(e.views) > 2 && len(e.views) == len(e.members) {
@@ -131,20 +142,23 @@ func (e *episode) frozen() joiner.ID {
 	return 0
 }
 
-// keepaliveError is how much the count of missed keepalives may be off.
+// keepaliveError is the measurement error of a duration that is derived from missed keepalives.
 const keepaliveError = 4 * time.Second
 
-// silentTimes returns for how long each member sent no keepalives. etcd sends them whatever its disk does.
+// silentTimes returns for how long each member sent no keepalives. etcd sends them even if its disk hangs.
 //
-// A member misses those of all silent peers. It does not miss its own silence, because its kernel keeps what
-// arrives meanwhile. So with the total of all silences, a member was silent for the total less what it missed.
-// If three members are paused for 15 s, each misses 30 s, and the total is 90 s / 2.
+// Each member only knows the sum of the keepalives that it missed from all peers. Its own pause adds nothing to that
+// sum, because its kernel buffers what arrives in the meantime. So a member was silent for the total of all silences,
+// minus what it missed itself.
+//
+// For example, if three members are paused for 15 s, each misses 30 s. Every silence is counted by two members, so the
+// total is 90 s / 2 = 45 s, and each member was silent for 45 s - 30 s.
 func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 	missed := map[joiner.ID]time.Duration{}
 	var all, most time.Duration
 	for _, id := range e.others(0, Span.hasCounters) {
-		missed[id] = time.Duration(e.views[id].Unheard)
-		if id == e.isolated() || id == e.frozen() { // whose kernels kept nothing
+		missed[id] = time.Duration(e.views[id].MissedKeepalives)
+		if id == e.isolated() || id == e.frozen() { // their kernels did not buffer anything
 			missed[id] = 0
 		}
 		all, most = all+missed[id], max(most, missed[id])
@@ -153,14 +167,16 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 	if len(missed) == len(e.members) && len(missed) > 1 {
 		total = all / time.Duration(len(missed)-1)
 	}
-	// If a view is missing, or the counts fit no set of silences, assume the fewest faults.
+	// If a view is missing, or the counts are inconsistent, assume as few faults as possible.
 	solved := len(missed) == len(e.members) && total >= most-keepaliveError/2
 	total = max(total, most)
 	silent, rest := map[joiner.ID]time.Duration{}, total
 	for id, d := range missed {
 		noise := keepaliveError
-		// It may have missed less than another only because it has reported less.
-		if missedLess := most-d > keepaliveError && (d > 0 || len(missed) < len(e.members)); missedLess {
+		// A member may have missed less than another only because its spans end earlier.
+		missedLess := most-d > keepaliveError
+		mayBeIncomplete := d > 0 || len(missed) < len(e.members)
+		if missedLess && mayBeIncomplete {
 			noise += max(e.To.Sub(e.views[id].To), 0) + most/20
 			if !solved {
 				noise += keepaliveError
@@ -177,14 +193,14 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 	return silent
 }
 
-// timeExit gives an exit that no log shows the time at which its keepalives stopped.
-func (a *analyzer) timeExit(e *episode, silent map[joiner.ID]time.Duration) {
+// estimateExitTime estimates the time of an exit that is not in any log, from when the member's keepalives stopped.
+func (a *analyzer) estimateExitTime(e *episode, silent map[joiner.ID]time.Duration) {
 	exits := a.findingsIn(e.Period, func(f *finding) bool { return f.exited })
 	if len(exits) != 1 || exits[0].Exact || silent[exits[0].about] == 0 {
 		return
 	}
-	f, witnesses := exits[0], e.others(0, func(s Span) bool { return s.Unheard > 0 })
-	silentUntil := e.affected[slices.MaxFunc(witnesses, func(x, y joiner.ID) int { return int(e.views[x].Unheard - e.views[y].Unheard) })].To
+	f, witnesses := exits[0], e.others(0, func(s Span) bool { return s.MissedKeepalives > 0 })
+	silentUntil := e.affected[slices.MaxFunc(witnesses, func(x, y joiner.ID) int { return int(e.views[x].MissedKeepalives - e.views[y].MissedKeepalives) })].To
 	if !f.started.IsZero() {
 		silentUntil = earlier(silentUntil, f.started)
 	}
@@ -194,24 +210,26 @@ func (a *analyzer) timeExit(e *episode, silent map[joiner.ID]time.Duration) {
 	}
 }
 
-// beginSilence adds a finding about a member that the others missed.
-func (a *analyzer) beginSilence(e *episode, id joiner.ID, silent time.Duration) *finding {
+// addSilence adds a finding about a member with which the others lost contact.
+func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *finding {
 	witnesses := e.witnesses(id)
-	f := a.begin(id, e.Period)
+	f := a.addFinding(id, e.Period)
 	for _, witness := range witnesses {
 		f.narrow(e.affected[witness])
 	}
 	own, reported := e.views[id]
 	spans := a.byMember[id]
 	noneSince := len(spans) == 0 || spans[len(spans)-1].To.Before(e.To)
-	a.setOngoing(f, a.downToday(id) && (own.Open || (!reported && noneSince)))
+	stoppedReporting := !reported && noneSince
+	notBackYet := own.Open || stoppedReporting
+	a.setOngoing(f, a.isDownNow(id) && notBackYet)
 	f.absent, e.absent[id] = true, f
 	f.setLength(min(silent, e.Length()))
 	switch {
 	case len(witnesses) > 0 && silent > 0:
-		f.addEvidence("%s got none of its keepalives for %s", list(a.named(witnesses)), about(f.Lasted))
+		f.addEvidence("%s got none of its keepalives for %s", joinNames(a.named(witnesses)), roundDuration(f.Lasted))
 	case len(witnesses) > 0:
-		f.addEvidence("%s lost the connection to it", list(a.named(witnesses)))
+		f.addEvidence("%s lost the connection to it", joinNames(a.named(witnesses)))
 	}
 	return f
 }

@@ -15,16 +15,16 @@ func round(n time.Duration, unheard ...time.Duration) (spans []Span) {
 	for i, seconds := range unheard {
 		id := joiner.ID(i + 1)
 		peers := slices.DeleteFunc([]joiner.ID{1, 2, 3}, func(peer joiner.ID) bool { return peer == id })
-		spans = append(spans, Span{Member: id, Period: minute(n), Leader: 3, NextLeader: 3, Peers: peers, Counts: Counts{Unheard: joiner.Duration(seconds * time.Second)}})
+		spans = append(spans, Span{Member: id, Period: minute(n), Leader: 3, NextLeader: 3, Peers: peers, Counts: Counts{MissedKeepalives: joiner.Duration(seconds * time.Second)}})
 	}
 	return spans
 }
 
 func TestNeighbouringFaults(t *testing.T) {
 	killed := round(1, 6, 6, 0)
-	killed[2].End = &End{Abrupt: true}
+	killed[2].Exit = &Exit{Abrupt: true}
 	for i := range 2 {
-		killed[i].Lost, killed[i].LeaderChanges, killed[i].NextLeader = []Loss{{Peer: 3}}, 1, 1
+		killed[i].Lost, killed[i].LeaderChanges, killed[i].NextLeader = []Disconnect{{Peer: 3}}, 1, 1
 	}
 	// Members 1 and 3 are paused for 21 and 12 seconds, so that member 2 has no leader.
 	both := round(0, 12, 33, 21)

@@ -6,16 +6,17 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// stopTime is the most that lies between a request to restart etcd and its exit.
+// stopTime is the longest time between a request to restart etcd and its exit.
 const stopTime = 2 * time.Minute
 
+// findExits adds a finding for each exit of etcd. The finding lasts until etcd has started again.
 func (a *analyzer) findExits() {
 	for _, id := range a.reporters() {
 		var lastExit time.Time
 		var down *finding
 		for _, span := range a.byMember[id] {
-			if span.End != nil && !a.hasLeft(span) {
-				down = a.begin(id, span.Period)
+			if span.Exit != nil && !a.hasLeft(span) {
+				down = a.addFinding(id, span.Period)
 				down.Time, down.absent, down.exited = span.exitBounds().middle(), true, true
 				a.explainExit(down, span, Period{later(lastExit, span.From.Add(-stopTime)), span.To})
 				lastExit = span.To
@@ -30,8 +31,8 @@ func (a *analyzer) findExits() {
 			}
 		}
 		if down != nil {
-			a.extend(down, down.reach.widened(0, time.Minute))
-			a.setOngoing(down, a.downToday(id))
+			a.extend(down, down.scope.widened(0, time.Minute))
+			a.setOngoing(down, a.isDownNow(id))
 		}
 	}
 }
@@ -39,8 +40,8 @@ func (a *analyzer) findExits() {
 // exitBounds returns the period in which etcd exited.
 func (s Span) exitBounds() Period {
 	bounds := s.Period
-	if !s.End.Within.From.IsZero() {
-		bounds = bounds.overlap(s.End.Within)
+	if !s.Exit.Within.From.IsZero() {
+		bounds = bounds.overlap(s.Exit.Within)
 	}
 	if s.Started.After(bounds.From) { // etcd rounds its start time
 		bounds.To = earlier(bounds.To, s.Started)
@@ -48,55 +49,61 @@ func (s Span) exitBounds() Period {
 	return Period{bounds.From, later(bounds.From, bounds.To)}
 }
 
-// explainExit takes a request to restart within a period for the cause. One restart explains only one exit.
+// explainExit determines why etcd exited. A restart that elastic-etcd requested within requestedIn counts as the cause.
+// That period begins after the previous exit, because one restart can explain only one exit.
 func (a *analyzer) explainExit(f *finding, span Span, requestedIn Period) {
-	end := *span.End
+	exit := *span.Exit
 	stop, stopping := span.logged(LoggedStop)
 	failedFirst := func(topic Topic) bool {
 		l, found := span.logged(topic)
-		return found && (!stopping || l.Time.Before(stop.Time))
+		beforeStop := !stopping || l.Time.Before(stop.Time)
+		return found && beforeStop
 	}
 	signalled := failedFirst(LoggedSignal)
 	failed := signalled || failedFirst(LoggedFailure)
-	orderly := !failed && (stopping || end.Orderly)
+	shutDown := stopping || exit.Orderly
+	orderly := !failed && shutDown
+	mayBeOrderly := orderly || !exit.Abrupt
+	likelyOOM := exit.OOMKills > 0 && !orderly
+	likelyFullDisk := span.DiskFull && !signalled && !exit.Rebooted
 	_, loggedOOM := span.logged(LoggedOOM)
 	_, loggedFull := span.logged(LoggedDiskFull)
-	asked, ours := a.marked(Restart, span.Member, requestedIn)
+	asked, planned := a.plannedAt(Restart, span.Member, requestedIn)
 
 	switch {
-	case loggedOOM || (end.OOMKills > 0 && !orderly):
+	case loggedOOM || likelyOOM:
 		f.conclude(OutOfMemory, "the kernel killed etcd on %s for lack of memory", f.Member)
-		if end.OOMKills > 0 {
-			f.addEvidence("the OOM killer killed %s there", format.Count(end.OOMKills, "process", "processes"))
+		if exit.OOMKills > 0 {
+			f.addEvidence("the OOM killer killed %s there", format.Count(exit.OOMKills, "process", "processes"))
 		}
-		f.quote(span, LoggedOOM, LoggedSignal)
-	case ours && !failed && (orderly || !end.Abrupt):
+		f.quoteLog(span, LoggedOOM, LoggedSignal)
+	case planned && !failed && mayBeOrderly:
 		f.conclude(Restart, "elastic-etcd restarted etcd on %s", f.Member)
 		f.setTime(asked)
-	case orderly && end.Rebooted:
+	case orderly && exit.Rebooted:
 		f.conclude(Stop, "the host of %s was rebooted", f.Member)
-		f.quote(span, LoggedStop)
+		f.quoteLog(span, LoggedStop)
 	case orderly:
 		f.conclude(Stop, "etcd on %s was stopped", f.Member)
-		f.quote(span, LoggedStop)
-	case loggedFull || (span.DiskFull && !signalled && !end.Rebooted):
+		f.quoteLog(span, LoggedStop)
+	case loggedFull || likelyFullDisk:
 		f.conclude(FullDisk, "etcd on %s exited on a full disk", f.Member)
 		if span.DiskFull {
 			f.addEvidence("%s were free", format.Bytes(span.Free))
 		}
-		f.quote(span, LoggedDiskFull)
-	case end.Abrupt && end.Rebooted:
+		f.quoteLog(span, LoggedDiskFull)
+	case exit.Abrupt && exit.Rebooted:
 		f.conclude(Killed, "the host of %s crashed, was reset or lost power", f.Member)
-		f.addEvidence("it has booted again, and etcd had not shut down")
-		f.Remedy = "Check the power supply or the hypervisor, and read the last lines before the boot."
-	case end.Abrupt || failed:
+		f.addEvidence("the host has rebooted, and etcd had not shut down before that")
+		f.Remedy = "Check the power supply or the hypervisor, and read the last log lines before the reboot."
+	case exit.Abrupt || failed:
 		f.conclude(Killed, "etcd on %s was killed or crashed", f.Member)
-		if end.Abrupt {
+		if exit.Abrupt {
 			f.addEvidence("its process exited without closing its write-ahead log")
 		}
-		f.quote(span, LoggedSignal, LoggedFailure)
+		f.quoteLog(span, LoggedSignal, LoggedFailure)
 	default:
-		f.conclude(Unknown, "etcd on %s exited, and nothing shows how", f.Member)
-		f.addEvidence("the process is gone, and neither a log nor the data dir shows whether it shut down")
+		f.conclude(Unknown, "etcd on %s exited for an unknown reason", f.Member)
+		f.addEvidence("the process is gone, and neither a log nor the data directory shows whether it shut down cleanly")
 	}
 }

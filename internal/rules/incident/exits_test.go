@@ -13,13 +13,13 @@ func minute(n time.Duration) Period {
 	return Period{noon.Add(n * time.Minute), noon.Add((n + 1) * time.Minute)}
 }
 
-// The recorded cases have no journal and no marks.
-func TestEnds(t *testing.T) {
+// The recorded cases have no journal and no annotations.
+func TestExits(t *testing.T) {
 	at := func(second time.Duration, topic Topic) Line {
 		return Line{Topic: topic, Time: noon.Add(second * time.Second)}
 	}
 	restartAt := func(second time.Duration) []Span {
-		return []Span{{Member: 1, Period: moment(noon.Add(second * time.Second)), Did: Restart}}
+		return []Span{{Member: 1, Period: moment(noon.Add(second * time.Second)), Action: Restart}}
 	}
 	for name, c := range map[string]struct {
 		span   Span
@@ -27,47 +27,47 @@ func TestEnds(t *testing.T) {
 		want   Cause
 		second time.Duration
 	}{
-		"our restart":               {Span{End: &End{Orderly: true}}, restartAt(5), Restart, 5},
-		"killed after our restart":  {Span{End: &End{Abrupt: true}}, restartAt(-5), Killed, 30},
-		"stopped before our start":  {Span{End: &End{Orderly: true}}, restartAt(61), Stop, 30},
-		"killed, then restarted":    {Span{End: &End{Orderly: true}, Journal: []Line{at(7, LoggedSignal), at(40, LoggedStop)}}, nil, Killed, 7},
-		"too slow to stop":          {Span{End: &End{Abrupt: true}, Journal: []Line{at(7, LoggedStop), at(40, LoggedSignal)}}, nil, Stop, 7},
-		"OOM in the journal":        {Span{End: &End{}, Journal: []Line{at(7, LoggedOOM), at(7, LoggedSignal)}}, nil, OutOfMemory, 7},
-		"OOM of a neighbour":        {Span{End: &End{Orderly: true, OOMKills: 1}}, nil, Stop, 30},
-		"killed on a full disk":     {Span{End: &End{Abrupt: true}, DiskFull: true, Journal: []Line{at(7, LoggedSignal)}}, nil, Killed, 7},
-		"a disk that is free again": {Span{End: &End{Abrupt: true}, Journal: []Line{at(7, LoggedDiskFull), at(7, LoggedFailure)}}, nil, FullDisk, 7},
-		"a power cut":               {Span{End: &End{Abrupt: true, Rebooted: true}}, nil, Killed, 30},
-		"no evidence":               {Span{End: &End{}}, nil, Unknown, 30},
+		"our restart":               {Span{Exit: &Exit{Orderly: true}}, restartAt(5), Restart, 5},
+		"killed after our restart":  {Span{Exit: &Exit{Abrupt: true}}, restartAt(-5), Killed, 30},
+		"stopped before our start":  {Span{Exit: &Exit{Orderly: true}}, restartAt(61), Stop, 30},
+		"killed, then restarted":    {Span{Exit: &Exit{Orderly: true}, Journal: []Line{at(7, LoggedSignal), at(40, LoggedStop)}}, nil, Killed, 7},
+		"too slow to stop":          {Span{Exit: &Exit{Abrupt: true}, Journal: []Line{at(7, LoggedStop), at(40, LoggedSignal)}}, nil, Stop, 7},
+		"OOM in the journal":        {Span{Exit: &Exit{}, Journal: []Line{at(7, LoggedOOM), at(7, LoggedSignal)}}, nil, OutOfMemory, 7},
+		"OOM of a neighbour":        {Span{Exit: &Exit{Orderly: true, OOMKills: 1}}, nil, Stop, 30},
+		"killed on a full disk":     {Span{Exit: &Exit{Abrupt: true}, DiskFull: true, Journal: []Line{at(7, LoggedSignal)}}, nil, Killed, 7},
+		"a disk that is free again": {Span{Exit: &Exit{Abrupt: true}, Journal: []Line{at(7, LoggedDiskFull), at(7, LoggedFailure)}}, nil, FullDisk, 7},
+		"a power cut":               {Span{Exit: &Exit{Abrupt: true, Rebooted: true}}, nil, Killed, 30},
+		"no evidence":               {Span{Exit: &Exit{}}, nil, Unknown, 30},
 	} {
 		c.span.Member, c.span.Period = 1, minute(0)
-		told := incidents(append(c.marks, c.span, c.span), nil, noon)
-		if len(told) != 1 || told[0].Cause != c.want || told[0].Time.Sub(noon) != c.second*time.Second {
-			t.Errorf("%s: want %s after %d s, got\n%s", name, c.want, c.second, text(Analysis{Incidents: told}))
+		found := incidents(append(c.marks, c.span, c.span), nil, noon)
+		if len(found) != 1 || found[0].Cause != c.want || found[0].Time.Sub(noon) != c.second*time.Second {
+			t.Errorf("%s: want %s after %d s, got\n%s", name, c.want, c.second, text(Analysis{Incidents: found}))
 		}
 	}
 }
 
-func TestRestartExplainsOneEnd(t *testing.T) {
-	mark, end := Span{Member: 1, Period: moment(noon.Add(time.Second)), Did: Restart}, &End{Orderly: true}
-	told := incidents([]Span{mark, {Member: 1, Period: minute(0), End: end}, {Member: 1, Period: minute(1), End: end}}, nil, noon)
-	if len(told) != 2 || told[0].Cause != Restart || told[1].Cause != Stop {
-		t.Errorf("got\n%s", text(Analysis{Incidents: told}))
+func TestRestartExplainsOneExit(t *testing.T) {
+	mark, end := Span{Member: 1, Period: moment(noon.Add(time.Second)), Action: Restart}, &Exit{Orderly: true}
+	found := incidents([]Span{mark, {Member: 1, Period: minute(0), Exit: end}, {Member: 1, Period: minute(1), Exit: end}}, nil, noon)
+	if len(found) != 2 || found[0].Cause != Restart || found[1].Cause != Stop {
+		t.Errorf("got\n%s", text(Analysis{Incidents: found}))
 	}
 }
 
 func TestElectionWithoutAFault(t *testing.T) {
 	seen := Span{Member: 2, Period: minute(0), Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}}
-	handover := Span{Member: 1, Period: moment(noon.Add(time.Second)), Did: Handover}
-	for want, told := range map[Cause][]Incident{
+	handover := Span{Member: 1, Period: moment(noon.Add(time.Second)), Action: Handover}
+	for want, found := range map[Cause][]Incident{
 		Handover: incidents([]Span{seen, handover}, nil, noon),
 		Removal:  incidents([]Span{seen}, []joiner.Member{{ID: 2}}, noon),
 		Unknown:  incidents([]Span{seen}, []joiner.Member{{ID: 1}, {ID: 2}}, noon),
 	} {
-		if len(told) != 1 || told[0].Cause != want || !told[0].Election {
-			t.Errorf("want %s, got\n%s", want, text(Analysis{Incidents: told}))
+		if len(found) != 1 || found[0].Cause != want || !found[0].Election {
+			t.Errorf("want %s, got\n%s", want, text(Analysis{Incidents: found}))
 		}
 	}
-	if told := incidents([]Span{seen}, nil, minute(2).From); len(told) != 0 {
-		t.Errorf("before --since:\n%s", text(Analysis{Incidents: told}))
+	if found := incidents([]Span{seen}, nil, minute(2).From); len(found) != 0 {
+		t.Errorf("before --since:\n%s", text(Analysis{Incidents: found}))
 	}
 }

@@ -6,35 +6,35 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Cause is the kind of an incident. Its values are in JSON and in metrics.
+// Cause is the kind of an incident. Its values appear in JSON and in metrics.
 type Cause string
 
 // The causes of faults.
 const (
 	SlowDisk     Cause = "slow-disk"
-	Paused       Cause = "paused" // or starved: the process, or the whole machine
-	LostLink     Cause = "lost-link"
-	Killed       Cause = "killed" // or crashed
+	Paused       Cause = "paused"    // the process or the whole machine was paused, or starved of resources
+	LostLink     Cause = "lost-link" // a network partition
+	Killed       Cause = "killed"    // or crashed
 	OutOfMemory  Cause = "out-of-memory"
 	FullDatabase Cause = "full-database"
 	FullDisk     Cause = "full-disk"
-	Overload     Cause = "overload"    // by the requests of clients
-	Unreachable  Cause = "unreachable" // at the client port, although etcd worked with its peers
-	Unknown      Cause = "unknown"     // the evidence does not decide
+	Overload     Cause = "overload"    // by client requests
+	Unreachable  Cause = "unreachable" // the client port was unusable, although etcd worked with its peers
+	Unknown      Cause = "unknown"     // the evidence is inconclusive
 )
 
 // The causes of planned events.
 const (
 	Restart         Cause = "restart"  // by elastic-etcd
-	Handover        Cause = "handover" // a transfer of the leadership by elastic-etcd
+	Handover        Cause = "handover" // a leadership transfer by elastic-etcd
 	Defragmentation Cause = "defragmentation"
 	Stop            Cause = "stop"    // by systemctl, or for a reboot
-	Removal         Cause = "removal" // of a member that has left a group, or has reported nothing
+	Removal         Cause = "removal" // of a member that left a group, or that stopped answering and sent no samples
 	Join            Cause = "join"    // of a voter in a group
 )
 
-// Ordered reports whether this is the cause of a planned event.
-func (c Cause) Ordered() bool {
+// Planned reports whether c is the cause of a planned event rather than of a fault.
+func (c Cause) Planned() bool {
 	return c == Restart || c == Handover || c == Defragmentation || c == Stop || c == Removal || c == Join
 }
 
@@ -44,7 +44,7 @@ type Member struct {
 	Name string    `json:"name"`
 }
 
-// String returns the name, or else the ID.
+// String returns the name, or the ID if the member has no name.
 func (m Member) String() string {
 	if m.Name == "" {
 		return m.ID.String()
@@ -52,26 +52,28 @@ func (m Member) String() string {
 	return m.Name
 }
 
-// Incident is a fault or a planned event. Its texts contain names and lines of a log, so they are untrusted.
+// Incident is a fault or a planned event. Its texts contain member names and log lines, so they are untrusted.
 type Incident struct {
-	// Time is when it began: to the second if Exact, and else the middle of what Window allows.
+	// Time is when the incident began. If Exact is set, it is accurate to a second. Otherwise it is the middle of the
+	// possible start times within Window.
 	Time  time.Time
 	Exact bool
-	// Window is the period of the samples that show it.
+	// Window is the period covered by the spans that show the incident.
 	Window Period
-	// Lasted is roughly for how long the member did not work, and 0 if that is unknown.
+	// Lasted is roughly how long the member was not working, or 0 if that is unknown.
 	Lasted time.Duration
-	// Longest is the longest time without a break. It is less than Lasted if that is the sum of many short stalls.
+	// Longest is the longest uninterrupted part of Lasted. It is shorter if Lasted is the sum of many short stalls.
 	Longest time.Duration
-	Ongoing bool // at the last sample
-	// InOutage reports that it is among the causes of an outage.
+	Ongoing bool // it was not over at the last sample
+	// InOutage reports that the incident is one of the causes of an outage.
 	InOutage bool
-	// Member is where it happened. It is the zero value if the evidence does not show that.
+	// Member is the affected member. It is the zero value if the evidence does not identify one.
 	Member Member
-	// Peers are the other ends of a lost link, or all that may be to blame if Member is unknown.
+	// Peers are the members at the other end of a partition. If Member is unknown, they are all members that may have
+	// been at fault.
 	Peers []Member
 	Cause Cause
-	// Election reports that etcd changed or lost its leader because of it.
+	// Election reports that the incident made etcd change or lose its leader.
 	Election bool
 
 	Summary  string // such as "the disk of n2 was slow"
@@ -79,28 +81,29 @@ type Incident struct {
 	Remedy   string // empty if there is nothing to do
 }
 
-// Harmless reports whether the event was planned and cost no writes.
-func (i Incident) Harmless() bool { return i.Cause.Ordered() && !i.InOutage }
+// Harmless reports whether the event was planned and caused no outage.
+func (i Incident) Harmless() bool { return i.Cause.Planned() && !i.InOutage }
 
 // Outage is an interval in which the cluster accepted no writes.
 type Outage struct {
-	// Period reaches from the earliest possible beginning to the latest possible end.
+	// Period extends from the earliest possible start to the latest possible end.
 	Period
-	// AtLeast and AtMost bound its length. If it is ongoing, they count up to the last sample.
+	// AtLeast and AtMost are the bounds of the duration. For an ongoing outage, they cover only the time so far.
 	AtLeast, AtMost time.Duration
 	Ongoing         bool
-	// Causes is never empty: an outage that nothing explains has one with the cause Unknown.
+	// Causes is never empty. An unexplained outage has one entry with the cause Unknown.
 	Causes []Incident
 	// Summary is a clause such as "db1 and db3 were stopped at the same time, so there was no quorum".
 	Summary string
-	// Remedies has a line for each thing to do.
+	// Remedies has one line for each recommended action.
 	Remedies []string
 }
 
-// Length returns the middle of the bounds, and whether they are so close that one number can stand for both.
+// Length returns the midpoint of AtLeast and AtMost. known reports whether the two are close enough to be shown as one
+// number.
 func (o Outage) Length() (_ time.Duration, known bool) {
 	return (o.AtLeast + o.AtMost) / 2, o.AtMost-o.AtLeast <= max(o.AtLeast/3, 3*time.Second)
 }
 
-// Exact reports whether the beginning and the end are known to a few seconds.
+// Exact reports whether the start and the end are known to within a few seconds.
 func (o Outage) Exact() bool { return o.Period.Length()-o.AtLeast <= 5*time.Second }

@@ -6,28 +6,30 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// findMembershipChanges reports the voters that have left or joined a group, each once although every host sees it.
+// findMembershipChanges adds a finding for each voter that has left or joined a group. Every host records the change,
+// but it is reported only once.
 func (a *analyzer) findMembershipChanges() {
 	for _, span := range a.all {
 		for _, m := range span.Left {
-			if f := a.beginOnce(m, Removal, span.Period); f != nil {
+			if f := a.addFindingOnce(m, Removal, span.Period); f != nil {
 				f.conclude(Removal, "%s left the cluster", f.Member)
 				f.absent = true
 			}
 		}
 		for _, m := range span.Joined {
-			if f := a.beginOnce(m, Join, span.Period); f != nil {
+			if f := a.addFindingOnce(m, Join, span.Period); f != nil {
 				f.conclude(Join, "%s joined the cluster", f.Member)
 			}
 		}
 	}
 }
 
-// beginOnce returns a new finding, or nil if the member has one with this cause. It then narrows the time of that one.
-func (a *analyzer) beginOnce(m Member, cause Cause, p Period) *finding {
+// addFindingOnce adds and returns a new finding. If the member already has one with this cause, it narrows the window
+// of that finding instead, and returns nil.
+func (a *analyzer) addFindingOnce(m Member, cause Cause, p Period) *finding {
 	f := a.findingOf(m.ID, p.widened(time.Hour, time.Hour), hasCause(cause))
 	if f == nil {
-		f = a.begin(m.ID, p)
+		f = a.addFinding(m.ID, p)
 		f.Member = m
 		return f
 	}
@@ -35,13 +37,13 @@ func (a *analyzer) beginOnce(m Member, cause Cause, p Period) *finding {
 	return nil
 }
 
-// isJoining reports whether a member joins at about this time. A new member reconnects to all peers once it has
-// received a raft snapshot, and its promotion may fall into the next span.
+// isJoining reports whether a member joined at about this time. Lost connections are normal then, because a new member
+// reconnects to all peers after it has received a raft snapshot. Its promotion may be recorded only in the next span.
 func (a *analyzer) isJoining(id joiner.ID, p Period) bool {
 	return a.findingOf(id, p.widened(time.Minute, time.Minute), hasCause(Join)) != nil
 }
 
-// hasLeft reports whether the member of a span left in it, so that its etcd had to exit.
+// hasLeft reports whether a span's member left the cluster during that span, in which case its exit is expected.
 func (a *analyzer) hasLeft(span Span) bool {
 	return a.findingOf(span.Member, span.Period, hasCause(Removal)) != nil
 }

@@ -11,18 +11,18 @@ func TestTerminationAndReplacement(t *testing.T) {
 		return Period{noon.Add(time.Duration(n) * time.Minute), noon.Add(time.Duration(n+1) * time.Minute)}
 	}
 	n1, n4 := []Member{{1, "n1"}}, []Member{{4, "n4"}}
-	told := incidents([]Span{
-		{Member: 1, Name: "n1", Period: minute(0), End: &End{Abrupt: true, Rebooted: true}},
+	found := incidents([]Span{
+		{Member: 1, Name: "n1", Period: minute(0), Exit: &Exit{Abrupt: true, Rebooted: true}},
 		{Member: 2, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1, Unanswered: 20}},
-		{Member: 3, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}, Lost: []Loss{{Peer: 1, Still: true}}},
-		{Member: 2, Period: minute(1), Joined: n4, Lost: []Loss{{Peer: 4}}},
-		{Member: 3, Period: minute(1), Joined: n4, Lost: []Loss{{Peer: 4}}},
+		{Member: 3, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}, Lost: []Disconnect{{Peer: 1, Still: true}}},
+		{Member: 2, Period: minute(1), Joined: n4, Lost: []Disconnect{{Peer: 4}}},
+		{Member: 3, Period: minute(1), Joined: n4, Lost: []Disconnect{{Peer: 4}}},
 	}, nil, noon)
-	if len(told) != 2 || told[0].Summary != "n1 left the cluster" || told[1].Summary != "n4 joined the cluster" {
-		t.Fatalf("got\n%s", text(Analysis{Incidents: told}))
+	if len(found) != 2 || found[0].Summary != "n1 left the cluster" || found[1].Summary != "n4 joined the cluster" {
+		t.Fatalf("got\n%s", text(Analysis{Incidents: found}))
 	}
-	for _, i := range told {
-		if !i.Cause.Ordered() {
+	for _, i := range found {
+		if !i.Cause.Planned() {
 			t.Errorf("%q is not a planned event", i.Summary)
 		}
 	}

@@ -10,13 +10,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// minOutage is longer than an election, which clients outwait.
+// minOutage is the shortest outage that is reported. It is longer than an election, which clients wait out.
 const minOutage = 5 * time.Second
 
-// findOutages returns the times in which the cluster had no quorum, a full database, or no open client port.
+// findOutages returns the periods in which the cluster had no quorum, its database was full, or all client ports were
+// closed.
 func (a *analyzer) findOutages() (found []Outage) {
 	for _, c := range a.candidates() {
-		if o, proven := a.bound(c); proven {
+		if o, proven := a.outageOf(c); proven {
 			found = append(found, o)
 		}
 	}
@@ -38,7 +39,8 @@ func (a *analyzer) findOutages() (found []Outage) {
 	return found
 }
 
-// closedPortsOutage returns the time in which the client ports of all voters were closed, beginning with one of them.
+// closedPortsOutage returns the period in which the client ports of all voters were closed. first is the finding for
+// one of those ports.
 func (a *analyzer) closedPortsOutage(first *finding) (_ Outage, known bool) {
 	possible, certain := first.Window, first.closed
 	for _, id := range a.votersAt(certain.From) {
@@ -51,17 +53,19 @@ func (a *analyzer) closedPortsOutage(first *finding) (_ Outage, known bool) {
 	return Outage{Period: possible, AtLeast: certain.Length(), AtMost: possible.Length(), Ongoing: first.Ongoing}, certain.Length() >= MinStall
 }
 
-// candidate is an unbroken period in which the cluster may have had no quorum.
+// candidate is a continuous period in which the cluster may have had no quorum.
 type candidate struct {
 	Period
 	voters []joiner.ID
-	// intervals are the downtimes in it.
+	// intervals are the member states that overlap the period.
 	intervals map[*interval]bool
-	// certain is the current run of moments without a quorum, and longest the longest so far.
+	// certain is the latest continuous part of the period in which there certainly was no quorum. longest is the
+	// longest such part so far.
 	certain, longest Period
 }
 
-// candidates walks through all moments at which something changes.
+// candidates finds the periods that may be outages. It splits the timeline wherever an interval begins or ends, and
+// checks the quorum in each piece.
 func (a *analyzer) candidates() (found []*candidate) {
 	intervals := a.intervals()
 	var times []time.Time
@@ -106,14 +110,16 @@ func (c *candidate) add(p Period, active []*interval, certain bool) {
 	if c.certain.To.Before(p.From) {
 		c.certain.From = p.From
 	}
-	if c.certain.To = p.To; c.certain.Length() > c.longest.Length() {
+	c.certain.To = p.To
+	if c.certain.Length() > c.longest.Length() {
 		c.longest = c.certain
 	}
 }
 
-// quorumLost judges one moment. A single member with a leader proves a quorum. Its loss is proven if too many
-// voters are certainly down. It is also proven by one member without a leader, if too many others failed at
-// about that time: after a power cut, only the survivor's log has the exact times.
+// quorumLost reports whether the quorum was possibly, or certainly, lost at one moment. A single member that has a
+// leader proves that there was a quorum. The loss is certain if too many voters were certainly down. It is also certain
+// if one member had no leader and too many others failed at about that time. This second rule is needed after a power
+// cut, when only the surviving member's log has exact times.
 func quorumLost(active []*interval, voters []joiner.ID, at time.Time) (possible, certain bool) {
 	var maybeDown, down, maybeFailed []joiner.ID
 	withoutLeader := false
@@ -130,16 +136,21 @@ func quorumLost(active []*interval, voters []joiner.ID, at time.Time) (possible,
 	}
 	served := slices.ContainsFunc(active, func(i *interval) bool { return !slices.Contains(maybeDown, i.member) })
 	possible = !served && breaksQuorum(maybeDown, voters)
-	return possible, possible && (breaksQuorum(down, voters) || (withoutLeader && breaksQuorum(maybeFailed, voters)))
+	if !possible {
+		return false, false
+	}
+	confirmedBySurvivor := withoutLeader && breaksQuorum(maybeFailed, voters)
+	return true, breaksQuorum(down, voters) || confirmedBySurvivor
 }
 
-// breaksQuorum reports whether the voters have no majority without some members.
+// breaksQuorum reports whether the voters that are not down are too few for a quorum.
 func breaksQuorum(down, voters []joiner.ID) bool {
 	left := slices.DeleteFunc(slices.Clone(voters), func(id joiner.ID) bool { return slices.Contains(down, id) })
 	return len(voters) > 0 && len(left) <= len(voters)/2
 }
 
-// votersAt returns the voters by the last span that began before a time, or else those of today.
+// votersAt returns the voters according to the last span that began before t. If that span lists none, it returns the
+// current voters.
 func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
 	if i := sort.Search(len(a.all), func(i int) bool { return a.all[i].From.After(t) }) - 1; i >= 0 && len(a.all[i].Voters) > 0 {
 		return a.all[i].Voters
@@ -152,19 +163,21 @@ func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
 	return voters
 }
 
-// bound returns the bounds of a candidate's length, and whether it was an outage for certain.
-func (a *analyzer) bound(c *candidate) (_ Outage, proven bool) {
-	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now) && !a.quorumToday()}
+// outageOf returns a candidate as an outage with bounds on its duration. proven reports whether it certainly was one.
+func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
+	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now) && !a.hasQuorumNow()}
 	lengths, election := map[joiner.ID]time.Duration{}, false
 	for i := range c.intervals {
 		if i.state == failed {
 			lengths[i.member] = max(lengths[i.member], cmp.Or(i.length, i.possible.Length()))
 		}
-		election = election || (i.state == leaderless && i.length == 0)
+		lostLeader := i.state == leaderless && i.length == 0
+		election = election || lostLeader
 	}
 	failedMembers := slices.Collect(maps.Keys(lengths))
 	faultsSuffice := breaksQuorum(failedMembers, c.voters)
-	// If all members were paused or stalled and etcd elected no leader, the leader's fault lay within the others'.
+	// If all members were paused or stalled and no election followed, the leader cannot have been down while the others
+	// ran. So the faults overlapped, and their durations are bounds for the outage.
 	if !election && len(lengths) >= max(len(c.voters), 2) {
 		shortest, longest := slices.Min(slices.Collect(maps.Values(lengths))), slices.Max(slices.Collect(maps.Values(lengths)))
 		if !o.Exact() && longest < c.Length() {
@@ -174,5 +187,7 @@ func (a *analyzer) bound(c *candidate) (_ Outage, proven bool) {
 	if o.Ongoing {
 		o.AtMost = a.Now.Sub(o.From)
 	}
-	return o, o.AtMost >= minOutage && (o.AtLeast >= MinStall || (o.AtLeast > 0 && faultsSuffice))
+	explainedByFaults := o.AtLeast > 0 && faultsSuffice
+	isCertain := o.AtLeast >= MinStall || explainedByFaults
+	return o, o.AtMost >= minOutage && isCertain
 }

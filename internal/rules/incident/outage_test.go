@@ -18,29 +18,29 @@ func TestOutages(t *testing.T) {
 	at := func(n time.Duration, topic Topic) Line { return Line{Topic: topic, Time: second(n)} }
 	stopped := func(id joiner.ID, from, to time.Duration) Span {
 		s := span(id, 0, 60, at(from, LoggedStop), at(to+1, LoggedLeader))
-		s.End, s.Started, s.Journal = &End{Orderly: true}, second(to), s.Events[:1]
+		s.Exit, s.Started, s.Journal = &Exit{Orderly: true}, second(to), s.Events[:1]
 		return s
 	}
 	powerCut := func(id joiner.ID) Span {
 		s := span(id, 0, 200, at(160, LoggedLeader))
-		s.End, s.Started = &End{Abrupt: true, Rebooted: true, Within: Period{second(0), second(75)}}, second(158)
+		s.Exit, s.Started = &Exit{Abrupt: true, Rebooted: true, Within: Period{second(0), second(75)}}, second(158)
 		return s
 	}
 	survivor := span(1, 0, 200, at(32, LoggedNoLeader), at(160, LoggedLeader))
 	survivor.LeaderChanges = 1
 	alone := span(1, 0, 200, at(32, LoggedNoLeader))
-	alone.Leaderless, alone.Peers, alone.Unanswered, alone.Unheard = true, []joiner.ID{2, 3}, 90, joiner.Duration(340*time.Second)
+	alone.Leaderless, alone.Peers, alone.Unanswered, alone.MissedKeepalives = true, []joiner.ID{2, 3}, 90, joiner.Duration(340*time.Second)
 	// The stopping leader hands over to a member that is stopping, too.
 	handedOver := span(1, 0, 60, at(15, LoggedLeader), Line{Topic: LoggedNoLeader, Time: second(15).Add(100 * time.Millisecond)}, at(31, LoggedLeader))
 	handedOver.LeaderChanges = 2
 	refused := alone
-	refused.Lost = []Loss{{Peer: 2, Still: true, Refused: true}, {Peer: 3, Still: true, Refused: true}}
+	refused.Lost = []Disconnect{{Peer: 2, Still: true, Refused: true}, {Peer: 3, Still: true, Refused: true}}
 
 	for name, c := range map[string]struct {
 		spans []Span
 		want  string
 	}{
-		"two stops at once":     {[]Span{stopped(2, 10, 30), stopped(3, 15, 40)}, "12:00:15 to 12:00:31 outage of 16s to 17s: 2 and 3 were stopped"},
+		"two overlapping stops": {[]Span{stopped(2, 10, 30), stopped(3, 15, 40)}, "12:00:15 to 12:00:31 outage of 16s to 17s: 2 and 3 were stopped"},
 		"a leader lost at once": {[]Span{stopped(2, 14, 30), stopped(3, 15, 40), handedOver}, "12:00:15 to 12:00:31 outage of 16s to 17s: 2 and 3 were stopped"},
 		"one after the other":   {[]Span{stopped(2, 10, 20), stopped(3, 25, 40)}, ""},
 		"a third kept a leader": {[]Span{stopped(2, 10, 30), stopped(3, 15, 40), span(1, 0, 60)}, ""},
@@ -64,7 +64,7 @@ func TestOutages(t *testing.T) {
 // A host that has just started etcd has not sampled it since.
 func TestOutageIsOverWithQuorum(t *testing.T) {
 	stopped := func(id joiner.ID) Span {
-		return Span{Member: id, Period: Period{second(0), second(60)}, End: &End{Orderly: true}, Events: []Line{{Topic: LoggedStop, Time: second(10)}}}
+		return Span{Member: id, Period: Period{second(0), second(60)}, Exit: &Exit{Orderly: true}, Events: []Line{{Topic: LoggedStop, Time: second(10)}}}
 	}
 	for _, quorum := range []bool{false, true} {
 		members := []joiner.Member{{ID: 1, Health: joiner.Health{QuorumConfirmed: quorum}}, {ID: 2}, {ID: 3}}
@@ -76,7 +76,7 @@ func TestOutageIsOverWithQuorum(t *testing.T) {
 }
 
 func TestWindow(t *testing.T) {
-	spans := []Span{{Member: 1, Period: minute(0), End: &End{}, Started: second(30)}, {Member: 1, Period: minute(10), End: &End{}, Started: second(630)}}
+	spans := []Span{{Member: 1, Period: minute(0), Exit: &Exit{}, Started: second(30)}, {Member: 1, Period: minute(10), Exit: &Exit{}, Started: second(630)}}
 	for want, window := range map[time.Time]Period{second(15): {To: second(300)}, second(615): {From: second(300)}} {
 		if found := Analyze(Input{Spans: spans, Window: window}).Incidents; len(found) != 1 || !found[0].Time.Equal(want) {
 			t.Errorf("%v: got\n%s", window, text(Analysis{Incidents: found}))

@@ -9,14 +9,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// findPauses finds the silent members that did not run. The others were behind a network partition, or unknown.
+// findPauses adds findings for the silent members that were paused. Those that were cut off by a partition, or whose
+// cause is unknown, are left to later steps.
 func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 	evidence := map[joiner.ID][]string{}
 	for _, id := range e.members {
 		own := e.views[id]
-		switch direct := own.directPauseEvidence(silent[id] / 2); {
+		kernelSawPause := silent[id] > 0 && len(own.directPauseEvidence(silent[id]/2)) > 0
+		switch {
 		case e.absent[id] != nil:
-		case own.Stopped || (silent[id] > 0 && len(direct) > 0):
+		case own.Stopped || kernelSawPause:
 			evidence[id] = nil
 		case silent[id] > 0 && e.fitsPause(id, silent):
 			if found := e.pauseEvidence(id, silent[id]); found != "" {
@@ -25,25 +27,28 @@ func (a *analyzer) findPauses(e *episode, silent map[joiner.ID]time.Duration) {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(evidence)) {
-		if own := e.views[id]; own.Stopped && (own.Leaderless || own.leaderlessFor() > MinStall) {
-			silent[id] = 0 // another fault has added to the count
+		own := e.views[id]
+		hadNoLeader := own.Leaderless || own.leaderlessFor() > MinStall
+		if own.Stopped && hadNoLeader {
+			silent[id] = 0 // the duration is unknown, because another fault added to the missed keepalives
 		}
-		f := a.beginSilence(e, id, silent[id])
+		f := a.addSilence(e, id, silent[id])
 		f.concludePause(e.views[id])
 		f.Evidence = append(f.Evidence, evidence[id]...)
-		f.quote(e.views[id], LoggedHeartbeat)
+		f.quoteLog(e.views[id], LoggedHeartbeat)
 	}
 }
 
-// fitsPause tells the silence of one member from a lost link between two others, which leaves the same counts.
-// While a follower is paused, the others keep their leader, unless the quorum is gone.
+// fitsPause reports whether the evidence is consistent with a pause of one member. A partition between two other
+// members produces the same counts of missed keepalives. The difference is that the others keep their leader while a
+// follower is paused, unless the quorum is lost.
 func (e *episode) fitsPause(id joiner.ID, silent map[joiner.ID]time.Duration) bool {
 	witnesses := e.witnesses(id)
 	if len(witnesses) < min(2, len(e.members)-1-len(e.absent)) || len(witnesses) == 0 {
 		return false
 	}
 	if _, reported := e.views[id]; !reported && slices.ContainsFunc(witnesses, func(w joiner.ID) bool { return e.views[w].LateHeartbeats > 0 }) {
-		return false // the witnesses may have been paused themselves, and missed each other
+		return false // the witnesses may have been paused themselves, and missed each other's keepalives
 	}
 	leader := e.views[witnesses[0]].Leader
 	severalDown := len(silent) > 1 || len(e.absent) > 0 || len(e.members) == 2
@@ -53,36 +58,38 @@ func (e *episode) fitsPause(id joiner.ID, silent map[joiner.ID]time.Duration) bo
 	return severalDown || len(e.others(id, Span.missedLeader)) == 0
 }
 
-// pauseEvidence returns what shows that a silent member did not run, or "".
+// pauseEvidence returns the indirect evidence that a silent member was paused, or "" if there is none.
 func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	own, reported := e.views[id]
 	lostSome := len(own.Lost) > 0 && !own.lostAllPeers()
 	ran := own.unanswered() || lostSome || own.Leaderless || own.leaderlessFor() > silent/2
 	kernelAnswered := len(e.others(id, Span.unanswered)) == 0
 	stayedConnected := len(e.others(id, func(s Span) bool { return s.lost(id) })) == 0
+	reportedOrFollower := func() bool { return reported || e.views[e.witnesses(id)[0]].Leader != id }
 	switch {
 	case ran:
-	case kernelAnswered && stayedConnected && (reported || e.views[e.witnesses(id)[0]].Leader != id):
+	case kernelAnswered && stayedConnected && reportedOrFollower():
 		return "its kernel acknowledged their packets meanwhile, so the link was up and the process did not run"
 	case !reported:
-	case own.led() && own.LateHeartbeats > 0:
+	case own.wasLeader() && own.LateHeartbeats > 0:
 		return "it was etcd's leader, and its heartbeats were late: behind a network partition it would have sent them on time"
-	case !own.led() && !own.missedLeader() && silent > 2*own.timeout():
+	case !own.wasLeader() && !own.missedLeader() && silent > 2*own.timeout():
 		return "it never missed etcd's leader, as it would have if it had run behind a network partition"
-	case !own.led() && stayedConnected && len(own.Lost) == 0:
+	case !own.wasLeader() && stayedConnected && len(own.Lost) == 0:
 		return "their packets got no answer, but none of its own went unanswered, as they would have behind a network partition"
 	}
 	return ""
 }
 
-// directPauseEvidence returns what the kernel has seen of a pause of at least some length.
+// directPauseEvidence returns the kernel's evidence that etcd was stopped, or was kept from running for least or
+// longer.
 func (s Span) directPauseEvidence(least time.Duration) (evidence []string) {
 	if s.Stopped {
 		evidence = append(evidence, "its host found the process stopped by a signal")
 	}
 	add := func(d joiner.Duration, text string) {
 		if d > 0 && time.Duration(d) >= least {
-			evidence = append(evidence, fmt.Sprintf(text, about(time.Duration(d))))
+			evidence = append(evidence, fmt.Sprintf(text, roundDuration(time.Duration(d))))
 		}
 	}
 	add(s.Starved.Throttled, "the CPU limit of its cgroup held it back for %s")
@@ -92,7 +99,8 @@ func (s Span) directPauseEvidence(least time.Duration) (evidence []string) {
 	return evidence
 }
 
-// concludePause blames a lack of processors or memory only if that explains the length.
+// concludePause sets the cause to Paused. It blames a lack of processor time or memory only if that accounts for the
+// duration.
 func (f *finding) concludePause(own Span) {
 	least := max(f.Lasted/2, own.timeout())
 	f.conclude(Paused, "etcd on %s, or its whole machine, was paused", f.Member)

@@ -33,7 +33,7 @@ func TestWhenASilentMemberIsCalledPaused(t *testing.T) {
 			s := Span{Cluster: 9, Member: joiner.ID(i + 1), Name: name, Period: Period{from, from.Add(time.Minute)}, Leader: 2, NextLeader: 2}
 			s.Peers = slices.Delete([]joiner.ID{1, 2, 3, 4}, i, i+1)
 			if i == leader || i == follower {
-				s.Lost, s.Unheard = []Loss{{Peer: 1}}, joiner.Duration(20*time.Second)
+				s.Lost, s.MissedKeepalives = []Disconnect{{Peer: 1}}, joiner.Duration(20*time.Second)
 			}
 			spans, members = append(spans, s), append(members, joiner.Member{ID: s.Member, Name: name})
 		}

@@ -11,14 +11,14 @@ type Period struct {
 	To   time.Time `json:"to"`
 }
 
-// Length returns how long the period is. It is negative for the overlap of periods that are apart.
+// Length returns the duration of the period. It is negative for the overlap of two disjoint periods.
 func (p Period) Length() time.Duration { return p.To.Sub(p.From) }
 
 // Touches reports whether two periods have a moment in common.
 func (p Period) Touches(q Period) bool { return p.overlap(q).Length() >= 0 }
 
-// shares reports whether two periods have more in common than the moments between the readings of two hosts.
-func (p Period) shares(q Period) bool {
+// overlapsClearly reports whether two periods overlap by more than the short offset between the samples of two hosts.
+func (p Period) overlapsClearly(q Period) bool {
 	return p.overlap(q).Length() >= min(2*time.Second, p.Length()/2, q.Length()/2)
 }
 
@@ -48,7 +48,7 @@ func later(a, b time.Time) time.Time {
 
 func (p Period) middle() time.Time { return p.From.Add(p.Length() / 2) }
 
-// hours yields the numbers of the hours that the period touches.
+// hours yields each hour that the period touches, as the number of hours since the Unix epoch.
 func (p Period) hours() iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		for hour := later(p.From, p.To.Add(-maxAge)).Unix() / 3600; hour <= p.To.Unix()/3600; hour++ {

@@ -34,7 +34,7 @@ const (
 
 // withCommand appends to the remedy a command that shows the logs of the affected hosts at the time of the incident.
 func (a *analyzer) withCommand(i Incident) Incident {
-	if i.Remedy == "" || i.Cause == FullDatabase || i.Cause.Ordered() {
+	if i.Remedy == "" || i.Cause == FullDatabase || i.Cause.Planned() {
 		return i
 	}
 	var hosts []string
@@ -58,7 +58,7 @@ func (a *analyzer) withCommand(i Incident) Incident {
 
 // hostOf returns the name of a member, followed by its address if that differs from the name.
 func (a *analyzer) hostOf(m Member) string {
-	for _, peerURL := range a.today(m.ID).PeerURLs {
+	for _, peerURL := range a.current(m.ID).PeerURLs {
 		if u, err := url.Parse(peerURL); err == nil && u.Hostname() != m.Name {
 			return fmt.Sprintf("%s (%s)", m, u.Hostname())
 		}
@@ -76,14 +76,14 @@ func (f *finding) addEvidence(evidence string, args ...any) {
 }
 
 // roundDuration rounds a duration to the precision of the counters.
-func about(d time.Duration) time.Duration {
+func roundDuration(d time.Duration) time.Duration {
 	if d >= 10*time.Second {
 		return d.Round(time.Second)
 	}
 	return d.Round(100 * time.Millisecond)
 }
 
-func list(members []Member) string {
+func joinNames(members []Member) string {
 	var names []string
 	for _, m := range members {
 		names = append(names, m.String())

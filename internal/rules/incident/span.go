@@ -7,97 +7,101 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Span is what a host has seen of its member between two readings. Hosts store spans and share them
-// in the cluster, so this is a stored format, and its text is untrusted.
+// Span is what a host observed about its member during one sampling interval, which is the time between two samples.
+// Hosts store spans on disk and upload them to etcd. So the JSON keys must not change, and the strings are untrusted.
 type Span struct {
 	Cluster joiner.ID `json:"cluster"`
 	Member  joiner.ID `json:"member"`
 	Name    string    `json:"name,omitempty"`
 	Period
-	// Did marks the moment of a Restart or a Handover by elastic-etcd. Such a span has nothing else.
-	Did Cause `json:"did,omitempty"`
+	// Action is set if the span is an annotation, which records the moment of a Restart or a Handover by elastic-etcd.
+	// An annotation has none of the fields below.
+	Action Cause `json:"did,omitempty"`
 
 	Timeout joiner.Duration `json:"election_timeout,omitempty"`
-	// Leader and NextLeader are the last known leaders at both ends of the span.
+	// Leader and NextLeader are the last known leaders at the start and at the end of the span.
 	Leader     joiner.ID `json:"leader,omitempty"`
 	NextLeader joiner.ID `json:"next_leader,omitempty"`
-	// Held is the member whose host had the hold at the end.
-	Held  joiner.ID   `json:"held,omitempty"`
-	Peers []joiner.ID `json:"peers,omitempty"` // those that were connected at the beginning
-	// Voters are those at the end. Spans of the first releases lack them, and are Leaderless only once in a row.
+	// LockHolder is the member whose host held the restart lock at the end of the span.
+	LockHolder joiner.ID   `json:"held,omitempty"`
+	Peers      []joiner.ID `json:"peers,omitempty"` // the peers that were connected at the start
+	// Voters are the voters at the end of the span. The first releases did not record them, and set Leaderless only in
+	// the first of several consecutive spans.
 	Voters []joiner.ID `json:"voters,omitempty"`
 	Counts
-	Lost []Loss `json:"lost,omitempty"`
+	Lost []Disconnect `json:"lost,omitempty"`
 
-	// Hung reports that etcd ran, and did not answer its own host. Stopped: a signal had stopped it.
+	// Hung reports that etcd was running, but did not answer its own host. Stopped reports that a signal had stopped
+	// the process.
 	Hung    bool `json:"hung,omitempty"`
 	Stopped bool `json:"stopped,omitempty"`
 	// Failure says why etcd did not answer, unless the request timed out.
 	Failure string `json:"failure,omitempty"`
-	// Closed reaches from the first to the last sample that found the client port refusing or silent.
+	// Closed extends from the first to the last sample at which the client port refused the connection or timed out.
 	Closed Period `json:"closed,omitzero"`
-	// Open reports that etcd was still hung at the end. A later span with the same beginning replaces this one.
+	// Open reports that etcd was still hung at the end. A later span with the same start time replaces this one.
 	Open    bool      `json:"open,omitempty"`
-	End     *End      `json:"end,omitempty"`
-	Started time.Time `json:"started,omitzero"` // of an etcd that is new, or answers for the first time
+	Exit    *Exit     `json:"end,omitempty"`
+	Started time.Time `json:"started,omitzero"` // the start time of an etcd that is new, or that answers for the first time
 
 	// Left and Joined list the changes of the voters. Only the hosts of a group record them.
 	Left   []Member `json:"left,omitempty"`
 	Joined []Member `json:"joined,omitempty"`
 
-	// NoSpace lists the members for which that alarm is new.
+	// NoSpace lists the members for which a NOSPACE alarm was raised during the span.
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
-	// Disarmed reports that the last of these alarms is gone.
+	// Disarmed reports that the last NOSPACE alarm was cleared.
 	Disarmed bool `json:"disarmed,omitempty"`
-	// DiskFull reports that the disk has become too full for another file of etcd's log, or was so when etcd ended.
+	// DiskFull reports that the disk became too full for another WAL file, or was that full when etcd exited.
 	DiskFull bool  `json:"disk_full,omitempty"`
-	Free     int64 `json:"free,omitempty"` // bytes, with DiskFull
+	Free     int64 `json:"free,omitempty"` // in bytes; set only with DiskFull
 
-	// Journal has the first line of each topic in etcd's log, and Events all lines that begin or end a downtime.
+	// Journal has the first line on each topic in etcd's log. Events has all lines that mark the start or the end of a
+	// downtime.
 	Journal []Line `json:"journal,omitempty"`
 	Events  []Line `json:"events,omitempty"`
 }
 
-// Counts are the differences of counters.
+// Counts says how much the counters of etcd and of the kernel increased during a span.
 type Counts struct {
-	// LeaderChanges counts how often the member found a leader, also the same one again.
+	// LeaderChanges counts how often the member found a leader, even if it was the same one as before.
 	LeaderChanges  int  `json:"leader_changes,omitempty"`
-	Leaderless     bool `json:"leaderless,omitempty"` // at the end
+	Leaderless     bool `json:"leaderless,omitempty"` // at the end of the span
 	LateHeartbeats int  `json:"late_heartbeats,omitempty"`
-	// Unheard is for how long the keepalives of peers did not arrive, summed over the peers. It is exact to
-	// about two seconds for each.
-	Unheard joiner.Duration `json:"unheard,omitempty"`
-	// RoundTrips has the peers to which the round trip was long.
+	// MissedKeepalives is for how long no keepalives arrived, summed over all peers. It is accurate to about two
+	// seconds per peer.
+	MissedKeepalives joiner.Duration `json:"unheard,omitempty"`
+	// RoundTrips has the peers whose round-trip time was unusually long.
 	RoundTrips map[joiner.ID]joiner.Duration `json:"round_trips,omitempty"`
-	// Syncs are the slow writes or syncs of the write-ahead log, or commits of the database, whichever took longest.
+	// Syncs describes the slow WAL writes, WAL fsyncs or database commits, whichever kind took the most time.
 	Syncs  Syncs           `json:"syncs,omitzero"`
 	Defrag joiner.Duration `json:"defrag,omitempty"`
 	// SlowApplies counts the requests that took over 100 ms, and Failed the writes that timed out or were dropped.
 	SlowApplies int `json:"slow_applies,omitempty"`
 	Failed      int `json:"failed,omitempty"`
 
-	// The rest counts only what is far above the usual on that host.
-	Requests   int             `json:"requests,omitempty"` // of clients
-	Traffic    int64           `json:"traffic,omitempty"`  // bytes to and from clients
-	Unanswered int             `json:"unanswered,omitempty"`
+	// Most of the following fields count only the part that is far above this host's baseline.
+	Requests   int             `json:"requests,omitempty"`   // client requests
+	Traffic    int64           `json:"traffic,omitempty"`    // bytes to and from clients
+	Unanswered int             `json:"unanswered,omitempty"` // packets that were not acknowledged in time
 	IOWait     joiner.Duration `json:"io_wait,omitempty"`
 	Starved    Starvation      `json:"starved,omitzero"`
-	// NoPressure reports that the kernel lacks /proc/pressure, so that waits for I/O and memory may be missing.
+	// NoPressure reports that the kernel has no /proc/pressure, so that waits for I/O and memory may be missing.
 	NoPressure bool `json:"no_pressure,omitempty"`
 }
 
-// Syncs are the writes to the disk that took a quarter of a second or more.
+// Syncs summarizes the disk operations that took a quarter of a second or more.
 type Syncs struct {
 	Count   int             `json:"count"`
 	Total   joiner.Duration `json:"total"`
 	Longest joiner.Duration `json:"longest"`
 }
 
-// Starvation is the time for which etcd could have run and did not, by its reasons.
+// Starvation is the time for which etcd was ready to run but could not, broken down by reason.
 type Starvation struct {
-	Queued    joiner.Duration `json:"queued,omitempty"`    // other processes had the processors
-	Throttled joiner.Duration `json:"throttled,omitempty"` // by the limit of its cgroup
-	Stolen    joiner.Duration `json:"stolen,omitempty"`    // by the hypervisor
+	Queued    joiner.Duration `json:"queued,omitempty"`    // other processes were using the processors
+	Throttled joiner.Duration `json:"throttled,omitempty"` // the CPU limit of its cgroup was reached
+	Stolen    joiner.Duration `json:"stolen,omitempty"`    // the hypervisor took the processors away
 	Memory    joiner.Duration `json:"memory,omitempty"`    // the whole host waited for memory
 }
 
@@ -105,32 +109,33 @@ func (s Starvation) longest() time.Duration {
 	return time.Duration(max(s.Queued, s.Throttled, s.Stolen, s.Memory))
 }
 
-// Loss is a connection to a peer that broke.
-type Loss struct {
+// Disconnect is a lost connection to a peer.
+type Disconnect struct {
 	Peer joiner.ID `json:"peer"`
 	Name string    `json:"name,omitempty"`
-	// Since is set if an earlier span has reported the loss, and is the beginning of that span.
+	// Since is set if an earlier span has already reported the disconnect. It is the start time of that span.
 	Since   time.Time `json:"since,omitzero"`
-	Still   bool      `json:"still,omitempty"`   // at the end of the span
-	Refused bool      `json:"refused,omitempty"` // then its host refused connections
+	Still   bool      `json:"still,omitempty"`   // still disconnected at the end of the span
+	Refused bool      `json:"refused,omitempty"` // the peer's host refused connections at the end of the span
 }
 
-// End is the end of an etcd process.
-type End struct {
-	// Orderly and Abrupt report whether etcd closed its log. Without either, that is unknown.
+// Exit describes how an etcd process exited.
+type Exit struct {
+	// Orderly reports that etcd closed its WAL, and Abrupt that it did not. If neither is set, that is unknown.
 	Orderly bool `json:"orderly,omitempty"`
 	Abrupt  bool `json:"abrupt,omitempty"`
-	// OOMKills counts the victims of the OOM killer in etcd's cgroup, or on the host if that has none.
+	// OOMKills counts the processes that the OOM killer killed in etcd's cgroup. If that count is not available, it is
+	// the count for the whole host.
 	OOMKills int  `json:"oom_kills,omitempty"`
 	Rebooted bool `json:"rebooted,omitempty"`
-	// Within bounds the time of the exit, if the bounds are narrower than the span.
+	// Within is the period in which etcd exited, if that is known more precisely than the span.
 	Within Period `json:"within,omitzero"`
 }
 
 // Line is a line of etcd's log.
 type Line struct {
 	Topic Topic `json:"topic"`
-	// Time is when its subject began, which is before it was logged.
+	// Time is when the logged event began, which is Took before the line was written.
 	Time time.Time       `json:"time"`
 	Took joiner.Duration `json:"took,omitempty"`
 	Text string          `json:"text,omitempty"`
@@ -138,25 +143,25 @@ type Line struct {
 
 func (l Line) period() Period { return Period{l.Time, l.Time.Add(time.Duration(l.Took))} }
 
-// Topic is the subject of a line in the journal.
+// Topic is the kind of event that a log line reports.
 type Topic string
 
 // The topics.
 const (
 	LoggedSync      Topic = "sync"
 	LoggedHeartbeat Topic = "heartbeat"
-	LoggedApply     Topic = "apply" // of a write that took long
+	LoggedApply     Topic = "apply" // a write took long to apply
 	LoggedNoLeader  Topic = "no-leader"
 	LoggedLeader    Topic = "leader"
-	LoggedPeer      Topic = "peer" // a connection came or went, so etcd ran
+	LoggedPeer      Topic = "peer" // a peer connected or disconnected, which proves that etcd was running
 	LoggedAlarm     Topic = "alarm"
 	LoggedDisarm    Topic = "disarm"
 	LoggedElection  Topic = "election"
 	LoggedQuota     Topic = "quota"
 	LoggedDiskFull  Topic = "disk-full"
 	LoggedOOM       Topic = "oom"
-	LoggedSignal    Topic = "signal"  // systemd saw etcd die of one
-	LoggedFailure   Topic = "failure" // or end with an error
+	LoggedSignal    Topic = "signal"  // systemd reports that a signal killed etcd
+	LoggedFailure   Topic = "failure" // systemd reports that etcd exited with an error
 	LoggedStop      Topic = "stop"
 )
 
@@ -165,7 +170,7 @@ func (t Topic) IsExit() bool {
 	return t == LoggedOOM || t == LoggedSignal || t == LoggedFailure || t == LoggedStop
 }
 
-// Shifted returns the span by a clock that is ahead of its host's by d.
+// Shifted returns a copy of the span with d added to all its times.
 func (s Span) Shifted(d time.Duration) Span {
 	shift := func(t *time.Time) {
 		if !t.IsZero() {
@@ -173,10 +178,10 @@ func (s Span) Shifted(d time.Duration) Span {
 		}
 	}
 	s.Lost, s.Journal, s.Events = slices.Clone(s.Lost), slices.Clone(s.Journal), slices.Clone(s.Events)
-	if s.End != nil {
-		s.End = new(*s.End)
-		shift(&s.End.Within.From)
-		shift(&s.End.Within.To)
+	if s.Exit != nil {
+		s.Exit = new(*s.Exit)
+		shift(&s.Exit.Within.From)
+		shift(&s.Exit.Within.To)
 	}
 	shift(&s.From)
 	shift(&s.To)

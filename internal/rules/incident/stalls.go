@@ -9,30 +9,32 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// findStalls finds the members that were slow while their peers still heard them.
+// findStalls adds findings for the members that were slow, but stayed in contact with their peers.
 func (a *analyzer) findStalls() {
 	for _, id := range a.reporters() {
 		for _, run := range a.unexplainedRuns(id, func(s Span) bool { return s.stalls() || s.starves() }, explainsStall) {
 			a.explainStall(run)
 		}
 	}
-	// Any other fault makes requests slow and fail, too, and clients repeat them.
+	// Report an overload only if there is no other fault. Any fault makes requests slow or fail, and clients then add
+	// load by retrying.
 	for _, id := range a.reporters() {
 		isOverloaded := func(s Span) bool {
 			return s.overloaded() && len(a.findingsIn(s.Period, func(f *finding) bool { return f.Cause != Overload })) == 0
 		}
 		for _, run := range a.unexplainedRuns(id, isOverloaded, hasCause(Overload)) {
-			a.concludeOverload(sum(run))
+			a.concludeOverload(merge(run))
 		}
 	}
 }
 
-// explainsStall is true for a pause, too, because it prolongs the sync that it falls into.
+// explainsStall reports whether a finding accounts for slow fsyncs. A pause does, because an fsync that is in progress
+// during the pause appears to take that much longer.
 func explainsStall(f *finding) bool {
 	return f.absent || f.Cause == Unknown || f.Cause == Defragmentation
 }
 
-// unexplainedRuns returns the unbroken runs of a member's spans that have a symptom, and no finding that explains it.
+// unexplainedRuns returns the series of consecutive spans in which a member shows a symptom that no finding explains.
 func (a *analyzer) unexplainedRuns(id joiner.ID, has func(Span) bool, explains func(*finding) bool) (runs [][]Span) {
 	var last Span
 	for _, span := range a.byMember[id] {
@@ -47,16 +49,16 @@ func (a *analyzer) unexplainedRuns(id joiner.ID, has func(Span) bool, explains f
 	return runs
 }
 
-// explainStall tells a slow disk from a short pause. The keepalives of a member do not wait for its disk, so
-// a long sync in which its peers missed none was slow itself.
+// explainStall distinguishes a slow disk from a short pause. A member sends keepalives even while it waits for its
+// disk. So if the peers missed none during a long fsync, the process was running and the disk itself was slow.
 func (a *analyzer) explainStall(run []Span) {
-	own := sum(run)
+	own := merge(run)
 	if own.surge() && own.overloaded() {
 		a.concludeOverload(own)
 		return
 	}
 	syncs, longest := time.Duration(own.Syncs.Total), time.Duration(own.Syncs.Longest)
-	f := a.begin(own.Member, run[0].widened(time.Duration(run[0].Syncs.Longest), 0)) // a sync is counted when it ends
+	f := a.addFinding(own.Member, run[0].widened(time.Duration(run[0].Syncs.Longest), 0)) // an fsync is counted when it completes
 	f.Window.To = own.To
 	a.extend(f, own.Period)
 	defer func() { f.Longest = longest }()
@@ -64,11 +66,11 @@ func (a *analyzer) explainStall(run []Span) {
 	if len(own.directPauseEvidence(max(syncs/2, own.timeout()))) > 0 {
 		f.setLength(max(syncs, own.Starved.longest()))
 		f.concludePause(own)
-		f.quote(own, LoggedHeartbeat)
+		f.quoteLog(own, LoggedHeartbeat)
 		return
 	}
 	f.addEvidence("%s", own.Syncs)
-	f.quote(own, LoggedSync)
+	f.quoteLog(own, LoggedSync)
 	f.setLength(syncs)
 	kernelWaited := time.Duration(own.IOWait) >= syncs/2
 	outlastsPeers := longest > longStall+2*time.Second && a.heardByPeers(own)
@@ -80,22 +82,23 @@ func (a *analyzer) explainStall(run []Span) {
 		f.addEvidence("its peers heard it all the time, so the process ran")
 	case own.loggedDuringSync():
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
-		f.addEvidence("etcd wrote to its log meanwhile, so the process ran")
+		f.addEvidence("etcd logged messages during the fsync, so the process was running")
 	case slowForPeers:
 		f.addEvidence("its peers got slow answers, too, which fits short pauses better than a slow disk")
 	case kernelWaited:
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
-		f.addEvidence("the kernel waited %s more than usual for I/O", about(time.Duration(own.IOWait)))
+		f.addEvidence("the kernel waited %s more than usual for I/O", roundDuration(time.Duration(own.IOWait)))
 	case own.Syncs.Count >= 3:
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
 	case own.NoPressure:
-		f.addEvidence("that fits a slow disk and a short pause. The kernel has no /proc/pressure to tell them apart: boot it with psi=1")
+		f.addEvidence("the cause may be a slow disk or a short pause. Telling them apart requires /proc/pressure, which this kernel lacks: boot it with psi=1")
 	default:
-		f.addEvidence("the kernel counted no unusual wait for I/O, and a short pause in the middle of a sync looks the same")
+		f.addEvidence("the kernel recorded no unusual wait for I/O, so the cause may also be a short pause during an fsync")
 	}
 }
 
-// loggedDuringSync reports whether etcd ran while it waited for the disk. After a pause, the sync returns at once.
+// loggedDuringSync reports whether etcd logged another event during a slow fsync, which proves that it was running. A
+// paused process cannot do that, because the fsync returns as soon as the pause ends.
 func (s Span) loggedDuringSync() bool {
 	return slices.ContainsFunc(s.Events, func(sync Line) bool {
 		waiting := sync.period().widened(-time.Second, -time.Second)
@@ -105,11 +108,12 @@ func (s Span) loggedDuringSync() bool {
 	})
 }
 
-// concludeOverload makes one finding for the cluster, because every member applies the same writes.
+// concludeOverload adds a member to the overload finding. There is only one for the whole cluster, because every member
+// applies the same writes.
 func (a *analyzer) concludeOverload(own Span) {
 	found := a.findingsIn(own.Period, hasCause(Overload))
 	if len(found) == 0 {
-		found = append(found, a.begin(0, own.Period))
+		found = append(found, a.addFinding(0, own.Period))
 	}
 	f := found[0]
 	a.extend(f, own.Period)
@@ -120,11 +124,11 @@ func (a *analyzer) concludeOverload(own Span) {
 			f.addEvidence("its clients caused %d requests and %s of traffic more than usual", own.Requests, format.Bytes(own.Traffic))
 		}
 	}
-	f.Window = f.reach
-	f.conclude(Overload, "the load from clients slowed down %s", list(f.Peers))
+	f.Window = f.scope
+	f.conclude(Overload, "the load from clients slowed down %s", joinNames(f.Peers))
 }
 
-// heardByPeers reports whether another member has reported on that time, and has missed no keepalive.
+// heardByPeers reports whether a peer has spans for the same time, and missed no keepalives in them.
 func (a *analyzer) heardByPeers(own Span) bool {
 	return slices.ContainsFunc(own.Peers, func(id joiner.ID) bool {
 		seen, reported := a.during(id, own.Period)
@@ -132,21 +136,24 @@ func (a *analyzer) heardByPeers(own Span) bool {
 	})
 }
 
-// slowForPeers reports whether others found the member slow in what does not wait for its disk.
+// slowForPeers reports whether a peer found the member slow in something that does not depend on its disk: round-trip
+// probes or keepalives.
 func (a *analyzer) slowForPeers(own Span) bool {
 	return slices.ContainsFunc(own.Peers, func(id joiner.ID) bool {
 		seen, _ := a.during(id, own.Period)
 		slowest := seen.RoundTrips[own.Member] > 0
 		for peer, trip := range seen.RoundTrips {
-			slowest = slowest && (peer == own.Member || 2*trip < seen.RoundTrips[own.Member]) // or the network was slow
+			if peer != own.Member && 2*trip >= seen.RoundTrips[own.Member] { // then the network was slow
+				slowest = false
+			}
 		}
-		return slowest || (seen.Unheard > 0 && len(seen.Lost) == 0)
+		return slowest || seen.missedKeepalivesOnly()
 	})
 }
 
 func (s Syncs) String() string {
 	if s.Count == 1 {
-		return fmt.Sprintf("an fsync or write took %s", about(time.Duration(s.Longest)))
+		return fmt.Sprintf("an fsync or write took %s", roundDuration(time.Duration(s.Longest)))
 	}
-	return fmt.Sprintf("%d slow fsyncs or writes took %s together, the longest %s", s.Count, about(time.Duration(s.Total)), about(time.Duration(s.Longest)))
+	return fmt.Sprintf("%d slow fsyncs or writes took %s together, the longest %s", s.Count, roundDuration(time.Duration(s.Total)), roundDuration(time.Duration(s.Longest)))
 }

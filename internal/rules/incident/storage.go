@@ -9,19 +9,19 @@ import (
 
 // findStorageEvents finds the full databases, the full disks and the defragmentations.
 func (a *analyzer) findStorageEvents() {
-	var alarms []*finding // those that are still raised
+	var alarms []*finding // the alarms that are still active
 	for _, span := range a.all {
 		for _, id := range span.NoSpace {
 			f := a.findingOf(id, span.Period, hasCause(FullDatabase))
 			if f == nil { // every host sees the alarm
-				f = a.begin(id, span.Period)
+				f = a.addFinding(id, span.Period)
 				f.conclude(FullDatabase, "the database of %s reached its quota", f.Member)
 				f.addEvidence("etcd raised the alarm NOSPACE for it")
-				f.Ongoing = slices.Contains(a.today(id).Alarms, "NOSPACE")
+				f.Ongoing = slices.Contains(a.current(id).Alarms, "NOSPACE")
 				alarms = append(alarms, f)
 			}
 			f.narrow(span.Period)
-			f.quote(span, LoggedQuota)
+			f.quoteLog(span, LoggedQuota)
 			if raised, found := span.logged(LoggedAlarm); found {
 				f.setTime(raised.Time)
 			}
@@ -35,21 +35,21 @@ func (a *analyzer) findStorageEvents() {
 			}
 			alarms = nil
 		}
-		if span.DiskFull && span.End == nil {
-			f := a.begin(span.Member, span.Period)
+		if span.DiskFull && span.Exit == nil {
+			f := a.addFinding(span.Member, span.Period)
 			f.conclude(FullDisk, "the disk of %s filled up", f.Member)
-			f.addEvidence("%s were free, and etcd exits when it has no room for the next file of its write-ahead log", format.Bytes(span.Free))
+			f.addEvidence("%s were free, and etcd exits if there is no space for the next file of its write-ahead log", format.Bytes(span.Free))
 		}
 		if span.Defrag > 0 {
-			f := a.begin(span.Member, span.Period)
+			f := a.addFinding(span.Member, span.Period)
 			f.conclude(Defragmentation, "the database of %s was defragmented", f.Member)
 			f.setLength(time.Duration(span.Defrag))
 		}
 	}
 }
 
-// alarmOutage returns the time in which a full database made the cluster refuse writes. It is not known if the
-// alarm is gone and no host has recorded when.
+// alarmOutage returns the period in which the cluster refused writes because a database was full. known is false if the
+// alarm has been cleared, but no host recorded when.
 func (a *analyzer) alarmOutage(f *finding) (_ Outage, known bool) {
 	raised, ended := f.Window, f.disarmed
 	if f.Exact {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// DefaultTimeout is etcd's default of the election timeout.
+// DefaultTimeout is etcd's default election timeout.
 const DefaultTimeout = time.Second
 
 func (s Span) timeout() time.Duration {
@@ -16,48 +16,53 @@ func (s Span) timeout() time.Duration {
 	return time.Duration(s.Timeout)
 }
 
-// Eventful reports whether the span is worth keeping and sharing.
+// Eventful reports whether anything unusual happened during the span. Such spans are stored and uploaded. The others
+// are called quiet.
 func (s Span) Eventful() bool {
-	network := s.missedLeader() || s.Unheard > 0 || s.sawSlowLink()
+	network := s.missedLeader() || s.MissedKeepalives > 0 || s.sawSlowLink()
 	slow := s.stalls() || s.starves() || s.overloaded()
-	return s.Grave() || network || slow || len(s.Left)+len(s.Joined) > 0 || s.Defrag > 0
+	return s.Severe() || network || slow || len(s.Left)+len(s.Joined) > 0 || s.Defrag > 0
 }
 
-// Grave reports whether the span should outlast those of a host that is merely slow all day.
-func (s Span) Grave() bool {
-	process := s.End != nil || !s.Started.IsZero() || s.Hung || s.Did != ""
+// Severe reports whether the span shows more than slowness. If the shared history is full, severe spans are kept in
+// preference to those of a host that is merely slow all day.
+func (s Span) Severe() bool {
+	process := s.Exit != nil || !s.Started.IsZero() || s.Hung || s.Action != ""
 	full := len(s.NoSpace) > 0 || s.Disarmed || s.DiskFull
-	brieflyUnheard := 0 < s.Unheard && time.Duration(s.Unheard) < 50*time.Second // not each minute of a long silence
+	briefSilence := 0 < s.MissedKeepalives && time.Duration(s.MissedKeepalives) < 50*time.Second // excludes the middle of a long silence, which would make every minute severe
 	stalled := time.Duration(s.Syncs.Longest) >= longStall
-	return process || full || len(s.Lost) > 0 || brieflyUnheard || s.LeaderChanges > 0 || len(s.Events) > 0 || stalled
+	return process || full || len(s.Lost) > 0 || briefSilence || s.LeaderChanges > 0 || len(s.Events) > 0 || stalled
 }
 
-// BearsOn reports whether a quiet span is evidence about what another host has reported.
-func (s Span) BearsOn(other Span) bool {
-	if other.Member == s.Member || other.Did != "" || !s.Touches(other.Period) {
+// IsEvidenceFor reports whether a quiet span is relevant to an event that another host has reported.
+func (s Span) IsEvidenceFor(other Span) bool {
+	if other.Member == s.Member || other.Action != "" || !s.Touches(other.Period) {
 		return false
 	}
 	affected := s.unanswered() || len(s.RoundTrips) > 0
-	return other.Grave() || other.sawNetworkFault() || (other.Eventful() && affected)
+	bothAffected := other.Eventful() && affected
+	return other.Severe() || other.sawNetworkFault() || bothAffected
 }
 
-// longStall is one that the peers of a member notice: they miss its keepalives, and etcd 3.4 hangs up.
+// longStall is the duration after which peers notice a stall: they miss the member's keepalives, and etcd 3.4 closes
+// the connection.
 const longStall = 5 * time.Second
 
-// stalls reports whether the disk was slow against the election timeout. A long timeout does not
-// make clients more patient, so it counts as two seconds at most.
+// stalls reports whether the disk was slow compared with the election timeout. It caps the timeout at two seconds,
+// because a longer one does not make clients wait any longer.
 func (s Span) stalls() bool {
 	limit := min(s.timeout(), 2*time.Second)
 	return time.Duration(s.Syncs.Longest) >= limit || time.Duration(s.Syncs.Total) >= 5*limit
 }
 
-// starves reports whether etcd's own limits or its neighbours kept it from running for long. A busy
-// hypervisor steals as much in a minute without harm.
+// starves reports whether etcd's CPU limit or other processes kept it from running for a long time. It ignores steal
+// time, because a busy hypervisor steals that much in a minute without doing harm.
 func (s Span) starves() bool {
 	return time.Duration(max(s.Starved.Queued, s.Starved.Throttled)) >= longStall
 }
 
-// sawElection is false for a follower that has only found its leader again.
+// sawElection reports whether the leader changed or stepped down. It is false for a follower that has only reconnected
+// to the same leader.
 func (s Span) sawElection() bool {
 	if s.Leader == s.Member {
 		return s.LeaderChanges > 0 || s.Leaderless
@@ -73,42 +78,51 @@ func (s Span) logged(topic Topic) (Line, bool) {
 	return s.Journal[i], true
 }
 
-// unanswered reports whether the host sent packets that got no acknowledgement. A partition of three seconds causes
-// more than six: etcd has two streams to each peer, and the kernel repeats a segment four times in that time. They
-// may be those of any program, so this is evidence only together with something that etcd has noticed.
+// unanswered reports whether the host sent packets that were not acknowledged. A partition of three seconds causes more
+// than six of them, because etcd has two streams to each peer, and the kernel retransmits a segment four times in that
+// time. The counter includes the packets of all programs, so it is evidence only if etcd has noticed a problem too.
 func (s Span) unanswered() bool { return s.Unanswered >= 6 }
 
 func (s Span) missedLeader() bool { return s.LeaderChanges > 0 || s.Leaderless }
 
-func (s Span) led() bool { return s.Leader == s.Member }
+func (s Span) wasLeader() bool { return s.Leader == s.Member }
 
 func (s Span) sawSlowLink() bool { return len(s.RoundTrips) > 0 && s.unanswered() }
 
 func (s Span) sawNetworkFault() bool {
-	return s.Unheard > 0 || len(s.Lost) > 0 || (s.Hung && s.Started.IsZero()) || s.Leaderless || s.sawSlowLink() || (s.unanswered() && s.missedLeader())
+	stoppedAnswering := s.Hung && s.Started.IsZero()
+	cutOffFromLeader := s.unanswered() && s.missedLeader()
+	return s.MissedKeepalives > 0 || len(s.Lost) > 0 || stoppedAnswering || s.Leaderless || s.sawSlowLink() || cutOffFromLeader
 }
 
+// missedKeepalivesOnly reports whether the member missed keepalives without losing a connection.
+func (s Span) missedKeepalivesOnly() bool { return s.MissedKeepalives > 0 && len(s.Lost) == 0 }
+
+// heardAll reports whether the member ran throughout the span, and stayed in contact with all peers.
 func (s Span) heardAll() bool {
-	return len(s.Lost) == 0 && s.Unheard == 0 && s.End == nil && s.Started.IsZero() && !s.Open
+	return len(s.Lost) == 0 && s.MissedKeepalives == 0 && s.Exit == nil && s.Started.IsZero() && !s.Open
 }
 
-// surge reports whether clients asked for far more than usual, and for more than any small cluster needs.
+// surge reports whether the client load was far above the baseline, and higher than any small cluster normally needs.
 func (s Span) surge() bool {
-	seconds := max(s.Length().Seconds(), 10) // after a stall, a backlog arrives at once
+	seconds := max(s.Length().Seconds(), 10) // after a stall, the whole backlog arrives within a short span
 	return float64(s.Requests)/seconds >= 200 || float64(s.Traffic)/seconds >= 1e6
 }
 
-// overloaded needs several signs, because a busy machine alone has some slow requests, and a client that
-// disconnects leaves failed ones.
+// overloaded reports whether client load slowed the member down. It requires several symptoms, because any busy machine
+// has some slow requests, and any client that disconnects causes failed ones.
 func (s Span) overloaded() bool {
 	if s.surge() {
-		return s.SlowApplies >= 50 || (s.SlowApplies >= 5 && s.Failed > 0)
+		slowAndFailing := s.SlowApplies >= 5 && s.Failed > 0
+		return s.SlowApplies >= 50 || slowAndFailing
 	}
-	return (s.SlowApplies >= 20 && s.Failed > 0) || (s.SlowApplies >= 10 && s.Failed >= 20)
+	manySlow := s.SlowApplies >= 20 && s.Failed > 0
+	manyFailed := s.SlowApplies >= 10 && s.Failed >= 20
+	return manySlow || manyFailed
 }
 
-// sum joins spans of one member, which are sorted by time.
-func sum(spans []Span) Span {
+// merge combines spans of one member into one. They must be sorted by time.
+func merge(spans []Span) Span {
 	if len(spans) == 0 {
 		return Span{}
 	}
@@ -117,7 +131,7 @@ func sum(spans []Span) Span {
 	for _, next := range spans[1:] {
 		s.To, s.NextLeader, s.Open = next.To, next.NextLeader, next.Open
 		s.Hung, s.Stopped, s.Leaderless = s.Hung || next.Hung, s.Stopped || next.Stopped, s.Leaderless || next.Leaderless
-		s.Held, s.Failure, s.Closed = cmp.Or(s.Held, next.Held), cmp.Or(s.Failure, next.Failure), cmp.Or(s.Closed, next.Closed)
+		s.LockHolder, s.Failure, s.Closed = cmp.Or(s.LockHolder, next.LockHolder), cmp.Or(s.Failure, next.Failure), cmp.Or(s.Closed, next.Closed)
 		s.Counts.add(next.Counts)
 		s.Lost, s.Journal, s.Events = append(s.Lost, next.Lost...), append(s.Journal, next.Journal...), append(s.Events, next.Events...)
 	}
@@ -127,7 +141,7 @@ func sum(spans []Span) Span {
 func (c *Counts) add(next Counts) {
 	c.LeaderChanges += next.LeaderChanges
 	c.LateHeartbeats += next.LateHeartbeats
-	c.Unheard += next.Unheard
+	c.MissedKeepalives += next.MissedKeepalives
 	c.SlowApplies += next.SlowApplies
 	c.Failed += next.Failed
 	c.Requests += next.Requests

@@ -10,20 +10,20 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// The history has two parts, each with its own limit, so that a host that is refused every few
-// seconds does not push out the record of why a member was removed.
+// The history has two subdirectories, each with its own size limit. Otherwise a host that is refused every few seconds
+// would soon push out the record of why a member was removed.
 const (
 	Changes = "changes" // steps that change a membership or move data
 	Ends    = "ends"    // the last decision of each run
 )
 
-// ring returns one part of the history. It is limited to few files, because each write reads the
-// sizes of all of them, and a join writes seven times.
+// ring returns one part of the history. The number of files is kept small, because each write reads the sizes of all
+// files, and a join writes seven times.
 func ring(dir, part string) history.Ring {
 	return history.Ring{Dir: filepath.Join(dir, part), Files: 60, Bytes: MaxBytes}
 }
 
-// Files returns the paths of all files of the history in dir. A missing directory has none.
+// Files returns the paths of all records in dir. A missing directory is not an error.
 func Files(dir string) ([]string, error) {
 	if dir == statedir.NoHistory {
 		return nil, exit.Usagef("this host keeps no history (--history-dir=%s)", statedir.NoHistory)

@@ -41,10 +41,10 @@ type Record struct {
 	Version string       `json:"elastic_etcd,omitempty"`
 	Rules   joiner.Rules `json:"rules,omitempty"` // empty in the output of plan
 	Report
-	Result *result `json:"result,omitempty"` // nil if the run ended before the step did
+	Result *result `json:"result,omitempty"` // nil if elastic-etcd exited before the step finished
 }
 
-// result is how a step ended.
+// result is the outcome of a step.
 type result struct {
 	Time  time.Time `json:"time"`
 	Error string    `json:"error,omitempty"` // empty on success
@@ -58,8 +58,8 @@ func (r Record) Decision() joiner.Decision {
 const (
 	// MaxBytes limits the size of a file that Read accepts, and of each part of the history.
 	MaxBytes = 4 << 20
-	// MaxObjects limits the JSON objects in a file, and so the memory that a forged one takes:
-	// the two bytes {} can decode to a whole member.
+	// MaxObjects limits the number of JSON objects in a file, and thereby the memory that a forged file can consume.
+	// The size limit is not enough, because the two bytes {} can decode to a whole member.
 	MaxObjects = 100_000
 )
 
@@ -82,7 +82,7 @@ func Read(path string) (Record, error) {
 		return r, fmt.Errorf("%s is not the JSON output of elastic-etcd plan -o json: %w", path, err)
 	}
 	if r.Policy.Name == "" || len(r.Plans) == 0 {
-		return r, fmt.Errorf("%s has no policy or no plan: give a file that elastic-etcd plan -o json printed", path)
+		return r, fmt.Errorf("%s has no policy or no plan: pass a file with the output of elastic-etcd plan -o json", path)
 	}
 	return r, nil
 }

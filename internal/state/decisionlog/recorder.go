@@ -19,17 +19,17 @@ import (
 type Recorder struct {
 	Dir     string         // empty if no history is kept
 	Started time.Time      // the start of the run, by which explain groups decisions
-	Log     *logrus.Logger // gets a warning if a write fails
+	Log     *logrus.Logger // receives a warning if a write fails
 
 	version string // of elastic-etcd
 	last    joiner.Decision
-	change  keptFile      // the last change
-	written chan struct{} // closed after the last write; nil before the first
+	change  recordFile    // the record of the step that is in progress
+	written chan struct{} // closed when the latest write has finished; nil before the first write
 	warned  sync.Once
 }
 
-// keptFile is a decision with its place in the history.
-type keptFile struct {
+// recordFile is a record, together with its location in the history.
+type recordFile struct {
 	in   history.Ring
 	name string // empty if the decision is not recorded
 	Record
@@ -40,23 +40,23 @@ func NewRecorder(dir, version string, log *logrus.Logger) *Recorder {
 	return &Recorder{Dir: statedir.HistoryDir(dir), version: version, Started: time.Now(), Log: log}
 }
 
-// Decided remembers a decision, whose policy and observation Keep writes with the next plans.
+// Decided sets the latest decision. Later calls of Keep record its policy and observation.
 func (r *Recorder) Decided(d joiner.Decision) {
 	if r != nil {
 		r.last = d
 	}
 }
 
-// Keep writes a plan to one part of the history, Changes or Ends, with the policy and the
-// observation of the last decision. It returns the path of the file, or "" if there is none.
+// Keep writes a plan to one part of the history, Changes or Ends, together with the policy and the observation of the
+// latest decision. It returns the path of the file, or "" if it writes none.
 func (r *Recorder) Keep(part string, plan joiner.Plan) (path string) {
-	if r == nil || r.Dir == "" || r.last.Rules == "" { // the run ended before it decided
+	if r == nil || r.Dir == "" || r.last.Rules == "" { // without Rules, the run has not made any decision
 		return ""
 	}
 	now, d := time.Now(), r.last
 	d.Plan = plan
 	d = d.Discreet()
-	f := keptFile{in: ring(r.Dir, part), name: history.Name(now, label(plan))}
+	f := recordFile{in: ring(r.Dir, part), name: history.Name(now, label(plan))}
 	f.Record = Record{Time: now.UTC(), Run: r.Started.UTC(), Version: r.version, Rules: d.Rules, Report: NewReport(d.Policy, d.Observation, []joiner.Plan{d.Plan})}
 	if part == Changes {
 		r.change = f
@@ -64,8 +64,8 @@ func (r *Recorder) Keep(part string, plan joiner.Plan) (path string) {
 	return r.write(f)
 }
 
-// Ended adds its result to the record of the last change. Keep has written that record before the
-// change began, because the run may be killed in the middle of it.
+// Ended adds the outcome to the record of the latest change. Keep writes that record before the change begins, because
+// the process may be killed in the middle of the change.
 func (r *Recorder) Ended(err error) {
 	if r == nil || r.change.name == "" {
 		return
@@ -75,11 +75,11 @@ func (r *Recorder) Ended(err error) {
 	if err != nil {
 		f.Result.Error = err.Error()
 	}
-	r.change = keptFile{}
+	r.change = recordFile{}
 	r.write(f)
 }
 
-// closeTimeout is how long the end of a run waits for pending writes.
+// closeTimeout is how long Close waits for pending writes.
 const closeTimeout = time.Second
 
 // Close waits for pending writes, but not longer than closeTimeout.
@@ -93,8 +93,8 @@ func (r *Recorder) Close() {
 	}
 }
 
-// write queues a file behind the earlier ones. It does not wait, because the disk may hang.
-func (r *Recorder) write(f keptFile) (path string) {
+// write writes a file in the background, after all earlier ones. It does not wait, because the disk may hang.
+func (r *Recorder) write(f recordFile) (path string) {
 	var text bytes.Buffer
 	if err := format.WriteJSON(&text, f.Record); err != nil {
 		r.warn(err)
@@ -112,7 +112,7 @@ func (r *Recorder) write(f keptFile) (path string) {
 	return filepath.Join(f.in.Dir, f.name)
 }
 
-// warn logs the first failure.
+// warn logs the first failure, and ignores later ones.
 func (r *Recorder) warn(err error) {
 	if err != nil {
 		r.warned.Do(func() {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestHistoryHangs: a disk that never answers delays the end of a run by a second.
+// A disk that hangs delays the exit by only one second.
 func TestHistoryHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := Recorder{written: make(chan struct{})}

@@ -12,11 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// walFile is the size of a file of etcd's log. etcd ends if it has no room for the next.
-const walFile = 64_000_000
+// walFileSize is the size of one file of etcd's write-ahead log. etcd exits if there is no space for the next one.
+const walFileSize = 64_000_000
 
-// between returns what has happened between two readings of one member, and completes the later one.
-func (s Source) between(last reading, now *reading) incident.Span {
+// between returns the span between two samples of one member. It also sets now.LostSince.
+func (s Source) between(last sample, now *sample) incident.Span {
 	span := incident.Span{
 		Cluster: now.Cluster, Member: now.Member, Name: s.Policy.Name, Period: incident.Period{From: last.Time, To: now.Time},
 		Timeout: joiner.Duration(s.Timeout), Leader: last.Leader, NextLeader: now.Leader,
@@ -25,7 +25,8 @@ func (s Source) between(last reading, now *reading) incident.Span {
 		span.Name = name
 	}
 	elapsed := now.since(last)
-	if clockWasSet := (span.Length() - elapsed).Abs() > 2*time.Second; clockWasSet || span.Length() < 0 {
+	clockWasSet := (span.Length() - elapsed).Abs() > 2*time.Second
+	if clockWasSet || span.Length() < 0 {
 		span.From = now.Time.Add(-elapsed)
 	}
 	if last.Etcd != nil {
@@ -34,23 +35,26 @@ func (s Source) between(last reading, now *reading) incident.Span {
 	span.Voters = s.voterIDs()
 	span.Left, span.Joined = voterChanges(last.Voters, now.Voters, span.Peers)
 	if hold := s.Cluster.Hold; hold != nil {
-		span.Held = hold.Member
+		span.LockHolder = hold.Member
 	}
 	span.NoSpace = slices.DeleteFunc(slices.Clone(now.NoSpace), func(id joiner.ID) bool { return slices.Contains(last.NoSpace, id) })
 	span.Disarmed = len(last.NoSpace) > 0 && len(now.NoSpace) == 0
 
 	same := now.sameProcess(last)
 	if last.Running && !same {
-		span.End = endOf(last, *now)
+		span.Exit = exitOf(last, *now)
 	}
-	if full := 0 <= now.Free && now.Free < walFile; full && (last.Free >= walFile || span.End != nil) {
+	full := 0 <= now.Free && now.Free < walFileSize
+	worthReporting := last.Free >= walFileSize || span.Exit != nil
+	if full && worthReporting {
 		span.DiskFull, span.Free = true, now.Free
 	}
-	switch answeredBefore := same && last.Etcd != nil; {
+	answeredBefore := same && last.Etcd != nil
+	switch {
 	case answeredBefore && now.Etcd != nil:
 		span.Counts = etcdCounts(*last.Etcd, *now.Etcd)
-		span.Unheard = unheard(*last.Etcd, *now.Etcd, elapsed)
-		span.Lost, now.LostSince = s.losses(last, *now.Etcd, span.From)
+		span.MissedKeepalives = missedKeepalives(*last.Etcd, *now.Etcd, elapsed)
+		span.Lost, now.LostSince = s.disconnects(last, *now.Etcd, span.From)
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
 	case answeredBefore:
 		span.Hung, span.Open, span.Stopped, span.Failure = true, true, now.Kernel.Stopped, now.failure
@@ -58,7 +62,7 @@ func (s Source) between(last reading, now *reading) incident.Span {
 			span.Closed = incident.Period{From: now.Time, To: now.Time}
 		}
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
-	case now.Etcd != nil: // its counters include its start, when it finds its first leader and all is slow
+	case now.Etcd != nil: // ignore the counters of a new process: it has just found its first leader, and startup is slow
 		span.Started, span.Leaderless = now.Etcd.Started, !now.Etcd.HasLeader
 	case now.Running && !same: // etcd opens its client port only once it has a quorum
 		span.Started, span.Hung = now.processStart(), true
@@ -66,29 +70,33 @@ func (s Source) between(last reading, now *reading) incident.Span {
 	return span
 }
 
-func endOf(last, now reading) *incident.End {
-	end := &incident.End{Rebooted: !now.sameBoot(last)}
+// exitOf determines how etcd exited between two samples. etcd preallocates a spare WAL file, and deletes it on a clean
+// shutdown. So a spare that is still there means that etcd was killed or crashed.
+func exitOf(last, now sample) *incident.Exit {
+	exit := &incident.Exit{Rebooted: !now.sameBoot(last)}
 	if len(last.Spares) > 0 && now.Spares != nil {
 		kept := !slices.ContainsFunc(last.Spares, func(spare string) bool { return !slices.Contains(now.Spares, spare) })
-		// etcd takes the other name for its next spare, and begins with 0.tmp at each start.
+		// etcd alternates between 0.tmp and 1.tmp for its spare, and begins with 0.tmp at each start.
 		rolledOver := slices.ContainsFunc(now.Spares, func(spare string) bool {
-			return !slices.Contains(last.Spares, spare) && (!now.Running || strings.HasPrefix(spare, "1.tmp"))
+			fromOldProcess := !now.Running || strings.HasPrefix(spare, "1.tmp")
+			return !slices.Contains(last.Spares, spare) && fromOldProcess
 		})
-		end.Abrupt = kept || rolledOver && !now.Running
-		end.Orderly = !kept && !rolledOver
+		leftNewSpare := rolledOver && !now.Running
+		exit.Abrupt = kept || leftNewSpare
+		exit.Orderly = !kept && !rolledOver
 	}
 	switch k := now.Kernel; {
-	case end.Rebooted:
-		end.Within = incident.Period{From: last.Time, To: now.Time.Add(-k.Uptime)}
-		if isContainer := end.Within.Length() < 0; isContainer {
-			end.Within = incident.Period{}
+	case exit.Rebooted:
+		exit.Within = incident.Period{From: last.Time, To: now.Time.Add(-k.Uptime)}
+		if isContainer := exit.Within.Length() < 0; isContainer {
+			exit.Within = incident.Period{}
 		}
 	case k.formerOOMKills >= 0:
-		end.OOMKills = int(k.formerOOMKills - last.Kernel.OOMKills)
+		exit.OOMKills = int(k.formerOOMKills - last.Kernel.OOMKills)
 	default:
-		end.OOMKills = int(k.HostOOMKills - last.Kernel.HostOOMKills)
+		exit.OOMKills = int(k.HostOOMKills - last.Kernel.HostOOMKills)
 	}
-	return end
+	return exit
 }
 
 func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
@@ -98,7 +106,7 @@ func etcdCounts(last, now etcdapi.Vitals) incident.Counts {
 		LateHeartbeats: now.LateHeartbeats - last.LateHeartbeats,
 	}
 	c.Syncs = slices.MaxFunc(
-		[]incident.Syncs{slowOnes(last.WALSyncs, now.WALSyncs), slowOnes(last.WALWrites, now.WALWrites), slowOnes(last.Commits, now.Commits)},
+		[]incident.Syncs{slowSyncs(last.WALSyncs, now.WALSyncs), slowSyncs(last.WALWrites, now.WALWrites), slowSyncs(last.Commits, now.Commits)},
 		func(a, b incident.Syncs) int { return cmp.Compare(a.Total, b.Total) })
 	if last.Requests > 0 { // the first releases did not store these counters
 		c.SlowApplies, c.Failed = now.SlowApplies-last.SlowApplies, now.FailedProposals-last.FailedProposals
@@ -122,12 +130,13 @@ func seconds(s float64) joiner.Duration {
 	return joiner.Duration(time.Duration(min(max(s, 0), 1e9) * float64(time.Second)).Round(time.Millisecond))
 }
 
-// slowSync is the limit of a bucket, in seconds.
+// slowSync is the duration from which an fsync is slow, in seconds. It is the bound of a histogram bucket.
 const slowSync = 0.256
 
-// slowOnes finds the slow syncs by their buckets: one stall vanishes in a mean or a percentile. The
-// length of the longest is what the sum leaves for it.
-func slowOnes(last, now etcdapi.Histogram) (slow incident.Syncs) {
+// slowSyncs finds the slow operations between two histograms. It uses the buckets, because a single stall disappears in
+// a mean or a percentile. It estimates the longest operation from what remains of the sum after subtracting all faster
+// ones.
+func slowSyncs(last, now etcdapi.Histogram) (slow incident.Syncs) {
 	if len(last.Buckets) != len(now.Buckets) {
 		return slow
 	}
@@ -152,7 +161,8 @@ func slowOnes(last, now etcdapi.Histogram) (slow incident.Syncs) {
 	return slow
 }
 
-// longRoundTrip compares the new samples with the earlier ones, because a link between sites is always slow.
+// longRoundTrip returns the mean of the new round trips, and whether it is unusually long. It compares with the earlier
+// mean instead of a fixed limit, because a link between sites is always slow.
 func longRoundTrip(last, now etcdapi.Histogram) (joiner.Duration, bool) {
 	if now.Count <= last.Count {
 		return 0, false
@@ -161,41 +171,46 @@ func longRoundTrip(last, now etcdapi.Histogram) (joiner.Duration, bool) {
 	return seconds(trip), trip > 0.05+2*usual
 }
 
-// etcd keeps two streams to each peer, and sends a keepalive on each at this interval, whatever its disk does.
+// etcd has two streams to each peer, and sends a keepalive on each at this interval, even if its disk hangs.
 const keepaliveInterval = 5 * time.Second / 3
 
-// keepaliveSize is in bytes, by the minor version of the receiver.
+// keepaliveSize is the number of bytes that etcd counts for one keepalive, for each minor version of the receiver.
 var keepaliveSize = map[string]float64{"3.4": 30, "3.5": 30, "3.6": 20, "3.7": 2}
 
-func unheard(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Duration {
+// missedKeepalives returns for how long no keepalives arrived, summed over all peers. It compares the keepalive bytes
+// that were received with those expected in the elapsed time.
+func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Duration {
 	size, known := keepaliveSize[now.Version[:max(strings.LastIndexByte(now.Version, '.'), 0)]]
 	if !known {
 		return 0
 	}
 	var peers time.Duration
 	for id, peer := range last.Peers {
-		if later, listed := now.Peers[id]; listed && (peer.Connected || later.Connected) {
+		later, listed := now.Peers[id]
+		wasConnected := peer.Connected || later.Connected
+		if listed && wasConnected {
 			peers++
 		}
 	}
 	heard := time.Duration((now.KeepaliveBytes - last.KeepaliveBytes) / size / 2 * float64(keepaliveInterval))
 	missed := peers*elapsed - heard
-	if missed <= peers*keepaliveInterval+time.Second { // the readings lie anywhere between two keepalives
+	if missed <= peers*keepaliveInterval+time.Second { // a sample may fall anywhere between two keepalives
 		return 0
 	}
 	return joiner.Duration(missed.Round(time.Second))
 }
 
-// losses returns the peers that were lost or have come back, and those that stay lost. A peer that is down
-// for days is reported twice.
-func (s Source) losses(last reading, now etcdapi.Vitals, from time.Time) (lost []incident.Loss, since map[joiner.ID]time.Time) {
+// disconnects returns the peers that have disconnected or reconnected since the last sample, and since when the
+// currently disconnected peers have been so. A peer that is down for days thus appears in only two spans.
+func (s Source) disconnects(last sample, now etcdapi.Vitals, from time.Time) (lost []incident.Disconnect, since map[joiner.ID]time.Time) {
 	since = map[joiner.ID]time.Time{}
 	for _, id := range slices.Sorted(maps.Keys(now.Peers)) {
 		peer, m := now.Peers[id], s.member(id)
 		began, known := last.LostSince[id]
 		broke := peer.Disconnects > last.Etcd.Peers[id].Disconnects
-		if broke || known && peer.Connected {
-			lost = append(lost, incident.Loss{Peer: id, Name: m.Name, Since: began, Still: !peer.Connected, Refused: m.Health.Refused})
+		reconnected := known && peer.Connected
+		if broke || reconnected {
+			lost = append(lost, incident.Disconnect{Peer: id, Name: m.Name, Since: began, Still: !peer.Connected, Refused: m.Health.Refused})
 		}
 		switch {
 		case peer.Connected:
@@ -209,7 +224,7 @@ func (s Source) losses(last reading, now etcdapi.Vitals, from time.Time) (lost [
 }
 
 func addKernelCounts(c *incident.Counts, last, now kernel, elapsed time.Duration) {
-	// A limit counts for each processor, and several threads wait at once.
+	// Cap each wait at the elapsed time. The kernel adds up throttling over all processors, and waits over all threads.
 	notable := func(d time.Duration) joiner.Duration {
 		if d < time.Second/2 {
 			return 0
@@ -220,9 +235,10 @@ func addKernelCounts(c *incident.Counts, last, now kernel, elapsed time.Duration
 	c.NoPressure = now.NoPressure
 	c.IOWait = notable(max(now.IOWait-last.IOWait, now.DiskBusy-last.DiskBusy))
 	c.Starved.Stolen, c.Starved.Memory = notable(now.Stolen-last.Stolen), notable(now.Memory-last.Memory)
-	// On a busy host, thousands of short waits add up to as much as one long one, and do no harm.
-	queued, turns := now.Queued-last.Queued, max(now.Turns-last.Turns, 1)
-	if queued/time.Duration(turns) >= 20*time.Millisecond {
+	// Count waits for a processor only if they are long on average. On a busy host, thousands of short waits add up to
+	// as much as one long wait, but do no harm.
+	queued, timeslices := now.Queued-last.Queued, max(now.Timeslices-last.Timeslices, 1)
+	if queued/time.Duration(timeslices) >= 20*time.Millisecond {
 		c.Starved.Queued = notable(queued)
 	}
 	if throttled := now.Throttled - last.Throttled; throttled >= 4*(now.Ran-last.Ran) {

@@ -27,19 +27,19 @@ func syncs(all ...float64) (h etcdapi.Histogram) {
 func TestOneStallAmongThousands(t *testing.T) {
 	before := []float64{0.003, 30}
 	usual := slices.Concat(before, slices.Repeat([]float64{0.003}, 5000))
-	if got := slowOnes(syncs(before...), syncs(usual...)); got != (incident.Syncs{}) {
+	if got := slowSyncs(syncs(before...), syncs(usual...)); got != (incident.Syncs{}) {
 		t.Errorf("without a stall: %+v", got)
 	}
-	got := slowOnes(syncs(before...), syncs(append(usual, 0.384, 12)...))
+	got := slowSyncs(syncs(before...), syncs(append(usual, 0.384, 12)...))
 	if want := (incident.Syncs{Count: 2, Total: seconds(12.384), Longest: seconds(12)}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
-// readingAt returns that of a healthy member with two peers, some minutes after its start.
-func readingAt(minute int) reading {
+// sampleAt returns a sample of a healthy member with two peers, some minutes after its start.
+func sampleAt(minute int) sample {
 	since := time.Duration(minute) * time.Minute
-	return reading{
+	return sample{
 		Time: noon.Add(since), Cluster: 0xc1, Member: 1, Running: true, Leader: 2, Free: 1 << 30, Spares: []string{"0.tmp@1"},
 		Kernel: kernel{Boot: "a", Init: "2", Uptime: since, Process: "7@1", formerOOMKills: -1},
 		Etcd: &etcdapi.Vitals{
@@ -50,64 +50,64 @@ func readingAt(minute int) reading {
 }
 
 func TestBetween(t *testing.T) {
-	ended := func(r *reading) { r.Running, r.Etcd, r.Kernel.Process = false, nil, "" }
-	restarted := func(r *reading) { r.Kernel.Process = "8@2" }
-	end := func(want incident.End) func(incident.Span) bool {
-		return func(s incident.Span) bool { return s.End != nil && *s.End == want }
+	ended := func(r *sample) { r.Running, r.Etcd, r.Kernel.Process = false, nil, "" }
+	restarted := func(r *sample) { r.Kernel.Process = "8@2" }
+	end := func(want incident.Exit) func(incident.Span) bool {
+		return func(s incident.Span) bool { return s.Exit != nil && *s.Exit == want }
 	}
 	quiet := func(s incident.Span) bool { return !s.Eventful() && s.Length() == time.Minute }
 	for name, c := range map[string]struct {
-		change func(*reading)
+		change func(*sample)
 		holds  func(incident.Span) bool
 	}{
-		"nothing": {func(*reading) {}, quiet},
-		"the clock is set": {func(r *reading) {
+		"nothing": {func(*sample) {}, quiet},
+		"the clock is set": {func(r *sample) {
 			r.Time, r.Etcd.Started = r.Time.Add(time.Hour), r.Etcd.Started.Add(time.Hour)
 		}, quiet},
-		"one keepalive comes later": {func(r *reading) { r.Etcd.KeepaliveBytes -= 4 * 20 }, quiet},
-		"a peer is paused": {func(r *reading) { r.Etcd.KeepaliveBytes -= 6 * 2 * 20 },
-			func(s incident.Span) bool { return s.Unheard == seconds(10) && s.Grave() }},
-		"a peer is removed":  {func(r *reading) { delete(r.Etcd.Peers, 3); r.Etcd.KeepaliveBytes -= 30 * 2 * 20 }, quiet},
-		"an unknown release": {func(r *reading) { r.Etcd.Version, r.Etcd.KeepaliveBytes = "3.9.0", 0 }, quiet},
-		"a busy host":        {func(r *reading) { r.Kernel.Queued, r.Kernel.Turns = 30*time.Second, 10000 }, quiet},
-		"starved": {func(r *reading) { r.Kernel.Queued, r.Kernel.Turns = 30*time.Second, 100 },
+		"one keepalive comes later": {func(r *sample) { r.Etcd.KeepaliveBytes -= 4 * 20 }, quiet},
+		"a peer is paused": {func(r *sample) { r.Etcd.KeepaliveBytes -= 6 * 2 * 20 },
+			func(s incident.Span) bool { return s.MissedKeepalives == seconds(10) && s.Severe() }},
+		"a peer is removed":  {func(r *sample) { delete(r.Etcd.Peers, 3); r.Etcd.KeepaliveBytes -= 30 * 2 * 20 }, quiet},
+		"an unknown release": {func(r *sample) { r.Etcd.Version, r.Etcd.KeepaliveBytes = "3.9.0", 0 }, quiet},
+		"a busy host":        {func(r *sample) { r.Kernel.Queued, r.Kernel.Timeslices = 30*time.Second, 10000 }, quiet},
+		"starved": {func(r *sample) { r.Kernel.Queued, r.Kernel.Timeslices = 30*time.Second, 100 },
 			func(s incident.Span) bool { return s.Starved.Queued == seconds(30) && s.Eventful() }},
-		"no answer": {func(r *reading) { r.Etcd = nil }, func(s incident.Span) bool { return s.Hung && s.Open && s.End == nil }},
+		"no answer": {func(r *sample) { r.Etcd = nil }, func(s incident.Span) bool { return s.Hung && s.Open && s.Exit == nil }},
 
-		"killed":              {ended, end(incident.End{Abrupt: true})},
-		"killed, and back":    {restarted, end(incident.End{Abrupt: true})},
-		"stopped":             {func(r *reading) { ended(r); r.Spares = []string{} }, end(incident.End{Orderly: true})},
-		"restarted":           {func(r *reading) { restarted(r); r.Spares = []string{"0.tmp@2"} }, end(incident.End{Orderly: true})},
-		"killed at a new log": {func(r *reading) { ended(r); r.Spares = []string{"1.tmp@2"} }, end(incident.End{Abrupt: true})},
-		"no times of birth":   {func(r *reading) { ended(r); r.Spares = nil }, end(incident.End{})},
-		"a power cut": {func(r *reading) { r.Kernel.Boot, r.Kernel.Uptime, r.Kernel.HostOOMKills = "b", 10*time.Second, 1 },
-			end(incident.End{Abrupt: true, Rebooted: true, Within: incident.Period{From: noon.Add(time.Minute), To: noon.Add(110 * time.Second)}})},
-		"a container's own boot ID": {func(r *reading) { r.Kernel.Boot = "b" }, quiet},
-		"a container is rebooted":   {func(r *reading) { r.Kernel.Init = "9000" }, end(incident.End{Abrupt: true, Rebooted: true})},
-		"slow writes":               {func(r *reading) { r.Etcd.WALWrites = syncs(12) }, func(s incident.Span) bool { return s.Syncs.Longest == seconds(12) }},
-		"a flood":                   {func(r *reading) { r.Etcd.SlowApplies, r.Etcd.ClientBytes = 50, 1<<30 }, incident.Span.Eventful},
-		"heavy load without harm":   {func(r *reading) { r.Etcd.Requests, r.Etcd.ClientBytes = 1e6, 1<<30 }, quiet},
-		"out of memory":             {func(r *reading) { ended(r); r.Kernel.HostOOMKills = 1 }, end(incident.End{Abrupt: true, OOMKills: 1})},
-		"another cgroup is out of memory": {func(r *reading) { ended(r); r.Kernel.HostOOMKills, r.Kernel.formerOOMKills = 1, 0 },
-			end(incident.End{Abrupt: true})},
-		"the disk fills up": {func(r *reading) { r.Free = 5 }, func(s incident.Span) bool { return s.DiskFull && s.Free == 5 }},
+		"killed":              {ended, end(incident.Exit{Abrupt: true})},
+		"killed, and back":    {restarted, end(incident.Exit{Abrupt: true})},
+		"stopped":             {func(r *sample) { ended(r); r.Spares = []string{} }, end(incident.Exit{Orderly: true})},
+		"restarted":           {func(r *sample) { restarted(r); r.Spares = []string{"0.tmp@2"} }, end(incident.Exit{Orderly: true})},
+		"killed at a new log": {func(r *sample) { ended(r); r.Spares = []string{"1.tmp@2"} }, end(incident.Exit{Abrupt: true})},
+		"no times of birth":   {func(r *sample) { ended(r); r.Spares = nil }, end(incident.Exit{})},
+		"a power cut": {func(r *sample) { r.Kernel.Boot, r.Kernel.Uptime, r.Kernel.HostOOMKills = "b", 10*time.Second, 1 },
+			end(incident.Exit{Abrupt: true, Rebooted: true, Within: incident.Period{From: noon.Add(time.Minute), To: noon.Add(110 * time.Second)}})},
+		"a container's own boot ID": {func(r *sample) { r.Kernel.Boot = "b" }, quiet},
+		"a container is rebooted":   {func(r *sample) { r.Kernel.Init = "9000" }, end(incident.Exit{Abrupt: true, Rebooted: true})},
+		"slow writes":               {func(r *sample) { r.Etcd.WALWrites = syncs(12) }, func(s incident.Span) bool { return s.Syncs.Longest == seconds(12) }},
+		"a flood":                   {func(r *sample) { r.Etcd.SlowApplies, r.Etcd.ClientBytes = 50, 1<<30 }, incident.Span.Eventful},
+		"heavy load without harm":   {func(r *sample) { r.Etcd.Requests, r.Etcd.ClientBytes = 1e6, 1<<30 }, quiet},
+		"out of memory":             {func(r *sample) { ended(r); r.Kernel.HostOOMKills = 1 }, end(incident.Exit{Abrupt: true, OOMKills: 1})},
+		"another cgroup is out of memory": {func(r *sample) { ended(r); r.Kernel.HostOOMKills, r.Kernel.formerOOMKills = 1, 0 },
+			end(incident.Exit{Abrupt: true})},
+		"the disk fills up": {func(r *sample) { r.Free = 5 }, func(s incident.Span) bool { return s.DiskFull && s.Free == 5 }},
 	} {
-		now := readingAt(2)
+		now := sampleAt(2)
 		c.change(&now)
-		if span := (Source{}).between(readingAt(1), &now); !c.holds(span) {
-			t.Errorf("%s: %+v, end %+v", name, span, span.End)
+		if span := (Source{}).between(sampleAt(1), &now); !c.holds(span) {
+			t.Errorf("%s: %+v, end %+v", name, span, span.Exit)
 		}
 	}
 }
 
 func TestLongLossIsReportedTwice(t *testing.T) {
-	last, reported := readingAt(0), []incident.Loss{}
+	last, reported := sampleAt(0), []incident.Disconnect{}
 	for minute := 1; minute < 10; minute++ {
-		now := readingAt(minute)
+		now := sampleAt(minute)
 		now.Etcd.Peers[3] = etcdapi.PeerVitals{Connected: minute >= 8, Disconnects: 1}
 		reported, last = append(reported, Source{}.between(last, &now).Lost...), now
 	}
-	if want := []incident.Loss{{Peer: 3, Still: true}, {Peer: 3, Since: noon}}; !slices.Equal(reported, want) {
+	if want := []incident.Disconnect{{Peer: 3, Still: true}, {Peer: 3, Since: noon}}; !slices.Equal(reported, want) {
 		t.Errorf("got %+v, want %+v", reported, want)
 	}
 }

@@ -12,35 +12,36 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// kernel has the counters of Linux about etcd and its host. One that cannot be read stays 0.
+// kernel holds the Linux counters for etcd and its host. A counter that cannot be read is 0.
 type kernel struct {
 	Boot   string        `json:"boot,omitempty"`
 	Uptime time.Duration `json:"uptime"`
-	// Init is the start time of PID 1, which shows the reboot of a container.
+	// Init is the start time of PID 1. It changes when a container is rebooted.
 	Init       string `json:"init,omitempty"`
 	NoPressure bool   `json:"-"`
-	// Process is the ID of etcd with its start time, or "".
+	// Process identifies the etcd process as "PID@start time". It is empty if the process was not found.
 	Process string `json:"process,omitempty"`
 	Stopped bool   `json:"stopped,omitempty"`
 
-	// Ran, Queued and Turns are summed over etcd's threads.
-	Ran       time.Duration `json:"ran"`
-	Queued    time.Duration `json:"queued"`
-	Turns     int64         `json:"turns"`
-	Throttled time.Duration `json:"throttled"`
-	Stolen    time.Duration `json:"stolen"` // from each processor
-	Memory    time.Duration `json:"memory"`
-	IOWait    time.Duration `json:"io_wait"`
-	DiskBusy  time.Duration `json:"disk_busy"`
+	// Ran, Queued and Timeslices come from schedstat, and are summed over etcd's threads.
+	Ran        time.Duration `json:"ran"`
+	Queued     time.Duration `json:"queued"`
+	Timeslices int64         `json:"turns"`
+	Throttled  time.Duration `json:"throttled"`
+	Stolen     time.Duration `json:"stolen"` // the average per processor
+	Memory     time.Duration `json:"memory"`
+	IOWait     time.Duration `json:"io_wait"`
+	DiskBusy   time.Duration `json:"disk_busy"`
 
 	Unanswered int64 `json:"unanswered"`
 
-	// OOMFile counts the victims of the OOM killer in etcd's cgroup, and OOMInode tells it from a later one.
+	// OOMFile is the cgroup file that counts the OOM kills in etcd's cgroup. OOMInode distinguishes it from the file of
+	// a later cgroup with the same path.
 	OOMFile      string `json:"oom_file,omitempty"`
 	OOMInode     uint64 `json:"oom_inode,omitempty"`
 	OOMKills     int64  `json:"oom_kills"`
 	HostOOMKills int64  `json:"host_oom_kills"`
-	// formerOOMKills is the present count in the OOMFile of the last reading, or negative if that is gone.
+	// formerOOMKills is the current count in the OOMFile of the previous sample. It is negative if that file is gone.
 	formerOOMKills int64
 }
 
@@ -63,7 +64,7 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 	if last.OOMFile != "" && root.inode(last.OOMFile) == last.OOMInode {
 		k.formerOOMKills = root.count(last.OOMFile, "oom_kill")
 	}
-	process := "/proc/self" // for the network, if etcd is out of sight
+	process := "/proc/self" // for the network counters, if etcd's process is not visible
 	if pid != 0 {
 		process = fmt.Sprintf("/proc/%d", pid)
 		k.addProcess(root, process)
@@ -72,7 +73,7 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 	return k
 }
 
-// process returns the state and the start time of a process, which are empty if it is gone.
+// process returns the state and the start time of a process. Both are empty if it does not exist.
 func (root procfs) process(dir string) (state, started string) {
 	stat := root.text(dir + "/stat")
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]) // after the name, which may have spaces
@@ -93,7 +94,7 @@ func (k *kernel) addProcess(root procfs, process string) {
 		times := strings.Fields(root.text(process + "/task/" + thread.Name() + "/schedstat"))
 		k.Ran += time.Duration(number(times, 0))
 		k.Queued += time.Duration(number(times, 1))
-		k.Turns += number(times, 2)
+		k.Timeslices += number(times, 2)
 	}
 	groups := root.text(process + "/cgroup")
 	if dir, unified := cgroupOf(groups, "cpu"); unified {
@@ -111,7 +112,7 @@ func (k *kernel) addProcess(root procfs, process string) {
 	}
 }
 
-// cgroupOf returns the directory of a controller, from the lines of /proc/PID/cgroup.
+// cgroupOf returns the cgroup directory for a controller. groups is the content of /proc/PID/cgroup.
 func cgroupOf(groups, controller string) (dir string, unified bool) {
 	for line := range strings.Lines(groups) {
 		switch parts := strings.SplitN(strings.TrimSpace(line), ":", 3); {
@@ -136,7 +137,7 @@ func (root procfs) inode(path string) uint64 {
 	return stat.Ino
 }
 
-// line returns the words of the first line that begins with a word.
+// line returns the fields of the first line of a file whose first field is first.
 func (root procfs) line(path, first string) []string {
 	for line := range strings.Lines(root.text(path)) {
 		if strings.HasPrefix(line, first+" ") {
@@ -167,7 +168,7 @@ func (root procfs) stolen() time.Duration {
 	return time.Duration(number(strings.Fields(all), 8)) * tick / time.Duration(processors)
 }
 
-// diskBusy returns for how long the device of a directory has had requests under way.
+// diskBusy returns the total time for which the block device of a directory has had requests in flight.
 func (root procfs) diskBusy(dir string) time.Duration {
 	var stat unix.Stat_t
 	if unix.Stat(dir, &stat) != nil {
@@ -178,14 +179,14 @@ func (root procfs) diskBusy(dir string) time.Duration {
 	return time.Duration(number(strings.Fields(root.text(path)), 9)) * time.Millisecond
 }
 
-// unanswered counts the packets that got no acknowledgement in time or had no route, in the network of a process.
-// The kernel of a paused process still acknowledges all.
+// unanswered counts the packets that were not acknowledged in time or had no route, in the network namespace of a
+// process. A paused peer does not increase the count, because its kernel still acknowledges packets.
 func (root procfs) unanswered(process string) int64 {
-	// The last two count what the host's own firewall has dropped.
+	// The last two counters cover the packets that this host's own firewall dropped.
 	return root.columns(process+"/net/snmp", "OutNoRoutes") + root.columns(process+"/net/netstat", "TCPTimeouts", "TCPRetransFail", "TCPWinProbe")
 }
 
-// columns adds up some of a file that begins with a line of names and a line of values.
+// columns returns the sum of the wanted columns, in a file that begins with a line of names and a line of values.
 func (root procfs) columns(path string, wanted ...string) (sum int64) {
 	names, rest, _ := strings.Cut(root.text(path), "\n")
 	values, _, _ := strings.Cut(rest, "\n")

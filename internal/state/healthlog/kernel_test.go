@@ -30,7 +30,7 @@ func TestUnifiedCgroups(t *testing.T) {
 
 	got := readKernel(procfs(root), 7, root, kernel{})
 	want := kernel{
-		Uptime: got.Uptime, NoPressure: true, Process: "7@4711", Stopped: true, Ran: 1010, Queued: 2020, Turns: 4, Throttled: 6 * time.Microsecond, Stolen: 4 * time.Second,
+		Uptime: got.Uptime, NoPressure: true, Process: "7@4711", Stopped: true, Ran: 1010, Queued: 2020, Timeslices: 4, Throttled: 6 * time.Microsecond, Stolen: 4 * time.Second,
 		Memory: 5 * time.Microsecond, Unanswered: 42, OOMFile: group + "/memory.events", OOMInode: got.OOMInode, OOMKills: 1, formerOOMKills: -1,
 	}
 	if got != want {
@@ -38,6 +38,6 @@ func TestUnifiedCgroups(t *testing.T) {
 	}
 	write(group+"/memory.events", "oom_kill 2\n")
 	if after := readKernel(procfs(root), 0, root, got); after.formerOOMKills != 2 {
-		t.Errorf("after the end of etcd: %+v", after)
+		t.Errorf("after etcd has exited: %+v", after)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// voters returns the voters of a group, or the last known ones while it has no quorum.
+// voters returns the voters if this host is part of a group. Without a quorum, it returns the last known ones.
 func (s Source) voters(last []incident.Member) (voters []incident.Member) {
 	if !s.Policy.Group {
 		return nil
@@ -23,7 +23,8 @@ func (s Source) voters(last []incident.Member) (voters []incident.Member) {
 	return voters
 }
 
-// voterIDs returns the voters as the cluster lists them, or else as the data does.
+// voterIDs returns the voters in the cluster's member list. If no member answered, it uses the list in the data
+// directory.
 func (s Source) voterIDs() (ids []joiner.ID) {
 	members := s.Cluster.Members
 	if len(members) == 0 {
@@ -42,8 +43,8 @@ func (s Source) isJoining(id joiner.ID) bool {
 	return s.Policy.Group && len(s.Cluster.Members) > 0 && !s.member(id).Started()
 }
 
-// voterChanges compares the voters of two readings. A voter that was not connected at the first has not
-// left in a planned way, but was down before its removal.
+// voterChanges compares the voters of two samples. A removed voter counts as having left only if it was connected at
+// the first sample. Otherwise it was already down, so its removal was not planned.
 func voterChanges(last, now []incident.Member, connected []joiner.ID) (left, joined []incident.Member) {
 	if len(last) == 0 || len(now) == 0 {
 		return nil, nil

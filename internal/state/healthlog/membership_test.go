@@ -14,9 +14,9 @@ func TestVoterChanges(t *testing.T) {
 	started := []string{"http://host:2379"}
 	s := Source{Policy: joiner.Policy{Group: true}, Store: struct{ etcdapi.Store }{}, Cluster: joiner.Cluster{Members: []joiner.Member{
 		{ID: 1, ClientURLs: started}, {ID: 4, ClientURLs: started}, {ID: 5, ClientURLs: started, Learner: true}}}}
-	last := reading{Voters: []incident.Member{{ID: 1}, {ID: 2}, {ID: 3}},
+	last := sample{Voters: []incident.Member{{ID: 1}, {ID: 2}, {ID: 3}},
 		Etcd: &etcdapi.Vitals{Peers: map[joiner.ID]etcdapi.PeerVitals{2: {Connected: true}, 3: {}}}}
-	span := s.between(last, &reading{Voters: s.voters(last.Voters)})
+	span := s.between(last, &sample{Voters: s.voters(last.Voters)})
 	if !slices.Equal(span.Left, []incident.Member{{ID: 2}}) || !slices.Equal(span.Joined, []incident.Member{{ID: 4}}) || !span.Eventful() {
 		t.Errorf("got %+v", span)
 	}

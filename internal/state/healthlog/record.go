@@ -9,57 +9,60 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-// What the state keeps at most.
+// The maximum numbers of quiet and of unsent spans in the state.
 const (
 	maxQuiet  = 10
 	maxUnsent = 30
 )
 
-// shareTime bounds the requests to the cluster. What is left is sent by the next run.
-const shareTime = 3 * time.Second
+// uploadTimeout limits the requests to etcd. The next run uploads the spans that remain.
+const uploadTimeout = 3 * time.Second
 
-// Record takes a reading, keeps what has happened since the last one, and shares that. The cluster may refuse
-// it, as when it is full: unshared is that error.
-func (m Memory) Record(ctx context.Context, src Source) (unshared, err error) {
+// Record takes a sample. If something unusual has happened since the last one, it stores the span and uploads it. It
+// returns a failed upload separately as uploadErr, because etcd may refuse the write, for example when it is full.
+func (m Memory) Record(ctx context.Context, src Source) (uploadErr, err error) {
 	if !src.hasMember() {
 		return nil, nil
 	}
 	err = m.update(func(s *state) (err error) {
-		if span, news := s.advance(ctx, src); news {
-			if span.End != nil {
+		if span, isNew := s.advance(ctx, src); isNew {
+			if span.Exit != nil {
 				readExitAgain(ctx, src.Policy.Unit, &span)
 			}
 			s.Unsent = withSpan(s.Unsent, span)
-			err = m.keep(span)
+			err = m.appendSpan(span)
 		}
-		if writable := src.Store != nil && len(s.Last.NoSpace) == 0; writable {
-			ctx, cancel := context.WithTimeout(ctx, shareTime)
+		writable := src.Store != nil && len(s.Last.NoSpace) == 0
+		if writable {
+			ctx, cancel := context.WithTimeout(ctx, uploadTimeout)
 			defer cancel()
-			unshared = s.share(ctx, src.Store)
+			uploadErr = s.upload(ctx, src.Store)
 		}
 		return err
 	})
-	return unshared, err
+	return uploadErr, err
 }
 
-// Mark notes that elastic-etcd now does what would otherwise look like an incident. The next Record shares it.
-func (m Memory) Mark(src Source, did incident.Cause) error {
+// Mark annotates the history with a planned action of elastic-etcd, which would otherwise look like an incident. The
+// next call of Record uploads the annotation.
+func (m Memory) Mark(src Source, action incident.Cause) error {
 	if !src.hasMember() {
 		return nil
 	}
 	now := time.Now().UTC().Round(time.Millisecond)
-	mark := incident.Span{Cluster: src.Disk.ClusterID, Member: src.Disk.MemberID, Period: incident.Period{From: now, To: now}, Did: did}
+	annotation := incident.Span{Cluster: src.Disk.ClusterID, Member: src.Disk.MemberID, Period: incident.Period{From: now, To: now}, Action: action}
 	return m.update(func(s *state) error {
-		s.Unsent = withSpan(s.Unsent, mark)
-		return m.keep(mark)
+		s.Unsent = withSpan(s.Unsent, annotation)
+		return m.appendSpan(annotation)
 	})
 }
 
-// advance takes a reading, and returns the span that it ends. news is false if that is not worth keeping.
-func (s *state) advance(ctx context.Context, src Source) (span incident.Span, news bool) {
-	now := src.read(ctx, s.Last)
+// advance takes a sample, and returns the span since the previous one. isNew reports whether the span shows a new
+// event, and so should be stored.
+func (s *state) advance(ctx context.Context, src Source) (span incident.Span, isNew bool) {
+	now := src.takeSample(ctx, s.Last)
 	if now.Member != s.Last.Member || now.Cluster != s.Last.Cluster {
-		*s = state{Since: now.Time, Last: now, usual: usualSinceBoot(now.Kernel)}
+		*s = state{Since: now.Time, Last: now, baseline: baselineSinceBoot(now.Kernel)}
 		return span, false
 	}
 	span, before := src.between(s.Last, &now), s.Open
@@ -67,8 +70,8 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, ne
 		span.From, span.Hung, span.Stopped, span.Failure = before.From, true, span.Stopped || before.Stopped, before.Failure
 		span.Closed = incident.Period{From: cmp.Or(before.Closed.From, span.Closed.From), To: cmp.Or(span.Closed.To, before.Closed.To)}
 	}
-	withThisSpan := s.usual.subtract(&span)
-	s.boundPowerCut(span.End)
+	withThisSpan := s.baseline.subtract(&span)
+	s.boundPowerCut(span.Exit)
 	now.addLogIfUseful(ctx, src.Policy.Unit, &span)
 	if span.Open {
 		s.Open = &span
@@ -76,40 +79,43 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, ne
 	}
 	s.Last, s.Open = now, nil
 	if !span.Eventful() && now.Etcd != nil {
-		s.Quiet, s.usual = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span), withThisSpan
+		s.Quiet, s.baseline = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span), withThisSpan
 	}
 	return span, span.Eventful()
 }
 
 // addLogIfUseful reads etcd's log unless the counters show that nothing has happened.
-func (r reading) addLogIfUseful(ctx context.Context, unit string, span *incident.Span) {
-	mayHaveStalled := span.LateHeartbeats > 0 || (span.SlowApplies > 0 && span.Failed > 0)
+func (r sample) addLogIfUseful(ctx context.Context, unit string, span *incident.Span) {
+	slowAndFailing := span.SlowApplies > 0 && span.Failed > 0
+	mayHaveStalled := span.LateHeartbeats > 0 || slowAndFailing
 	if r.Running && !span.Eventful() && !mayHaveStalled {
 		return
 	}
 	lines := readLog(ctx, r.LogFile, unit, span.Period)
 	hadLeader := slices.ContainsFunc(lines, func(l incident.Line) bool { return l.Topic == incident.LoggedLeader })
-	if ranUnseen := hadLeader && !r.Running && span.End == nil; ranUnseen {
-		span.End = &incident.End{}
+	ranBetweenSamples := hadLeader && !r.Running && span.Exit == nil
+	if ranBetweenSamples {
+		span.Exit = &incident.Exit{}
 	}
-	if r.Running || span.End != nil {
+	if r.Running || span.Exit != nil {
 		addLog(span, lines)
 	}
 }
 
-// boundPowerCut narrows the time at which a host went down without a trace: it was down when its timer missed a run.
-func (s *state) boundPowerCut(end *incident.End) {
-	if end == nil || !end.Abrupt || end.Within.From.IsZero() || len(s.Quiet) < 3 {
+// boundPowerCut narrows the period in which a host lost power without logging anything. The host must have been down by
+// the time at which its timer should have run next.
+func (s *state) boundPowerCut(exit *incident.Exit) {
+	if exit == nil || !exit.Abrupt || exit.Within.From.IsZero() || len(s.Quiet) < 3 {
 		return
 	}
 	interval := slices.MaxFunc(s.Quiet, func(a, b incident.Span) int { return cmp.Compare(a.Length(), b.Length()) }).Length()
-	if missed := end.Within.From.Add(interval + interval/4); missed.Before(end.Within.To) {
-		end.Within.To = missed
+	if missed := exit.Within.From.Add(interval + interval/4); missed.Before(exit.Within.To) {
+		exit.Within.To = missed
 	}
 }
 
-// withSpan adds a span to those that wait for a quorum. If there are too many, the first ones show best how
-// it began.
+// withSpan adds a span to the upload queue. If the queue is full, it drops a span from the middle, because the oldest
+// spans show how the problem began.
 func withSpan(unsent []incident.Span, span incident.Span) []incident.Span {
 	unsent = slices.DeleteFunc(unsent, func(s incident.Span) bool { return keyOf(s) == keyOf(span) })
 	if len(unsent) >= maxUnsent {

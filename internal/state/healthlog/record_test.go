@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// list is the part of a cluster that a Memory uses.
+// list is a fake etcd that holds the shared history.
 type list struct {
 	etcdapi.Store
 	keys   map[string]etcdapi.Key
@@ -62,7 +62,7 @@ func newHost(t *testing.T, id joiner.ID, l *list) *host {
 
 func (h *host) record() {
 	h.Helper()
-	time.Sleep(2 * time.Millisecond) // a span is known by its millisecond
+	time.Sleep(2 * time.Millisecond) // a span is identified by the millisecond in which it starts
 	if _, err := h.Record(h.Context(), h.Source); err != nil {
 		h.Fatal(err)
 	}
@@ -80,8 +80,8 @@ func TestOnlyEventsAreShared(t *testing.T) {
 	}
 	slow.etcd.WALSyncs, l.refuse = syncs(12), errors.New("no quorum")
 	slow.record()
-	if told := incident.Analyze(incident.Input{Spans: slow.Recall(t.Context(), slow.Source).Spans}).Incidents; len(told) != 1 {
-		t.Errorf("without a quorum, its own host remembers %+v", told)
+	if found := incident.Analyze(incident.Input{Spans: slow.Recall(t.Context(), slow.Source).Spans}).Incidents; len(found) != 1 {
+		t.Errorf("without a quorum, its own host has recorded %+v", found)
 	}
 	l.refuse = nil
 	slow.record()
@@ -92,7 +92,7 @@ func TestOnlyEventsAreShared(t *testing.T) {
 		shared[span.Member] = true
 	}
 	if len(shared) != 2 {
-		t.Errorf("want the stall, and that the other member felt nothing: %v", l.keys)
+		t.Errorf("want the stall, and a quiet span of the other member: %v", l.keys)
 	}
 	slow.record()
 	other.record()
@@ -103,19 +103,19 @@ func TestOnlyEventsAreShared(t *testing.T) {
 
 func TestSlowHostKeepsTheListBounded(t *testing.T) {
 	l := &list{keys: map[string]etcdapi.Key{}}
-	s := state{Unsent: []incident.Span{{Member: 1, Period: incident.Period{From: noon, To: noon}, End: &incident.End{}}}}
+	s := state{Unsent: []incident.Span{{Member: 1, Period: incident.Period{From: noon, To: noon}, Exit: &incident.Exit{}}}}
 	grave := keyOf(s.Unsent[0])
 	for minute := range maxKeys + 20 {
 		at := noon.Add(time.Duration(minute) * time.Minute)
 		slow := incident.Counts{Syncs: incident.Syncs{Count: 1, Total: seconds(2), Longest: seconds(2)}}
 		s.Unsent = append(s.Unsent, incident.Span{Member: 2, Period: incident.Period{From: at, To: at}, Counts: slow})
 		s.Last.Time = at
-		if err := s.share(t.Context(), l); err != nil {
+		if err := s.upload(t.Context(), l); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if _, kept := l.keys[grave]; len(l.keys) != maxKeys || !kept {
-		t.Errorf("%d keys; the end of a member is among them: %t", len(l.keys), kept)
+		t.Errorf("%d keys; the exit of a member is among them: %t", len(l.keys), kept)
 	}
 }
 
@@ -125,7 +125,7 @@ func TestMonthOfTroubleIsBounded(t *testing.T) {
 	for minute := range 2000 {
 		span.From = noon.Add(time.Duration(minute) * time.Minute)
 		span.To = span.From
-		if err := m.keep(span); err != nil {
+		if err := m.appendSpan(span); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -135,13 +135,13 @@ func TestMonthOfTroubleIsBounded(t *testing.T) {
 		info, _ := f.Info()
 		size += info.Size()
 	}
-	kept, err := m.kept()
+	kept, err := m.readSpans()
 	if err != nil || size > 2*maxFile || len(kept) == 2000 || !kept[len(kept)-1].From.Equal(span.From) {
 		t.Errorf("%d bytes have %d spans: %v", size, len(kept), err)
 	}
 }
 
-func TestDamagedMemory(t *testing.T) {
+func TestDamagedHistory(t *testing.T) {
 	h := newHost(t, 1, &list{keys: map[string]etcdapi.Key{}})
 	for _, name := range []string{stateFile, spansFile} {
 		if err := os.WriteFile(h.file(name), []byte("{\"member\":\"1\",\x00\x00"), 0o644); err != nil {
@@ -151,21 +151,21 @@ func TestDamagedMemory(t *testing.T) {
 	h.record()
 	h.etcd.WALSyncs = syncs(12)
 	h.record()
-	if kept, err := h.kept(); err != nil || len(kept) != 1 {
+	if kept, err := h.readSpans(); err != nil || len(kept) != 1 {
 		t.Errorf("kept %+v: %v", kept, err)
 	}
 }
 
-// testdata/format-1 is the memory of a real member that was killed. It is never rewritten.
+// testdata/format-1 is the history of a real member that was killed. It is never rewritten.
 func TestFormat1(t *testing.T) {
 	m := Memory("testdata/format-1")
 	s, err := m.state()
 	if err != nil || s.Last.Member == 0 || s.Last.Etcd.WALSyncs.Count == 0 || s.Last.Kernel.Process == "" || len(s.Last.Spares) != 1 {
 		t.Errorf("the state is %+v: %v", s, err)
 	}
-	kept, err := m.kept()
-	if told := incident.Analyze(incident.Input{Spans: kept}).Incidents; err != nil || len(told) != 1 || told[0].Cause != incident.Killed {
-		t.Errorf("it tells %+v: %v", told, err)
+	kept, err := m.readSpans()
+	if found := incident.Analyze(incident.Input{Spans: kept}).Incidents; err != nil || len(found) != 1 || found[0].Cause != incident.Killed {
+		t.Errorf("the analysis finds %+v: %v", found, err)
 	}
 }
 
@@ -178,7 +178,7 @@ func TestFormat2(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantAllRead(t, m.file(stateFile), []state{s})
-	kept, err := m.kept()
+	kept, err := m.readSpans()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +189,7 @@ func TestFormat2(t *testing.T) {
 	}
 }
 
-// wantAllRead fails unless the values that were read from a file have all that its lines have.
+// wantAllRead fails if a field in the file is missing from the values that were read from it.
 func wantAllRead[T any](t *testing.T, file string, read []T) {
 	t.Helper()
 	content, err := os.ReadFile(file)

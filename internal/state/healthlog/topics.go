@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// topic recognizes a line of systemd or of etcd 3.4 to 3.7. A group in its pattern is a duration.
+// topic recognizes one kind of log line from systemd or from etcd 3.4 to 3.7. If its pattern has a capture group, that
+// group matches a duration.
 type topic struct {
 	incident.Topic
 	ofSystemd bool
@@ -48,26 +49,29 @@ func (t topic) match(entry logEntry, text string) (line incident.Line, matches b
 		return line, false
 	}
 	took, _ := time.ParseDuration(strings.Join(match[1:], ""))
-	if isJitter := len(match) > 1 && took < time.Second/2; isJitter { // which would hide the stall that follows it
+	// Ignore short delays. A span quotes only the first line on each topic, so they would hide a later stall.
+	isJitter := len(match) > 1 && took < time.Second/2
+	if isJitter {
 		return line, false
 	}
 	began := entry.time.Add(-took).UTC().Round(time.Millisecond)
-	return incident.Line{Topic: t.Topic, Time: began, Took: joiner.Duration(took.Round(time.Millisecond)), Text: shortened(gist(entry.message))}, true
+	return incident.Line{Topic: t.Topic, Time: began, Took: joiner.Duration(took.Round(time.Millisecond)), Text: shortened(messageAndError(entry.message))}, true
 }
 
-// maxEvents keeps a span within maxSpan. If lines are missing, the analysis uses the counters.
+// maxEvents keeps the size of a span below maxSpan. If lines are dropped, the analysis falls back to the counters.
 const maxEvents = 40
 
-// addLog puts what the analysis needs of some lines into a span.
+// addLog adds the log lines that the analysis needs to a span.
 func addLog(span *incident.Span, lines []incident.Line) {
 	span.Journal, span.Events = nil, nil
 	for _, l := range lines {
 		sameTopic := func(other incident.Line) bool { return other.Topic == l.Topic }
 		changesLeader := l.Topic == incident.LoggedLeader || l.Topic == incident.LoggedNoLeader
-		// The start time of a process is exact to a second.
-		beforeExit := span.End != nil && (span.Started.IsZero() || l.Time.Before(span.Started.Add(-2*time.Second)))
-		if beforeExit && (changesLeader || l.Topic == incident.LoggedPeer) {
-			span.End.Within = incident.Period{From: l.Time, To: latest(span.End.Within.To, span.To, l.Time)}
+		// The start time of a process is only accurate to a second.
+		beforeRestart := span.Started.IsZero() || l.Time.Before(span.Started.Add(-2*time.Second))
+		provesRunning := changesLeader || l.Topic == incident.LoggedPeer
+		if span.Exit != nil && beforeRestart && provesRunning {
+			span.Exit.Within = incident.Period{From: l.Time, To: latestExit(span.Exit.Within.To, span.To, l.Time)}
 		}
 		quotable := !changesLeader && l.Topic != incident.LoggedPeer && l.Topic != incident.LoggedApply
 		if quotable && !slices.ContainsFunc(span.Journal, sameTopic) {
@@ -77,14 +81,15 @@ func addLog(span *incident.Span, lines []incident.Line) {
 		repeated := l.Took > 0 && slices.ContainsFunc(span.Events, func(e incident.Line) bool { return sameTopic(e) && l.Time.Sub(e.Time).Abs() < time.Second })
 		isEvent := changesLeader || l.Topic.IsExit() || time.Duration(l.Took) >= incident.MinStall
 		if isEvent && !repeated && len(span.Events) < maxEvents {
-			l.Text = "" // a slow request has a client's keys
+			l.Text = "" // the line for a slow request contains a client's keys
 			span.Events = append(span.Events, l)
 		}
 	}
 }
 
-// latest returns the known bound of an exit, unless a line of the log contradicts it.
-func latest(bound, otherwise, alive time.Time) time.Time {
+// latestExit returns the latest time at which etcd can have exited. That is bound, unless the log shows that etcd was
+// still alive after it.
+func latestExit(bound, otherwise, alive time.Time) time.Time {
 	if bound.After(alive) {
 		return bound
 	}

@@ -1,7 +1,8 @@
-// Package timeline makes the HTML pages of explain and doctor, with their pictures of members over time.
+// Package timeline renders the HTML pages of explain and doctor. It provides the page layout, and an SVG timeline that
+// shows the states of the members. The two commands supply the content.
 //
-// A page is meant to be attached to a ticket. It has no script and loads nothing, and its Content Security
-// Policy enforces that even if a browser should take a member's name for markup.
+// A page is meant to be attached to a ticket, so it contains no scripts and loads no resources. Its Content Security
+// Policy enforces that, even if a browser should ever interpret a member's name as markup.
 package timeline
 
 import (
@@ -22,11 +23,12 @@ var (
 	style string
 )
 
-// WritePage prints a self-contained page. body is a template for data, and shows a *Picture by the template "picture".
+// WritePage prints a self-contained page. body is an HTML template that is executed with data. It can draw a *Picture
+// by calling the template "picture".
 func WritePage[T any](w io.Writer, title, body string, data T) error {
-	form, err := template.New("frame").Parse(frame)
+	tmpl, err := template.New("frame").Parse(frame)
 	if err == nil {
-		_, err = form.New("body").Parse(body)
+		_, err = tmpl.New("body").Parse(body)
 	}
 	if err != nil {
 		return err
@@ -39,7 +41,7 @@ func WritePage[T any](w io.Writer, title, body string, data T) error {
 		Data  T
 	}{title, template.CSS(style), base64.StdEncoding.EncodeToString(sum[:]), data}
 	var b bytes.Buffer
-	if err := form.Execute(&b, page); err != nil {
+	if err := tmpl.Execute(&b, page); err != nil {
 		return err
 	}
 	_, err = io.WriteString(w, format.PrintableLines(b.String()))

@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Picture shows a period: a row for each member, and numbered marks across all rows.
+// Picture is the timeline of a period, with a row for each member, and numbered marks across all rows.
 type Picture struct {
 	Rows  []*Row
 	Marks []Mark
@@ -19,7 +19,7 @@ type Picture struct {
 	parts    int
 }
 
-// Row has the name of a member, and bars for its states over time.
+// Row has the name of a member, and bars that show its states over time.
 type Row struct {
 	Name string
 	Bars []Bar
@@ -34,7 +34,8 @@ type Bar struct {
 	X, Y, Width, Height int
 }
 
-// Mark is a vertical line. NumberX is moved right of X where the number would overlap the previous one.
+// Mark is a numbered vertical line. NumberX is to the right of X if the number would otherwise overlap the previous
+// one.
 type Mark struct{ Number, X, NumberX int }
 
 // Label is a time below the rows.
@@ -43,7 +44,7 @@ type Label struct {
 	X           int
 }
 
-// Lane is the part of a row's height that a bar takes.
+// Lane is the part of a row's height that a bar occupies.
 type Lane struct{ top, height int }
 
 // The lanes.
@@ -54,18 +55,19 @@ var (
 	Lower = Lane{barHeight / 2, barHeight / 2}
 )
 
-// The sizes of a picture, in its own units.
+// The dimensions of a picture, in SVG units.
 const (
 	nameWidth  = 130
 	lineWidth  = 560
 	rowHeight  = 26
 	barHeight  = 16
 	digitWidth = 12
-	eventWidth = 4  // at least
+	eventWidth = 4  // the minimum width of an event
 	nameLength = 16 // characters
 )
 
-// New returns an empty picture. Its labels divide the period into parts, and show times in a layout and in the zone of to.
+// New returns an empty picture. Its labels divide the period into the given number of parts. They format the times with
+// layout, in the time zone of to.
 func New(from, to time.Time, layout string, parts int) *Picture {
 	p := &Picture{from: from.In(to.Location()), to: to, layout: layout, parts: parts}
 	p.Bands.of = p
@@ -82,7 +84,7 @@ func (p *Picture) AddRow(name string) *Row {
 	return r
 }
 
-// AddMark adds a mark with the next number. It must not be earlier than the last.
+// AddMark adds a mark with the next number. Marks must be added in chronological order.
 func (p *Picture) AddMark(at time.Time) {
 	number := len(p.Marks) + 1
 	room := digitWidth * len(strconv.Itoa(number))
@@ -96,14 +98,15 @@ func (p *Picture) lastNumberX() int {
 	return p.Marks[len(p.Marks)-1].NumberX
 }
 
-// AddBar adds a bar, unless it is too short to be seen.
+// AddBar adds a bar, unless it is too short to be visible.
 func (r *Row) AddBar(class string, lane Lane, from, to time.Time) {
 	if x, end := r.of.x(from), r.of.x(to); end > x {
 		r.Bars = append(r.Bars, Bar{class, x, r.top + lane.top, end - x, lane.height})
 	}
 }
 
-// AddEvent adds a bar that is seen however short it is. It joins bars that overlap, which keeps the page small.
+// AddEvent adds a bar with a minimum width, so that even a short event is visible. It merges overlapping bars to keep
+// the page small.
 func (r *Row) AddEvent(class string, from, to time.Time) {
 	x := min(r.of.x(from), nameWidth+lineWidth-eventWidth)
 	width := max(r.of.x(to)-x, eventWidth)
@@ -122,13 +125,13 @@ func (r *Row) Y() int { return r.top + barHeight*3/4 }
 // Floor returns the bottom edge of the rows.
 func (p *Picture) Floor() int { return (len(p.Rows) + 1) * rowHeight }
 
-// BandHeight returns that of all rows together.
+// BandHeight returns the height of all rows together.
 func (p *Picture) BandHeight() int { return len(p.Rows) * rowHeight }
 
-// Width returns that of the whole picture.
+// Width returns the width of the whole picture.
 func (p *Picture) Width() int { return max(nameWidth+lineWidth, p.lastNumberX()) + digitWidth }
 
-// Height returns that of the whole picture.
+// Height returns the height of the whole picture.
 func (p *Picture) Height() int { return p.Floor() + rowHeight }
 
 // Labels returns the times below the rows.

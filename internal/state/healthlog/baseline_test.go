@@ -7,12 +7,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-func TestUsualValuesAreNoEvidence(t *testing.T) {
+func TestBaselineIsNoEvidence(t *testing.T) {
 	minute := func(stolen, ioWait float64) incident.Span {
 		counts := incident.Counts{IOWait: seconds(ioWait), Starved: incident.Starvation{Stolen: seconds(stolen)}}
 		return incident.Span{Period: incident.Period{From: noon, To: noon.Add(time.Minute)}, Counts: counts}
 	}
-	rates := usualSinceBoot(kernel{Uptime: 100 * time.Minute, Stolen: 120 * time.Second})
+	rates := baselineSinceBoot(kernel{Uptime: 100 * time.Minute, Stolen: 120 * time.Second})
 	first := minute(1.2, 6)
 	rates = rates.subtract(&first)
 	second := minute(14.4, 7)

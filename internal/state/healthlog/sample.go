@@ -1,6 +1,10 @@
-// Package healthlog gives a host a memory of its member: it reads the counters of etcd and of the kernel,
-// keeps the differences that matter in a bounded file, and shares them in a bounded list in the cluster.
-// Package incident says what they mean.
+// Package healthlog records the health history of this host's member, from which doctor finds past outages.
+//
+// Each run of maintain takes a sample of the counters of etcd and of the kernel. The difference between two samples is
+// an incident.Span. Spans in which something unusual happened are appended to files on this host, and uploaded to a
+// shared history in etcd, so that any host can report on the whole cluster. Both have a size limit.
+//
+// This package only collects and stores the data. Package incident analyzes it.
 package healthlog
 
 import (
@@ -20,24 +24,24 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Source is this host's member, as an observation has just shown it.
+// Source describes the member to sample, based on a recent observation of the cluster.
 type Source struct {
 	Disk    joiner.Disk
 	Cluster joiner.Cluster // the zero value if no member has answered
 	Policy  joiner.Policy
 	Timeout time.Duration // etcd's election timeout
-	// LogFile is the file to which etcd logs. It is empty if that is unknown, or the journal.
+	// LogFile is the file to which etcd logs. It is empty if that is unknown, or if etcd logs to the journal.
 	LogFile string
-	// Vitals is etcdapi.API.Vitals.
+	// Vitals reads a member's metrics. Outside of tests, it is etcdapi.API.Vitals.
 	Vitals func(context.Context, joiner.Member) (etcdapi.Vitals, error)
 	// Store is nil without a quorum.
 	Store etcdapi.Store
 }
 
-// hasMember is false on a host without data, which has nothing to read.
+// hasMember reports whether this host has a member's data. Otherwise there is nothing to sample.
 func (s Source) hasMember() bool { return s.Disk.MemberID != 0 }
 
-// member returns a member as the cluster lists it, or else as the data does.
+// member looks up a member in the cluster's member list, and then in the list in the data directory.
 func (s Source) member(id joiner.ID) joiner.Member {
 	for _, m := range slices.Concat(s.Cluster.Members, s.Disk.Members) {
 		if m.ID == id {
@@ -51,8 +55,8 @@ func (s Source) removed(id joiner.ID) bool {
 	return len(s.Cluster.Members) > 0 && !slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == id })
 }
 
-// reading is the state of a member and its host at one moment. It is stored until the next one.
-type reading struct {
+// sample is the state of a member and its host at one moment. It is saved until the next sample is taken.
+type sample struct {
 	Time    time.Time `json:"time"`
 	Cluster joiner.ID `json:"cluster"`
 	Member  joiner.ID `json:"member"`
@@ -61,26 +65,29 @@ type reading struct {
 	Etcd    *etcdapi.Vitals `json:"etcd,omitempty"`
 	Kernel  kernel          `json:"kernel"`
 	LogFile string          `json:"log_file,omitempty"` // the last known one
-	closed  bool            // the client port refused the connection or was silent
+	closed  bool            // the client port refused the connection or timed out
 	failure string          // why etcd did not answer, unless the request timed out
 
 	Leader  joiner.ID   `json:"leader,omitempty"` // the last known one
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
 	// Voters is set on the hosts of a group.
 	Voters []incident.Member `json:"voters,omitempty"`
-	// Spares is nil if the file system does not tell them.
+	// Spares identifies etcd's preallocated WAL files: see datadir.Spares. It is nil if the file system does not record
+	// creation times.
 	Spares []string `json:"spares"`
 	Free   int64    `json:"free"` // negative if unknown
-	// LostSince has the peers whose loss a span has reported, and that are not back.
+	// LostSince has the peers that a span has reported as disconnected, and that have not reconnected yet.
 	LostSince map[joiner.ID]time.Time `json:"lost_since,omitempty"`
 }
 
-// read takes a reading. What cannot be read now stays as it was in the last one.
-func (s Source) read(ctx context.Context, last reading) reading {
-	r := reading{Cluster: s.Disk.ClusterID, Member: s.Disk.MemberID, Leader: last.Leader, NoSpace: last.NoSpace, Voters: s.voters(last.Voters)}
+// takeSample takes a sample. If the leader, the alarms, the voters or the log file are unknown now, it copies them from
+// the last sample.
+func (s Source) takeSample(ctx context.Context, last sample) sample {
+	r := sample{Cluster: s.Disk.ClusterID, Member: s.Disk.MemberID, Leader: last.Leader, NoSpace: last.NoSpace, Voters: s.voters(last.Voters)}
 	r.LogFile = cmp.Or(s.LogFile, last.LogFile)
 	pid := datadir.Process(s.Policy.DataDir)
-	if r.Running = s.Disk.Running || pid != 0; r.Running {
+	r.Running = s.Disk.Running || pid != 0
+	if r.Running {
 		v, err := s.Vitals(ctx, s.member(r.Member))
 		timedOut := errors.Is(err, context.DeadlineExceeded)
 		r.closed = timedOut || strings.Contains(fmt.Sprint(err), "connection refused")
@@ -89,12 +96,13 @@ func (s Source) read(ctx context.Context, last reading) reading {
 		}
 		if err == nil {
 			r.Etcd = &v
-			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.removed(id) || s.isJoining(id) }) // etcd keeps the counters of removed ones
+			// etcd keeps the counters of removed members.
+			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.removed(id) || s.isJoining(id) })
 		}
 	}
 	r.Time, r.Kernel = time.Now().UTC().Round(time.Millisecond), readKernel("/", pid, s.Policy.DataDir, last.Kernel)
-	switch leads := r.Etcd != nil && r.Etcd.Leads; {
-	case leads:
+	switch {
+	case r.Etcd != nil && r.Etcd.Leads:
 		r.Leader = r.Member
 	case s.Cluster.Leader != 0:
 		r.Leader = s.Cluster.Leader
@@ -121,9 +129,9 @@ func withoutSpace(c joiner.Cluster) (members []joiner.ID) {
 	return members
 }
 
-// sameProcess reports whether the etcd of an earlier reading still runs. The start time that etcd tells moves
-// when the clock is set, so it counts only where the kernel does not show the process.
-func (r reading) sameProcess(earlier reading) bool {
+// sameProcess reports whether the etcd process of an earlier sample is still running. The start time that etcd reports
+// changes when the clock is set, so it is used only if the process is not visible in /proc.
+func (r sample) sameProcess(earlier sample) bool {
 	switch {
 	case !r.Running || !earlier.Running || !r.sameBoot(earlier):
 		return false
@@ -135,8 +143,8 @@ func (r reading) sameProcess(earlier reading) bool {
 	return r.Etcd.Started.Equal(earlier.Etcd.Started) || r.Etcd.Started.Before(earlier.Time.Add(-2*time.Second))
 }
 
-// processStart returns when etcd started, or the time of the reading if the kernel does not show the process.
-func (r reading) processStart() time.Time {
+// processStart returns when etcd started. If the process is not visible in /proc, it returns the time of the sample.
+func (r sample) processStart() time.Time {
 	_, started, _ := strings.Cut(r.Kernel.Process, "@")
 	ticks, err := strconv.ParseInt(started, 10, 64)
 	if err != nil {
@@ -145,17 +153,19 @@ func (r reading) processStart() time.Time {
 	return r.Time.Add(time.Duration(ticks)*tick - r.Kernel.Uptime).Round(time.Millisecond)
 }
 
-// sameBoot does not trust another boot ID alone. LXC and systemd-nspawn mount one of their own, which the sandbox
-// of the timer lacks.
-func (r reading) sameBoot(earlier reading) bool {
+// sameBoot reports whether the host has not rebooted since an earlier sample. A different boot ID alone does not prove
+// a reboot: LXC and systemd-nspawn mount their own boot ID, which is not visible in the timer's sandbox.
+func (r sample) sameBoot(earlier sample) bool {
 	k, before := r.Kernel, earlier.Kernel
 	keptRunning := (k.Uptime - before.Uptime - r.Time.Sub(earlier.Time)).Abs() < 2*time.Second
 	sameInit := k.Init == before.Init || k.Init == "" || before.Init == ""
-	return sameInit && (k.Boot == before.Boot || keptRunning)
+	sameKernel := k.Boot == before.Boot || keptRunning
+	return sameInit && sameKernel
 }
 
-// since returns the time since an earlier reading, whatever has happened to the clock.
-func (r reading) since(earlier reading) time.Duration {
+// since returns the time since an earlier sample. It uses the uptime if possible, which is not affected if the clock is
+// set.
+func (r sample) since(earlier sample) time.Duration {
 	if r.Kernel.Boot != "" && r.sameBoot(earlier) {
 		return max(r.Kernel.Uptime-earlier.Kernel.Uptime, 0)
 	}

@@ -17,37 +17,40 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// Memory is the directory in which a host remembers. The zero value only recalls the list in the cluster.
+// Memory is the directory in which a host stores its health history. If it is empty, there is no local history, and
+// Recall reads only the shared history in etcd.
 type Memory string
 
-// The files of a Memory.
+// The files in that directory.
 const (
 	stateFile = "state.json"
-	spansFile = "spans.jsonl" // the eventful ones, a line each
+	spansFile = "spans.jsonl" // the eventful spans, one per line
 	olderFile = "spans.1.jsonl"
 	lockFile  = "lock"
 )
 
-// maxFile bounds each file of spans, in bytes. Both hold a month with an event every three minutes.
+// maxFile is the maximum size of each file of spans, in bytes. Together, the two files hold a month with an event every
+// three minutes.
 const maxFile = 4 << 20
 
-// state is what one run leaves for the next.
+// state is what one run saves for the next.
 type state struct {
-	// Since is the time of the first reading.
+	// Since is the time of the first sample.
 	Since time.Time `json:"since"`
-	Last  reading   `json:"last"`
-	// Open is the span in which etcd hangs. The counters of Last stay until it answers again.
+	Last  sample    `json:"last"`
+	// Open is the unfinished span during which etcd hangs. Last is not updated until etcd answers again.
 	Open *incident.Span `json:"open,omitempty"`
-	// Quiet has the last spans without an event. Another host may yet report one for their time.
+	// Quiet has the most recent spans without an event. They are kept because another host may still report an event
+	// for the same time.
 	Quiet []incident.Span `json:"quiet,omitempty"`
-	usual
-	// Unsent has the spans that are not in the cluster yet.
+	baseline
+	// Unsent has the spans that have not been uploaded to etcd yet.
 	Unsent []incident.Span `json:"unsent,omitempty"`
 }
 
 func (m Memory) file(name string) string { return filepath.Join(string(m), name) }
 
-// state returns the zero value for a file that is missing or damaged.
+// state reads the saved state. It returns the zero value if the file is missing or damaged.
 func (m Memory) state() (state, error) {
 	var s state
 	content, err := boundedfile.Read(m.file(stateFile))
@@ -60,8 +63,8 @@ func (m Memory) state() (state, error) {
 	return s, nil
 }
 
-// update changes the state under a lock, because a typed command may run beside the timer. It calls change
-// even if the disk is full: then the cluster should hear of it.
+// update changes the saved state. It takes a lock, because an operator may run a command while the timer runs. It calls
+// change even if the disk is full, so that the full disk can still be reported in the shared history.
 func (m Memory) update(change func(*state) error) error {
 	if err := os.MkdirAll(string(m), 0o755); err != nil {
 		return err
@@ -83,16 +86,16 @@ func (m Memory) update(change func(*state) error) error {
 	return errors.Join(changeErr, err)
 }
 
-// lockTime bounds the wait for another run. A restart must not wait for one that hangs on its disk.
-const lockTime = 3 * time.Second
+// lockTimeout limits the wait for another run. A restart must not be blocked by a run that hangs on its disk.
+const lockTimeout = 3 * time.Second
 
 func (m Memory) lock() (io.Closer, error) {
-	// The file is private, or any user could hold the lock.
+	// Only the owner may open the file, because otherwise any user could hold the lock.
 	f, err := os.OpenFile(m.file(lockFile), os.O_RDONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	for end := time.Now().Add(lockTime); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(lockTimeout); ; time.Sleep(20 * time.Millisecond) {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
 			return f, nil
@@ -104,8 +107,9 @@ func (m Memory) lock() (io.Closer, error) {
 	}
 }
 
-// keep adds a span to the file, and drops the older half of the memory once that is full.
-func (m Memory) keep(span incident.Span) error {
+// appendSpan appends a span to the current file. If that file is full, it first rotates it, which drops the older half
+// of the history.
+func (m Memory) appendSpan(span incident.Span) error {
 	line, err := json.Marshal(span)
 	if err != nil {
 		return err
@@ -119,13 +123,13 @@ func (m Memory) keep(span incident.Span) error {
 	if err != nil {
 		return err
 	}
-	// The break comes first, so that a line that a crash has cut short spoils no other.
+	// Write the newline first, so that a line that was cut short by a crash does not corrupt the next one.
 	_, err = f.Write(append([]byte{'\n'}, line...))
 	return errors.Join(err, f.Close())
 }
 
-// kept returns the spans in the files, and skips damaged lines.
-func (m Memory) kept() (spans []incident.Span, err error) {
+// readSpans returns the spans in both files. It skips damaged lines.
+func (m Memory) readSpans() (spans []incident.Span, err error) {
 	for _, name := range []string{olderFile, spansFile} {
 		f, err := os.Open(m.file(name))
 		if errors.Is(err, fs.ErrNotExist) {

@@ -19,38 +19,39 @@ import (
 )
 
 const (
-	// journalTime bounds a search in the journal that only adds exact times to what the counters show.
-	journalTime = 3 * time.Second
-	// exitSearchTime bounds the search for how etcd has exited, which no counter shows.
-	exitSearchTime = 10 * time.Second
+	// journalTimeout limits an ordinary search in the journal. It is short, because such a search only adds exact times
+	// to what the counters show.
+	journalTimeout = 3 * time.Second
+	// exitSearchTimeout limits the search for how etcd exited. It is longer, because no counter has that information.
+	exitSearchTimeout = 10 * time.Second
 	// logTail is how many bytes are read from the end of a log file.
 	logTail = 16 << 20
 )
 
-// logEntry is a message of etcd, or of systemd about it.
+// logEntry is a message from etcd, or from systemd about etcd.
 type logEntry struct {
 	time      time.Time
 	message   string
 	ofSystemd bool
 }
 
-// readLog returns the lines of a period that have a topic, from etcd's log file or else from the journal.
+// readLog returns the lines of a period that match a topic, from etcd's log file and from the journal of its unit.
 func readLog(ctx context.Context, file, unit string, p incident.Period) []incident.Line {
-	lines := slices.Concat(readLogFile(file, p), readJournal(ctx, unit, p, journalTime))
+	lines := slices.Concat(readLogFile(file, p), readJournal(ctx, unit, p, journalTimeout))
 	slices.SortStableFunc(lines, func(a, b incident.Line) int { return a.Time.Compare(b.Time) })
 	return lines
 }
 
-// readExitAgain is for a span whose lines do not say how etcd has exited. On a busy host the first search may have
-// timed out, or come before systemd's line was written.
+// readExitAgain searches the journal a second time if a span's lines do not say how etcd exited. On a busy host, the
+// first search may have timed out, or may have run before systemd's line was written.
 func readExitAgain(ctx context.Context, unit string, span *incident.Span) {
 	if unit == "" || slices.ContainsFunc(span.Journal, isAboutExit) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, exitSearchTime)
+	ctx, cancel := context.WithTimeout(ctx, exitSearchTimeout)
 	defer cancel()
-	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // the search is useful without it, too
-	if lines := readJournal(ctx, unit, incident.Period{From: span.From, To: time.Now()}, exitSearchTime); slices.ContainsFunc(lines, isAboutExit) {
+	_ = exec.CommandContext(ctx, "journalctl", "--sync").Run() // the search is still useful if this fails
+	if lines := readJournal(ctx, unit, incident.Period{From: span.From, To: time.Now()}, exitSearchTimeout); slices.ContainsFunc(lines, isAboutExit) {
 		addLog(span, lines)
 	}
 }
@@ -71,7 +72,7 @@ func readJournal(ctx context.Context, unit string, p incident.Period, limit time
 	}
 	lines := scan(out, parseJournalEntry)
 	cancel()
-	_ = cmd.Wait() // what it has printed is useful
+	_ = cmd.Wait() // partial output is still useful
 	return lines
 }
 
@@ -81,7 +82,7 @@ func parseJournalEntry(line string) (_ logEntry, valid bool) {
 		PID     string `json:"_PID"`
 		Time    int64  `json:"__REALTIME_TIMESTAMP,string"`
 	}
-	err := json.Unmarshal([]byte(line), &entry) // a long or binary message is no string
+	err := json.Unmarshal([]byte(line), &entry) // fails for a long or binary message, which journalctl does not print as a string
 	return logEntry{time.UnixMicro(entry.Time), entry.Message, entry.PID == "1"}, err == nil
 }
 
@@ -102,7 +103,8 @@ func readLogFile(path string, p incident.Period) []incident.Line {
 	})
 }
 
-// parseTimestamp reads the time of zap, of etcd 3.4's own logger, or of its raft, which has whole seconds.
+// parseTimestamp parses the timestamp of zap, of etcd 3.4's own logger, or of etcd 3.4's raft logger, which has only
+// whole seconds.
 func parseTimestamp(match []string) time.Time {
 	if match == nil {
 		return time.Time{}
@@ -115,7 +117,7 @@ func parseTimestamp(match []string) time.Time {
 	return time.Time{}
 }
 
-// scan returns the lines that have a topic.
+// scan returns the lines that match a topic.
 func scan(r io.Reader, parse func(string) (logEntry, bool)) (found []incident.Line) {
 	wanted := topics()
 	lines := bufio.NewScanner(r)
@@ -135,19 +137,24 @@ func scan(r io.Reader, parse func(string) (logEntry, bool)) (found []incident.Li
 	return found
 }
 
-// withoutPrefix returns a line from its message on. Topics match only there, because etcd logs the keys of slow
-// requests, which any client chooses.
+// withoutPrefix strips everything before the message from a log line. Topics must match at the start of the message,
+// because etcd logs the keys of slow requests, and a client could choose a key that looks like a message.
 func withoutPrefix(line string) string {
 	for _, prefix := range []string{`"msg":"`, " INFO: ", "etcdserver: ", "rafthttp: ", "wal: ", "osutil: "} {
-		if i := strings.Index(line[:min(len(line), 200)], prefix); i >= 0 && (prefix == `"msg":"` || !strings.Contains(line[:i], `"`)) {
+		i := strings.Index(line[:min(len(line), 200)], prefix)
+		if i < 0 {
+			continue
+		}
+		isJSON, afterQuote := prefix == `"msg":"`, strings.Contains(line[:i], `"`)
+		if isJSON || !afterQuote {
 			return line[i+len(prefix):]
 		}
 	}
 	return line
 }
 
-// gist returns the message and the error of a line of zap.
-func gist(message string) string {
+// messageAndError extracts the message and the error from a JSON log line. It returns other lines unchanged.
+func messageAndError(message string) string {
 	var entry struct{ Msg, Error string }
 	if json.Unmarshal([]byte(message), &entry) != nil || entry.Msg == "" {
 		return message
@@ -155,7 +162,7 @@ func gist(message string) string {
 	return strings.TrimSuffix(entry.Msg+": "+entry.Error, ": ")
 }
 
-// maxText bounds a name or a line in a span, in bytes.
+// maxText is the maximum length of a name or a log line in a span, in bytes.
 const maxText = 160
 
 func shortened(text string) string {

@@ -14,18 +14,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-// Prefix begins the key of each span in the cluster. Its beginning in milliseconds and its member follow.
-// Spans are not signed, so they are for display only.
+// Prefix is the key prefix of the shared history in etcd. Each span has a key, in which its start time in milliseconds
+// and its member ID follow the prefix. Spans are not signed, so they must only be displayed, and never be used for
+// decisions.
 const Prefix = "_elastic-etcd/incidents/"
 
-// The bounds of the list, which any client of etcd may have written.
+// The limits of the shared history. Readers cannot rely on its content, because any etcd client may have written it.
 const (
 	maxKeys = 300
-	maxSpan = 8 << 10 // bytes; a usual one has 400
+	maxSpan = 8 << 10 // in bytes; a typical span has 400
 )
 
 func keyOf(s incident.Span) string {
-	return strings.TrimSuffix(fmt.Sprintf("%s%d-%s-%s", Prefix, s.From.UnixMilli(), s.Member, s.Did), "-")
+	return strings.TrimSuffix(fmt.Sprintf("%s%d-%s-%s", Prefix, s.From.UnixMilli(), s.Member, s.Action), "-")
 }
 
 func parseSpan(value []byte) (s incident.Span, valid bool) {
@@ -47,7 +48,7 @@ func parseSpan(value []byte) (s incident.Span, valid bool) {
 	return s, s.Member != 0 && !s.From.IsZero() && s.Length() >= 0
 }
 
-// spansIn returns the spans that began since a time. It does not parse the others.
+// spansIn returns the spans that began at or after since. It skips the others without parsing them.
 func spansIn(keys []etcdapi.Key, since time.Time) (spans []incident.Span) {
 	for _, k := range keys {
 		began, _, _ := strings.Cut(strings.TrimPrefix(k.Name, Prefix), "-")
@@ -61,28 +62,29 @@ func spansIn(keys []etcdapi.Key, since time.Time) (spans []incident.Span) {
 	return spans
 }
 
-// share writes the unsent spans into the cluster. It adds the quiet ones for whose time another host has
-// reported trouble: that this member felt nothing is evidence, too. An idle run costs one read.
-func (s *state) share(ctx context.Context, store etcdapi.Store) error {
+// upload writes the spans that this host has not yet published to the shared history. Quiet spans are usually kept
+// locally. They are uploaded too if another host reported a problem in the same interval, because they show that this
+// member was not affected. If there is nothing to upload, upload makes one read request and no write.
+func (s *state) upload(ctx context.Context, store etcdapi.Store) error {
 	keys, err := store.List(ctx, Prefix)
 	if err != nil {
 		return err
 	}
 	reported := spansIn(keys, s.Last.Time.Add(-time.Hour))
 	s.Quiet = slices.DeleteFunc(s.Quiet, func(quiet incident.Span) bool {
-		wanted := slices.ContainsFunc(reported, quiet.BearsOn)
+		wanted := slices.ContainsFunc(reported, quiet.IsEvidenceFor)
 		if wanted {
 			s.Unsent = append(s.Unsent, quiet)
 		}
 		return wanted
 	})
-	for _, k := range surplus(keys, len(keys)+len(s.Unsent)-maxKeys) {
+	for _, k := range keysToDelete(keys, len(keys)+len(s.Unsent)-maxKeys) {
 		if err := store.Delete(ctx, k.Name); err != nil {
 			return err
 		}
 	}
 	for len(s.Unsent) > 0 {
-		value, _ := json.Marshal(s.Unsent[0]) // it has only times of this clock, strings and numbers
+		value, _ := json.Marshal(s.Unsent[0]) // cannot fail for strings, numbers, and times from this host's clock
 		if err := store.Put(ctx, etcdapi.Key{Name: keyOf(s.Unsent[0]), Value: value}); err != nil {
 			return err
 		}
@@ -91,18 +93,20 @@ func (s *state) share(ctx context.Context, store etcdapi.Store) error {
 	return nil
 }
 
-// surplus returns the n keys that go first: the oldest. But a host that is slow all day must not push out
-// last night's election, so lesser spans go before all others once they have half of the list.
-func surplus(keys []etcdapi.Key, n int) []etcdapi.Key {
+// keysToDelete returns the n keys to delete in order to make room, which are normally the oldest. But a host that is
+// slow all day must not push last night's election out of the history. So once minor events fill more than half of the
+// history, their excess is deleted first.
+func keysToDelete(keys []etcdapi.Key, n int) []etcdapi.Key {
 	if n <= 0 {
 		return nil
 	}
 	keys = slices.SortedFunc(slices.Values(keys), func(a, b etcdapi.Key) int { return cmp.Compare(a.Revision, b.Revision) })
-	lesser := slices.DeleteFunc(slices.Clone(keys), func(k etcdapi.Key) bool {
+	minor := slices.DeleteFunc(slices.Clone(keys), func(k etcdapi.Key) bool {
 		span, valid := parseSpan(k.Value)
-		return valid && (span.Grave() || !span.Eventful())
+		isMinor := span.Eventful() && !span.Severe()
+		return valid && !isMinor
 	})
-	first := lesser[:max(len(lesser)-maxKeys/2, 0)]
+	first := minor[:max(len(minor)-maxKeys/2, 0)]
 	rest := slices.DeleteFunc(keys, func(k etcdapi.Key) bool {
 		return slices.ContainsFunc(first, func(f etcdapi.Key) bool { return f.Name == k.Name })
 	})

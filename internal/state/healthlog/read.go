@@ -9,32 +9,32 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-// Recollection is what this host and the list in the cluster remember.
+// Recollection is the combined history from this host's files and from etcd.
 type Recollection struct {
-	// Spans are in no order, and may have duplicates: see incident.Input.
+	// Spans are unsorted, and may contain duplicates: see incident.Input.
 	Spans []incident.Span
-	// Since and Last are the times of this host's first and last reading. They are zero without any.
+	// Since and Last are the times of this host's first and last sample. They are zero if there are no samples.
 	Since, Last time.Time
-	// OwnErr says why this host's memory could not be read, and ListErr why the list could not. Without a
-	// quorum the list is not asked for.
+	// OwnErr is the error from reading the local history, and ListErr the error from reading the shared history.
+	// Without a quorum, the shared history is not read, and ListErr is nil.
 	OwnErr, ListErr error
 }
 
-// Recall returns what is remembered, with what has happened to this host's member since its last reading.
-// It changes nothing.
+// Recall reads the local and the shared history. It also takes a new sample, so that the result includes what has
+// happened to this host's member since the last recorded one. It writes nothing.
 func (m Memory) Recall(ctx context.Context, src Source) (r Recollection) {
 	var shared []incident.Span
-	var asking sync.WaitGroup
+	var reads sync.WaitGroup
 	if src.Store != nil {
-		asking.Go(func() {
+		reads.Go(func() {
 			keys, err := src.Store.List(ctx, Prefix)
 			shared, r.ListErr = spansIn(keys, time.Time{}), err
 		})
 	}
 	if m != "" {
-		r.OwnErr = m.recall(ctx, src, &r)
+		r.OwnErr = m.readLocal(ctx, src, &r)
 	}
-	asking.Wait()
+	reads.Wait()
 	cluster := src.Cluster.ID
 	if src.hasMember() {
 		cluster = src.Disk.ClusterID
@@ -43,7 +43,7 @@ func (m Memory) Recall(ctx context.Context, src Source) (r Recollection) {
 	return r
 }
 
-func (m Memory) recall(ctx context.Context, src Source, r *Recollection) error {
+func (m Memory) readLocal(ctx context.Context, src Source, r *Recollection) error {
 	s, err := m.state()
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (m Memory) recall(ctx context.Context, src Source, r *Recollection) error {
 			r.Spans = append(r.Spans, span)
 		}
 	}
-	kept, err := m.kept()
-	r.Spans = append(r.Spans, kept...)
+	stored, err := m.readSpans()
+	r.Spans = append(r.Spans, stored...)
 	return err
 }

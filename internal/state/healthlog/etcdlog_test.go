@@ -62,7 +62,7 @@ func TestExitIsRecordedFromALateJournal(t *testing.T) {
 			t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
 			h.Policy.Unit, h.Disk.Running = "etcd.service", false
 			h.record()
-			kept, err := h.kept()
+			kept, err := h.readSpans()
 			if err != nil || len(kept) != 1 || !slices.ContainsFunc(kept[0].Journal, isAboutExit) {
 				t.Errorf("the history has %+v: %v", kept, err)
 			}
@@ -90,7 +90,7 @@ func TestLogFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	span := incident.Span{Period: incident.Period{From: noon, To: noon.Add(time.Minute)}, End: &incident.End{}}
+	span := incident.Span{Period: incident.Period{From: noon, To: noon.Add(time.Minute)}, Exit: &incident.Exit{}}
 	addLog(&span, readLog(t.Context(), path, "", span.Period))
 	var got []string
 	for _, l := range span.Events {
@@ -99,7 +99,7 @@ func TestLogFile(t *testing.T) {
 	if want := []string{"no-leader 5s", "leader 9s", "sync 16s", "apply 25s"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if alive := span.End.Within.From.Sub(noon); alive != 50*time.Second {
+	if alive := span.Exit.Within.From.Sub(noon); alive != 50*time.Second {
 		t.Errorf("etcd is last known to have run after %s, want 50s", alive)
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-// usual has the rates of some counters in the last quiet spans, per second. What a host shows on any day, such
+// baseline holds the rates per second of some counters during the last quiet spans. What a host shows every day, such
 // as 2% of steal time, is no evidence of a fault.
-type usual struct {
+type baseline struct {
 	Unanswered []float64 `json:"unanswered,omitempty"`
 	IOWait     []float64 `json:"io_wait,omitempty"`
 	Stolen     []float64 `json:"stolen,omitempty"`
@@ -18,16 +18,17 @@ type usual struct {
 	Traffic    []float64 `json:"traffic,omitempty"`
 }
 
-// usualSinceBoot is the first guess.
-func usualSinceBoot(k kernel) usual {
+// baselineSinceBoot returns an initial baseline from the average rates since the host booted.
+func baselineSinceBoot(k kernel) baseline {
 	rate := func(d time.Duration) []float64 { return []float64{float64(d) / max(k.Uptime.Seconds(), 1)} }
-	return usual{IOWait: rate(k.IOWait), Stolen: rate(k.Stolen), Memory: rate(k.Memory)}
+	return baseline{IOWait: rate(k.IOWait), Stolen: rate(k.Stolen), Memory: rate(k.Memory)}
 }
 
-// subtract leaves in a span only what is far above the usual, and returns the rates with those of this span.
-func (u usual) subtract(span *incident.Span) usual {
+// subtract reduces the counters of a span by twice their median rate, so that only what is far above the baseline
+// remains. It returns a new baseline that includes the rates of this span.
+func (u baseline) subtract(span *incident.Span) baseline {
 	seconds := max(span.Length().Seconds(), 1)
-	return usual{
+	return baseline{
 		subtract(&span.Unanswered, u.Unanswered, seconds), subtract(&span.IOWait, u.IOWait, seconds),
 		subtract(&span.Starved.Stolen, u.Stolen, seconds), subtract(&span.Starved.Memory, u.Memory, seconds),
 		subtract(&span.Requests, u.Requests, seconds), subtract(&span.Traffic, u.Traffic, seconds),
