@@ -68,7 +68,7 @@ func TestDiscoveryServeUsage(t *testing.T) {
 		{nil, []string{"--address-tokens=-1"}, "--address-tokens=-1"},
 		{nil, []string{"--expire=-1h"}, "--expire=-1h"},
 		{nil, []string{"--expire-complete=-1h"}, "--expire-complete=-1h"},
-		{nil, []string{"--expire-complete=719h"}, "want 720h0m0s at least"},
+		{nil, []string{"--expire-complete=719h"}, "expected at least 720h0m0s"},
 	} {
 		args := append([]string{"discovery", "serve"}, c.args...)
 		if c.args == nil || c.args[0] != "--listen=" {
