@@ -214,7 +214,7 @@ func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s s
 	case cause != "":
 		fmt.Fprintln(cmd.stdout, "etcd serves, but "+format.PrintableLines(cause))
 	default:
-		fmt.Fprintln(cmd.stdout, "etcd serves. elastic-etcd status shows the cluster.")
+		fmt.Fprintln(cmd.stdout, "etcd serves clients. To see the cluster, run: elastic-etcd status")
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func TestNoSpace(t *testing.T) {
 			s.WantInOrder(run("metrics"), 0, "elastic_etcd_db_quota_bytes{", "} 2e+06\n", "} 2e+06\n", "} 2e+06\n")
 
 			leader := fmt.Sprintf("(%q): ", s.Lab.WaitLeader(hosts...).Name)
-			steps := []string{"compact to", "defragment", "defragment", "hand the leadership", leader, "clear the alarm"}
+			steps := []string{"compact to", "defragment", "defragment", "move the leadership", leader, "clear the alarm"}
 			rescue := []string{"maintain", "--nospace", "--assume-room"}
 			s.WantInOrder(run(append(rescue, "--dry-run")...), 0, steps...)
 			s.WantInOrder(from(s, h, "maintain", "--nospace"), 78, "auth")

@@ -185,7 +185,7 @@ func (r rescuer) defragmentMember(ctx context.Context, s joiner.Status, m joiner
 				return s, err
 			}
 		}
-		r.Did("hand the leadership to %s", nameOf(next))
+		r.Did("move the leadership to %s", nameOf(next))
 	}
 	if r.DryRun {
 		r.Did("defragment %s: %s", nameOf(m), describeSize(m))

@@ -54,7 +54,7 @@ func (r *Result) setRoute(route rotation.Route, apps etcdauth.Applications) {
 func (r *Result) finish(apps etcdauth.Applications) {
 	r.Finished, r.Left = true, []Stage{}
 	if apps.Exist {
-		text := fmt.Sprintf("finally, remove the CA of %s from the applications, because anyone who knows that secret can impersonate a member to them.\nThis writes their new ca.pem:", r.Old)
+		text := fmt.Sprintf("finally, remove the CA of %s from the applications, because anyone who knows that secret can impersonate a member to them.\nTo write their new ca.pem, run:", r.Old)
 		r.Afterwards = &Question{Text: text, Commands: []string{writeCAs}}
 	}
 }
@@ -74,7 +74,7 @@ func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth
 		q.Commands = []string{fallback}
 		return q
 	}
-	q.Text += "Run these, install " + files + " where each application reads them, and reload it.\nFor an application on this host, --out can be its own directory:"
+	q.Text += "Run the commands below. Then install " + files + " for each application, and reload the application.\nFor an application on this host, --out can be its own directory:"
 	for _, name := range apps.Clients {
 		q.Commands = append(q.Commands, renewal(name))
 	}

@@ -61,7 +61,7 @@ func (c *operation) outcome() Outcome {
 	return out
 }
 
-const onlyThisHost = "A dry run checks only this host. The real run asks all hosts before the first one acts.\n"
+const onlyThisHost = "A dry run checks only this host. The real run checks all hosts before it changes any of them.\n"
 
 // Write prints the result as text, or as JSON.
 func (r Result) Write(w io.Writer, asJSON bool) error {

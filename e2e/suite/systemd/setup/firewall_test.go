@@ -95,14 +95,14 @@ func TestSystemdSetupOnRHEL(t *testing.T) {
 	f.Shell(first, connect, "0")
 	m.Shell("firewall-cmd --permanent --remove-port=2380/tcp")
 	f.Shell(m, "elastic-etcd check-config", "0", "keeps TCP port 2380 open only until")
-	f.Shell(m, setup+" --open-firewall && firewall-cmd --reload", "0", "Opened the firewall", "etcd serves.")
+	f.Shell(m, setup+" --open-firewall && firewall-cmd --reload", "0", "Opened the firewall", "etcd serves clients.")
 	f.Shell(first, connect, "0")
 
 	m.Shell("systemctl stop firewalld && ufw --force enable")
 	f.Shell(first, connect, "1")
 	f.Shell(m, remedyIn(f.Shell(m, "elastic-etcd check-config", "0", "ufw has closed")), "0")
 	f.Shell(first, connect, "0")
-	if out := f.Shell(m, setup, "0", "etcd serves."); strings.Contains(out, "firewall") {
+	if out := f.Shell(m, setup, "0", "etcd serves clients."); strings.Contains(out, "firewall") {
 		t.Error("setup warns of a firewall that is open")
 	}
 
