@@ -127,13 +127,13 @@ BENCH = go test -run '^$$' -timeout 20m
 bench: build etcd ## print the table of docs/performance.md, on an idle machine (20 minutes, 6 GB of disk)
 	@{ go test -count=1 -v -run '^TestRoundTrips' ./etcdapi; cd e2e/suite/bench; go test -count=1 -v -run '^TestJoinEntries$$' .; \
 		$(BENCH) -bench Size .; \
-		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkFound|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \
+		$(BENCH) -bench 'Join|Resume|Restart|BenchmarkBootstrap|Generator|Reload|BenchmarkIdle' -benchtime 30x .; \
 		$(BENCH) -bench BenchmarkDoctor -benchtime 5x .; \
 		$(BENCH) -bench 'Replace|Register|Wait|Defrag' -benchtime 3x .; \
-		$(BENCH) -bench Chores -benchtime 3x .; \
+		$(BENCH) -bench Maintenance -benchtime 3x .; \
 		$(BENCH) -bench Rolling -benchtime 3x .; \
 		$(BENCH) -bench Termination -benchtime 5x .; \
-		$(BENCH) -bench Silence -benchtime 1x .; \
+		$(BENCH) -bench DownSince -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 
 # Test the decision on every cluster of up to seven members, and compare the simulator with real etcd (long).

@@ -24,7 +24,7 @@ func evictionScript(t *testing.T, seed uint64) script {
 		s = s.with(event{after: randomPause(r), what: partitions[r.IntN(len(partitions))], at: r.IntN(60 * 60)})
 	}
 	// In some histories, the network is back at about the time of the eviction.
-	return s.with(event{after: 10*deadAfter + time.Duration(r.Int64N(int64(6*deadAfter))), what: "mend"})
+	return s.with(event{after: 10*deadAfter + time.Duration(r.Int64N(int64(6*deadAfter))), what: "reconnect"})
 }
 
 // evictions counts the members that maintain has removed.
@@ -55,10 +55,10 @@ func TestEvictionLimits(t *testing.T) {
 		script string
 		want   int
 	}{
-		"two of five are killed": {five + "0s:kill:3 0s:kill:4 80s:mend:0", 2},
-		"a slow reboot":          {five + "0s:kill:3 35s:boot:3 45s:mend:0", 0},
-		"the service is down":    {five + "0s:mute:0 0s:kill:3 80s:mend:0", 0},
-		"the size of the token":  {"size=3 group founded 0s:maintain:0 0s:kill:2 80s:mend:0", 0},
+		"two of five are killed": {five + "0s:kill:3 0s:kill:4 80s:reconnect:0", 2},
+		"a slow reboot":          {five + "0s:kill:3 35s:boot:3 45s:reconnect:0", 0},
+		"the service is down":    {five + "0s:mute:0 0s:kill:3 80s:reconnect:0", 0},
+		"the size of the token":  {"size=3 group founded 0s:maintain:0 0s:kill:2 80s:reconnect:0", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := play(t, parsed(t, "seed=1 "+tc.script), nil, nil)

@@ -13,7 +13,7 @@ func (h *history) prepare(*server) {
 		return
 	}
 	if h.size == 1 {
-		h.calm = []string{"kill", "boot", "freeze", "thaw", "cut", "unlink", "hide", "mend", "crash", "lie", "drift"}
+		h.calm = []string{"kill", "boot", "freeze", "thaw", "cut", "unlink", "hide", "reconnect", "crash", "lie", "drift"}
 	}
 	h.resize(h.size + 1)
 	h.prepared = h.newHome()

@@ -69,7 +69,7 @@ func (h *history) powerCycle(*server) {
 // TestPowerCycle: all hosts power off and boot again five times, and those that left wait for the last voter.
 func TestPowerCycle(t *testing.T) {
 	for _, size := range []int{2, 3, 5} {
-		s := parsed(t, fmt.Sprintf("seed=1 size=%d group founded tls%s 1s:mend:0", size, strings.Repeat(" 0s:powercycle:0", 5)))
+		s := parsed(t, fmt.Sprintf("seed=1 size=%d group founded tls%s 1s:reconnect:0", size, strings.Repeat(" 0s:powercycle:0", 5)))
 		waited := false
 		for ; s.seed <= seedsPerScript; s.seed++ {
 			h := play(t, s, nil, nil)

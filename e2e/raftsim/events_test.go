@@ -11,15 +11,15 @@ import (
 
 // events are the faults, and what an operator does, by name. Each happens to one server.
 var events = map[string]func(h *history, s *server){
-	"kill":   func(h *history, s *server) { h.end(s.url) },
-	"freeze": func(_ *history, s *server) { s.frozen = true },
-	"thaw":   func(_ *history, s *server) { s.frozen = false },
-	"cut":    func(h *history, s *server) { h.c.cutOff(s.url) },
-	"drift":  func(h *history, s *server) { s.drift = h.event.at%151 - 50 }, // from half to twice the speed
-	"split":  (*history).split,
-	"unlink": (*history).unlink,
-	"close":  (*history).close,
-	"mend":   func(h *history, _ *server) { h.wholeNetwork() },
+	"kill":      func(h *history, s *server) { h.end(s.url) },
+	"freeze":    func(_ *history, s *server) { s.frozen = true },
+	"thaw":      func(_ *history, s *server) { s.frozen = false },
+	"cut":       func(h *history, s *server) { h.c.cutOff(s.url) },
+	"drift":     func(h *history, s *server) { s.drift = h.event.at%151 - 50 }, // from half to twice the speed
+	"split":     (*history).split,
+	"unlink":    (*history).unlink,
+	"close":     (*history).close,
+	"reconnect": func(h *history, _ *server) { h.wholeNetwork() },
 	"boot": func(h *history, s *server) {
 		if !s.runs() {
 			h.boot(s.url, "boots")
@@ -112,7 +112,7 @@ var events = map[string]func(h *history, s *server){
 }
 
 // often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "mend", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname", "order", "disorder", "disorder", "replay", "resize", "resize", "close", "firewalls"}
+var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "reconnect", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname", "order", "disorder", "disorder", "replay", "resize", "resize", "close", "firewalls"}
 
 // mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
@@ -151,7 +151,7 @@ func (h *history) ruin(s *server) {
 	if !h.token || h.operates {
 		return
 	}
-	h.ruined, h.calm = true, []string{"kill", "boot", "freeze", "thaw", "cut", "mend", "crash", "mute", "lie", "forge", "spare"}
+	h.ruined, h.calm = true, []string{"kill", "boot", "freeze", "thaw", "cut", "reconnect", "crash", "mute", "lie", "forge", "spare"}
 	for _, s := range h.c.servers[slices.Index(h.c.servers, s):] {
 		h.end(s.url)
 		h.c.lose(s.url)
@@ -244,7 +244,7 @@ func (h *history) dismissSpares() {
 }
 
 // move gives a host another address. It boots with its data. If two hosts do that before the cluster
-// knows, they may not find each other, which an operator must mend.
+// knows, they may not find each other, which an operator must fix.
 func (h *history) move(s *server) {
 	if h.kept != nil || s == h.givenUp || s.disk.keys.alarm || !h.allFound() {
 		return
@@ -309,15 +309,15 @@ func (h *history) give(url string, t trouble) {
 	h.c.troubles[url] = t
 }
 
-// mendAll ends all troubles. A run that began with one is over.
-func (h *history) mendAll() {
+// fixAll ends all troubles. A run that began with one is over.
+func (h *history) fixAll() {
 	for _, url := range h.c.troubled() {
 		delete(h.c.troubles, url)
 		if host := h.busy[url]; host != nil {
 			host.cancel()
 		}
 		if slices.Contains(h.homes, url) {
-			h.boot(url, "is mended")
+			h.boot(url, "is fixed")
 		}
 	}
 }

@@ -246,7 +246,7 @@ func (h *history) wholeNetwork() {
 	if h.token {
 		h.c.registry.down = false
 	}
-	h.mendAll()
+	h.fixAll()
 }
 
 // boot runs elastic-etcd and then etcd on a host, if it does not do that already. An operator

@@ -117,7 +117,7 @@ func TestPowerOff(t *testing.T) {
 		{"size=3 0s:reboot:0 1s:terminate:1", 1, 0},
 		{"size=3 0s:kill:0 0s:poweroff:0", 0, 0},
 	} {
-		s := parsed(t, "seed=1 group founded tls "+c.events+" 21s:mend:0")
+		s := parsed(t, "seed=1 group founded tls "+c.events+" 21s:reconnect:0")
 		for ; s.seed <= seedsPerScript; s.seed++ {
 			h := play(t, s, nil, nil)
 			if len(h.faults()) > 0 {

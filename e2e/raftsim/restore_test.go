@@ -112,7 +112,7 @@ func TestRestoreInGroup(t *testing.T) {
 	for seed := range uint64(4 * seedsPerScript) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		s := parsed(t, fmt.Sprintf("seed=%d size=3 token tls group founded 0s:maintain:0", seed))
-		for _, what := range []string{often[r.IntN(len(often))], "restore", often[r.IntN(len(often))], "restore", "mend"} {
+		for _, what := range []string{often[r.IntN(len(often))], "restore", often[r.IntN(len(often))], "restore", "reconnect"} {
 			s = s.with(event{after: 5 * randomPause(r), what: what, at: r.IntN(60 * 60)})
 		}
 		h := play(t, s, nil, nil)

@@ -122,7 +122,7 @@ func randomScript(seed uint64) script {
 	for range 2 + r.IntN(5) {
 		s.events = append(s.events, randomEvent(r))
 	}
-	s.events = append(s.events, event{after: randomPause(r), what: "mend"}) // or the last fault would end at once
+	s.events = append(s.events, event{after: randomPause(r), what: "reconnect"}) // or the last fault would end at once
 	s.tls, s.lax = r.IntN(4) == 0, seed%4 == 3
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// trouble is what is wrong with a host, or how else it is configured, until an operator mends it.
+// trouble is what is wrong with a host, or how else it is configured, until an operator fixes it.
 type trouble struct {
 	name   string
 	policy func(*joiner.Policy)

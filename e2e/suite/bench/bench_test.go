@@ -215,9 +215,9 @@ func (s *bench) undo(id uint64) {
 	}
 }
 
-// BenchmarkFound founds a cluster of three with a new token, until all serve. The bare side
+// BenchmarkBootstrap bootstraps a cluster of three with a new token, until all serve. The bare side
 // starts the etcds at once with the same list.
-func BenchmarkFound(b *testing.B) {
+func BenchmarkBootstrap(b *testing.B) {
 	lab := cluster.New(b)
 	s := &bench{B: b, lab: lab, disco: lab.StartDiscovery()}
 	var told []cluster.Result

@@ -178,9 +178,9 @@ func BenchmarkDiscoveryRegister(b *testing.B) {
 	}
 }
 
-// BenchmarkDiscoveryFound runs the requests of etcd's founders for 200 clusters of
+// BenchmarkDiscoveryBootstrap runs the requests of etcd's initial members for 200 clusters of
 // three at once: read the size, list, register, and wait for the others.
-func BenchmarkDiscoveryFound(b *testing.B) {
+func BenchmarkDiscoveryBootstrap(b *testing.B) {
 	const tokens, founders = 200, 3
 	servers := discoveryServers(b)
 	took := map[string]time.Duration{}

@@ -186,7 +186,7 @@ const settleTime = 10 * time.Minute
 // settle ends all faults and waits until the cluster has its target state.
 func (c *chaos) settle(when string) {
 	c.Helper()
-	c.mend()
+	c.undoFaults()
 	start := time.Now()
 	err := errors.New("not checked yet")
 	next := start
@@ -206,7 +206,7 @@ func (c *chaos) settle(when string) {
 	c.Fatalf("%s: the cluster does not settle: %v", when, err)
 }
 
-func (c *chaos) mend() {
+func (c *chaos) undoFaults() {
 	for _, undo := range c.undo {
 		undo()
 	}
@@ -289,7 +289,7 @@ func (c *chaos) maybe(faults []func(*node) string) {
 		return
 	}
 	if c.random.IntN(3) == 0 {
-		c.mend()
+		c.undoFaults()
 	}
 	m := c.nodes[c.random.IntN(len(c.nodes))]
 	if what := faults[c.random.IntN(len(faults))](m); what != "" {
@@ -383,7 +383,7 @@ func (c *chaos) wipe(m *node) string {
 	if !m.h.Running() {
 		return ""
 	}
-	c.mend()
+	c.undoFaults()
 	if c.check() != nil {
 		return ""
 	}

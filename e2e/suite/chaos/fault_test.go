@@ -21,9 +21,9 @@ var faults = []fault{
 	{"kill", func(_ *scenario.Scenario, _ *cluster.Net, h *cluster.Host) { h.Kill() }, restart},
 	{"freeze", func(_ *scenario.Scenario, _ *cluster.Net, h *cluster.Host) { h.Freeze() },
 		func(_ *scenario.Scenario, _ *cluster.Net, h *cluster.Host) { h.Thaw() }},
-	{"cut off", cutOff, mend},
-	{"deaf", deaf, mend},
-	{"mute", mute, mend},
+	{"cut off", cutOff, reconnect},
+	{"deaf", deaf, reconnect},
+	{"mute", mute, reconnect},
 }
 
 func restart(s *scenario.Scenario, _ *cluster.Net, h *cluster.Host) {
@@ -43,7 +43,7 @@ func mute(_ *scenario.Scenario, n *cluster.Net, h *cluster.Host) {
 	n.OutOf(n.Port(h), netns.Cut, n.Observer)
 }
 
-func mend(_ *scenario.Scenario, n *cluster.Net, _ *cluster.Host) { n.Heal() }
+func reconnect(_ *scenario.Scenario, n *cluster.Net, _ *cluster.Host) { n.Heal() }
 
 // TestFaults lets a member fail in all ways. It is not replaced before it counts as
 // dead, and it is replaced after that. A client writes all the time, and no

@@ -233,7 +233,7 @@ func followed(s *scenario.Scenario, voter, learner *cluster.Host) {
 }
 
 // TestDefects checks rows of the table of defects on real servers: debian has them,
-// mended has not.
+// fixed has not.
 func TestDefects(t *testing.T) {
 	slots.Parallel(t)
 	for name, has := range map[string]func(*scenario.Scenario, string) bool{

@@ -14,7 +14,7 @@ import (
 // TestOperationsInterrupted ends restart --all at each step, and a restart of one host under its lock.
 func TestOperationsInterrupted(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	r := rollingRestart{f, orderedHosts(f, 3)}
+	r := rollingRestart{f, rolloutHosts(f, 3)}
 	for _, m := range r.hosts {
 		systemd.PutFile(m, "/etc/systemd/system/etcd.service.d/stay.conf", "[Service]\nExecStopPost=/bin/sh -c 'while test -e /run/stay-down; do sleep 0.1; done'\n")
 		timerEvery(m, "4s")

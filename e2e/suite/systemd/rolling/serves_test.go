@@ -11,7 +11,7 @@ import (
 // TestSystemdServes: a setting that leaves raft healthy and takes an endpoint away reaches one member at most.
 func TestSystemdServes(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	hosts := orderedHosts(f, 3)
+	hosts := rolloutHosts(f, 3)
 	a := hosts[0]
 	for _, m := range hosts {
 		timerEvery(m, "2s")

@@ -33,9 +33,9 @@ func TestSystemdCannotStart(t *testing.T) {
 		f.WantMembers(first, first)
 		unitsAreJudged(f, m)
 
-		_, mend, _ := strings.Cut(m.Shell("elastic-etcd check-config || true"), ": run ")
-		mend, _, _ = strings.Cut(mend, "\n")
-		m.Shell(mend + "\nsystemctl restart etcd")
+		_, fix, _ := strings.Cut(m.Shell("elastic-etcd check-config || true"), ": run ")
+		fix, _, _ = strings.Cut(fix, "\n")
+		m.Shell(fix + "\nsystemctl restart etcd")
 		f.WantMembers(first, first, m)
 		for _, m := range []*machine.Machine{first, m} {
 			if others := m.Run("find", "/srv/data", "/srv/fast", "!", "-user", "nobody"); others != "" {

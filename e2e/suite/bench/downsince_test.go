@@ -20,9 +20,9 @@ type outage struct {
 	window time.Duration
 }
 
-// BenchmarkSilence has the default -dead-after, and a tenth of it with -short. Its three clusters wait
+// BenchmarkDownSince has the default -dead-after, and a tenth of it with -short. Its three clusters wait
 // side by side.
-func BenchmarkSilence(b *testing.B) {
+func BenchmarkDownSince(b *testing.B) {
 	window := time.Minute
 	if testing.Short() {
 		window /= 10

@@ -13,7 +13,7 @@ import (
 // way, on which the command was typed, loses its power.
 func TestOperationsOutage(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	hosts := orderedHosts(f, 2)
+	hosts := rolloutHosts(f, 2)
 	for _, m := range hosts {
 		timerEvery(m, "4s")
 	}

@@ -81,7 +81,7 @@ func (h *history) misrecord(s *server) {
 
 // TestRecordShortens: the histories do remove members on the word of a record, so the rules judge that.
 func TestRecordShortens(t *testing.T) {
-	s := parsed(t, "seed=1 size=3 0s:outage:0 10s:spare:0 20s:mend:0")
+	s := parsed(t, "seed=1 size=3 0s:outage:0 10s:spare:0 20s:reconnect:0")
 	for ; s.seed <= seedsPerScript; s.seed++ {
 		h := play(t, s, nil, nil)
 		if len(h.faults()) > 0 {

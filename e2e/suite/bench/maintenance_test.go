@@ -19,9 +19,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// BenchmarkChores measures the longest time in which no member acknowledges a write during each chore.
+// BenchmarkMaintenance measures the longest time in which no member acknowledges a write during each maintenance task.
 // ELASTIC_ETCD_BENCH_MB is the size of the database. The disk needs five times as much.
-func BenchmarkChores(b *testing.B) {
+func BenchmarkMaintenance(b *testing.B) {
 	mb, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_BENCH_MB"), "300"))
 	if err != nil || mb <= 0 {
 		b.Fatal("ELASTIC_ETCD_BENCH_MB is no positive number")

@@ -159,9 +159,9 @@ func (h *history) awaitOperator() {
 // TestOrderCompletes: the histories do restart every member, so the rules judge that.
 func TestOrderCompletes(t *testing.T) {
 	for text, turns := range map[string]int{
-		"seed=1 size=1 0s:order:0 60s:mend:0":                           1,
-		"seed=1 size=5 0s:order:0 90s:mend:0":                           5,
-		"seed=1 size=3 0s:order:0 8s:interrupt:0 9s:order:1 60s:mend:0": 3,
+		"seed=1 size=1 0s:order:0 60s:reconnect:0":                           1,
+		"seed=1 size=5 0s:order:0 90s:reconnect:0":                           5,
+		"seed=1 size=3 0s:order:0 8s:interrupt:0 9s:order:1 60s:reconnect:0": 3,
 	} {
 		h := play(t, parsed(t, text), nil, nil)
 		if len(h.faults()) > 0 {

@@ -15,8 +15,8 @@ import (
 
 const restartAll = "elastic-etcd restart --all"
 
-// orderedHosts founds a cluster with a secret. The timers of its hosts do not fire until timerEvery.
-func orderedHosts(f *systemd.Fleet, n int) (hosts []*machine.Machine) {
+// rolloutHosts founds a cluster with a secret. The timers of its hosts do not fire until timerEvery.
+func rolloutHosts(f *systemd.Fleet, n int) (hosts []*machine.Machine) {
 	f.Helper()
 	var list []string
 	for range n {
@@ -62,7 +62,7 @@ func waitAllHealthy(m *machine.Machine) {
 // TestSystemdOrderFaults takes restart --all through the faults that an operator meets.
 func TestSystemdOrderFaults(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
-	hosts := orderedHosts(f, 3)
+	hosts := rolloutHosts(f, 3)
 	a, b, c := hosts[0], hosts[1], hosts[2]
 	named := func(m *machine.Machine) string { return fmt.Sprintf("host %q", m.Addr) }
 	timerEvery(a, "4s")
@@ -113,7 +113,7 @@ func TestSystemdOrderFaults(t *testing.T) {
 
 	broken.Shell("sed -i /CLIENT_HTTP_URLS/d " + systemd.ConfigFile + "; systemctl daemon-reload; systemctl reset-failed etcd; systemctl restart etcd")
 	waitAllHealthy(broken)
-	mended := systemd.EtcdProperty(broken, "InvocationID")
+	fixed := systemd.EtcdProperty(broken, "InvocationID")
 	f.Shell(broken, restartAll, "0", "resuming the unfinished rolling operation", named(broken)+" is done")
 	for i, m := range others {
 		hadTurn := slices.Contains(failed.Orders[0].Hosts, struct{ Name, State string }{m.Addr, "done"})
@@ -121,7 +121,7 @@ func TestSystemdOrderFaults(t *testing.T) {
 			t.Errorf("%s has had its turn: %v, and has restarted in the second run: %v", m.Addr, hadTurn, restarted)
 		}
 	}
-	if systemd.EtcdProperty(broken, "InvocationID") == mended {
+	if systemd.EtcdProperty(broken, "InvocationID") == fixed {
 		t.Errorf("%s has not restarted", broken.Addr)
 	}
 
