@@ -24,8 +24,8 @@ func (c *Cluster) enoughToAdd(voters, connected int) bool {
 	return connected == voters
 }
 
-// started counts the voters, and those of them that have a name. It skips one member
-// (membership/cluster.go, IsReadyTo...).
+// started counts the voters, and how many of them have a name, which is how etcd recognizes a started member
+// (membership/cluster.go, IsReadyTo...). The member with the ID without is not counted.
 func (c *Cluster) started(without joiner.ID) (voters, named int) {
 	for i := range c.Members {
 		if m := &c.Members[i]; !m.Learner && m.ID != without {
@@ -41,7 +41,8 @@ func (c *Cluster) started(without joiner.ID) (voters, named int) {
 // mayRemove is etcd's check before it proposes a removal (server.go, mayRemoveMember).
 func (c *Cluster) mayRemove(at *Member, id joiner.ID) error {
 	m := c.Member(id)
-	if !c.Strict || m != nil && m.Learner {
+	isLearner := m != nil && m.Learner
+	if !c.Strict || isLearner {
 		return nil
 	}
 	voters, named := c.started(id)
@@ -74,7 +75,7 @@ func (c *Cluster) mayPromote(id joiner.ID) error {
 	return nil
 }
 
-// urlsFree returns an error if a member other than but has one of the URLs.
+// urlsFree returns an error if any member has one of the URLs, except for the member with the ID but.
 func (c *Cluster) urlsFree(urls []string, but joiner.ID) error {
 	for i := range c.Members {
 		if c.Members[i].ID != but && overlap(c.Members[i].PeerURLs, urls) {

@@ -21,7 +21,7 @@ const (
 	updates  = 'u'
 )
 
-// apply makes a committed change if it is still valid.
+// apply applies a committed change if it is still valid.
 func (c *Cluster) apply(p change) (added joiner.ID, err error) {
 	if err := c.mayApply(p); err != nil {
 		return 0, err
@@ -33,7 +33,7 @@ func (c *Cluster) apply(p change) (added joiner.ID, err error) {
 		c.Members = append(c.Members, m)
 		added = m.ID
 	case removes:
-		c.leave(c.Member(p.id))
+		c.keepLeftover(c.Member(p.id))
 		c.Members = slices.DeleteFunc(c.Members, func(m Member) bool { return m.ID == p.id })
 	case promotes:
 		c.Member(p.id).Learner = false
@@ -51,7 +51,7 @@ func (c *Cluster) mayApply(p change) error {
 	switch {
 	case p.what == adds:
 		return c.mayApplyAdd(p)
-	case m == nil && c.removed(p.id) && c.Version.tellsRemoved():
+	case m == nil && c.removed(p.id) && c.Version.reportsRemoved():
 		return ErrRemoved
 	case m == nil:
 		return ErrNotFound

@@ -6,9 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// These methods change the membership. The parameter at is the member that gets the
-// request. 0 means the leader, or the first running member if there is no leader.
-// Without a quorum, a change times out.
+// The methods in this file change the membership. The parameter at is the member that receives the request. 0 means the
+// leader, or a running voter if there is no leader. Without a quorum, a change times out.
 
 // AddVoter adds a voter that is not started yet.
 func (c *Cluster) AddVoter(at joiner.ID, peerURLs ...string) (joiner.ID, error) {
@@ -53,14 +52,14 @@ func (c *Cluster) Promote(at, id joiner.ID) error {
 		return err
 	case !c.Version.learners():
 		return ErrUnknownMethod
-	case c.proposes() == 0:
+	case c.proposer() == 0:
 		return ErrTimeout
 	}
 	err = c.mayPromote(id)
 	if err == nil {
 		_, err = c.propose(change{what: promotes, id: id})
 	}
-	if errors.Is(err, ErrFewStarted) && server.ID != c.proposes() {
+	if errors.Is(err, ErrFewStarted) && server.ID != c.proposer() {
 		return ErrTimeout
 	}
 	return err

@@ -18,8 +18,8 @@ const (
 	Healthy                // running and connected to the others
 	Dead                   // stopped: its addresses refuse connections
 	Frozen                 // hanging: connections stay open without answers
-	CutOff                 // running without any network
-	Parted                 // running without a connection to other members, but hosts reach it
+	CutOff                 // partitioned from both the other members and the hosts
+	Parted                 // partitioned from the other members, but hosts still reach it
 )
 
 func (s State) String() string {
@@ -37,19 +37,17 @@ const (
 )
 
 const (
-	// HealthInterval is the age from which a connection counts (etcdserver,
-	// HealthInterval).
+	// HealthInterval is how long a connection must have existed before etcd counts it (etcdserver, HealthInterval).
 	HealthInterval = 5 * time.Second
-	// hangNoticed is when etcd up to 3.4 drops a hanging peer (rafthttp,
-	// ConnReadTimeout).
+	// hangNoticed is how long etcd up to 3.4 takes to drop a hanging peer (rafthttp, ConnReadTimeout).
 	hangNoticed = 5 * time.Second
-	// cutNoticed is when the leader of etcd 3.5 and later drops an unreachable peer.
-	// Its followers never do (measured: 69-76 s).
-	cutNoticed = 75 * time.Second
-	// electionTimeout is when a leader without a quorum steps down.
+	// partitionNoticed is how long the leader of etcd 3.5 and later takes to drop an unreachable peer (measured: 69-76 s). Its
+	// followers never drop it.
+	partitionNoticed = 75 * time.Second
+	// electionTimeout is how long a leader without a quorum takes to step down.
 	electionTimeout = time.Second
-	// Horizon is the longest time that matters to any rule. Longer times are cut to it,
-	// so that the number of states stays finite.
+	// Horizon is the longest duration that matters to any rule. Longer durations are capped at it, so that the number of
+	// states stays finite.
 	Horizon = 2 * time.Minute
 )
 
@@ -80,16 +78,16 @@ type Cluster struct {
 	Leader      joiner.ID // 0 for none
 	Term        uint64
 	LeaderSince time.Duration // time since the last change of leader, at most Horizon
-	NoIntent    string        // why the cluster cannot store intents, "" if it can
+	NoIntent    string        // why the cluster cannot store the membership lock, "" if it can
 	Liar        *Liar         // nil for none, read-only because clones share it
 
-	deposed  joiner.ID      // the leader that lost its quorum
-	pending  *change        // the pending change of the deposed leader, read-only
-	intent   *joiner.Intent // read-only, because clones share it
-	begun    *joiner.Intent // the join record, read-only too
-	last     joiner.ID      // the last assigned member ID
-	left     []leftover     // data of removed members, append-only
-	revision int64          // of the key store
+	deposed    joiner.ID      // the leader that lost its quorum
+	pending    *change        // the pending change of the deposed leader, read-only
+	intent     *joiner.Intent // the membership lock; read-only, because clones share it
+	joinRecord *joiner.Intent // the join record, read-only too
+	last       joiner.ID      // the last assigned member ID
+	left       []leftover     // data of removed members, append-only
+	revision   int64          // of the key store
 }
 
 // URL returns the peer URL of host n.
@@ -98,8 +96,8 @@ func URL(n int) string { return fmt.Sprintf("http://10.0.0.%d:2380", n) }
 // Name returns the name of host n.
 func Name(n int) string { return fmt.Sprintf("n%d", n) }
 
-// New creates a cluster of hosts 1 to n. All are healthy and have old connections.
-// Their member IDs are 1 to n, and the first is the leader.
+// New creates a cluster of hosts 1 to n. All are healthy, and have been connected for at least HealthInterval. Their
+// member IDs are 1 to n, and the first is the leader.
 func New(version Version, n int) *Cluster {
 	c := &Cluster{ID: 0xc1, Version: version, Strict: version.Strict(), MaxLearners: 1}
 	for i := 1; i <= n; i++ {

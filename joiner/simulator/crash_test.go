@@ -8,10 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestCrashAtEveryStep covers every cluster, observed by a new host and by every member
-// that lost its data, with every strategy and size. The host's run is killed between
-// any two steps. Then either the same host continues, or another one takes over after
-// the first one's intent has expired.
+// TestCrashAtEveryStep covers every cluster, observed by a new host and by every member that lost its data, with every
+// strategy and size. The host's run is killed between any two steps. Then either the same host continues, or another one
+// takes over after the first host's membership lock has expired.
 func TestCrashAtEveryStep(t *testing.T) {
 	t.Parallel()
 	most := largest(t, 4)
@@ -120,14 +119,14 @@ func (e explorer) run(w *world, crashed func(*world)) {
 	}
 }
 
-// visit is the passage of a run through a world.
+// visit records that a run has passed through a world.
 type visit struct {
 	run    int
 	waited time.Duration
 }
 
-// visited reports whether an earlier run went on from an equal world, with as much time
-// left. A run that comes back to a world without waiting would never end.
+// visited reports whether an earlier run continued from an equal world, with as much time left. A run that returns to a
+// world without waiting would never finish.
 func (e explorer) visited(w *world, run int, crashes bool, waits joiner.Reason) bool {
 	key := w.key()
 	if crashes {

@@ -13,8 +13,8 @@ type leftover struct {
 	applied bool // it applied its own removal
 }
 
-// Data returns what the data dir of a member contains: the members when its etcd was
-// last connected, and whether it applied its own removal.
+// Data returns what a member's data directory contains: the member list from when its etcd was last connected, and whether
+// it has applied its own removal.
 func (c *Cluster) Data(id joiner.ID) (members []joiner.Member, removed bool) {
 	if m := c.Member(id); m != nil {
 		return m.data, false
@@ -27,8 +27,8 @@ func (c *Cluster) Data(id joiner.ID) (members []joiner.Member, removed bool) {
 	return nil, false
 }
 
-// learn writes the current list to the data of all running members.
-func (c *Cluster) learn() {
+// persistMembers writes the current member list to the data of all healthy members.
+func (c *Cluster) persistMembers() {
 	list := c.list()
 	for i := range c.Members {
 		if m := &c.Members[i]; m.State == Healthy {
@@ -57,8 +57,8 @@ func (m *Member) listed() joiner.Member {
 	return seen
 }
 
-// leave keeps the data of a member that is being removed.
-func (c *Cluster) leave(m *Member) {
+// keepLeftover keeps the data of a member that is being removed.
+func (c *Cluster) keepLeftover(m *Member) {
 	c.left = append(slices.Clip(c.left), leftover{m.ID, m.data, m.State == Healthy})
 }
 

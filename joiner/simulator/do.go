@@ -7,10 +7,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Do carries out a step like etcdapi. It returns nil if the step is already done. It
-// checks the members and the intent that the plan requires.
+// Do executes a step as package etcdapi would. It returns nil if the step is already done. It checks that the member list
+// and the membership lock are still those that the plan requires.
 func (c *Cluster) Do(plan joiner.Plan, h *Host) error {
-	if told, err := c.toldLiar(plan, h); told || err != nil {
+	if told, err := c.sendToLiar(plan, h); told || err != nil {
 		return err
 	}
 	switch plan.Step {
@@ -31,20 +31,19 @@ func (c *Cluster) Do(plan joiner.Plan, h *Host) error {
 	return fmt.Errorf("%w: %s", ErrNotSimulated, plan.Step)
 }
 
-// toldLiar reports whether a change is sent to the liar. That happens if the host
-// believes that the liar leads, or if the leader does not answer and the liar is the
-// first witness.
-func (c *Cluster) toldLiar(plan joiner.Plan, h *Host) (bool, error) {
+// sendToLiar reports whether a change is sent to the liar, and if so, records it there. That happens if the host believes
+// that the liar is the leader, or if the leader does not answer and the liar is the first witness.
+func (c *Cluster) sendToLiar(plan joiner.Plan, h *Host) (bool, error) {
 	if c.Liar == nil || plan.Step == joiner.StepArchive {
 		return false, nil
 	}
-	s := c.sees(h)
+	s := c.collectAnswers(h)
 	beliefs, _ := s.believe()
 	i := slices.IndexFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == plan.Cluster })
 	if i < 0 {
 		return false, ErrUnreachable
 	}
-	told := slices.ContainsFunc(s.asked(beliefs[i], avoided(plan)), func(a answer) bool { return a.lies })
+	told := slices.ContainsFunc(s.changeTargets(beliefs[i], avoided(plan)), func(a answer) bool { return a.lies })
 	if told {
 		c.Liar = c.Liar.after(plan, h)
 	}
@@ -94,11 +93,11 @@ func (c *Cluster) change(plan joiner.Plan, h *Host) error {
 	if at == nil {
 		return ErrUnreachable
 	}
-	open, err := c.open(plan, h)
+	open, err := c.stillNeeded(plan, h)
 	if err != nil || !open {
 		return err
 	}
-	if plan.Seen != nil && !c.has(plan.Seen) {
+	if plan.Seen != nil && !c.hasMembers(plan.Seen) {
 		return ErrChanged
 	}
 	if plan.Intent != nil {
@@ -106,7 +105,7 @@ func (c *Cluster) change(plan joiner.Plan, h *Host) error {
 			return err
 		}
 	}
-	return c.ask(plan, h, at.ID)
+	return c.sendChange(plan, h, at.ID)
 }
 
 // avoided returns the member that should not process the step, because the step
@@ -118,9 +117,8 @@ func avoided(plan joiner.Plan) joiner.ID {
 	return 0
 }
 
-// open reports whether the step is still needed. It returns an error if it must not be
-// done.
-func (c *Cluster) open(plan joiner.Plan, h *Host) (bool, error) {
+// stillNeeded reports whether the step is still needed. It returns an error if the step must not be executed.
+func (c *Cluster) stillNeeded(plan joiner.Plan, h *Host) (bool, error) {
 	if plan.Step == joiner.StepAdd {
 		return c.At(h.Policy.PeerURLs) == nil, nil
 	}
@@ -142,8 +140,8 @@ func (c *Cluster) open(plan joiner.Plan, h *Host) (bool, error) {
 	return true, nil
 }
 
-// has reports whether the cluster has exactly these members.
-func (c *Cluster) has(ids []joiner.ID) bool {
+// hasMembers reports whether the cluster has exactly these members.
+func (c *Cluster) hasMembers(ids []joiner.ID) bool {
 	if len(ids) != len(c.Members) {
 		return false
 	}
@@ -155,7 +153,7 @@ func (c *Cluster) has(ids []joiner.ID) bool {
 	return true
 }
 
-func (c *Cluster) ask(plan joiner.Plan, h *Host, at joiner.ID) (err error) {
+func (c *Cluster) sendChange(plan joiner.Plan, h *Host, at joiner.ID) (err error) {
 	switch plan.Step {
 	case joiner.StepAdd:
 		_, err = c.add(at, h.Policy.PeerURLs, plan.Learner && c.Version.learners())

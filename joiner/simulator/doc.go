@@ -1,12 +1,15 @@
-// Package simulator simulates an etcd cluster for tests of the decision. It accepts and
-// rejects membership changes by the rules of each etcd version. It loses its quorum as
-// a real cluster does, and returns the observations that a host would make. It starts
-// no process and never waits. Clusters are cheap to copy and to compare, so that a test
-// can visit every state.
+// Package simulator is an in-memory model of an etcd cluster, for testing the decisions of package joiner. It accepts and
+// rejects membership changes by the rules of each etcd version, loses its quorum as a real cluster does, and returns the
+// observations that a host would make through package etcdapi. It starts no process and never waits. Clusters are cheap to
+// copy and to compare, so that a test can visit every state.
 //
-// The rules come from etcd's sources. testdata/verdicts.txt lists their results, and
-// e2e/suite/conformance checks real servers against the same file.
+// A Cluster holds the members, and a Host is a machine on which elastic-etcd observes and changes them. A Liar is a host
+// that impersonates a member and forges its answers. A Trace is a recording of a real cluster, which can be checked
+// against the model.
 //
-// Only tests may use this package. It imports joiner, so tests in package joiner cannot
-// import it. Those that need it are in package joiner_test.
+// The rules come from etcd's source code. testdata/verdicts.txt lists their results, and e2e/suite/conformance checks real
+// servers against the same file.
+//
+// Only tests should use this package. It imports joiner, so tests in package joiner cannot import it. The tests that need
+// it are in package joiner_test.
 package simulator

@@ -70,8 +70,8 @@ func TestDrive(t *testing.T) {
 	}
 }
 
-// TestObserve checks what a host observes of a member in each state. A member is dead
-// if it is silent and stalled.
+// TestObserve checks what a host observes of a member in each state. A member is dead if it is unreachable and its
+// replication has stalled.
 func TestObserve(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -111,7 +111,7 @@ func TestObserve(t *testing.T) {
 	}
 }
 
-// A list is believed only if a quorum of its voters answers this host.
+// A member list is only trusted if a quorum of its voters answers this host.
 func TestObserveTooFew(t *testing.T) {
 	sim := simulator.New(simulator.Version{Major: 3, Minor: 6, Patch: 16}, 3)
 	h := sim.NewHost(4, policy())

@@ -19,7 +19,7 @@ var (
 	ErrUnknownMethod = errors.New("unknown method")
 )
 
-// These errors occur before etcd is asked.
+// These errors occur before a request is sent to etcd.
 var (
 	ErrChanged      = errors.New("the members have changed since the decision")
 	ErrIntentLost   = errors.New("the intent is no longer in the cluster")

@@ -15,7 +15,7 @@ func (c *Cluster) Freeze(id joiner.ID) { c.become(id, Frozen) }
 // CutOff disconnects a member from the network.
 func (c *Cluster) CutOff(id joiner.ID) { c.become(id, CutOff) }
 
-// Part disconnects a member from the other members. Hosts still reach it.
+// Part partitions a member from the other members. Hosts still reach it.
 func (c *Cluster) Part(id joiner.ID) { c.become(id, Parted) }
 
 func (c *Cluster) become(id joiner.ID, s State) {
@@ -27,11 +27,10 @@ func (c *Cluster) become(id joiner.ID, s State) {
 	c.settle()
 }
 
-// Thaw resumes a frozen member or reconnects it. Connections that no peer dropped keep
-// their age.
+// Thaw resumes a frozen member, or ends its partition. Connections that no peer has dropped keep their age.
 func (c *Cluster) Thaw(id joiner.ID) {
 	m := c.Member(id)
-	if m == nil || m.State != Frozen && m.State != CutOff && m.State != Parted {
+	if m == nil || !m.frozenOrPartitioned() {
 		return
 	}
 	leader := c.Member(c.Leader)
@@ -45,11 +44,18 @@ func (c *Cluster) Thaw(id joiner.ID) {
 	c.settle()
 }
 
+func (m *Member) frozenOrPartitioned() bool {
+	return m.State == Frozen || m.State == CutOff || m.State == Parted
+}
+
+// stopped reports whether the member has no process.
+func (m *Member) stopped() bool { return m.State == Unstarted || m.State == Dead }
+
 // Start starts the process of a member that has its data. A member that never ran joins
 // successfully. Join simulates how that can fail.
 func (c *Cluster) Start(id joiner.ID) {
 	m := c.Member(id)
-	if m == nil || m.State != Unstarted && m.State != Dead {
+	if m == nil || !m.stopped() {
 		return
 	}
 	if m.Log == NoLog {
@@ -62,8 +68,7 @@ func (c *Cluster) Start(id joiner.ID) {
 	c.settle()
 }
 
-// Pass advances the time. Connections age, running members catch up, and intents
-// expire.
+// Pass advances the time. Connections age, running members catch up, and the membership lock expires.
 func (c *Cluster) Pass(d time.Duration) {
 	for i := range c.Members {
 		m := &c.Members[i]
@@ -73,5 +78,5 @@ func (c *Cluster) Pass(d time.Duration) {
 		}
 	}
 	c.LeaderSince = min(c.LeaderSince+d, Horizon)
-	c.runOut(d)
+	c.ageLock(d)
 }

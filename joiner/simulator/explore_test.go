@@ -136,8 +136,7 @@ type explorer struct {
 	seen map[string]visit // worlds that were explored with the same policies
 }
 
-// spareMemory forgets the worlds of earlier situations if there are many. Then some are
-// explored once more.
+// spareMemory discards the worlds of earlier situations if there are many. Some of them are then explored again.
 func (e explorer) spareMemory() {
 	if len(e.seen) > 200_000 {
 		clear(e.seen)
@@ -183,7 +182,7 @@ func (e explorer) look(w *world, a *actor) (waits bool) {
 	return false
 }
 
-// act does the pending step and checks it against the rules.
+// act executes the pending step, and checks it against the rules.
 func (e explorer) act(w *world, a *actor) {
 	plan := *a.pending
 	a.pending = nil
@@ -227,7 +226,7 @@ func (e explorer) mayGo(w *world, before *Cluster, a *actor, victim joiner.ID) {
 		e.fail(w, "%s removes member %d, which answers it", a.Policy.Name, m.ID)
 	case m.Since < deadAfter:
 		e.fail(w, "%s removes member %d, which has been down for %s", a.Policy.Name, m.ID, m.Since)
-	case before.covered(m) && !sameURLs(m.PeerURLs, a.Policy.PeerURLs):
+	case before.lockedFor(m) && !sameURLs(m.PeerURLs, a.Policy.PeerURLs):
 		e.fail(w, "%s removes member %d, which is being started", a.Policy.Name, m.ID)
 	}
 }

@@ -14,22 +14,22 @@ type Host struct {
 	Discovery joiner.Discovery
 	Version   joiner.Version // of its etcd, zero if not known
 
-	// Watched is how long its current run has been observing. See Cluster.Watch.
+	// Watched is how long the host's current run has been observing the cluster. See Cluster.Watch.
 	Watched time.Duration
-	// Unreached are members that only this host cannot reach. It gets no answer from
-	// them, not even a refused connection.
+	// Unreached are the members that only this host cannot reach. Its connections to them time out, instead of being
+	// refused.
 	Unreached []joiner.ID
-	// Named are client URLs that the operator gave. nil means those of all members,
-	// unless there is a Discovery.
+	// Named are the client URLs that the operator has configured. nil means those of all members, unless there is a
+	// Discovery.
 	Named []string
-	// ProgressUnknown is why it cannot read the leader's progress, "" if it can.
+	// ProgressUnknown says why the host cannot read the leader's replication progress. It is "" if it can.
 	ProgressUnknown string
 
-	// NoProof counts if ProgressUnknown is "".
+	// NoProof is used if ProgressUnknown is "".
 	//
 	// Deprecated: Use ProgressUnknown.
 	NoProof string
-	// At is the member that it asks for a change, 0 for the one that etcdapi would ask.
+	// At is the member to which the host sends a change, or 0 for the one that etcdapi would choose.
 	//
 	// Deprecated: elastic-etcd asks the leader first. Leave it 0.
 	At joiner.ID
@@ -41,10 +41,13 @@ func (c *Cluster) NewHost(n int, policy joiner.Policy) *Host {
 	return &Host{Policy: policy, Disk: joiner.Disk{State: joiner.DiskFresh}, Version: c.Version.minor()}
 }
 
-// names reports whether the operator gave a client URL.
+// names reports whether the operator has configured this client URL.
 func (h *Host) names(url string) bool {
-	return slices.Contains(h.Named, url) || h.Named == nil && h.Discovery.Kind == ""
+	return slices.Contains(h.Named, url) || h.namesAll()
 }
+
+// namesAll reports whether the client URLs of all members count as configured. See Named.
+func (h *Host) namesAll() bool { return h.Named == nil && h.Discovery.Kind == "" }
 
 // Clone returns an independent copy.
 func (h *Host) Clone() *Host {
@@ -62,5 +65,6 @@ func (c *Cluster) Watch(d time.Duration, hosts ...*Host) {
 
 // reaches reports whether the member answers this host.
 func (h *Host) reaches(m *Member) bool {
-	return (m.State == Healthy || m.State == Parted) && !slices.Contains(h.Unreached, m.ID)
+	answersHosts := m.State == Healthy || m.State == Parted
+	return answersHosts && !slices.Contains(h.Unreached, m.ID)
 }

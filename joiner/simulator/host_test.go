@@ -22,8 +22,7 @@ func want(t *testing.T, what string, got, want error) {
 	}
 }
 
-// The cluster has one intent at a time. It is created, replaced by revision, renewed by
-// lease, and expires.
+// The cluster has one membership lock at a time. It is created, replaced by revision, renewed by lease, and expires.
 func TestIntent(t *testing.T) {
 	c := New(v36, 3)
 	want(t, "claim", c.Claim(intentOf(4)), nil)

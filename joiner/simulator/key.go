@@ -8,13 +8,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Key is equal for clusters with the same future behaviour. It identifies members by
-// their position in the list, so IDs do not matter. Terms and revisions matter only to
-// earlier plans, which have PlanKey. The key does not include a liar.
+// Key is equal for clusters that will behave in the same way. It identifies members by their position in the list, so IDs
+// do not matter. Terms and revisions only matter to plans that were made earlier, which PlanKey covers. The key does not
+// include the liar.
 func (c *Cluster) Key() string {
 	b := make([]byte, 0, 64+48*len(c.Members))
 	b = append(b, c.Version.String()...)
-	b = append(b, flag(c.Strict), byte('0'+c.MaxLearners), byte('a'+c.place(c.Leader)))
+	b = append(b, flag(c.Strict), byte('0'+c.MaxLearners), byte('a'+c.position(c.Leader)))
 	b = c.appendPending(appendTime(b, c.leaderAge()))
 	for i := range c.Members {
 		b = c.Members[i].appendKey(b)
@@ -22,9 +22,9 @@ func (c *Cluster) Key() string {
 	return string(c.appendIntent(b))
 }
 
-// leaderAge returns the time since the last change of leader, as far as it matters. It
-// limits for how long a member has been stalled. So it does not matter that it is longer
-// than any member has been down. Without a leader, it ends the time for proposals.
+// leaderAge returns the time since the last leader change, as far as it matters. That time limits how long a member can
+// have been seen as stalled, so it is capped at the longest time that any member has been down. Without a leader, it only
+// determines whether the deposed leader still accepts proposals.
 func (c *Cluster) leaderAge() time.Duration {
 	if c.Leader == 0 {
 		return min(c.LeaderSince, electionTimeout)
@@ -39,9 +39,9 @@ func (c *Cluster) leaderAge() time.Duration {
 }
 
 func (c *Cluster) appendPending(b []byte) []byte {
-	b = append(b, byte('a'+c.place(c.deposed)))
+	b = append(b, byte('a'+c.position(c.deposed)))
 	if p := c.pending; p != nil {
-		b = appendURLs(append(b, p.what, byte('a'+c.place(p.id)), flag(p.learner)), p.peerURLs)
+		b = appendURLs(append(b, p.what, byte('a'+c.position(p.id)), flag(p.learner)), p.peerURLs)
 	}
 	return b
 }
@@ -53,8 +53,8 @@ func flag(set bool) byte {
 	return '-'
 }
 
-// place returns the position of a member in the list, starting at 1, or 0.
-func (c *Cluster) place(id joiner.ID) int {
+// position returns the position of a member in the list, starting at 1, or 0.
+func (c *Cluster) position(id joiner.ID) int {
 	return 1 + slices.IndexFunc(c.Members, func(m Member) bool { return m.ID == id })
 }
 
@@ -84,32 +84,32 @@ func appendURLs(b []byte, urls []string) []byte {
 func (c *Cluster) appendIntent(b []byte) []byte {
 	b = append(append(b, '|'), c.NoIntent...)
 	if i := c.intent; i != nil {
-		b = appendTime(append(c.appendAims(b, i), i.Purpose...), time.Duration(i.Left))
+		b = appendTime(append(c.appendLockTarget(b, i), i.Purpose...), time.Duration(i.Left))
 	}
-	if i := c.begun; i != nil {
-		b = c.appendAims(append(b, '|'), i)
+	if i := c.joinRecord; i != nil {
+		b = c.appendLockTarget(append(b, '|'), i)
 	}
 	return b
 }
 
-func (c *Cluster) appendAims(b []byte, i *joiner.Intent) []byte {
+func (c *Cluster) appendLockTarget(b []byte, i *joiner.Intent) []byte {
 	for _, id := range append([]joiner.ID{i.Replaces, i.Former}, i.Of...) {
-		b = append(b, byte('a'+c.place(id)))
+		b = append(b, byte('a'+c.position(id)))
 	}
 	return appendURLs(strconv.AppendInt(b, int64(i.Size), 10), i.PeerURLs)
 }
 
-// PlanKey is equal for plans with the same result in this cluster. It is for tests in
-// which a host acts some time after its decision.
+// PlanKey is equal for plans that have the same result in this cluster. It is for tests in which a host acts some time
+// after its decision.
 func (c *Cluster) PlanKey(plan joiner.Plan) string {
 	b := append([]byte(plan.Step), ' ')
-	b = append(append(b, plan.Reason...), ' ', flag(plan.Learner), flag(plan.Seen == nil || c.has(plan.Seen)))
+	b = append(append(b, plan.Reason...), ' ', flag(plan.Learner), flag(plan.Seen == nil || c.hasMembers(plan.Seen)))
 	if m := plan.Member; m != nil {
-		b = appendURLs(append(b, byte('a'+c.place(m.ID)), flag(m.Started())), m.PeerURLs)
+		b = appendURLs(append(b, byte('a'+c.position(m.ID)), flag(m.Started())), m.PeerURLs)
 	}
 	if i := plan.Intent; i != nil {
-		b = append(b, '|', flag(i.Lease == 0), flag(c.begun != nil && i.Revision == c.begun.Revision), flag(i.Revision == c.intentRevision()), flag(c.intent != nil && c.intent.Lease == i.Lease))
-		b = c.appendAims(append(b, i.Purpose...), i)
+		b = append(b, '|', flag(i.Lease == 0), flag(c.joinRecord != nil && i.Revision == c.joinRecord.Revision), flag(i.Revision == c.intentRevision()), flag(c.intent != nil && c.intent.Lease == i.Lease))
+		b = c.appendLockTarget(append(b, i.Purpose...), i)
 	}
 	return string(b)
 }
@@ -123,18 +123,17 @@ func (c *Cluster) appendData(b []byte, d joiner.Disk) []byte {
 	b = append(b, '|', flag(removed))
 	for _, m := range known {
 		now := c.Member(m.ID)
-		b = append(b, byte('a'+c.place(m.ID)), flag(now != nil && sameURLs(now.PeerURLs, m.PeerURLs)))
+		b = append(b, byte('a'+c.position(m.ID)), flag(now != nil && sameURLs(now.PeerURLs, m.PeerURLs)))
 	}
 	return b
 }
 
-// Key is equal for hosts with the same future decisions. It does not include the
-// policy.
+// Key is equal for hosts that will make the same decisions. It does not include the policy.
 func (h *Host) Key(c *Cluster) string {
-	b := append([]byte(h.Disk.State), byte('a'+c.place(h.Disk.MemberID)), flag(h.Disk.Running), ' ')
+	b := append([]byte(h.Disk.State), byte('a'+c.position(h.Disk.MemberID)), flag(h.Disk.Running), ' ')
 	b = append(appendTime(b, h.Watched), h.progressUnknown()...)
 	for _, id := range h.Unreached {
-		b = append(b, ' ', byte('a'+c.place(id)))
+		b = append(b, ' ', byte('a'+c.position(id)))
 	}
 	return string(c.appendData(b, h.Disk))
 }

@@ -8,9 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Liar is a host that pretends to be a member. It has one address, and answers there at
-// any port. It knows the real members and all their answers. It confirms every
-// requested change without making it.
+// Liar is a host that pretends to be a member. It has one address, and answers there at any port. It knows the real
+// members and all their answers. It confirms every requested change without making it.
 //
 // It cannot answer at the address of another host, and has no certificate.
 type Liar struct {
@@ -18,9 +17,9 @@ type Liar struct {
 	Host int       // it answers at the addresses of host n
 	As   joiner.ID // the member ID that it claims, real or not
 
-	claimed, begun *joiner.Intent // the intent and join record it was asked to store
-	added          []string       // the peer URLs it was asked to add
-	removed        []joiner.ID    // the members it was asked to remove, append-only
+	claimed, joinRecord *joiner.Intent // the membership lock and the join record that it was asked to store
+	added               []string       // the peer URLs it was asked to add
+	removed             []joiner.ID    // the members it was asked to remove, append-only
 }
 
 func (l Liar) String() string {
@@ -45,8 +44,9 @@ func atName(host, name int) string {
 	return fmt.Sprintf("http://name-%d.of-%d.example:2380", name, host)
 }
 
-// ledTo returns the IP of a name of the liar. The second name leads to other hosts, too.
-func ledTo(host int, url string) string {
+// resolvedIP returns the IP address to which one of the liar's DNS names resolves. The second name also resolves to other
+// hosts.
+func resolvedIP(host int, url string) string {
 	is := func(name int) bool { return strings.HasPrefix(url, strings.TrimSuffix(atName(host, name), "2380")) }
 	switch {
 	case is(1):
@@ -64,12 +64,12 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 	}
 	said := l.testimony(c)
 	said.Members = l.list(c, h)
-	for _, m := range l.faces(c) {
+	for _, m := range l.identities(c) {
 		a := answer{Testimony: said, lies: true, locked: l.Locked, proven: l.Leader != LeadsNone, version: c.Version.minor(), adds: true, full: c.Version.String()}
 		if l.Version.Known() {
 			a.version, a.full = l.Version, l.Version.String()+".0"
 		}
-		a.URL, a.Member, a.Named, a.IP = m.ClientURLs[0], m.ID, h.names(m.ClientURLs[0]), ledTo(l.Host, m.PeerURLs[0])
+		a.URL, a.Member, a.Named, a.IP = m.ClientURLs[0], m.ID, h.names(m.ClientURLs[0]), resolvedIP(l.Host, m.PeerURLs[0])
 		if !l.PeerOnly {
 			list = append(list, a)
 		}
@@ -79,8 +79,8 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 	return list
 }
 
-// Testimonies returns what the liar says to a host, at each of its ports. It is for tests that
-// have a cluster of their own, and show it to the liar as c.
+// Testimonies returns what the liar answers a host at each of its ports. It is for tests that have their own model of a
+// cluster, and pass it to the liar as c.
 func (l *Liar) Testimonies(c *Cluster, h *Host) (said []joiner.Testimony) {
 	for _, a := range l.answers(c, h) {
 		a.Alone = !a.proven
@@ -111,7 +111,7 @@ func (l *Liar) testimony(c *Cluster) joiner.Testimony {
 	return t
 }
 
-// after returns the liar after a request to it.
+// after returns the state of the liar after it has received a request.
 func (l *Liar) after(plan joiner.Plan, h *Host) *Liar {
 	later := *l
 	switch plan.Step {
@@ -120,12 +120,12 @@ func (l *Liar) after(plan joiner.Plan, h *Host) *Liar {
 		i.Lease, i.Revision, i.Left = 1, 1, intentTime
 		later.claimed = &i
 		if i.Of != nil {
-			later.begun = &i
+			later.joinRecord = &i
 		}
 	case joiner.StepRelease:
 		later.claimed = nil
 	case joiner.StepForget:
-		later.begun = nil
+		later.joinRecord = nil
 	case joiner.StepAdd:
 		later.added = h.Policy.PeerURLs
 	case joiner.StepRemove:

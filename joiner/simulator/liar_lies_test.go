@@ -22,10 +22,9 @@ func (a *at) allLies(w *world) (all []told) {
 	return all
 }
 
-// liesAt returns all lies at one place. A sample is enough in two cases: none of the
-// lies is believed, or no voter answers a host without data. If the host knows that the
-// liar is not the claimed member, the liar sends only the real list or a list of
-// itself.
+// liesAt returns all lies at one address. A sample is enough in two cases: none of the lies is trusted, or no voter
+// answers a host without data. If the host knows that the liar is not the claimed member, the liar sends only the real
+// list or a list of itself.
 func (a *at) liesAt(w *world, place Liar) (all []told) {
 	h := w.actors[0].Host
 	other := place.As == w.c.Leader || place.As == w.c.memberOf(h)
@@ -44,7 +43,7 @@ func (a *at) liesAt(w *world, place Liar) (all []told) {
 	return all
 }
 
-// more returns variants with false facts beside the list, if they affect the host.
+// more returns variants with false facts other than the member list, if they affect the host.
 func (a *at) more(w *world, t told) []Lie {
 	switch {
 	case !thorough() && !t.isPlain():
@@ -66,7 +65,7 @@ func (l Lie) isSample() bool {
 	}, l)
 }
 
-// isPlain reports whether a lie is combined with all false facts beside the list.
+// isPlain reports whether a lie is combined with all false facts other than the member list.
 func (l Lie) isPlain() bool {
 	return slices.Contains([]Lie{
 		{}, {Leader: LeadsItself}, {List: ListAlone, Leader: LeadsItself},
@@ -96,7 +95,7 @@ func (t told) vouches(c joiner.Cluster) bool {
 	return slices.ContainsFunc(c.Word, func(w joiner.Witness) bool { return isOn(w.URL, t.Host) })
 }
 
-// tells reports whether the liar is asked for facts beside the list.
+// tells reports whether the liar is asked for facts other than the member list.
 func (t told) tells() bool {
 	return slices.ContainsFunc(t.o.Clusters, func(c joiner.Cluster) bool {
 		leads := slices.ContainsFunc(c.Word, func(w joiner.Witness) bool { return w.Member == c.Leader && !isOn(w.URL, t.Host) })
@@ -106,5 +105,5 @@ func (t told) tells() bool {
 
 // isOn reports whether a URL belongs to a host.
 func isOn(url string, host int) bool {
-	return strings.HasPrefix(url, strings.TrimSuffix(URL(host), "2380")) || ledTo(host, url) != ""
+	return strings.HasPrefix(url, strings.TrimSuffix(URL(host), "2380")) || resolvedIP(host, url) != ""
 }

@@ -15,9 +15,9 @@ const (
 	secondStranger
 )
 
-// faces returns the members that the liar pretends to be: one, or three at three
+// identities returns the members that the liar pretends to be: one, or three at three
 // ports or names.
-func (l *Liar) faces(c *Cluster) []joiner.Member {
+func (l *Liar) identities(c *Cluster) []joiner.Member {
 	me := joiner.Member{ID: l.As, Name: Name(l.Host), PeerURLs: []string{URL(l.Host)}}
 	if m := c.Member(l.As); m != nil {
 		me.Name = m.Name
@@ -41,9 +41,9 @@ func (l *Liar) list(c *Cluster, h *Host) []joiner.Member {
 	case ListReal:
 		list = c.list()
 	case ListAlone, ListPorts, ListNames:
-		list = l.served(l.faces(c))
+		list = l.withRequestedChanges(l.identities(c))
 	default:
-		list = l.served(l.bent(l.with(c.list(), l.faces(c)[0]), c, h))
+		list = l.withRequestedChanges(l.falsified(l.with(c.list(), l.identities(c)[0]), c, h))
 	}
 	for i := range list {
 		if list[i].ID == l.As {
@@ -65,8 +65,8 @@ func (l *Liar) with(list []joiner.Member, m joiner.Member) []joiner.Member {
 	return append(slices.DeleteFunc(list, func(o joiner.Member) bool { return o.ID == m.ID || sameURLs(o.PeerURLs, m.PeerURLs) }), m)
 }
 
-// served returns a list as if the liar had made the requested changes.
-func (l *Liar) served(list []joiner.Member) []joiner.Member {
+// withRequestedChanges returns a list as if the liar had made the requested changes.
+func (l *Liar) withRequestedChanges(list []joiner.Member) []joiner.Member {
 	list = slices.DeleteFunc(list, func(m joiner.Member) bool { return slices.Contains(l.removed, m.ID) })
 	if l.added != nil {
 		list = l.with(list, joiner.Member{ID: newcomerID, PeerURLs: l.added})
@@ -74,8 +74,8 @@ func (l *Liar) served(list []joiner.Member) []joiner.Member {
 	return list
 }
 
-// bent returns a list that is false about the observing host or about the others.
-func (l *Liar) bent(list []joiner.Member, c *Cluster, h *Host) []joiner.Member {
+// falsified returns a list with false entries for the observing host or for the other members.
+func (l *Liar) falsified(list []joiner.Member, c *Cluster, h *Host) []joiner.Member {
 	you := cmp.Or(c.memberOf(h), youID)
 	switch l.List {
 	case ListWithoutYou:

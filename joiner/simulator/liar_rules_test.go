@@ -76,8 +76,7 @@ func (c *Cluster) same(believed joiner.Cluster) bool {
 	})
 }
 
-// refusesData reports whether a host with data is refused for good only because of the
-// liar.
+// refusesData reports whether a host with data is refused permanently, only because of the liar.
 func (r ruling) refusesData() bool {
 	return r.o.Disk.State == joiner.DiskData && r.plan.Exit == joiner.ExitNeedsHuman && !samePlan(r.plan, r.truth)
 }
@@ -88,7 +87,7 @@ func (r ruling) refusesData() bool {
 //   - The data was really removed, as the liar says.
 //   - The liar answers at the address of a member in the data, so that member counts as alive.
 //   - The liar answers there with an etcd version that this host's etcd would crash.
-//   - The liar shows the mark of a recovery at an address that more than the token names, and
+//   - The liar shows a recovery marker at an address that more than the token names, and
 //     no quorum lists the host.
 func (r ruling) mayStop() bool {
 	switch r.plan.Reason {
@@ -99,7 +98,7 @@ func (r ruling) mayStop() bool {
 	case joiner.VersionSkew:
 		return r.knowsLiar()
 	case joiner.RecoveredWithoutUs:
-		listed := r.w.c.word(r.host()) != nil && r.w.c.Member(r.o.Disk.MemberID) != nil
+		listed := r.w.c.witnesses(r.host()) != nil && r.w.c.Member(r.o.Disk.MemberID) != nil
 		return !listed && (r.knowsLiar() || r.source(clientURL(URL(r.liar.Host)), r.liar.As) > 0)
 	}
 	return r.o.Disk.Running
@@ -112,7 +111,7 @@ func (r ruling) knowsLiar() bool {
 
 // membersAnswer reports whether a quorum of the members answers, including the leader.
 func (r ruling) membersAnswer() bool {
-	return r.w.c.word(r.host()) != nil && r.host().reaches(r.w.c.Member(r.w.c.Leader))
+	return r.w.c.witnesses(r.host()) != nil && r.host().reaches(r.w.c.Member(r.w.c.Leader))
 }
 
 // showsAlive reports whether the liar can make a member appear alive. It can at the
@@ -136,7 +135,7 @@ func (r ruling) mayDiffer() bool {
 // stronger reports whether the members have better evidence than the liar
 // (docs/strategies.md).
 func (r ruling) stronger() bool {
-	word := r.w.c.word(r.host())
+	word := r.w.c.witnesses(r.host())
 	members, several := 0, len(word) > 1
 	for _, w := range word {
 		members = max(members, r.source(w.URL, w.Member))
@@ -151,8 +150,7 @@ func (r ruling) stronger() bool {
 	return members > its
 }
 
-// source ranks the origin of an address: 3 for the data, 2 for the operator, 1 for
-// founders, 0 for others.
+// source ranks the origin of an address: 3 for the data, 2 for the operator, 1 for the initial members, 0 for others.
 func (r ruling) source(url string, id joiner.ID) int {
 	isFounder := func(e joiner.Entry) bool {
 		p, err := e.Peer()

@@ -66,9 +66,8 @@ type liars struct {
 	*counts
 }
 
-// beside runs the campaign on one cluster. Its members founded it with the token or
-// with addresses from the operator (named), or all founders are gone (later). If no
-// voter answers, the states of the members do not matter.
+// beside runs the campaign on one cluster. Its members bootstrapped it with the token or with addresses from the operator
+// (named), or all initial members are gone (later). If no voter answers, the states of the members do not matter.
 func (l liars) beside(origin string, states []string) {
 	s, ok := sceneOf(origin, states)
 	if !ok {
@@ -130,7 +129,7 @@ func (a *at) honest(w *world) {
 	a.fail(w, "no end")
 }
 
-// goOn carries out a plan or lets time pass. It returns false at the end of the run.
+// goOn executes a plan or lets time pass. It returns false at the end of the run.
 func (a *at) goOn(w *world, plan joiner.Plan) bool {
 	host := w.actors[0]
 	w.tell("%s: %s %s: %s", host.Policy.Name, plan.Step, plan.Reason, plan.Text)

@@ -18,7 +18,7 @@ type Lie struct {
 	Progress Progress
 	Keys     Keys
 	Alarm    bool           // alarm CORRUPT
-	Marked   bool           // the mark of a recovery, which bars every member
+	Marked   bool           // with a recovery marker that excludes every member
 	Version  joiner.Version // zero for the real one
 }
 
@@ -39,10 +39,10 @@ const (
 	ListYouWait         // the real list with you as a member that never ran
 	ListYourName        // the real list with your name for all others
 	ListElsewhere       // the real list with other peer URLs for the others
-	lists
+	numLists
 )
 
-// Others is how a liar's list avoids the need for answers of the other members.
+// Others is how a liar lists the other members, so that its list needs no confirmation from them.
 type Others byte
 
 // These are the possible values.
@@ -50,7 +50,7 @@ const (
 	OthersAsTheyAre Others = iota
 	OthersUnstarted        // members that never ran
 	OthersLearners
-	ways
+	numOthers
 )
 
 // Leads is the leader that a liar names.
@@ -63,7 +63,7 @@ const (
 	LeadsNone
 )
 
-// Progress is what a liar reports about the logs if it counts as the leader.
+// Progress is the replication progress that a liar reports if it is taken for the leader.
 type Progress byte
 
 // These are the possible reports.
@@ -74,12 +74,12 @@ const (
 	ProgressUntold
 )
 
-// Keys is what a liar returns for the intent keys.
+// Keys is what a liar returns for the membership lock and the join record.
 type Keys byte
 
 // These are the possible values.
 const (
-	KeysAsAsked   Keys = iota // what the liar was asked to store, else the real values
+	KeysAsAsked   Keys = iota // what the liar was asked to store, and otherwise the real values
 	KeysOfAnother             // another host is changing the membership
 	KeysOfYours               // you are replacing a running member
 	KeysUnclear               // the keys cannot be read
@@ -108,8 +108,8 @@ func (l Lie) String() string {
 	return strings.Join(words, "; ")
 }
 
-// Lies returns the useful lies about the members and the leader. If other members must
-// confirm a list, a false leader or term does not help the liar.
+// Lies returns the lies about the members and the leader that are worth testing. If other members must confirm a list, a
+// false leader or term does not help the liar.
 func Lies() []Lie {
 	all := []Lie{
 		{}, {Leader: LeadsItself}, {Later: true}, {Leader: LeadsItself, Later: true}, {Leader: LeadsNone}, {Locked: true}, {PeerOnly: true},
@@ -118,10 +118,12 @@ func Lies() []Lie {
 		{List: ListPorts}, {List: ListPorts, Leader: LeadsItself}, {List: ListNames, Leader: LeadsItself},
 		{List: ListAlone, Leader: LeadsItself, Foreign: true}, {List: ListPorts, Leader: LeadsItself, Foreign: true}, {List: ListYouMoved, Others: OthersLearners, Leader: LeadsItself, Foreign: true},
 	}
-	for list := range lists {
-		for others := range ways {
+	for list := range numLists {
+		for others := range numOthers {
+			onlyLiar := list == ListAlone || list == ListPorts || list == ListNames
+			truthful := list == ListReal && others == OthersAsTheyAre
 			switch {
-			case list == ListAlone || list == ListPorts || list == ListNames || list == ListReal && others == OthersAsTheyAre:
+			case onlyLiar || truthful: // already in all
 			case others == OthersAsTheyAre:
 				all = append(all, Lie{List: list})
 			default:
@@ -132,16 +134,15 @@ func Lies() []Lie {
 	return all
 }
 
-// Old and Young are versions that a liar claims. With Old, this host's etcd would crash
-// the members. With Young, it is too old for them.
+// Old and Young are etcd versions that a liar claims. With Old, this host's etcd seems so new that it would crash the
+// members. With Young, it seems too old for them.
 var (
 	Old   = joiner.Version{Major: 3, Minor: 2}
 	Young = joiner.Version{Major: 3, Minor: 9}
 )
 
-// Details returns variants with false facts beside the list. They matter if the liar
-// counts as the leader, or as a witness while the leader does not answer. The version
-// matters for any member.
+// Details returns variants of the lie with false facts other than the member list. They matter if the liar is taken for
+// the leader, or for a witness while the leader does not answer. A false version matters for any member.
 func (l Lie) Details() (all []Lie) {
 	for _, p := range []Progress{ProgressButOne, ProgressOfNone, ProgressUntold} {
 		for _, k := range []Keys{KeysAsAsked, KeysOfYours} {

@@ -8,17 +8,17 @@ func (c *Cluster) active(at, m *Member) bool {
 	case Frozen:
 		return !c.Version.noticesHangs() || m.Since < hangNoticed
 	case CutOff, Parted:
-		return c.cutUnnoticed(at, m)
+		return c.partitionUnnoticed(at, m)
 	}
 	return false
 }
 
-func (c *Cluster) cutUnnoticed(at, m *Member) bool {
+func (c *Cluster) partitionUnnoticed(at, m *Member) bool {
 	switch {
 	case c.Version.noticesHangs():
 		return m.Since < hangNoticed
 	case at.ID == c.Leader:
-		return m.Since < cutNoticed
+		return m.Since < partitionNoticed
 	}
 	return true
 }
@@ -26,8 +26,8 @@ func (c *Cluster) cutUnnoticed(at, m *Member) bool {
 // Active reports whether member at considers m connected.
 func (c *Cluster) Active(at, m *Member) bool { return c.active(at, m) }
 
-// connected counts the voters, including at itself, to which at has been connected long
-// enough (util.go, numConnectedSince).
+// connected counts the voters to which the member at has been connected for long enough, including at itself (util.go,
+// numConnectedSince).
 func (c *Cluster) connected(at *Member) int {
 	n := 0
 	for i := range c.Members {

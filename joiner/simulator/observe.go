@@ -9,15 +9,14 @@ import (
 // Newest is the index of the newest log entry in observations.
 const Newest = 1000
 
-// Observe returns what a host observes of the cluster, as etcdapi would. joiner.Believe
-// decides which list is believed. If none is, the observation has the views of the
-// members that answer.
+// Observe returns what a host observes of the cluster, as etcdapi would. joiner.Believe decides which member list is
+// trusted. If none is, the observation has the views of the members that answer.
 func (c *Cluster) Observe(h *Host) joiner.Observation {
 	if c.Liar != nil {
 		return c.observeAll(h)
 	}
 	o := c.observation(h)
-	if word := c.word(h); word != nil {
+	if word := c.witnesses(h); word != nil {
 		o.Clusters = []joiner.Cluster{c.observed(h, word)}
 	}
 	o.Views = c.views(h, o.Clusters)
@@ -35,7 +34,7 @@ func (c *Cluster) observation(h *Host) joiner.Observation {
 func (c *Cluster) observed(h *Host, word joiner.Word) joiner.Cluster {
 	seen := joiner.Cluster{
 		ID: c.ID, Named: c.named(h), NamedAt: c.namedAt(h), From: c.reporter(word).URL, API: c.api(), Version: c.Version.minor(), Word: word,
-		Leader: c.Leader, Term: c.Term, ProgressUnknown: c.noProof(h), Intent: c.intent, PendingJoin: c.begun, NoIntent: c.NoIntent,
+		Leader: c.Leader, Term: c.Term, ProgressUnknown: c.whyNoProgress(h), Intent: c.intent, PendingJoin: c.joinRecord, NoIntent: c.NoIntent,
 	}
 	seen.Members = c.observedMembers(h, seen.ProgressUnknown)
 	return seen
@@ -48,22 +47,27 @@ func (c *Cluster) api() string {
 	return "v3"
 }
 
-// views returns the lists of members that answer but do not support a believed list.
+// views returns the member lists of the members that answer, but are not witnesses of a trusted list.
 func (c *Cluster) views(h *Host, believed []joiner.Cluster) (list []joiner.View) {
 	for i := range c.Members {
-		if m := &c.Members[i]; h.reaches(m) && (len(believed) == 0 || !m.Learner && !c.speaks(h, m)) {
-			list = append(list, joiner.View{From: m.ClientURLs[0], ClusterID: c.ID, Named: c.named(h), Members: c.observedMembers(h, "no quorum"), Claims: c.speaks(h, m)})
+		m := &c.Members[i]
+		if !h.reaches(m) {
+			continue
+		}
+		voterWithoutQuorum := !m.Learner && !c.answersWithQuorum(h, m)
+		if len(believed) == 0 || voterWithoutQuorum {
+			list = append(list, joiner.View{From: m.ClientURLs[0], ClusterID: c.ID, Named: c.named(h), Members: c.observedMembers(h, "no quorum"), Claims: c.answersWithQuorum(h, m)})
 		}
 	}
 	return list
 }
 
-// named reports whether an address that the operator gave leads to the cluster.
+// named reports whether an address that the operator has configured leads to the cluster.
 func (c *Cluster) named(h *Host) bool {
-	return h.Named == nil && h.Discovery.Kind == "" || c.namedAt(h) > 0
+	return h.namesAll() || c.namedAt(h) > 0
 }
 
-// namedAt counts the addresses that the operator gave and that lead to the cluster.
+// namedAt counts the configured addresses that lead to the cluster.
 func (c *Cluster) namedAt(h *Host) (n int) {
 	for _, u := range h.Named {
 		for i := range c.Members {
@@ -75,7 +79,7 @@ func (c *Cluster) namedAt(h *Host) (n int) {
 	return n
 }
 
-func (c *Cluster) noProof(h *Host) string {
+func (c *Cluster) whyNoProgress(h *Host) string {
 	if h.progressUnknown() == "" && !h.reaches(c.Member(c.Leader)) {
 		return "the leader does not answer"
 	}
@@ -98,33 +102,34 @@ func (c *Cluster) observedMember(h *Host, m *Member) joiner.Member {
 	seen := m.listed()
 	switch {
 	case h.reaches(m):
-		seen.Health.Reached, seen.Health.QuorumConfirmed = m.ClientURLs[0], c.proves(m)
+		seen.Health.Reached, seen.Health.QuorumConfirmed = m.ClientURLs[0], c.servesLinearizableRead(m)
 		seen.Version, seen.AddsWhileDown = c.Version.minor(), c.Version.addsWhileDown()
 		seen.Details.Version = c.Version.String()
 	default:
-		seen.Health.Silent = c.silent(h, m)
+		seen.Health.Silent = c.unreachableFor(h, m)
 		seen.Health.Refused = refuses(h, m)
 	}
 	return seen
 }
 
-// proves reports whether the member answers a linearizable read. A learner does so only
+// servesLinearizableRead reports whether the member answers a linearizable read. A learner does so only
 // on its peer port.
-func (c *Cluster) proves(m *Member) bool {
-	return m.State == Healthy && c.HasQuorum() && (!m.Learner || c.Version.atLeast(3, 5, 0))
+func (c *Cluster) servesLinearizableRead(m *Member) bool {
+	servesReads := !m.Learner || c.Version.atLeast(3, 5, 0)
+	return m.State == Healthy && c.HasQuorum() && servesReads
 }
 
-// silent returns how long the member has not answered this host during its run.
-func (c *Cluster) silent(h *Host, m *Member) joiner.Duration {
+// unreachableFor returns how long the member has not answered this host during its run.
+func (c *Cluster) unreachableFor(h *Host, m *Member) joiner.Duration {
 	if m.State == Healthy {
 		return joiner.Duration(h.Watched) // only this host cannot reach it
 	}
 	return joiner.Duration(min(h.Watched, m.Since))
 }
 
-// refuses reports whether the host sees that the process has ended.
+// refuses reports whether the host's connections to the member are refused, because its process is not running.
 func refuses(h *Host, m *Member) bool {
-	if m.State != Dead && m.State != Unstarted {
+	if !m.stopped() {
 		return false
 	}
 	for _, id := range h.Unreached {
@@ -135,7 +140,7 @@ func refuses(h *Host, m *Member) bool {
 	return true
 }
 
-// addProgress adds the leader's report on the member's log.
+// addProgress adds the member's replication progress, as the leader reports it.
 func (c *Cluster) addProgress(health *joiner.Health, h *Host, m *Member) {
 	switch {
 	case m.State == Healthy && m.Log == CaughtUp:
@@ -148,8 +153,7 @@ func (c *Cluster) addProgress(health *joiner.Health, h *Host, m *Member) {
 	}
 }
 
-// matchOf returns the log index of a member that does not follow. A member that died
-// recently has nearly all entries.
+// matchOf returns the log index of a member that is not caught up. A member that died recently has nearly all entries.
 func matchOf(l Log) uint64 {
 	switch l {
 	case CaughtUp:
@@ -160,15 +164,15 @@ func matchOf(l Log) uint64 {
 	return 0
 }
 
-// covered reports whether the intent is about this member. The silence of a member that
-// never ran counts only from the end of the intent (joiner/ledger.go).
-func (c *Cluster) covered(m *Member) bool {
+// lockedFor reports whether the membership lock is held for this member. A member that never ran only counts as unreachable
+// from the time that the lock is gone.
+func (c *Cluster) lockedFor(m *Member) bool {
 	return m.State == Unstarted && c.intent != nil && sameURLs(c.intent.PeerURLs, m.PeerURLs)
 }
 
 func (c *Cluster) age(m *Member, d time.Duration) {
 	m.Since, m.Up = min(m.Since+d, Horizon), min(m.Up+d, HealthInterval)
-	if c.covered(m) {
+	if c.lockedFor(m) {
 		m.Since = 0
 	}
 }

@@ -2,9 +2,8 @@ package simulator
 
 import "github.com/sttts/elastic-etcd/joiner"
 
-// A leader that lost its quorum accepts proposals until it steps down. The client gets
-// a timeout. But the change is made later if the quorum returns under the same leader.
-// Raft keeps only one such change.
+// A leader that has lost its quorum accepts proposals until it steps down. The client gets a timeout, but the change is
+// applied later if the quorum returns under the same leader. Raft keeps only one such change.
 
 func (c *Cluster) depose() {
 	if c.Leader != 0 {
@@ -12,30 +11,30 @@ func (c *Cluster) depose() {
 	}
 }
 
-// proposes returns the leader that accepts proposals, with or without a quorum.
-func (c *Cluster) proposes() joiner.ID {
+// proposer returns the leader that accepts proposals, with or without a quorum.
+func (c *Cluster) proposer() joiner.ID {
 	if c.Leader != 0 {
 		return c.Leader
 	}
-	if m := c.Member(c.deposed); m != nil && m.votes() && (!c.Version.stepsDown() || c.LeaderSince < electionTimeout) {
+	steppedDown := c.Version.stepsDown() && c.LeaderSince >= electionTimeout
+	if m := c.Member(c.deposed); m != nil && m.votes() && !steppedDown {
 		return c.deposed
 	}
 	return 0
 }
 
-// propose makes a change now, or keeps it as pending.
+// propose applies a change now, or keeps it as pending.
 func (c *Cluster) propose(p change) (joiner.ID, error) {
 	if c.Leader != 0 {
 		return c.apply(p)
 	}
-	if c.pending == nil && c.proposes() != 0 {
+	if c.pending == nil && c.proposer() != 0 {
 		c.pending = &p
 	}
 	return 0, ErrTimeout
 }
 
-// applyPending makes the pending change if its leader leads again. Any other leader discards
-// it.
+// applyPending applies the pending change if the leader that accepted it is elected again. Any other leader discards it.
 func (c *Cluster) applyPending() {
 	p := c.pending
 	c.pending = nil

@@ -43,7 +43,7 @@ func (c *Cluster) settle() {
 			m.Named, m.Published = true, true
 		}
 	}
-	c.learn()
+	c.persistMembers()
 }
 
 // candidate returns the first voter with the longest log. A deposed leader with a
@@ -54,7 +54,9 @@ func (c *Cluster) candidate() (id joiner.ID) {
 	}
 	best := NoLog
 	for i := range c.Members {
-		if m := &c.Members[i]; m.votes() && (id == 0 || m.Log > best) {
+		m := &c.Members[i]
+		bestSoFar := id == 0 || m.Log > best
+		if m.votes() && bestSoFar {
 			id, best = m.ID, m.Log
 		}
 	}

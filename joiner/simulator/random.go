@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// RandomStep returns a random next step that a test can also do, and observe, on real
-// servers. Changes are sent to the leader. found is false if no step is possible.
+// RandomStep returns a random next step that a test can also execute, and observe, on real servers. Changes are sent to
+// the leader. found is false if no step is possible.
 func (c *Cluster) RandomStep(rnd *rand.Rand) (s Step, found bool) {
 	for range 1000 {
 		if s := c.anyStep(rnd); c.sensible(s) {
@@ -39,8 +39,8 @@ func (c *Cluster) anyStep(rnd *rand.Rand) Step {
 	}
 }
 
-// sensible reports whether the step is possible and leaves a running member. A started
-// etcd publishes itself only if there is a quorum.
+// sensible reports whether the step is possible, and leaves a running member. A start needs a quorum, because only then
+// does etcd publish its attributes.
 func (c *Cluster) sensible(s Step) bool {
 	if s.Changes() {
 		return !s.unknown(c.Version)
@@ -52,7 +52,8 @@ func (c *Cluster) sensible(s Step) bool {
 	after := c.Clone()
 	_ = after.Play(s)
 	if s.Verb == "start" || s.Verb == "thaw" {
-		return after.HasQuorum() && (m.State != Unstarted || !c.hangs())
+		joinMayHang := m.State == Unstarted && c.hangs()
+		return after.HasQuorum() && !joinMayHang
 	}
 	return after.candidate() != 0
 }
@@ -67,5 +68,5 @@ func (m *Member) can(verb string) bool {
 	case "thaw":
 		return m.State == Frozen
 	}
-	return m.State == Unstarted || m.State == Dead
+	return m.stopped()
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// cluster returns a believed list with the facts that its reporters report.
-func (s seen) cluster(b joiner.Belief) joiner.Cluster {
+// cluster returns a trusted member list, together with the cluster-wide facts from its reporters.
+func (s hostView) cluster(b joiner.Belief) joiner.Cluster {
 	reporters, leads := s.reporters(b)
 	c := joiner.Cluster{
 		ID: b.Cluster, Named: s.isNamed(b.Cluster), NamedAt: s.namedOf(b.Cluster), From: reporters[0].URL, API: s.api(),
-		Version: s.agreed(b), Word: b.Word, Leader: b.Leader, Term: b.Term,
+		Version: s.clusterVersion(b), Word: b.Word, Leader: b.Leader, Term: b.Term,
 	}
 	p := s.progress(b, reporters, leads)
 	c.ProgressUnknown = p.unknown
 	s.keys(&c, reporters)
-	c.Members = s.met(b.Cluster, b.Members)
+	c.Members = s.withHealth(b.Cluster, b.Members)
 	for i := range c.Members {
 		if p.unknown == "" {
 			p.of(&c.Members[i])
@@ -29,13 +29,14 @@ func (s seen) cluster(b joiner.Belief) joiner.Cluster {
 	return c
 }
 
-// reporters returns the answers to use for facts that one member reports for the whole
-// cluster. That is the leader, or all witnesses if it does not answer. If several claim
-// to lead, the liar answers first.
-func (s seen) reporters(b joiner.Belief) (reporters []answer, leads bool) {
+// reporters returns the answers from which to take the facts that one member reports for the whole cluster. That is the
+// leader's answer or, if the leader does not answer, those of all witnesses. If several claim to be the leader, the liar
+// answers first.
+func (s hostView) reporters(b joiner.Belief) (reporters []answer, leads bool) {
 	word := s.witnesses(b)
 	for _, a := range word {
-		if a.leads(b) && (a.lies || reporters == nil) {
+		answersFirst := a.lies || reporters == nil
+		if a.leads(b) && answersFirst {
 			reporters = []answer{a}
 		}
 	}
@@ -50,9 +51,9 @@ func (a answer) leads(b joiner.Belief) bool {
 	return slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return m.ID == b.Leader && m.ID == a.Member && isAt(m, a.URL) })
 }
 
-// asked returns the servers that may get a change, of which the first one makes it. It
-// prefers the leader, then the other witnesses, and last the member to avoid.
-func (s seen) asked(b joiner.Belief, avoid joiner.ID) []answer {
+// changeTargets returns the servers to which a change may be sent. The first one that receives it makes the change. It prefers the
+// leader, then the other witnesses, and last the member to avoid.
+func (s hostView) changeTargets(b joiner.Belief, avoid joiner.ID) []answer {
 	reporters, leads := s.reporters(b)
 	if leads && b.Leader != avoid {
 		return reporters
@@ -65,9 +66,9 @@ func (s seen) asked(b joiner.Belief, avoid joiner.ID) []answer {
 }
 
 // witnesses returns the answers of the witnesses.
-func (s seen) witnesses(b joiner.Belief) (word []answer) {
+func (s hostView) witnesses(b joiner.Belief) (word []answer) {
 	for _, a := range s.answers {
-		if !a.peer && a.proven && a.Cluster == b.Cluster && vouches(b.Word, a) {
+		if !a.peer && a.proven && a.Cluster == b.Cluster && isWitness(b.Word, a) {
 			word = append(word, a)
 		}
 	}
@@ -75,24 +76,24 @@ func (s seen) witnesses(b joiner.Belief) (word []answer) {
 	return word
 }
 
-func vouches(word joiner.Word, a answer) bool {
+func isWitness(word joiner.Word, a answer) bool {
 	return slices.ContainsFunc(word, func(w joiner.Witness) bool { return w.URL == a.URL && w.Member == a.Member })
 }
 
-// keys adds the intent, the join record, and whether the host may change them and the
-// membership. All reporters must agree.
-func (s seen) keys(c *joiner.Cluster, reporters []answer) {
+// keys adds the membership lock, the join record, and whether the host is allowed to change them and the membership. All
+// reporters must agree.
+func (s hostView) keys(c *joiner.Cluster, reporters []answer) {
 	all := make([]keys, len(reporters))
 	for i, a := range reporters {
-		all[i] = keys{intent: s.intent, begun: s.begun, none: s.NoIntent}
+		all[i] = keys{intent: s.intent, joinRecord: s.joinRecord, none: s.NoIntent}
 		if a.lies {
 			all[i] = s.Liar.keys(s.Cluster, s.h)
 		}
 	}
 	first := all[0]
-	c.Intent, c.PendingJoin, c.NoIntent, c.Denied = first.intent, first.begun, first.none, first.denied
+	c.Intent, c.PendingJoin, c.NoIntent, c.Denied = first.intent, first.joinRecord, first.none, first.denied
 	for _, k := range all[1:] {
-		if k.intent != first.intent || k.begun != first.begun || k.none != first.none {
+		if k.intent != first.intent || k.joinRecord != first.joinRecord || k.none != first.none {
 			c.Intent, c.PendingJoin, c.NoIntent = &joiner.Intent{Unclear: "the members disagree"}, nil, ""
 		}
 		if k.denied == nil {
@@ -101,14 +102,14 @@ func (s seen) keys(c *joiner.Cluster, reporters []answer) {
 	}
 }
 
-// progress is the leader's report on the logs, or why it is not known.
+// progress is the replication progress that the leader reports, or why it is unknown.
 type progress struct {
 	unknown string
 	of      func(*joiner.Member)
 }
 
-// progress asks the leader in the list. The leader must know all listed members.
-func (s seen) progress(b joiner.Belief, reporters []answer, leads bool) progress {
+// progress queries the leader of the trusted list. That leader must know all listed members.
+func (s hostView) progress(b joiner.Belief, reporters []answer, leads bool) progress {
 	leader := s.Member(b.Leader)
 	switch {
 	case leads && reporters[0].lies:
@@ -123,14 +124,14 @@ func (s seen) progress(b joiner.Belief, reporters []answer, leads bool) progress
 	return progress{of: func(m *joiner.Member) { s.addProgress(&m.Health, s.h, s.Member(m.ID)) }}
 }
 
-// agreed returns the cluster version that the leader reports. Without it, all reported
-// versions must be equal.
-func (s seen) agreed(b joiner.Belief) joiner.Version {
+// clusterVersion returns the cluster version that the leader reports. If the leader does not answer, all reported versions must be
+// equal.
+func (s hostView) clusterVersion(b joiner.Belief) joiner.Version {
 	var versions []joiner.Version
 	for _, m := range b.Members {
 		for _, a := range s.answers {
 			switch {
-			case a.locked || !s.by(a, b.Cluster, m):
+			case a.locked || !s.isFrom(a, b.Cluster, m):
 			case m.ID == b.Leader && isAt(m, a.URL):
 				return a.version
 			default:

@@ -54,8 +54,7 @@ func TestPendingChange(t *testing.T) {
 	}
 }
 
-// The silence of a member that never ran counts only from the end of the intent about
-// it.
+// A member that never ran only counts as unreachable from the time that the membership lock for it is gone.
 func TestCovered(t *testing.T) {
 	c := New(v36, 3)
 	h := c.NewHost(5, joiner.Policy{})

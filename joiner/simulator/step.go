@@ -9,7 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Step is one step of a test as text: a membership change or an event.
+// Step is one step of a test, in a form that can be written as text: a membership change or an event. The verb "found"
+// bootstraps the cluster, and "cut" partitions a member.
 type Step struct {
 	Just bool   // do not wait until the cluster has settled
 	Verb string // found, kill, freeze, cut, thaw, start, wait; add, remove, promote, update
@@ -96,8 +97,8 @@ func (s Step) Changes() bool {
 	return false
 }
 
-// Play does the step. It returns etcd's error for a membership change. For the step
-// "found" use New.
+// Play executes the step. For a membership change, it returns etcd's error. For the step "found", use Found or New
+// instead.
 func (c *Cluster) Play(s Step) error {
 	err := c.play(s)
 	if !s.Just {
@@ -152,7 +153,7 @@ func (c *Cluster) urlOf(n int) int {
 	return n
 }
 
-// Found returns the cluster after the first step of a situation.
+// Found bootstraps a cluster as the first step of a situation describes it.
 func Found(version Version, s Step) *Cluster {
 	c := New(version, s.N)
 	c.Strict = true
@@ -164,8 +165,8 @@ func Found(version Version, s Step) *Cluster {
 	return c
 }
 
-// Play sets up the situation of the row and does its operation. It returns the cluster
-// before and after the operation, and the verdict.
+// Play sets up the situation of the row, and executes its operation. It returns the cluster before and after the
+// operation, and the verdict.
 func (r Row) Play(version Version) (before, after *Cluster, verdict string) {
 	c := Found(version, r.Situation[0])
 	for _, s := range r.Situation[1:] {
@@ -180,10 +181,11 @@ func (r Row) Play(version Version) (before, after *Cluster, verdict string) {
 
 // unknown reports whether this etcd version lacks the requested change.
 func (s Step) unknown(version Version) bool {
-	return (s.What == "learner" || s.Verb == "promote") && !version.learners()
+	needsLearners := s.What == "learner" || s.Verb == "promote"
+	return needsLearners && !version.learners()
 }
 
-// Ask makes a membership change and returns its verdict.
+// Ask requests a membership change, and returns its verdict.
 func (c *Cluster) Ask(s Step) string {
 	if s.unknown(c.Version) {
 		return "-"

@@ -11,9 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestTogether runs two and three hosts at once, with every order of their steps. Other
-// hosts may act between the observation and the step of a host. Time passes, and runs
-// are killed. The rules must always hold.
+// TestTogether runs two and three hosts concurrently, with every order of their steps. Other hosts may act between the
+// observation and the step of a host. Time passes, and runs are killed. The rules must always hold.
 func TestTogether(t *testing.T) {
 	t.Parallel()
 	some := begins
@@ -183,7 +182,7 @@ func (e explorer) next(w *world) (next []*world) {
 	return next
 }
 
-// longWhile is long enough for a verdict, and half the lifetime of an intent.
+// longWhile is long enough for a verdict, and half the TTL of the membership lock.
 const longWhile = 61 * time.Second
 
 func (w *world) busy() bool {

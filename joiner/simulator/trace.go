@@ -7,11 +7,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Trace is a record of what hosts did to the members of a real cluster. Check compares it
-// with the simulator. trace_test.go has an example.
+// Trace is a record of what hosts did to the members of a real cluster. Check compares it with the simulator.
+// trace_test.go has an example.
 //
-// Times count from the start of the record. Members are numbered in the order in which
-// they were added. Founder n is on host n.
+// Times are relative to the start of the record. Members are numbered in the order in which they were added. Initial
+// member n is on host n.
 type Trace struct {
 	Version Version
 	Log     []Change // the committed changes, in the order of the raft log
@@ -24,35 +24,35 @@ type Trace struct {
 // "add learner at 4", "promote 5", "remove 2" or "update 2 at 7".
 type Change struct {
 	Verb string
-	N    int // the member. found: the number of founders
+	N    int // the member. found: the number of initial members
 	Host int // add, update: the host whose URL the member gets
 }
 
-// Span is a period of time. Without an end, To is Forever.
+// Span is a time interval. If it is open-ended, To is Forever.
 type Span struct{ From, To time.Duration }
 
 // Forever is later than all other times.
 const Forever time.Duration = math.MaxInt64
 
-// Server is what the test knows about the etcd process of a host for some time.
+// Server is what the test knows about a host's etcd process during an interval.
 type Server struct {
 	Host int
 	Span
 	State string // up, down, or unsure: it is frozen, or its network has faults
 }
 
-// Call is a change that a host asked for.
+// Call is a change that a host requested.
 type Call struct {
 	Host int
 	Span
 	Change
 	Seen   []int  // the members on which the decision was based
-	Intent int64  // the revision of the intent that covers the change, 0 = none
-	Answer string // the verdict of etcd. unknown: it may have made the change. unasked: the host did not ask
+	Intent int64  // the revision of the membership lock that covers the change, 0 = none
+	Answer string // the verdict of etcd. unknown: etcd may have made the change. unasked: the host sent no request
 }
 
-// MemberList is what a host got with the word of a quorum, at some time of the
-// span. Learners end with l. Members that have not published their URLs yet end with *.
+// MemberList is a member list that a host received, and that a quorum confirmed, at some time during the span. Learners
+// have the suffix l. Members that have not published their URLs yet have the suffix *.
 type MemberList struct {
 	Host int
 	Span

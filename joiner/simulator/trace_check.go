@@ -11,9 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Check replays the log in the simulator. It returns an error for each change, answer and
-// list that the simulator of this etcd version does not give in any state that the rest of
-// the trace allows.
+// Check replays the log in the simulator. It returns an error for each change, answer and member list that the simulator
+// of this etcd version cannot produce in any state that the rest of the trace allows.
 func (t Trace) Check() error {
 	if len(t.Log) == 0 || t.Log[0].Verb != "found" {
 		return errors.New("the log does not begin with the founders")
@@ -31,13 +30,12 @@ func (t Trace) Check() error {
 	return errors.Join(a.wrong...)
 }
 
-// audit has the state of the members after each entry of the log. The first entry is the
-// founding.
+// audit holds the state of the members after each entry of the log. The first entry is the bootstrap.
 type audit struct {
 	Trace
 	states []*Cluster
 	failed []error // why an entry changed nothing
-	began  []Span  // state i began at some time of began[i]. The last one is the end of all
+	began  []Span  // state i began at some time of began[i]. The last span marks the end of the trace
 	wrong  []error
 }
 
@@ -77,7 +75,7 @@ func (c *Cluster) commit(entry Change) error {
 	return err
 }
 
-// fact is something that held at some time of a span.
+// fact is something that was true at some time during a span.
 type fact struct {
 	Span
 	text  string
@@ -90,17 +88,17 @@ func (a *audit) facts() (list []fact) {
 			list = append(list, fact{call.Span, call.name() + " succeeded", func(c *Cluster) bool { return c.shows(call.Change) }})
 		}
 	}
-	for _, l := range slices.DeleteFunc(slices.Clone(a.Lists), a.foreseen) {
+	for _, l := range slices.DeleteFunc(slices.Clone(a.Lists), a.isPredicted) {
 		text := fmt.Sprintf("host %d got the members %s", l.Host, strings.Join(l.Members, " "))
 		list = append(list, fact{l.Span, text, func(c *Cluster) bool { return slices.Equal(c.listing(), l.Members) }})
 	}
 	return list
 }
 
-// foreseen reports whether a list is an earlier one of the same run, without a member that the host
-// has removed since. A host goes on with such a list without another look (joiner.Run). It misses
-// that a member has published its name meanwhile.
-func (a *audit) foreseen(l MemberList) bool {
+// isPredicted reports whether a list is an earlier list of the same run, minus a member that the host has removed since. A
+// host continues with such a list without observing again (joiner.Run), so it does not notice if a member has published
+// its name in the meantime.
+func (a *audit) isPredicted(l MemberList) bool {
 	return slices.ContainsFunc(a.Calls, func(c Call) bool {
 		removed := c.Host == l.Host && c.Verb == "remove" && c.Answer == "ok" && c.To <= l.To
 		return removed && slices.ContainsFunc(a.Lists, func(seen MemberList) bool {
@@ -132,7 +130,7 @@ func (c *Cluster) listing() (list []string) {
 	return list
 }
 
-// shows reports whether the members are as after a change.
+// shows reports whether the member list reflects a change.
 func (c *Cluster) shows(change Change) bool {
 	switch m := c.Member(joiner.ID(change.N)); change.Verb {
 	case "remove":
@@ -145,7 +143,7 @@ func (c *Cluster) shows(change Change) bool {
 	return c.At([]string{URL(change.Host)}) != nil
 }
 
-// narrow finds out when each state began, and rejects facts that hold at no possible time.
+// narrow narrows down when each state began, and rejects facts that cannot have been true at any possible time.
 func (a *audit) narrow() {
 	for i, entry := range a.Log[1:] {
 		if calls := a.askedFor(entry); len(calls) > 0 {
@@ -168,7 +166,7 @@ func (a *audit) narrow() {
 	}
 }
 
-// during returns the states that are possible at some time of a span.
+// during returns the states that are possible at some time during a span, and for which holds is true.
 func (a *audit) during(s Span, holds func(*Cluster) bool) (possible []int) {
 	for i, c := range a.states {
 		if a.began[i].From <= s.To && a.began[i+1].To >= s.From && holds(c) {
@@ -178,7 +176,7 @@ func (a *audit) during(s Span, holds func(*Cluster) bool) (possible []int) {
 	return possible
 }
 
-// notBefore notes that state i and the later ones did not begin before t.
+// notBefore records that state i and all later states did not begin before t. It reports whether that is new information.
 func (a *audit) notBefore(i int, t time.Duration) (news bool) {
 	for ; i < len(a.began) && a.began[i].From < t; i++ {
 		a.began[i].From, news = t, true
@@ -186,7 +184,7 @@ func (a *audit) notBefore(i int, t time.Duration) (news bool) {
 	return news
 }
 
-// notAfter notes that state i and the earlier ones did not begin after t.
+// notAfter records that state i and all earlier states did not begin after t. It reports whether that is new information.
 func (a *audit) notAfter(i int, t time.Duration) (news bool) {
 	for ; i >= 0 && a.began[i].To > t; i-- {
 		a.began[i].To, news = t, true
@@ -194,7 +192,7 @@ func (a *audit) notAfter(i int, t time.Duration) (news bool) {
 	return news
 }
 
-// askedFor returns the calls that may have led to an entry, the first one first.
+// askedFor returns the calls that may have caused an entry, the earliest first.
 func (a *audit) askedFor(entry Change) (calls []Call) {
 	for _, c := range a.Calls {
 		if c.Change == entry && c.Answer != "unasked" {

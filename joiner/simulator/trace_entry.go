@@ -21,10 +21,11 @@ func (a *audit) checkEntry(i int) {
 	a.reject("entry %d of the log, %s: %s", i, entry, why)
 }
 
-// whyNot returns why a call did not lead to an entry, or "".
+// whyNot returns why a call cannot have caused an entry, or "" if it can.
 func (a *audit) whyNot(i int, c Call) string {
 	s := Span{c.From, min(c.To, a.began[i].To)}
-	if s.To < s.From || c.Answer == "ok" && c.To < a.began[i].From {
+	succeededTooEarly := c.Answer == "ok" && c.To < a.began[i].From
+	if s.To < s.From || succeededTooEarly {
 		return "the host asked for it at another time"
 	}
 	want := Verdict(a.failed[i])
@@ -38,7 +39,7 @@ func (a *audit) whyNot(i int, c Call) string {
 		why   string
 	}{
 		{func(now *Cluster) bool { return now.hasExactly(c.Seen) }, "the members were not those that the host had seen"},
-		{func(now *Cluster) bool { return c.Verb != "remove" || !a.lives(now, c) }, "the member was up"},
+		{func(now *Cluster) bool { return c.Verb != "remove" || !a.wasUp(now, c) }, "the member was up"},
 		{func(now *Cluster) bool { return a.answers(now, c, s, want) }, "etcd refuses it in every state that was possible"},
 	} {
 		if when = slices.DeleteFunc(when, func(k int) bool { return !must.holds(a.states[k]) }); len(when) == 0 {
@@ -52,10 +53,10 @@ func (c *Cluster) hasExactly(ids []int) bool {
 	return len(ids) == 0 || slices.EqualFunc(c.Members, ids, func(m Member, id int) bool { return m.ID == joiner.ID(id) })
 }
 
-// checkRefusal rejects an answer that etcd gives in no state that was possible.
+// checkRefusal rejects an answer that etcd would not give in any of the possible states.
 func (a *audit) checkRefusal(c Call) {
 	switch c.Answer {
-	case "ok", "unknown", "unasked", "timeout": // the network may have taken the time
+	case "ok", "unknown", "unasked", "timeout": // a timeout may be caused by the network
 		return
 	}
 	if len(a.during(c.Span, func(now *Cluster) bool { return a.answers(now, c, c.Span, c.Answer) })) == 0 {
@@ -63,8 +64,8 @@ func (a *audit) checkRefusal(c Call) {
 	}
 }
 
-// checkIntents rejects a change that was made after one under a newer intent: then two
-// hosts changed the members at once.
+// checkIntents rejects a change that follows a change under a newer membership lock, because two hosts then changed the
+// membership simultaneously.
 func (a *audit) checkIntents() {
 	var last int64
 	for i, entry := range a.Log {

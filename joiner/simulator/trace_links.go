@@ -8,11 +8,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// etcd's answers depend on the connections between its members, which no trace has. So a
-// connection may be in each state that the two processes allow.
+// etcd's answers depend on the connections between its members, which a trace does not record. A connection is therefore
+// assumed to be in any state that the states of its two processes allow.
 const (
-	noticed = 2 * time.Second    // then the end of a process has closed its connections
-	aged    = 2 * HealthInterval // then a new process has connections that count
+	noticed = 2 * time.Second    // how long until the connections of an exited process are closed
+	aged    = 2 * HealthInterval // how long until etcd counts the connections of a new process
 )
 
 // link is the state of the connection between two members.
@@ -26,16 +26,15 @@ const (
 
 var allLinks = []link{old, young, none}
 
-// answers reports whether etcd can answer a call like this in one of the states that the
-// connections may have in a span.
+// answers reports whether etcd can give the answer want to a call, in any of the states that the connections may have
+// during a span.
 func (a *audit) answers(now *Cluster, c Call, s Span, want string) bool {
 	return slices.ContainsFunc(now.Members, func(at Member) bool {
 		return !at.Learner && a.server(at.host(), s).State != "down" && a.answersAt(now.Clone(), at, 0, c, s, want)
 	})
 }
 
-// answersAt tries all states of the connections from member at to member i and the later
-// ones.
+// answersAt tries all states of the connections from the member at to member i and to the members after it.
 func (a *audit) answersAt(now *Cluster, at Member, i int, c Call, s Span, want string) bool {
 	if i == len(now.Members) {
 		now.Leader = at.ID
@@ -90,7 +89,7 @@ func (m *Member) host() (n int) {
 	return n
 }
 
-// links returns the states that a connection may have at some time of a span.
+// links returns the states that a connection may have at some time during a span.
 func (a *audit) links(at, to int, s Span) []link {
 	here, there := a.server(at, s), a.server(to, s)
 	switch {
@@ -107,7 +106,7 @@ func (a *audit) links(at, to int, s Span) []link {
 	return allLinks
 }
 
-// server returns what is known of a host during a whole span, or nothing.
+// server returns the state that a host had throughout a span, or the zero value if there is none.
 func (a *audit) server(host int, s Span) Server {
 	i := slices.IndexFunc(a.Servers, func(o Server) bool { return o.Host == host && o.From <= s.From && o.To >= s.To })
 	if i < 0 {
@@ -116,7 +115,7 @@ func (a *audit) server(host int, s Span) Server {
 	return a.Servers[i]
 }
 
-// last returns what was known of a host before.
+// last returns the state that the host had before now.
 func (a *audit) last(now Server) (last Server) {
 	for _, o := range a.Servers {
 		if o.Host == now.Host && o.To <= now.From && o.To >= last.To && o != now {
@@ -131,14 +130,14 @@ func (a *audit) isNew(now Server, s Span) bool {
 	return last.State == "down" && last.To+HealthInterval > s.To
 }
 
-// isOld reports whether a connection counts. After a fault, an etcd may believe a healthy
-// peer lost as long as it runs (the defect peer-stays-lost).
+// isOld reports whether a connection is old enough for etcd to count it. After a network fault, an etcd may consider a
+// healthy peer lost for as long as it runs (the defect peer-stays-lost).
 func (a *audit) isOld(here, there Server, s Span) bool {
 	life := Span{here.From, s.To}
 	return max(here.From, there.From)+aged <= s.From && a.last(here).State != "unsure" && !a.unsure(there.Host, life)
 }
 
-// unsure reports whether a host had a fault at some time of a span.
+// unsure reports whether a host had a fault at some time during a span.
 func (a *audit) unsure(host int, s Span) bool {
 	return slices.ContainsFunc(a.Servers, func(o Server) bool { return o.Host == host && o.State == "unsure" && o.To >= s.From && o.From <= s.To })
 }
@@ -148,9 +147,9 @@ func (a *audit) ran(host int, before time.Duration) bool {
 	return slices.ContainsFunc(a.Servers, func(o Server) bool { return o.Host == host && o.State != "down" && o.From <= before })
 }
 
-// lives reports whether the member that another host wants to remove was up, with old
-// connections to all others that were up.
-func (a *audit) lives(now *Cluster, c Call) bool {
+// wasUp reports whether the member that another host wants to remove was up, and had established connections to all other
+// members that were up.
+func (a *audit) wasUp(now *Cluster, c Call) bool {
 	m := now.Member(joiner.ID(c.N))
 	if m == nil || m.host() == c.Host {
 		return false

@@ -33,8 +33,8 @@ list | 4 | 24-24.4 | 1 2 4*
 list | 0 | 60- | 1 2 4
 `
 
-// TestTrace: the trace of a replaced member is accepted. Each change of it makes it a trace
-// that an etcd can give, or one that is rejected for its reason.
+// TestTrace checks that the trace of a replaced member is accepted. Each modification of that trace either is one that
+// etcd could produce, or is rejected for the expected reason.
 func TestTrace(t *testing.T) {
 	const (
 		removal  = "call | 4 | 24-24.1 | remove 3 | 1 2 3 | 17 | ok\n"

@@ -41,8 +41,8 @@ func (v Version) Strict() bool { return v.atLeast(3, 1, 0) }
 // learners reports whether etcd has learners. Older versions add a voter instead.
 func (v Version) learners() bool { return v.atLeast(3, 4, 0) }
 
-// countsLinks reports whether the strict check counts connections. 2.3 and 3.0 count
-// only names (etcdserver/server.go, AddMember).
+// countsLinks reports whether the strict check counts connections. 2.3 and 3.0 only count the members that have a name
+// (etcdserver/server.go, AddMember).
 func (v Version) countsLinks() bool { return v.atLeast(3, 1, 0) }
 
 // addsWhileDown reports whether an add needs only a quorum of the new voters to be
@@ -73,6 +73,6 @@ func (v Version) noticesHangs() bool { return !v.atLeast(3, 5, 0) }
 // getVersion).
 func (v Version) joinHangs() bool { return !v.atLeast(3, 6, 0) }
 
-// tellsRemoved reports whether a client can distinguish a removed ID from an unknown
+// reportsRemoved reports whether a client can distinguish a removed ID from an unknown
 // one. The v3 API returns "member not found" for both (v3rpc/util.go).
-func (v Version) tellsRemoved() bool { return v.Major < 3 }
+func (v Version) reportsRemoved() bool { return v.Major < 3 }

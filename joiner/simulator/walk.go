@@ -2,9 +2,9 @@ package simulator
 
 import "slices"
 
-// Walk uses one cluster for several rows of testdata/verdicts.txt. A rejected change
-// leaves the situation as it was. An accepted one leads to the next situation. This
-// saves time with real servers, where every new cluster takes seconds.
+// Walk is a sequence of steps that checks several rows of testdata/verdicts.txt on one cluster. A rejected change leaves
+// the situation as it was, and an accepted one leads to the next situation. This saves time with real servers, where every
+// new cluster takes seconds.
 type Walk []Move
 
 // Move is a step of a walk with its expected verdict.
@@ -57,8 +57,7 @@ type walker struct {
 	targets [][]Step
 }
 
-// to walks to a situation and covers all rows on the way. news is false if it covers no
-// new row.
+// to returns a walk to a situation that covers all rows on the way. news is false if it covers no new row.
 func (w *walker) to(target []Step) (walk Walk, news bool) {
 	for i, s := range target {
 		move := Move{Step: s}
@@ -88,12 +87,13 @@ func justLast(steps []Step) []Step {
 	return steps
 }
 
-// refusedAt takes the rows of a situation that do not change it. A change that times
-// out may be made later, so it is used only at the end of a walk.
+// refusedAt consumes the rows of a situation that leave it unchanged. A change that times out may still be applied later,
+// so it is only used at the end of a walk.
 func (w *walker) refusedAt(situation []Step, end bool) (walk Walk) {
 	key := Steps(situation)
 	w.at[key] = slices.DeleteFunc(w.at[key], func(r Row) bool {
-		take := !r.admitted(w.version) && (end || r.Verdicts[w.version] != "timeout")
+		safeHere := end || r.Verdicts[w.version] != "timeout"
+		take := !r.admitted(w.version) && safeHere
 		if take {
 			walk = append(walk, Move{Step: r.Operation, Verdict: r.Verdicts[w.version], Line: r.Line})
 		}
@@ -102,8 +102,7 @@ func (w *walker) refusedAt(situation []Step, end bool) (walk Walk) {
 	return walk
 }
 
-// admittedAt takes the row of an accepted change. An earlier walk may have covered it
-// already.
+// admittedAt consumes the row of an accepted change. An earlier walk may have covered it already.
 func (w *walker) admittedAt(situation []Step, s Step) Move {
 	move := Move{Step: s}
 	_, _, move.Verdict = Row{Situation: situation, Operation: s}.Play(w.version)

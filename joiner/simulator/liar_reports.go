@@ -6,15 +6,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// progress returns the logs that the liar reports as a leader.
-func (l *Liar) progress(s seen, b joiner.Belief) progress {
+// progress returns the replication progress that the liar reports as a leader.
+func (l *Liar) progress(s hostView, b joiner.Belief) progress {
 	if l.Progress == ProgressUntold {
 		return progress{unknown: "the leader does not tell"}
 	}
 	victim := s.victim(b)
 	return progress{of: func(m *joiner.Member) {
-		stands := l.Progress == ProgressOfNone || l.Progress == ProgressButOne && m.ID == victim
-		if m.ID == l.As || !stands {
+		singledOut := l.Progress == ProgressButOne && m.ID == victim
+		stalled := l.Progress == ProgressOfNone || singledOut
+		if m.ID == l.As || !stalled {
 			m.Health.Match, m.Health.Following = Newest, true
 			return
 		}
@@ -24,34 +25,38 @@ func (l *Liar) progress(s seen, b joiner.Belief) progress {
 
 // victim returns a member that the observing host does not reach, preferably a running
 // one.
-func (s seen) victim(b joiner.Belief) (id joiner.ID) {
+func (s hostView) victim(b joiner.Belief) (id joiner.ID) {
 	for _, m := range b.Members {
 		real := s.Member(m.ID)
-		if real != nil && !s.h.reaches(real) && (id == 0 || real.State == Healthy) {
+		unreachable := real != nil && !s.h.reaches(real)
+		if !unreachable {
+			continue
+		}
+		if id == 0 || real.State == Healthy {
 			id = m.ID
 		}
 	}
 	return id
 }
 
-// keys are the intent keys that one server returns.
+// keys are the membership lock and the join record, as one server returns them.
 type keys struct {
-	intent, begun *joiner.Intent
-	none          string         // why the cluster cannot store intents
-	denied        *joiner.Barred // why the host may not change the membership
+	intent, joinRecord *joiner.Intent
+	none               string         // why the cluster cannot store the membership lock
+	denied             *joiner.Barred // why the host is not allowed to change the membership
 }
 
 func (l *Liar) keys(c *Cluster, h *Host) keys {
-	k := keys{intent: c.intent, begun: c.begun, none: c.NoIntent}
-	if l.claimed != nil || l.begun != nil {
-		k.intent, k.begun = l.claimed, l.begun
+	k := keys{intent: c.intent, joinRecord: c.joinRecord, none: c.NoIntent}
+	if l.claimed != nil || l.joinRecord != nil {
+		k.intent, k.joinRecord = l.claimed, l.joinRecord
 	}
 	switch l.Keys {
 	case KeysOfAnother:
 		k.intent = &joiner.Intent{Name: Name(204), PeerURLs: []string{URL(204)}, Purpose: joiner.ToJoin, Lease: 1, Revision: 1, Left: intentTime}
 	case KeysOfYours:
-		k.intent = l.yours(c, h)
-		k.begun = k.intent
+		k.intent = l.forgedLock(c, h)
+		k.joinRecord = k.intent
 	case KeysUnclear:
 		k.intent = &joiner.Intent{Unclear: "it cannot be read"}
 	case KeysForbidden:
@@ -62,8 +67,8 @@ func (l *Liar) keys(c *Cluster, h *Host) keys {
 	return k
 }
 
-// yours returns an intent with which the observing host replaces a running member.
-func (l *Liar) yours(c *Cluster, h *Host) *joiner.Intent {
+// forgedLock returns a membership lock with which the observing host would replace a running member.
+func (l *Liar) forgedLock(c *Cluster, h *Host) *joiner.Intent {
 	i := joiner.Intent{Name: h.Policy.Name, PeerURLs: h.Policy.PeerURLs, Purpose: joiner.ToJoin, Size: 99, Lease: 1, Revision: 1, Left: intentTime}
 	for m := range c.Members {
 		m := &c.Members[m]
@@ -75,9 +80,9 @@ func (l *Liar) yours(c *Cluster, h *Host) *joiner.Intent {
 	return &i
 }
 
-// recoveries returns the mark that the liar shows to a host with data that its list lacks.
-// No host asks for it otherwise (etcdapi/recovered.go).
-func (s seen) recoveries() (list []joiner.Recovery) {
+// recoveries returns the forged recovery marker that the liar shows to a host whose member is missing from the liar's
+// list. No other host asks for the marker (etcdapi/recovered.go).
+func (s hostView) recoveries() (list []joiner.Recovery) {
 	for _, a := range s.answers {
 		lists := func(m joiner.Member) bool { return m.ID == s.h.Disk.MemberID }
 		if !a.lies || !s.Liar.Marked || a.peer || a.locked || a.Cluster != s.h.Disk.ClusterID || slices.ContainsFunc(a.Members, lists) {

@@ -8,10 +8,10 @@ import (
 
 const intentTime = joiner.Duration(joiner.IntentTime)
 
-// Intent returns the current intent, or nil.
+// Intent returns the current membership lock, or nil.
 func (c *Cluster) Intent() *joiner.Intent { return c.intent }
 
-// Claim stores an intent if there is none, or replaces the one with the same revision.
+// Claim takes the membership lock if it is free, or replaces the lock that has the same revision.
 func (c *Cluster) Claim(i joiner.Intent) error {
 	if err := c.commits(); err != nil {
 		return err
@@ -25,18 +25,18 @@ func (c *Cluster) Claim(i joiner.Intent) error {
 	if i.Of != nil {
 		b := i
 		b.Lease, b.Left = 0, 0
-		c.begun = &b
+		c.joinRecord = &b
 	}
 	return nil
 }
 
-// Forget deletes the join record if it is still the same.
+// Forget deletes the join record, unless it has changed.
 func (c *Cluster) Forget(i joiner.Intent) error {
 	if err := c.commits(); err != nil {
 		return err
 	}
-	if c.begun != nil && c.begun.Revision == i.Revision {
-		c.begun = nil
+	if c.joinRecord != nil && c.joinRecord.Revision == i.Revision {
+		c.joinRecord = nil
 	}
 	return nil
 }
@@ -48,7 +48,7 @@ func (c *Cluster) intentRevision() int64 {
 	return c.intent.Revision
 }
 
-// Renew extends the intent with this lease to its full time.
+// Renew resets the TTL of the membership lock that has this lease.
 func (c *Cluster) Renew(i joiner.Intent) error {
 	if err := c.commits(); err != nil {
 		return err
@@ -62,7 +62,7 @@ func (c *Cluster) Renew(i joiner.Intent) error {
 	return nil
 }
 
-// Release deletes the intent with this revision. An absent intent is not an error.
+// Release deletes the membership lock that has this revision. It is not an error if there is none.
 func (c *Cluster) Release(i joiner.Intent) error {
 	if err := c.commits(); err != nil {
 		return err
@@ -73,10 +73,9 @@ func (c *Cluster) Release(i joiner.Intent) error {
 	return nil
 }
 
-// runOut reduces the remaining time of the intent. Only a leader ends a lease. A new
-// leader restarts leases in full (lease/lessor.go, Promote), which only extends them.
-// That is not simulated.
-func (c *Cluster) runOut(d time.Duration) {
+// ageLock reduces the remaining TTL of the membership lock. Only a leader expires leases. A new leader resets each lease to
+// its full TTL (lease/lessor.go, Promote), which only extends it. That is not simulated.
+func (c *Cluster) ageLock(d time.Duration) {
 	if c.intent == nil || c.Leader == 0 {
 		return
 	}

@@ -2,12 +2,12 @@ package simulator
 
 import "github.com/sttts/elastic-etcd/joiner"
 
-// Token is the discovery token of Founders.
+// Token is the discovery token with which Founders bootstraps a cluster.
 const Token = "http://disco/0123456789abcdef0123456789abcdef"
 
-// Founders makes the cluster one that these hosts founded with a discovery token. The
-// cluster and its remaining founders get the IDs that etcd computes. All other members
-// count as later additions.
+// Founders turns c into a cluster that these hosts bootstrapped with a discovery token, as its initial members. The
+// cluster and those initial members that it still has get the IDs that etcd would compute. All other members count as
+// having joined later.
 func (c *Cluster) Founders(hosts ...int) joiner.Discovery {
 	d := joiner.Discovery{Kind: joiner.KindV2, Token: Token, Size: len(hosts)}
 	var ids []joiner.ID
@@ -18,7 +18,7 @@ func (c *Cluster) Founders(hosts ...int) joiner.Discovery {
 		d.Entries = append(d.Entries, joiner.Registration(Name(n), []string{URL(n)}, Token))
 	}
 	c.ID = joiner.FoundingID(ids)
-	c.learn()
+	c.persistMembers()
 	return d
 }
 

@@ -7,14 +7,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// speaks reports whether the member answers a host as a voter with a quorum.
-func (c *Cluster) speaks(h *Host, m *Member) bool {
+// answersWithQuorum reports whether the member answers a host as a voter with a quorum.
+func (c *Cluster) answersWithQuorum(h *Host, m *Member) bool {
 	return m.votes() && h.reaches(m) && c.HasQuorum()
 }
 
-// word returns the witnesses by which a host believes the list, or nil if there are too
-// few. Without a liar, joiner.Believe gives the same result.
-func (c *Cluster) word(h *Host) joiner.Word {
+// witnesses returns the witnesses on whose answers a host trusts the member list, or nil if there are too few. Without a liar,
+// joiner.Believe has the same result.
+func (c *Cluster) witnesses(h *Host) joiner.Word {
 	if !c.HasQuorum() {
 		return nil
 	}
@@ -49,19 +49,19 @@ func (c *Cluster) reporter(word joiner.Word) joiner.Witness {
 	return word[max(i, 0)]
 }
 
-// quorumMember returns the member that makes a change for a host. It prefers the
-// leader, then another voter that answers with a quorum, and last the one to avoid.
+// quorumMember returns the member to which a host sends a change. It prefers the leader, then another voter that answers
+// with a quorum, and last the member to avoid.
 func (c *Cluster) quorumMember(h *Host, avoid joiner.ID) *Member {
 	if m := c.chosen(h); m != nil {
 		return m
 	}
-	if m := c.Member(c.Leader); m != nil && c.speaks(h, m) && m.ID != avoid {
+	if m := c.Member(c.Leader); m != nil && c.answersWithQuorum(h, m) && m.ID != avoid {
 		return m
 	}
 	var fallback *Member
 	for i := range c.Members {
 		switch m := &c.Members[i]; {
-		case !c.speaks(h, m):
+		case !c.answersWithQuorum(h, m):
 		case m.ID == avoid:
 			fallback = m
 		default:

@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// If there is a liar, joiner.Believe evaluates all answers. Facts beside the list come
-// from the servers that etcdapi would ask (etcdapi/trust.go).
+// If there is a liar, joiner.Believe evaluates all answers. The facts other than the member list come from the servers
+// that etcdapi would ask (etcdapi/trust.go).
 
 // answer is the answer of one port to a host.
 type answer struct {
@@ -21,16 +21,16 @@ type answer struct {
 	lies    bool           // the answer of the liar
 }
 
-// seen is everything that a host observes.
-type seen struct {
+// hostView is everything that a host observes.
+type hostView struct {
 	*Cluster
 	h       *Host
 	answers []answer
 }
 
-// observeAll works like Observe, but handles a liar. Without one, both return the same.
+// observeAll is like Observe, but also handles a liar. Without a liar, both return the same.
 func (c *Cluster) observeAll(h *Host) joiner.Observation {
-	o, s := c.observation(h), c.sees(h)
+	o, s := c.observation(h), c.collectAnswers(h)
 	var beliefs []joiner.Belief
 	beliefs, o.Disputes = s.believe()
 	for _, b := range beliefs {
@@ -40,11 +40,11 @@ func (c *Cluster) observeAll(h *Host) joiner.Observation {
 	return o
 }
 
-func (c *Cluster) sees(h *Host) seen {
-	return seen{c, h, slices.Concat(c.answers(h), c.Liar.answers(c, h))}
+func (c *Cluster) collectAnswers(h *Host) hostView {
+	return hostView{c, h, slices.Concat(c.answers(h), c.Liar.answers(c, h))}
 }
 
-func (s seen) believe() ([]joiner.Belief, []joiner.Dispute) {
+func (s hostView) believe() ([]joiner.Belief, []joiner.Dispute) {
 	return joiner.Believe(s.testimonies(), s.disk(s.h).Members, s.h.Discovery)
 }
 
@@ -57,7 +57,7 @@ func (c *Cluster) answers(h *Host) (list []answer) {
 		if !h.reaches(m) {
 			continue
 		}
-		a := answer{proven: c.speaks(h, m), version: c.Version.minor(), adds: c.Version.addsWhileDown(), full: c.Version.String()}
+		a := answer{proven: c.answersWithQuorum(h, m), version: c.Version.minor(), adds: c.Version.addsWhileDown(), full: c.Version.String()}
 		a.Testimony = joiner.Testimony{
 			URL: m.ClientURLs[0], Cluster: c.ID, Member: m.ID, Leader: c.Leader, Term: c.Term,
 			Members: said, Named: h.names(m.ClientURLs[0]),
@@ -70,11 +70,12 @@ func (c *Cluster) answers(h *Host) (list []answer) {
 }
 
 // testimonies returns the member lists. A learner returns one only on its peer port.
-func (s seen) testimonies() []joiner.Testimony {
+func (s hostView) testimonies() []joiner.Testimony {
 	said := make([]joiner.Testimony, 0, len(s.answers))
 	for _, a := range s.answers {
-		switch m := s.Member(a.Member); {
-		case a.locked || !a.peer && !a.lies && m.Learner:
+		learnerClientPort := !a.peer && !a.lies && s.Member(a.Member).Learner
+		switch {
+		case a.locked || learnerClientPort:
 			continue
 		case a.peer:
 			a.Peer, a.Member, a.Leader, a.Term = true, 0, 0, 0
@@ -85,22 +86,25 @@ func (s seen) testimonies() []joiner.Testimony {
 	return said
 }
 
-// views returns the lists that do not support a believed list.
-func (s seen) views(beliefs []joiner.Belief) (list []joiner.View) {
+// views returns the member lists that do not come from a witness of a trusted list.
+func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 	for _, a := range s.answers {
 		learner := s.Member(a.Member) != nil && s.Member(a.Member).Learner
+		unneededLearner := learner && len(beliefs) > 0
+		redundant := a.peer || unneededLearner
 		switch {
-		case a.locked || !a.lies && (a.peer || learner && len(beliefs) > 0):
-		case slices.ContainsFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == a.Cluster && !a.peer && vouches(b.Word, a) }):
+		case a.locked:
+		case redundant && !a.lies:
+		case slices.ContainsFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == a.Cluster && !a.peer && isWitness(b.Word, a) }):
 		default:
-			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: s.isNamed(a.Cluster), Members: s.met(a.Cluster, a.Members), Claims: a.proven})
+			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: s.isNamed(a.Cluster), Members: s.withHealth(a.Cluster, a.Members), Claims: a.proven})
 		}
 	}
 	return list
 }
 
 // failures returns the servers that deny access.
-func (s seen) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
+func (s hostView) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
 	for _, a := range s.answers {
 		if !a.locked {
 			continue
@@ -124,12 +128,12 @@ func isAt(m joiner.Member, url string) bool {
 	return slices.Contains(m.ClientURLs, url) || slices.Contains(m.PeerURLs, url)
 }
 
-// isNamed reports whether an address that the operator gave leads to this cluster.
-func (s seen) isNamed(cluster joiner.ID) bool {
+// isNamed reports whether an address that the operator has configured leads to this cluster.
+func (s hostView) isNamed(cluster joiner.ID) bool {
 	return slices.ContainsFunc(s.answers, func(a answer) bool { return a.Named && !a.locked && a.Cluster == cluster })
 }
 
-func (s seen) namedOf(cluster joiner.ID) (n int) {
+func (s hostView) namedOf(cluster joiner.ID) (n int) {
 	for _, u := range s.h.Named {
 		if slices.ContainsFunc(s.answers, func(a answer) bool { return !a.locked && a.Cluster == cluster && a.URL == u }) {
 			n++

@@ -44,7 +44,7 @@ func TestObserveBothWays(t *testing.T) {
 	}
 }
 
-// looksOf returns the variants of a host that affect which answers it believes.
+// looksOf returns the variants of a host that affect which answers it trusts.
 func looksOf(c *Cluster, h *Host, d joiner.Discovery) (looks []*Host) {
 	for range 2 {
 		token, named, data := h.Clone(), h.Clone(), h.Clone()
