@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestUnreadable: only a command that changes nothing goes on without a file that the
-// user cannot read.
+// TestUnreadable: only a read-only command continues without a file that the user cannot read.
 func TestUnreadable(t *testing.T) {
 	denied := &fs.PathError{Op: "open", Path: "x", Err: fs.ErrPermission}
 	for want, err := range map[bool]error{true: errors.Join(nil, errors.Join(denied, denied)), false: errors.Join(denied, errors.New("a bad line"))} {

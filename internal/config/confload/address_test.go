@@ -41,7 +41,7 @@ func memberAt(host string, subnets ...string) facts {
 	return f
 }
 
-// TestMoveAndReturn follows a member through its starts, each with the record of the one before.
+// TestMoveAndReturn starts a member several times. Each start gets the record of the previous one.
 func TestMoveAndReturn(t *testing.T) {
 	const old, other = "10.0.0.1", "10.0.0.7"
 	var record statedir.Move
@@ -80,7 +80,8 @@ func TestMoveAndReturn(t *testing.T) {
 	}
 }
 
-// TestNeverMissing: the others know a member by a name that has no address while DNS is down, or behind NAT.
+// TestNeverMissing: a member's address is not missing if the others know it behind NAT, or by a name that does not resolve
+// while DNS is down.
 func TestNeverMissing(t *testing.T) {
 	named, behindNAT := memberAt("db1", "192.168.1.1/24", "10.0.0.1/24"), memberAt("203.0.113.1", "10.0.0.1/24")
 	behindNAT.explicit = []address.Host{behindNAT.past.entry}
@@ -107,7 +108,7 @@ func TestListedByNameLater(t *testing.T) {
 	}
 }
 
-// TestStaysWhileDNSIsDown: at a second interface, a member that cannot find the others is of no use.
+// TestStaysWhileDNSIsDown: a member does not move to a second interface while it cannot resolve the other members.
 func TestStaysWhileDNSIsDown(t *testing.T) {
 	f := memberAt("10.0.0.1", "192.168.1.1/24")
 	f.past.peers = parseURLs([]string{"https://db2:2380"})

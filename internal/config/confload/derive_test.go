@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 )
 
-// TestPeerURLsOfUnit: peer URLs that the unit sets count, even etcd's default.
+// TestPeerURLsOfUnit: peer URLs that the unit sets are used, even if they are etcd's default.
 func TestPeerURLsOfUnit(t *testing.T) {
 	for value, want := range map[string]bool{"": false, "http://10.0.0.1:2380": true, settings.DefaultPeerURL: true} {
 		unit := generator.Unit{Environment: map[string]string{"ETCD_INITIAL_ADVERTISE_PEER_URLS": value}}
@@ -21,7 +21,7 @@ func TestPeerURLsOfUnit(t *testing.T) {
 	}
 }
 
-// TestCurrentHostname replaces only a name that a host has before it gets its own.
+// TestCurrentHostname: only the placeholder name that a host has before it gets its own is replaced.
 func TestCurrentHostname(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestExpiredMayBeTheClock: a certificate that seems expired and cannot be renewed is no final refusal.
+// TestExpiredMayBeTheClock: a certificate that seems expired and cannot be renewed causes a temporary error, not a
+// refusal.
 func TestExpiredMayBeTheClock(t *testing.T) {
 	ca, err := secret.New().CA()
 	if err != nil {

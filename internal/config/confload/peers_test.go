@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 )
 
-// TestDialer: what etcd's settings say beats the flags, and -cert is no guess for a peer certificate.
+// TestDialer: etcd's settings take precedence over the flags, and -cert is not assumed to be a peer certificate.
 func TestDialer(t *testing.T) {
 	type env = map[string]string
 	type want = etcdapi.PeerDialer

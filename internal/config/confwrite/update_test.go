@@ -2,7 +2,7 @@ package confwrite
 
 import "testing"
 
-// TestUpdate: a file keeps the operator's lines, and each variable its place.
+// TestUpdate: an update keeps the operator's lines, and the position of each variable.
 func TestUpdate(t *testing.T) {
 	f := File{
 		Earlier:   "# header\nA=1\n#B=0\n  B=1\nAB=mine\nC=1\nB=2",

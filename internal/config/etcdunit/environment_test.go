@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestRejectUntrusted: if another user owns a file of the unit, a variable counts only if root
-// has written the same value, whatever the file says now.
+// TestRejectUntrusted: if another user owns a file of the unit, a variable is only accepted if root has written the same
+// value, whatever the file contains now.
 func TestRejectUntrusted(t *testing.T) {
 	trusted := map[string]string{"ELASTIC_ETCD_DISCOVERY": "http://disco/1", "ELASTIC_ETCD_NAME": ""}
 	strangers := []error{&boundedfile.Changeable{Path: "/etc/default/etcd", Why: "belongs to user 104", Mend: "chown root /etc/default/etcd"}}

@@ -22,8 +22,8 @@ func TestCommentBehindTheConfigFile(t *testing.T) {
 	}
 }
 
-// TestSlipsWithoutEffect: a mistyped line stops a join only if etcd gets its value.
-func TestSlipsWithoutEffect(t *testing.T) {
+// TestIneffectiveSyntaxErrors: a mistyped line only stops a join if etcd gets its value.
+func TestIneffectiveSyntaxErrors(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(dir+"/$data", 0o700); err != nil {
 		t.Fatal(err)

@@ -66,8 +66,7 @@ func TestStartsEtcd(t *testing.T) {
 	}
 }
 
-// TestCheckSecondUnit: an enabled etcd.service beside the configured unit would found a cluster of
-// its own.
+// TestCheckSecondUnit: an enabled etcd.service in addition to the configured unit would bootstrap a cluster of its own.
 func TestCheckSecondUnit(t *testing.T) {
 	enabled := generator.Unit{Name: "etcd.service", Loaded: true, Enabled: true}
 	wired, disabled := enabled, enabled

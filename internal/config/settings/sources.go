@@ -15,15 +15,15 @@ const DefaultClusterToken = "etcd-cluster"
 
 // Sources are the discovery sources of a command line, before they are opened.
 type Sources struct {
-	Founding FoundingSource
+	Founding BootstrapSource
 	Hints    []discovery.Hinter // sources that only supply addresses of possible members
 	Listed   []string           // the peer URLs in --hosts or --initial-cluster
 	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
 	HostsMayGrow bool
 }
 
-// FoundingSource is the discovery source that determines the initial members of a new cluster.
-type FoundingSource struct {
+// BootstrapSource is the discovery source that determines the initial members of a new cluster.
+type BootstrapSource struct {
 	Flag  string // the flag that selects it, with its dashes; empty if there is no such source
 	Token string // the cluster token for etcd
 	open  func() (discovery.Source, error)
@@ -31,7 +31,7 @@ type FoundingSource struct {
 
 // source is one discovery source. It can bootstrap a cluster, supply addresses, or both.
 type source struct {
-	FoundingSource
+	BootstrapSource
 	hint       discovery.Hinter // nil if the source supplies no further addresses
 	bootstraps bool
 	listed     []string // see Sources.Listed
@@ -78,7 +78,7 @@ func (s *Sources) add(src *source) error {
 		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them (with --initial-cluster-state=existing, a list is only used to find members)", s.Founding.Flag, src.Flag).
 			About(strings.TrimPrefix(s.Founding.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
 	}
-	s.Founding = src.FoundingSource
+	s.Founding = src.BootstrapSource
 	if src.hint != nil {
 		s.Hints = append(s.Hints, src.hint)
 	}
@@ -106,7 +106,7 @@ func readV2(o SourceOptions, s Settings) (*source, error) {
 	}
 	files := discovery.Config{CA: s.Client.CA, Cert: s.Client.Cert, Key: s.Client.Key}
 	open := func() (discovery.Source, error) { return discovery.NewV2(url, files) }
-	return &source{FoundingSource: FoundingSource{"--discovery", url, open}, bootstraps: true}, nil
+	return &source{BootstrapSource: BootstrapSource{"--discovery", url, open}, bootstraps: true}, nil
 }
 
 // readStatic reads --initial-cluster, which bootstraps a cluster only with --initial-cluster-state=new.
@@ -133,7 +133,7 @@ func readStatic(o SourceOptions, _ Settings) (*source, error) {
 	}
 	listed := list.Hint(context.Background()).PeerURLs
 	if isNew(o) {
-		return &source{FoundingSource: FoundingSource{flag, token, open}, bootstraps: true, listed: listed}, nil
+		return &source{BootstrapSource: BootstrapSource{flag, token, open}, bootstraps: true, listed: listed}, nil
 	}
 	return &source{hint: list, listed: listed}, nil
 }
@@ -156,7 +156,7 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 		return nil, exit.Usagef("--discovery-srv: %w", err).About("discovery-srv")
 	}
 	open := func() (discovery.Source, error) { return records, nil }
-	return &source{FoundingSource: FoundingSource{"--discovery-srv", token, open}, hint: records, bootstraps: isNew(o)}, nil
+	return &source{BootstrapSource: BootstrapSource{"--discovery-srv", token, open}, hint: records, bootstraps: isNew(o)}, nil
 }
 
 // readCommand reads -discovery-command, which only supplies addresses and never bootstraps a cluster.

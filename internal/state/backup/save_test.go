@@ -14,8 +14,8 @@ func TestRoomForEtcd(t *testing.T) {
 	}
 }
 
-// TestImpatientWriter: the request ends while the write still hangs.
-func TestImpatientWriter(t *testing.T) {
+// TestTimeoutWriter: the request is cancelled while the write still hangs.
+func TestTimeoutWriter(t *testing.T) {
 	r, hangs := io.Pipe()
 	w := timeoutWriter{hangs, time.Millisecond, func() { _, _ = r.Read(make([]byte, 1)) }}
 	if _, err := w.Write([]byte("x")); err == nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// filler stands for an endless stream. It fails where no limit has ended the copy.
+// filler simulates an endless stream. It fails if no limit has stopped the copy.
 type filler struct{ read int }
 
 func (f *filler) Read(p []byte) (int, error) {

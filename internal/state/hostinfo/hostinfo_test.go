@@ -31,7 +31,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// A note that changed on its way through the cluster would be written again every minute.
+// Host info that changed between being written and being read would be written again every minute.
 func TestLongNoteIsStable(t *testing.T) {
 	value := Note{Restart: slices.Repeat([]string{strings.Repeat("ä", maxValue)}, 100)}.Value()
 	note, valid := Parse(value)

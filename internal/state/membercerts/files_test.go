@@ -15,7 +15,7 @@ import (
 // otherUser stands for etcd's user.
 const otherUser = 4711
 
-// giveAway makes a file that of otherUser.
+// giveAway makes otherUser the owner of a file.
 func giveAway(t *testing.T, path string) {
 	t.Helper()
 	if err := os.Chown(path, otherUser, otherUser); err != nil {

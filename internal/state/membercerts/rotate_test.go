@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// TestLostSecret: a secret that leaves the file stays in use until the caller says otherwise.
+// TestLostSecret: a secret that is removed from the file stays in use until the caller drops it.
 func TestLostSecret(t *testing.T) {
 	cas, err := secret.ParseFile("file", []byte(secret.New().Reveal()+"\n"+secret.New().Reveal()))
 	if err != nil {

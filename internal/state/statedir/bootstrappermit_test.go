@@ -32,7 +32,7 @@ func TestNewMark(t *testing.T) {
 	}
 }
 
-// A mark that outlived the founding would let a host that loses its disk found a second cluster.
+// If the permit outlived the bootstrap, a host that loses its disk could bootstrap a second cluster.
 func TestSpendsNewMark(t *testing.T) {
 	for name, c := range map[string]struct {
 		disk  joiner.Disk

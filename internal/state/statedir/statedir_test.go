@@ -77,7 +77,7 @@ func TestPathsAndModes(t *testing.T) {
 	}
 }
 
-// etcd's user gets through the state's own directory. Any other parent is the operator's.
+// etcd's user must be able to traverse the state directory. Any other parent directory is left to the operator.
 func TestCertsDirOpensOnlyTheState(t *testing.T) {
 	state, other := t.TempDir(), t.TempDir()
 	for parent, want := range map[string]fs.FileMode{state: 0o755, other: 0o700} {

@@ -19,7 +19,8 @@ func TestUnreadable(t *testing.T) {
 	}
 }
 
-// wantProblem checks that a problem names the label and has the cure, or that there is none without a cure.
+// wantProblem checks that the problem names the label and has the expected fix. If no fix is expected, there must be no
+// problem.
 func wantProblem(t *testing.T, p *selinux.Problem, label, cure string) {
 	t.Helper()
 	switch {
