@@ -1,6 +1,7 @@
 ---
-# An etcd cluster: ansible-playbook -i n1,n2,n3, etcd.yml
-# With mutual TLS and auth if elastic_etcd_secret is set: see docs/provisioning.md.
+# Sets up an etcd cluster: ansible-playbook -i n1,n2,n3, etcd.yml
+#
+# If elastic_etcd_secret is set, the cluster has mutual TLS and auth. See docs/provisioning.md.
 - name: Run etcd
   hosts: all
   become: true

@@ -1,8 +1,8 @@
 ---
-# For sites that allow no CA key on hosts: etcd.yml with certificates of your own instead of
-# elastic_etcd_secret, and with the password that elastic-etcd needs once authentication is on.
-# docs/tls-and-auth.md says how to make the certificates, and how to switch authentication on
-# afterwards. Make them in this directory, with the host names of the inventory.
+# For sites that do not allow a CA key on their hosts. This is etcd.yml with your own certificates
+# instead of elastic_etcd_secret, and with the password that elastic-etcd needs once authentication
+# is enabled. docs/tls-and-auth.md explains how to create the certificates, and how to enable
+# authentication afterwards. Create them in this directory, for the host names of the inventory.
 - name: Run etcd with TLS, ready for authentication
   hosts: all
   become: true
@@ -25,7 +25,7 @@
       ETCD_PEER_CERT_ALLOWED_CN: etcd-member
       ETCD_AUTO_COMPACTION_RETENTION: 1h
   pre_tasks:
-    # Before the package is installed, which starts etcd.
+    # These tasks must run before the package is installed, because the package starts etcd.
     - name: Create the user of etcd
       ansible.builtin.user:
         name: etcd

@@ -7,13 +7,13 @@
 # SNAPSHOT_RECIPIENT  the public key that "age-keygen" prints (docs/backup.md)
 # SNAPSHOT_REMOTE     where rclone uploads, such as :s3,provider=AWS,env_auth,region=REGION:BUCKET/etcd
 #
-# Then put in etcd.secret, the output of "elastic-etcd secret new":
+# Then insert the file etcd.secret, which has the output of "elastic-etcd secret new":
 #
 #   umask 077
 #   awk '$1 != "@SECRET@" { print; next } { while ((getline <"etcd.secret") > 0) print "      " $0 }' cloud-init.yaml >user-data
 #
-# Whoever can read the user data then owns the cluster. docs/provisioning.md says how hosts
-# fetch the secret from a secret store instead, and has the lines for dnf.
+# Anyone who can read the user data then controls the cluster. docs/provisioning.md shows how hosts
+# can fetch the secret from a secret store instead, and has the lines for dnf.
 
 write_files:
   # cloud-init logs commands, but not the content of files.
@@ -38,6 +38,6 @@ runcmd:
       curl -fsSL -m 60 -o /etc/apt/sources.list.d/elastic-etcd.sources '@REPOSITORY_URL@/elastic-etcd.sources' && apt-get update
       DEBIAN_FRONTEND=noninteractive apt-get install -y elastic-etcd elastic-etcd-etcd-3.7 rclone || sleep 10
     done
-  # With --group, a host that powers off leaves the cluster. Leave it out unless something else,
-  # such as an auto-scaling group, creates and destroys these hosts.
+  # With --group, a host leaves the cluster when it powers off. Omit the flag unless these hosts are
+  # created and destroyed automatically, for example by an auto-scaling group.
   - elastic-etcd setup --secret-file /run/etcd.secret --discovery '@DISCOVERY_URL@' --group --no-block

@@ -38,15 +38,15 @@ coreos:
     - name: elastic-etcd.service
       content: |
         [Unit]
-        Description=Decide how etcd2 founds, joins or resumes its cluster
+        Description=Decide how etcd2 bootstraps, joins or resumes its cluster
         Wants=network-online.target
         After=network-online.target
         RequiresMountsFor=/var/lib/etcd2
         Before=etcd2.service
 
         [Service]
-        # If this oneshot fails, etcd2 stays down. So it tries again until the answer
-        # is final. The systemd of CoreOS does not allow Restart= here.
+        # If this oneshot unit fails, etcd2 stays down, so the command retries until the result is
+        # final. The systemd of CoreOS does not allow Restart= here.
         Type=oneshot
         NotifyAccess=all
         TimeoutStartSec=0
@@ -60,7 +60,7 @@ coreos:
       drop-ins:
         - name: 10-elastic-etcd.conf
           content: |
-            # An etcd2 that starts without a decision founds a new cluster.
+            # An etcd2 that starts without a decision from elastic-etcd bootstraps a new cluster.
             [Unit]
             Requires=elastic-etcd.service
             After=elastic-etcd.service

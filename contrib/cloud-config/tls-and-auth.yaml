@@ -1,9 +1,10 @@
 #cloud-config
 #
-# For sites that allow no CA key on hosts: instead of cloud-init.yaml, with certificates of your
-# own and the password that elastic-etcd needs once authentication is on. docs/tls-and-auth.md
-# says how to make the certificates, and how to switch authentication on afterwards. Replace
-# REPOSITORY_URL and DISCOVERY_URL as in cloud-init.yaml. Then, for each host:
+# For sites that do not allow a CA key on their hosts. Use it instead of cloud-init.yaml. It
+# installs your own certificates, and the password that elastic-etcd needs once authentication is
+# enabled. docs/tls-and-auth.md explains how to create the certificates, and how to enable
+# authentication afterwards. Replace REPOSITORY_URL and DISCOVERY_URL as in cloud-init.yaml. Then,
+# for each host:
 #
 #   host=n1 address=10.0.0.1
 #   umask 077
@@ -56,6 +57,6 @@ runcmd:
       curl -fsSL -m 60 -o /etc/apt/sources.list.d/elastic-etcd.sources '@REPOSITORY_URL@/elastic-etcd.sources' && apt-get update
       DEBIAN_FRONTEND=noninteractive apt-get install -y elastic-etcd elastic-etcd-etcd-3.7 || sleep 10
     done
-  # Without a secret, setup makes only the user and the unit of etcd.
+  # Without a secret, setup only creates the user and the unit of etcd.
   - elastic-etcd setup --unit-only && chown etcd /etc/etcd/host-key.pem
   - systemctl enable --now --no-block etcd.service elastic-etcd-maintain.timer elastic-etcd-snapshot.timer

@@ -10,7 +10,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }}: elastic-etcd does not start etcd (exit code {{ $value }})"
-          description: "It needs a human. Run on the host: elastic-etcd plan"
+          description: "This needs an operator. Run on the host: elastic-etcd plan"
       - alert: EtcdStartWaits
         expr: elastic_etcd_decision_exit_code == 75
         for: 15m
@@ -33,15 +33,15 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the next voter that fails takes the quorum"
-          description: "Start or replace the dead member. To see which: elastic-etcd status"
+          summary: "{{ $labels.instance }}: the cluster loses its quorum if one more voter fails"
+          description: "Start or replace the dead member. To find it, run: elastic-etcd status"
       - alert: EtcdMembershipChangeStuck
         expr: elastic_etcd_intent_age_seconds > 1800
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: a host has been changing the membership for {{ $value | humanizeDuration }}"
-          description: "Other hosts wait for it. To see which: elastic-etcd status"
+          description: "Other hosts are waiting for it. To find that host, run: elastic-etcd status"
       - alert: EtcdCertificateExpires
         expr: elastic_etcd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels:
@@ -56,7 +56,7 @@ groups:
           severity: warning
         annotations:
           summary: "The database of etcd member {{ $labels.name }} has {{ $value | humanizePercentage }} of its quota"
-          description: "At 100%, the cluster takes no writes. Run on its host: elastic-etcd check-config; elastic-etcd maintain --dry-run. Under the alarm NOSPACE: elastic-etcd maintain --nospace"
+          description: "At 100%, the cluster accepts no writes. Run on its host: elastic-etcd check-config; elastic-etcd maintain --dry-run. If the NOSPACE alarm is already raised: elastic-etcd maintain --nospace"
       - alert: EtcdDataDiffers
         expr: max by (cluster_id, member, name) (elastic_etcd_hash_differs) == 1
         labels:
@@ -66,7 +66,7 @@ groups:
           description: "Run on a member: elastic-etcd maintain --hashes=now"
       - alert: EtcdAuthOff
         expr: elastic_etcd_auth_enabled == 0
-        for: 15m # a new cluster gets its auth within minutes
+        for: 15m # a new cluster enables auth within minutes
         labels:
           severity: warning
         annotations:
@@ -80,8 +80,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has uploaded no snapshot of etcd in the last two days"
           description: "Run on the host: systemctl status elastic-etcd-snapshot.timer elastic-etcd-snapshot.service"
-      # The incident may be over, so this does not wait. Member and cause are no labels of the alert: they
-      # can change while the hosts' reports arrive, and one stall would then be several alerts.
+      # This alert fires immediately, because the incident may already be over. The member and the
+      # cause are not labels of the alert, because they can change while the hosts' reports arrive,
+      # and one stall would then raise several alerts.
       - alert: EtcdIncident
         expr: time() - max by (cluster_id) (elastic_etcd_incident_timestamp_seconds) < 900
         labels:
@@ -92,7 +93,7 @@ groups:
             {{- range printf "topk(1, elastic_etcd_incident_timestamp_seconds{cluster_id=%q})" $labels.cluster_id | query -}}
             : {{ .Labels.cause }}{{ with .Labels.name }}, on member {{ . }}{{ end }}{{ end }}
           description: "Run on a member: elastic-etcd doctor"
-      # A shorter outage is an ordinary election of etcd's leader, which clients retry.
+      # An outage of less than 5 seconds is an ordinary leader election, after which clients retry.
       - alert: EtcdOutage
         expr: max by (cluster_id) (elastic_etcd_outage_min_duration_seconds >= 5 and time() - elastic_etcd_outage_timestamp_seconds - elastic_etcd_outage_max_duration_seconds < 900)
         labels:
@@ -101,7 +102,7 @@ groups:
           summary: "etcd cluster {{ $labels.cluster_id }} accepted no writes for at least {{ $value | humanizeDuration }}"
           description: "Run on a member: elastic-etcd doctor"
       - alert: EtcdUrgentRisk
-        # Other rules cover the codes that are left out.
+        # The excluded codes are covered by other rules.
         expr: max by (cluster_id, code) (elastic_etcd_risk{urgency="now", code!~"no-quorum|member-down|hashes-differ|near-quota|certificate-ends"})
         for: 2m
         labels:
@@ -111,11 +112,11 @@ groups:
           description: "Run on a member: elastic-etcd doctor"
       - alert: EtcdReadingsOld
         expr: elastic_etcd_status_timestamp_seconds - elastic_etcd_reading_timestamp_seconds > 900
-        for: 5m # after a boot, the metrics may be written before the first reading
+        for: 5m # after a boot, the metrics may be written before the first health sample
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has not watched its etcd for {{ $value | humanizeDuration }}, so incidents may go unnoticed"
+          summary: "{{ $labels.instance }} has taken no health sample of its etcd for {{ $value | humanizeDuration }}, so incidents may go unnoticed"
           description: "Run on the host: systemctl status elastic-etcd-maintain.timer elastic-etcd-maintain.service"
       - alert: EtcdMetricsOld
         expr: time() - elastic_etcd_status_timestamp_seconds > 900

@@ -1,57 +1,62 @@
 ---
-# The output of "elastic-etcd secret new", best from a vault. With it the cluster has mutual TLS,
-# auth, certificates that renew themselves, and one hour of auto-compaction.
+# The output of "elastic-etcd secret new". Keep it in a vault. With a secret, the cluster has mutual
+# TLS, auth, automatically renewed certificates, and auto-compaction with a retention of one hour.
 elastic_etcd_secret: ""
 
-# The group of the inventory that has all members of the cluster, and no other host.
+# The inventory group that contains all members of the cluster, and no other host.
 elastic_etcd_group: "{{ 'etcd' if 'etcd' in groups else 'all' }}"
 
-# The URL of the cluster, from "elastic-etcd discovery new". With it, or with another source of
-# members in elastic_etcd_settings, the role does not use the inventory and adopts nothing.
+# The discovery URL of the cluster, from "elastic-etcd discovery new". If you set it, or another
+# discovery source in elastic_etcd_settings, the role does not take the members from the inventory,
+# and does not adopt a running etcd.
 elastic_etcd_discovery: ""
 
-# Where this host serves clients and members. The names and URLs of etcd follow from it.
+# The address at which this host serves clients and other members. etcd's URLs are derived from it.
 elastic_etcd_address: "{{ ansible_facts['default_ipv4']['address'] }}"
 elastic_etcd_scheme: "{{ 'https' if elastic_etcd_secret else 'http' }}"
 
-# Whether the role opens etcd's ports in firewalld or ufw, if one of them is active and closes them.
-# Otherwise it only prints the command.
+# Whether the role opens etcd's ports if an active firewalld or ufw blocks them. With false, it only
+# prints the command that opens them.
 elastic_etcd_open_firewall: false
 
-# Whether a new host saves a snapshot every day. On a host whose etcd has run, the role leaves
-# elastic-etcd-snapshot.timer as it is.
+# Whether a new host saves a snapshot every day. On a host where etcd has already run, the role
+# leaves elastic-etcd-snapshot.timer as it is.
 elastic_etcd_daily_snapshot: true
 
-# More settings for /etc/elastic-etcd/elastic-etcd.conf, as NAME: value. They replace those
-# that the role sets, such as ELASTIC_ETCD_PRIORITY: "yes" on a new host.
+# Additional settings for /etc/elastic-etcd/elastic-etcd.conf, as NAME: value. They override the
+# role's own settings, such as ELASTIC_ETCD_PRIORITY: "yes" on a new host.
 elastic_etcd_settings: {}
 
-# A repository with elastic-etcd, such as https://packages.example.org. "" adds none.
+# The URL of a package repository with elastic-etcd, such as https://packages.example.org. With "",
+# the role adds no repository.
 elastic_etcd_repository: ""
 
-# The version of etcd, in quotes: a minor version such as "3.7", or a release such as "3.7.3". The role
-# installs the package elastic-etcd-etcd-3.7, and upgrades a cluster that runs an older etcd or the
-# distribution's: after a snapshot, one host at a time, through each minor version between.
-# "" leaves etcd as it is, and a new host gets the distribution's.
+# The version of etcd, in quotes: a minor version such as "3.7", or a release such as "3.7.3". The
+# role installs the matching package, such as elastic-etcd-etcd-3.7. If the cluster runs an older
+# etcd or that of the distribution, the role saves a snapshot, and then upgrades one host at a time,
+# through each intermediate minor version. With "", etcd stays as it is, and a new host gets the
+# distribution's etcd.
 elastic_etcd_etcd_version: ""
 
-# Packages to install, in this order: names, or files of the host that end with .deb or .rpm.
-# [] installs nothing. The names etcd and etcd-server are skipped on an adopted host, and with
-# elastic_etcd_etcd_version. Without a repository, list the file of each minor version that is needed.
+# The packages to install, in this order: package names, or paths of .deb or .rpm files on the host.
+# [] installs nothing. The packages etcd and etcd-server are skipped on an adopted host, and if
+# elastic_etcd_etcd_version is set. Without a repository, list the file of each minor version that
+# you need.
 elastic_etcd_packages:
   - elastic-etcd
   - "{{ 'etcd-server' if ansible_facts['os_family'] == 'Debian' else 'etcd' }}"
 
-# After a change of the settings, etcd restarts if "elastic-etcd status --can-stop" ends with
-# one of these codes. A cluster of one or two needs [0, 3], also for an upgrade, and then stops for
-# a moment.
+# After a change of the settings, etcd is restarted only if "elastic-etcd status --can-stop" exits
+# with one of these codes. A cluster of one or two members needs [0, 3], for upgrades too, and is
+# then briefly unavailable.
 elastic_etcd_restart_if: [0]
 
-# A restart or an upgrade fails the play if it would hurt an old Patroni (before 3.3.9, 4.0.8 or 4.1.1),
-# and prints what to do. true takes the risk.
+# If a restart or an upgrade would harm an old Patroni (before 3.3.9, 4.0.8 or 4.1.1), the play
+# fails and prints what to do. Set this to true to accept the risk.
 elastic_etcd_ignore_patroni: false
 
-# How many seconds a play waits for etcd. Founders first watch for other members for a minute.
+# How many seconds a play waits for etcd to start. Before they bootstrap a new cluster, the initial
+# members spend a minute checking that none exists.
 elastic_etcd_start_timeout: 300
 
 # The unit that runs etcd.

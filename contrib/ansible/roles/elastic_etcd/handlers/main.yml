@@ -1,13 +1,13 @@
 ---
-# One host after the other, and only while it may stop. An etcd that has just started has the new
-# configuration.
+# Restarts one host at a time, and only when its etcd can stop safely. An etcd that this play has
+# just started needs no restart, because it already has the new configuration.
 #
-# The role does not upgrade elastic-etcd, so a host may have one without the command restart. There,
-# hold keeps the others from stopping. If the cluster cannot record that (78), the first answer must
-# still be true.
+# The role does not upgrade elastic-etcd, so a host may have a release without the restart command.
+# There, the hold command takes the restart lock. If the cluster cannot store that lock (exit status
+# 78), "status --can-stop" must succeed a second time.
 #
-# Ansible forgets a handler that has failed. So the file in /run names the run of etcd that needs the
-# restart, and the next play finds it there.
+# Ansible forgets a handler that has failed. The file in /run therefore records which invocation of
+# etcd needs the restart, so that the next play can retry it.
 - name: Restart etcd # noqa risky-shell-pipe
   ansible.builtin.shell: |
     elastic-etcd status --can-stop

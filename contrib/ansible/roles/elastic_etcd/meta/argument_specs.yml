@@ -9,13 +9,13 @@ argument_specs:
         description: The secret of the cluster, from "elastic-etcd secret new"
       elastic_etcd_group:
         type: str
-        description: The group of the inventory that has the members
+        description: The inventory group that contains the members
       elastic_etcd_discovery:
         type: str
-        description: The URL of the cluster, from "elastic-etcd discovery new"
+        description: The discovery URL of the cluster, from "elastic-etcd discovery new"
       elastic_etcd_address:
         type: str
-        description: Where this host serves clients and members
+        description: The address at which this host serves clients and other members
       elastic_etcd_scheme:
         type: str
         choices: [http, https]
@@ -28,7 +28,7 @@ argument_specs:
         description: Whether a new host saves a snapshot every day
       elastic_etcd_settings:
         type: dict
-        description: More settings for elastic-etcd.conf
+        description: Additional settings for elastic-etcd.conf
       elastic_etcd_repository:
         type: str
         description: The URL of a repository with elastic-etcd
@@ -42,10 +42,10 @@ argument_specs:
       elastic_etcd_restart_if:
         type: list
         elements: int
-        description: Exit codes of "elastic-etcd status --can-stop" with which etcd restarts
+        description: Exit codes of "elastic-etcd status --can-stop" that allow a restart of etcd
       elastic_etcd_ignore_patroni:
         type: bool
-        description: Restart and upgrade etcd even if that may hurt an old Patroni
+        description: Restart and upgrade etcd even if that may harm an old Patroni
       elastic_etcd_start_timeout:
         type: int
         description: How many seconds a play waits for etcd

@@ -4,12 +4,13 @@
   environment: >-
     {{ elastic_etcd_settings | dict2items | selectattr('key', 'match', 'ELASTIC_ETCD_') | rejectattr('key', 'search', 'PASSWORD$') | items2dict }}
   block:
-    - name: Ask for the cluster
+    - name: Query the running cluster
       ansible.builtin.command: elastic-etcd adopt -o json --unit={{ elastic_etcd_unit | quote }}
       register: elastic_etcd_proposal
       changed_when: false
 
-    # The package of Debian starts the same cluster of one on every host.
+    # Debian's package starts a single-member cluster on every host, and all of them have the same
+    # ID.
     - name: Refuse hosts that are not in one cluster
       ansible.builtin.assert:
         that:
@@ -43,7 +44,8 @@
     group: root
     mode: "0755"
 
-# The size grows with the inventory. It does not shrink, because the inventory may lack members.
+# The cluster size grows with the inventory. It never shrinks, because the inventory may not list
+# all members.
 - name: Add the settings of the role
   ansible.builtin.template:
     src: elastic-etcd.conf.j2

@@ -19,7 +19,8 @@
     elastic_etcd_note: "{{ elastic_etcd_defaults_note if elastic_etcd_has_defaults else '' }}"
   notify: Restart etcd
 
-# A file of its own, because only the next start needs it: a new member restarts no other.
+# The list is in a separate file, because only the next start needs it. This way, adding a member
+# does not restart the others.
 - name: List the members
   ansible.builtin.template:
     src: elastic-etcd.conf.j2
@@ -33,7 +34,7 @@
       ELASTIC_ETCD_CLUSTER_SIZE: "{{ elastic_etcd_settings.ELASTIC_ETCD_CLUSTER_SIZE | default(elastic_etcd_members | length) }}"
   when: elastic_etcd_by_inventory
 
-- name: Forget the inventory
+- name: Remove the list of members
   ansible.builtin.file:
     path: "{{ elastic_etcd_piece }}"
     state: absent

@@ -6,7 +6,7 @@
     - elastic_etcd_open_firewall | bool
     - "'To open the firewall, run: ' in elastic_etcd_warning"
 
-- name: Warn of the firewall
+- name: Warn about the firewall
   ansible.builtin.debug:
     msg: "{{ elastic_etcd_warning }}"
   when: not elastic_etcd_open_firewall | bool or 'Remove or narrow' in elastic_etcd_warning

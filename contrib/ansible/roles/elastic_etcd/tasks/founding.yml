@@ -1,6 +1,6 @@
 ---
-# A play founds only if it has itself seen that no member has ever run. A host that is left out, is
-# unreachable or has failed may have the data of a cluster.
+# A play bootstraps a cluster only if it has verified on every member that etcd has never run there.
+# A host that is excluded, unreachable or has failed might have the data of an existing cluster.
 - name: Look for traces of a cluster
   ansible.builtin.command: elastic-etcd plan -o json -dead-after=1s -timeout=5s
   register: elastic_etcd_plan
@@ -8,7 +8,7 @@
   failed_when: not elastic_etcd_plan.stdout
   check_mode: false
 
-- name: Note whether there are any
+- name: Record whether this host has found any traces
   ansible.builtin.set_fact:
     elastic_etcd_blank: >-
       {{ elastic_etcd_seen.disk.state == 'fresh' and not elastic_etcd_seen.disk.record.spent | default(false)
@@ -16,7 +16,7 @@
   vars:
     elastic_etcd_seen: "{{ (elastic_etcd_plan.stdout | from_json).observation }}"
 
-- name: Found if no member has any
+- name: Bootstrap if no member has found any traces
   ansible.builtin.set_fact:
     elastic_etcd_founds: >-
       {{ elastic_etcd_members | difference(ansible_play_batch) == []

@@ -1,7 +1,9 @@
 ---
-# An upgrade of a distribution's package restarts etcd at any time. One of ours would change the
-# program at the next start, without a snapshot or a check. package_facts would read the list of rpm
-# if the host has both package managers.
+# An unattended upgrade of the distribution's package would restart etcd at an arbitrary time. An
+# upgrade of our package would change the binary at the next start, without a snapshot or a check.
+#
+# This does not use package_facts, because that would read rpm's list on a host that has both
+# package managers.
 - name: Ask which packages of etcd are installed # noqa command-instead-of-module
   ansible.builtin.command:
     argv: "{{ elastic_etcd_queries[ansible_facts['os_family']] + ['elastic-etcd-etcd-*'] }}"
@@ -15,23 +17,24 @@
   check_mode: false
   when: ansible_facts['os_family'] in ['Debian', 'RedHat']
 
-- name: Keep them from unattended upgrades on Debian
+- name: Exclude the etcd packages from unattended upgrades on Debian
   ansible.builtin.dpkg_selections:
     name: "{{ item }}"
     selection: hold
   loop: "{{ elastic_etcd_held if ansible_facts['os_family'] == 'Debian' else [] }}"
 
-# versionlock would need a plugin. What the option lists already stays.
-- name: Keep them from unattended upgrades on Fedora and RHEL
+# This uses excludepkgs, because versionlock needs a plugin. Existing entries of the option are
+# kept.
+- name: Exclude the etcd packages from unattended upgrades on Fedora and RHEL
   when: ansible_facts['os_family'] == 'RedHat' and elastic_etcd_held != []
   block:
-    - name: Give dnf the option excludepkgs
+    - name: Add the option excludepkgs to dnf.conf
       ansible.builtin.replace:
         path: /etc/dnf/dnf.conf
         regexp: '^\[main\](?!(?:\n(?!\[).*)*\nexcludepkgs *=).*$'
         replace: '[main]\nexcludepkgs='
 
-    - name: Add the packages to it
+    - name: Add the packages to excludepkgs
       ansible.builtin.replace:
         path: /etc/dnf/dnf.conf
         regexp: '^(\[main\].*(?:\n(?!\[).*)*\nexcludepkgs *=(?!(?:.*[ ,])?{{ item | regex_escape }}(?:[ ,]|$)).*)$'

@@ -1,6 +1,6 @@
 ---
-# The first that fails ends the role. A loop of one task would go on and install an etcd
-# without elastic-etcd, which founds a cluster of its own.
+# The role stops at the first package that fails. A loop in a single task would continue, and could
+# install etcd without elastic-etcd. That etcd would bootstrap a cluster of its own.
 - name: Install the packages
   ansible.builtin.include_tasks: package.yml
   loop: "{{ elastic_etcd_packages | reject('in', ['etcd', 'etcd-server'] if elastic_etcd_adopts or elastic_etcd_etcd_version else []) | list }}"
@@ -20,7 +20,7 @@
   ansible.builtin.include_tasks: adopt.yml
   when: elastic_etcd_adopts
 
-- name: Read the configuration into the units
+- name: Reload systemd to apply the configuration
   ansible.builtin.systemd:
     daemon_reload: true
 
@@ -29,30 +29,32 @@
   register: elastic_etcd_check
   changed_when: false
 
-# check-config knows the ports and the zone, and ends its warning with the command that opens them.
+# check-config knows the ports and the firewall zone. Its warning ends with the command that opens
+# the ports.
 - name: Handle a closed firewall
   ansible.builtin.include_tasks: firewall.yml
   loop: "{{ elastic_etcd_check.stdout_lines | default([]) | select('match', 'warning: (firewalld|ufw) ') | list }}"
   loop_control:
     loop_var: elastic_etcd_warning
 
-- name: Renew the certificates
+- name: Enable the maintenance timer, which renews the certificates
   ansible.builtin.systemd:
     name: elastic-etcd-maintain.timer
     enabled: true
     state: started
   when: elastic_etcd_has_secret
 
-# Only until etcd has run, so that systemctl can switch the timer off for good.
-- name: Give a new host the daily snapshot
+# The timer is only enabled until etcd has run, so that you can disable it permanently with
+# systemctl.
+- name: Enable the daily snapshot on a new host
   ansible.builtin.include_tasks: snapshots.yml
   when: elastic_etcd_daily_snapshot | bool and elastic_etcd_has_defaults and elastic_etcd_unused
 
-- name: Decide whether this play founds the cluster
+- name: Decide whether this play bootstraps the cluster
   ansible.builtin.include_tasks: founding.yml
   when: elastic_etcd_by_inventory and not elastic_etcd_before.has_run
 
-# A host joins with the version of its cluster, which may be older than the wanted one.
+# A host must join with the etcd version of its cluster, which may be older than the requested one.
 - name: Install the version of the cluster
   ansible.builtin.include_tasks: route.yml
   vars:
@@ -73,6 +75,6 @@
 - name: Run etcd
   ansible.builtin.import_tasks: start.yml
 
-- name: Bring etcd to its version
+- name: Upgrade etcd to the requested version
   ansible.builtin.include_tasks: upgrade.yml
   when: elastic_etcd_etcd_version != ''

@@ -1,5 +1,5 @@
 ---
-- name: Refuse packages that nothing verifies
+- name: Refuse packages that cannot be verified
   ansible.builtin.assert:
     that: elastic_etcd_packages | select('search', '://') | length == 0
     fail_msg: Download the package with ansible.builtin.get_url and its checksum, and give the path of the file.
@@ -9,21 +9,21 @@
     msg: elastic_etcd_etcd_version is {{ elastic_etcd_etcd_version | to_json }}. Give 3.5 or later, in quotes, such as "3.7" or "3.7.3".
   when: elastic_etcd_etcd_version is not string or elastic_etcd_etcd_version is not match('(3[.]([5-9]|[1-9][0-9])([.][0-9]+)?)?$')
 
-- name: Look at the host
+- name: Inspect the host
   ansible.builtin.import_tasks: survey.yml
 
-- name: Refuse to take the secret from a host
+- name: Refuse to remove the secret from a host
   ansible.builtin.fail:
     msg: This host has a secret, and would lose TLS without it. Set elastic_etcd_secret.
   when:
     - elastic_etcd_before.secret_file != '' and not elastic_etcd_adopts
     - not elastic_etcd_has_secret and 'ELASTIC_ETCD_SECRET_FILE' not in elastic_etcd_settings
 
-- name: Give the host the secret
+- name: Set up the secret
   ansible.builtin.include_tasks: secret.yml
   when: elastic_etcd_has_secret
 
-# Before the packages: so the first etcd that starts is a configured one.
+# This comes before the packages, so that etcd is already configured when it first starts.
 - name: Configure the host
   ansible.builtin.include_tasks: configure.yml
   when: not elastic_etcd_adopts and (elastic_etcd_previews or not elastic_etcd_stopped)

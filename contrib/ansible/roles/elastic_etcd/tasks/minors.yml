@@ -1,5 +1,6 @@
 ---
-# Installs the minor versions in elastic_etcd_minors. Files in elastic_etcd_packages may have brought them.
+# Installs the minor versions in elastic_etcd_minors, unless files in elastic_etcd_packages have
+# already provided them.
 - name: Look for the packages of etcd
   ansible.builtin.stat:
     path: "{{ elastic_etcd_dir }}/{{ item }}/etcd"
@@ -8,7 +9,7 @@
   loop: "{{ elastic_etcd_minors }}"
   register: elastic_etcd_programs
 
-- name: Install those that are missing
+- name: Install the missing packages of etcd
   ansible.builtin.include_tasks: package.yml
   loop: >-
     {{ elastic_etcd_programs.results | rejectattr('stat.exists') | map(attribute='item')

@@ -10,7 +10,7 @@
     elastic_etcd_minors: ["{{ elastic_etcd_minor }}"]
   when: elastic_etcd_etcd_version != ''
 
-- name: Give the host the user and the unit of etcd
+- name: Create the user and the unit of etcd
   ansible.builtin.command: >-
     elastic-etcd setup --unit-only -o json --unit={{ elastic_etcd_unit | quote }} {{ '--etcd-version=' ~ elastic_etcd_minor if elastic_etcd_minor else '' }}
   register: elastic_etcd_setup

@@ -1,6 +1,7 @@
 ---
-# The minor versions from the oldest that a member runs up to the wanted one. That oldest is a step
-# too, because etcd upgrades safely only from its last patch release. 3.5 is the first that has a package.
+# Determines the upgrade path: the minor versions from the oldest one that a member runs up to the
+# requested one. The oldest version is a step too, because etcd only upgrades safely from the latest
+# patch release of a minor version. 3.5 is the first version that has a package.
 - name: Ask which versions the members run
   ansible.builtin.command: elastic-etcd status -o json --timeout=10s --unit={{ elastic_etcd_unit | quote }}
   register: elastic_etcd_status
@@ -8,7 +9,7 @@
   failed_when: elastic_etcd_serves and not ansible_check_mode and not elastic_etcd_status.stdout
   check_mode: false
 
-- name: Note the route
+- name: Record the upgrade path
   ansible.builtin.set_fact:
     elastic_etcd_route: "{{ range([elastic_etcd_oldest | int, 5] | max, elastic_etcd_wanted | int + 1) | map('regex_replace', '^', '3.') | list }}"
 
@@ -19,13 +20,13 @@
       The role does not downgrade: raise the variable, or follow "Downgrade etcd" in docs/restart.md.
   when: elastic_etcd_running | select('gt', elastic_etcd_wanted | int) | list != []
 
-- name: Install the versions on the way
+- name: Install the versions of the upgrade path
   when: elastic_etcd_route | length > 1
   block:
-    - name: Install them
+    - name: Install each minor version
       ansible.builtin.include_tasks: minors.yml
       vars:
         elastic_etcd_minors: "{{ elastic_etcd_route }}"
 
-    - name: Hold them
+    - name: Hold the installed versions
       ansible.builtin.include_tasks: hold.yml

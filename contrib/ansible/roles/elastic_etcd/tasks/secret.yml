@@ -1,11 +1,12 @@
 ---
-# A member that starts with another secret, or with its first, is cut off from its cluster.
+# A member that restarts with a different secret, or with a secret for the first time, can no longer
+# talk to its cluster.
 - name: Refuse a secret that a member does not have yet
   ansible.builtin.fail:
     msg: >-
       etcd has run on this host, and {{ elastic_etcd_secret_file }} does not have the secret of elastic_etcd_secret.
       {% if elastic_etcd_before.secret_hashes %}
-      That has a typing error, or is from another cluster. For a rotation, give both secrets, each on a line.
+      That variable has a typo, or its secret is from another cluster. For a rotation, give both secrets, each on a line.
       {% else %}
       First move the cluster onto the secret, as docs/tls-and-auth.md says.
       Where etcd has run only because its package has started it, stop it and move its data away.

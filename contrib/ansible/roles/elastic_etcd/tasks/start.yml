@@ -1,9 +1,9 @@
 ---
 - name: Start etcd
   block:
-    # The timer takes the permission back if this play cannot. An earlier start may still wait
-    # without it.
-    - name: Permit the founding
+    # The timer revokes the permission to bootstrap if this play is interrupted. etcd is stopped,
+    # because an earlier start may still be waiting without that permission.
+    - name: Permit the bootstrap
       ansible.builtin.shell: |
         set -e
         piece={{ elastic_etcd_founding_piece }}
@@ -17,8 +17,8 @@
       changed_when: true
       when: elastic_etcd_founds
 
-    # A founder waits for the others. With no_block it does not matter how many hosts Ansible
-    # serves at once.
+    # An initial member waits for the others. With no_block, that works however many hosts Ansible
+    # handles in parallel.
     - name: Start the unit
       ansible.builtin.systemd:
         name: "{{ elastic_etcd_unit }}"
@@ -50,8 +50,8 @@
           {% endif %}
 
   always:
-    # A start that still waits has read the permission, so it begins anew.
-    - name: Take back the permission to found
+    # A start that is still waiting has already read the permission, so it is restarted.
+    - name: Revoke the permission to bootstrap
       ansible.builtin.shell: |
         set -e
         unit={{ elastic_etcd_unit | quote }}
@@ -62,7 +62,7 @@
       changed_when: true
       when: elastic_etcd_founds
 
-# Without it, hosts whose disks are all lost or not mounted would look new.
+# Without this file, hosts whose data disks are all lost or not mounted would look new.
 - name: Record that the cluster exists
   ansible.builtin.copy:
     content: "etcd has run on this host. While any member has this file, Ansible founds no cluster.\n"

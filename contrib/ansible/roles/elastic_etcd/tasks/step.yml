@@ -1,6 +1,6 @@
 ---
-# The first host of each minor version saves a snapshot.
-# 75 means "not yet": the cluster takes some seconds to agree on the version of the step before.
+# For each minor version, the first host saves a snapshot. Exit status 75 means "try again": the
+# cluster takes a few seconds to agree on the version of the previous step.
 - name: Upgrade to etcd {{ item[0] ~ ' on ' ~ item[1] }}
   ansible.builtin.command: >-
     elastic-etcd upgrade --this-host --to={{ item[0] }} --unit={{ elastic_etcd_unit | quote }} {{ '--yes' if 3 in elastic_etcd_restart_if else '' }}

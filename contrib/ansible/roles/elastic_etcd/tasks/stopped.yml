@@ -1,6 +1,7 @@
 ---
-# The settings of the role would hide the data of a member that has another name or directory.
-# Exit code 2: the unit gives etcd no name.
+# If a stopped member has another name or data directory, the role's settings would hide its data.
+# plan exits with status 2 if the unit sets no member name, and is then run again with etcd's
+# default.
 - name: Look for the data of a member
   ansible.builtin.shell: |
     plan() { elastic-etcd plan -o json --unit={{ elastic_etcd_unit | quote }} -dead-after=1s -timeout=5s "$@"; }

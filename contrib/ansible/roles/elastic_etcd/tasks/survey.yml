@@ -1,6 +1,6 @@
 ---
-# elastic-etcd may not be installed yet, so a shell has to do.
-- name: Ask what the host has # noqa risky-shell-pipe
+# This is a shell script, because elastic-etcd may not be installed yet.
+- name: Collect the state of the host # noqa risky-shell-pipe
   ansible.builtin.shell: |
     unit={{ elastic_etcd_unit | quote }} conf=/etc/elastic-etcd/elastic-etcd.conf
     is() { if "$@" 2>/dev/null; then echo true; else echo false; fi; }
@@ -30,7 +30,7 @@
   changed_when: false
   check_mode: false
 
-- name: Note what the host has
+- name: Record the state of the host
   ansible.builtin.set_fact:
     elastic_etcd_before: "{{ elastic_etcd_survey.stdout | from_yaml }}"
     elastic_etcd_founds: false
@@ -46,7 +46,7 @@
           - inventory_hostname in elastic_etcd_members
           - elastic_etcd_group != 'all' or ansible_limit is defined or elastic_etcd_members | difference(ansible_play_hosts_all) == []
         fail_msg: >-
-          The group "{{ elastic_etcd_group }}" is not that of this play's hosts.
+          The group "{{ elastic_etcd_group }}" does not match the hosts of this play.
           Set elastic_etcd_group to the group that has all members of the cluster, and no other host.
         quiet: true
 
@@ -55,8 +55,8 @@
         msg: An etcd runs on this host, but not in {{ elastic_etcd_unit }}. Set elastic_etcd_unit to its unit.
       when: elastic_etcd_before.config == 'none' and elastic_etcd_before.any_etcd_runs and not elastic_etcd_before.runs
 
-    # The defaults of a role are not among the hostvars of other hosts.
-    - name: Tell the other hosts where this one is
+    # This sets a fact, because a role's defaults are not visible in the hostvars of other hosts.
+    - name: Publish this host's peer URLs to the other hosts
       ansible.builtin.set_fact:
         elastic_etcd_entries: "{{ [elastic_etcd_name] | product(elastic_etcd_urls.split(',')) | map('join', '=') | list }}"
       vars:
@@ -65,7 +65,7 @@
           {{ elastic_etcd_configured.ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS | default(elastic_etcd_configured.ETCD_INITIAL_ADVERTISE_PEER_URLS) }}
       when: not elastic_etcd_adopts or elastic_etcd_address is defined
 
-- name: Take back the permission to found that an interrupted play has left
+- name: Revoke a permission to bootstrap that an interrupted play has left behind
   ansible.builtin.file:
     path: "{{ elastic_etcd_founding_piece }}"
     state: absent

@@ -2,12 +2,13 @@
 - name: Upgrade etcd
   any_errors_fatal: true
   block:
-    - name: Find the route
+    - name: Determine the upgrade path
       ansible.builtin.import_tasks: route.yml
       vars:
         elastic_etcd_serves: true
 
-    # The program of a package is below /usr/libexec. After an update of the package, the link ends with "(deleted)".
+    # The binary from a package is below /usr/libexec. After an update of the package, the link ends
+    # with "(deleted)".
     - name: Ask which program etcd runs
       ansible.builtin.shell: readlink /proc/$(systemctl show --value -p MainPID {{ elastic_etcd_unit | quote }})/exe
       register: elastic_etcd_program
@@ -15,7 +16,7 @@
       failed_when: false
       check_mode: false
 
-    - name: Note the steps of this host
+    - name: Record the upgrade steps of this host
       ansible.builtin.set_fact:
         elastic_etcd_steps: >-
           {{ elastic_etcd_route | select('version', elastic_etcd_own, '>=')
@@ -25,7 +26,7 @@
         elastic_etcd_own: >-
           {{ elastic_etcd_listed | selectattr('self') | map(attribute='version') | select | map('regex_search', '^[0-9]+[.][0-9]+') | first | default('0') }}
 
-    - name: Take the steps
+    - name: Run the upgrade steps
       when: elastic_etcd_turns != []
       block:
         - name: Refuse to leave members two minor versions behind
@@ -35,7 +36,8 @@
               take each step together. Run the play for all of them, without --limit and serial.
           when: elastic_etcd_wanted | int - elastic_etcd_oldest | int > 1 and elastic_etcd_listed | length > ansible_play_batch | length
 
-        # A task for each host, because with throttle the others would go on after a failure.
+        # Each host gets a task of its own, because with throttle the other hosts would continue
+        # after a failure.
         - name: Upgrade one host after the other
           ansible.builtin.include_tasks: step.yml
           loop: "{{ elastic_etcd_turns | product(ansible_play_batch) | list }}"

@@ -1,5 +1,5 @@
 ---
-# What follows from the settings and from survey.yml. None of this is meant to be set.
+# Values that are derived from the settings and from survey.yml. Do not set them yourself.
 
 elastic_etcd_sources:
   - ELASTIC_ETCD_DISCOVERY
@@ -11,13 +11,13 @@ elastic_etcd_sources:
 elastic_etcd_by_inventory: >-
   {{ not elastic_etcd_discovery and elastic_etcd_settings | dict2items | selectattr('key', 'in', elastic_etcd_sources) | selectattr('value') | list == [] }}
 
-# All of the group, also those that --limit or serial leaves out, or that cannot be reached.
+# All hosts of the group, including those that --limit or serial excludes, and unreachable ones.
 elastic_etcd_members: "{{ groups[elastic_etcd_group] | default([]) }}"
 
-# etcd has settings of its own, which the role leaves as they are.
+# etcd already has its own settings, which the role leaves as they are.
 elastic_etcd_adopts: >-
   {{ elastic_etcd_by_inventory and (elastic_etcd_before.config == 'other' or elastic_etcd_before.config == 'none' and elastic_etcd_before.runs) }}
-# It may have such settings, and only its data can tell.
+# etcd is installed but stopped. Only its data can show whether it has its own settings.
 elastic_etcd_stopped: >-
   {{ elastic_etcd_by_inventory and elastic_etcd_before.config == 'none' and elastic_etcd_before.installed and not elastic_etcd_before.runs }}
 # etcd has never run on this host.
@@ -27,9 +27,9 @@ elastic_etcd_unused: "{{ not (elastic_etcd_before.has_run or elastic_etcd_before
 elastic_etcd_prepared: "{{ elastic_etcd_before.config != 'none' and elastic_etcd_before.installed and elastic_etcd_before.has_program }}"
 elastic_etcd_previews: "{{ ansible_check_mode and not elastic_etcd_prepared and not (elastic_etcd_stopped and elastic_etcd_before.has_data) }}"
 
-# A new host gets the defaults of "elastic-etcd setup", and a comment in its configuration records that.
-# Any other host stays without them, because a change of its configuration would restart etcd.
-# Pre-vote matters only to etcd 3.4, but the configuration is written before etcd is installed.
+# A new host gets the defaults of "elastic-etcd setup", and a comment in its configuration records
+# that. Other hosts do not get them, because a change of their configuration would restart etcd.
+# Pre-vote only matters for etcd 3.4, but the configuration is written before etcd is installed.
 elastic_etcd_defaults:
   ELASTIC_ETCD_PRIORITY: "yes"
   ELASTIC_ETCD_PRE_VOTE: "yes"
@@ -53,14 +53,14 @@ elastic_etcd_configured: >-
   {{ elastic_etcd_derived | ansible.builtin.combine(elastic_etcd_defaults if elastic_etcd_has_defaults else {},
      elastic_etcd_secured if elastic_etcd_has_secret else {}, elastic_etcd_settings) }}
 
-# Conditions and messages use these, so that none can show the secret.
+# Conditions and messages use these variables instead of the secret, so that they cannot reveal it.
 elastic_etcd_has_secret: "{{ elastic_etcd_secret | length > 0 }}"
 elastic_etcd_secret_pattern: elastic-etcd-[0-9]-[a-z2-7]*
 elastic_etcd_secret_hashes: "{{ elastic_etcd_secret | lower | regex_findall(elastic_etcd_secret_pattern) | map('hash', 'sha256') | list }}"
 elastic_etcd_secret_file: /etc/elastic-etcd/secret
 
 elastic_etcd_piece: /etc/elastic-etcd/elastic-etcd.conf.d/10-ansible.conf
-# Below /run, so that a reboot ends the permission to found.
+# This file is below /run, so that a reboot revokes the permission to bootstrap.
 elastic_etcd_founding_piece: /run/elastic-etcd/elastic-etcd.conf.d/90-ansible-founding.conf
 elastic_etcd_mark: /etc/elastic-etcd/has-run
 
@@ -68,12 +68,12 @@ elastic_etcd_dir: /usr/lib/elastic-etcd/etcd
 elastic_etcd_minor: "{{ elastic_etcd_etcd_version.split('.')[:2] | join('.') }}"
 elastic_etcd_held: "{{ elastic_etcd_query.stdout | default('') | regex_findall('(?m)^installed (.+)$') | sort }}"
 
-# What follows from route.yml. A version is the number after "3.".
+# Values that are derived from route.yml. Here, a version is the number after "3.".
 elastic_etcd_listed: "{{ (elastic_etcd_status.stdout | default('{}', true) | from_json).members | default([]) }}"
 elastic_etcd_running: "{{ elastic_etcd_listed | map(attribute='version') | select | map('split', '.') | map(attribute=1) | map('int') | list }}"
 elastic_etcd_wanted: "{{ elastic_etcd_minor.split('.')[1] }}"
 elastic_etcd_oldest: "{{ (elastic_etcd_running + [elastic_etcd_wanted | int]) | min }}"
-# The minor versions that any host of the play has yet to take.
+# The minor versions to which at least one host of the play still has to upgrade.
 elastic_etcd_turns: >-
   {{ ansible_play_batch | map('extract', hostvars, 'elastic_etcd_steps') | flatten | unique
      | map('split', '.') | map('map', 'int') | map('list') | sort | map('join', '.') | list }}
