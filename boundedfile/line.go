@@ -28,8 +28,8 @@ func Line(path string) (string, error) {
 	return strings.TrimSuffix(line, "\r"), nil
 }
 
-// Unseen describes what a line has that its author does not see in an editor, or returns "". It
-// may still be meant, so Line keeps it.
+// Unseen describes invisible characters at the start or end of a line, which its author may have overlooked
+// in an editor. It returns "" if there are none. Line does not strip them, because they may be intended.
 func Unseen(line string) string {
 	switch {
 	case strings.HasPrefix(line, "\ufeff"):

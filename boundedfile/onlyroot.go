@@ -12,23 +12,23 @@ import (
 
 // Changeable is the error for a path that users other than root can change.
 type Changeable struct {
-	Path string // the file, directory or link that they can change
+	Path string // the file, directory or symlink that other users can change
 	Why  string
-	Mend string // the command or action that fixes it
+	Mend string // the fix: a command to run, or advice
 }
 
 func (c *Changeable) Error() string { return c.Path + " " + c.Why }
 
-// OnlyRoot checks that only root or the user of this process can change what a path
-// leads to. It checks the file, each directory above it up to base, and each link on
-// the way. A missing file passes if no other user can create it: it may have existed a
-// moment ago.
+// OnlyRoot returns an error if a user other than root and the user of this process can change the file at
+// path, or make path refer to another file. It checks the file, each parent directory up to base, and each
+// symlink on the way. A missing file passes only if no other user can create it, because the file may have
+// existed a moment ago.
 func OnlyRoot(base, path string) error {
 	base, err := filepath.Abs(base)
 	if err != nil {
 		return err
 	}
-	w := walk{at: base, rest: words(path)}
+	w := walk{at: base, rest: components(path)}
 	if err := w.enter(base); err != nil {
 		return err
 	}
@@ -43,7 +43,8 @@ func OnlyRoot(base, path string) error {
 // maxLinks is the number of links that Linux follows in one path.
 const maxLinks = 40
 
-// walk follows a path. at is the resolved part, without links.
+// walk resolves a path one component at a time. at is the part that is resolved so far, and contains no
+// symlinks.
 type walk struct {
 	at     string
 	rest   []string
@@ -51,7 +52,7 @@ type walk struct {
 	shared bool // other users can create files in the directory at
 }
 
-func words(path string) []string {
+func components(path string) []string {
 	return strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
 }
 
@@ -66,12 +67,12 @@ func (w *walk) step() error {
 	return err
 }
 
-// absent checks a missing file.
+// absent returns an error if other users could create a missing file.
 func (w *walk) absent(path string) error {
 	if !w.shared {
 		return nil
 	}
-	return &Changeable{path, "does not exist, and every user can make it", "move it to a directory that only root can write"}
+	return &Changeable{path, "does not exist, and any user can create it", "move it to a directory that only root can write"}
 }
 
 func (w *walk) enter(path string) error {
@@ -97,15 +98,15 @@ func (w *walk) follow(link string) error {
 	if err != nil {
 		return err
 	}
-	w.rest = append(words(target), w.rest...)
+	w.rest = append(components(target), w.rest...)
 	if filepath.IsAbs(target) {
 		return w.enter("/")
 	}
 	return nil
 }
 
-// changeable returns an error if other users can change this name. A directory with the
-// sticky bit passes: users can change only their own files in it.
+// changeable returns an error if other users can change this file, directory or symlink. A directory with
+// the sticky bit passes, because users can change only their own files in it.
 func changeable(path string, info fs.FileInfo) error {
 	stat, known := info.Sys().(*syscall.Stat_t)
 	mode := info.Mode()
@@ -113,18 +114,18 @@ func changeable(path string, info fs.FileInfo) error {
 	case !known:
 		return fmt.Errorf("%s: its owner is not known", path)
 	case stat.Uid != 0 && int(stat.Uid) != os.Geteuid():
-		return &Changeable{path, fmt.Sprintf("belongs to user %d", stat.Uid), mend("chown root "+path, info)}
+		return &Changeable{path, fmt.Sprintf("belongs to user %d", stat.Uid), fixFor("chown root "+path, info)}
 	case mode&fs.ModeSymlink != 0, mode.IsDir() && mode&fs.ModeSticky != 0, mode.Perm()&0o022 == 0:
 		return nil
 	}
-	return &Changeable{path, fmt.Sprintf("can be written by users other than its owner (mode %04o)", mode.Perm()), mend("chmod go-w "+path, info)}
+	return &Changeable{path, fmt.Sprintf("can be written by users other than its owner (mode %04o)", mode.Perm()), fixFor("chmod go-w "+path, info)}
 }
 
-// mend returns the advice for a path. For a directory it first proposes to move the
-// file: a data directory, for example, must keep its owner.
-func mend(command string, info fs.FileInfo) string {
+// fixFor returns the advice for a path. For a directory, it first suggests moving the file elsewhere,
+// because some directories, such as a data directory, must keep their owner.
+func fixFor(command string, info fs.FileInfo) string {
 	if !info.IsDir() {
 		return command
 	}
-	return "move the file to a directory that only root can write, or if no other user writes this one, " + command
+	return "move the file to a directory that only root can write, or, if no other user needs to write to this directory, run: " + command
 }

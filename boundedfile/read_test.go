@@ -39,7 +39,7 @@ func fifo(t *testing.T) string {
 	return path
 }
 
-// A pipe is read like a file, but not for longer than patience.
+// A pipe is read like a file, but for no longer than pipeTimeout.
 func TestReadPipe(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")

@@ -12,9 +12,10 @@ type Opener func(path string, flag int) (*os.File, error)
 // openers holds the Opener of each path that has one.
 var openers sync.Map
 
-// ReadAs makes every later Read of a path in this process open it inside as, which runs a function
-// with the rights of another user. It is for a path that this user chose. A check of the path would
-// not do: certificates are read again and again, and the user can put a link there at any time.
+// ReadAs makes every later Read of path in this process open the file with the permissions of another user.
+// The function as must run its argument with those permissions. Use it for a path that this user has
+// chosen. Checking the path once would not be enough, because certificates are read repeatedly, and the
+// user can replace the file by a symlink at any time.
 func ReadAs(path string, as func(func() error) error) {
 	openers.Store(path, Opener(func(path string, flag int) (f *os.File, err error) {
 		err = as(func() (err error) {
@@ -25,7 +26,8 @@ func ReadAs(path string, as func(func() error) error) {
 	}))
 }
 
-// ReadWith makes every later Read of a path in this process use open, unless ReadAs applies to it.
+// ReadWith makes every later Read of path in this process call open. It has no effect if the path already
+// has an Opener, and ReadAs overrides it.
 func ReadWith(path string, open Opener) { openers.LoadOrStore(path, open) }
 
 func open(path string) (*os.File, error) {

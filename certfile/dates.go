@@ -10,24 +10,24 @@ import (
 	"time"
 )
 
-// lately is how long after a certificate was sent a closed connection may be blamed on
-// it.
-const lately = 10 * time.Second
+// blameWindow is how long after a certificate was sent a closed connection may be attributed to that
+// certificate.
+const blameWindow = 10 * time.Second
 
-// Dates remembers whether a certificate that was sent recently was out of date. In TLS
-// 1.3 the server's alert follows the handshake and is often lost with the connection.
-// So the client has to know why the server hung up.
+// Dates remembers whether a recently sent certificate was expired or not yet valid. In TLS 1.3, the
+// server's alert comes after the handshake, and is often lost when the connection closes. So the client has
+// to work out by itself why the server closed the connection.
 type Dates struct {
-	File string // of the certificate, for messages
+	File string // the path of the certificate, for messages
 
 	mu  sync.Mutex // protects why and at
 	why string
 	at  time.Time
 }
 
-// Show records the dates of a certificate that is sent to a server.
+// Show records that a certificate is being sent to a server, and checks its validity period.
 func (d *Dates) Show(pair *tls.Certificate) {
-	why := datesWrong(pair, time.Now())
+	why := validityProblem(pair, time.Now())
 	if why == "" {
 		return
 	}
@@ -36,40 +36,41 @@ func (d *Dates) Show(pair *tls.Certificate) {
 	d.why, d.at = why, time.Now()
 }
 
-// Wrong returns what is wrong with the dates of a recently sent certificate, or "".
+// Wrong returns a message if a recently sent certificate was expired or not yet valid, and "" otherwise.
 func (d *Dates) Wrong() string {
 	if d == nil {
 		return ""
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.why == "" || time.Since(d.at) > lately {
+	if d.why == "" || time.Since(d.at) > blameWindow {
 		return ""
 	}
 	return fmt.Sprintf("this host's certificate %s %s", d.File, d.why)
 }
 
-// Blame adds the wrong dates, if there are any, to an error that they may explain. Then
-// OutOfDate reports true for the error.
+// Blame adds the message of Wrong, if there is one, to an error that it may explain. OutOfDate then reports
+// true for the error.
 func (d *Dates) Blame(err error) error {
 	why := d.Wrong()
-	if err == nil || why == "" || errors.As(err, new(ownDates)) {
+	if err == nil || why == "" || errors.As(err, new(validityError)) {
 		return err
 	}
-	return ownDates{err, why}
+	return validityError{err, why}
 }
 
-// ownDates is a TLS failure caused by the dates of this host's certificate.
-type ownDates struct {
+// validityError is a TLS failure that was caused by this host's certificate being expired or not yet valid.
+type validityError struct {
 	err error
 	why string
 }
 
-func (o ownDates) Error() string { return o.err.Error() + "; " + o.why }
-func (o ownDates) Unwrap() error { return o.err }
+func (o validityError) Error() string { return o.err.Error() + "; " + o.why }
+func (o validityError) Unwrap() error { return o.err }
 
-// datesWrong checks a certificate and the intermediates sent with it.
-func datesWrong(pair *tls.Certificate, now time.Time) string {
+// validityProblem checks the validity period of a certificate and of the intermediates that are sent with
+// it.
+func validityProblem(pair *tls.Certificate, now time.Time) string {
 	for _, der := range pair.Certificate {
 		cert, err := x509.ParseCertificate(der)
 		if err != nil {
@@ -93,7 +94,7 @@ func InDate(cert *x509.Certificate, now time.Time) error {
 	return nil
 }
 
-// Ends returns when the first of these certificates stops being valid.
+// Ends returns the earliest expiry time of these certificates.
 func Ends(chain []*x509.Certificate) (ends time.Time) {
 	for _, cert := range chain {
 		if ends.IsZero() || cert.NotAfter.Before(ends) {
@@ -105,15 +106,15 @@ func Ends(chain []*x509.Certificate) (ends time.Time) {
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// blames are the alerts that servers send for an expired client certificate. Old Go
-// servers send "bad certificate", Java servers "unknown certificate".
-var blames = []string{"tls: expired certificate", "tls: bad certificate", "tls: unknown certificate"}
+// expiryAlerts are the TLS alerts that servers send for an expired client certificate. Old Go servers send
+// "bad certificate", and Java servers send "unknown certificate".
+var expiryAlerts = []string{"tls: expired certificate", "tls: bad certificate", "tls: unknown certificate"}
 
-// BlamesCertificate reports whether an error is a server's alert that the dates of this
-// host's certificate may have caused.
+// BlamesCertificate reports whether an error is a TLS alert that a server may send if this host's
+// certificate is expired or not yet valid.
 func BlamesCertificate(err error) bool {
 	text := err.Error()
-	for _, alert := range blames {
+	for _, alert := range expiryAlerts {
 		if before, after, found := strings.Cut(text, alert); found && strings.HasSuffix(before, "remote error: ") && !strings.HasPrefix(after, " ") {
 			return true
 		}
@@ -121,10 +122,10 @@ func BlamesCertificate(err error) bool {
 	return false
 }
 
-// OutOfDate reports whether TLS failed only because a certificate is expired or not yet
-// valid, by the clock of either side. Such an error is temporary: the certificate is
-// renewed or the clock is set. It compares texts because most TLS errors have no type.
+// OutOfDate reports whether TLS failed only because a certificate is expired or not yet valid, by the clock
+// of either side. Such an error is temporary, because it goes away when the certificate is renewed or the
+// clock is corrected. It compares error texts, because most TLS errors have no type.
 func OutOfDate(err error) bool {
 	text := err.Error()
-	return errors.As(err, new(ownDates)) || strings.Contains(text, "certificate has expired or is not yet valid") || strings.Contains(text, "tls: expired certificate")
+	return errors.As(err, new(validityError)) || strings.Contains(text, "certificate has expired or is not yet valid") || strings.Contains(text, "tls: expired certificate")
 }

@@ -71,14 +71,14 @@ func TestDatesAreForgotten(t *testing.T) {
 		if d.Wrong() == "" {
 			t.Error("forgotten at once")
 		}
-		time.Sleep(lately + 1)
+		time.Sleep(blameWindow + 1)
 		if why := d.Wrong(); why != "" {
-			t.Errorf("after %s still: %s", lately, why)
+			t.Errorf("after %s still: %s", blameWindow, why)
 		}
 	})
 }
 
-// Only a wrong date is temporary. Other faults of a certificate are final.
+// Only a certificate that is expired or not yet valid is a temporary error. Other faults are permanent.
 func TestOutOfDate(t *testing.T) {
 	for err, want := range map[error]bool{
 		x509.CertificateInvalidError{Reason: x509.Expired}:             true,

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// renewEvery is the shortest time between two reads of the files. Otherwise clients
-// could cause a read with every handshake.
-const renewEvery = time.Minute
+// reloadInterval is the shortest time between two reads of the files. Without it, clients could cause a
+// read with every handshake.
+const reloadInterval = time.Minute
 
-// Renewed is a certificate and key whose files may be renewed while a server or a
-// long-lived client uses them.
+// Renewed is a certificate and key that are reloaded from their files, so that they can be renewed while a
+// server or a long-lived client uses them.
 type Renewed struct {
 	Dates
 	key string
 
-	mu     sync.Mutex // protects loaded and looked
-	loaded *tls.Certificate
-	looked time.Time
+	mu       sync.Mutex // protects loaded and lastRead
+	loaded   *tls.Certificate
+	lastRead time.Time
 }
 
 // ReadRenewed reads both files. Its errors are those of KeyPair.
@@ -28,7 +28,7 @@ func ReadRenewed(cert, key string) (*Renewed, error) {
 }
 
 func (r *Renewed) read() error {
-	r.looked = time.Now()
+	r.lastRead = time.Now()
 	pair, err := KeyPair(r.File, r.key)
 	if err == nil {
 		r.loaded = &pair
@@ -36,12 +36,12 @@ func (r *Renewed) read() error {
 	return err
 }
 
-// current returns the certificate in the files. If they do not match, as during a
-// renewal, it returns the previous one.
+// current returns the certificate in the files. If they cannot be loaded, for example because only one of
+// them has been replaced so far, it returns the previous certificate.
 func (r *Renewed) current() *tls.Certificate {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.looked) > renewEvery {
+	if time.Since(r.lastRead) > reloadInterval {
 		_ = r.read()
 	}
 	return r.loaded
@@ -52,8 +52,8 @@ func (r *Renewed) ForServer(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return r.current(), nil
 }
 
-// ForClient implements GetClientCertificate of a tls.Config. A server that does not
-// accept this certificate gets none, as with tls.Config.Certificates.
+// ForClient implements GetClientCertificate of a tls.Config. If the server does not accept this
+// certificate, none is sent, as with tls.Config.Certificates.
 func (r *Renewed) ForClient(asked *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 	pair := r.current()
 	if asked.SupportsCertificate(pair) != nil {

@@ -69,15 +69,15 @@ func renewed(t *testing.T, shown func(*Renewed) (*tls.Certificate, error)) {
 	}
 	selfSigned(t, dir, 2)
 	shows(1)
-	time.Sleep(renewEvery + 1)
+	time.Sleep(reloadInterval + 1)
 	shows(2)
 	if err := os.WriteFile(key, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(renewEvery + 1)
+	time.Sleep(reloadInterval + 1)
 	shows(2)
 	selfSigned(t, dir, 3)
-	time.Sleep(renewEvery + 1)
+	time.Sleep(reloadInterval + 1)
 	shows(3)
 }
 

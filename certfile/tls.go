@@ -1,5 +1,6 @@
-// Package certfile reads certificates and keys from files, reloads them after a renewal, and
-// checks their dates.
+// Package certfile reads TLS certificates and keys from PEM files, reloads them after a renewal, and
+// detects when a connection failed because a certificate is expired or not yet valid. It reads the files
+// through package boundedfile.
 package certfile
 
 import (
@@ -11,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
-// KeyPair works like tls.LoadX509KeyPair, with the limits of Read.
+// KeyPair works like tls.LoadX509KeyPair, with the limits of boundedfile.Read.
 func KeyPair(cert, key string) (tls.Certificate, error) {
 	certPEM, err := boundedfile.Read(cert)
 	if err != nil {

@@ -27,7 +27,7 @@ func TestSnapshotUsage(t *testing.T) {
 		{"snapshot", 2, "needs a command: save or check"},
 		{"snapshot check", 2, "takes one file"},
 		{"snapshot check " + file, 78, "is not a complete snapshot: it does not end with a hash"},
-		{"snapshot check " + dir, 78, "name the snapshot itself"},
+		{"snapshot check " + dir, 78, "give the path of the snapshot file"},
 		{"snapshot check " + dir + "/none", 78, "no such file"},
 		{"snapshot save --keep=0", 2, "--keep=0 must be at least 1"},
 		{"snapshot save --run=/none", 78, "no such file"},

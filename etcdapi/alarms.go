@@ -10,28 +10,32 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// etcd sends a request for its alarms through the log, as a harmless entry. The entry
-// shows whose log follows. So a Look needs one, and no more: each costs every member a
-// write to its disk.
+// etcd passes a request for its alarms through the raft log, as an entry that changes nothing. A Look uses
+// that entry to see which members replicate the log. It creates only one, because each entry costs every
+// member a disk write.
 
-// mustLog reports whether this server is asked for the alarms in order to prove its
-// list. Of a cluster, the leader is enough. Before 3.5 every server is asked: it returns
-// its own list, which is up to date only after an entry.
-func (a answer) mustLog() bool { return a.member == a.leader && !a.brief || !readsLinearly(a.server) }
+// needsLogEntry reports whether this server must be asked for the alarms before its member list counts as
+// confirmed by a quorum. From etcd 3.5 on, it is enough to ask the leader. An older server returns its
+// local member list, which is known to be current only after it has applied a new entry, so each one is
+// asked.
+func (a answer) needsLogEntry() bool {
+	isLeaderInFullQuery := a.member == a.leader && !a.listOnly
+	return isLeaderInFullQuery || !hasLinearizableMemberList(a.server)
+}
 
-// alarmed has the alarms of all members as a server sent them.
-type alarmed struct {
+// alarmResult is a server's response to a request for the alarms of all members.
+type alarmResult struct {
 	*clientv3.AlarmResponse
 	err error
 }
 
-func (c v3Client) readAlarms(ctx context.Context) alarmed {
+func (c v3Client) readAlarms(ctx context.Context) alarmResult {
 	res, err := c.AlarmList(ctx)
-	return alarmed{res, err}
+	return alarmResult{res, err}
 }
 
-// at adds the alarms to the answer of the server.
-func (a alarmed) at(ctx context.Context, ans *answer) error {
+// addTo stores the alarms in the server's answer, or returns why the request failed.
+func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 	switch {
 	case deniedBy(a.err) != "":
 		return a.err
@@ -49,10 +53,10 @@ func (a alarmed) at(ctx context.Context, ans *answer) error {
 	return nil
 }
 
-// alarms returns the alarms that all reporters report. It asks those that were not asked
-// yet, because the leader did not answer.
+// alarms returns the alarms on which all reporters (see belief.reporters) agree. If the leader did not
+// answer, the reporters may not have been asked for alarms yet, so it asks them now.
 func (a *API) alarms(ctx context.Context, b belief) (map[joiner.ID][]string, error) {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	var each []map[joiner.ID][]string
 	for _, ans := range b.reporters() {
@@ -63,7 +67,7 @@ func (a *API) alarms(ctx context.Context, b belief) (map[joiner.ID][]string, err
 		}
 		each = append(each, ans.alarms)
 	}
-	return common(each), nil
+	return commonAlarms(each), nil
 }
 
 func (a *API) listAlarmsAt(ctx context.Context, ans *answer) error {
@@ -71,11 +75,11 @@ func (a *API) listAlarmsAt(ctx context.Context, ans *answer) error {
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
-	return c.readAlarms(ctx).at(ctx, ans)
+	return c.readAlarms(ctx).addTo(ctx, ans)
 }
 
-// common returns the alarms that are in all lists.
-func common(each []map[joiner.ID][]string) map[joiner.ID][]string {
+// commonAlarms returns the alarms that are in all lists.
+func commonAlarms(each []map[joiner.ID][]string) map[joiner.ID][]string {
 	all := map[joiner.ID][]string{}
 	for id, kinds := range each[0] {
 		for _, kind := range kinds {
@@ -87,8 +91,8 @@ func common(each []map[joiner.ID][]string) map[joiner.ID][]string {
 	return all
 }
 
-// othersAlarms returns the alarms of members that are not in the list.
-func (b belief) othersAlarms(alarms map[joiner.ID][]string) []string {
+// nonMemberAlarms returns the alarms that were raised for IDs that are not in the member list.
+func (b belief) nonMemberAlarms(alarms map[joiner.ID][]string) []string {
 	var kinds []string
 	for id, raised := range alarms {
 		if _, listed := memberOf(b.Members, id); !listed {

@@ -16,48 +16,48 @@ const maxMembers = 100
 // answer is the result of asking one endpoint.
 type answer struct {
 	endpoint
-	// err says why there is no complete answer. Then member and cluster are zero.
-	err     error
-	slow    bool // it took half of the probe timeout or more
-	silent  bool // nothing came for the whole probe timeout
-	cluster joiner.ID
-	member  joiner.ID // who answers, 0 on a peer port, which does not say it
-	notOf   joiner.ID // a member that is listed at this address but is not the one that answers
-	list    []joiner.Member
-	// proven is true if a quorum confirmed the list. If that check failed, doubt has
-	// the reason.
-	proven bool
-	doubt  error
-	api    string // "v2" or "v3", only of client ports
-	leader joiner.ID
-	term   uint64
-	own    joiner.Details         // of the member that answers
-	mark   *joiner.Recovered      // see withMark
-	unread error                  // why the mark could not be read
-	leaves bool                   // see leftByRestore
-	alarms map[joiner.ID][]string // of all members
-	brief  bool                   // only a member list is wanted, see askBriefly
-	// checked reports that the marks were read, and succeeds what they say, see withSuccession.
+	// err is the reason why there is no complete answer. If it is set, member and cluster are zero.
+	err      error
+	slow     bool // the request took half of the probe timeout or more
+	timedOut bool // no answer arrived within the probe timeout
+	cluster  joiner.ID
+	member   joiner.ID // the member that answered; 0 for a peer port, which does not identify its member
+	notFrom  joiner.ID // the member that is listed at this address, if another member answered there
+	list     []joiner.Member
+	// quorumConfirmed is true if a quorum confirmed the list. If that check failed, quorumErr has the reason.
+	quorumConfirmed bool
+	quorumErr       error
+	api             string // "v2" or "v3"; set only for client ports
+	leader          joiner.ID
+	term            uint64
+	status          joiner.Details         // the status of the member that answered
+	marker          *joiner.Recovered      // the recovery marker, see withMarker
+	markerErr       error                  // why the recovery marker could not be read
+	leftBehind      bool                   // see leftByRestore
+	alarms          map[joiner.ID][]string // of all members
+	listOnly        bool                   // only the member list is requested, see askForList
+	// checked reports that the cluster's recovery markers were read. succeeds reports that they identify it as
+	// the successor of the token's cluster. See withSuccession.
 	checked, succeeds bool
-	// certificateEnds is zero for plain http.
-	certificateEnds time.Time
-	autoTLS         bool // a peer port with the certificate of --peer-auto-tls
+	// certificateExpiry is zero for plain http.
+	certificateExpiry time.Time
+	autoTLS           bool // a peer port with the certificate of --peer-auto-tls
 	versions
 }
 
 // versions are those of a server and its cluster, as reported by /version.
 type versions struct {
-	server, agreed joiner.Version
+	server, clusterVersion joiner.Version
 	// addsWhileDown is joiner.Member's AddsWhileDown.
 	addsWhileDown bool
-	full          string // the server version as text
+	serverText    string // the server version as text
 }
 
 // complete reports whether the answer identifies a cluster.
 func (a answer) complete() bool { return a.cluster != 0 }
 
-// learns returns the addresses that the answer lists.
-func (a answer) learns() []endpoint {
+// listedEndpoints returns the addresses of all members in the answer's list.
+func (a answer) listedEndpoints() []endpoint {
 	var list []endpoint
 	for _, m := range a.list {
 		list = append(list, endpointsOf(m)...)
@@ -69,21 +69,23 @@ func endpointsOf(m joiner.Member) []endpoint {
 	return append(parseEndpoints(peerPort, m.PeerURLs), parseEndpoints(clientPort, m.ClientURLs)...)
 }
 
-// by reports whether m gave an answer.
+// isFrom reports whether the answer came from member m.
 //
-// A peer port does not identify its member, so the cluster ID and the address must
-// match. A client port reports its member ID, which any server can forge. So its
-// address must also belong to the member, be guessed from it, be given by the operator,
-// or be verified by TLS. Guessed addresses count because many members advertise
-// localhost.
-func (l *probe) by(ans answer, cluster joiner.ID, m joiner.Member) bool {
+// A peer port does not identify its member, so the cluster ID and the address must match. A client port
+// reports its member ID, but any server can forge that. So its address must also belong to the member, be
+// guessed from the member's peer URL, be given by the operator, or be verified by TLS. Guessed addresses
+// are accepted because many members advertise only localhost.
+func (l *probe) isFrom(ans answer, cluster joiner.ID, m joiner.Member) bool {
 	switch {
 	case ans.cluster != cluster:
 		return false
 	case ans.port == peerPort:
-		return ans.notOf != m.ID && slices.Contains(endpointsOf(m), ans.endpoint)
+		return ans.notFrom != m.ID && slices.Contains(endpointsOf(m), ans.endpoint)
 	}
-	return ans.member == m.ID && (l.leadsTo(ans.endpoint, m) || l.named[ans.endpoint] || l.api.verifies(ans.endpoint))
+	if ans.member != m.ID {
+		return false
+	}
+	return l.leadsTo(ans.endpoint, m) || l.named[ans.endpoint] || l.api.verifies(ans.endpoint)
 }
 
 // parseVersions parses the body of /version. A cluster without an agreed version
@@ -98,7 +100,7 @@ func parseVersions(body []byte) (versions, error) {
 		return versions{}, fmt.Errorf("not an etcd: etcdserver: %w", err)
 	}
 	agreed, _ := ParseVersion(raw.EtcdCluster)
-	return versions{server, agreed, addsWhileDown(raw.EtcdServer), inFull(raw.EtcdServer)}, nil
+	return versions{server, agreed, addsWhileDown(raw.EtcdServer), displayVersion(raw.EtcdServer)}, nil
 }
 
 func sortMembers(list []joiner.Member) []joiner.Member {
@@ -113,12 +115,14 @@ func checkMembers(list []joiner.Member) ([]joiner.Member, error) {
 	}
 	sortMembers(list)
 	for i, m := range list {
-		if m.ID == 0 || i > 0 && m.ID == list[i-1].ID {
+		isDuplicate := i > 0 && m.ID == list[i-1].ID
+		if m.ID == 0 || isDuplicate {
 			return nil, fmt.Errorf("invalid member list: member ID %s is zero or duplicate", m.ID)
 		}
 	}
 	return list, nil
 }
 
-// hidden reports whether TLS or authentication hides the server at this address.
-func (a answer) hidden() bool { return deniedBy(a.err) != "" }
+// accessDenied reports whether TLS or authentication failed. A server runs at this address, but its state
+// is unknown.
+func (a answer) accessDenied() bool { return deniedBy(a.err) != "" }

@@ -1,8 +1,23 @@
-// Package etcdapi reads the state of live etcd clusters and changes their membership.
-// It uses client/v3, client/v2 for etcd 2.3, and plain HTTP on the peer port.
+// Package etcdapi is the client through which elastic-etcd talks to running etcd servers. It reads the
+// state of a cluster and changes its membership. Package joiner decides what to do with that state, and
+// this package reports it in joiner's types. It uses client/v3, client/v2 for etcd 2.3, and plain HTTP
+// requests on the peer port.
 //
-// No answer is trusted before it shows the cluster ID. Bodies and the number of
-// addresses are bounded. Redirects and proxies are not followed.
+// The central method is [API.Look], which polls all known addresses once, in parallel. The comments call
+// one such round "a Look". Most other methods work on a cluster that an earlier Look has found.
+//
+// Addresses may come from a discovery service that strangers can write to, so any server may lie. An answer
+// is used only if it includes the cluster ID, and joiner.Believe decides which member list is accepted. The
+// size of responses and the number of addresses are limited. The package follows no redirects and uses no
+// proxy.
+//
+// Some exported names differ from the terms of the manual:
+//
+//   - An intent is the membership lock, and a hold is the restart lock.
+//   - A mark is a recovery marker.
+//   - A silence is a down-since record, which stores since when a member has been unreachable.
+//   - A knock is a peer-port probe.
+//   - Copies are the hashes of the members' data, and vitals are their health metrics.
 package etcdapi
 
 import (
@@ -25,16 +40,16 @@ const (
 	// changeTimeout bounds one membership change. etcd itself gives up on a proposal
 	// after about 7 s.
 	changeTimeout = 5 * time.Second
-	// windowOfChange is how long a renewed intent is relied on. A change that begins at
-	// its end is over before other hosts may consider the intent idle.
-	windowOfChange = joiner.ChangeTime - changeTimeout
-	// windowOfRemoval is how old the evidence against a member may be when it is removed. It
-	// may have come back since.
-	windowOfRemoval = 7 * time.Second
+	// changeWindow is how long this host relies on the membership lock after renewing it. A change that begins
+	// at the end of this window still finishes before other hosts may consider the lock idle.
+	changeWindow = joiner.ChangeTime - changeTimeout
+	// removalWindow is the maximum age of the evidence that a member is dead, at the time when it is removed.
+	// With older evidence, the member might have come back in the meantime.
+	removalWindow = 7 * time.Second
 )
 
-// This does not compile if joiner.ChangeTime leaves less than the window of a removal.
-const _ = uint64(windowOfChange - windowOfRemoval)
+// This line fails to compile if joiner.ChangeTime makes changeWindow shorter than removalWindow.
+const _ = uint64(changeWindow - removalWindow)
 
 // Config says which servers to ask and how.
 type Config struct {
@@ -44,39 +59,40 @@ type Config struct {
 	// ClientPort is the port to try if the client URL of a member is not known. Default
 	// 2379.
 	ClientPort int
-	// Client are the TLS files for client ports, Peer those for peer ports. A zero Peer
-	// means the same files as Client.
+	// Client has the TLS files for client ports, and Peer has the files for peer ports. If Peer is zero,
+	// Client is used for both.
 	Client, Peer TLSFiles
-	// ClientTLS and PeerTLS, if set, are used instead of reading Client and Peer, for certificates
-	// that are signed in memory. The files must be named all the same: they appear in messages.
+	// ClientTLS and PeerTLS, if set, are used instead of reading the files in Client and Peer. They are meant
+	// for certificates that are signed in memory. The file names must still be set, because they appear in
+	// messages.
 	ClientTLS, PeerTLS *tls.Config
-	// CipherSuites are offered besides Go's defaults, for members that accept only these.
+	// CipherSuites are offered in addition to Go's defaults, for members that accept only these suites.
 	CipherSuites []uint16
 	// PeerAutoTLS reports that the members have --peer-auto-tls. Peer is then not used.
 	PeerAutoTLS bool
-	// As are the credentials for clusters with auth on.
+	// As has the credentials for clusters with authentication enabled.
 	As Credentials
 	// Own are this host's own peer URLs. They are asked too, in order to detect an etcd
 	// that runs there with another data dir.
 	Own []string
-	// Thorough makes Look complete, for commands that show the state. Look then waits
-	// for every address and every log. Without it, Look ends when the missing answers
-	// cannot affect a decision.
+	// Thorough makes Look collect everything, for commands that display the state. Look then waits for every
+	// address to answer and for every member to catch up. Otherwise Look returns as soon as the missing
+	// answers cannot affect a decision.
 	//
-	// Thorough also accepts any etcd at this host's own client port, and asks the usual
-	// peer ports on the hosts of Endpoints.
+	// A thorough Look also accepts any etcd at this host's own client port, and asks the default peer port on
+	// the hosts of Endpoints.
 	Thorough bool
-	// ProbeTimeout bounds the answer of each address. Default 2s.
+	// ProbeTimeout is how long to wait for the answer of each address. Default 2s.
 	ProbeTimeout time.Duration
-	// Records says which records of silence count. By default none does.
+	// Records says which down-since records are trusted. By default, none is.
 	Records Records
-	// SizeKeys verify the size that elastic-etcd resize has set, by the ID of their secret. Without
-	// them it is not read.
+	// SizeKeys verify the signature of the cluster size that "elastic-etcd resize" has stored. They are
+	// indexed by the ID of their secret. Without keys, the size is not read.
 	SizeKeys map[string][]byte
 }
 
-// API asks etcd servers. It remembers the members that it found, and collects evidence
-// on each of them over time. Its methods may be called concurrently.
+// API queries etcd servers. It remembers the members that it has found, and tracks across Looks how long
+// each has been unreachable or stalled. Its methods may be called concurrently.
 type API struct {
 	own          []string
 	endpoints    []endpoint
@@ -86,44 +102,44 @@ type API struct {
 	thorough     bool
 	probeTimeout time.Duration
 	verified     map[port]bool // ports for which the operator gave a CA
-	secured      map[port]bool // ports on which plain http is not asked
-	plain        atomic.Bool   // it is asked all the same: see Where.Plain
+	secured      map[port]bool // ports on which plain http URLs are skipped
+	plain        atomic.Bool   // ask plain http URLs anyway, see Where.Plain
 	client, peer *http.Client
-	dates        map[port]*certfile.Dates // of this host's certificates, nil for none
+	dates        map[port]*certfile.Dates // the validity of this host's certificates; nil if there is no certificate
 	conns        conns
 	resolved     *dialed // the IP address of each dialed host name
 	as           Credentials
 	records      Records
 	sizeKeys     map[string][]byte
 	auth         atomic.Pointer[authState]
-	wall         func() time.Time // the wall clock, which also advances while the machine is suspended
+	wallClock    func() time.Time // the wall clock, which also advances while the machine is suspended
 
-	life   context.Context // ends with the API
-	end    context.CancelFunc
-	beyond sync.WaitGroup // requests that outlive their Look
+	lifetime   context.Context // canceled by Close
+	cancel     context.CancelFunc
+	background sync.WaitGroup // requests that outlive their Look
 
-	mu      sync.Mutex // protects the fields below
-	silent  silences
-	commits map[joiner.ID]commits
-	leases  map[joiner.ID]int64 // of the last intent in each cluster
-	ledgers map[joiner.ID]*joiner.Ledger
-	known   map[joiner.ID][]endpoint
-	named   map[joiner.ID]bool
-	// believed has the last believed list of each cluster.
-	believed map[joiner.ID]belief
-	trusted  map[endpoint]bool      // client ports that may get the password
+	mu       sync.Mutex // protects the fields below
+	timeouts timeouts
+	commits  map[joiner.ID]commits
+	leases   map[joiner.ID]int64 // the lease of the membership lock that was last seen in each cluster
+	ledgers  map[joiner.ID]*joiner.Ledger
+	known    map[joiner.ID][]endpoint
+	named    map[joiner.ID]bool
+	// accepted has the most recently accepted member list of each cluster.
+	accepted map[joiner.ID]belief
+	trusted  map[endpoint]bool      // client ports to which the password may be sent
 	ownPorts []endpoint             // client ports of this host's own etcd
 	ownRuns  bool                   // whether that etcd runs
-	met      map[endpoint]joiner.ID // the member found at each client port by the last Look
-	grpc     map[endpoint]bool      // whether it is an etcd 3
-	leaders  map[endpoint]bool      // whether it is the leader
+	memberAt map[endpoint]joiner.ID // the member found at each client port by the last Look
+	grpc     map[endpoint]bool      // whether that member runs etcd 3
+	leaders  map[endpoint]bool      // whether that member is the leader
 	closed   map[endpoint]bool      // endpoints that refused the connection in the last Look
 	slow     map[endpoint]bool      // endpoints that took half of the probe timeout or more
 	removed  map[endpoint]time.Time // when the member at this client port was removed
-	// forbidden has the reason why an intent could not be written to a cluster.
-	forbidden map[joiner.ID]forbidden
-	// admitted are the clusters whose membership our user may change.
-	admitted map[joiner.ID]bool
+	// lockFailures has, for each cluster, the reason why the membership lock could not be written.
+	lockFailures map[joiner.ID]lockFailure
+	// authorized has the clusters whose membership our user is allowed to change.
+	authorized map[joiner.ID]bool
 }
 
 // New creates an API. It reads the TLS files and checks the endpoints. Errors name the
@@ -155,25 +171,25 @@ func New(cfg Config) (*API, error) {
 		as:           cfg.As,
 		records:      cfg.Records,
 		sizeKeys:     cfg.SizeKeys,
-		wall:         func() time.Time { return time.Now().Round(0) },
-		admitted:     map[joiner.ID]bool{},
+		wallClock:    func() time.Time { return time.Now().Round(0) },
+		authorized:   map[joiner.ID]bool{},
 		ledgers:      map[joiner.ID]*joiner.Ledger{},
 		known:        map[joiner.ID][]endpoint{},
 		named:        map[joiner.ID]bool{},
-		believed:     map[joiner.ID]belief{},
+		accepted:     map[joiner.ID]belief{},
 		dates:        map[port]*certfile.Dates{clientPort: clientDates, peerPort: peerDates},
 		verified:     map[port]bool{clientPort: cfg.Client.CA != "", peerPort: cfg.peerFiles().CA != ""},
 		secured:      map[port]bool{clientPort: cfg.Client != TLSFiles{}, peerPort: cfg.peerFiles() != TLSFiles{} || https(cfg.Own)},
 		removed:      map[endpoint]time.Time{},
 		trusted:      map[endpoint]bool{},
-		forbidden:    map[joiner.ID]forbidden{},
-		silent:       silences{why: map[endpoint]error{}},
+		lockFailures: map[joiner.ID]lockFailure{},
+		timeouts:     timeouts{why: map[endpoint]error{}},
 		commits:      map[joiner.ID]commits{},
 		leases:       map[joiner.ID]int64{},
 	}
-	a.life, a.end = context.WithCancel(context.Background())
-	a.conns = conns{tls: clientTLS, as: cfg.As, certified: commonNameOf(clientTLS), checkPasswordAllowed: a.checkPasswordAllowed, resolved: resolved, open: map[string]connection{}}
-	if cfg.takesAutoTLSPeers() {
+	a.lifetime, a.cancel = context.WithCancel(context.Background())
+	a.conns = conns{tls: clientTLS, as: cfg.As, certificateUser: trackCommonName(clientTLS), checkPasswordAllowed: a.checkPasswordAllowed, resolved: resolved, open: map[string]connection{}}
+	if cfg.acceptsAutoTLSPeers() {
 		acceptAutoTLS(a.peer.Transport.(*http.Transport))
 	}
 	a.defaults(cfg)
@@ -183,7 +199,7 @@ func New(cfg Config) (*API, error) {
 	return a, nil
 }
 
-// loadUnless reads the files unless there is a configuration already.
+// loadUnless returns a copy of the given configuration, or reads the files if there is none.
 func (f TLSFiles) loadUnless(given *tls.Config) (*tls.Config, *certfile.Dates, error) {
 	if given != nil {
 		return given.Clone(), nil, nil
@@ -226,8 +242,8 @@ func (a *API) addEndpoints(raw []string) error {
 
 // Close closes all connections. The API cannot be used afterwards.
 func (a *API) Close() {
-	a.end()
-	a.beyond.Wait()
+	a.cancel()
+	a.background.Wait()
 	a.client.CloseIdleConnections()
 	a.peer.CloseIdleConnections()
 	a.conns.close()

@@ -24,7 +24,7 @@ func TestNewErrors(t *testing.T) {
 		"missing pair":   {Config{Client: TLSFiles{Cert: "/nonexistent/c", Key: garbage}}, []string{"/nonexistent/c"}},
 		"no port":        {Config{Endpoints: []string{"http://127.0.0.1"}}, []string{"http://127.0.0.1", "scheme://host:port"}},
 		"socket":         {Config{Endpoints: []string{"unix:///run/etcd"}}, []string{"unix:///run/etcd"}},
-		"path":           {Config{Endpoints: []string{"http://h:1/v2/keys"}}, []string{"http://h:1/v2/keys", "nothing behind it"}},
+		"path":           {Config{Endpoints: []string{"http://h:1/v2/keys"}}, []string{"http://h:1/v2/keys", "nothing else"}},
 		"other scheme":   {Config{Endpoints: []string{"ftp://h:1"}}, []string{"ftp://h:1", "http or https"}},
 	}
 	for name, test := range tests {
@@ -38,7 +38,7 @@ func TestNewErrors(t *testing.T) {
 }
 
 func TestContacts(t *testing.T) {
-	a := newTestAPI(t, patient, "10.0.0.1:2379", "https://[::1]:2379/")
+	a := newTestAPI(t, longTimeout, "10.0.0.1:2379", "https://[::1]:2379/")
 	if got := []string{a.endpoints[0].url, a.endpoints[1].url}; got[0] != "http://10.0.0.1:2379" || got[1] != "https://[::1]:2379" {
 		t.Errorf("endpoints %q", got)
 	}

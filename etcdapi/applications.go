@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The reads in this file are for the keys of applications, which may be many and large. Each has a
-// limit, and reports by more that it has left something out.
+// This file reads the keys of applications, which may be numerous and large. Each read therefore has a
+// limit, and sets the result "more" if it has left something out.
 
 // maxLeaseAnswer is the limit in bytes for the keys of one lease.
 const maxLeaseAnswer = 16 << 10
@@ -55,8 +55,8 @@ func (a *API) firstKeys(ctx context.Context, cluster joiner.ID, prefix string, l
 	return res, res.More, nil
 }
 
-// LeasedKeyNames returns the keys of the first leases, but none of a lease with hundreds of keys. Its
-// cost does not depend on the number of keys without a lease.
+// LeasedKeyNames returns the keys that are attached to the first leases, up to limit leases. It skips a
+// lease that has hundreds of keys. Its cost does not depend on the number of keys without a lease.
 func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) (names []string, more bool, err error) {
 	var all *pb.LeaseLeasesResponse
 	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
@@ -84,7 +84,7 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 	return names, len(all.Leases) > limit, nil
 }
 
-// AuthIsOn reports whether clients must log in. After an error, the answer is true.
+// AuthIsOn reports whether clients must log in. If it returns an error, it also returns true.
 func (a *API) AuthIsOn(ctx context.Context, cluster joiner.ID) (on bool, err error) {
 	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
 		const mayRun34 = true // as during an upgrade

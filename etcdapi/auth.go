@@ -16,20 +16,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Credentials are the user and password for clusters with auth on. The zero value means
-// no user. A client certificate may still name one.
+// Credentials are the user and password for clusters with authentication enabled. The zero value means that
+// no user is given. The common name of a client certificate may still identify one.
 type Credentials struct {
 	User, Password string
-	// File is the file with the password. It is read again for each login, because a
-	// standby host may wait for months. "" means a fixed password.
+	// File is the path of the password file. It is read again for each login, because a spare host may wait
+	// for months. If File is empty, Password never changes.
 	File string
 }
 
 func (c Credentials) given() bool { return c.User != "" }
 
-// now returns the current credentials. If the file cannot be read or is empty, for
-// example during a change, it returns the previous password.
-func (c Credentials) now() Credentials {
+// current returns the credentials with the password that is in the file now. If the file cannot be read or
+// is empty, for example while it is being replaced, it keeps the password in c.
+func (c Credentials) current() Credentials {
 	if c.File == "" {
 		return c
 	}
@@ -42,59 +42,59 @@ func (c Credentials) now() Credentials {
 // String omits the password from all printed forms.
 func (c Credentials) String() string { return c.User }
 
-// GoString omits it for %#v.
+// GoString omits the password for %#v.
 func (c Credentials) GoString() string { return fmt.Sprintf("%q", c.User) }
 
-// authError means that a server answers but denies access. So the server is neither
-// silent nor without a quorum.
+// authError means that a server answers but denies access. It must not be mistaken for an unreachable
+// server or a lost quorum.
 type authError struct {
 	reason   joiner.Reason // AuthRequired or AuthFailed
 	err      error
-	password bool // another password may help
-	role     bool // the server knows who asks, and a role would help
+	password bool // a different password might succeed
+	role     bool // the user is authenticated, but lacks a role
 }
 
 func (e authError) Error() string { return e.err.Error() }
 func (e authError) Unwrap() error { return e.err }
 
 var (
-	errWantsUser = authError{reason: joiner.AuthRequired, err: errors.New("the cluster has auth on, and no user is given")}
+	errUserRequired = authError{reason: joiner.AuthRequired, err: errors.New("the cluster has auth on, and no user is given")}
 )
 
 func errWrongPassword(as Credentials, what string) error {
 	if unseen := boundedfile.Unseen(as.Password); unseen != "" && as.File != "" {
-		what += fmt.Sprintf(" (%s %s, which counts as a part of the password)", as.File, unseen)
+		what += fmt.Sprintf(" (%s %s, which is treated as part of the password)", as.File, unseen)
 	}
 	return authError{reason: joiner.AuthFailed, err: fmt.Errorf("user %q %s", as.User, what), password: true}
 }
 
-// wrongPassword reports whether another password may help.
+// wrongPassword reports whether the request might succeed with a different password.
 func wrongPassword(err error) bool {
 	var refused authError
 	return errors.As(err, &refused) && refused.password
 }
 
-// lacksRole reports whether another role may help.
+// lacksRole reports whether the request failed because the user lacks a role.
 func lacksRole(err error) bool {
 	var refused authError
 	return errors.As(err, &refused) && refused.role
 }
 
-// rotates reports whether a password was rejected that was valid before and comes from
-// a file. Then the password was changed in the cluster, and the file will follow.
-func (a *API) rotates(err error) bool {
+// passwordIsRotating reports whether etcd rejected a password that was valid earlier and that comes from a
+// file. In that case the password was changed in the cluster, and the file is expected to be updated soon.
+func (a *API) passwordIsRotating(err error) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return wrongPassword(err) && a.as.File != "" && len(a.admitted) > 0
+	return wrongPassword(err) && a.as.File != "" && len(a.authorized) > 0
 }
 
-// barred returns a denial in the words of a decision, or nil for other errors.
-func (a *API) barred(err error) *joiner.Barred {
+// accessDenial converts an authError to the type that joiner uses. It returns nil for other errors.
+func (a *API) accessDenial(err error) *joiner.Barred {
 	var refused authError
 	if !errors.As(err, &refused) {
 		return nil
 	}
-	return &joiner.Barred{Reason: refused.reason, Text: refused.Error(), Rotates: a.rotates(err)}
+	return &joiner.Barred{Reason: refused.reason, Text: refused.Error(), Rotates: a.passwordIsRotating(err)}
 }
 
 // deniedBy returns the reason why access was denied, or "" for other errors.
@@ -109,29 +109,29 @@ func deniedBy(err error) joiner.Reason {
 	return ""
 }
 
-// admits checks whether our user may change the membership of a cluster. Otherwise the
-// failure would come in the middle of a change. It returns nil if that is not known.
+// checkAuthorized checks in advance whether our user is allowed to change the membership of a cluster, so
+// that a change does not fail halfway. It returns nil if the user is allowed to, or if that is unknown.
 // Later calls ask again until access is confirmed.
-func (a *API) admits(ctx context.Context, reporters []answer) *joiner.Barred {
+func (a *API) checkAuthorized(ctx context.Context, reporters []answer) *joiner.Barred {
 	cluster := reporters[0].cluster
-	if a.isAdmitted(cluster) {
+	if a.isAuthorized(cluster) {
 		return nil
 	}
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	var denial *joiner.Barred
-	for err := range askAll(ctx, reporters, a.askAdmission) {
+	for err := range askAll(ctx, reporters, a.checkRootRoleAt) {
 		if err == nil {
-			a.admit(cluster)
+			a.setAuthorized(cluster)
 		}
-		if denial = a.barred(err); denial == nil {
-			return nil // unknown does not count as denied: the change itself would fail
+		if denial = a.accessDenial(err); denial == nil {
+			return nil // not a denial: if the user lacks the role, the change itself will fail
 		}
 	}
 	return denial
 }
 
-func (a *API) askAdmission(ctx context.Context, proof answer) error {
+func (a *API) checkRootRoleAt(ctx context.Context, proof answer) error {
 	if err := a.checkPasswordAllowed(proof.url); a.as.given() && err != nil {
 		return err
 	}
@@ -140,32 +140,32 @@ func (a *API) askAdmission(ctx context.Context, proof answer) error {
 		if err != nil {
 			return err
 		}
-		return c.admits(ctx, a.as)
+		return c.checkRootRole(ctx, a.as)
 	}
 	c, err := a.conns.get(proof.url)
 	if err != nil {
 		return err
 	}
-	return c.admits(ctx)
+	return c.checkRootRole(ctx)
 }
 
-func (a *API) isAdmitted(cluster joiner.ID) bool {
+func (a *API) isAuthorized(cluster joiner.ID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.admitted[cluster]
+	return a.authorized[cluster]
 }
 
-func (a *API) admit(cluster joiner.ID) {
+func (a *API) setAuthorized(cluster joiner.ID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.admitted[cluster] = true
+	a.authorized[cluster] = true
 }
 
-// admits reads the role root. etcd shows it to users that have the role, and to
-// everyone if auth is off.
-func (c v3Client) admits(ctx context.Context) error {
+// checkRootRole returns nil if our user has the role root. It reads that role, which etcd allows for users
+// that have it, and for everyone if authentication is disabled.
+func (c v3Client) checkRootRole(ctx context.Context) error {
 	_, err := c.auth.RoleGet(ctx, &pb.AuthRoleGetRequest{Role: rootRole})
-	if said(err, rpctypes.ErrGRPCRoleNotFound) {
+	if isEtcdError(err, rpctypes.ErrGRPCRoleNotFound) {
 		return nil
 	}
 	return err
@@ -174,8 +174,8 @@ func (c v3Client) admits(ctx context.Context) error {
 // rootRole is the role that every etcd version requires for membership changes.
 const rootRole = "root"
 
-// admits works like that of v3Client.
-func (c v2Client) admits(ctx context.Context, as Credentials) error {
+// checkRootRole is the etcd 2.3 version of v3Client.checkRootRole.
+func (c v2Client) checkRootRole(ctx context.Context, as Credentials) error {
 	res, _, err := c.Do(ctx, v2Get("v2/auth/roles/"+rootRole))
 	switch {
 	case err != nil:
@@ -183,25 +183,26 @@ func (c v2Client) admits(ctx context.Context, as Credentials) error {
 	case res.StatusCode != http.StatusUnauthorized:
 		return nil
 	case as.given():
-		return errWrongPassword(as, "has another password or does not have the role root")
+		return errWrongPassword(as, "has a different password or does not have the role root")
 	}
-	return errWantsUser
+	return errUserRequired
 }
 
-// said reports whether an error of a server is this known error. The maintenance API of etcd
-// 3.4 and 3.5 passes on the errors of the auth store, which have another prefix, and some
-// other words.
-func said(err error, known error) bool {
-	return err != nil && sentence(err) == sentence(known)
+// isEtcdError reports whether a server's error is this known error. It compares normalized texts, because
+// the maintenance API of etcd 3.4 and 3.5 passes on the errors of the auth store, which have a different
+// prefix and sometimes different wording.
+func isEtcdError(err error, known error) bool {
+	return err != nil && normalizedText(err) == normalizedText(known)
 }
 
-// authStoreErrors are those whose words differ from the error that other calls return.
+// authStoreErrors maps the auth store's errors to the equivalent errors of other calls, where the wording
+// differs.
 var authStoreErrors = map[string]error{
 	"auth: user not found":            rpctypes.ErrGRPCUserNotFound,
 	"auth: revision in header is old": rpctypes.ErrGRPCAuthOldRevision,
 }
 
-func sentence(err error) string {
+func normalizedText(err error) string {
 	text := rpctypes.ErrorDesc(err)
 	if usual, known := authStoreErrors[text]; known {
 		text = rpctypes.ErrorDesc(usual)
@@ -212,8 +213,8 @@ func sentence(err error) string {
 	return text
 }
 
-// denied reports whether the user lacks the permission. The user in a client
-// certificate may also be unknown.
+// denied reports whether the user lacks a permission, or does not exist. The latter can happen with the
+// user that a client certificate names.
 func denied(err error) bool {
-	return lacksRole(err) || status.Code(err) == codes.PermissionDenied || said(err, rpctypes.ErrGRPCPermissionDenied) || said(err, rpctypes.ErrGRPCUserNotFound)
+	return lacksRole(err) || status.Code(err) == codes.PermissionDenied || isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) || isEtcdError(err, rpctypes.ErrGRPCUserNotFound)
 }

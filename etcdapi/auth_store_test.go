@@ -9,7 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// etcd 3.4 and 3.5 deny a hash, a defragmentation and a snapshot in the words of their auth store.
+// etcd 3.4 and 3.5 deny a hash, a defragmentation and a snapshot with the differently worded errors of
+// their auth store.
 func TestDenialsOfTheAuthStore(t *testing.T) {
 	allowed := func() error { return nil }
 	for _, text := range []string{"auth: user not found", "auth: revision in header is old", "auth: permission denied"} {

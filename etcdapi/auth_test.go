@@ -185,16 +185,16 @@ func TestPasswordIsReadAgain(t *testing.T) {
 }
 
 // An unreadable or empty file does not replace the password.
-func TestPasswordFileMakesNoSense(t *testing.T) {
+func TestUnusablePasswordFile(t *testing.T) {
 	as := inFile(t, rootPassword)
 	for _, text := range []string{"", "\n", "two\nlines\n"} {
 		writeFile(t, as.File, text)
-		if got := as.now(); got != as {
+		if got := as.current(); got != as {
 			t.Errorf("%q: %q", text, got.Password)
 		}
 	}
 	as.File += "x"
-	if got := as.now(); got != as {
+	if got := as.current(); got != as {
 		t.Errorf("no file: %q", got.Password)
 	}
 }
@@ -213,9 +213,8 @@ func writeFile(t *testing.T, path, text string) {
 	}
 }
 
-// A login cannot succeed without a quorum. That says nothing about the password. The
-// login ends when its context does, even while it waits for another caller with a
-// longer timeout.
+// A login cannot succeed without a quorum, and that failure says nothing about the password. The login
+// returns when its context is canceled, even while it waits for another caller with a longer timeout.
 func TestAuthConnIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newAuthConn(&guard{hangs: true}, Credentials{User: "root", Password: rootPassword}, tells(true))
@@ -245,7 +244,7 @@ func TestCredentialsHideThePassword(t *testing.T) {
 	}
 }
 
-func TestMayTell(t *testing.T) {
+func TestPasswordAllowed(t *testing.T) {
 	for _, c := range []struct {
 		client TLSFiles
 		url    string
@@ -281,14 +280,14 @@ func tells(may bool) func() error {
 }
 
 // An address may get the password if two hosts list it, but not if only one does.
-func TestIntroduce(t *testing.T) {
+func TestPasswordForListedAddress(t *testing.T) {
 	list := []joiner.Member{
 		{ID: 1, PeerURLs: []string{"http://127.0.0.1:1"}, ClientURLs: []string{"http://127.0.0.1:11"}},
 		{ID: 2, PeerURLs: []string{"http://127.0.0.2:1"}, ClientURLs: []string{"http://127.0.0.2:11"}},
 	}
 	asked := endpoint{clientPort, "http://127.0.0.2:11"}
 	for _, hosts := range []int{1, 2} {
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.as = Credentials{User: "root"}
 		l := newProbe(t.Context(), a, Where{})
 		l.depths[asked] = 0
@@ -305,7 +304,7 @@ func TestIntroduce(t *testing.T) {
 
 // A server that repeats the IDs of a list with its own address is not in that list. A
 // server that answers at two spellings of its address counts as one host.
-func TestIntroduceNoStranger(t *testing.T) {
+func TestNoPasswordForForgedList(t *testing.T) {
 	member := func(id joiner.ID, host string) joiner.Member {
 		return joiner.Member{ID: id, PeerURLs: []string{"http://" + host + ":1"}, ClientURLs: []string{"http://" + host + ":11"}}
 	}
@@ -321,10 +320,10 @@ func TestIntroduceNoStranger(t *testing.T) {
 		"two names of one":  {said(names, names, evil), said(evil, names, evil)},
 		"a dot at the end":  {said(dotted, dotted, evil), said(evil, dotted, evil)},
 	} {
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.as = Credentials{User: "root"}
 		l := newProbe(t.Context(), a, Where{})
-		a.resolved.note("evil.example:1", &net.TCPAddr{IP: net.ParseIP("127.0.0.66"), Port: 1})
+		a.resolved.recordIP("evil.example:1", &net.TCPAddr{IP: net.ParseIP("127.0.0.66"), Port: 1})
 		asked := endpoint{clientPort, evil.ClientURLs[0]}
 		l.depths[asked], l.answers = 0, answers
 		for _, ans := range answers {

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// locked returns an etcd 2.3 with auth on. Guests may read keys or not. Only root may
-// read the role root.
+// locked returns an etcd 2.3 with authentication enabled. The test chooses whether guests can read keys.
+// Only root can read the role root.
 func locked(t *testing.T, guests bool) string {
 	t.Helper()
 	var base string
@@ -62,24 +62,24 @@ func TestAuthOfEtcd2(t *testing.T) {
 		{"no guest", false, Credentials{}, false, joiner.AuthRequired},
 		{"a wrong password", false, Credentials{User: "root", Password: "a guess"}, false, joiner.AuthFailed},
 	} {
-		a, err := New(Config{Endpoints: []string{locked(t, c.guests)}, As: c.as, ClientPort: 1, ProbeTimeout: patient})
+		a, err := New(Config{Endpoints: []string{locked(t, c.guests)}, As: c.as, ClientPort: 1, ProbeTimeout: longTimeout})
 		if err != nil {
 			t.Fatal(err)
 		}
 		s := a.Look(t.Context(), Where{})
 		a.Close()
-		if got := barOf(s); len(s.Clusters) == 1 != c.proven || got != c.bar {
+		if got := denialOf(s); len(s.Clusters) == 1 != c.proven || got != c.bar {
 			t.Errorf("%s: %d clusters, %q; want %q: %+v", c.name, len(s.Clusters), got, c.bar, s)
 		}
 	}
 }
 
-// A password that was valid is changed in the cluster. It may become valid again only
-// if it comes from a file.
+// A password that was valid is changed in the cluster. The failure is temporary only if the password comes
+// from a file.
 func TestPasswordRotates(t *testing.T) {
 	for _, file := range []bool{true, false} {
 		was := inFile(t, rootPassword)
-		a, err := New(Config{Endpoints: []string{locked(t, false)}, As: was, ClientPort: 1, ProbeTimeout: patient})
+		a, err := New(Config{Endpoints: []string{locked(t, false)}, As: was, ClientPort: 1, ProbeTimeout: longTimeout})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +93,7 @@ func TestPasswordRotates(t *testing.T) {
 			t.Error("a password that was never valid rotates")
 		}
 		writeFile(t, was.File, rootPassword+"\n")
-		if rotates() || barOf(a.Look(t.Context(), Where{})) != "" {
+		if rotates() || denialOf(a.Look(t.Context(), Where{})) != "" {
 			t.Error("the valid password is not used")
 		}
 		if writeFile(t, was.File, "a guess\n"); !file {
@@ -105,8 +105,8 @@ func TestPasswordRotates(t *testing.T) {
 	}
 }
 
-// barOf returns why access was denied, at the cluster or before it was found.
-func barOf(s Snapshot) joiner.Reason {
+// denialOf returns why access was denied, whether or not the cluster was found.
+func denialOf(s Snapshot) joiner.Reason {
 	for _, c := range s.Clusters {
 		if c.Denied != nil {
 			return c.Denied.Reason

@@ -20,16 +20,16 @@ import (
 type authConn struct {
 	grpc.ClientConnInterface
 	as                   Credentials
-	certified            *commonName   // the user without a token, or nil
-	checkPasswordAllowed func() error  // returns why the server may not get the password
-	turn                 chan struct{} // a semaphore: one login at a time
+	certificateUser      *commonName   // the user that etcd assumes for requests without a token, or nil
+	checkPasswordAllowed func() error  // returns an error if the password must not be sent to this server
+	loginLock            chan struct{} // a semaphore: one login at a time
 
 	mu    sync.Mutex // protects token
 	token string
 }
 
 func newAuthConn(conn grpc.ClientConnInterface, as Credentials, checkPasswordAllowed func() error) *authConn {
-	return &authConn{ClientConnInterface: conn, as: as, checkPasswordAllowed: checkPasswordAllowed, turn: make(chan struct{}, 1)}
+	return &authConn{ClientConnInterface: conn, as: as, checkPasswordAllowed: checkPasswordAllowed, loginLock: make(chan struct{}, 1)}
 }
 
 // Invoke calls the method. Every denial that it returns is an authError.
@@ -41,7 +41,7 @@ func (c *authConn) Invoke(ctx context.Context, method string, args, reply any, o
 func (c *authConn) invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	token := c.current()
 	err := c.ClientConnInterface.Invoke(withToken(ctx, token), method, args, reply, opts...)
-	if !wantsUser(err, token) || !c.as.given() {
+	if !needsLogin(err, token) || !c.as.given() {
 		return err
 	}
 	if token, authErr := c.renew(ctx, token); authErr != nil {
@@ -52,8 +52,8 @@ func (c *authConn) invoke(ctx context.Context, method string, args, reply any, o
 	return err
 }
 
-// NewStream opens a stream with the current token. A call always precedes it, so the
-// token exists.
+// NewStream opens a stream with the current token. It does not log in: callers always make a unary call
+// first, which obtains the token.
 func (c *authConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	return c.ClientConnInterface.NewStream(withToken(ctx, c.current()), desc, method, opts...)
 }
@@ -65,28 +65,30 @@ func withToken(ctx context.Context, token string) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token)
 }
 
-// wantsUser reports whether a new token may help. Without a token, the user of the
-// client certificate may lack a permission that our user has.
-func wantsUser(err error, token string) bool {
-	return said(err, rpctypes.ErrGRPCUserEmpty) ||
-		said(err, rpctypes.ErrGRPCInvalidAuthToken) ||
-		said(err, rpctypes.ErrGRPCAuthOldRevision) ||
-		token == "" && denied(err)
+// needsLogin reports whether the request might succeed with a new token. If it was sent without a token,
+// etcd used the user of the client certificate, who may lack a permission that our user has.
+func needsLogin(err error, token string) bool {
+	if token == "" && denied(err) {
+		return true
+	}
+	return isEtcdError(err, rpctypes.ErrGRPCUserEmpty) ||
+		isEtcdError(err, rpctypes.ErrGRPCInvalidAuthToken) ||
+		isEtcdError(err, rpctypes.ErrGRPCAuthOldRevision)
 }
 
-// classify names the cause of a denial. etcd only says that the user name is empty, or that
-// permission is denied.
+// classify turns a denial into an authError that explains the cause. etcd itself only says that the user
+// name is empty, or that permission is denied.
 func (c *authConn) classify(err error) error {
 	switch {
-	case said(err, rpctypes.ErrGRPCUserEmpty) && !c.as.given():
-		return errWantsUser
-	case !said(err, rpctypes.ErrGRPCPermissionDenied) && !said(err, rpctypes.ErrGRPCUserNotFound): // not the 403 of a proxy
+	case isEtcdError(err, rpctypes.ErrGRPCUserEmpty) && !c.as.given():
+		return errUserRequired
+	case !isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) && !isEtcdError(err, rpctypes.ErrGRPCUserNotFound): // not the 403 of a proxy
 		return err
 	case c.as.given():
 		return authError{reason: joiner.AuthFailed, role: true, err: fmt.Errorf("user %q does not have the role root", c.as.User)}
 	}
 	return authError{reason: joiner.AuthRequired, role: true,
-		err: fmt.Errorf("the cluster has auth on, no user is given, and the common name %q of the client certificate is no user with the role root", c.certified)}
+		err: fmt.Errorf("the cluster has auth on, no user is given, and the common name %q of the client certificate is not a user with the role root", c.certificateUser)}
 }
 
 func (c *authConn) current() string {
@@ -99,8 +101,8 @@ func (c *authConn) current() string {
 // already. It returns "" if auth is off.
 func (c *authConn) renew(ctx context.Context, old string) (string, error) {
 	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
+	case c.loginLock <- struct{}{}:
+		defer func() { <-c.loginLock }()
 	case <-ctx.Done():
 		return "", context.Cause(ctx)
 	}
@@ -118,9 +120,9 @@ func (c *authConn) authenticate(ctx context.Context) (string, error) {
 	if err := c.checkPasswordAllowed(); err != nil {
 		return "", err
 	}
-	as := c.as.now()
+	as := c.as.current()
 	token, err := c.login(ctx, as)
-	if again := c.as.now(); wrongPassword(err) && again != as { // the password was changed during the login
+	if again := c.as.current(); wrongPassword(err) && again != as { // the password was changed during the login
 		return c.login(ctx, again)
 	}
 	return token, err
@@ -131,7 +133,7 @@ func (c *authConn) login(ctx context.Context, as Credentials) (string, error) {
 	switch {
 	case err == nil:
 		return res.Token, nil
-	case said(err, rpctypes.ErrGRPCAuthNotEnabled):
+	case isEtcdError(err, rpctypes.ErrGRPCAuthNotEnabled):
 		return "", nil
 	case strings.Contains(rpctypes.ErrorDesc(err), "authentication failed"): // etcd also says this for a user without a password
 		return "", errWrongPassword(as, "is unknown or its password is wrong")

@@ -15,29 +15,30 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
-// With --auto-tls and --peer-auto-tls, each etcd signs its own certificate, and there is no CA.
-// Client ports are then verified by the certificates themselves. Peer ports cannot be verified,
-// not even by etcd, so their answers count like those over plain http.
+// With --auto-tls and --peer-auto-tls, each etcd signs its own certificate, and there is no CA. Client
+// ports are then verified by pinning those certificates. Peer ports cannot be verified, not even by etcd,
+// so their answers are trusted no more than answers over plain http.
 
-// isAutoTLS reports whether a certificate looks as etcd makes them. Anybody can make such a one.
+// isAutoTLS reports whether a certificate looks like one that etcd has generated for itself. This proves
+// nothing, because anyone can create such a certificate.
 func isAutoTLS(cert *x509.Certificate) bool {
 	return bytes.Equal(cert.RawSubject, cert.RawIssuer) && cert.Subject.String() == "O=etcd"
 }
 
-// showsAutoTLS reports whether the server of a connection has such a certificate.
-func showsAutoTLS(state *tls.ConnectionState) bool {
+// presentsAutoTLS reports whether the server of a connection presents an auto-TLS certificate.
+func presentsAutoTLS(state *tls.ConnectionState) bool {
 	return state != nil && len(state.PeerCertificates) > 0 && isAutoTLS(state.PeerCertificates[0])
 }
 
-// failsByAutoTLS reports whether a request failed because the server has such a certificate.
-func failsByAutoTLS(err error) bool {
+// failedOnAutoTLS reports whether a request failed because the server presents an auto-TLS certificate.
+func failedOnAutoTLS(err error) bool {
 	failed := (*tls.CertificateVerificationError)(nil)
-	return errors.As(err, &failed) && showsAutoTLS(&tls.ConnectionState{PeerCertificates: failed.UnverifiedCertificates})
+	return errors.As(err, &failed) && presentsAutoTLS(&tls.ConnectionState{PeerCertificates: failed.UnverifiedCertificates})
 }
 
-// pinAutoTLS makes a client accept exactly the certificates in a CA file, if etcd made all of them.
-// The usual checks would reject many that work: they name the addresses at which etcd listens, such
-// as 0.0.0.0, and etcd never renews them.
+// pinAutoTLS makes a client accept exactly the certificates in a CA file, if all of them are auto-TLS
+// certificates. Normal verification would reject many of them, because they name the addresses on which
+// etcd listens, such as 0.0.0.0, and because etcd never renews them.
 func pinAutoTLS(c *tls.Config, file string) {
 	pinned := autoTLSCertificates(file)
 	if len(pinned) == 0 {
@@ -52,7 +53,8 @@ func pinAutoTLS(c *tls.Config, file string) {
 	}
 }
 
-// autoTLSCertificates returns the certificates in a file, or nil if it has any other.
+// autoTLSCertificates returns the certificates in a file, or nil unless all of them are auto-TLS server
+// certificates.
 func autoTLSCertificates(file string) (all []*x509.Certificate) {
 	text, err := boundedfile.Read(file)
 	if err != nil {
@@ -68,8 +70,8 @@ func autoTLSCertificates(file string) (all []*x509.Certificate) {
 	return all
 }
 
-// acceptAutoTLS makes a client without a CA accept any certificate of --peer-auto-tls, besides those
-// of the system's CAs. Neither counts as verified.
+// acceptAutoTLS makes a client without a CA accept any --peer-auto-tls certificate, in addition to
+// certificates that the system's CAs have signed. Neither kind counts as verified.
 func acceptAutoTLS(t *http.Transport) {
 	t.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := t.DialContext(ctx, network, address)
@@ -80,7 +82,7 @@ func acceptAutoTLS(t *http.Transport) {
 		c.ServerName, _, _ = net.SplitHostPort(address)
 		c.InsecureSkipVerify = true // VerifyConnection verifies instead
 		c.VerifyConnection = func(state tls.ConnectionState) error {
-			if showsAutoTLS(&state) {
+			if presentsAutoTLS(&state) {
 				return nil
 			}
 			return verifyServer(state.PeerCertificates, c.ServerName, nil)
@@ -89,10 +91,12 @@ func acceptAutoTLS(t *http.Transport) {
 	}
 }
 
-// takesAutoTLSPeers reports whether peer ports may show such certificates. That is so if the
-// operator says it, or gives no TLS file and only plain endpoints, which prove no more.
-func (cfg Config) takesAutoTLSPeers() bool {
+// acceptsAutoTLSPeers reports whether auto-TLS certificates are accepted on peer ports. They are if the
+// operator says so. They also are if the operator gives only plain http endpoints and no TLS file, because
+// plain http proves just as little.
+func (cfg Config) acceptsAutoTLSPeers() bool {
 	secure := func(u string) bool { return !strings.HasPrefix(u, "http://") && strings.Contains(u, "://") }
 	plain := len(cfg.Endpoints) > 0 && !slices.ContainsFunc(cfg.Endpoints, secure)
-	return cfg.PeerAutoTLS || plain && cfg.peerFiles() == TLSFiles{}
+	withoutTLS := plain && cfg.peerFiles() == TLSFiles{}
+	return cfg.PeerAutoTLS || withoutTLS
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/certfile"
 )
 
-// certificateEnds returns when a server's certificate, or a CA above it, stops being
-// valid. If several CAs lead to it, the last one counts. It returns zero for plain http.
-func certificateEnds(state *tls.ConnectionState) (ends time.Time) {
+// certificateExpiry returns when a server's certificate, or a CA in its chain, expires. If there are
+// several valid chains, it uses the one that lasts longest. It returns zero for plain http.
+func certificateExpiry(state *tls.ConnectionState) (ends time.Time) {
 	if state == nil {
 		return ends
 	}
@@ -21,9 +21,10 @@ func certificateEnds(state *tls.ConnectionState) (ends time.Time) {
 	return ends
 }
 
-// earliest returns the earlier one of two times. Zero means unknown.
+// earliest returns the earlier of two times. A zero time means unknown, and is ignored.
 func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	bIsEarlier := !b.IsZero() && b.Before(a)
+	if a.IsZero() || bIsEarlier {
 		return b
 	}
 	return a

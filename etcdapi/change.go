@@ -14,9 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// changer is a server that changes the membership.
-type changer interface {
-	keeper
+// memberClient changes the membership through one server, by the v2 or the v3 API.
+type memberClient interface {
+	lockClient
 	add(ctx context.Context, peerURLs []string, learner bool) error
 	remove(ctx context.Context, id joiner.ID) error
 	update(ctx context.Context, id joiner.ID, peerURLs []string) error
@@ -24,13 +24,14 @@ type changer interface {
 	moveLeader(ctx context.Context, to joiner.ID) error
 }
 
-// Under has the conditions for a change.
+// Under has the preconditions of a membership change.
 type Under struct {
-	// Seen are the members that the decision assumed, for example for the quorum. nil
-	// allows any members.
+	// Seen lists the members on which the decision was based, for example to calculate the quorum. The change
+	// fails if the cluster has other members now. nil disables this check.
 	Seen []joiner.ID
-	// Intent must still be ours. It is renewed first. nil means that the cluster cannot
-	// store intents: then only the fresh list and etcd's own checks protect the change.
+	// Intent is the membership lock, which this host must still hold. It is renewed before the change. nil
+	// means that the cluster cannot store the lock. Then only the fresh member list and etcd's own checks
+	// protect the change.
 	Intent *joiner.Intent
 }
 
@@ -39,54 +40,54 @@ type change struct {
 	cluster joiner.ID
 	avoid   []joiner.ID // members that should not process the change
 	under   Under
-	within  time.Duration // how old the evidence may be; 0 means windowOfChange
-	// open reports from a fresh list whether the change is still needed. It returns an
-	// error if the change must not be made.
-	open func([]joiner.Member) (bool, error)
-	do   func(context.Context, changer) error
+	within  time.Duration // the maximum age of the evidence; 0 means changeWindow
+	// needed reports, given a fresh member list, whether the change is still needed. It returns an error if
+	// the change must not be made.
+	needed func([]joiner.Member) (bool, error)
+	do     func(context.Context, memberClient) error
 }
 
-// Add adds a member with these peer URLs, as a voter or a learner. If a member with
-// exactly these URLs exists, Add does nothing.
+// Add adds a member with these peer URLs, as a voter or a learner. If a member with exactly these URLs
+// exists, Add does nothing.
 //
-// It takes at most a ProbeTimeout and 15 s (windowOfChange), much less than the
-// lifetime of an intent. So no request is sent after the intent has run out. Add does not retry.
+// It takes at most one ProbeTimeout plus 15 s (changeWindow), which is much less than the TTL of the
+// membership lock. So no request is sent after the lock has expired. Add does not retry.
 func (a *API) Add(ctx context.Context, cluster joiner.ID, peerURLs []string, learner bool, under Under) error {
-	return a.carryOut(ctx, change{
+	return a.execute(ctx, change{
 		under:   under,
 		what:    fmt.Sprintf("add member %q to cluster %s", peerURLs, cluster),
 		cluster: cluster,
-		open: func(list []joiner.Member) (bool, error) {
+		needed: func(list []joiner.Member) (bool, error) {
 			there := slices.ContainsFunc(list, func(m joiner.Member) bool { return identicalURLs(m.PeerURLs, peerURLs) })
 			return !there, nil
 		},
-		do: func(ctx context.Context, c changer) error { return c.add(ctx, peerURLs, learner) },
+		do: func(ctx context.Context, c memberClient) error { return c.add(ctx, peerURLs, learner) },
 	})
 }
 
-// Remove removes m. It fails if the member has other peer URLs now, or has started or
-// answered since it was seen. Removing an absent member is not an error.
+// Remove removes m. It fails if, since the member was last observed, its peer URLs have changed, it has
+// started, or it has answered. Removing a member that is already gone is not an error.
 func (a *API) Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, under Under) error {
-	listens := sync.OnceValue(later(func() bool { return a.listensAgain(ctx, m) }))
-	return a.carryOut(ctx, change{
+	listens := sync.OnceValue(async(func() bool { return a.listensAgain(ctx, m) }))
+	return a.execute(ctx, change{
 		under:   under,
 		what:    fmt.Sprintf("remove member %s from cluster %s", m.ID, cluster),
 		cluster: cluster,
 		avoid:   []joiner.ID{m.ID},
-		within:  windowOfRemoval,
-		open: func(list []joiner.Member) (bool, error) {
+		within:  removalWindow,
+		needed: func(list []joiner.Member) (bool, error) {
 			now, there := memberOf(list, m.ID)
 			switch {
 			case there && !identicalURLs(now.PeerURLs, m.PeerURLs):
 				return true, fmt.Errorf("its peer URLs are %q now, not %q", now.PeerURLs, m.PeerURLs)
 			case there && now.Started() && !m.Started():
-				return true, errors.New("it has started meanwhile")
+				return true, errors.New("it has started in the meantime")
 			}
 			return there, nil
 		},
-		do: func(ctx context.Context, c changer) error {
+		do: func(ctx context.Context, c memberClient) error {
 			if a.isBack(m) || listens() {
-				return errors.New("it answers again") // the next Look shows who it is
+				return errors.New("it is responding again") // the next Look identifies the server
 			}
 			a.markRemoved(m)
 			return c.remove(ctx, m.ID)
@@ -94,16 +95,15 @@ func (a *API) Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, un
 	})
 }
 
-// Update sets the peer URLs of m. It fails if the member has other URLs than when it
-// was seen, or still runs at them on another host. If it has the new URLs already, Update does
-// nothing.
+// Update sets the peer URLs of m. It fails if the member's URLs have changed since it was observed, or if
+// it still runs at its old URLs on another host. If it has the new URLs already, Update does nothing.
 func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string, under Under) error {
-	elsewhere := sync.OnceValue(later(func() string { return a.runsElsewhere(ctx, cluster, m, peerURLs) }))
-	return a.carryOut(ctx, change{
+	elsewhere := sync.OnceValue(async(func() string { return a.runsElsewhere(ctx, cluster, m, peerURLs) }))
+	return a.execute(ctx, change{
 		under:   under,
 		what:    fmt.Sprintf("update member %s of cluster %s to %q", m.ID, cluster, peerURLs),
 		cluster: cluster,
-		open: func(list []joiner.Member) (bool, error) {
+		needed: func(list []joiner.Member) (bool, error) {
 			now, there := memberOf(list, m.ID)
 			switch {
 			case !there:
@@ -115,9 +115,9 @@ func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, pe
 			}
 			return true, nil
 		},
-		do: func(ctx context.Context, c changer) error {
+		do: func(ctx context.Context, c memberClient) error {
 			if at := elsewhere(); at != "" {
-				return fmt.Errorf("it also runs at %s, so one of the two hosts has a copy of its data: decide which one to keep, and stop the other one: systemctl stop etcd", at)
+				return fmt.Errorf("it also runs at %s, so one of the two hosts has a copy of its data: decide which host to keep, and stop etcd on the other: systemctl stop etcd", at)
 			}
 			return c.update(ctx, m.ID, peerURLs)
 		},
@@ -126,61 +126,61 @@ func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, pe
 
 // Promote makes the learner m a voter. It does nothing if m is a voter already.
 func (a *API) Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, under Under) error {
-	return a.carryOut(ctx, change{
+	return a.execute(ctx, change{
 		under:   under,
 		what:    fmt.Sprintf("promote member %s of cluster %s", m.ID, cluster),
 		cluster: cluster,
 		avoid:   []joiner.ID{m.ID},
-		open: func(list []joiner.Member) (bool, error) {
+		needed: func(list []joiner.Member) (bool, error) {
 			now, there := memberOf(list, m.ID)
 			if !there {
 				return true, errors.New("it is not a member any more")
 			}
 			return now.Learner, nil
 		},
-		do: func(ctx context.Context, c changer) error { return c.promote(ctx, m.ID) },
+		do: func(ctx context.Context, c memberClient) error { return c.promote(ctx, m.ID) },
 	})
 }
 
-// MoveLeader transfers the leadership of a cluster to m. Only the leader accepts this
-// request. If m leads already, MoveLeader does nothing.
+// MoveLeader transfers the leadership of a cluster to m. It sends the request to the leader, because no
+// other member accepts it. If m is the leader already, MoveLeader does nothing.
 func (a *API) MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
 	_, leads, others := a.clientsOf(cluster)
 	for ans := range askAll(ctx, append(leads, others...), a.ask) {
-		if ans.speaksFor(cluster) != nil || ans.member != ans.leader {
+		if ans.checkQuorum(cluster) != nil || ans.member != ans.leader {
 			continue
 		}
 		if ans.leader == m.ID {
 			return nil
 		}
-		return a.call(ctx, change{do: func(ctx context.Context, c changer) error { return c.moveLeader(ctx, m.ID) }}, ans)
+		return a.call(ctx, change{do: func(ctx context.Context, c memberClient) error { return c.moveLeader(ctx, m.ID) }}, ans)
 	}
 	return fmt.Errorf("move the leadership of cluster %s to member %s: no leader answers", cluster, m.ID)
 }
 
-// carryOut makes a change if it is still needed. A failed call may still have
-// succeeded: etcd reports "server stopped" if it loses the leader by the change. So the
-// member list decides.
-func (a *API) carryOut(ctx context.Context, c change) error {
-	if err := a.changeAlone(ctx, c); err != nil {
+// execute makes a change if it is still needed. A call that returns an error may still have taken effect:
+// for example, etcd reports "server stopped" if the change costs it its leader. So after an error, the
+// member list decides whether the change succeeded.
+func (a *API) execute(ctx context.Context, c change) error {
+	if err := a.changeUnderLock(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", c.what, err)
 	}
 	return nil
 }
 
-// changeAlone renews the intent, reads a fresh list and makes the change. The list may be
-// read while the intent is renewed: an intent that is still ours was ours all the time
-// since its claim.
+// changeUnderLock renews the membership lock, reads a fresh member list and makes the change. The first two
+// steps can run in parallel, because if this host still holds the lock, it has held it ever since it
+// acquired it.
 //
-// All of this takes at most windowOfChange. So does the time since the evidence, which the
-// decision rests on. The wall clock counts: the timers do not run while the machine is
-// suspended.
-func (a *API) changeAlone(ctx context.Context, c change) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, windowOfChange, fmt.Errorf("it took longer than %s", windowOfChange))
+// All of this must finish within changeWindow, and the evidence on which the decision is based must not be
+// older than that either. The age is measured by the wall clock, because timers do not run while the
+// machine is suspended.
+func (a *API) changeUnderLock(ctx context.Context, c change) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, changeWindow, fmt.Errorf("it took longer than %s", changeWindow))
 	defer cancel()
 	seen := a.lastSeen(c.cluster)
-	renewed := later(func() error { return a.renew(ctx, c) })
-	now, err := a.stillOpen(ctx, c)
+	renewed := async(func() error { return a.renew(ctx, c) })
+	now, err := a.serverIfNeeded(ctx, c)
 	if unheld := renewed(); err == nil && now != nil {
 		err = unheld
 	}
@@ -190,22 +190,22 @@ func (a *API) changeAlone(ctx context.Context, c change) error {
 	return a.changeAt(ctx, c, *now, seen)
 }
 
-// changeAt makes the change at a server. A member that believes healthy peers lost refuses
-// each change (etcd#14523), so the other members are asked after it.
+// changeAt sends the change to one server. A member that wrongly considers healthy peers disconnected
+// rejects every change (etcd#14523), so after such a rejection the other members are tried.
 func (a *API) changeAt(ctx context.Context, c change, at answer, seen time.Time) error {
 	for {
-		if age := a.wall().Sub(seen); age < 0 || age > cmp.Or(c.within, windowOfChange) {
-			return fmt.Errorf("%s have passed since the members were seen: too long to rely on it", age.Round(time.Millisecond))
+		if age := a.wallClock().Sub(seen); age < 0 || age > cmp.Or(c.within, changeWindow) {
+			return fmt.Errorf("%s have passed since the members were seen, which is too long to base a change on", age.Round(time.Millisecond))
 		}
 		err := a.call(ctx, c, at)
 		if err == nil {
 			return nil
 		}
 		c.avoid = append(slices.Clip(c.avoid), at.member)
-		next, unclear := a.stillOpen(ctx, c)
+		next, unclear := a.serverIfNeeded(ctx, c)
 		switch {
 		case next == nil && unclear == nil:
-			return nil // it was done
+			return nil // the change took effect despite the error
 		case next == nil, !errors.Is(err, rpctypes.ErrUnhealthy), slices.Contains(c.avoid, next.member):
 			return fmt.Errorf("at %s: %w", at.url, err)
 		}
@@ -213,14 +213,14 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, seen time.Time)
 	}
 }
 
-// lastSeen returns the date of the last evidence on a cluster, by the wall clock.
+// lastSeen returns when the cluster was last observed, by the wall clock.
 func (a *API) lastSeen(cluster joiner.ID) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.believed[cluster].seen
+	return a.accepted[cluster].seen
 }
 
-// renew renews the intent of a change, if there is one.
+// renew renews the membership lock of a change, if it has one.
 func (a *API) renew(ctx context.Context, c change) error {
 	if c.under.Intent == nil {
 		return nil
@@ -229,17 +229,16 @@ func (a *API) renew(ctx context.Context, c change) error {
 	if err != nil {
 		return err
 	}
-	return a.keep(ctx, at, func(ctx context.Context, k keeper) error { return k.renew(ctx, *c.under.Intent) })
+	return a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) error { return k.renew(ctx, *c.under.Intent) })
 }
 
-// stillOpen returns the server that can make the change, or nil if the change is not
-// needed.
-func (a *API) stillOpen(ctx context.Context, c change) (*answer, error) {
+// serverIfNeeded returns a server that can make the change, or nil if the change is not needed.
+func (a *API) serverIfNeeded(ctx context.Context, c change) (*answer, error) {
 	at, err := a.quorumMember(ctx, c.cluster, c.avoid...)
 	if err != nil {
 		return nil, err
 	}
-	open, err := c.open(at.list)
+	open, err := c.needed(at.list)
 	if err != nil || !open {
 		return nil, err
 	}
@@ -261,24 +260,25 @@ func idsOf(list []joiner.Member) []joiner.ID {
 func (a *API) call(ctx context.Context, c change, at answer) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
 	defer cancel()
-	server, err := a.changer(at)
+	server, err := a.memberClient(at)
 	if err != nil {
 		return err
 	}
 	return c.do(ctx, server)
 }
 
-func (a *API) changer(at answer) (changer, error) {
+func (a *API) memberClient(at answer) (memberClient, error) {
 	if at.api == "v2" {
 		return a.v2Client(at.url)
 	}
 	return a.conns.get(at.url)
 }
 
-// server returns the leader as the last Look found it, or else a member with a quorum.
+// server returns the leader that the last Look found. If there is none, it returns any member that has a
+// quorum.
 func (a *API) server(ctx context.Context, cluster joiner.ID) (answer, error) {
 	a.mu.Lock()
-	leads := a.believed[cluster].ofLeader
+	leads := a.accepted[cluster].ofLeader
 	a.mu.Unlock()
 	for _, ans := range leads {
 		if !a.isRemoved(ans.endpoint) {
@@ -288,12 +288,12 @@ func (a *API) server(ctx context.Context, cluster joiner.ID) (answer, error) {
 	return a.quorumMember(ctx, cluster)
 }
 
-// quorumMember returns the answer of a server with a fresh member list that a quorum
-// confirmed. It prefers the leader, then the first witness that answers. It uses a member
-// to avoid only if no other answers.
+// quorumMember returns the answer of a server with a fresh member list that a quorum has confirmed. It
+// prefers the leader, and then the first witness that answers. It uses a member in avoid only if no other
+// member answers.
 func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...joiner.ID) (answer, error) {
 	leader, leads, rest := a.clientsOf(cluster)
-	others, avoided := a.apart(rest, avoid)
+	others, avoided := a.splitByMember(rest, avoid)
 	order := [][]endpoint{leads, others, avoided}
 	if slices.Contains(avoid, leader) {
 		order = [][]endpoint{others, leads, avoided}
@@ -303,7 +303,7 @@ func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...join
 		if len(some) == 0 {
 			continue
 		}
-		ans, err := a.firstToSpeak(ctx, cluster, avoid, some)
+		ans, err := a.firstWithQuorum(ctx, cluster, avoid, some)
 		if err == nil {
 			return ans, nil
 		}
@@ -315,12 +315,12 @@ func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...join
 	return answer{}, errs[0]
 }
 
-// apart separates the client ports of some members from the others.
-func (a *API) apart(list []endpoint, of []joiner.ID) (others, theirs []endpoint) {
+// splitByMember splits client ports into those of the given members and all others.
+func (a *API) splitByMember(list []endpoint, of []joiner.ID) (others, theirs []endpoint) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, c := range list {
-		if slices.Contains(of, a.met[c]) {
+		if slices.Contains(of, a.memberAt[c]) {
 			theirs = append(theirs, c)
 		} else {
 			others = append(others, c)
@@ -329,11 +329,11 @@ func (a *API) apart(list []endpoint, of []joiner.ID) (others, theirs []endpoint)
 	return others, theirs
 }
 
-func (a *API) firstToSpeak(ctx context.Context, cluster joiner.ID, avoid []joiner.ID, clients []endpoint) (answer, error) {
+func (a *API) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []joiner.ID, clients []endpoint) (answer, error) {
 	var fallback *answer
 	var errs []error
-	for ans := range askAll(ctx, clients, a.askBriefly) {
-		switch err := ans.speaksFor(cluster); {
+	for ans := range askAll(ctx, clients, a.askForList) {
+		switch err := ans.checkQuorum(cluster); {
 		case err != nil:
 			errs = append(errs, err)
 		case slices.Contains(avoid, ans.member):
@@ -348,16 +348,16 @@ func (a *API) firstToSpeak(ctx context.Context, cluster joiner.ID, avoid []joine
 	return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: %w", cluster, joined(errs))
 }
 
-// speaksFor returns an error if no quorum of the cluster confirmed the answer.
-func (a answer) speaksFor(cluster joiner.ID) error {
+// checkQuorum returns an error unless a quorum of this cluster confirmed the answer.
+func (a answer) checkQuorum(cluster joiner.ID) error {
 	switch {
 	case a.err != nil:
 		return a.err
 	case a.cluster != cluster:
 		return fmt.Errorf("%s is in cluster %s", a.url, a.cluster)
-	case a.doubt != nil:
-		return fmt.Errorf("%s: %w", a.url, a.doubt)
-	case !a.proven:
+	case a.quorumErr != nil:
+		return fmt.Errorf("%s: %w", a.url, a.quorumErr)
+	case !a.quorumConfirmed:
 		return fmt.Errorf("%s is a learner", a.url)
 	}
 	return nil

@@ -32,42 +32,42 @@ func TestChanges(t *testing.T) {
 		return func(a *API) error { return a.Add(t.Context(), 0xc1, two, false, u) }
 	}
 	tests := []struct {
-		name      string
-		do        func(*API) error
-		requested []string
-		deaf, sly bool
-		err       string
+		name                             string
+		do                               func(*API) error
+		requested                        []string
+		rejectsChanges, failsAfterChange bool
+		err                              string
 	}{
 		{name: "under our intent", do: under(Under{Intent: &mine}), requested: []string{"PUT the intent", "POST /v2/members"}},
-		{name: "another host has the intent now", do: under(Under{Intent: &others}), requested: []string{"PUT the intent"}, err: errIntentLost.Error()},
+		{name: "another host has the intent now", do: under(Under{Intent: &others}), requested: []string{"PUT the intent"}, err: errLockLost.Error()},
 		{name: "the same members as in the decision", do: under(Under{Seen: []joiner.ID{companion, 2, 1}}), requested: []string{"POST /v2/members"}},
 		{name: "a member was added since the decision", do: under(Under{Seen: []joiner.ID{1, 2}}), err: "the members have changed"},
 		{name: "a member was removed since the decision", do: under(Under{Seen: []joiner.ID{1, 2, companion, 4}}), err: "the members have changed"},
 		{name: "add", do: add(0xc1, two...), requested: []string{"POST /v2/members"}},
 		{name: "add an existing member", do: add(0xc1, seen.PeerURLs...)},
 		{name: "add to another cluster", do: add(0xc2, two...), err: "no client URL is known"},
-		{name: "add, refused", do: add(0xc1, two...), requested: []string{"POST /v2/members"}, deaf: true, err: "500 Internal Server Error"},
-		{name: "add, done and refused", do: add(0xc1, two...), requested: []string{"POST /v2/members"}, sly: true},
+		{name: "add, refused", do: add(0xc1, two...), requested: []string{"POST /v2/members"}, rejectsChanges: true, err: "500 Internal Server Error"},
+		{name: "add, done and refused", do: add(0xc1, two...), requested: []string{"POST /v2/members"}, failsAfterChange: true},
 		{name: "remove", do: remove(seen), requested: []string{"DELETE /v2/members/2"}},
 		{name: "remove a member that moved", do: remove(moved), err: "its peer URLs are"},
 		{name: "remove an absent member", do: remove(gone)},
-		{name: "remove, refused", do: remove(seen), requested: []string{"DELETE /v2/members/2"}, deaf: true, err: "500"},
-		{name: "remove, done and refused", do: remove(seen), requested: []string{"DELETE /v2/members/2"}, sly: true},
+		{name: "remove, refused", do: remove(seen), requested: []string{"DELETE /v2/members/2"}, rejectsChanges: true, err: "500"},
+		{name: "remove, done and refused", do: remove(seen), requested: []string{"DELETE /v2/members/2"}, failsAfterChange: true},
 		{name: "update", do: update(seen, two...), requested: []string{"PUT /v2/members/2"}},
 		{name: "update a member to its current URLs", do: update(moved, seen.PeerURLs...)},
 		{name: "update a member that moved", do: update(moved, two...), err: "its peer URLs are"},
 		{name: "update an absent member", do: update(gone, two...), err: "not a member any more"},
-		{name: "update, done and refused", do: update(seen, two...), requested: []string{"PUT /v2/members/2"}, sly: true},
+		{name: "update, done and refused", do: update(seen, two...), requested: []string{"PUT /v2/members/2"}, failsAfterChange: true},
 	}
 	for name, c := range map[string]struct {
 		slept time.Duration
 		do    func(*API) error
-	}{"a removal": {windowOfRemoval, remove(seen)}, "an addition": {windowOfChange, add(0xc1, two...)}} {
+	}{"a removal": {removalWindow, remove(seen)}, "an addition": {changeWindow, add(0xc1, two...)}} {
 		t.Run("the machine slept before "+name, func(t *testing.T) {
 			f := pair(t, seen.PeerURLs, nil)
-			a := newTestAPI(t, patient, f.url)
+			a := newTestAPI(t, longTimeout, f.url)
 			lookAt(t, a)
-			a.wall = func() time.Time { return time.Now().Add(c.slept) }
+			a.wallClock = func() time.Time { return time.Now().Add(c.slept) }
 			if err := c.do(a); err == nil || !strings.Contains(err.Error(), "since the members were seen") || len(f.requested()) > 0 {
 				t.Errorf("changes %q: %v", f.requested(), err)
 			}
@@ -80,8 +80,8 @@ func TestChanges(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			f := pair(t, seen.PeerURLs, nil)
-			f.deaf, f.sly, f.intent = test.deaf, test.sly, intentValue(mine)
-			a := newTestAPI(t, patient, f.url)
+			f.rejectsChanges, f.failsAfterChange, f.intent = test.rejectsChanges, test.failsAfterChange, lockValue(mine)
+			a := newTestAPI(t, longTimeout, f.url)
 			lookAt(t, a)
 			err := test.do(a)
 			if test.err == "" && err != nil || test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err)) {
@@ -101,7 +101,7 @@ func TestVictimIsNotAsked(t *testing.T) {
 	victim := pair(t, []string{"http://127.9.9.2:1"}, []string{other.url})
 	victim.second = ""
 	other.members, other.leader = slices.Clone(victim.members), 1
-	a, late := newTestAPI(t, patient, victim.url, other.url), newTestAPI(t, patient, victim.url)
+	a, late := newTestAPI(t, longTimeout, victim.url, other.url), newTestAPI(t, longTimeout, victim.url)
 	lookAt(t, a)
 	lookAt(t, late)
 	for range 3 { // the order of the answers must not matter
@@ -118,9 +118,9 @@ func TestVictimIsNotAsked(t *testing.T) {
 	}
 }
 
-// TestLonelyMember: a leader that believes healthy peers lost refuses changes. Another
-// witness makes them, unless it refuses them too.
-func TestLonelyMember(t *testing.T) {
+// TestDisconnectedLeader: a leader that wrongly considers healthy peers disconnected rejects changes. They are
+// then sent to another member, which may reject them too.
+func TestDisconnectedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 2)
 		a := farAPI(t, c)
@@ -140,19 +140,19 @@ func TestLonelyMember(t *testing.T) {
 }
 
 func TestNoEndpoint(t *testing.T) {
-	err := newTestAPI(t, patient).Add(t.Context(), 0xc1, []string{"http://127.9.9.2:1"}, false, Under{})
+	err := newTestAPI(t, longTimeout).Add(t.Context(), 0xc1, []string{"http://127.9.9.2:1"}, false, Under{})
 	if err == nil || !strings.Contains(err.Error(), "add member") || !strings.Contains(err.Error(), "cluster c1 with a quorum answers: no client URL is known") {
 		t.Errorf("error is %v", err)
 	}
 }
 
-// TestSuspendedWhileLooking suspends the machine right after the leader was asked for the logs.
-// The member may have come back since, although the Look has only just ended.
+// TestSuspendedWhileLooking suspends the machine right after the leader was asked for its progress. The
+// dead member may have come back since then, although the Look has only just returned.
 func TestSuspendedWhileLooking(t *testing.T) {
 	dead := joiner.Member{ID: 2, PeerURLs: []string{"http://127.9.9.2:1"}}
 	f := pair(t, dead.PeerURLs, nil)
-	a := newTestAPI(t, patient, f.url)
-	a.wall = f.minuteLaterOncePolled
+	a := newTestAPI(t, longTimeout, f.url)
+	a.wallClock = f.minuteLaterOncePolled
 	lookAt(t, a)
 	err := a.Remove(t.Context(), 0xc1, dead, Under{})
 	if err == nil || !strings.Contains(err.Error(), "since the members were seen") || len(f.requested()) > 0 {

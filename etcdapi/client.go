@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// askClient asks a client port for a member list that a quorum confirms. Without a
-// quorum it returns the list of that member alone.
+// askClient asks a client port for a member list that a quorum has confirmed. If there is no quorum, it
+// returns the member's local list.
 func (a *API) askClient(ctx context.Context, c endpoint, brief bool) answer {
 	byGRPC := func() answer {
-		ans := answer{endpoint: c, api: "v3", brief: brief}
+		ans := answer{endpoint: c, api: "v3", listOnly: brief}
 		ans.err = a.askV3(ctx, &ans)
 		return ans
 	}
 	if a.speaksGRPC(c) {
-		byGRPC = later(byGRPC)
+		byGRPC = async(byGRPC)
 	} else {
-		a.conns.connect(c.url) // meanwhile, since most servers speak gRPC
+		a.conns.connect(c.url) // connect during the version request, because most servers speak gRPC
 	}
 	v, ends, err := a.versionOf(ctx, c)
 	ans := answer{endpoint: c, api: "v3", err: err}
@@ -36,9 +36,9 @@ func (a *API) askClient(ctx context.Context, c endpoint, brief bool) answer {
 			ans.err = fmt.Errorf("%w; and by gRPC: %w", err, ans.err)
 		}
 	case !a.speaksGRPC(c):
-		a.conns.drop(c.url) // gRPC would wait before it tries again, and the next Look would fail
+		a.conns.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next Look would fail
 	}
-	ans.certificateEnds, ans.agreed = ends, v.agreed
+	ans.certificateExpiry, ans.clusterVersion = ends, v.clusterVersion
 	if !ans.server.Known() {
 		ans.versions = v
 	}
@@ -55,7 +55,7 @@ func (a *API) versionOf(ctx context.Context, c endpoint) (versions, time.Time, e
 	if err != nil {
 		return versions{}, time.Time{}, fmt.Errorf("GET %s: %w", where, err)
 	}
-	return v, r.ends, nil
+	return v, r.expiry, nil
 }
 
 // maybeOnlyGRPC reports whether the port may speak only gRPC, as with etcd's

@@ -5,12 +5,13 @@ import (
 	"sync/atomic"
 )
 
-// commonName is the common name of the client certificate that was sent last. etcd takes it
-// for the user of a request without a token.
+// commonName is the common name of the client certificate that was sent last. etcd uses it as the user name
+// for requests without a token.
 type commonName struct{ sent atomic.Value }
 
-// commonNameOf follows the certificates that a configuration sends: they may be renewed.
-func commonNameOf(c *tls.Config) *commonName {
+// trackCommonName hooks into a TLS configuration to record the common name of each certificate that it
+// sends. The name is not fixed, because the certificate may be renewed.
+func trackCommonName(c *tls.Config) *commonName {
 	n, choose := &commonName{}, c.GetClientCertificate
 	if choose == nil {
 		return n

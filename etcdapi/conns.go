@@ -12,14 +12,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 )
 
-// conns has one gRPC connection for each client URL. Broken connections are dropped,
-// because gRPC waits longer before each further attempt to dial.
+// conns has one gRPC connection for each client URL. A broken connection is dropped instead of reused,
+// because gRPC backs off for longer after each failed attempt to reconnect.
 type conns struct {
 	tls                  *tls.Config
 	as                   Credentials
-	certified            *commonName
+	certificateUser      *commonName
 	resolved             *dialed
-	checkPasswordAllowed func(url string) error // returns why a server may not get the password
+	checkPasswordAllowed func(url string) error // returns an error if the password must not be sent to this server
 
 	mu     sync.Mutex // protects the fields below
 	open   map[string]connection
@@ -60,7 +60,7 @@ func (c *conns) get(url string) (v3Client, error) {
 	}, nil
 }
 
-// connection does not block.
+// connection returns the connection to a URL, and creates it if necessary. It does not block.
 func (c *conns) connection(url string) (connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,12 +75,12 @@ func (c *conns) connection(url string) (connection, error) {
 		return connection{}, err
 	}
 	known := connection{client, newAuthConn(client.ActiveConnection(), c.as, func() error { return c.checkPasswordAllowed(url) })}
-	known.calls.certified = c.certified
+	known.calls.certificateUser = c.certificateUser
 	c.open[url] = known
 	return known, nil
 }
 
-// connect starts to connect. The first request reports a failure.
+// connect starts to connect in the background. A failure is reported by the first request.
 func (c *conns) connect(url string) {
 	if known, err := c.connection(url); err == nil {
 		known.client.ActiveConnection().Connect()
@@ -103,9 +103,9 @@ func (c *conns) drop(url string) {
 	}
 }
 
-// keep drops all connections but those to these URLs. Others may be to servers that only a
-// stranger named.
-func (c *conns) keep(urls map[string]bool) {
+// closeAllExcept drops all connections except those to these URLs. The others may lead to servers that only
+// an untrusted source has named.
+func (c *conns) closeAllExcept(urls map[string]bool) {
 	c.mu.Lock()
 	var unused []connection
 	for url, known := range c.open {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// TestBackAtOnce: a client port refuses connections, and is back at the next Look. That Look
-// reaches it. gRPC by itself would wait before it tries again.
-func TestBackAtOnce(t *testing.T) {
+// TestReconnectsImmediately: a client port refuses connections, and is open again at the next Look. That Look must
+// reach it, although gRPC would normally back off before it reconnects.
+func TestReconnectsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 3)
 		a := farAPI(t, c)
@@ -30,8 +30,8 @@ func TestBackAtOnce(t *testing.T) {
 	})
 }
 
-// TestForgetsUnasked: what is kept for addresses does not grow with every address that a stranger
-// names, one after the other. The name stays while a connection to it may be used again.
+// TestForgetsUnasked: the state that is kept for addresses must not grow when an untrusted source keeps
+// naming new ones. The IP address of a host name is kept for as long as a connection to it may be reused.
 func TestForgetsUnasked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := farAPI(t, newFarCluster(t, 3))
@@ -42,7 +42,7 @@ func TestForgetsUnasked(t *testing.T) {
 			t.Fatal(err)
 		}
 		a.trusted[stranger] = true
-		a.resolved.note("stranger.example:2379", &net.TCPAddr{IP: net.ParseIP("10.0.0.66"), Port: 2379})
+		a.resolved.recordIP("stranger.example:2379", &net.TCPAddr{IP: net.ParseIP("10.0.0.66"), Port: 2379})
 		a.resolved.asked["stranger.example:2379"] = time.Now()
 		farLook(t, a)
 		if len(a.conns.open) != 3 || len(a.trusted) != 0 || a.resolved.ip(stranger.url) != "10.0.0.66" {

@@ -10,24 +10,27 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ErrNotBegun is part of the error of a defragmentation that was not requested.
+// ErrNotBegun is wrapped by the error of a defragmentation whose request was never sent to etcd.
 var ErrNotBegun = errors.New("it has not begun")
 
-// Defragment rewrites the database of m, which serves no client meanwhile. Only ctx bounds the wait.
-// After an error without ErrNotBegun, etcd may still be at work: see Serves.
+// Defragment rewrites the database of m, which serves no clients during that time. The only time limit is
+// that of ctx. After an error that does not wrap ErrNotBegun, etcd may still be defragmenting. Use Serves
+// to find out.
 func (a *API) Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
 	return a.defragment(ctx, cluster, m, true)
 }
 
-// DefragmentFollower is Defragment, unless m leads or knows no leader a moment before.
+// DefragmentFollower is like Defragment, but first checks that m is a follower. It fails if m is the leader
+// or has no leader.
 func (a *API) DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
 	return a.defragment(ctx, cluster, m, false)
 }
 
 func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member, mayLead bool) error {
 	c, status, err := a.reach(ctx, cluster, m)
-	if err == nil && !mayLead && (status.Leader == 0 || joiner.ID(status.Leader) == m.ID) {
-		err = errors.New("the member is no follower any more")
+	isFollower := err == nil && status.Leader != 0 && joiner.ID(status.Leader) != m.ID
+	if err == nil && !mayLead && !isFollower {
+		err = errors.New("the member is no longer a follower")
 	}
 	if err != nil {
 		return fmt.Errorf("defragment member %s: %w: %w", m.ID, ErrNotBegun, err)
@@ -43,22 +46,23 @@ func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member
 	return nil
 }
 
-// Serves returns nil if m answers a read that needs a quorum. It cannot while it is defragmented, nor
-// until it has applied the entries of that time. Its raft log follows all along, and so tells nothing.
+// Serves returns nil if m answers a linearizable read. A member cannot do that while it is being
+// defragmented, or before it has applied the entries that arrived during that time. Its raft progress is no
+// indication, because it keeps replicating the log throughout.
 func (a *API) Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
 	c, _, err := a.reach(ctx, cluster, m)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	_, err = c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(intentKey), CountOnly: true})
+	_, err = c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), CountOnly: true})
 	return cause(ctx, err)
 }
 
-// reach returns a client of m itself, and its status.
+// reach returns a client that is connected to m itself, and the status of m.
 func (a *API) reach(ctx context.Context, cluster joiner.ID, m joiner.Member) (c v3Client, status *pb.StatusResponse, err error) {
-	err = errors.New("no client URL of it is known")
+	err = errors.New("none of its client URLs is known")
 	for _, url := range a.clientURLsOf(m) {
 		if c, status, err = a.reachAt(ctx, url, cluster, m.ID); err == nil {
 			break
@@ -67,17 +71,18 @@ func (a *API) reach(ctx context.Context, cluster joiner.ID, m joiner.Member) (c 
 	return c, status, err
 }
 
-// clientURLsOf returns the client ports at which the last Look met m, and then those that it advertises.
+// clientURLsOf returns the client URLs at which m answered in the last Look, followed by the ones that it
+// advertises.
 func (a *API) clientURLsOf(m joiner.Member) (urls []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for at, id := range a.met {
+	for at, id := range a.memberAt {
 		if id == m.ID && at.port == clientPort {
 			urls = append(urls, at.url)
 		}
 	}
 	for _, url := range m.ClientURLs {
-		if at, err := parseClientURL(url, a.clientScheme); err == nil && a.met[at] != m.ID {
+		if at, err := parseClientURL(url, a.clientScheme); err == nil && a.memberAt[at] != m.ID {
 			urls = append(urls, at.url)
 		}
 	}
@@ -85,7 +90,7 @@ func (a *API) clientURLsOf(m joiner.Member) (urls []string) {
 }
 
 func (a *API) reachAt(ctx context.Context, url string, cluster, member joiner.ID) (v3Client, *pb.StatusResponse, error) {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	c, err := a.conns.get(url)
 	if err != nil {
@@ -101,8 +106,9 @@ func (a *API) reachAt(ctx context.Context, url string, cluster, member joiner.ID
 	return c, status, nil
 }
 
-// detach hands a connection to the caller, who closes it. A Look drops those of a member that does not
-// answer, and would so end a long call to it.
+// detach removes a connection from the pool and hands it to the caller, who must close it. This protects a
+// long call: a Look drops the pooled connections to a member that does not answer, which would abort the
+// call.
 func (c *conns) detach(url string) (connection, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,12 +20,12 @@ func detailsOf(s *pb.StatusResponse) joiner.Details {
 	}
 }
 
-// details combines this answer with earlier ones of the same member. A peer port
-// reports only the version.
+// details merges the details in this answer into those known from earlier answers of the same member. A
+// peer port reports only the version.
 func (a answer) details(known joiner.Details) joiner.Details {
-	version, ends := cmp.Or(a.full, known.Version), earliest(a.certificateEnds, known.CertificateEnds)
-	if a.own != (joiner.Details{}) {
-		known = a.own
+	version, ends := cmp.Or(a.serverText, known.Version), earliest(a.certificateExpiry, known.CertificateEnds)
+	if a.status != (joiner.Details{}) {
+		known = a.status
 	}
 	known.Version, known.CertificateEnds = version, ends
 	return known
@@ -34,9 +34,9 @@ func (a answer) details(known joiner.Details) joiner.Details {
 // maxVersion is longer than any version of etcd.
 const maxVersion = 32 // bytes
 
-// inFull returns a version for display, such as 3.6.16 or 3.7.0-rc.1. It returns "" if
+// displayVersion returns a version for display, such as 3.6.16 or 3.7.0-rc.1. It returns "" if
 // the text is not a version.
-func inFull(s string) string {
+func displayVersion(s string) string {
 	s = strings.TrimPrefix(strings.TrimSpace(s), "v")
 	if _, err := semver.NewVersion(s); err != nil || len(s) > maxVersion {
 		return ""

@@ -12,11 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func TestInFull(t *testing.T) {
+func TestDisplayVersion(t *testing.T) {
 	for s, want := range map[string]string{
 		"3.6.16": "3.6.16", "v3.7.0-rc.1": "3.7.0-rc.1", " 2.3.8\n": "2.3.8", "3.6": "", "": "", "3.6.1-" + strings.Repeat("x", 40): "",
 	} {
-		if got := inFull(s); got != want {
+		if got := displayVersion(s); got != want {
 			t.Errorf("%q: got %q, want %q", s, got, want)
 		}
 	}
@@ -25,8 +25,8 @@ func TestInFull(t *testing.T) {
 // TestDetails: the client port and the peer port of a member may answer in any order.
 func TestDetails(t *testing.T) {
 	own := detailsOf(&pb.StatusResponse{DbSize: 20, DbSizeInUse: 10, RaftIndex: 7, RaftAppliedIndex: 6})
-	client := answer{own: own, versions: versions{full: "3.6.16"}}
-	peer := answer{versions: versions{full: "3.6.16"}}
+	client := answer{status: own, versions: versions{serverText: "3.6.16"}}
+	peer := answer{versions: versions{serverText: "3.6.16"}}
 	want := joiner.Details{Version: "3.6.16", DBSize: 20, DBInUse: 10, Committed: 7, Applied: 6}
 	for name, order := range map[string][]answer{"client first": {client, peer}, "peer first": {peer, client}} {
 		var got joiner.Details
@@ -37,7 +37,7 @@ func TestDetails(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}
-	if got := (answer{own: own}).details(joiner.Details{Version: "3.6.16"}); got != want {
+	if got := (answer{status: own}).details(joiner.Details{Version: "3.6.16"}); got != want {
 		t.Errorf("without a version of its own: got %+v, want %+v", got, want)
 	}
 }
@@ -61,11 +61,11 @@ func TestAwaited(t *testing.T) {
 	}
 }
 
-// TestViewMeets: without a quorum, Look still reports which members answer.
-func TestViewMeets(t *testing.T) {
+// TestViewWithoutQuorum: without a quorum, Look still reports which members answer.
+func TestViewWithoutQuorum(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	f.leader, f.second = 0, ""
-	s := newTestAPI(t, patient, f.url).Look(t.Context(), Where{})
+	s := newTestAPI(t, longTimeout, f.url).Look(t.Context(), Where{})
 	if len(s.Views) != 1 || len(s.Views[0].Members) != 2 {
 		t.Fatalf("saw %+v", s)
 	}
@@ -75,8 +75,8 @@ func TestViewMeets(t *testing.T) {
 	}
 }
 
-// TestCertificateEnds: over TLS, a member's details have the date of its certificate.
-func TestCertificateEnds(t *testing.T) {
+// TestCertificateExpiry: over TLS, a member's details include the expiry time of its certificate.
+func TestCertificateExpiry(t *testing.T) {
 	f := &fake{self: 1, cluster: 0xc1, leader: 1}
 	server := httptest.NewTLSServer(f.mux(1))
 	t.Cleanup(server.Close)

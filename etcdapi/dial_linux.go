@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unacknowledged is how long the kernel retransmits data, even after this process has
-// ended. A change must not reach etcd after its intent has expired.
+// unacknowledged limits how long the kernel retransmits data, which it continues to do after this process
+// has exited. A membership change must not reach etcd after the membership lock has expired.
 const unacknowledged = 15 * time.Second
 
 func dialShortLived(ctx context.Context, own joiner.Member, address string) (net.Conn, error) {

@@ -12,20 +12,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// dialed remembers the IP address of each host name. A liar can use many names for one
-// host, but the address shows that it is one.
+// dialed remembers the IP address to which each host name resolved. A malicious server can use many names
+// to pose as several hosts, but the IP address reveals that it is only one.
 type dialed struct {
 	open func(ctx context.Context, own joiner.Member, address string) (net.Conn, error)
 
 	mu    sync.Mutex           // protects the fields below
-	own   joiner.Member        // whose etcd runs on this host, if one does
+	own   joiner.Member        // the member that runs on this host, if any
 	at    map[string]string    // by host:port: the IP, or joiner.SeveralIPs
 	asked map[string]time.Time // by host:port: when the last Look that asked it ended
 }
 
-// keep forgets the names that no Look has asked for a while. Until then a connection may be open,
-// and be used again without a new dial.
-func (d *dialed) keep(urls map[string]bool, now time.Time, while time.Duration) {
+// expire marks these URLs as used now, and forgets the names that no Look has asked for a while. It cannot
+// forget them earlier, because an idle connection may still be open, and be reused without a new dial.
+func (d *dialed) expire(urls map[string]bool, now time.Time, while time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for raw := range urls {
@@ -49,20 +49,20 @@ func (d *dialed) dial(ctx context.Context, address string) (net.Conn, error) {
 	d.mu.Unlock()
 	conn, err := d.open(ctx, own, address)
 	if err == nil {
-		d.note(address, conn.RemoteAddr())
+		d.recordIP(address, conn.RemoteAddr())
 	}
 	return conn, err
 }
 
-func (d *dialed) dialSilent(ctx context.Context, _, address string) (net.Conn, error) {
+func (d *dialed) dialWriteFirst(ctx context.Context, _, address string) (net.Conn, error) {
 	conn, err := d.dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	return &silentConn{Conn: conn, asked: make(chan struct{})}, nil
+	return &writeFirstConn{Conn: conn, asked: make(chan struct{})}, nil
 }
 
-func (d *dialed) note(address string, to net.Addr) {
+func (d *dialed) recordIP(address string, to net.Addr) {
 	remote, err := netip.ParseAddrPort(to.String())
 	if err != nil {
 		return
@@ -71,13 +71,13 @@ func (d *dialed) note(address string, to net.Addr) {
 	defer d.mu.Unlock()
 	ip := remote.Addr().Unmap().WithZone("").String()
 	if before, known := d.at[address]; known && before != ip {
-		ip = joiner.SeveralIPs // the owner of the name could point it to a member next
+		ip = joiner.SeveralIPs // the address has changed, so the name's owner could point it at a real member next
 	}
 	d.at[address] = ip
 }
 
-// ip returns the last IP address of the host name in a URL. It returns "" if the URL
-// has no name or was not dialed.
+// ip returns the IP address to which the host name in a URL last resolved. It returns "" if the URL has no
+// host name or was never dialed.
 func (d *dialed) ip(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {

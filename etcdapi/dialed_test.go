@@ -13,7 +13,7 @@ import (
 func TestDialed(t *testing.T) {
 	f := newFake(t, 1)
 	named := strings.Replace(f.url, "127.0.0.1", "localhost", 1)
-	a := newTestAPI(t, patient, named)
+	a := newTestAPI(t, longTimeout, named)
 	if got := a.resolved.ip(named); got != "" {
 		t.Errorf("before it was asked: %q", got)
 	}
@@ -26,13 +26,13 @@ func TestDialed(t *testing.T) {
 	}
 }
 
-// TestNameLeadsElsewhere: a name that leads to one host for an answer, and to another
-// host afterwards, counts for neither.
+// TestNameLeadsElsewhere: a name that resolves first to one host and then to another is attributed to
+// neither.
 func TestNameLeadsElsewhere(t *testing.T) {
 	d := dialed{at: map[string]string{}}
 	for i, want := range []string{"10.0.0.6", "10.0.0.6", joiner.SeveralIPs, joiner.SeveralIPs} {
 		to := []string{"10.0.0.6", "10.0.0.6", "10.0.0.1", "10.0.0.1"}[i]
-		d.note("evil.example:2379", &net.TCPAddr{IP: net.ParseIP(to), Port: 2379})
+		d.recordIP("evil.example:2379", &net.TCPAddr{IP: net.ParseIP(to), Port: 2379})
 		if got := d.host("http://evil.example:2379"); got != want {
 			t.Errorf("after %d connections it is on %q, want %q", i+1, got, want)
 		}
@@ -42,12 +42,12 @@ func TestNameLeadsElsewhere(t *testing.T) {
 // TestDialedByGRPC: gRPC connections are recorded too.
 func TestDialedByGRPC(t *testing.T) {
 	named := strings.Replace(newFake(t, 1).url, "127.0.0.1", "localhost", 1)
-	a := newTestAPI(t, patient)
+	a := newTestAPI(t, longTimeout)
 	c, err := a.conns.get(named)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.admits(t.Context()); err == nil {
+	if err := c.checkRootRole(t.Context()); err == nil {
 		t.Error("etcd 2.3 answers by gRPC")
 	}
 	if got := a.resolved.ip(named); got != "127.0.0.1" {

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// port is the type of port that a URL leads to.
+// port says whether a URL is a peer URL or a client URL.
 type port string
 
 const (
@@ -40,7 +40,7 @@ func parseEndpoint(p port, raw string) (endpoint, error) {
 		return endpoint{}, fmt.Errorf("%s URL %q: the scheme must be http or https", p, joiner.ShownURL(raw))
 	}
 	if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-		return endpoint{}, fmt.Errorf("%s URL %q: want scheme://host:port and nothing behind it", p, joiner.ShownURL(raw))
+		return endpoint{}, fmt.Errorf("%s URL %q: want scheme://host:port and nothing else", p, joiner.ShownURL(raw))
 	}
 	return endpoint{p, origin(u.Scheme, u.Host)}, nil
 }

@@ -15,10 +15,10 @@ func TestZoneInURL(t *testing.T) {
 	if err != nil || c.url != peer {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	if got := newTestAPI(t, patient).guess(c); got.url != "http://[fe80::1%25lo]:1" {
+	if got := newTestAPI(t, longTimeout).guess(c); got.url != "http://[fe80::1%25lo]:1" {
 		t.Errorf("guessed %+v", got)
 	}
-	s := newTestAPI(t, patient).Look(t.Context(), Where{Registered: []string{peer}})
+	s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: []string{peer}})
 	if s.Contacts != 2 || len(s.Failures) != 2 {
 		t.Fatalf("saw %+v", s)
 	}
@@ -29,7 +29,7 @@ func TestZoneInURL(t *testing.T) {
 	}
 }
 
-// An answer from an address with a zone counts.
+// An answer from an IPv6 address with a zone is accepted.
 func TestZoneAnswers(t *testing.T) {
 	l, err := net.Listen("tcp", "[::1%lo]:0")
 	if err != nil {
@@ -42,7 +42,7 @@ func TestZoneAnswers(t *testing.T) {
 	defer server.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	peer := "http://[::1%25lo]:" + port
-	s := newTestAPI(t, patient).Look(t.Context(), Where{Registered: []string{peer}})
+	s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: []string{peer}})
 	if got := failureOf(s, peer); !strings.Contains(got, "404 Not Found") {
 		t.Errorf("saw %+v", s)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// patient is a probe timeout that no test reaches.
-const patient = 30 * time.Second
+// longTimeout is a probe timeout that no test reaches.
+const longTimeout = 30 * time.Second
 
 // fake is an etcd 2.3 with fixed answers. It uses one port for clients and peers.
 type fake struct {
@@ -34,10 +34,10 @@ type fake struct {
 	polled  bool // a request was for /debug/vars
 	locked  bool // reading keys needs a user
 	told    bool // a request had a password
-	// deaf refuses changes, sly makes them and then reports an error.
-	deaf, sly bool
-	intent    string // the value of the intent key, "" if absent; its index is 5
-	mark      string // the value of the mark of a recovery, the same
+	// rejectsChanges makes every change fail. failsAfterChange applies a change and then reports an error.
+	rejectsChanges, failsAfterChange bool
+	intent                           string // the value of the membership lock, "" if absent; its index is 5
+	mark                             string // the value of the recovery marker, "" if absent; its index is 5 too
 }
 
 func newFake(t *testing.T, self joiner.ID) *fake {
@@ -46,8 +46,8 @@ func newFake(t *testing.T, self joiner.ID) *fake {
 	return f
 }
 
-// companion is the ID of a healthy member that gives the same answers as the fake. A
-// list needs a quorum of the started voters to be believed.
+// companion is the ID of a healthy member that gives the same answers as the fake. It is needed because a
+// list is accepted only from a quorum of the started voters.
 const companion = 3
 
 func (f *fake) serve(t *testing.T, as joiner.ID) (url string) {
@@ -78,9 +78,9 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 		w.WriteHeader(http.StatusNotFound)
 		fmt.Fprint(w, `{"errorCode":100,"message":"Key not found"}`)
 	})
-	mux.HandleFunc("PUT /v2/keys/"+intentKey, f.putIntent)
-	mux.HandleFunc("GET /v2/keys/"+joiner.RecoveredKey, f.keepMark)
-	mux.HandleFunc("PUT /v2/keys/"+joiner.RecoveredKey, f.keepMark)
+	mux.HandleFunc("PUT /v2/keys/"+membershipLockKey, f.putLock)
+	mux.HandleFunc("GET /v2/keys/"+joiner.RecoveredKey, f.serveMarker)
+	mux.HandleFunc("PUT /v2/keys/"+joiner.RecoveredKey, f.serveMarker)
 	mux.HandleFunc("PUT /v2/keys/_elastic-etcd/lock", func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusCreated)
 		fmt.Fprint(w, `{"action":"create","node":{"key":"/_elastic-etcd/lock","value":""}}`)
@@ -131,7 +131,7 @@ func (f *fake) nextVars() string {
 	return f.withCompanion(next)
 }
 
-// withCompanion adds a member that always follows.
+// withCompanion adds a member that is always caught up.
 func (f *fake) withCompanion(body string) string {
 	var all map[string]map[string]any
 	if f.second == "" || json.Unmarshal([]byte(body), &all) != nil || all["raft.status"] == nil {
@@ -144,8 +144,8 @@ func (f *fake) withCompanion(body string) string {
 	return string(more)
 }
 
-// putIntent writes the intent if the conditions of the request hold.
-func (f *fake) putIntent(w http.ResponseWriter, r *http.Request) {
+// putLock writes the membership lock if the conditions of the request are met.
+func (f *fake) putLock(w http.ResponseWriter, r *http.Request) {
 	f.changes = append(f.changes, "PUT the intent")
 	q := r.URL.Query()
 	switch prev := q.Get("prevValue"); {
@@ -163,10 +163,10 @@ func (f *fake) putIntent(w http.ResponseWriter, r *http.Request) {
 
 func (f *fake) change(w http.ResponseWriter, r *http.Request) {
 	f.changes = append(f.changes, r.Method+" "+r.URL.Path)
-	if !f.deaf {
+	if !f.rejectsChanges {
 		f.apply(r)
 	}
-	if f.deaf || f.sly {
+	if f.rejectsChanges || f.failsAfterChange {
 		w.WriteHeader(http.StatusInternalServerError)
 		return
 	}
@@ -239,8 +239,8 @@ func lookAt(t *testing.T, a *API) (joiner.Cluster, Snapshot) {
 	return s.Clusters[0], s
 }
 
-// neverAnswers ends with the request or the test. A server that got the first bytes of HTTP/2
-// may not notice that the client is gone.
+// neverAnswers blocks until the request is canceled or the test finishes. Both are needed, because a server
+// that has received the first bytes of HTTP/2 may not notice that the client is gone.
 func neverAnswers(t *testing.T) http.HandlerFunc {
 	return func(_ http.ResponseWriter, r *http.Request) {
 		select {

@@ -18,15 +18,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// farCluster is an etcd 3.6 cluster in a farNet. What goes through its log takes a round
-// trip between the members, and one more at a follower. So does a linearizable read.
+// farCluster is a simulated etcd 3.6 cluster in a farNet. A request that goes through the raft log takes
+// one round trip between the members, and one more if it is sent to a follower. A linearizable read takes
+// just as long.
 type farCluster struct {
 	net     *farNet
 	mu      sync.Mutex // protects the fields below
 	members []*pb.Member
 	leader  uint64
 	dead    map[uint64]bool
-	lonely  map[uint64]bool // believes healthy peers lost
+	lonely  map[uint64]bool // wrongly considers healthy peers disconnected
 	index   uint64          // of the log
 	stopped uint64          // the index that the dead members have
 	keys    map[string]*mvccpb.KeyValue
@@ -189,7 +190,7 @@ func (s *farServer) read(r *pb.RangeRequest) *pb.RangeResponse {
 	return res
 }
 
-// Txn supports what the intent needs: comparisons of the modification revision.
+// Txn supports only what the membership lock needs, which is to compare the modification revision.
 func (s *farServer) Txn(_ context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	writes := 0
 	for _, op := range r.Success {

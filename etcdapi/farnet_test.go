@@ -17,11 +17,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// trip is the time of one round trip in a farNet. In a bubble of testing/synctest
-// nothing else takes time, so the clock counts the round trips in a row.
+// trip is the duration of one round trip in a farNet. In a testing/synctest bubble nothing else takes time,
+// so the clock measures the number of sequential round trips.
 const trip = 100 * time.Millisecond
 
-// farNet is a network without machines, for testing/synctest.
+// farNet is an in-memory network with a fixed latency, for use with testing/synctest.
 type farNet struct {
 	trip      time.Duration
 	mu        sync.Mutex
@@ -40,7 +40,7 @@ func (n *farNet) freeze(address string, frozen bool) {
 	n.frozen[address] = frozen
 }
 
-// close lets addresses refuse connections, until it is undone.
+// close makes addresses refuse connections, until it is undone.
 func (n *farNet) close(addresses ...string) (undo func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

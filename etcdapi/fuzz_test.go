@@ -126,13 +126,13 @@ func checkList(t *testing.T, cluster joiner.ID, list []joiner.Member, err error)
 		}
 		last = m.ID
 	}
-	for _, c := range (answer{list: list}).learns() {
+	for _, c := range (answer{list: list}).listedEndpoints() {
 		checkEndpoint(t, c)
 	}
 	return true
 }
 
-// checkEndpoint checks that an address is normalized and hides nothing in a log.
+// checkEndpoint checks that an address is normalized, and is safe to print in a log.
 func checkEndpoint(t *testing.T, c endpoint) {
 	t.Helper()
 	again, err := parseEndpoint(c.port, c.url)
@@ -223,15 +223,15 @@ func FuzzVersions(f *testing.F) {
 			}
 			return
 		}
-		if len(v.full) > maxVersion || strings.ContainsFunc(v.full, func(r rune) bool { return !unicode.IsPrint(r) || r == ' ' }) {
-			t.Errorf("in full %q", v.full)
+		if len(v.serverText) > maxVersion || strings.ContainsFunc(v.serverText, func(r rune) bool { return !unicode.IsPrint(r) || r == ' ' }) {
+			t.Errorf("in full %q", v.serverText)
 		}
-		if v.full == "" {
+		if v.serverText == "" {
 			return // too long
 		}
-		again, err := parseVersions(printJSON(t, map[string]string{"etcdserver": v.full, "etcdcluster": v.agreed.String() + ".0"}))
-		if v.agreed == (joiner.Version{}) {
-			again.agreed = v.agreed // may belong to no cluster
+		again, err := parseVersions(printJSON(t, map[string]string{"etcdserver": v.serverText, "etcdcluster": v.clusterVersion.String() + ".0"}))
+		if v.clusterVersion == (joiner.Version{}) {
+			again.clusterVersion = v.clusterVersion // may belong to no cluster
 		}
 		if err != nil || again != v {
 			t.Errorf("%+v, printed and read again %+v, %v", v, again, err)
@@ -239,35 +239,35 @@ func FuzzVersions(f *testing.F) {
 	})
 }
 
-// FuzzIntent: any value under the key counts as an intent. The value cannot set its own
-// remaining time or revision. It survives a round trip.
+// FuzzIntent: any value of the key is treated as a membership lock. The value cannot set its own TTL or
+// revision. It survives a round trip.
 func FuzzIntent(f *testing.F) {
 	for _, value := range []string{
 		`{"name":"n4","peer_urls":["http://10.0.0.4:2380"],"purpose":"join","replaces":"61601f802792bdca","size":3,"of":["1","2"]}`,
 		`{"name":"n4","lease":7,"revision":9,"left":"1000000h","unclear":"x"}`, `{"name":"\u001b[2J\u0000\u2028","purpose":"\nreason=x","peer_urls":` + hostileURLs + `}`,
-		`{"of":[]}`, `{"of":null}`, `{"size":-1}`, `{"left":"x"}`, `{"replaces":"-1"}`, `null`, `[]`, ``, `{`, `{"name":"` + strings.Repeat("<", 2000) + `"}`, `{"name":"` + strings.Repeat("x", maxIntent) + `"}`,
+		`{"of":[]}`, `{"of":null}`, `{"size":-1}`, `{"left":"x"}`, `{"replaces":"-1"}`, `null`, `[]`, ``, `{`, `{"name":"` + strings.Repeat("<", 2000) + `"}`, `{"name":"` + strings.Repeat("x", maxLockSize) + `"}`,
 	} {
 		f.Add([]byte(value))
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
-		i := parseIntent(value)
+		i := parseLock(value)
 		if i == nil {
 			t.Fatal("not an intent")
 		}
 		if i.Lease != 0 || i.Revision != 0 || i.Left != 0 || i.Unclear != "" {
 			t.Errorf("the value sets %+v", i)
 		}
-		if len(i.Name)+len(i.Purpose)+len(i.PeerURLs)+len(i.Of) > 3*maxIntent { // an invalid UTF-8 byte becomes three bytes
+		if len(i.Name)+len(i.Purpose)+len(i.PeerURLs)+len(i.Of) > 3*maxLockSize { // an invalid UTF-8 byte becomes three bytes
 			t.Errorf("%d bytes are an intent of %d, %d, %d and %d", len(value), len(i.Name), len(i.Purpose), len(i.PeerURLs), len(i.Of))
 		}
 		if len(i.Of) == 0 {
 			i.Of = nil // an empty list is never written
 		}
-		written := intentValue(*i)
-		if len(written) > maxIntent {
+		written := lockValue(*i)
+		if len(written) > maxLockSize {
 			return // in JSON, a character may take six bytes
 		}
-		if again := parseIntent([]byte(written)); !reflect.DeepEqual(again, i) {
+		if again := parseLock([]byte(written)); !reflect.DeepEqual(again, i) {
 			t.Errorf("%+v, written and read again %+v", i, again)
 		}
 	})

@@ -16,8 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/certfile"
 )
 
-// tlsError is a TLS failure. The server answers, so it is not silent, but its answer
-// says nothing about the cluster.
+// tlsError is a TLS failure. The server is reachable, but nothing can be learned from it about the cluster.
 type tlsError struct{ err error }
 
 func (e tlsError) Error() string { return "TLS failure: " + e.err.Error() }
@@ -32,15 +31,16 @@ func (h hangUp) Error() string {
 }
 func (h hangUp) Unwrap() error { return h.err }
 
-// unconnected is the failure of a request for which no connection was made.
-type unconnected struct{ error }
+// connectError is the error of a request for which no connection could be established.
+type connectError struct{ error }
 
-func (u unconnected) Unwrap() error { return u.error }
+func (u connectError) Unwrap() error { return u.error }
 
-// overDates adds the dates of this host's certificate to an error that they may have
-// caused. The server's alert may not mention the dates, and often does not arrive.
-func overDates(err error, dates *certfile.Dates) error {
-	if errors.As(err, new(hangUp)) || err != nil && certfile.BlamesCertificate(err) {
+// withValidityHint adds to an error that this host's certificate is expired or not yet valid, if that may
+// have caused it. The server's TLS alert does not always say so, and often does not arrive at all.
+func withValidityHint(err error, dates *certfile.Dates) error {
+	certificateRejected := err != nil && certfile.BlamesCertificate(err)
+	if errors.As(err, new(hangUp)) || certificateRejected {
 		return dates.Blame(err)
 	}
 	return err
@@ -89,8 +89,8 @@ func (h *handshake) watch(ctx context.Context) context.Context {
 	})
 }
 
-// explain distinguishes a TLS failure from silence, and replaces a timeout by its
-// cause.
+// explain classifies the error of a request, to tell a TLS failure from an unreachable server. It replaces
+// a timeout by its cause.
 func (h *handshake) explain(ctx context.Context, err error) error {
 	if outer := (*url.Error)(nil); errors.As(err, &outer) {
 		err = outer.Err // the caller adds the URL
@@ -98,10 +98,10 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
-	case !h.accepted && h.lookup != "" && ctx.Err() != nil: // a silent resolver would pass for a silent member
-		return unconnected{&net.DNSError{Name: h.lookup, Err: context.Cause(ctx).Error(), UnwrapErr: context.Cause(ctx), IsTimeout: true}}
+	case !h.accepted && h.lookup != "" && ctx.Err() != nil: // do not mistake a DNS timeout for a timeout of the member
+		return connectError{&net.DNSError{Name: h.lookup, Err: context.Cause(ctx).Error(), UnwrapErr: context.Cause(ctx), IsTimeout: true}}
 	case !h.accepted:
-		return unconnected{cmp.Or(context.Cause(ctx), err)}
+		return connectError{cmp.Or(context.Cause(ctx), err)}
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case isAlert(err), h.done && isRefusal(h.err):
@@ -116,14 +116,17 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 	return err
 }
 
-// isAlert reports whether an error is an alert after the handshake.
+// isAlert reports whether an error is a TLS alert, which may also arrive after the handshake.
 func isAlert(err error) bool {
 	op := (*net.OpError)(nil)
-	return errors.As(err, &op) && (op.Op == "remote error" || op.Op == "local error")
+	if !errors.As(err, &op) {
+		return false
+	}
+	return op.Op == "remote error" || op.Op == "local error"
 }
 
-// isRefusal reports whether a handshake failed because of the server's answer, not
-// because of a missing one.
+// isRefusal reports whether a handshake failed because of what the server sent, as opposed to a timeout or
+// a lost connection.
 func isRefusal(err error) bool {
 	timeout := net.Error(nil)
 	switch {

@@ -40,7 +40,7 @@ func TestHangUp(t *testing.T) {
 	}
 }
 
-func TestSilentResolverIsNamed(t *testing.T) {
+func TestDNSTimeoutIsReported(t *testing.T) {
 	for want, resolves := range map[string]bool{"lookup db2: too late": false, "too late": true} {
 		var h handshake
 		ctx, cancel := context.WithCancelCause(t.Context())

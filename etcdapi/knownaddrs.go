@@ -17,40 +17,42 @@ const (
 	maxRemembered = 16
 )
 
-// remember stores the addresses of each cluster for the next Look and for changes. A
-// believed list replaces the stored addresses, so that removed members are forgotten.
+// remember stores the addresses of each cluster, for the next Look and for membership changes. An accepted
+// member list replaces the stored addresses, so that removed members are forgotten.
 func (a *API) remember(l *probe, seen time.Time) {
 	a.forgetUnasked(l)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.recordMembers(l)
 	a.recordSlow(l)
-	a.recordSilent(l)
+	a.recordTimeouts(l)
 	for id, b := range l.beliefs {
 		b.seen = seen
-		a.known[id], a.believed[id] = l.endpointsOf(b), b
+		a.known[id], a.accepted[id] = l.endpointsOf(b), b
 	}
 	for _, ans := range l.answers {
-		if ans.complete() && l.byName(ans) && (a.named[ans.cluster] || len(a.named) < maxClusters) {
+		hasRoom := a.named[ans.cluster] || len(a.named) < maxClusters
+		if ans.complete() && l.byName(ans) && hasRoom {
 			a.named[ans.cluster] = true
 		}
 		if _, believed := l.beliefs[ans.cluster]; ans.complete() && !believed {
 			list := append(a.known[ans.cluster], ans.endpoint)
-			a.known[ans.cluster] = firstOf(append(list, ans.learns()...), maxRemembered)
+			a.known[ans.cluster] = firstOf(append(list, ans.listedEndpoints()...), maxRemembered)
 		}
 	}
 	a.forgetOthers(l)
 }
 
-// forgetUnasked drops what is kept for addresses that this Look did not ask. A standby host looks
-// for months, and a holder of the token can name new ones all the time.
+// forgetUnasked drops all state for the addresses that this Look did not ask. Otherwise memory would grow
+// without limit: a spare host polls for months, and anyone who knows the discovery token can keep
+// registering new addresses.
 func (a *API) forgetUnasked(l *probe) {
 	urls := map[string]bool{}
 	for c := range l.depths {
 		urls[c.url] = true
 	}
-	a.conns.keep(urls)
-	a.resolved.keep(urls, time.Now(), idleTimeout+a.probeTimeout)
+	a.conns.closeAllExcept(urls)
+	a.resolved.expire(urls, time.Now(), idleTimeout+a.probeTimeout)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.trusted, func(c endpoint, _ bool) bool { return !urls[c.url] })
@@ -81,7 +83,7 @@ func (l *probe) endpointsOf(b belief) []endpoint {
 	for _, m := range b.Members {
 		list = append(list, endpointsOf(m)...)
 		for _, ans := range l.answers {
-			if l.by(ans, b.Cluster, m) {
+			if l.isFrom(ans, b.Cluster, m) {
 				list = append(list, ans.endpoint)
 			}
 		}
@@ -89,8 +91,8 @@ func (l *probe) endpointsOf(b belief) []endpoint {
 	return firstOf(list, maxRemembered)
 }
 
-// forgetOthers drops clusters beyond the limit. It keeps those of this host's data and
-// token, and those that the operator named.
+// forgetOthers drops the clusters that exceed maxClusters. It always keeps the cluster of this host's data,
+// the cluster of its token, and the clusters that the operator named.
 func (a *API) forgetOthers(l *probe) {
 	ids := slices.Sorted(maps.Keys(a.known))
 	meant := func(id joiner.ID) bool { return id == l.where.Data || l.where.Discovery.Founded(id) || a.named[id] }
@@ -98,7 +100,7 @@ func (a *API) forgetOthers(l *probe) {
 	most := max(0, maxClusters-(len(ids)-len(others)))
 	for _, id := range others[min(len(others), most):] {
 		delete(a.known, id)
-		delete(a.believed, id)
+		delete(a.accepted, id)
 		delete(a.ledgers, id)
 		delete(a.commits, id)
 		delete(a.leases, id)
@@ -134,11 +136,11 @@ func (a *API) remembered() []endpoint {
 	return firstOf(list, len(list))
 }
 
-// clientsOf returns the client ports of the last witnesses of a cluster, separately for
-// the leader and the others.
+// clientsOf returns the client ports that confirmed the last accepted member list of a cluster, separately
+// for the leader and for the other members.
 func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leads, others []endpoint) {
 	a.mu.Lock()
-	b := a.believed[cluster]
+	b := a.accepted[cluster]
 	a.mu.Unlock()
 	for _, ans := range b.witnesses {
 		switch {

@@ -10,9 +10,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Logins returns the counts of the members whose /metrics can be read.
+// Logins returns how many logins each member has served. It leaves out the members whose /metrics cannot be
+// read.
 func (a *API) Logins(ctx context.Context, members []joiner.Member) (all []joiner.LoginCount) {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	answering := slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool { return m.Health.Reached == "" })
 	for count := range askAll(ctx, answering, a.loginsOf) {
@@ -39,7 +40,7 @@ var (
 	heapMetric   = regexp.MustCompile(`\ngo_memstats_heap_inuse_bytes (\S+)\n`)
 )
 
-// parseLogins ignores the metrics of another member, as behind a proxy.
+// parseLogins returns zero if the metrics are those of another member, which can happen behind a proxy.
 func parseLogins(metrics []byte, id joiner.ID, now time.Time) joiner.LoginCount {
 	if server := serverMetric.FindSubmatch(metrics); server != nil && string(server[1]) != id.String() {
 		return joiner.LoginCount{}

@@ -13,66 +13,73 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Snapshot is the result of one Look, in the types of joiner.Observation.
+// Snapshot is the result of one Look, in the types of joiner.Observation. It has nothing to do with a
+// snapshot of the database, for which see API.Snapshot.
 type Snapshot struct {
 	Clusters []joiner.Cluster
 	Disputes []joiner.Dispute
 	Views    []joiner.View
 	Failures []joiner.Failure
-	// Recoveries has the marks of recoveries, see needsMark.
+	// Recoveries has the recovery markers that were found. They are read only when a decision may need them.
 	Recoveries []joiner.Recovery
-	// Checked and Successors are those of joiner.Discovery.
+	// Checked and Successors are the values for the fields of the same name in joiner.Discovery.
 	Checked, Successors []joiner.ID
 	// Contacts counts the addresses that were asked, Named those that the operator
 	// gave.
 	Contacts, Named int
 }
 
-// Where has addresses of possible members, in addition to Config.Endpoints.
+// Where tells a Look where to search for members, in addition to Config.Endpoints, and what this host
+// already knows about its cluster.
 type Where struct {
-	// Registered are unverified peer URLs. Registrations outlive their hosts.
+	// Registered are peer URLs from a discovery service. They are unverified, and their hosts may no longer
+	// exist.
 	Registered []string
 	// Peers and Clients are URLs from the operator or from a source that the operator
 	// gave.
 	Peers, Clients []string
-	// OwnClients are client URLs of this host's own etcd. They identify no cluster.
+	// OwnClients are the client URLs of this host's own etcd. They are asked, but do not count as given by the
+	// operator.
 	OwnClients []string
-	// Plain makes this and later requests use http URLs although this host has TLS, for a cluster
-	// that is moving from http.
+	// Plain allows this and all later requests to use http URLs although this host has TLS files. It is for a
+	// cluster that is migrating from http to TLS.
 	Plain bool
-	// Spelled are those URLs that the operator wrote out with their scheme.
+	// Spelled are the URLs that the operator gave with an explicit scheme.
 	Spelled []string
-	// Data is the cluster in this host's data dir, 0 for none. Self is the member of that
-	// data. Known are the members of the cluster according to it.
+	// Data is the ID of the cluster in this host's data directory, or 0 if there is no data. Self is the
+	// member to which the data belongs, and Known is the member list that it contains.
 	Data, Self joiner.ID
 	Known      []joiner.Member
-	// Running reports that an etcd uses that data now. Without it, no server on this host gets
-	// the password, unless it is in Config.Endpoints.
+	// Running reports that an etcd is using the data directory. If it is false, the password is not sent to
+	// any server on this host, unless that server is in Config.Endpoints.
 	Running bool
-	// Restore is the mark of the restore that made the data, if one did.
+	// Restore is the marker of the restore that created the data directory, if it was created by one.
 	Restore joiner.Recovered
-	// Restores reports that Data and Self are those of a snapshot, so Self may be on another host.
+	// Restores reports that Data and Self come from a snapshot that is about to be restored, so the member
+	// Self may be on another host.
 	Restores bool
-	// Resumes reports that the only question is whether etcd may start on this host's data.
+	// Resumes reports that the caller only needs to know whether etcd may start with this host's existing
+	// data.
 	Resumes bool
-	// Discovery has the founders of this host's token.
+	// Discovery has the initial members that are registered at this host's discovery token.
 	Discovery joiner.Discovery
-	// SuccessionKeys verify that a cluster succeeds the token's. Without them, none is asked.
+	// SuccessionKeys verify that a restored cluster is the successor of the token's cluster. Without keys,
+	// this is not checked.
 	SuccessionKeys joiner.SuccessionKeys
 
 	outdated bool // see sourcesOutdated
 }
 
-// Look asks all known addresses in parallel:
+// Look observes the clusters once. It asks all known addresses in parallel:
 //
 //   - the endpoints of the Config
-//   - the URLs in where, and the likely client ports of these peers
+//   - the URLs in where, and the likely client ports of the peers among them
 //   - the members that any answer lists
 //   - the addresses that earlier Looks found
 //
-// It skips URLs that no member can have. Look takes milliseconds if all members answer. The
-// first Look that finds one silent takes about one ProbeTimeout. Its only change to a cluster is one empty
-// log entry, which shows whose log follows.
+// It skips URLs that are not valid for a member. Look takes milliseconds if all members answer. The first
+// Look in which an address times out takes about one ProbeTimeout. Look changes nothing in a cluster,
+// except that it adds one empty entry to the raft log, to see which members replicate it.
 func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	if where.Plain {
 		a.plain.Store(true)
@@ -84,7 +91,7 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 		l.run()
 	})
 	a.remember(l, seen)
-	a.listen(l)
+	a.retryTimedOut(l)
 	answers := l.withKnown(ctx)
 	if l.sourcesOutdated(answers[len(l.answers):]) {
 		where.outdated = true
@@ -97,9 +104,10 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	return s
 }
 
-// sourcesOutdated reports whether the sources lead to no cluster, while a member to which only the
-// data leads lists this host. The hosts in the sources were replaced then, and the data stands in for
-// them. It does not for a removed member, which would give up its data and then find no cluster.
+// sourcesOutdated reports whether the discovery sources lead to no cluster, while a member that is known
+// only from the data directory lists this host's member. That means that the hosts in the sources have been
+// replaced, so Look uses the addresses in the data directory instead. It must not do so for a removed
+// member, which would archive its data and then find no cluster.
 func (l *probe) sourcesOutdated(byData []answer) bool {
 	return len(l.beliefs) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, func(ans answer) bool {
 		_, listed := memberOf(ans.list, l.where.Self)
@@ -107,7 +115,8 @@ func (l *probe) sourcesOutdated(byData []answer) bool {
 	})
 }
 
-// updateLedgers records this probe, and adds to each member for how long it has been silent or stalled.
+// updateLedgers records the results of this probe, and adds to each member how long it has been unreachable
+// or stalled.
 func (a *API) updateLedgers(l *probe, clusters []joiner.Cluster) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -117,7 +126,7 @@ func (a *API) updateLedgers(l *probe, clusters []joiner.Cluster) {
 			a.ledgers[c.ID] = &joiner.Ledger{}
 		}
 		e, _ := l.evidenceOn(c.ID)
-		a.ledgers[c.ID].Note(joiner.Times{Now: time.Now(), Asked: l.askedAt(c.Members), Matched: e.matched, Read: e.read, Aged: e.silences.aged}, c)
+		a.ledgers[c.ID].Note(joiner.Times{Now: time.Now(), Asked: l.askedAt(c.Members), Matched: e.matched, Read: e.read, Aged: e.downSince.aged}, c)
 	}
 }
 
@@ -138,9 +147,9 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 		Members: slices.Clone(b.Members), Named: l.api.isNamed(b.Cluster), NamedAt: l.namedAt(b.Cluster),
 	}
 	e, _ := l.evidenceOn(c.ID)
-	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.intent, e.begun, e.hold, e.noIntent
+	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.membershipLock, e.joinRecord, e.restartLock, e.whyNoLocks
 	c.Resized = e.resized
-	c.Silences, c.LeaderStarted = e.silences.found, e.silences.leaderStarted
+	c.Silences, c.LeaderStarted = e.downSince.found, e.downSince.leaderStarted
 	c.Denied, c.Downgrading = e.denial, e.downgrading
 	if e.err != nil {
 		c.ProgressUnknown = e.err.Error()
@@ -152,22 +161,22 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 		c.Members[i].Alarms = e.alarms[c.Members[i].ID]
 	}
 	l.addConnections(&c, e.connections)
-	c.Alarms = b.othersAlarms(e.alarms)
+	c.Alarms = b.nonMemberAlarms(e.alarms)
 	return c
 }
 
-// clusterVersion returns the cluster version that the leader reports. A client port that speaks
-// only gRPC does not report it. Then the versions from all other members must agree.
+// clusterVersion returns the cluster version that the leader reports. A client port that speaks only gRPC
+// does not report it. In that case it returns the version that the other members report, if they all agree.
 func (l *probe) clusterVersion(b belief) joiner.Version {
 	var versions []joiner.Version
 	for _, m := range b.Members {
 		for _, ans := range l.answers {
 			switch {
-			case !ans.agreed.Known() || !l.by(ans, b.Cluster, m):
+			case !ans.clusterVersion.Known() || !l.isFrom(ans, b.Cluster, m):
 			case m.ID == b.Leader && l.isAt(ans.endpoint, m):
-				return ans.agreed
+				return ans.clusterVersion
 			default:
-				versions = append(versions, ans.agreed)
+				versions = append(versions, ans.clusterVersion)
 			}
 		}
 	}
@@ -180,21 +189,22 @@ func (l *probe) clusterVersion(b belief) joiner.Version {
 // addFindings adds what is known about one member.
 func (l *probe) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
 	if e.err == nil {
-		m.Health.Match, m.Health.Following, m.Health.Receiving = e.match[m.ID], e.following(m.ID), e.receiving[m.ID]
+		m.Health.Match, m.Health.Following, m.Health.Receiving = e.match[m.ID], e.caughtUp(m.ID), e.receiving[m.ID]
 	}
 	l.addOwnFindings(cluster, m)
 }
 
-// addOwnFindings adds what this host observed of a member itself.
+// addOwnFindings adds what this host has observed directly about a member, as opposed to what the leader
+// reports.
 func (l *probe) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 	if ans := l.reached(cluster, *m); ans != nil {
-		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, l.proven(cluster, *m)
+		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, l.quorumConfirmed(cluster, *m)
 	} else {
-		m.Health.Unclear = l.unclear(*m)
+		m.Health.Unclear = l.accessFailure(*m)
 		m.Health.Refused, m.Health.Other = l.refusesAll(cluster, *m)
 	}
 	for _, ans := range l.answers {
-		if l.by(ans, cluster, *m) && ans.server.Known() {
+		if l.isFrom(ans, cluster, *m) && ans.server.Known() {
 			m.Version, m.AddsWhileDown = ans.server, ans.addsWhileDown
 			m.Details = ans.details(m.Details)
 		}
@@ -219,10 +229,11 @@ func (l *probe) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, ot
 	return asked > 0 && other == "", other
 }
 
-// unclear returns the TLS or authentication failure that hides a member.
-func (l *probe) unclear(m joiner.Member) string {
-	for _, ans := range slices.Concat(l.answers, l.heard) {
-		if ans.hidden() && slices.Contains(endpointsOf(m), ans.endpoint) {
+// accessFailure returns the TLS or authentication error that keeps this host from observing a member, or
+// "".
+func (l *probe) accessFailure(m joiner.Member) string {
+	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
+		if ans.accessDenied() && slices.Contains(endpointsOf(m), ans.endpoint) {
 			return ans.err.Error()
 		}
 	}
@@ -233,7 +244,7 @@ func (l *probe) views() []joiner.View {
 	var list []joiner.View
 	for _, ans := range l.answers {
 		if ans.complete() && !l.trusts(ans) && len(ans.list) > 0 {
-			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: l.api.isNamed(ans.cluster), Members: l.membersWithFindings(ans), Claims: ans.proven, Verified: ans.port == clientPort && l.api.verifies(ans.endpoint)})
+			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: l.api.isNamed(ans.cluster), Members: l.membersWithFindings(ans), Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && l.api.verifies(ans.endpoint)})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b joiner.View) int { return cmp.Compare(a.From, b.From) })
@@ -252,18 +263,18 @@ func (l *probe) membersWithFindings(ans answer) []joiner.Member {
 func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
 	list := append(l.ignoredGuesses(), l.refusals()...)
 	for _, ans := range l.answers {
-		if err := overDates(l.failure(ans, clusters), l.api.dates[ans.port]); err != nil {
-			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.denied(ans, err), Of: l.listing(ans.endpoint), For: l.guessedFor(ans.endpoint)}
-			noConnection := errors.As(ans.err, new(unconnected))
-			f.Hangs, f.Unreached = ans.silent && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
-			if failsByAutoTLS(err) {
+		if err := withValidityHint(l.failure(ans, clusters), l.api.dates[ans.port]); err != nil {
+			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.denied(ans, err), Of: l.clustersListing(ans.endpoint), For: l.guessedFor(ans.endpoint)}
+			noConnection := errors.As(ans.err, new(connectError))
+			f.Hangs, f.Unreached = ans.timedOut && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
+			if failedOnAutoTLS(err) {
 				f.AutoTLS = string(ans.port)
 			}
 			if f.Secret = foreignSecret(err); f.Secret != "" {
 				f.Error += fmt.Sprintf(": it has the secret %s, which this host does not have", f.Secret)
 			}
 			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
-			f.Rotates = f.Denied == joiner.AuthFailed && l.api.rotates(err)
+			f.Rotates = f.Denied == joiner.AuthFailed && l.api.passwordIsRotating(err)
 			f.Named = l.known(ans.endpoint) || slices.ContainsFunc(f.Of, l.api.isNamed)
 			list = append(list, f)
 		}
@@ -283,15 +294,16 @@ func (l *probe) denied(ans answer, err error) joiner.Reason {
 
 func (l *probe) failure(ans answer, clusters []joiner.Cluster) error {
 	_, beside := l.guessedPeer(ans.endpoint)
+	onlyGuessed := func() bool { return beside || l.wrongGuess(ans.endpoint) }
 	switch {
-	case ans.err != nil && (beside || l.wrongGuess(ans.endpoint)):
+	case ans.err != nil && onlyGuessed():
 		return nil
 	case ans.err != nil:
 		return ans.err
-	case ans.doubt != nil:
-		return fmt.Errorf("member %s answers, but %w", ans.member, ans.doubt)
-	case ans.notOf != 0:
-		return fmt.Errorf("another member of cluster %s answers at this address of member %s", ans.cluster, ans.notOf)
+	case ans.quorumErr != nil:
+		return fmt.Errorf("member %s answers, but %w", ans.member, ans.quorumErr)
+	case ans.notFrom != 0:
+		return fmt.Errorf("another member of cluster %s answers at this address of member %s", ans.cluster, ans.notFrom)
 	}
 	for _, c := range clusters {
 		if ans.cluster != c.ID && slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), ans.endpoint) }) {

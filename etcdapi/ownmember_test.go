@@ -22,7 +22,7 @@ func apiOf(t *testing.T, own joiner.Member) *API {
 	return a
 }
 
-// TestRunningHere: a listener of this host stands in only for the member that runs here at its listed URLs.
+// TestRunningHere: a local listener is used only for the member that runs on this host at its listed URLs.
 func TestRunningHere(t *testing.T) {
 	known := []joiner.Member{db1, db2}
 	for what, c := range map[string]struct {
@@ -42,7 +42,8 @@ func TestRunningHere(t *testing.T) {
 	}
 }
 
-// TestSurveyOfNamesAtLoopback: that this host refuses a connection does not show that another member is off.
+// TestSurveyOfNamesAtLoopback: if another member's name resolves to loopback, a refused connection does not
+// prove that this member is down.
 func TestSurveyOfNamesAtLoopback(t *testing.T) {
 	a := apiOf(t, db1)
 	a.resolved.open = func(context.Context, joiner.Member, string) (net.Conn, error) {

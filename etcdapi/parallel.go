@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// askAll asks all questions in parallel and yields the answers as they arrive. If the
-// loop ends early, it cancels the rest and waits for them.
+// askAll calls ask for all questions in parallel, and yields the answers as they arrive. If the caller
+// leaves the loop early, it cancels the remaining calls and waits for them.
 func askAll[Q, A any](ctx context.Context, questions []Q, ask func(context.Context, Q) A) iter.Seq[A] {
 	return func(yield func(A) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -28,8 +28,8 @@ func askAll[Q, A any](ctx context.Context, questions []Q, ask func(context.Conte
 	}
 }
 
-// later runs f in parallel. The function that it returns waits for the result.
-func later[T any](f func() T) func() T {
+// async starts f in a goroutine, and returns a function that waits for its result.
+func async[T any](f func() T) func() T {
 	result := make(chan T, 1)
 	go func() { result <- f() }()
 	return func() T { return <-result }

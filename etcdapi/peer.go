@@ -22,10 +22,10 @@ func (a *API) askPeer(ctx context.Context, c endpoint) answer {
 		ans.err = fmt.Errorf("GET %s: %w", where, err)
 		return ans
 	}
-	ans.cluster, ans.list, ans.certificateEnds, ans.autoTLS = cluster, list, r.ends, r.autoTLS
-	a.hear(ans) // at once: it may freeze again before the next answer
+	ans.cluster, ans.list, ans.certificateExpiry, ans.autoTLS = cluster, list, r.expiry, r.autoTLS
+	a.recordLateAnswer(ans) // record it now, because the server may freeze again before the next request
 	if r, err := get(ctx, a.peer, c.url+"/version"); err == nil {
-		ans.versions, _ = parseVersions(r.body) // the answer counts without a version too
+		ans.versions, _ = parseVersions(r.body) // the answer is valid even without a version
 	}
 	return ans
 }

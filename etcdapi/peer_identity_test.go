@@ -12,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestIfRefused: only one answer of etcd shows that a peer port belongs to another
+// TestStreamRejected: only one answer of etcd shows that a peer port belongs to another
 // member.
-func TestIfRefused(t *testing.T) {
+func TestStreamRejected(t *testing.T) {
 	tests := map[string]struct {
 		server string
 		status int
@@ -38,8 +38,8 @@ func TestIfRefused(t *testing.T) {
 				fmt.Fprint(w, test.body)
 			}))
 			defer server.Close()
-			ans := answer{endpoint: endpoint{peerPort, server.URL}, cluster: 0xc, versions: versions{full: test.server}}
-			if got := newTestAPI(t, patient).ifRefused(t.Context(), ans, joiner.Member{ID: 0xb}); got != test.want {
+			ans := answer{endpoint: endpoint{peerPort, server.URL}, cluster: 0xc, versions: versions{serverText: test.server}}
+			if got := newTestAPI(t, longTimeout).idIfStreamRejected(t.Context(), ans, joiner.Member{ID: 0xb}); got != test.want {
 				t.Errorf("got %s, want %s", got, test.want)
 			}
 			// If the sender were another member, etcd would open the stream.
@@ -50,8 +50,8 @@ func TestIfRefused(t *testing.T) {
 	}
 }
 
-// TestPeerPortOfAnother: if the log of a member does not follow and no client port
-// identifies it, its peer port is tested.
+// TestPeerPortOfAnother: if a member is not caught up and no client port identifies it, its peer port is
+// tested.
 func TestPeerPortOfAnother(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
@@ -74,7 +74,7 @@ func TestPeerPortOfAnother(t *testing.T) {
 			asked := false
 			peer := peerOfTwo(t, func(w http.ResponseWriter, r *http.Request) {
 				asked = true
-				http.Error(w, refusal, c.status)
+				http.Error(w, wrongReceiver, c.status)
 			})
 			second := newFake(t, 2)
 			if c.client == "" {
@@ -83,7 +83,7 @@ func TestPeerPortOfAnother(t *testing.T) {
 			first := pair(t, []string{peer}, []string{c.client})
 			second.leader, second.members = 1, first.members
 			first.vars = []string{vars(1, 10, map[joiner.ID]uint64{1: 10, 2: c.match})}
-			a := newTestAPI(t, patient, first.url)
+			a := newTestAPI(t, longTimeout, first.url)
 			a.thorough = true // wait for all answers
 			cluster, s := lookAt(t, a)
 			h := cluster.Members[1].Health
@@ -97,19 +97,19 @@ func TestPeerPortOfAnother(t *testing.T) {
 	}
 }
 
-// TestMutePort: Look waits for a silent client port only if the peer port may belong to
+// TestHangingClientPort: Look waits for a client port that does not answer only if the peer port may belong to
 // another member.
-func TestMutePort(t *testing.T) {
+func TestHangingClientPort(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
 	t.Parallel()
-	for match, timeout := range map[uint64]time.Duration{5: 3 * time.Second, 10: patient} {
+	for match, timeout := range map[uint64]time.Duration{5: 3 * time.Second, 10: longTimeout} {
 		t.Run(fmt.Sprint("match ", match), func(t *testing.T) {
 			mute := httptest.NewServer(neverAnswers(t))
 			t.Cleanup(mute.Close)
 			routes := http.NewServeMux()
-			peer := servePeerOfTwo(t, routes, "127.0.0.1", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, refusal, http.StatusNotFound) })
+			peer := servePeerOfTwo(t, routes, "127.0.0.1", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, wrongReceiver, http.StatusNotFound) })
 			first := pair(t, []string{peer}, []string{mute.URL})
 			routes.HandleFunc("GET /members", say("c1", listAtPeerPort(first.allMembers())))
 			first.vars = []string{vars(1, 10, map[joiner.ID]uint64{1: 10, 2: match})}
@@ -121,8 +121,8 @@ func TestMutePort(t *testing.T) {
 	}
 }
 
-// TestUpdateOfCopy: the peer URLs of a member stay if it runs at them on another host. Then this
-// host has a copy of its data.
+// TestUpdateOfCopy: the peer URLs of a member are not updated while it still runs at them on another host,
+// because this host then has only a copy of its data.
 func TestUpdateOfCopy(t *testing.T) {
 	for name, c := range map[string]struct {
 		ip      string
@@ -134,9 +134,9 @@ func TestUpdateOfCopy(t *testing.T) {
 		"an address of this host": {"127.0.0.1", http.StatusNotFound, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			old := peerOfTwoAt(t, c.ip, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, refusal, c.refusal) })
+			old := peerOfTwoAt(t, c.ip, func(w http.ResponseWriter, _ *http.Request) { http.Error(w, wrongReceiver, c.refusal) })
 			f := pair(t, []string{old}, nil)
-			a := newTestAPI(t, patient, f.url)
+			a := newTestAPI(t, longTimeout, f.url)
 			lookAt(t, a)
 			err := a.Update(t.Context(), f.cluster, f.members[1], []string{"http://127.9.9.4:1"}, Under{})
 			if (err == nil) != c.updates || len(f.requested()) > 0 != c.updates {

@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestPlainIsNotAsked: if this host has TLS files, it does not ask an http URL that
-// only a registration has. Look reports that.
+// TestPlainIsNotAsked: if this host has TLS files, it does not ask an http URL that is known only from a
+// discovery registration. Look reports the skipped URL.
 func TestPlainIsNotAsked(t *testing.T) {
 	ca := TLSFiles{CA: caFile(t)}
 	for _, tt := range []struct {
@@ -31,7 +31,7 @@ func TestPlainIsNotAsked(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := newFake(t, 1)
-			tt.cfg.ClientPort, tt.cfg.ProbeTimeout = 1, patient
+			tt.cfg.ClientPort, tt.cfg.ProbeTimeout = 1, longTimeout
 			a, err := New(tt.cfg)
 			if err != nil {
 				t.Fatal(err)
@@ -63,10 +63,10 @@ func caFile(t *testing.T) string {
 	return file
 }
 
-// TestMayLearn: if only the peers use TLS, a plain client URL is asked if a verified
+// TestMayAskListed: if only the peers use TLS, a plain client URL is asked if a verified
 // peer lists it.
-func TestMayLearn(t *testing.T) {
-	a, err := New(Config{Peer: TLSFiles{CA: caFile(t)}, ClientPort: 1, ProbeTimeout: patient})
+func TestMayAskListed(t *testing.T) {
+	a, err := New(Config{Peer: TLSFiles{CA: caFile(t)}, ClientPort: 1, ProbeTimeout: longTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,18 +78,18 @@ func TestMayLearn(t *testing.T) {
 		{peerPort, "http://10.0.0.1:2380"}:   false,
 		{clientPort, "http://10.0.0.1:2379"}: false,
 	} {
-		if got := l.mayLearn(plain, answer{endpoint: from}); got != want {
+		if got := l.mayAskListed(plain, answer{endpoint: from}); got != want {
 			t.Errorf("of %s: %v", from.url, got)
 		}
 	}
 }
 
-// TestLoopbackIsNoMember: a member elsewhere that advertises localhost is not asked
-// there, where any user of this host may answer. This host's own member is.
+// TestLoopbackIsNoMember: a member on another host that advertises localhost is not asked at that address,
+// because any local user could answer there. This host's own member is asked there.
 func TestLoopbackIsNoMember(t *testing.T) {
 	advertises := []string{"http://localhost:2379", "http://127.0.0.1:2379", "http://10.0.0.1:2379"}
 	for peer, want := range map[string]int{"http://10.0.0.1:2380": 1, "http://10.0.0.9:2380": 3, "http://127.0.0.1:2380": 3} {
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.own = []string{"http://10.0.0.9:2380"}
 		m := joiner.Member{ID: 1, PeerURLs: []string{peer}, ClientURLs: advertises}
 		if got := a.remoteEndpoints([]joiner.Member{m}); len(got) != want+1 {
@@ -104,7 +104,7 @@ func TestLoopbackIsNoMember(t *testing.T) {
 // TestPlainLeader: with TLS files a leader is not asked for the progress over plain
 // http.
 func TestPlainLeader(t *testing.T) {
-	a := newTestAPI(t, patient)
+	a := newTestAPI(t, longTimeout)
 	a.secured[clientPort] = true
 	m := joiner.Member{ID: 1, PeerURLs: []string{"https://10.0.0.1:2380"}, ClientURLs: []string{"http://10.0.0.1:2378", "https://10.0.0.1:2379"}}
 	if got := a.progressURLs(m); len(got) != 1 || got[0] != "https://10.0.0.1:2379" {
@@ -112,17 +112,17 @@ func TestPlainLeader(t *testing.T) {
 	}
 }
 
-// TestPlainPeerProvesNothing: with TLS files a plain peer port does not show that its
-// member takes part.
+// TestPlainPeerProvesNothing: with TLS files, the answer of a plain http peer port does not prove that its
+// member is part of the quorum.
 func TestPlainPeerProvesNothing(t *testing.T) {
 	server := httptest.NewServer(say("c1", "false"))
 	defer server.Close()
 	b := belief{Belief: joiner.Belief{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}}, witnesses: []answer{{}}}
 	for _, secured := range []bool{false, true} {
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.secured[peerPort] = secured
-		if l := a.askLinear(t.Context(), b, true); l.proven[2] == secured {
-			t.Errorf("with TLS files: %t; it is proven to take part: %t", secured, l.proven[2])
+		if l := a.readLinearizable(t.Context(), b, true); l.quorumConfirmed[2] == secured {
+			t.Errorf("with TLS files: %t; it is proven to take part: %t", secured, l.quorumConfirmed[2])
 		}
 	}
 }

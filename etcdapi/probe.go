@@ -13,46 +13,46 @@ import (
 // These bounds limit one Look. Discovery entries and member lists may be forged, and
 // must not make this host scan a network.
 const (
-	maxDepth     = 2   // from a given address to its members and to their members
+	maxDepth     = 2   // from a given address to the members that it lists, and on to the members that they list
 	maxLearned   = 64  // addresses taken from the answers of one host
-	maxEndpoints = 512 // in total: more than one host can name
+	maxEndpoints = 512 // in total; much larger than what one host can contribute
 )
 
-// probe is a running Look. It asks an address as soon as an answer lists it. So a
-// silent address delays only the end.
+// probe is the state of a running Look. It asks an address as soon as an answer lists it, so an address
+// that times out delays only the end of the Look, and not the other requests.
 type probe struct {
 	api    *API
 	ctx    context.Context
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
 
-	results  chan answer
-	verdicts chan verdict
+	results         chan answer
+	evidenceResults chan evidenceResult
 
-	where       Where
-	spelled     map[endpoint]bool       // URLs that the operator wrote out
-	refused     map[endpoint]bool       // not asked because of plain http
-	named       map[endpoint]bool       // given by the operator
-	guesses     map[endpoint][]endpoint // guessed client ports, with the peer ports they were guessed from
-	besides     map[endpoint]endpoint   // guessed peer ports, with the client port they were guessed from
-	stated      map[endpoint]bool       // given or listed, so not a guess
-	depths      map[endpoint]int        // of all asked endpoints
-	asked       map[endpoint]time.Time  // when
-	learned     map[string]int          // number of addresses that a host was the first to list
-	late        bool                    // resumePatience is over
-	pending     map[endpoint]bool
-	answers     []answer
-	heard       []answer // of silent endpoints, since the last Look: they only show who lives
-	unconfirmed []answer // answers of guessed endpoints that no other answer confirms yet
+	where                Where
+	explicit             map[endpoint]bool       // URLs that the operator gave with an explicit scheme
+	refused              map[endpoint]bool       // not asked because of plain http
+	named                map[endpoint]bool       // given by the operator
+	guesses              map[endpoint][]endpoint // guessed client ports, with the peer ports they were guessed from
+	peerGuesses          map[endpoint]endpoint   // guessed peer ports, with the client port they were guessed from
+	stated               map[endpoint]bool       // given or listed, so not a guess
+	depths               map[endpoint]int        // every asked endpoint, with its distance from a given address
+	asked                map[endpoint]time.Time  // when each endpoint was asked
+	learned              map[string]int          // number of addresses that a host was the first to list
+	resumeTimeoutExpired bool                    // resumeTimeout has expired
+	pending              map[endpoint]bool
+	answers              []answer
+	lateAnswers          []answer // late answers since the last Look; they only prove that a member is alive
+	unconfirmed          []answer // answers of guessed endpoints that no other answer confirms yet
 
 	beliefs  map[joiner.ID]belief
 	disputes []joiner.Dispute
-	gathered map[string]bool     // by the keys of beliefs
-	evidence map[string]evidence // by the keys of beliefs
+	gathered map[string]bool     // the beliefs whose evidence has been requested, by Belief.Key
+	evidence map[string]evidence // by Belief.Key
 }
 
-// verdict is the evidence on a believed list.
-type verdict struct {
+// evidenceResult is the evidence that was gathered for the accepted member list with this key.
+type evidenceResult struct {
 	key string
 	evidence
 }
@@ -61,29 +61,29 @@ func newProbe(ctx context.Context, a *API, where Where) *probe {
 	ctx, cancel := context.WithCancel(ctx)
 	return &probe{
 		api: a, ctx: ctx, cancel: cancel,
-		results:  make(chan answer, maxEndpoints),
-		verdicts: make(chan verdict, maxEndpoints),
-		where:    where,
-		spelled:  map[endpoint]bool{},
-		refused:  map[endpoint]bool{},
-		named:    map[endpoint]bool{},
-		guesses:  map[endpoint][]endpoint{},
-		besides:  map[endpoint]endpoint{},
-		stated:   map[endpoint]bool{},
-		depths:   map[endpoint]int{},
-		asked:    map[endpoint]time.Time{},
-		learned:  map[string]int{},
-		pending:  map[endpoint]bool{},
-		beliefs:  map[joiner.ID]belief{},
-		gathered: map[string]bool{},
-		evidence: map[string]evidence{},
+		results:         make(chan answer, maxEndpoints),
+		evidenceResults: make(chan evidenceResult, maxEndpoints),
+		where:           where,
+		explicit:        map[endpoint]bool{},
+		refused:         map[endpoint]bool{},
+		named:           map[endpoint]bool{},
+		guesses:         map[endpoint][]endpoint{},
+		peerGuesses:     map[endpoint]endpoint{},
+		stated:          map[endpoint]bool{},
+		depths:          map[endpoint]int{},
+		asked:           map[endpoint]time.Time{},
+		learned:         map[string]int{},
+		pending:         map[endpoint]bool{},
+		beliefs:         map[joiner.ID]belief{},
+		gathered:        map[string]bool{},
+		evidence:        map[string]evidence{},
 	}
 }
 
 // seed asks all known addresses, those of the operator first.
 func (l *probe) seed(where Where) {
 	for _, c := range append(parseEndpoints(peerPort, where.Spelled), l.api.endpoints...) {
-		l.spelled[c] = true
+		l.explicit[c] = true
 	}
 	l.askNamed(l.api.endpoints)
 	l.askNamed(parseEndpoints(clientPort, where.Clients))
@@ -108,8 +108,8 @@ func (l *probe) seed(where Where) {
 	}
 }
 
-// askKnown asks the other members that this host's data knows. No source has to be up for
-// that.
+// askKnown asks the other members that this host's data directory lists. This works even if no discovery
+// source is available.
 func (l *probe) askKnown() {
 	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self })
 	for _, c := range firstOf(l.api.remoteEndpoints(others), maxRemembered) {
@@ -131,7 +131,8 @@ func (l *probe) askNamed(list []endpoint) {
 func (l *probe) guess(peers []endpoint) {
 	for _, peer := range peers {
 		guess := l.api.guess(peer)
-		if l.refusesPlain(peer) && !(l.named[peer] && l.api.verifies(guess)) { // only the clients may have TLS
+		onlyClientsUseTLS := l.named[peer] && l.api.verifies(guess)
+		if l.refusesPlain(peer) && !onlyClientsUseTLS {
 			continue
 		}
 		l.guesses[guess] = append(l.guesses[guess], peer)
@@ -139,7 +140,7 @@ func (l *probe) guess(peers []endpoint) {
 	}
 }
 
-// ask starts to ask an endpoint, but only once.
+// ask starts a request to an endpoint, unless this Look has asked it already.
 func (l *probe) ask(c endpoint, depth int) {
 	if l.refusesPlain(c) {
 		l.refused[c] = true
@@ -154,22 +155,23 @@ func (l *probe) ask(c endpoint, depth int) {
 
 func (l *probe) start(c endpoint) {
 	l.pending[c], l.asked[c] = true, time.Now()
-	l.tasks.Go(func() { l.results <- l.withMark(l.ctx, l.api.askOn(l.ctx, c)) })
+	l.tasks.Go(func() { l.results <- l.withMarker(l.ctx, l.api.askOrRetry(l.ctx, c)) })
 }
 
 // ask asks one endpoint within the probe timeout.
 func (a *API) ask(ctx context.Context, c endpoint) answer { return a.askFor(ctx, c, false) }
 
-// askBriefly asks only for the member list that a quorum confirms, as before a change.
-func (a *API) askBriefly(ctx context.Context, c endpoint) answer { return a.askFor(ctx, c, true) }
+// askForList asks only for the member list that a quorum has confirmed, which is all that a membership
+// change needs.
+func (a *API) askForList(ctx context.Context, c endpoint) answer { return a.askFor(ctx, c, true) }
 
 func (a *API) askFor(ctx context.Context, c endpoint, brief bool) (ans answer) {
 	begin := time.Now()
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	defer func() {
 		took := time.Since(begin)
-		ans.slow, ans.silent = took >= a.probeTimeout/2, took >= a.probeTimeout && !ans.complete() && !ans.hidden()
+		ans.slow, ans.timedOut = took >= a.probeTimeout/2, took >= a.probeTimeout && !ans.complete() && !ans.accessDenied()
 	}()
 	if c.port == peerPort {
 		return a.askPeer(ctx, c)
@@ -177,49 +179,49 @@ func (a *API) askFor(ctx context.Context, c endpoint, brief bool) (ans answer) {
 	return a.askClient(ctx, c, brief)
 }
 
-func (a *API) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+func (a *API) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, a.probeTimeout, fmt.Errorf("no complete answer within %s", a.probeTimeout))
 }
 
-// run collects answers until the missing ones cannot matter.
+// run collects answers until the pending ones can no longer affect the result.
 func (l *probe) run() {
-	late := time.NewTimer(resumePatience)
+	late := time.NewTimer(resumeTimeout)
 	defer late.Stop()
 	for !l.done() {
 		select {
 		case <-late.C:
-			l.late = true
+			l.resumeTimeoutExpired = true
 		case ans := <-l.results:
-			l.take(ans)
-		case v := <-l.verdicts:
+			l.receive(ans)
+		case v := <-l.evidenceResults:
 			l.evidence[v.key] = v.evidence
 		}
 	}
 	l.identify()
-	l.stillSilent()
+	l.addTimedOut()
 	l.cancel()
 	l.tasks.Wait()
-	l.heard = l.api.takeHeard()
+	l.lateAnswers = l.api.takeLateAnswers()
 	// Sort by address, so that the result does not depend on the order of arrival.
 	slices.SortFunc(l.answers, func(a, b answer) int { return compareEndpoints(a.endpoint, b.endpoint) })
 }
 
-func (l *probe) take(ans answer) {
+func (l *probe) receive(ans answer) {
 	delete(l.pending, ans.endpoint)
 	l.consider(ans)
 	l.api.recordTrusted(l, ans)
 	l.askAgain()
-	l.believe()
+	l.evaluate()
 }
 
-// consider counts an answer if it is confirmed. Then it checks the unconfirmed answers
-// again.
+// consider uses an answer if it is confirmed, and sets it aside otherwise. A newly used answer may confirm
+// others, so it then checks those again.
 func (l *probe) consider(ans answer) {
 	if !l.confirmed(ans) {
 		l.unconfirmed = append(l.unconfirmed, ans)
 		return
 	}
-	l.count(ans)
+	l.use(ans)
 	for i, other := range l.unconfirmed {
 		if l.confirmed(other) {
 			l.unconfirmed = slices.Delete(l.unconfirmed, i, i+1)
@@ -229,17 +231,17 @@ func (l *probe) consider(ans answer) {
 	}
 }
 
-// count adds an answer and asks the addresses that it lists.
-func (l *probe) count(ans answer) {
+// use adds an answer to the results, and asks the addresses that it lists.
+func (l *probe) use(ans answer) {
 	l.answers = append(l.answers, ans)
 	from := l.api.resolved.host(ans.url)
 	for _, c := range l.api.remoteEndpoints(ans.list) {
-		if !l.mayLearn(c, ans) {
+		if !l.mayAskListed(c, ans) {
 			l.refused[c] = true
 			continue
 		}
 		if _, asked := l.depths[c]; !asked && l.learned[from] >= maxLearned {
-			continue // so a host that lists too many leaves room for others
+			continue // a host that lists too many addresses must not crowd out the others
 		} else if !asked {
 			l.learned[from]++
 		}
@@ -248,7 +250,7 @@ func (l *probe) count(ans answer) {
 	}
 }
 
-// done reports whether no pending answer can matter.
+// done reports whether the pending answers can no longer affect the result.
 func (l *probe) done() bool {
 	for id := range l.beliefs {
 		if _, known := l.evidenceOn(id); !known {
@@ -256,23 +258,34 @@ func (l *probe) done() bool {
 		}
 	}
 	for c := range l.pending {
-		if l.api.thorough || !l.needless(c) && !l.givenUp(c) && !l.waitedEnough(c) {
+		if l.api.thorough || l.mustWaitFor(c) {
 			return false
 		}
 	}
 	return true
 }
 
-// givenUp reports whether an earlier Look has waited for an endpoint in vain. The probe
-// waits for a silent one once. It also does so for a slow one that only a registration
-// names. If a single host could have forged the believed list, the probe always waits.
+// mustWaitFor reports whether a Look that is not thorough still needs the answer of an endpoint.
+func (l *probe) mustWaitFor(c endpoint) bool {
+	return !l.redundant(c) && !l.givenUp(c) && !l.waitedEnough(c)
+}
+
+// givenUp reports whether an earlier Look has already waited for an endpoint, so that this one need not.
+// That applies to an endpoint that timed out, and to a slow one that is known only from a discovery
+// registration. If a single host could have forged an accepted member list, the probe always waits.
 func (l *probe) givenUp(c endpoint) bool {
 	for _, b := range l.beliefs {
 		if !b.Certain() {
 			return false
 		}
 	}
-	return len(l.beliefs) > 0 && (l.api.silence(c) != nil || l.api.wasSlow(c) && l.onlyRegistered(c))
+	switch {
+	case len(l.beliefs) == 0:
+		return false
+	case l.api.timeoutOf(c) != nil:
+		return true
+	}
+	return l.api.wasSlow(c) && l.onlyRegistered(c)
 }
 
 // onlyRegistered reports whether neither the operator nor a member nor this host's data
@@ -287,13 +300,12 @@ func (l *probe) onlyRegistered(c endpoint) bool {
 	return !l.namedFor(c) && !slices.ContainsFunc(l.where.Known, leads)
 }
 
-// needless reports whether an endpoint is only another address of a member that has
-// answered, in a cluster with complete evidence. The endpoint is still needed in two
-// cases:
+// redundant reports whether an endpoint is just another address of a member that has already answered, in a
+// cluster whose evidence is complete. Such an endpoint is still needed in two cases:
 //
-//   - The log of the member does not follow, so its peer port may belong to another member.
-//   - The member has not confirmed the list, so it may contradict it.
-func (l *probe) needless(c endpoint) bool {
+//   - The member is not caught up, so its peer port may belong to another member.
+//   - The member has not confirmed the list, so it may still contradict it.
+func (l *probe) redundant(c endpoint) bool {
 	for id, b := range l.beliefs {
 		if !l.clusterVersion(b).Known() {
 			continue
@@ -301,27 +313,31 @@ func (l *probe) needless(c endpoint) bool {
 		for _, m := range b.Members {
 			if l.leadsTo(c, m) && l.agrees(b, m, c) {
 				e, _ := l.evidenceOn(id)
-				return e.err == nil && (e.following(m.ID) || l.identifiesAs(id, m)) || l.proven(id, m)
+				identified := e.caughtUp(m.ID) || l.identifiesAs(id, m)
+				if e.err == nil && identified {
+					return true
+				}
+				return l.quorumConfirmed(id, m)
 			}
 		}
 	}
 	return false
 }
 
-// proven reports whether the member answered with a quorum.
-func (l *probe) proven(cluster joiner.ID, m joiner.Member) bool {
+// quorumConfirmed reports whether the member has given an answer that a quorum confirmed.
+func (l *probe) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
 	e, _ := l.evidenceOn(cluster)
-	return e.proven[m.ID] ||
-		slices.ContainsFunc(l.answers, func(ans answer) bool { return ans.proven && l.by(ans, cluster, m) })
+	return e.quorumConfirmed[m.ID] ||
+		slices.ContainsFunc(l.answers, func(ans answer) bool { return ans.quorumConfirmed && l.isFrom(ans, cluster, m) })
 }
 
-// reached returns an answer of the member, or nil. A late answer to an earlier Look counts
-// too. If this host's member answers on another host, that answer comes first: an etcd on a
-// copy of its data answers here with the same ID.
+// reached returns an answer of the member, or nil. That may be a late answer to an earlier Look. If this
+// host's member also answers on another host, that answer takes precedence, because the etcd on this host
+// may be running on a copy of its data, with the same member ID.
 func (l *probe) reached(cluster joiner.ID, m joiner.Member) (first *answer) {
-	for _, ans := range slices.Concat(l.answers, l.heard) {
+	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
 		switch {
-		case !l.by(ans, cluster, m):
+		case !l.isFrom(ans, cluster, m):
 		case m.ID == l.where.Self && l.isElsewhere(ans.endpoint, m):
 			return &ans
 		case first == nil:
@@ -331,8 +347,8 @@ func (l *probe) reached(cluster joiner.ID, m joiner.Member) (first *answer) {
 	return first
 }
 
-// isElsewhere reports whether an endpoint is on a host of the member's peer URLs, and not on
-// this one.
+// isElsewhere reports whether an endpoint is on a host that the member's peer URLs name, and that host is
+// not this one.
 func (l *probe) isElsewhere(c endpoint, m joiner.Member) bool {
 	isOn := func(u string) bool { return l.api.resolved.host(u) == l.api.resolved.host(c.url) }
 	return slices.ContainsFunc(m.PeerURLs, isOn) && !slices.ContainsFunc(l.api.own, isOn)

@@ -13,14 +13,15 @@ import (
 // guessed reports whether an endpoint is only a guess. A thorough Look accepts the
 // guessed client port of this host, as etcdctl does.
 func (l *probe) guessed(c endpoint) bool {
-	return len(l.guesses[c]) > 0 && !l.stated[c] && !(l.api.thorough && l.guessedOwn(c))
+	acceptedAsOwn := l.api.thorough && l.guessedOwn(c)
+	return len(l.guesses[c]) > 0 && !l.stated[c] && !acceptedAsOwn
 }
 
-// confirmed reports whether an answer may count. The answer of a guessed endpoint counts
-// in two cases. It lists a member at the peer port from which the endpoint was guessed,
-// or its cluster is known from another answer.
+// confirmed reports whether an answer may be used. The answer of a guessed client port is used only if it
+// lists a member at the peer port from which it was guessed, or if its cluster is known from this host's
+// data or from another answer. For a guessed peer port, see isSameEtcd.
 func (l *probe) confirmed(ans answer) bool {
-	if client, guessed := l.guessedPeer(ans.endpoint); guessed && ans.complete() && !l.isBeside(ans, client) {
+	if client, guessed := l.guessedPeer(ans.endpoint); guessed && ans.complete() && !l.isSameEtcd(ans, client) {
 		return false
 	}
 	return !ans.complete() || !l.guessed(ans.endpoint) || l.guessedRight(ans) || ans.cluster == l.where.Data ||
@@ -31,10 +32,10 @@ func (l *probe) guessedRight(ans answer) bool {
 	return slices.ContainsFunc(l.guesses[ans.endpoint], ans.lists)
 }
 
-// lists reports whether the answer has a member at this address. The scheme does not count: for a
-// bare address it is a guess, too.
+// lists reports whether the answer lists a member at this address. It ignores the scheme, because for an
+// address that was given without one, the scheme is a guess too.
 func (a answer) lists(c endpoint) bool {
-	return slices.ContainsFunc(a.learns(), func(listed endpoint) bool { return listed.port == c.port && listed.address() == c.address() })
+	return slices.ContainsFunc(a.listedEndpoints(), func(listed endpoint) bool { return listed.port == c.port && listed.address() == c.address() })
 }
 
 // byName reports whether the operator gave the endpoint, or the peer port from which it
@@ -58,7 +59,8 @@ func (l *probe) namedAt(cluster joiner.ID) int {
 	n := 0
 	for c := range l.named {
 		if slices.ContainsFunc(l.answers, func(ans answer) bool {
-			return ans.cluster == cluster && (ans.endpoint == c || slices.Contains(l.guesses[ans.endpoint], c))
+			reachedThrough := ans.endpoint == c || slices.Contains(l.guesses[ans.endpoint], c)
+			return ans.cluster == cluster && reachedThrough
 		}) {
 			n++
 		}
@@ -66,8 +68,8 @@ func (l *probe) namedAt(cluster joiner.ID) int {
 	return n
 }
 
-// known reports whether an address was given by the operator, was guessed from such a
-// one, or belongs to this host.
+// known reports whether an address, or the peer URL from which it was guessed, was given by the operator or
+// belongs to this host.
 func (l *probe) known(c endpoint) bool {
 	return slices.ContainsFunc(slices.Concat(l.guesses[c], []endpoint{c}), func(c endpoint) bool { return l.named[c] || slices.Contains(l.api.own, c.url) })
 }
@@ -81,13 +83,13 @@ func (l *probe) guessedFor(c endpoint) string {
 	return l.guesses[c][0].url
 }
 
-// listing returns the clusters that have a member at an address. It uses believed
-// lists, lists from addresses of the operator, lists over verified TLS, and this host's
-// data.
-func (l *probe) listing(c endpoint) []joiner.ID {
+// clustersListing returns the clusters that have a member at an address. It uses accepted member lists,
+// lists from addresses that the operator gave, lists received over verified TLS, and this host's data.
+func (l *probe) clustersListing(c endpoint) []joiner.ID {
 	var ids []joiner.ID
 	for _, ans := range l.answers {
-		if slices.Contains(ans.learns(), c) && (l.trusts(ans) || l.byName(ans) || l.api.verifies(ans.endpoint)) {
+		credible := l.trusts(ans) || l.byName(ans) || l.api.verifies(ans.endpoint)
+		if credible && slices.Contains(ans.listedEndpoints(), c) {
 			ids = append(ids, ans.cluster)
 		}
 	}
@@ -98,13 +100,14 @@ func (l *probe) listing(c endpoint) []joiner.ID {
 	return slices.Compact(ids)
 }
 
-// leadsTo reports whether an endpoint belongs to a member or was guessed from it.
+// leadsTo reports whether an endpoint is one of a member's addresses, or was guessed from one of them.
 func (l *probe) leadsTo(c endpoint, m joiner.Member) bool {
 	known := endpointsOf(m)
 	return slices.Contains(known, c) || slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(known, peer) })
 }
 
-// wrongGuess reports whether a member list has other client ports than the guessed one.
+// wrongGuess reports whether a member list shows that the member does not advertise this guessed client
+// port.
 func (l *probe) wrongGuess(c endpoint) bool {
 	return !l.stated[c] && slices.ContainsFunc(l.answers, func(other answer) bool {
 		return slices.ContainsFunc(other.list, func(m joiner.Member) bool {
@@ -118,7 +121,7 @@ func (l *probe) guessedOwn(c endpoint) bool {
 	return !l.stated[c] && slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(l.api.own, peer.url) })
 }
 
-// ignoredGuesses returns the answers of guessed endpoints that did not count.
+// ignoredGuesses returns a failure for each answer of a guessed endpoint that was not used.
 func (l *probe) ignoredGuesses() []joiner.Failure {
 	var list []joiner.Failure
 	for _, ans := range l.unconfirmed {

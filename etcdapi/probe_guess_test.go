@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestGuess has an etcd at the guessed client port. It counts only if it is known to be
-// in the cluster of that member.
+// TestGuess runs an etcd at the guessed client port. Its answer is used only if it is known to be in the
+// cluster of that member.
 func TestGuess(t *testing.T) {
 	const peer = "http://127.0.0.1:3" // no server listens there
 	tests := map[string]struct {
@@ -37,7 +37,7 @@ func TestGuess(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFake(t, 1)
 			f.members = []joiner.Member{{ID: 1, PeerURLs: []string{test.member}, ClientURLs: []string{f.url}}}
-			a := newTestAPI(t, patient)
+			a := newTestAPI(t, longTimeout)
 			a.clientPort = portOf(t, f.url)
 			for range 2 { // remembered addresses must not confirm the guess
 				s := a.Look(t.Context(), test.where)
@@ -60,7 +60,7 @@ func TestGuessVouchedFor(t *testing.T) {
 		f.members = []joiner.Member{{ID: 1, PeerURLs: []string{"http://127.9.9.1:4"}, ClientURLs: []string{"http://127.9.9.1:5"}}}
 		peer := httptest.NewServer(say(cluster, `[{"id":1,"peerURLs":["http://127.9.9.1:4"]}]`))
 		defer peer.Close()
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.clientPort = portOf(t, f.url)
 		if s := a.Look(t.Context(), Where{Peers: []string{peer.URL}}); (len(s.Clusters) == 1) != counts {
 			t.Errorf("%s: %+v", cluster, s)
@@ -78,7 +78,7 @@ func TestOwnGuess(t *testing.T) {
 	}{{true, here, true}, {true, elsewhere, false}, {false, here, false}} {
 		f := newFake(t, 1)
 		f.members = []joiner.Member{{ID: 1, PeerURLs: []string{"http://127.9.9.1:4"}, ClientURLs: []string{f.url}}}
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.clientPort, a.thorough, a.own = portOf(t, f.url), test.thorough, []string{test.own}
 		if s := a.Look(t.Context(), Where{Registered: []string{here}}); (len(s.Clusters) == 1) != test.counts {
 			t.Errorf("%+v: %+v", test, s)
@@ -86,7 +86,7 @@ func TestOwnGuess(t *testing.T) {
 	}
 }
 
-// TestOwnGuessDeniesNothing: a failure at a guessed port of this host denies nothing,
+// TestOwnGuessDeniesNothing: a failure at a guessed port of this host is not reported as denied access,
 // because an unrelated program may run there.
 func TestOwnGuessDeniesNothing(t *testing.T) {
 	const here, elsewhere = "http://127.0.0.1:3", "http://127.9.9.9:4"
@@ -98,9 +98,9 @@ func TestOwnGuessDeniesNothing(t *testing.T) {
 		endpoints []string
 		bar       joiner.Reason
 	}{{here, nil, ""}, {elsewhere, nil, joiner.TLSFailed}, {here, []string{at}, joiner.TLSFailed}} {
-		a := newTestAPI(t, patient, test.endpoints...)
+		a := newTestAPI(t, longTimeout, test.endpoints...)
 		a.clientPort, a.own = portOf(t, at), []string{test.own}
-		if s := a.Look(t.Context(), Where{Registered: []string{here}}); barOf(s) != test.bar {
+		if s := a.Look(t.Context(), Where{Registered: []string{here}}); denialOf(s) != test.bar {
 			t.Errorf("%+v: %+v", test, s.Failures)
 		}
 	}
@@ -125,7 +125,7 @@ func TestFailureOf(t *testing.T) {
 		"of a member that our data has": {Where{Registered: []string{peer.URL}, Data: 0xc1, Known: []joiner.Member{{ID: 2, ClientURLs: []string{member}}}}, member, joiner.Failure{Of: []joiner.ID{0xc1}}},
 		"of a member that a name leads": {Where{Clients: []string{f.url}}, member, joiner.Failure{Named: true, Of: []joiner.ID{0xc1}}},
 	} {
-		s := newTestAPI(t, patient).Look(t.Context(), test.where)
+		s := newTestAPI(t, longTimeout).Look(t.Context(), test.where)
 		i := slices.IndexFunc(s.Failures, func(f joiner.Failure) bool { return f.URL == test.url })
 		if i < 0 {
 			t.Fatalf("%s: %+v", name, s.Failures)

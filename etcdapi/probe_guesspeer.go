@@ -21,7 +21,7 @@ func (l *probe) guessPeers() {
 	for _, client := range l.api.endpoints {
 		peer := l.api.guessPeer(client)
 		if _, asked := l.depths[peer]; !asked {
-			l.besides[peer] = client
+			l.peerGuesses[peer] = client
 			l.ask(peer, 0)
 		}
 	}
@@ -38,16 +38,18 @@ func (a *API) guessPeer(client endpoint) endpoint {
 // guessedPeer returns the client port from which a peer port was guessed. guessed is
 // false if an answer also listed the peer port.
 func (l *probe) guessedPeer(c endpoint) (client endpoint, guessed bool) {
-	client, guessed = l.besides[c]
+	client, guessed = l.peerGuesses[c]
 	return client, guessed && !l.stated[c]
 }
 
-// isBeside reports whether an answer is of the etcd at the given client port. Several
-// etcds may run on one host. So the list must have a member with that client URL, or a
-// member at this peer port without client URLs on this host.
-func (l *probe) isBeside(ans answer, client endpoint) bool {
+// isSameEtcd reports whether the answer of a peer port comes from the same etcd as the given client port.
+// That is not obvious, because several etcd processes may run on one host. The answer must list a member
+// with that client URL, or a member at this peer port that advertises no client URL on the client port's
+// host.
+func (l *probe) isSameEtcd(ans answer, client endpoint) bool {
 	return slices.ContainsFunc(ans.list, func(m joiner.Member) bool {
 		clients := parseEndpoints(clientPort, m.ClientURLs)
-		return slices.Contains(clients, client) || slices.Contains(endpointsOf(m), ans.endpoint) && !client.sameHost(clients)
+		advertisesElsewhere := slices.Contains(endpointsOf(m), ans.endpoint) && !client.sameHost(clients)
+		return slices.Contains(clients, client) || advertisesElsewhere
 	})
 }

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// TestGuessPeer: an etcd that starts without a quorum answers only on its peer port. A
-// thorough Look asks that port too. Answers of another etcd on that host do not count,
-// and a silent port is not reported as a failure.
+// TestGuessPeer: an etcd that starts without a quorum answers only on its peer port, so a thorough Look
+// asks that port too. Answers of another etcd on the same host are ignored, and a port that does not answer
+// is not reported as a failure.
 func TestGuessPeer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")

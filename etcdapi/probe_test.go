@@ -49,7 +49,7 @@ func TestHostilePeers(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			server := httptest.NewServer(test.handler)
 			defer server.Close()
-			s := newTestAPI(t, patient).Look(t.Context(), Where{Registered: []string{server.URL}})
+			s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: []string{server.URL}})
 			if len(s.Clusters)+len(s.Views) > 0 || s.Contacts != 2 {
 				t.Errorf("saw %+v", s)
 			}
@@ -82,9 +82,9 @@ func failureOf(s Snapshot, url string) string {
 	return ""
 }
 
-// TestSilence asks a server that accepts connections but never answers, like a frozen
+// TestHangingServers asks a server that accepts connections but never answers, like a frozen
 // process, and one whose answer never ends.
-func TestSilence(t *testing.T) {
+func TestHangingServers(t *testing.T) {
 	frozen, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -117,7 +117,7 @@ func TestLookEndsWithItsContext(t *testing.T) {
 	defer frozen.Close()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if s := newTestAPI(t, patient).Look(ctx, Where{Registered: []string{"http://" + frozen.Addr().String()}}); len(s.Failures) != 2 {
+	if s := newTestAPI(t, longTimeout).Look(ctx, Where{Registered: []string{"http://" + frozen.Addr().String()}}); len(s.Failures) != 2 {
 		t.Errorf("saw %+v", s)
 	}
 }
@@ -138,21 +138,21 @@ func TestScanIsBounded(t *testing.T) {
 		defer server.Close()
 		many = append(many, server.URL)
 	}
-	s := newTestAPI(t, patient).Look(t.Context(), Where{Registered: many[:1]})
+	s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: many[:1]})
 	if s.Contacts != 2+maxLearned {
 		t.Errorf("asked %d addresses, want %d", s.Contacts, 2+maxLearned)
 	}
 	for i := range 400 {
 		many = append(many, fmt.Sprintf("http://127.8.%d.%d:1", i/200, 1+i%200))
 	}
-	if s := newTestAPI(t, patient).Look(t.Context(), Where{Registered: many}); s.Contacts != maxEndpoints {
+	if s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: many}); s.Contacts != maxEndpoints {
 		t.Errorf("asked %d addresses, want %d", s.Contacts, maxEndpoints)
 	}
 }
 
 func TestHealthy(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
-	c, _ := lookAt(t, newTestAPI(t, patient, f.url))
+	c, _ := lookAt(t, newTestAPI(t, longTimeout, f.url))
 	one, two := c.Members[0], c.Members[1]
 	if c.ID != 0xc1 || c.API != "v2" || c.From != f.url || c.Leader != 1 || c.Term != 7 || c.ProgressUnknown != "" {
 		t.Errorf("cluster %+v", c)
@@ -168,12 +168,11 @@ func TestHealthy(t *testing.T) {
 	}
 }
 
-// TestReachedByIDOnly: a member advertises the address of another one, as two hosts do
-// that both advertise localhost.
+// TestReachedByIDOnly: two members advertise the same address, as happens when both advertise localhost.
 func TestReachedByIDOnly(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, nil)
 	f.members[1].ClientURLs = []string{f.url}
-	c, _ := lookAt(t, newTestAPI(t, patient, f.url))
+	c, _ := lookAt(t, newTestAPI(t, longTimeout, f.url))
 	if got := c.Members[1].Health.Reached; got != "" {
 		t.Errorf("member 2 is reached at %s, where member 1 answers", got)
 	}
@@ -185,7 +184,7 @@ func TestForeignPeer(t *testing.T) {
 		other := httptest.NewServer(say(cluster, `[{"id":9,"peerURLs":["http://127.9.9.9:1"]}]`))
 		defer other.Close()
 		f := pair(t, []string{other.URL}, []string{"http://127.9.9.2:2"})
-		c, s := lookAt(t, newTestAPI(t, patient, f.url))
+		c, s := lookAt(t, newTestAPI(t, longTimeout, f.url))
 		if got := c.Members[1].Health.Reached != ""; got != reached {
 			t.Errorf("cluster %s: %+v", cluster, c.Members[1].Health)
 		}
@@ -210,7 +209,7 @@ func TestTLSFailureIsUnclear(t *testing.T) {
 	}
 	for name, url := range tests {
 		f := pair(t, []string{url}, []string{"http://127.9.9.2:2"})
-		c, s := lookAt(t, newTestAPI(t, patient, f.url))
+		c, s := lookAt(t, newTestAPI(t, longTimeout, f.url))
 		h := c.Members[1].Health
 		if h.Reached != "" || !strings.Contains(h.Unclear, "TLS failure") || h.Silent != 0 {
 			t.Errorf("%s: %+v", name, h)
@@ -225,7 +224,7 @@ func TestTLSFailureIsUnclear(t *testing.T) {
 func TestNoQuorum(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	f.leader, f.second = 0, ""
-	s := newTestAPI(t, patient, f.url).Look(t.Context(), Where{})
+	s := newTestAPI(t, longTimeout, f.url).Look(t.Context(), Where{})
 	if len(s.Clusters) != 0 || len(s.Views) != 1 || s.Views[0].ClusterID != 0xc1 || len(s.Views[0].Members) != 2 {
 		t.Errorf("saw %+v", s)
 	}
@@ -234,15 +233,15 @@ func TestNoQuorum(t *testing.T) {
 	}
 }
 
-// TestNoQuorumContradicts: a member without a quorum confirms no list. But its own list
-// can contradict another one that only a single host gives.
+// TestNoQuorumContradicts: a member without a quorum cannot confirm a list. But its own list can contradict
+// a list that only a single host reports.
 func TestNoQuorumContradicts(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	f.leader = 0
 	liar := newFake(t, 9)
 	liar.url = elsewhere(t, liar.mux(9))
 	liar.members = []joiner.Member{{ID: 9, Name: "nine", PeerURLs: []string{"http://127.9.9.9:1"}, ClientURLs: []string{liar.url}}}
-	s := newTestAPI(t, patient, f.url, liar.url).Look(t.Context(), Where{})
+	s := newTestAPI(t, longTimeout, f.url, liar.url).Look(t.Context(), Where{})
 	if len(s.Clusters) != 0 || len(s.Disputes) != 1 || len(s.Views) == 0 {
 		t.Errorf("clusters %+v, disputes %+v", s.Clusters, s.Disputes)
 	}
@@ -267,7 +266,7 @@ func elsewhere(t *testing.T, h http.Handler) (url string) {
 func TestMemory(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	peer := httptest.NewServer(say("c1", fmt.Sprintf(`[{"id":1,"peerURLs":["http://127.9.9.1:1"],"clientURLs":[%q]}]`, f.url)))
-	a := newTestAPI(t, patient)
+	a := newTestAPI(t, longTimeout)
 	if s := a.Look(t.Context(), Where{Registered: []string{peer.URL}}); len(s.Clusters) != 1 || s.Clusters[0].Named {
 		t.Fatalf("saw %+v", s)
 	}
@@ -293,14 +292,14 @@ func TestNamedAt(t *testing.T) {
 	other.cluster, other.leader = 0xc2, 0
 	other.members = []joiner.Member{{ID: 2, PeerURLs: []string{"http://127.9.9.2:1"}, ClientURLs: []string{other.url}}}
 	f.members[1].ClientURLs = []string{other.url}
-	s := newTestAPI(t, patient, f.url, "http://127.9.9.3:1", "http://127.9.9.4:1").Look(t.Context(), Where{})
+	s := newTestAPI(t, longTimeout, f.url, "http://127.9.9.3:1", "http://127.9.9.4:1").Look(t.Context(), Where{})
 	if len(s.Clusters) != 1 || s.Clusters[0].NamedAt != 1 || !s.Clusters[0].Named || s.Named != 3 {
 		t.Errorf("%+v", s)
 	}
 	if len(s.Views) != 1 || s.Views[0].ClusterID != 0xc2 || s.Views[0].Named {
 		t.Errorf("%+v", s.Views)
 	}
-	if s := newTestAPI(t, patient, f.url, other.url).Look(t.Context(), Where{}); len(s.Views) != 1 || !s.Views[0].Named {
+	if s := newTestAPI(t, longTimeout, f.url, other.url).Look(t.Context(), Where{}); len(s.Views) != 1 || !s.Views[0].Named {
 		t.Errorf("both named: %+v", s)
 	}
 }
@@ -309,7 +308,7 @@ func TestNamedAt(t *testing.T) {
 func TestOwnIsNamed(t *testing.T) {
 	for _, where := range []Where{{}, {Registered: []string{"http://127.9.9.9:1"}}, {Peers: []string{"http://127.9.9.9:1"}}} {
 		f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.clientPort, a.thorough, a.own = portOf(t, f.url), true, []string{"http://127.0.0.1:3"}
 		s := a.Look(t.Context(), where)
 		if want := len(where.Registered)+len(where.Peers) == 0; len(s.Clusters) != 1 || s.Clusters[0].Named != want {
@@ -324,7 +323,7 @@ func TestEvidenceGrows(t *testing.T) {
 	}
 	t.Parallel()
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
-	a := newTestAPI(t, patient, f.url)
+	a := newTestAPI(t, longTimeout, f.url)
 	f.vars = []string{vars(1, 10, map[joiner.ID]uint64{1: 10, 2: 5})}
 	lookAt(t, a)
 	f.mu.Lock()

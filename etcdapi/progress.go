@@ -15,17 +15,18 @@ import (
 )
 
 const (
-	// followTime is how long healthy members may take to follow the leader's log. In
-	// one network they take 6 ms in the median and at most 41 ms, with every version.
-	// Between continents they take a round trip of 400 ms and a heartbeat.
-	followTime = 700 * time.Millisecond
-	// firstPoll and longestPoll are the intervals between requests to the leader. Each
-	// request pauses it to read its memory statistics.
+	// catchUpTime is how long a healthy member may take to replicate an entry of the leader's log. Within one
+	// network, every etcd version takes 6 ms in the median and at most 41 ms. Between continents, it takes a
+	// round trip of 400 ms plus a heartbeat interval.
+	catchUpTime = 700 * time.Millisecond
+	// firstPoll and longestPoll are the shortest and longest interval between two requests to the leader. The
+	// interval grows because each request briefly pauses the leader, which collects memory statistics for the
+	// response.
 	firstPoll   = 5 * time.Millisecond
 	longestPoll = 100 * time.Millisecond
 )
 
-// progress is the leader's view of how far each log is.
+// progress is the leader's view of how far each member has replicated the log.
 type progress struct {
 	leader joiner.ID
 	term   uint64
@@ -66,75 +67,77 @@ func parseProgress(body []byte) (progress, error) {
 	return p, nil
 }
 
-// evidence is how the logs of one cluster followed an entry. err says why that is not
-// known.
+// evidence is what a Look learns about a cluster after it has accepted its member list: above all, which
+// members have replicated the newest entry. If that is unknown, err has the reason.
 type evidence struct {
 	progress
-	matched map[joiner.ID]time.Time // when the leader first reported the present match
+	matched map[joiner.ID]time.Time // when the leader first reported each member's current match index
 	read    time.Time               // when the leader last reported the progress
-	newest  uint64                  // the entry to follow
+	newest  uint64                  // the index that a member must have reached to be caught up
 	err     error
-	linear
+	linearizableReads
 
 	alarms map[joiner.ID][]string
-	intents
-	denial   *joiner.Barred
-	silences recorded
+	locks
+	denial    *joiner.Barred
+	downSince downSinceRecords
 
 	connections connections
 }
 
-// gather collects the evidence on a cluster: which logs follow, and which host is
-// changing the membership. It asks the URLs in more for the leader's progress too.
+// gather collects the evidence on a cluster, such as which members are caught up and which host holds the
+// membership lock. more has additional URLs at which to ask for the leader's progress.
 func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
-	var kept intents
+	var kept locks
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		kept = a.readIntents(ctx, b.reporters())
-		a.checkHold(ctx, b, kept.hold)
+		kept = a.readLocks(ctx, b.reporters())
+		a.checkRestartLock(ctx, b, kept.restartLock)
 	})
 	var denial *joiner.Barred
-	reading.Go(func() { denial = a.admits(ctx, b.reporters()) })
-	var silences recorded
-	reading.Go(func() { silences = a.readSilences(ctx, b) })
-	var proof linear
-	reading.Go(func() { proof = a.askLinear(ctx, b, a.thorough) })
+	reading.Go(func() { denial = a.checkAuthorized(ctx, b.reporters()) })
+	var silences downSinceRecords
+	reading.Go(func() { silences = a.readDownSince(ctx, b) })
+	var proof linearizableReads
+	reading.Go(func() { proof = a.readLinearizable(ctx, b, a.thorough) })
 	var connected connections
 	reading.Go(func() { connected = a.readConnections(ctx, b.Members) })
 	alarms, err := a.alarms(ctx, b)
 	e := evidence{err: err}
 	if err == nil {
-		e = a.follow(ctx, b, more)
+		e = a.awaitCatchUp(ctx, b, more)
 	}
 	e.alarms = alarms
 	reading.Wait()
-	if e.linear = proof; e.err != nil && !a.thorough {
-		e.linear = a.askLinear(ctx, b, true) // without the leader's word, this shows who takes part
+	e.linearizableReads = proof
+	if e.err != nil && !a.thorough {
+		e.linearizableReads = a.readLinearizable(ctx, b, true) // without the leader's report, this shows which members are part of the quorum
 	}
-	if keys := a.barred(kept.failed); keys != nil { // also of a user that was admitted earlier
+	if keys := a.accessDenial(kept.failed); keys != nil { // this can also happen to a user that was authorized earlier
 		denial, keys.Intent = keys, true
 	}
-	e.denial, e.intents, e.silences, e.connections = denial, kept, silences, connected
+	e.denial, e.locks, e.downSince, e.connections = denial, kept, silences, connected
 	return e
 }
 
-func (e evidence) following(id joiner.ID) bool { return e.match[id] >= e.newest }
+func (e evidence) caughtUp(id joiner.ID) bool { return e.match[id] >= e.newest }
 
-// update takes a new report of the leader.
+// update records a new progress report of the leader.
 func (e *evidence) update(p progress, now time.Time) {
 	matched := map[joiner.ID]time.Time{}
 	for id, match := range p.match {
-		if matched[id] = now; e.match[id] == match && !e.read.IsZero() {
+		matched[id] = now
+		if e.match[id] == match && !e.read.IsZero() {
 			matched[id] = e.matched[id]
 		}
 	}
 	e.progress, e.matched, e.read = p, matched, now
 }
 
-// follow asks the leader which logs have the entry that was committed last. It ends
-// when all awaited members have it, or after followTime.
-func (a *API) follow(ctx context.Context, b belief, more []string) evidence {
-	ctx, cancel := a.bounded(ctx)
+// awaitCatchUp asks the leader which members have the most recently committed entry. It polls until all
+// awaited members have it, for at most catchUpTime.
+func (a *API) awaitCatchUp(ctx context.Context, b belief, more []string) evidence {
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	from, p, err := a.findLeader(ctx, b, more)
 	if err != nil {
@@ -142,12 +145,15 @@ func (a *API) follow(ctx context.Context, b belief, more []string) evidence {
 	}
 	e := evidence{newest: p.commit}
 	e.update(p, time.Now())
-	// A member without an overdue entry does not follow, however long the probe waits.
+	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the probe waits.
 	overdue := a.overdue(b.Cluster, p, e.read)
 	awaited := slices.DeleteFunc(a.awaited(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
-	late, stop := context.WithTimeout(ctx, followTime)
+	late, stop := context.WithTimeout(ctx, catchUpTime)
 	defer stop()
-	for wait := firstPoll; !e.all(awaited) && sleep.For(late, wait); wait = min(2*wait, longestPoll) {
+	for wait := firstPoll; !e.allCaughtUp(awaited); wait = min(2*wait, longestPoll) {
+		if waited := sleep.For(late, wait); !waited {
+			break
+		}
 		if p, e.err = a.progressAt(ctx, from, b); e.err != nil {
 			return e
 		}
@@ -156,17 +162,18 @@ func (a *API) follow(ctx context.Context, b belief, more []string) evidence {
 	return e
 }
 
-// awaited returns the started members whose logs are awaited. It leaves out this host's
-// own member unless the Look is thorough. At boot that member is not running, and if it
-// is, it answers.
+// awaited returns the members for which the probe waits to catch up, which are the started ones. Unless the
+// Look is thorough, it leaves out this host's own member: at boot that member is not running, and if it is
+// running, it answers directly.
 func (a *API) awaited(list []joiner.Member) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(list), func(m joiner.Member) bool {
 		own := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(a.own, u) })
-		return !m.Started() || own && !a.thorough
+		skipOwn := own && !a.thorough
+		return !m.Started() || skipOwn
 	})
 }
 
-// commits has what a leader had committed in the last Looks.
+// commits has the commit indexes that one leader reported in recent Looks.
 type commits struct {
 	leader joiner.ID
 	term   uint64
@@ -178,9 +185,9 @@ type commit struct {
 	at    time.Time
 }
 
-// overdue returns the newest entry that this leader is known to have committed followTime
-// ago. Every healthy member has it by now. After an election it returns zero: a new leader
-// does not know the logs of the others at once.
+// overdue returns the newest entry that this leader is known to have committed at least catchUpTime ago.
+// Every healthy member has that entry by now. After an election it returns zero, because a new leader does
+// not immediately know the progress of the others.
 func (a *API) overdue(cluster joiner.ID, p progress, now time.Time) uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -189,23 +196,23 @@ func (a *API) overdue(cluster joiner.ID, p progress, now time.Time) uint64 {
 		c = commits{leader: p.leader, term: p.term}
 	}
 	c.list = append(c.list, commit{p.commit, now})
-	for len(c.list) > 1 && now.Sub(c.list[1].at) >= followTime {
+	for len(c.list) > 1 && now.Sub(c.list[1].at) >= catchUpTime {
 		c.list = c.list[1:]
 	}
 	a.commits[cluster] = c
-	if now.Sub(c.list[0].at) < followTime {
+	if now.Sub(c.list[0].at) < catchUpTime {
 		return 0
 	}
 	return c.list[0].index
 }
 
-// all reports whether all these members follow.
-func (e evidence) all(list []joiner.Member) bool {
-	return !slices.ContainsFunc(list, func(m joiner.Member) bool { return !e.following(m.ID) })
+// allCaughtUp reports whether all these members have the newest entry.
+func (e evidence) allCaughtUp(list []joiner.Member) bool {
+	return !slices.ContainsFunc(list, func(m joiner.Member) bool { return !e.caughtUp(m.ID) })
 }
 
-// findLeader asks the leader's client URLs and other likely ones on its hosts. The
-// advertised URL may be localhost or may not answer.
+// findLeader asks the leader for its progress. It tries the leader's client URLs and other likely URLs on
+// its hosts, because the advertised URL may be localhost or may not answer.
 func (a *API) findLeader(ctx context.Context, b belief, more []string) (from string, p progress, err error) {
 	leader, _ := memberOf(b.Members, b.Leader)
 	urls := slices.Concat(a.progressURLs(leader), more)
@@ -239,8 +246,8 @@ func (a *API) firstProgress(ctx context.Context, b belief, urls []string) (from 
 	return "", progress{}, joined(errs)
 }
 
-// progressAt asks one URL. It accepts only the answer of the believed leader, with
-// progress for every listed member.
+// progressAt asks one URL for the progress. It accepts the answer only if it comes from the leader of the
+// accepted member list, and covers every listed member.
 func (a *API) progressAt(ctx context.Context, base string, b belief) (progress, error) {
 	where := base + "/debug/vars"
 	r, err := get(ctx, a.client, where)

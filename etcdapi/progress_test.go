@@ -61,7 +61,7 @@ func TestNoProof(t *testing.T) {
 	for name, test := range tests {
 		f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 		f.vars = []string{test.vars}
-		c, _ := lookAt(t, newTestAPI(t, patient, f.url))
+		c, _ := lookAt(t, newTestAPI(t, longTimeout, f.url))
 		if !strings.Contains(c.ProgressUnknown, test.want) || !strings.Contains(c.ProgressUnknown, f.url+"/debug/vars") {
 			t.Errorf("%s: %q", name, c.ProgressUnknown)
 		}
@@ -79,7 +79,7 @@ func TestNamedLeader(t *testing.T) {
 	liar.members, liar.second, liar.vars = f.members, f.second, f.vars
 	f.vars = []string{"{}"}
 	elsewhere := strings.Replace(liar.url, "127.0.0.1", "localhost", 1)
-	a := newTestAPI(t, patient, f.url, elsewhere)
+	a := newTestAPI(t, longTimeout, f.url, elsewhere)
 	if c, _ := lookAt(t, a); len(c.Word) != 3 || c.ProgressUnknown == "" || c.Members[1].Health.Following {
 		t.Errorf("on the word of %s: %+v", c.Word, c)
 	}
@@ -98,15 +98,15 @@ func TestReceiving(t *testing.T) {
 		f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 		f.vars = []string{`{"raft.status":{"id":"1","lead":"1","term":7,"commit":10,"progress":{
 			"1":{"match":10,"next":11,"state":"StateReplicate"},"2":{"match":0,"next":1,"state":"` + state + `"}}}}`}
-		c, _ := lookAt(t, newTestAPI(t, patient, f.url))
+		c, _ := lookAt(t, newTestAPI(t, longTimeout, f.url))
 		if one, two := c.Members[0].Health, c.Members[1].Health; one.Receiving || !two.Receiving || two.Following {
 			t.Errorf("%s: %+v, %+v", state, one, two)
 		}
 	}
 }
 
-// TestLateFollower: a member catches up, during the Look, with the newest entry at its
-// start.
+// TestLateFollower: during the Look, a member catches up with the entry that was the newest when the Look
+// began.
 func TestLateFollower(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	f.vars = []string{
@@ -114,7 +114,7 @@ func TestLateFollower(t *testing.T) {
 		vars(1, 11, map[joiner.ID]uint64{1: 11, 2: 9}),
 		vars(1, 12, map[joiner.ID]uint64{1: 12, 2: 10}),
 	}
-	c, _ := lookAt(t, newTestAPI(t, patient, f.url))
+	c, _ := lookAt(t, newTestAPI(t, longTimeout, f.url))
 	if h := c.Members[1].Health; !h.Following || h.Match != 10 {
 		t.Errorf("%+v", h)
 	}
@@ -127,7 +127,7 @@ func TestLeaderLost(t *testing.T) {
 		vars(1, 10, map[joiner.ID]uint64{1: 10, 2: 8}),
 		`{"raft.status":{"id":"1","lead":"2","progress":{}}}`,
 	}
-	c, _ := lookAt(t, newTestAPI(t, patient, f.url))
+	c, _ := lookAt(t, newTestAPI(t, longTimeout, f.url))
 	if !strings.Contains(c.ProgressUnknown, "is not the leader") {
 		t.Errorf("%+v", c)
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// WithQuotas returns the members with the quota of those that answer, but do not report it in their
-// status. Their /metrics have it. That page is too large to be read in each Look.
+// WithQuotas returns a copy of the members, and fills in the database quota of those that answer but do not
+// report it in their status. It reads the quota from /metrics, which is too large to be read in every Look.
 func (a *API) WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	members = slices.Clone(members)
 	var asked sync.WaitGroup
@@ -42,10 +42,11 @@ var (
 	serverMetric = regexp.MustCompile(`\netcd_server_id\{server_id="(\w+)"\}`)
 )
 
-// parseQuota ignores the metrics of another member, as behind a proxy.
+// parseQuota returns zero if the metrics are those of another member, which can happen behind a proxy.
 func parseQuota(metrics []byte, id joiner.ID) int64 {
 	quota, server := quotaMetric.FindSubmatch(metrics), serverMetric.FindSubmatch(metrics)
-	if quota == nil || server != nil && string(server[1]) != id.String() {
+	isOtherMember := server != nil && string(server[1]) != id.String()
+	if quota == nil || isOtherMember {
 		return 0
 	}
 	bytes, err := strconv.ParseFloat(string(quota[1]), 64)

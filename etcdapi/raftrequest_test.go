@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
 )
 
-// TestRaftRequests reads the requests of raftlog as etcd does. It is here because raftlog's own
-// tests would link gRPC for it alone.
+// TestRaftRequests decodes the requests that package raftlog writes, in the way etcd does. It is here
+// because raftlog's tests would otherwise have to link gRPC just for this test.
 func TestRaftRequests(t *testing.T) {
 	parse := func(b []byte) *pb.InternalRaftRequest {
 		r := new(pb.InternalRaftRequest)

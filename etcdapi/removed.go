@@ -9,21 +9,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// An etcd panics if its status is read while it applies its own removal
-// (etcd-io/etcd#21966). systemd would then start it again. So a member that was just
-// removed is not asked.
+// etcd panics if its status is read while it applies its own removal (etcd-io/etcd#21966), and systemd
+// would then start it again. So a member that has just been removed is not asked.
 
-// removedGrace is how long it is not asked. A removed etcd ends within a second.
+// removedGrace is how long a removed member is not asked. Its etcd normally exits within a second.
 const removedGrace = 15 * time.Second
 
-// recordMembers records which member answers at each client port, and how, and which ports
-// are closed.
+// recordMembers records which member answers at each client port, whether it speaks gRPC and is the leader,
+// and which ports are closed.
 func (a *API) recordMembers(l *probe) {
-	a.met, a.grpc, a.leaders, a.closed = map[endpoint]joiner.ID{}, map[endpoint]bool{}, map[endpoint]bool{}, map[endpoint]bool{}
+	a.memberAt, a.grpc, a.leaders, a.closed = map[endpoint]joiner.ID{}, map[endpoint]bool{}, map[endpoint]bool{}, map[endpoint]bool{}
 	for _, ans := range l.answers {
 		a.closed[ans.endpoint] = errors.Is(ans.err, syscall.ECONNREFUSED)
 		if ans.port == clientPort && ans.complete() {
-			a.met[ans.endpoint], a.grpc[ans.endpoint] = ans.member, ans.api == "v3"
+			a.memberAt[ans.endpoint], a.grpc[ans.endpoint] = ans.member, ans.api == "v3"
 			a.leaders[ans.endpoint] = ans.member == ans.leader
 		}
 	}
@@ -36,8 +35,8 @@ func (a *API) speaksGRPC(c endpoint) bool {
 	return a.grpc[c]
 }
 
-// led reports whether the leader answered at an endpoint in the last Look.
-func (a *API) led(c endpoint) bool {
+// wasLeader reports whether the leader answered at an endpoint in the last Look.
+func (a *API) wasLeader(c endpoint) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.leaders[c]
@@ -49,7 +48,7 @@ func (a *API) markRemoved(m joiner.Member) {
 	defer a.mu.Unlock()
 	now := time.Now()
 	maps.DeleteFunc(a.removed, func(_ endpoint, at time.Time) bool { return now.Sub(at) >= removedGrace })
-	for c, id := range a.met {
+	for c, id := range a.memberAt {
 		if id == m.ID {
 			a.removed[c] = now
 		}

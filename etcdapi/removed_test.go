@@ -11,7 +11,7 @@ func TestRemovedIsLeftAlone(t *testing.T) {
 	two := newFake(t, 2)
 	one := pair(t, []string{"http://127.9.9.2:1"}, []string{two.url})
 	two.leader, two.members, two.second = 1, one.members, one.second
-	a := newTestAPI(t, patient, one.url, two.url)
+	a := newTestAPI(t, longTimeout, one.url, two.url)
 	c, _ := lookAt(t, a)
 	m := c.Members[1]
 	if m.Health.Reached != two.url {
@@ -41,7 +41,7 @@ func TestRemovedIsLeftAlone(t *testing.T) {
 func TestOnlyOneIsRemoved(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, nil)
 	f.members[1].ClientURLs = []string{f.url}
-	a := newTestAPI(t, patient, f.url)
+	a := newTestAPI(t, longTimeout, f.url)
 	c, _ := lookAt(t, a)
 	if err := a.Remove(t.Context(), c.ID, joiner.Member{ID: 2, PeerURLs: c.Members[1].PeerURLs, ClientURLs: c.Members[1].ClientURLs}, Under{}); err != nil {
 		t.Fatal(err)

@@ -10,9 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLeftByRestore: a cluster was restored from a snapshot of a cluster that was restored,
-// too. Each has marked the members of the snapshot. Only hosts with data of one of them are
-// told so.
+// TestLeftByRestore: a cluster was restored from a snapshot of a cluster that had itself been restored.
+// Each restore has written a marker with the members of its snapshot. Only hosts with the data of one of
+// those members are reported as left behind.
 func TestLeftByRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 1)

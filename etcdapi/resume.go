@@ -7,25 +7,25 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// A host whose data is of a listed member resumes. Beside a quorum that serves, that founds
-// no second cluster, whatever a silent address would say. So the probe hardly waits for it.
-// Without such a quorum it waits for the whole ProbeTimeout: the data may be old, and the
-// cluster may live where the network is slow.
+// A host resumes if its data belongs to a member that the cluster still lists. If a quorum is serving,
+// resuming cannot create a second cluster, whatever the addresses that have not answered might say. So the
+// probe waits for them only briefly. Without such a quorum it waits for the whole ProbeTimeout, because the
+// data may be outdated, and the real cluster may be behind a slow network.
 
-// resumePatience is how long the probe of a host that resumes waits for silent addresses.
-const resumePatience = 200 * time.Millisecond
+// resumeTimeout is how long the probe of a resuming host waits for addresses that do not answer.
+const resumeTimeout = 200 * time.Millisecond
 
-// resumes reports whether a believed quorum lists the member of this host's data at its
-// peer URLs, and strangers alone cannot have forged that.
+// resumes reports whether an accepted member list has this host's member at its current peer URLs, and at
+// least one credible server confirms that list.
 func (l *probe) resumes() bool {
 	b := l.beliefs[l.where.Data]
 	m, listed := memberOf(b.Members, l.where.Self)
-	return l.where.Resumes && listed && identicalURLs(m.PeerURLs, l.api.own) && slices.ContainsFunc(b.witnesses, l.isNoStranger)
+	return l.where.Resumes && listed && identicalURLs(m.PeerURLs, l.api.own) && slices.ContainsFunc(b.witnesses, l.isCredible)
 }
 
-// isNoStranger reports whether an answer is verified. Without a CA, this host's data must
-// have the address for the member.
-func (l *probe) isNoStranger(ans answer) bool {
+// isCredible reports whether an answer came over verified TLS. If this host has no CA, the answer must
+// instead come from an address that the data directory lists for that member.
+func (l *probe) isCredible(ans answer) bool {
 	if l.api.verified[clientPort] {
 		return ans.port == clientPort && l.api.verifies(ans.endpoint)
 	}
@@ -33,14 +33,15 @@ func (l *probe) isNoStranger(ans answer) bool {
 	return known && m.ID != l.where.Self && l.leadsTo(ans.endpoint, m)
 }
 
-// waitedEnough reports whether a host that resumes has waited long enough for an endpoint. It
-// keeps waiting for an up-to-date member that has not answered, because it needs its version.
+// waitedEnough reports whether a resuming host has waited long enough for an endpoint. It keeps waiting for
+// a member that is caught up but has not answered yet, because it needs that member's version.
 func (l *probe) waitedEnough(c endpoint) bool {
-	if !l.late || !l.resumes() {
+	if !l.resumeTimeoutExpired || !l.resumes() {
 		return false
 	}
 	e, _ := l.evidenceOn(l.where.Data)
 	return !slices.ContainsFunc(l.beliefs[l.where.Data].Members, func(m joiner.Member) bool {
-		return m.ID != l.where.Self && l.leadsTo(c, m) && (e.err != nil || e.following(m.ID)) && l.reached(l.where.Data, m) == nil
+		mayBeCaughtUp := e.err != nil || e.caughtUp(m.ID)
+		return m.ID != l.where.Self && l.leadsTo(c, m) && mayBeCaughtUp && l.reached(l.where.Data, m) == nil
 	})
 }

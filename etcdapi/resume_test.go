@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestResumeHardlyWaits: a host whose member a quorum lists does not wait for an address
-// that is silent. Any other host waits for it.
+// TestResumeHardlyWaits: a host whose member is listed by a quorum does not wait for an address that does
+// not answer. Any other host waits for it.
 func TestResumeHardlyWaits(t *testing.T) {
 	for name, c := range map[string]struct {
 		learner bool // there is a single voter
@@ -18,15 +18,15 @@ func TestResumeHardlyWaits(t *testing.T) {
 		change  func(*farCluster, *Where)
 		want    time.Duration
 	}{
-		"three voters":                         {members: 3, want: resumePatience},
-		"a single voter":                       {members: 2, learner: true, want: resumePatience},
+		"three voters":                         {members: 3, want: resumeTimeout},
+		"a single voter":                       {members: 2, learner: true, want: resumeTimeout},
 		"a voter that is not in the data":      {members: 2, learner: true, change: func(_ *farCluster, w *Where) { w.Known = w.Known[1:] }, want: defaultProbeTimeout},
 		"voters that are not in the data":      {members: 3, change: func(_ *farCluster, w *Where) { w.Known = w.Known[2:] }, want: defaultProbeTimeout},
 		"another decision":                     {members: 3, change: func(_ *farCluster, w *Where) { w.Resumes = false }, want: defaultProbeTimeout},
 		"not a member any more":                {members: 3, change: func(c *farCluster, _ *Where) { c.members = c.members[:2] }, want: defaultProbeTimeout},
 		"a member that moved":                  {members: 3, change: func(c *farCluster, _ *Where) { c.members[2].PeerURLs = []string{"http://10.0.0.8:2380"} }, want: defaultProbeTimeout},
 		"a member that follows, but is silent": {members: 5, change: func(c *farCluster, _ *Where) { c.cut(2) }, want: defaultProbeTimeout},
-		"a frozen member":                      {members: 5, change: func(c *farCluster, _ *Where) { c.freeze(2, true) }, want: followTime + 6*time.Millisecond},
+		"a frozen member":                      {members: 5, change: func(c *farCluster, _ *Where) { c.freeze(2, true) }, want: catchUpTime + 6*time.Millisecond},
 		"no quorum":                            {members: 2, want: defaultProbeTimeout},
 		"this host alone":                      {members: 1, want: defaultProbeTimeout},
 	} {
@@ -49,15 +49,15 @@ func TestResumeHardlyWaits(t *testing.T) {
 	}
 }
 
-// cut keeps this host from a member.
+// cut makes a member unreachable from this host.
 func (c *farCluster) cut(id uint64) {
 	for _, port := range []string{":2379", ":2380"} {
 		c.net.freeze(farHost(id)+port, true)
 	}
 }
 
-// resuming stops the etcd of a member, and returns what its host asks. One registered
-// address is silent.
+// resuming stops the etcd of a member, and returns the Where with which its host would look. One of the
+// registered addresses does not answer.
 func (c *farCluster) resuming(t *testing.T, id uint64) (*API, Where) {
 	t.Helper()
 	own := farMember(id).PeerURLs

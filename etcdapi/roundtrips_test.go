@@ -21,24 +21,23 @@ func farAPI(t *testing.T, c *farCluster) *API {
 	return a
 }
 
-// trips returns how many round trips in a row f takes.
+// trips returns how many sequential round trips f takes.
 func trips(f func()) int {
 	start := time.Now()
 	f()
 	return int(time.Since(start) / trip)
 }
 
-// part is a part of a run, with the most round trips in a row that it may take. Those
-// between the members count, too. They do not depend on the machine.
+// part is a step of a run, with the maximum number of sequential round trips that it may take. That
+// includes the round trips between the members. The number does not depend on the machine.
 type part struct {
 	what string
 	most int
 	do   func() error
 }
 
-// holdTrips carries out the parts, and logs their round trips as a row of
-// docs/performance.md.
-func holdTrips(t *testing.T, what string, parts ...part) {
+// checkTrips executes the parts, checks their round trips, and logs them as a row for docs/performance.md.
+func checkTrips(t *testing.T, what string, parts ...part) {
 	t.Helper()
 	total := 0
 	for _, p := range parts {
@@ -51,8 +50,8 @@ func holdTrips(t *testing.T, what string, parts ...part) {
 	t.Logf("| %s | %d round trips | | `%s` |", what, total, t.Name())
 }
 
-// farIntent is that of a host that joins three members.
-var farIntent = joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Of: []joiner.ID{1, 2, 3}}
+// farLock is the membership lock of a host that joins three members.
+var farLock = joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Of: []joiner.ID{1, 2, 3}}
 
 func underFar(i *joiner.Intent, seen ...joiner.ID) Under { return Under{Seen: seen, Intent: i} }
 
@@ -66,10 +65,10 @@ func TestRoundTripsOfReplace(t *testing.T) {
 		if err := look(); err != nil { // waits for the frozen member
 			t.Fatal(err)
 		}
-		intent := farIntent
-		holdTrips(t, "replace a dead member, beyond `--dead-after`",
+		intent := farLock
+		checkTrips(t, "replace a dead member, beyond `--dead-after`",
 			part{"the look at the end of the window", 4, look},
-			part{"claim the intent", 4, func() error { return a.Claim(t.Context(), farID, &intent) }},
+			part{"acquire the membership lock", 4, func() error { return a.Claim(t.Context(), farID, &intent) }},
 			part{"remove the dead member", 4, func() error { return a.Remove(t.Context(), farID, seen.Members[2], underFar(&intent, 1, 2, 3)) }},
 			part{"add this host", 4, func() error { return a.Add(t.Context(), farID, intent.PeerURLs, false, underFar(&intent, 1, 2)) }},
 			part{"look again", 5, look},
@@ -90,15 +89,15 @@ func TestRoundTripsOfJoin(t *testing.T) {
 				a := farAPI(t, newFarCluster(t, members))
 				var seen joiner.Cluster
 				look := func() error { seen = a.Look(t.Context(), Where{}).Clusters[0]; return nil }
-				intent := farIntent
+				intent := farLock
 				var ids []joiner.ID
 				for id := range members {
 					ids = append(ids, joiner.ID(id+1))
 				}
 				intent.PeerURLs, intent.Of = []string{"http://10.0.0.9:2380"}, ids
-				holdTrips(t, fmt.Sprint("join a cluster of ", members),
+				checkTrips(t, fmt.Sprint("join a cluster of ", members),
 					part{"the first look", c.first, look},
-					part{"claim the intent", 4, func() error { return a.Claim(t.Context(), farID, &intent) }},
+					part{"acquire the membership lock", 4, func() error { return a.Claim(t.Context(), farID, &intent) }},
 					part{"add this host", 4, func() error { return a.Add(t.Context(), farID, intent.PeerURLs, false, underFar(&intent, ids...)) }},
 					part{"look again", c.again, look},
 					part{"delete the join record", 2, func() error { return a.Forget(t.Context(), farID, *seen.PendingJoin) }},
@@ -108,12 +107,12 @@ func TestRoundTripsOfJoin(t *testing.T) {
 	}
 }
 
-// TestRoundTripsOfStart is about a host that has its data. It looks once.
+// TestRoundTripsOfStart covers a host that has its data, and needs only one Look.
 func TestRoundTripsOfStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 3)
 		known := farAPI(t, c).Look(t.Context(), Where{}).Clusters[0].Members
 		again := farAPI(t, c)
-		holdTrips(t, "start a member that has its data", part{"look", 8, func() error { again.Look(t.Context(), Where{Data: farID, Self: 3, Known: known}); return nil }})
+		checkTrips(t, "start a member that has its data", part{"look", 8, func() error { again.Look(t.Context(), Where{Data: farID, Self: 3, Known: known}); return nil }})
 	})
 }

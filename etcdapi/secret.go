@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// foreignSecret returns the ID of the secret that a server's certificate names as its issuer, if a
-// request failed because this host does not trust it. Otherwise it returns "".
+// foreignSecret checks whether a request failed because the server's certificate was issued from a secret
+// that this host does not have. It returns the ID of that secret, or "".
 func foreignSecret(err error) string {
 	failed, is := errors.AsType[*tls.CertificateVerificationError](err)
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); !is || !unknown || len(failed.UnverifiedCertificates) == 0 {

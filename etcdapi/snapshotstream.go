@@ -18,7 +18,7 @@ import (
 // stalledAfter is how long a member may send nothing during a snapshot.
 const stalledAfter = 30 * time.Second
 
-// Stream is a snapshot that a member sends. Close it.
+// Stream is a snapshot of the database that a member is sending. The caller must close it.
 type Stream struct {
 	Size   int64 // in bytes, as the member announced it, with the hash at the end
 	From   string
@@ -30,14 +30,14 @@ type Stream struct {
 	ctx    context.Context
 }
 
-// Snapshot requests the database of a cluster from the first of these members that can
-// send it. The snapshot has all that was acknowledged before the call. The member list
-// must have been found by Look. An etcd 2.3 sends no snapshots.
+// Snapshot requests a snapshot of the database from the first of these members that can send one. The
+// snapshot contains every write that was acknowledged before the call. An earlier Look must have found the
+// cluster. etcd 2.3 cannot send snapshots.
 func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*Stream, error) {
 	_, leads, others := a.clientsOf(cluster)
 	var there []answer
 	for ans := range askAll(ctx, append(leads, others...), a.ask) {
-		if ans.speaksFor(cluster) == nil && slices.Contains(from, ans.member) {
+		if ans.checkQuorum(cluster) == nil && slices.Contains(from, ans.member) {
 			there = append(there, ans)
 		}
 	}
@@ -77,12 +77,12 @@ func (a *API) snapshotFrom(ctx context.Context, ans answer) (*Stream, error) {
 	return s, nil
 }
 
-// caughtUp reads a key in a linearizable way: the member answers once it has applied all
-// that the cluster acknowledged before.
+// caughtUp does a linearizable read, which returns only after the member has applied every write that the
+// cluster has acknowledged.
 func (a *API) caughtUp(ctx context.Context, c v3Client, cluster joiner.ID) error {
 	ctx, stop := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
 	defer stop()
-	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(intentKey), KeysOnly: true})
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), KeysOnly: true})
 	switch {
 	case err != nil:
 		return cause(ctx, err)
@@ -92,18 +92,19 @@ func (a *API) caughtUp(ctx context.Context, c v3Client, cluster joiner.ID) error
 	return nil
 }
 
-// logInAsRoot makes a call that needs the same role as a snapshot, because a stream does not log in.
-// A read is not enough: the user of the client certificate may be allowed to read.
+// logInAsRoot obtains a token for the snapshot stream, because a stream does not log in by itself. It makes
+// a call that needs the role root, as a snapshot does. A plain read might not trigger a login, because the
+// user of the client certificate may be allowed to read.
 func (a *API) logInAsRoot(ctx context.Context, c v3Client) error {
 	if !a.as.given() {
 		return nil
 	}
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	return cause(ctx, c.admits(ctx))
+	return cause(ctx, c.checkRootRole(ctx))
 }
 
-// begin reads the first part, which says how much follows.
+// begin reads the first chunk, which includes the number of remaining bytes.
 func (s *Stream) begin() error {
 	part, err := s.next()
 	if err != nil {
@@ -155,5 +156,5 @@ func (s *Stream) WriteTo(w io.Writer) (n int64, err error) {
 	}
 }
 
-// Close ends the request.
+// Close cancels the request.
 func (s *Stream) Close() { s.cancel(nil) }

@@ -32,7 +32,7 @@ func (p *parts) Recv() (*pb.SnapshotResponse, error) {
 func TestStream(t *testing.T) {
 	hash, lost := bytes.Repeat([]byte{7}, 32), errors.New("connection lost")
 	for name, c := range map[string]struct {
-		left  uint64 // announced behind the first part
+		left  uint64 // announced to follow the first part
 		parts []string
 		end   error
 		want  string

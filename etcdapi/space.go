@@ -26,20 +26,22 @@ func (a *API) Revision(ctx context.Context, cluster joiner.ID) (int64, error) {
 	return revision, nil
 }
 
-// Compact drops the history before a revision in the whole cluster, and waits until m has deleted it.
-// etcd also waits for that if the revision is compacted already. Only ctx bounds the wait.
+// Compact discards the history before a revision in the whole cluster, and waits until m has physically
+// deleted it. etcd waits for that even if the revision has been compacted already. The only time limit is
+// that of ctx.
 func (a *API) Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error {
 	c, _, err := a.reach(ctx, cluster, m)
 	if err == nil {
 		_, err = c.keys.Compact(ctx, &pb.CompactionRequest{Revision: revision, Physical: true})
 	}
-	if err != nil && !said(err, rpctypes.ErrGRPCCompacted) {
+	if err != nil && !isEtcdError(err, rpctypes.ErrGRPCCompacted) {
 		return fmt.Errorf("compact at member %s: %w", m.ID, cause(ctx, err))
 	}
 	return nil
 }
 
-// ClearNoSpace clears the alarm NOSPACE of every member, also of former ones, and no other alarm.
+// ClearNoSpace clears the NOSPACE alarm of every member, including former members. It clears no other
+// alarm.
 func (a *API) ClearNoSpace(ctx context.Context, cluster joiner.ID) error {
 	at, err := a.quorumMember(ctx, cluster)
 	if err != nil {
@@ -67,15 +69,15 @@ func (a *API) ClearNoSpace(ctx context.Context, cluster joiner.ID) error {
 	return err
 }
 
-// etcd tells the size of a value only by sending it, and limits a page only by the number of keys.
-// So that number follows the size of the last page.
+// etcd cannot report the size of a value without sending it, and can limit a page only by the number of
+// keys. So EachKey adjusts that number to the size of the previous page.
 const (
 	pageBytes    = 4 << 20
 	maxPageBytes = 32 << 20
 	maxPageKeys  = 4096
 )
 
-// EachKey calls visit for all keys in their order, with the bytes that key and value take.
+// EachKey calls visit for every key in sorted order, with the combined size of the key and its value.
 func (a *API) EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error {
 	at, err := a.quorumMember(ctx, cluster)
 	if err != nil {

@@ -18,45 +18,45 @@ import (
 type Key struct {
 	Name  string
 	Value []byte
-	// Revision is that of its last change, and 0 if the key does not exist.
+	// Revision is the revision of the key's last change, or 0 if the key does not exist.
 	Revision int64
 	// Lease is 0 for a key that does not expire.
 	Lease int64
 }
 
 // ErrLeaseGone means that a lease has expired, or was revoked.
-var ErrLeaseGone = errors.New("the lease has ended")
+var ErrLeaseGone = errors.New("the lease has expired or was revoked")
 
-// Store reads and writes the keys of elastic-etcd in a cluster, through any member that has a quorum.
-// A read is linearizable, and costs no entry in the log. A request that fails is sent once more, to
-// another member if one answers, so a write may be applied twice. The methods may be called
-// concurrently.
+// Store reads and writes the keys of elastic-etcd in a cluster, through any member that has a quorum. Reads
+// are linearizable, and add no entry to the raft log. A failed request is retried once, with another member
+// if one answers, so a write may be applied twice. The methods may be called concurrently.
 type Store interface {
-	// Get returns a key without a revision if there is none.
+	// Get returns a key. If the key does not exist, its Revision is 0.
 	Get(ctx context.Context, name string) (Key, error)
 	// List returns the keys with a prefix, a few hundred at most.
 	List(ctx context.Context, prefix string) ([]Key, error)
-	// Put writes a key whatever its revision is.
+	// Put writes a key unconditionally.
 	Put(ctx context.Context, k Key) error
 	// PutIf writes a key if it still has k.Revision, and returns its new revision. Otherwise it returns 0.
 	PutIf(ctx context.Context, k Key) (revision int64, err error)
 	Delete(ctx context.Context, name string) error
 	Grant(ctx context.Context, ttl time.Duration) (lease int64, err error)
 	KeepAlive(ctx context.Context, lease int64) error
-	// Revoke ends a lease, and so deletes its keys.
+	// Revoke revokes a lease, which deletes its keys.
 	Revoke(ctx context.Context, lease int64) error
 }
 
-// Store returns the keys of a cluster that Look has found.
+// Store returns a Store for a cluster that an earlier Look has found.
 func (a *API) Store(cluster joiner.ID) Store { return &store{api: a, cluster: cluster} }
 
 type store struct {
 	api     *API
 	cluster joiner.ID
-	served  atomic.Pointer[answer] // the member that took over from one that failed
+	served  atomic.Pointer[answer] // the member to use after a request to another one has failed
 }
 
-// do sends a request to the member that has served the last one, or else to the leader.
+// do sends a request to the leader or, after an earlier failure, to the member that was used instead. If
+// the request fails, it is retried once.
 func (s *store) do(ctx context.Context, what string, request func(context.Context, v3Client) error) error {
 	at, err := s.server(ctx)
 	if err != nil {
@@ -84,7 +84,7 @@ func (s *store) server(ctx context.Context) (answer, error) {
 
 func (s *store) try(ctx context.Context, at answer, limit time.Duration, request func(context.Context, v3Client) error) error {
 	if at.api != "v3" {
-		return errors.New("etcd 2 cannot store it")
+		return errors.New("this is not supported with etcd 2")
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", limit))
 	defer cancel()
@@ -93,7 +93,7 @@ func (s *store) try(ctx context.Context, at answer, limit time.Duration, request
 		return err
 	}
 	err = request(ctx, c)
-	if said(err, rpctypes.ErrGRPCLeaseNotFound) || errors.Is(err, errIntentLost) {
+	if isEtcdError(err, rpctypes.ErrGRPCLeaseNotFound) || errors.Is(err, errLockLost) {
 		return ErrLeaseGone
 	}
 	return cause(ctx, err)

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// withSuccession adds to an answer whether its cluster succeeds that of the token. Only a verified
-// server is asked, because any other could repeat the ID and the record of a real successor.
+// withSuccession adds to an answer whether its cluster is the successor of the discovery token's cluster.
+// Only a server that TLS has verified is asked, because any other could copy the ID and the marker of a
+// real successor.
 func (l *probe) withSuccession(ctx context.Context, ans answer) answer {
 	keys, token := l.where.SuccessionKeys, l.where.Discovery
 	hasKeys := ans.port == clientPort && ans.api == "v3" && ans.complete()

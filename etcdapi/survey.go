@@ -14,12 +14,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Survey asks each address of these members, the endpoints of the Config and the addresses in where
-// which cluster runs there. It leaves out this host's own peer URLs, and addresses that refuse
-// connections. Unlike Look it believes nobody and follows no list: joiner.Former weighs the answers.
+// Survey finds out which cluster runs at each address of these members, at the endpoints of the Config, and
+// at the addresses in where. It leaves out this host's own peer URLs, and addresses that refuse
+// connections. Unlike Look, it does not decide which answers to trust, and does not go on to ask the listed
+// members. joiner.Former evaluates the answers.
 func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) (seen []joiner.Sighting) {
 	of := a.surveyed(members, where)
-	ask := func(ctx context.Context, c endpoint) *joiner.Sighting { return a.sight(ctx, c, of[c]) }
+	ask := func(ctx context.Context, c endpoint) *joiner.Sighting { return a.surveyOne(ctx, c, of[c]) }
 	for s := range askAll(ctx, slices.Collect(maps.Keys(of)), ask) {
 		if s != nil {
 			seen = append(seen, *s)
@@ -29,8 +30,9 @@ func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) 
 	return seen
 }
 
-// surveyed returns the addresses to ask, with the peer URLs of the member that has each. Plain http
-// is asked even if this host has TLS: no answer here can do more than stop a command.
+// surveyed returns the addresses to ask, each with the peer URLs of the member to which it belongs. It
+// includes plain http URLs even if this host uses TLS, because the worst that a forged answer can do here
+// is to stop a command.
 func (a *API) surveyed(members []joiner.Member, where Where) map[endpoint][]string {
 	of := map[endpoint][]string{}
 	for _, c := range slices.Concat(a.endpoints, parseEndpoints(clientPort, where.Clients), parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))) {
@@ -47,16 +49,16 @@ func (a *API) surveyed(members []joiner.Member, where Where) map[endpoint][]stri
 	return of
 }
 
-// sight returns what is at an address, or nil if no etcd is.
-func (a *API) sight(ctx context.Context, c endpoint, peerURLs []string) *joiner.Sighting {
-	dialed := later(func() error { return a.dialOnce(ctx, c.url) })
+// surveyOne returns what runs at an address, or nil if no etcd runs there.
+func (a *API) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *joiner.Sighting {
+	dialed := async(func() error { return a.dialOnce(ctx, c.url) })
 	ans, unreached := a.ask(ctx, c), dialed()
 	s := &joiner.Sighting{URL: c.url, For: peerURLs, Cluster: ans.cluster, Members: ans.list}
 	var status statusError
 	switch {
 	case ans.complete():
 		return s
-	case etcdconn.StayedHere(c.address(), unreached) && !c.sameHost(parseEndpoints(peerPort, a.own)): // this host has refused, not that one
+	case etcdconn.StayedHere(c.address(), unreached) && !c.sameHost(parseEndpoints(peerPort, a.own)): // the refusal came from this host, so it says nothing about the remote one
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}
@@ -69,7 +71,7 @@ func (a *API) sight(ctx context.Context, c endpoint, peerURLs []string) *joiner.
 func (a *API) listens(ctx context.Context, at string) bool { return a.dialOnce(ctx, at) == nil }
 
 func (a *API) dialOnce(ctx context.Context, at string) error {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	u, err := url.Parse(at)
 	if err != nil {
@@ -82,9 +84,9 @@ func (a *API) dialOnce(ctx context.Context, at string) error {
 	return err
 }
 
-// ServedElsewhere returns the address of one of these members at which the cluster is served
-// without a recovery of the chosen member, or "". It returns an error if a server runs there but
-// does not say which cluster it serves.
+// ServedElsewhere returns the address of one of these members that still serves the cluster, independently
+// of a recovery from the chosen member. It returns "" if there is none. It returns an error if a server
+// runs at one of the addresses but does not say which cluster it serves.
 //
 // Deprecated: use Survey and joiner.Former.
 func (a *API) ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error) {

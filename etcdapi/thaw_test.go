@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// newcomer is a host without data that boots beside a farCluster. It decides as
-// elastic-etcd does.
+// newcomer is a host without data that boots while a farCluster is running. It makes the same decisions as
+// elastic-etcd.
 type newcomer struct {
 	*API
 	peerURLs []string
@@ -51,15 +51,15 @@ func (h *newcomer) Wait(ctx context.Context, d time.Duration) bool { return slee
 func (h *newcomer) Decided(joiner.Decision)                        {}
 func (h *newcomer) Report(joiner.Plan)                             {}
 
-// replaceFrozen lets a host boot beside a frozen member that thaws after a time. It
-// returns how the run ended, after what time the host tried to remove the member, and
-// whether the cluster still has it.
+// replaceFrozen boots a host while a member is frozen, and thaws that member after a delay. It returns the
+// result of the run, when the host tried to remove the member, and whether the member is still in the
+// cluster.
 func replaceFrozen(t *testing.T, thaw time.Duration) (end joiner.Reason, removing time.Duration, kept bool) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 3)
 		c.freeze(3, true)
 		defer time.AfterFunc(thaw, func() { c.freeze(3, false) }).Stop()
-		h, start := &newcomer{API: farAPI(t, c), peerURLs: farIntent.PeerURLs}, time.Now()
+		h, start := &newcomer{API: farAPI(t, c), peerURLs: farLock.PeerURLs}, time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		p := joiner.Policy{Name: "n4", PeerURLs: h.peerURLs, Strategy: joiner.Replace, Size: 3, DeadAfter: joiner.Duration(5 * time.Second)}
@@ -73,8 +73,8 @@ func replaceFrozen(t *testing.T, thaw time.Duration) (end joiner.Reason, removin
 	return end, removing, kept
 }
 
-// TestThaws: a frozen member thaws while a new host waits for its place. The host keeps it,
-// even if it thaws when the removal has begun.
+// TestThaws: a frozen member thaws while a new host is waiting to replace it. The host must not remove it,
+// even if it thaws after the removal has begun.
 func TestThaws(t *testing.T) {
 	thaws := time.Duration(100)
 	if testing.Short() {

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/certfile"
 )
 
-// TLSFiles are the paths of PEM files. CA verifies servers, by default with the
-// system's CAs. Cert and Key identify this host. Give both or neither.
+// TLSFiles are the paths of PEM files. CA verifies servers. If it is empty, the system's CAs are used. Cert
+// and Key identify this host. Set both of them or neither.
 type TLSFiles struct {
 	CA, Cert, Key string
 }
@@ -23,7 +23,8 @@ func (f TLSFiles) Load() (*tls.Config, error) {
 	return c, err
 }
 
-// load also returns the dates of the certificate, or nil if there is none.
+// load is like Load, and also returns the validity tracker of the certificate, or nil if there is no
+// certificate.
 func (f TLSFiles) load() (*tls.Config, *certfile.Dates, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if err := f.loadCA(c); err != nil {
@@ -50,9 +51,9 @@ func (f TLSFiles) loadCert(c *tls.Config) (*certfile.Dates, error) {
 	case f.Cert == "" && f.Key == "":
 		return nil, nil
 	case f.Key == "":
-		return nil, fmt.Errorf("certificate %s comes without a key", f.Cert)
+		return nil, fmt.Errorf("certificate %s is given without a key", f.Cert)
 	case f.Cert == "":
-		return nil, fmt.Errorf("key %s comes without a certificate", f.Key)
+		return nil, fmt.Errorf("key %s is given without a certificate", f.Key)
 	}
 	pair, err := certfile.ReadRenewed(f.Cert, f.Key)
 	if pathErr := (*os.PathError)(nil); errors.As(err, &pathErr) {
@@ -71,8 +72,8 @@ func (f TLSFiles) Check() error {
 	return err
 }
 
-// verifyServer is the check of crypto/tls, for a client that makes exceptions. Without roots it
-// uses the system's CAs.
+// verifyServer does the standard verification of crypto/tls, for a client that has disabled it in order to
+// make exceptions. If roots is nil, it uses the system's CAs.
 func verifyServer(chain []*x509.Certificate, host string, roots *x509.CertPool) error {
 	between := x509.NewCertPool()
 	for _, cert := range chain[1:] {

@@ -36,15 +36,15 @@ func until(t *testing.T, end time.Time) tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
-// TestDated: an expired certificate is a temporary error. An unknown signer is final.
-func TestDated(t *testing.T) {
+// TestExpiredIsTemporary: an expired certificate is a temporary error. An unknown signer is final.
+func TestExpiredIsTemporary(t *testing.T) {
 	for end, want := range map[time.Duration]bool{-time.Hour: true, time.Hour: false} {
 		server := httptest.NewUnstartedServer(http.NotFoundHandler())
 		server.Config.ErrorLog = log.New(io.Discard, "", 0)
 		server.TLS = &tls.Config{Certificates: []tls.Certificate{until(t, time.Now().Add(end))}}
 		server.StartTLS()
 		defer server.Close()
-		s := newTestAPI(t, patient, server.URL).Look(t.Context(), Where{})
+		s := newTestAPI(t, longTimeout, server.URL).Look(t.Context(), Where{})
 		if len(s.Failures) != 1 || s.Failures[0].Denied == "" || s.Failures[0].Dated != want {
 			t.Errorf("ends in %s: %+v", end, s.Failures)
 		}
@@ -98,9 +98,9 @@ func wantsAnother(t *testing.T, alert bool) *httptest.Server {
 	return server
 }
 
-// TestOwnDates: if this host's certificate has expired and a server rejects it, the
+// TestOwnCertificateExpired: if this host's certificate has expired and a server rejects it, the
 // error is temporary, with or without an alert.
-func TestOwnDates(t *testing.T) {
+func TestOwnCertificateExpired(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
@@ -138,7 +138,7 @@ func lookAs(t *testing.T, own TLSFiles, server *httptest.Server, at port) Snapsh
 	if err := os.WriteFile(own.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cfg, where := Config{Client: own, ProbeTimeout: patient}, Where{Peers: []string{server.URL}}
+	cfg, where := Config{Client: own, ProbeTimeout: longTimeout}, Where{Peers: []string{server.URL}}
 	if at == clientPort {
 		cfg.Endpoints, where.Peers = []string{server.URL}, nil
 	}

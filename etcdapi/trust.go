@@ -10,22 +10,22 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// This file answers three questions: which answers count, which servers may get the password,
-// and which may be asked over plain http.
+// This file answers three questions: which answers are accepted, to which servers the password may be sent,
+// and which servers may be asked over plain http.
 //
-// joiner decides which answers count (joiner/trust.go). The probe passes its answers there.
+// The first one is decided by package joiner (joiner/trust.go), to which the probe passes its answers.
 
-// belief is a believed member list with the answers that support it.
+// belief is an accepted member list, with the answers that support it.
 type belief struct {
 	joiner.Belief
 	witnesses []answer  // the answers that support the list
-	ofLeader  []answer  // those of the leader at its own hosts, empty if it does not answer there
+	ofLeader  []answer  // the leader's answers from its own hosts; empty if it does not answer there
 	seen      time.Time // the timestamp of the evidence, by the wall clock
 }
 
-// reporters returns the answers to use for facts that one member reports for the whole
-// cluster. That is the leader's answer. Without one, all witnesses are used, and they
-// must agree.
+// reporters returns the answers to use for facts that one member reports about the whole cluster. Normally
+// that is the leader's answer. If the leader has not answered, it is all witnesses, and the caller must
+// check that they agree.
 func (b belief) reporters() []answer {
 	if len(b.ofLeader) > 0 {
 		return b.ofLeader[:1]
@@ -33,30 +33,31 @@ func (b belief) reporters() []answer {
 	return b.witnesses
 }
 
-// believe evaluates the answers received so far. For each newly believed list, it
-// starts to gather evidence once the leader has answered, or at once if no answer of it
-// is pending.
-func (l *probe) believe() {
+// evaluate decides which member lists are accepted, given the answers received so far. For each newly
+// accepted list, it starts to gather evidence as soon as the leader has answered, or immediately if no
+// request to the leader is pending.
+func (l *probe) evaluate() {
 	beliefs, disputes := joiner.Believe(l.testimonies(), l.where.Known, l.where.Discovery)
 	l.disputes, l.beliefs = disputes, map[joiner.ID]belief{}
 	for _, b := range beliefs {
 		found := l.withAnswers(b)
 		l.beliefs[b.Cluster] = found
-		if key := b.Key(); !l.gathered[key] && (len(found.ofLeader) > 0 || !l.awaitsLeader(b)) {
+		ready := len(found.ofLeader) > 0 || !l.awaitsLeader(b)
+		if key := b.Key(); ready && !l.gathered[key] {
 			l.gathered[key] = true
-			more := l.besideLeader(b)
-			l.tasks.Go(func() { l.verdicts <- verdict{key, l.api.gather(l.ctx, found, more)} })
+			more := l.moreLeaderURLs(b)
+			l.tasks.Go(func() { l.evidenceResults <- evidenceResult{key, l.api.gather(l.ctx, found, more)} })
 		}
 	}
 }
 
-// testimonies returns all received lists, with or without a quorum.
+// testimonies returns all member lists that were received, whether or not a quorum confirmed them.
 func (l *probe) testimonies() []joiner.Testimony {
 	var said []joiner.Testimony
 	for _, ans := range l.answers {
 		if len(ans.list) > 0 {
 			said = append(said, joiner.Testimony{
-				Bars: ans.bars(), URL: ans.url, Cluster: ans.cluster, Member: ans.member, Leader: ans.leader, Term: ans.term, Members: ans.list, Alone: !ans.proven, Peer: ans.port == peerPort,
+				Bars: ans.barredMembers(), URL: ans.url, Cluster: ans.cluster, Member: ans.member, Leader: ans.leader, Term: ans.term, Members: ans.list, Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
 				Verified: l.api.verifies(ans.endpoint), Named: l.namedFor(ans.endpoint), For: l.guessedPeers(ans.endpoint), IP: l.api.resolved.ip(ans.url),
 			})
 		}
@@ -83,7 +84,7 @@ func (l *probe) withAnswers(b joiner.Belief) belief {
 	leader, _ := memberOf(b.Members, b.Leader)
 	for _, ans := range l.answers {
 		vouches := slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == ans.url })
-		if !ans.proven || ans.cluster != b.Cluster || !vouches {
+		if !ans.quorumConfirmed || ans.cluster != b.Cluster || !vouches {
 			continue
 		}
 		found.witnesses = append(found.witnesses, ans)
@@ -94,9 +95,8 @@ func (l *probe) withAnswers(b joiner.Belief) belief {
 	return found
 }
 
-// isAt reports whether an endpoint belongs to a member or its host, or is verified by
-// TLS. Any other address that the operator gave may lead elsewhere, so it does not
-// prove who leads.
+// isAt reports whether an endpoint belongs to a member or its host, or is verified by TLS. Any other
+// address may lead elsewhere, even if the operator gave it, so its answer does not prove who the leader is.
 func (l *probe) isAt(c endpoint, m joiner.Member) bool {
 	return l.leadsTo(c, m) || c.sameHost(endpointsOf(m)) || l.api.verifies(c)
 }
@@ -112,10 +112,9 @@ func (l *probe) awaitsLeader(b joiner.Belief) bool {
 	return false
 }
 
-// besideLeader returns more client URLs on the leader's hosts: those that the operator
-// gave and the guessed ones. etcd may serve /debug/vars on another port than its
-// clients.
-func (l *probe) besideLeader(b joiner.Belief) []string {
+// moreLeaderURLs returns further client URLs on the leader's hosts: the ones that the operator gave, and
+// the guessed ones. They are needed because etcd may serve /debug/vars on a different port than gRPC.
+func (l *probe) moreLeaderURLs(b joiner.Belief) []string {
 	leader, _ := memberOf(b.Members, b.Leader)
 	var urls []string
 	for c := range l.named {
@@ -130,18 +129,19 @@ func (l *probe) besideLeader(b joiner.Belief) []string {
 	return slices.Compact(urls)
 }
 
-// trusts reports whether an answer supports a believed list.
+// trusts reports whether an answer supports an accepted member list.
 func (l *probe) trusts(ans answer) bool {
 	return slices.ContainsFunc(l.beliefs[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
 }
 
-// agrees reports whether the member itself returned the believed list. The addresses count too,
-// because a forged list may repeat the members with client URLs of its own.
+// agrees reports whether the member itself has returned the accepted list, from the host of c. The
+// addresses in the lists are compared too, because a forged list may have the real members with other
+// client URLs.
 func (l *probe) agrees(b belief, m joiner.Member, c endpoint) bool {
 	sameState := func(x, y joiner.Member) bool { return x.Learner == y.Learner && x.Started() == y.Started() }
 	return slices.ContainsFunc(l.answers, func(ans answer) bool {
 		sameList := sameMembers(ans.list, b.Members) && slices.EqualFunc(ans.list, b.Members, sameState)
-		return sameList && ans.endpoint.sameHost([]endpoint{c}) && l.by(ans, b.Cluster, m)
+		return sameList && ans.endpoint.sameHost([]endpoint{c}) && l.isFrom(ans, b.Cluster, m)
 	})
 }
 
@@ -152,8 +152,8 @@ func (l *probe) evidenceOn(cluster joiner.ID) (evidence, bool) {
 	return e, believed && known
 }
 
-// Not every server may get the password. Addresses come from anyone who
-// can write to a discovery service, and a forged server asks for a password too.
+// The password must not be sent to every server that asks for it. Anyone who can write to a discovery
+// service can register an address, and a fake server asks for a password just like a real one.
 
 var (
 	errPlainHTTP = authError{reason: joiner.AuthFailed, err: errors.New("the password is not sent over plain http, because TLS files are given (to send it anyway, add the URL to --endpoints)")}
@@ -163,15 +163,14 @@ var (
 	errNotOwnEtcd = errors.New("it asks for the password, which a server on this host gets only while etcd runs on this host's data, or if its URL is in --endpoints")
 )
 
-// checkPasswordAllowed returns an error if a server may not get the password. These may:
+// checkPasswordAllowed returns an error if the password must not be sent to a server. It may be sent to:
 //
 //   - endpoints that the operator gave
 //   - servers verified by the operator's CA
 //   - members that several hosts list
 //   - this host's own etcd, while it runs
 //
-// If client TLS files are given, plain http is allowed only for endpoints that the
-// operator gave.
+// If client TLS files are given, plain http is allowed only for endpoints that the operator gave.
 func (a *API) checkPasswordAllowed(base string) error {
 	c := endpoint{clientPort, base}
 	https := strings.HasPrefix(base, "https://")
@@ -195,9 +194,9 @@ func (a *API) checkPasswordAllowed(base string) error {
 	return nil
 }
 
-// recordOwn records the client ports of this host's own etcd, and whether it runs. While it
-// does not, any user of this host can listen there, and other members still list the address.
-// The same holds for all other ports of this host.
+// recordOwn records the client ports of this host's own etcd, and whether that etcd is running. While it is
+// down, any local user can listen on its ports, and the other members still list those addresses. A local
+// user can also listen on any other port of this host.
 func (a *API) recordOwn(where Where) {
 	var ports []endpoint
 	for _, peer := range parseEndpoints(peerPort, a.own) {
@@ -212,8 +211,9 @@ func (a *API) recordOwn(where Where) {
 	a.ownPorts, a.ownRuns = ports, where.Running
 }
 
-// runningHere returns the member whose etcd runs on this host, if the data and the settings agree on its
-// peer URLs. Otherwise the host has moved or has a copy, and it matters at which address the member answers.
+// runningHere returns the member whose etcd runs on this host, if the data directory and the settings agree
+// on its peer URLs. Otherwise it returns the zero Member, because the host has moved or has a copy of the
+// data, and then it matters at which address the member answers.
 func (a *API) runningHere(where Where) joiner.Member {
 	self, _ := memberOf(where.Known, where.Self)
 	if !where.Running || where.Restores || !identicalURLs(self.PeerURLs, a.own) {
@@ -222,8 +222,8 @@ func (a *API) runningHere(where Where) joiner.Member {
 	return self
 }
 
-// recordTrusted records the client ports that may get the password: those that the operator
-// gave, and those confirmed by the last answer.
+// recordTrusted records the client ports to which the password may be sent: the ones that the operator
+// gave, and the ones in the latest answer, if two hosts have returned the same list.
 func (a *API) recordTrusted(l *probe, last answer) {
 	if !a.as.given() {
 		return
@@ -273,8 +273,8 @@ func (l *probe) listedOnTwoHosts(ans answer) bool {
 	return len(hosts) > 1
 }
 
-// askAgain repeats requests that failed because the server asked for the password. It
-// does so once the server may get it.
+// askAgain repeats the requests that failed because the server asked for the password, as soon as the
+// password may be sent to that server.
 func (l *probe) askAgain() {
 	again := func(ans answer) bool { return ans.wantedPassword() && l.api.checkPasswordAllowed(ans.url) == nil }
 	for _, ans := range slices.Concat(l.answers, l.unconfirmed) {
@@ -286,7 +286,7 @@ func (l *probe) askAgain() {
 }
 
 func (a answer) wantedPassword() bool {
-	return errors.Is(a.err, errUntrusted) || errors.Is(a.doubt, errUntrusted)
+	return errors.Is(a.err, errUntrusted) || errors.Is(a.quorumErr, errUntrusted)
 }
 
 // Plain http does not prove who answers. If this host has TLS files, it asks an http
@@ -302,28 +302,28 @@ func https(urls []string) bool {
 	return slices.ContainsFunc(urls, func(u string) bool { return strings.HasPrefix(u, "https://") })
 }
 
-// refusesPlain reports whether an endpoint must not be asked because of plain http.
-func (l *probe) refusesPlain(c endpoint) bool { return l.api.refusesPlain(c) && !l.spelled[c] }
+// refusesPlain reports whether an endpoint must be skipped because it uses plain http.
+func (l *probe) refusesPlain(c endpoint) bool { return l.api.refusesPlain(c) && !l.explicit[c] }
 
 // refusesPlain reports whether a URL is plain http although this host has TLS.
 func (a *API) refusesPlain(c endpoint) bool {
 	return strings.HasPrefix(c.url, "http://") && a.secured[c.port] && !a.plain.Load()
 }
 
-// mayLearn reports whether an endpoint from an answer may be asked. If only the peers
-// use TLS, a plain client port counts if a verified peer lists it. With
-// --peer-auto-tls there is no such peer.
-func (l *probe) mayLearn(c endpoint, from answer) bool {
-	plain := c.port == clientPort && strings.HasPrefix(c.url, "http://") && !l.spelled[c]
+// mayAskListed reports whether an endpoint that an answer lists may be asked. If only the peers use TLS, a
+// plain http client port may be asked if a verified peer lists it. With --peer-auto-tls no peer can be
+// verified, so any peer with an auto-TLS certificate is enough.
+func (l *probe) mayAskListed(c endpoint, from answer) bool {
+	plain := c.port == clientPort && strings.HasPrefix(c.url, "http://") && !l.explicit[c]
 	return !plain || l.api.plain.Load() || !l.api.secured[peerPort] || l.api.verifies(from.endpoint) || from.autoTLS
 }
 
-// remoteEndpoints returns the addresses of members, without loopback addresses of members
-// on other hosts. Many members advertise localhost, where any user of this host can answer.
+// remoteEndpoints returns the addresses of members, except for the loopback addresses of members on other
+// hosts. Many members advertise localhost, where any user of this host could answer in their name.
 func (a *API) remoteEndpoints(list []joiner.Member) (some []endpoint) {
 	for _, m := range list {
 		for _, c := range endpointsOf(m) {
-			if !a.leadsHere(c, m) {
+			if !a.isForeignLoopback(c, m) {
 				some = append(some, c)
 			}
 		}
@@ -331,8 +331,8 @@ func (a *API) remoteEndpoints(list []joiner.Member) (some []endpoint) {
 	return some
 }
 
-// leadsHere reports whether an address of a member on another host is a loopback address.
-func (a *API) leadsHere(c endpoint, m joiner.Member) bool {
+// isForeignLoopback reports whether an address is a loopback address of a member that runs on another host.
+func (a *API) isForeignLoopback(c endpoint, m joiner.Member) bool {
 	onThisHost := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return joiner.Loopback(u) || slices.Contains(a.own, u) })
 	return joiner.Loopback(c.url) && !onThisHost
 }
@@ -340,7 +340,7 @@ func (a *API) leadsHere(c endpoint, m joiner.Member) bool {
 // progressURLs returns the client URLs of the leader that may be asked for its progress.
 func (a *API) progressURLs(leader joiner.Member) (urls []string) {
 	for _, c := range parseEndpoints(clientPort, leader.ClientURLs) {
-		if !a.leadsHere(c, leader) && !a.refusesPlain(c) {
+		if !a.isForeignLoopback(c, leader) && !a.refusesPlain(c) {
 			urls = append(urls, c.url)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLookTellsHangingFromUnreached: a founder waits for the first, and only warns of the second.
+// TestLookTellsHangingFromUnreached: Look distinguishes a server that hangs from one that cannot be
+// reached. A bootstrapping host waits for the former, and only warns about the latter.
 func TestLookTellsHangingFromUnreached(t *testing.T) {
 	failsWith := func(err error) func(context.Context) (net.Conn, error) {
 		return func(context.Context) (net.Conn, error) { return nil, err }

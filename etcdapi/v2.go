@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// v2Probe is a key that never exists. Only a quorum can confirm that.
+// v2Probe is a key that never exists. A quorum read of it tests whether the server has a quorum.
 const v2Probe = "/_elastic-etcd/quorum-probe"
 
 // askV2 asks the client port of an etcd 2.3.
@@ -31,12 +31,12 @@ func (a *API) askV2(ctx context.Context, ans *answer) error {
 		return err
 	}
 	ans.cluster, ans.member, ans.leader, ans.list = cluster, member, leader, list
-	ans.doubt = a.proveV2(ctx, ans)
-	ans.proven = ans.doubt == nil
+	ans.quorumErr = a.confirmListV2(ctx, ans)
+	ans.quorumConfirmed = ans.quorumErr == nil
 	return nil
 }
 
-func (a *API) proveV2(ctx context.Context, ans *answer) error {
+func (a *API) confirmListV2(ctx context.Context, ans *answer) error {
 	if ans.leader == 0 {
 		return errors.New("it knows no leader")
 	}
@@ -83,7 +83,7 @@ func (a *API) v2Quorum(ctx context.Context, base string) error {
 	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized && a.as.given() && a.checkPasswordAllowed(base) != nil:
 		return a.checkPasswordAllowed(base)
 	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized:
-		return cmp.Or(c.admits(ctx, a.as), error(refused))
+		return cmp.Or(c.checkRootRole(ctx, a.as), error(refused))
 	case err != nil && !clientv2.IsKeyNotFound(err):
 		return fmt.Errorf("no quorum: %w", cause(ctx, v2Detail(err)))
 	}
@@ -138,7 +138,7 @@ func (a *API) v2Client(base string) (v2Client, error) {
 		CheckRedirect: func(int) error { return errors.New("it redirects elsewhere") },
 	}
 	if a.checkPasswordAllowed(base) == nil {
-		as := a.as.now()
+		as := a.as.current()
 		cfg.Username, cfg.Password = as.User, as.Password
 	}
 	c, err := clientv2.New(cfg)

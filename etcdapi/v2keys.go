@@ -10,14 +10,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// V2Data asks the members of a cluster that Look has found what they have of the API v2. Only
-// an etcd with --enable-v2 tells. None of the requests is a quorum read: that would go through
-// the log, and end each etcd 3.6 of the cluster.
+// V2Data asks the members of a cluster, which an earlier Look has found, for their keys and users in the v2
+// API. Only an etcd with --enable-v2 answers. None of the requests is a quorum read, because such a read
+// goes through the raft log, and would crash every etcd 3.6 in the cluster.
 func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Data) {
 	a.mu.Lock()
-	witnesses := a.believed[cluster].witnesses
+	witnesses := a.accepted[cluster].witnesses
 	a.mu.Unlock()
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	for v := range askAll(ctx, witnesses, a.v2DataAt) {
 		if len(v.Keys) > 0 || v.Auth {
@@ -30,11 +30,11 @@ func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Dat
 	return found
 }
 
-// maxV2Keys bounds the keys that are named.
+// maxV2Keys limits the number of keys that are reported.
 const maxV2Keys = 64
 
 func (a *API) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
-	// With --experimental-enable-v2v3 the keys are in the database, and this answer is empty.
+	// With --experimental-enable-v2v3, the keys are stored in the v3 database, and this response is empty.
 	if _, err := getJSON[struct{}](ctx, a.client, ans.url+"/v2/stats/store"); err != nil {
 		return v
 	}
@@ -55,7 +55,7 @@ func (a *API) hasV2Auth(ctx context.Context, base string) bool {
 	type list struct{ Users, Roles []json.RawMessage }
 	users, err := getJSON[list](ctx, a.client, base+"/v2/auth/users")
 	if status, is := errors.AsType[statusError](err); is && status.code == http.StatusUnauthorized {
-		return true // auth is on, which takes the user root
+		return true // authentication is enabled, so the user root exists
 	}
 	roles, _ := getJSON[list](ctx, a.client, base+"/v2/auth/roles")
 	return len(users.Users) > 0 || len(roles.Roles) > 1

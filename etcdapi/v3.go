@@ -11,18 +11,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// askV3 asks a client port by gRPC. It sends the questions at once, and checks that one
-// server answers them all.
+// askV3 asks a client port over gRPC. It sends its requests in parallel, and checks that the same server
+// answers all of them.
 func (a *API) askV3(ctx context.Context, ans *answer) error {
 	c, err := a.conns.get(ans.url)
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
-	own := later(func() listed { return c.listMembers(ctx, clientv3.WithSerializable()) })
-	fresh := later(func() listed { return c.listMembers(ctx) })
-	alarms := func() alarmed { return c.readAlarms(ctx) }
-	if a.led(ans.endpoint) && !ans.brief { // it most likely leads still
-		alarms = later(alarms)
+	own := async(func() listResult { return c.listMembers(ctx, clientv3.WithSerializable()) })
+	fresh := async(func() listResult { return c.listMembers(ctx) })
+	alarms := func() alarmResult { return c.readAlarms(ctx) }
+	if a.wasLeader(ans.endpoint) && !ans.listOnly { // it is most likely still the leader
+		alarms = async(alarms)
 	}
 	status, err := c.Status(ctx, ans.url)
 	if err != nil {
@@ -30,36 +30,37 @@ func (a *API) askV3(ctx context.Context, ans *answer) error {
 		return fmt.Errorf("status of %s: %w", ans.url, cause(ctx, err))
 	}
 	ans.cluster, ans.member = joiner.ID(status.Header.ClusterId), joiner.ID(status.Header.MemberId)
-	ans.leader, ans.term, ans.own = joiner.ID(status.Leader), status.RaftTerm, detailsOf((*pb.StatusResponse)(status))
+	ans.leader, ans.term, ans.status = joiner.ID(status.Leader), status.RaftTerm, detailsOf((*pb.StatusResponse)(status))
 	if v, err := ParseVersion(status.Version); err == nil {
-		ans.server, ans.addsWhileDown, ans.full = v, addsWhileDown(status.Version), inFull(status.Version)
+		ans.server, ans.addsWhileDown, ans.serverText = v, addsWhileDown(status.Version), displayVersion(status.Version)
 	}
 	if status.IsLearner {
 		return nil // a learner refuses to list the members
 	}
-	// The member's own list counts without a quorum too.
-	if ans.list, ans.doubt = own().by(ans); ans.doubt == nil {
-		ans.doubt = c.prove(ctx, ans, fresh, alarms)
+	// The member's local list is useful even without a quorum.
+	if ans.list, ans.quorumErr = own().membersFrom(ans); ans.quorumErr == nil {
+		ans.quorumErr = c.confirmList(ctx, ans, fresh, alarms)
 	}
-	ans.proven = ans.doubt == nil
+	ans.quorumConfirmed = ans.quorumErr == nil
 	return nil
 }
 
-// prove takes the member list that a quorum confirms. Before 3.5, etcd does not ask the
-// quorum for it, so it must be read after the alarms.
-func (c v3Client) prove(ctx context.Context, ans *answer, fresh func() listed, alarms func() alarmed) error {
+// confirmList replaces the list in ans by one that a quorum has confirmed. Before 3.5, etcd does not
+// consult the quorum for its member list, so the list must be read after the request for the alarms, which
+// does.
+func (c v3Client) confirmList(ctx context.Context, ans *answer, fresh func() listResult, alarms func() alarmResult) error {
 	if ans.leader == 0 {
 		return errors.New("it knows no leader")
 	}
-	if ans.mustLog() {
-		if err := alarms().at(ctx, ans); err != nil {
+	if ans.needsLogEntry() {
+		if err := alarms().addTo(ctx, ans); err != nil {
 			return err
 		}
 	}
-	if !readsLinearly(ans.server) {
-		fresh = func() listed { return c.listMembers(ctx) }
+	if !hasLinearizableMemberList(ans.server) {
+		fresh = func() listResult { return c.listMembers(ctx) }
 	}
-	list, err := fresh().by(ans)
+	list, err := fresh().membersFrom(ans)
 	if err != nil {
 		return err
 	}
@@ -67,19 +68,19 @@ func (c v3Client) prove(ctx context.Context, ans *answer, fresh func() listed, a
 	return nil
 }
 
-// listed is a member list as a server sent it.
-type listed struct {
+// listResult is a server's response to a request for the member list.
+type listResult struct {
 	*clientv3.MemberListResponse
 	err error
 }
 
-func (c v3Client) listMembers(ctx context.Context, opts ...clientv3.OpOption) listed {
+func (c v3Client) listMembers(ctx context.Context, opts ...clientv3.OpOption) listResult {
 	res, err := c.MemberList(ctx, opts...)
-	return listed{res, cause(ctx, err)}
+	return listResult{res, cause(ctx, err)}
 }
 
-// by returns the list if the server of ans sent it.
-func (l listed) by(ans *answer) ([]joiner.Member, error) {
+// membersFrom returns the member list, after checking that it comes from the same server as ans.
+func (l listResult) membersFrom(ans *answer) ([]joiner.Member, error) {
 	if l.err != nil {
 		return nil, fmt.Errorf("list the members: %w", l.err)
 	}
@@ -127,7 +128,8 @@ func (c v3Client) moveLeader(ctx context.Context, to joiner.ID) error {
 	return cause(ctx, err)
 }
 
-// cause replaces a timeout by its cause.
+// cause replaces the error of a canceled request by the cause of the cancellation, such as a descriptive
+// timeout.
 func cause(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)

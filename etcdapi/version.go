@@ -48,14 +48,19 @@ func addsWhileDown(s string) bool {
 	return err == nil && r.AddsWhileDown()
 }
 
-// readsLinearly reports whether this etcd version can do a linearizable read of its
+// hasLinearizableMemberList reports whether this etcd version can do a linearizable read of its
 // member list.
-func readsLinearly(v joiner.Version) bool { return v.Major > 3 || v.Major == 3 && v.Minor >= 5 }
+func hasLinearizableMemberList(v joiner.Version) bool {
+	if v.Major != 3 {
+		return v.Major > 3
+	}
+	return v.Minor >= 5
+}
 
-// LocalVersion returns the release of an etcd binary. If its build information does not
-// have it, the binary runs with --version. That may take 5 s, then 10 s and 20 s, because a
-// booting machine is slow. Errors name the binary. Passing reports whether an error is
-// temporary.
+// LocalVersion returns the release of an etcd binary. If the binary's build information does not include
+// it, LocalVersion runs the binary with --version. It tries up to three times, with timeouts of 5 s, 10 s
+// and 20 s, because a booting machine can be slow. Errors name the binary. Use Passing to find out whether
+// an error is temporary.
 func LocalVersion(ctx context.Context, binary string) (joiner.Release, error) {
 	if v, ok := builtVersion(binary); ok {
 		return v, nil
@@ -65,10 +70,10 @@ func LocalVersion(ctx context.Context, binary string) (joiner.Release, error) {
 
 func localVersion(ctx context.Context, binary string, timeout time.Duration) (v joiner.Release, err error) {
 	for range versionTries {
-		try, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not finished after %s: %w", timeout, errLate))
+		try, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not finished after %s: %w", timeout, errVersionTimeout))
 		v, err = askVersion(try, binary)
 		cancel()
-		if !errors.Is(err, errLate) {
+		if !errors.Is(err, errVersionTimeout) {
 			break
 		}
 		timeout *= 2
@@ -76,8 +81,8 @@ func localVersion(ctx context.Context, binary string, timeout time.Duration) (v 
 	return v, err
 }
 
-// errLate is the error for a program that was stopped after its time limit.
-var errLate = errors.New("the machine is slow, or the program hangs")
+// errVersionTimeout is the error for a program that was killed because it exceeded its time limit.
+var errVersionTimeout = errors.New("the machine is slow, or the program hangs")
 
 // Passing reports whether an error of LocalVersion is temporary. Examples are a slow or
 // killed program, a lack of processes or memory, and a file that is being written.
@@ -86,11 +91,11 @@ func Passing(err error) bool {
 	if errors.As(err, &ended) && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return true
 	}
-	return exit.MayPass(err, errLate)
+	return exit.MayPass(err, errVersionTimeout)
 }
 
 func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
-	out := &head{}
+	out := &limitedBuffer{}
 	cmd := exec.CommandContext(ctx, binary, "--version")
 	cmd.Stdout = out
 	cmd.Env = withoutEtcd(os.Environ())
@@ -132,10 +137,10 @@ func withoutEtcd(env []string) []string {
 	return kept
 }
 
-// head keeps the first maxVersionOutput bytes and discards the rest.
-type head struct{ kept bytes.Buffer } // not embedded: io.Copy would call its ReadFrom, and not Write
+// limitedBuffer keeps the first maxVersionOutput bytes and discards the rest.
+type limitedBuffer struct{ kept bytes.Buffer } // not embedded: io.Copy would call its ReadFrom, and not Write
 
-func (h *head) Write(p []byte) (int, error) {
+func (h *limitedBuffer) Write(p []byte) (int, error) {
 	room := max(0, maxVersionOutput-h.kept.Len())
 	h.kept.Write(p[:min(len(p), room)])
 	return len(p), nil

@@ -15,10 +15,9 @@ const (
 	apiModule    = "go.etcd.io/etcd/api/v3" // has the version that etcd --version prints
 )
 
-// builtVersion reads the release from the build information in an etcd binary. That is 50
-// times as fast as to run it. It is there for etcd 3.5 and later, but not in every
-// distribution's build. A file that other users can change is not read: the parser is not
-// made for hostile files.
+// builtVersion reads the release from the build information in an etcd binary, which is 50 times as fast as
+// running it. etcd 3.5 and later have this information, but not in every distribution's build. A file that
+// other users can change is not read, because the parser is not designed for hostile input.
 func builtVersion(binary string) (joiner.Release, bool) {
 	if boundedfile.AsNobody(binary) != nil {
 		return joiner.Release{}, false
@@ -33,7 +32,7 @@ func builtVersion(binary string) (joiner.Release, bool) {
 	}
 	v := moduleVersion(modules, apiModule)
 	r, err := ParseRelease(v)
-	return r, err == nil && !strings.Contains(v, "-") // such as the commit after a release
+	return r, err == nil && !strings.Contains(v, "-") // a version with a hyphen, such as that of a commit after a release, is not reliable
 }
 
 func moduleVersion(modules []*debug.Module, path string) string {

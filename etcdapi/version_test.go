@@ -44,7 +44,7 @@ func TestLocalVersion(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			timeout := patient
+			timeout := longTimeout
 			if strings.Contains(test.err, "deadline") {
 				timeout = 100 * time.Millisecond
 			}
@@ -124,7 +124,7 @@ func TestLocalVersionSlow(t *testing.T) {
 		"is a text":     {filepath.Join("testdata", "vars-3.6-leader.json"), false},
 		"a bad version": {script("echo etcd Version: x"), false},
 	} {
-		timeout := patient
+		timeout := longTimeout
 		if name == "hangs" {
 			timeout = 50 * time.Millisecond
 		}

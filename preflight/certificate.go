@@ -1,7 +1,8 @@
-// Package preflight checks what other members need to connect to this host: its peer
-// certificate and the names in its peer URLs. It reports facts, joiner decides.
+// Package preflight checks, before a host joins a cluster, that the other members will be able to connect
+// to it: that its peer certificate is valid, and that the host names in its peer URLs resolve. It only
+// reports the faults that it finds, and package joiner decides what follows from them.
 //
-// It is the lower layer, for how the members see this host: internal/etcd/startcheck asks whether etcd starts.
+// Whether this host's etcd can start at all is a separate question, which internal/etcd/startcheck answers.
 package preflight
 
 import (
@@ -26,22 +27,23 @@ type Files struct {
 	CA, Cert, Key string
 }
 
-// Peer is how an etcd uses certificates with its peers.
+// Peer describes the certificates that an etcd uses for its peer connections.
 type Peer struct {
 	Files
-	// ClientCert and ClientKey are the pair with which it calls its peers, if that is another one.
+	// ClientCert and ClientKey are the certificate for outgoing connections to peers, if it differs from Cert
+	// and Key.
 	ClientCert, ClientKey string
-	// Anonymous reports that peers ask for no certificate when it calls them.
+	// Anonymous reports that the peers do not request a client certificate.
 	Anonymous bool
 }
 
-// Certificate is Peer.Check for a certificate that peers use both as server and as client.
+// Certificate is Peer.Check for a single certificate that etcd uses both as a server and as a client.
 func Certificate(f Files, urls []string, now time.Time) (faults []joiner.Fault, ends time.Time) {
 	return Peer{Files: f}.Check(urls, now)
 }
 
-// Check returns the faults of the peer certificates for these URLs at this time, and when the
-// first stops being valid. It checks nothing if no URL is https or no file is known.
+// Check returns the faults of the peer certificates for these URLs at this time, and the earliest time at
+// which one of the certificates expires. It checks nothing if no URL is https or no file is known.
 func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends time.Time) {
 	hosts := secureHosts(urls)
 	if len(hosts) == 0 || p.Files == (Files{}) {
@@ -53,14 +55,14 @@ func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends t
 	if caller == (Files{}) && !p.Anonymous {
 		uses = append(uses, x509.ExtKeyUsageClientAuth)
 	}
-	more, ends := p.pair(roots, hosts, uses, now)
+	more, ends := p.checkPair(roots, hosts, uses, now)
 	faults = append(faults, more...)
 	if p.Anonymous {
 		return faults, ends
 	}
-	more, callerEnds := caller.pair(roots, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, now)
-	// The members are shown only the caller's certificate before a join, so their answer says
-	// nothing of another CA that has signed only the server's.
+	more, callerEnds := caller.checkPair(roots, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, now)
+	// The peer-port probe before a join presents only the client certificate. If only the server certificate
+	// is signed by a different CA, the probe cannot clear up that doubt, so the fault is definite.
 	if caller != (Files{}) && len(more) == 0 {
 		for i, f := range faults {
 			faults[i].Doubtful = f.Doubtful && !strings.HasPrefix(f.Wrong, unsigned)
@@ -72,8 +74,8 @@ func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends t
 	return append(faults, more...), ends
 }
 
-// pair checks one certificate with its key.
-func (f Files) pair(roots *x509.CertPool, hosts []string, uses []x509.ExtKeyUsage, now time.Time) (faults []joiner.Fault, ends time.Time) {
+// checkPair checks one certificate and its key.
+func (f Files) checkPair(roots *x509.CertPool, hosts []string, uses []x509.ExtKeyUsage, now time.Time) (faults []joiner.Fault, ends time.Time) {
 	if f.Cert == "" && f.Key == "" {
 		return nil, ends
 	}
@@ -84,15 +86,15 @@ func (f Files) pair(roots *x509.CertPool, hosts []string, uses []x509.ExtKeyUsag
 	if err := certfile.InDate(chain[0], now); err != nil {
 		faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Dated: true})
 	}
-	note := func(err error, doubtful bool) {
+	addFault := func(err error, doubtful bool) {
 		if err != nil {
 			faults = append(faults, joiner.Fault{What: f.Cert, Wrong: err.Error(), Dated: certfile.OutOfDate(err), Doubtful: doubtful})
 		}
 	}
-	namesOne := slices.ContainsFunc(hosts, func(host string) bool { return chain[0].VerifyHostname(host) == nil })
-	note(names(chain[0], hosts), namesOne) // a member tries all peer URLs
-	note(usage(chain[0], uses), false)
-	note(signed(chain, roots, now), true) // the members may trust other CAs than this host does
+	coversOneHost := slices.ContainsFunc(hosts, func(host string) bool { return chain[0].VerifyHostname(host) == nil })
+	addFault(checkHostNames(chain[0], hosts), coversOneHost) // a member tries all peer URLs
+	addFault(checkUsage(chain[0], uses), false)
+	addFault(checkSignature(chain, roots, now), true) // the members may trust other CAs than this host does
 	return faults, certfile.Ends(chain)
 }
 
@@ -113,7 +115,7 @@ func (f Files) roots() (*x509.CertPool, []joiner.Fault) {
 	}
 	pool := x509.NewCertPool()
 	if err := certfile.AddCAs(pool, f.CA); err != nil {
-		return nil, []joiner.Fault{{What: f.CA, Wrong: wrong(err).Error()}}
+		return nil, []joiner.Fault{{What: f.CA, Wrong: withoutPath(err).Error()}}
 	}
 	return pool, nil
 }
@@ -122,9 +124,9 @@ func (f Files) roots() (*x509.CertPool, []joiner.Fault) {
 func (f Files) chain() ([]*x509.Certificate, []joiner.Fault) {
 	switch {
 	case f.Key == "":
-		return nil, []joiner.Fault{{What: f.Cert, Wrong: "comes without a key"}}
+		return nil, []joiner.Fault{{What: f.Cert, Wrong: "is given without a key"}}
 	case f.Cert == "":
-		return nil, []joiner.Fault{{What: f.Key, Wrong: "comes without a certificate"}}
+		return nil, []joiner.Fault{{What: f.Key, Wrong: "is given without a certificate"}}
 	}
 	cert, err := read(f.Cert)
 	if err != nil {
@@ -162,8 +164,8 @@ func parse(text []byte) ([]*x509.Certificate, error) {
 	return chain, nil
 }
 
-// names checks that the certificate names every host of the peer URLs.
-func names(cert *x509.Certificate, hosts []string) error {
+// checkHostNames checks that the certificate is valid for every host in the peer URLs.
+func checkHostNames(cert *x509.Certificate, hosts []string) error {
 	for _, host := range hosts {
 		if err := cert.VerifyHostname(host); err != nil {
 			return fmt.Errorf("does not name %s: %w", host, err)
@@ -172,8 +174,8 @@ func names(cert *x509.Certificate, hosts []string) error {
 	return nil
 }
 
-// usage checks that the certificate allows these uses.
-func usage(cert *x509.Certificate, uses []x509.ExtKeyUsage) error {
+// checkUsage checks that the certificate allows these uses.
+func checkUsage(cert *x509.Certificate, uses []x509.ExtKeyUsage) error {
 	has := func(u x509.ExtKeyUsage) bool { return slices.Contains(cert.ExtKeyUsage, u) }
 	lacks := func(u x509.ExtKeyUsage) bool { return slices.Contains(uses, u) && !has(u) }
 	limited := len(cert.ExtKeyUsage)+len(cert.UnknownExtKeyUsage) > 0
@@ -190,9 +192,9 @@ func usage(cert *x509.Certificate, uses []x509.ExtKeyUsage) error {
 
 const unsigned = "is not signed by the peer CA"
 
-// signed checks that the peer CA signed the certificate. It skips expired certificates,
-// which Certificate reports separately.
-func signed(chain []*x509.Certificate, roots *x509.CertPool, now time.Time) error {
+// checkSignature checks that the peer CA signed the certificate. It skips a certificate that is expired or
+// not yet valid, because checkPair reports that separately.
+func checkSignature(chain []*x509.Certificate, roots *x509.CertPool, now time.Time) error {
 	if roots == nil || certfile.InDate(chain[0], now) != nil {
 		return nil
 	}
@@ -214,13 +216,13 @@ func signed(chain []*x509.Certificate, roots *x509.CertPool, now time.Time) erro
 func read(path string) ([]byte, error) {
 	b, err := boundedfile.Read(path)
 	if err != nil {
-		return nil, wrong(err)
+		return nil, withoutPath(err)
 	}
 	return b, nil
 }
 
-// wrong removes the path from an error of boundedfile.
-func wrong(err error) error {
+// withoutPath removes the path from an error of boundedfile.
+func withoutPath(err error) error {
 	switch where := (*os.PathError)(nil); {
 	case errors.Is(err, certfile.ErrNoCertificate):
 		return certfile.ErrNoCertificate

@@ -239,7 +239,7 @@ func TestCertificateChain(t *testing.T) {
 	}
 }
 
-// TestDatesOfTheCA: a clock that is before the first day of the CA is only a wrong date, too.
+// TestDatesOfTheCA: a CA that is not yet valid by this clock is also only a fault of the dates.
 func TestDatesOfTheCA(t *testing.T) {
 	files := newAuthority(t, "ca", nil).issue(func(c *x509.Certificate) { c.NotBefore = noon.AddDate(-3, 0, 0) })
 	if faults, _ := Certificate(files, []string{"https://10.0.0.4:2380"}, noon.AddDate(-2, 0, 0)); len(faults) != 1 || !faults[0].Dated {

@@ -1,4 +1,5 @@
-// Package smallfile reads the files that a command line or a unit names.
+// Package smallfile reads small files whose paths come from a command line or a systemd unit. It only
+// forwards to its successors.
 //
 // Deprecated: Use boundedfile, and certfile for certificates and keys.
 package smallfile
@@ -21,7 +22,7 @@ const Limit = boundedfile.Limit
 // Deprecated: Use [certfile.ErrNoCertificate].
 var ErrNoCertificate = certfile.ErrNoCertificate
 
-// Renewed is a certificate with its key that is renewed while it is used.
+// Renewed is a certificate and key that are reloaded from their files after a renewal.
 //
 // Deprecated: Use [certfile.Renewed].
 type Renewed struct{ *certfile.Renewed }
@@ -54,7 +55,7 @@ func ReadRenewed(cert, key string) (*Renewed, error) {
 	return &Renewed{r}, err
 }
 
-// OutOfDate reports whether TLS failed only because of a date.
+// OutOfDate reports whether TLS failed only because a certificate is expired or not yet valid.
 //
 // Deprecated: Use [certfile.OutOfDate].
 func OutOfDate(err error) bool { return certfile.OutOfDate(err) }

@@ -16,16 +16,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unfinished is the name of the file that is being written. A killed run leaves it
-// behind, and the next one deletes it.
+// unfinished is the temporary name of the snapshot that is being written. If a run is killed, the file
+// stays behind, and the next run deletes it.
 const unfinished = ".etcd-snapshot.unfinished"
 
-// spare is what stays free beside a snapshot: an etcd on the same disk needs 64 MB for
-// its next WAL file.
-const spare = 64 << 20
+// reserve is the disk space that must remain free after a snapshot is written, because an etcd on the same
+// disk needs 64 MB for its next WAL file.
+const reserve = 64 << 20
 
-// ErrBusy is the error for a directory into which another process writes a snapshot.
-var ErrBusy = errors.New("another process writes a snapshot into it")
+// ErrBusy means that another process is writing a snapshot into the directory.
+var ErrBusy = errors.New("another process is writing a snapshot into this directory")
 
 // Dir is a directory of snapshots, locked against other processes.
 type Dir struct {
@@ -34,13 +34,14 @@ type Dir struct {
 	lock *os.File // the directory itself
 }
 
-// Open opens and locks a directory. If it is missing, it is created for this user only.
+// Open opens and locks a directory. If the directory does not exist, Open creates it, accessible only to
+// the current user.
 func Open(path string) (*Dir, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
 		return nil, err
 	}
-	if err := atomicfile.MakeDirs(filepath.Dir(path)); err != nil { // others may use the parents
+	if err := atomicfile.MakeDirs(filepath.Dir(path)); err != nil { // the parents stay accessible to other users
 		return nil, err
 	}
 	if err := os.MkdirAll(path, 0o700); err != nil {
@@ -79,8 +80,8 @@ type File struct {
 	unsynced int // bytes
 }
 
-// syncEach is how many bytes are written before they go to disk. One sync at the end would
-// take long, and an etcd on the same disk would wait for it.
+// syncEach is the number of bytes after which the file is fsynced. A single fsync at the end would take
+// long, and would stall an etcd on the same disk.
 const syncEach = 32 << 20
 
 func (f *File) Write(b []byte) (int, error) {
@@ -91,10 +92,11 @@ func (f *File) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Create makes room for a snapshot of this size, in bytes. At least so many bytes beside
-// it stay free. The file has no lasting name before Keep.
+// Create creates a temporary file for a snapshot of this size, in bytes. It fails unless the disk has room
+// for the snapshot, for "beside" more bytes, and for a fixed reserve. The file gets its final name from
+// Keep.
 func (d *Dir) Create(size, beside int64) (*File, error) {
-	beside += spare
+	beside += reserve
 	if err := d.root.Remove(unfinished); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -103,7 +105,7 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 		return nil, fmt.Errorf("%s: %w", d.path, err)
 	}
 	if free := uint64(s.Bavail) * uint64(s.Bsize); free < uint64(size+beside) {
-		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, of which %d MB stay free: %w", d.path, free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
+		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, including %d MB that must stay free: %w", d.path, free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
 	}
 	f, err := d.root.OpenFile(unfinished, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -112,7 +114,7 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 	return &File{File: f, dir: d}, nil
 }
 
-// Keep gives the file its name, when its content is on disk. It returns the path.
+// Keep fsyncs the file and then renames it to its final name. It returns the path.
 func (f *File) Keep(n Name) (string, error) {
 	err := errors.Join(f.Sync(), f.Close())
 	if err == nil {
@@ -130,16 +132,16 @@ func (f *File) Drop() {
 	_ = f.dir.root.Remove(unfinished)
 }
 
-// Prune deletes the oldest snapshots of the cluster of the latest one, and keeps this
-// number. It never deletes the latest, one of another cluster, or any other file. It
-// returns the deleted names.
+// Prune deletes the oldest snapshots of the cluster to which latest belongs, so that keep snapshots remain.
+// It never deletes latest, a snapshot of another cluster, or any other file. It returns the names of the
+// deleted files.
 func (d *Dir) Prune(latest Name, keep int) (deleted []string, err error) {
 	all, err := list(d.root)
 	if err != nil {
 		return nil, err
 	}
 	if !slices.Contains(all, latest) {
-		return nil, fmt.Errorf("%s has no %s: no older snapshot is deleted", d.path, latest)
+		return nil, fmt.Errorf("%s does not contain %s, so no older snapshot is deleted", d.path, latest)
 	}
 	for _, n := range surplus(all, latest, keep) {
 		if err := d.root.Remove(n.String()); err != nil {
@@ -150,8 +152,7 @@ func (d *Dir) Prune(latest Name, keep int) (deleted []string, err error) {
 	return deleted, nil
 }
 
-// list returns the snapshots, sorted by time and revision. Other files and links do not
-// count.
+// list returns the snapshots, sorted by time and revision. It ignores other files and symlinks.
 func list(root *os.Root) ([]Name, error) {
 	dir, err := root.Open(".")
 	if err != nil {
@@ -168,7 +169,7 @@ func list(root *os.Root) ([]Name, error) {
 			names = append(names, n)
 		}
 	}
-	slices.SortFunc(names, func(a, b Name) int { // of one second, the greatest revision is the newest
+	slices.SortFunc(names, func(a, b Name) int { // within one second, the highest revision is the newest
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.String(), b.String()))
 	})
 	return names, nil
@@ -193,8 +194,9 @@ func Latest(path string, cluster joiner.ID) (n Name, found bool) {
 	return n, found
 }
 
-// Newest returns the path of the newest snapshot in a directory. If path is a file, it
-// returns path. It returns an error if the clock was wrong, as far as the names show.
+// Newest returns the path of the newest snapshot in a directory. If path is a file, it returns path. It
+// returns an error if the file names suggest that the clock was wrong, because then it is unclear which
+// snapshot is the newest.
 func Newest(path string) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil || !info.IsDir() {
@@ -210,14 +212,14 @@ func Newest(path string) (string, error) {
 	case err != nil:
 		return "", err
 	case len(all) == 0:
-		return "", fmt.Errorf("%s has no file etcd-TIME-CLUSTER-rREVISION.db or .db.age: name the snapshot itself", path)
+		return "", fmt.Errorf("%s has no file etcd-TIME-CLUSTER-rREVISION.db or .db.age: give the path of the snapshot file", path)
 	}
 	last := all[len(all)-1]
-	if len(all) > 1 && last.At.After(time.Now()) { // it would hide newer ones, also of other clusters
-		return "", fmt.Errorf("%s: the time of %s is in the future, as after a wrong clock: name the snapshot itself", path, last)
+	if len(all) > 1 && last.At.After(time.Now()) { // it would sort after snapshots that are really newer, including those of other clusters
+		return "", fmt.Errorf("%s: the time of %s is in the future, so the clock may have been wrong: give the path of the snapshot file", path, last)
 	}
-	if further, found := furthest(all, last); found {
-		return "", fmt.Errorf("%s: %s has the latest time, but %s a greater revision, as after a wrong clock: name the snapshot itself", path, last, further)
+	if further, found := higherRevision(all, last); found {
+		return "", fmt.Errorf("%s: %s has the latest time, but %s has a greater revision, so the clock may have been wrong: give the path of the snapshot file", path, last, further)
 	}
 	return filepath.Join(path, last.String()), nil
 }

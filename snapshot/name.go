@@ -1,6 +1,8 @@
-// Package snapshot keeps snapshots of etcd in a directory, and finds them there.
+// Package snapshot manages a directory of etcd backups. It names the snapshot files, writes them
+// atomically, finds the newest one, and deletes old ones.
 //
-// It is the lower layer, and knows only files and their names: internal/state/backup takes the snapshots.
+// It deals only with files and their names. internal/state/backup takes the snapshots, and uses this
+// package to store them.
 package snapshot
 
 import (
@@ -12,13 +14,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Name is what the name of a snapshot says. The time comes first, so that names sort by
-// it.
+// Name has the parts of a snapshot's file name. The file name starts with the time, so that the files sort
+// chronologically.
 type Name struct {
-	At        time.Time // in seconds
+	At        time.Time // with a resolution of one second
 	Cluster   joiner.ID
 	Revision  int64
-	Encrypted bool // by age
+	Encrypted bool // encrypted with the tool age
 }
 
 const (
@@ -35,7 +37,7 @@ func (n Name) String() string {
 	return file
 }
 
-// Parse reads the name of a file. ok is false for any name that String does not make.
+// Parse parses a file name. ok is false for any name that String would not produce.
 func Parse(file string) (n Name, ok bool) {
 	plain, encrypted := strings.CutSuffix(file, encryptedSuffix)
 	parts := strings.Split(strings.TrimSuffix(plain, ".db"), "-")
@@ -49,9 +51,10 @@ func Parse(file string) (n Name, ok bool) {
 	return n, err1 == nil && err2 == nil && err3 == nil && n.String() == file
 }
 
-// furthest returns the snapshot with the greatest revision of a cluster, if that is greater than
-// that of the last one. Then the clock was wrong, or the cluster went back to older data.
-func furthest(all []Name, last Name) (n Name, found bool) {
+// higherRevision returns the snapshot with the highest revision in the cluster of last, if that revision is
+// higher than that of last. Such a snapshot means that the clock was wrong, or that the cluster went back
+// to older data.
+func higherRevision(all []Name, last Name) (n Name, found bool) {
 	n = last
 	for _, of := range all {
 		if of.Cluster == last.Cluster && of.Revision > n.Revision {
@@ -61,8 +64,8 @@ func furthest(all []Name, last Name) (n Name, found bool) {
 	return n, found
 }
 
-// surplus returns the snapshots of one cluster that are too many, without the new one:
-// after a correction of the clock, its name may sort before older ones.
+// surplus returns the snapshots of latest's cluster that must be deleted so that keep snapshots remain. It
+// never includes latest, whose name may sort before older ones after the clock has been corrected.
 func surplus(all []Name, latest Name, keep int) []Name {
 	var others []Name
 	for _, n := range all { // sorted by time

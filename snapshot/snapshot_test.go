@@ -103,7 +103,7 @@ func TestPrune(t *testing.T) {
 	if info, err := os.Stat(back); err != nil || info.Mode() != 0o600 {
 		t.Errorf("%v, %v", info.Mode(), err)
 	}
-	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), filepath.Base(back)+" a greater revision") {
+	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), filepath.Base(back)+" has a greater revision") {
 		t.Errorf("the newest is %s, %v", newest, err)
 	}
 	last := save(t, dir, day(5, 1, 9), "after the clock was corrected")
@@ -112,7 +112,8 @@ func TestPrune(t *testing.T) {
 	}
 }
 
-// TestKilled: what a killed run leaves is no snapshot, and the next run deletes it.
+// TestKilled: the file that a killed run leaves behind is not treated as a snapshot, and the next run
+// deletes it.
 func TestKilled(t *testing.T) {
 	dir := t.TempDir()
 	d, err := Open(dir)
@@ -130,7 +131,7 @@ func TestKilled(t *testing.T) {
 		t.Errorf("beside another run: %v", err)
 	}
 	d.Close() // as the kernel does
-	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), "name the snapshot itself") {
+	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), "give the path of the snapshot file") {
 		t.Errorf("the newest is %s, %v", newest, err)
 	}
 	saved := save(t, dir, Name{At: noon, Cluster: 1, Revision: 1}, "whole")
@@ -173,8 +174,8 @@ func TestSameSecond(t *testing.T) {
 	}
 }
 
-// TestNewestOfFuture: a snapshot of a former cluster is ahead by a wrong clock. Its revision says
-// nothing about the cluster after it.
+// TestNewestOfFuture: a snapshot of a former cluster has a time in the future, because of a wrong clock.
+// Its revision cannot be compared with those of the current cluster.
 func TestNewestOfFuture(t *testing.T) {
 	dir := t.TempDir()
 	now := time.Now().UTC().Truncate(time.Second)
@@ -189,7 +190,7 @@ func TestNewestOfFuture(t *testing.T) {
 	}
 }
 
-// TestBothKinds: plain and encrypted snapshots are one series.
+// TestBothKinds: plain and encrypted snapshots are counted together.
 func TestBothKinds(t *testing.T) {
 	dir := t.TempDir()
 	var paths []string

@@ -11,21 +11,23 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Rosters asks each of these client URLs for a member list that a quorum confirms. Unlike Look it
-// needs no more rights than any application has, asks no peer port, and follows no list. The caller
-// vouches for the URLs: they may get the password, but not over plain http if this host has TLS.
+// Rosters asks each of these client URLs for a member list that a quorum has confirmed. Unlike Look, it
+// needs only the permissions of an ordinary application, asks no peer ports, and does not go on to ask the
+// listed members. The caller must trust the URLs, because they may receive the password. If this host uses
+// TLS, plain http URLs are skipped unless they are in Config.Endpoints.
 func (a *API) Rosters(ctx context.Context, urls []string) (said []joiner.Testimony, failures []joiner.Failure) {
 	var asked []endpoint
 	a.mu.Lock()
 	for _, raw := range urls {
 		c, err := parseClientURL(raw, a.clientScheme)
-		if err == nil && !slices.Contains(asked, c) && (!a.refusesPlain(c) || slices.Contains(a.endpoints, c)) {
+		allowed := !a.refusesPlain(c) || slices.Contains(a.endpoints, c)
+		if err == nil && allowed && !slices.Contains(asked, c) {
 			asked, a.trusted[c] = append(asked, c), true
 		}
 	}
 	a.mu.Unlock()
-	for ans := range askAll(ctx, firstOf(asked, maxEndpoints), a.askRoster) {
-		if err := cmp.Or(ans.err, ans.doubt); err != nil {
+	for ans := range askAll(ctx, firstOf(asked, maxEndpoints), a.askMemberList) {
+		if err := cmp.Or(ans.err, ans.quorumErr); err != nil {
 			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: deniedBy(err)})
 			continue
 		}
@@ -38,8 +40,8 @@ func (a *API) Rosters(ctx context.Context, urls []string) (said []joiner.Testimo
 	return said, failures
 }
 
-func (a *API) askRoster(ctx context.Context, c endpoint) answer {
-	ctx, cancel := a.bounded(ctx)
+func (a *API) askMemberList(ctx context.Context, c endpoint) answer {
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	ans := answer{endpoint: c}
 	v, _, err := a.versionOf(ctx, c)
@@ -47,21 +49,22 @@ func (a *API) askRoster(ctx context.Context, c endpoint) answer {
 	case err != nil && !maybeOnlyGRPC(ctx, err):
 		ans.err = err
 	case v.server.Major == 2:
-		return a.askBriefly(ctx, c)
+		return a.askForList(ctx, c)
 	default:
 		ans.versions = v
-		ans.err = a.rosterV3(ctx, &ans)
+		ans.err = a.memberListV3(ctx, &ans)
 	}
 	return ans
 }
 
-func (a *API) rosterV3(ctx context.Context, ans *answer) error {
+func (a *API) memberListV3(ctx context.Context, ans *answer) error {
 	c, err := a.conns.get(ans.url)
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
-	if !readsLinearly(ans.server) {
-		// This etcd lists the members without asking the quorum. A read asks it, before it checks the rights.
+	if !hasLinearizableMemberList(ans.server) {
+		// This etcd version lists the members without consulting the quorum, so do a linearizable read first.
+		// Even a denied read is enough, because etcd consults the quorum before it checks permissions.
 		if _, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true}); err != nil && deniedBy(err) == "" {
 			return fmt.Errorf("ask the quorum: %w", cause(ctx, err))
 		}
@@ -70,19 +73,19 @@ func (a *API) rosterV3(ctx context.Context, ans *answer) error {
 	if l.err == nil {
 		ans.cluster, ans.member = joiner.ID(l.Header.GetClusterId()), joiner.ID(l.Header.GetMemberId())
 	}
-	ans.list, err = l.by(ans)
+	ans.list, err = l.membersFrom(ans)
 	return err
 }
 
-// RestoreMarks returns the marks of the restores that have led to the cluster at a client URL.
+// RestoreMarks returns the markers of all restores in the history of the cluster at a client URL.
 func (a *API) RestoreMarks(ctx context.Context, url string) (marks []joiner.Recovered, err error) {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	server, err := a.conns.get(url)
 	if err != nil {
 		return nil, err
 	}
-	// The mark of a recovery before the snapshot counts, too.
+	// The range includes the marker of a recovery that happened before the snapshot was taken.
 	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
 	if err != nil {
 		return nil, cause(ctx, err)

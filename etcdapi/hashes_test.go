@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// hashServer is a member of a farCluster that also computes hashes and hands the leadership over.
+// hashServer is a member of a farCluster that can also compute hashes and transfer the leadership.
 type hashServer struct {
 	*farServer
 	takes time.Duration

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLockedOut has a peer port of cluster c1 that lists member 1 alone. TestLeftBehindLocked of e2e
-// has real servers.
+// TestLockedOut uses a peer port of cluster c1 that lists only member 1. The end-to-end test
+// TestLeftBehindLocked covers the same with real servers.
 func TestLockedOut(t *testing.T) {
 	peer := peerListing(t, 1)
 	client := endpoint{clientPort, "http://127.0.0.1:1"}
@@ -22,16 +22,16 @@ func TestLockedOut(t *testing.T) {
 		err        error
 		unread     bool
 	}{
-		"no user":                  {0xc1, 7, errWantsUser, true},
+		"no user":                  {0xc1, 7, errUserRequired, true},
 		"the password is not sent": {0xc1, 7, errUntrusted, true},
 		"it has no quorum":         {0xc1, 7, errors.New("no complete answer"), true},
-		"it lists this host":       {0xc1, 1, errWantsUser, false},
-		"another cluster":          {0xc2, 7, errWantsUser, true},
+		"it lists this host":       {0xc1, 1, errUserRequired, false},
+		"another cluster":          {0xc2, 7, errUserRequired, true},
 		"TLS fails":                {0xc2, 7, tlsError{errors.New("unknown authority")}, true},
 		"the port is closed":       {0xc2, 7, syscall.ECONNREFUSED, true},
 	} {
-		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: c.data, Self: c.self, Known: known})
-		_, got := l.lockedOut(t.Context(), []answer{{endpoint: client, err: c.err}, l.api.ask(t.Context(), endpoint{peerPort, peer})})
+		l := newProbe(t.Context(), newTestAPI(t, longTimeout), Where{Data: c.data, Self: c.self, Known: known})
+		_, got := l.unreadableMarkers(t.Context(), []answer{{endpoint: client, err: c.err}, l.api.ask(t.Context(), endpoint{peerPort, peer})})
 		if len(got) > 0 != c.unread || c.unread && (got[0].From.URL != peer || got[0].From.Member != 1 || got[0].Unread != c.err.Error() || (got[0].Restored != 0) != (c.data != 0xc1)) {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -48,8 +48,8 @@ func peerListing(t *testing.T, id int) string {
 	return peer.URL
 }
 
-// TestLockedOutBesideQuorum: one server does not list member 7, which is this host. It counts unless a
-// quorum of the others lists it.
+// TestLockedOutBesideQuorum: one server does not list member 7, which is this host. That is reported as an
+// unreadable marker, unless a quorum of the other voters lists the member.
 func TestLockedOutBesideQuorum(t *testing.T) {
 	for _, c := range []struct {
 		lists  []int // what the other voters list
@@ -63,16 +63,16 @@ func TestLockedOutBesideQuorum(t *testing.T) {
 		for i, id := range c.lists {
 			client := endpoint{clientPort, fmt.Sprintf("http://127.0.0.1:%d", i+1)}
 			known = append(known, joiner.Member{ID: joiner.ID(i + 1), PeerURLs: []string{peerListing(t, id)}, ClientURLs: []string{client.url}})
-			answers = append(answers, answer{endpoint: client, err: errWantsUser})
+			answers = append(answers, answer{endpoint: client, err: errUserRequired})
 		}
-		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: 0xc1, Self: 7, Known: known})
-		if _, got := l.lockedOut(t.Context(), answers); len(got) != c.unread {
+		l := newProbe(t.Context(), newTestAPI(t, longTimeout), Where{Data: 0xc1, Self: 7, Known: known})
+		if _, got := l.unreadableMarkers(t.Context(), answers); len(got) != c.unread {
 			t.Errorf("%v: %+v", c.lists, got)
 		}
 	}
 }
 
-// TestNotLockedOut has lists without this host that are no sign of a recovery or a restore.
+// TestNotLockedOut uses lists that lack this host, but do not indicate a recovery or a restore.
 func TestNotLockedOut(t *testing.T) {
 	peer, other := endpoint{peerPort, "http://127.0.0.1:1"}, endpoint{peerPort, "http://127.0.0.1:2"}
 	client := endpoint{clientPort, "http://127.0.0.1:3"}
@@ -83,8 +83,8 @@ func TestNotLockedOut(t *testing.T) {
 		"nor has another cluster":     {{endpoint: peer, cluster: 0xc2, list: at(peer)}, {endpoint: client, cluster: 0xc2, list: at(peer)}},
 		"only a registration leads":   {{endpoint: other, cluster: 0xc2, list: at(other)}},
 	} {
-		l := newProbe(t.Context(), newTestAPI(t, patient), Where{Data: 0xc1, Self: 7, Known: at(peer)})
-		if _, got := l.lockedOut(t.Context(), answers); len(got) > 0 {
+		l := newProbe(t.Context(), newTestAPI(t, longTimeout), Where{Data: 0xc1, Self: 7, Known: at(peer)})
+		if _, got := l.unreadableMarkers(t.Context(), answers); len(got) > 0 {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

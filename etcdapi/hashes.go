@@ -14,59 +14,61 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Marked returns the mark of a recovery in a cluster with a quorum, or nil.
+// Marked returns the recovery marker of a cluster, or nil if it has none. The cluster must have a quorum.
 func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovered, err error) {
 	at, err := a.quorumMember(ctx, cluster)
 	if err == nil {
-		err = a.keep(ctx, at, func(ctx context.Context, k keeper) (err error) { r, err = k.marked(ctx); return err })
+		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) (err error) { r, err = k.readMarker(ctx); return err })
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read the mark of a recovery (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
+		return nil, fmt.Errorf("read the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
 	}
 	return r, nil
 }
 
-// Copies are the hashes of the data of all members at one revision.
+// Copies has the hash of each member's copy of the data, all at the same revision.
 type Copies struct {
 	Members  []joiner.Member
 	Revision int64
 	Of       []Copy // sorted by member
 }
 
-// Copy is the hash of one member.
+// Copy is the hash of one member's data.
 type Copy struct {
 	Member joiner.ID
 	Hash   uint32
-	Err    error // why there is none
+	Err    error // why there is no hash
 	// Compacted is the revision at which the hashed history begins. Hashes can be compared only
 	// if it is the same.
 	Compacted int64
-	// Short reports a member that has applied the log up to Copies.Revision, and yet has a lower
-	// revision. So its data differs, and it has no hash.
+	// Short is true if the member has applied the raft log up to Copies.Revision, but still has a lower
+	// revision. Its data therefore differs, and it has no hash.
 	Short bool
 }
 
-// Copies asks each voter for the hash of its data at the same revision. A member applies no write while
-// it computes a hash. So it asks one at a time, the leader last, and only while all voters serve.
+// Copies asks each voter for the hash of its data at the same revision. A member applies no writes while it
+// computes a hash. So Copies asks one voter at a time, the leader last, and only while all voters are
+// serving.
 func (a *API) Copies(ctx context.Context, cluster joiner.ID) (Copies, error) {
 	return a.copies(ctx, cluster, false)
 }
 
-// CopiesOfFollowers is Copies, but if a hash takes long, the leader hands over before its turn:
-// no member renews a lease while the leader computes one.
+// CopiesOfFollowers is like Copies, but if hashing is slow, it transfers the leadership before it asks the
+// leader. The reason is that no lease can be renewed while the leader computes a hash.
 func (a *API) CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (Copies, error) {
 	return a.copies(ctx, cluster, true)
 }
 
-// longHash is the time from which a hash costs the clients more than a change of the leader.
+// longHash is the duration above which hashing on the leader disturbs clients more than a leader change
+// does.
 const longHash = time.Second
 
-// ErrCompacted is part of the error of a Copy if a compaction came before its turn.
+// ErrCompacted is wrapped by Copy.Err if the revision was compacted before that member was asked.
 var ErrCompacted = errors.New("the revision was compacted meanwhile")
 
-var errLearnerHasNoHash = errors.New("a learner computes no hash")
+var errLearnerHasNoHash = errors.New("a learner does not compute hashes")
 
-// voterCopy is a voter whose hash is asked for.
+// voterCopy is a voter whose hash is being requested.
 type voterCopy struct {
 	Copy
 	member joiner.Member
@@ -80,7 +82,7 @@ func (a *API) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (
 		return Copies{}, err
 	}
 	if at.api != "v3" {
-		return Copies{}, errors.New("an etcd 2 has no hash of its data")
+		return Copies{}, errors.New("etcd 2 cannot compute a hash of its data")
 	}
 	c := Copies{Members: at.list}
 	var voters []*voterCopy
@@ -96,7 +98,7 @@ func (a *API) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (
 	}
 	asked := 0
 	if c.Revision, err = a.highestRevision(ctx, cluster, voters); err == nil {
-		asked, err = a.hashInTurn(ctx, cluster, voters, c.Revision, hashTime(at.own.DBSize), spareLeader)
+		asked, err = a.hashOneByOne(ctx, cluster, voters, c.Revision, hashTime(at.status.DBSize), spareLeader)
 	}
 	for _, v := range voters[asked:] {
 		v.Err = cmp.Or(v.Err, fmt.Errorf("it was not asked, because of %w", err))
@@ -108,13 +110,14 @@ func (a *API) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (
 	return c, nil
 }
 
-// fail records why a voter has no hash, and returns that with its ID.
+// fail records why a voter has no hash, and returns the error prefixed with the voter's ID.
 func (v *voterCopy) fail(err error) error {
 	v.Err = err
 	return fmt.Errorf("member %s: %w", v.Member, err)
 }
 
-// readLatest reads the revision of a voter. It answers once it has applied all that was committed.
+// readLatest reads the current revision of a voter. The read is linearizable, so the voter answers only
+// after it has applied everything that was committed.
 func (v *voterCopy) readLatest(ctx context.Context) error {
 	res, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true})
 	if err != nil {
@@ -124,9 +127,9 @@ func (v *voterCopy) readLatest(ctx context.Context) error {
 	return nil
 }
 
-// highestRevision returns the highest revision of any voter, and marks the voters that are Short.
-// A linearizable read sees all that an earlier one saw. So a voter that is still below that
-// revision in a second read does not lag, however many writes arrive: it lacks one.
+// highestRevision returns the highest revision of any voter, and sets Short for the voters that stay below
+// it. A linearizable read sees everything that an earlier one saw. So if a voter is still below that
+// revision in a second read, it is not lagging, however many writes arrive: it is missing a write.
 func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (highest int64, err error) {
 	read := func(v *voterCopy) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
@@ -151,9 +154,9 @@ func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*
 	return highest, nil
 }
 
-// hashInTurn returns how many voters it has asked. It stops at the first failure, because that member
-// may still be at work, and the others are then needed.
-func (a *API) hashInTurn(ctx context.Context, cluster joiner.ID, voters []*voterCopy, revision int64, limit time.Duration, spareLeader bool) (int, error) {
+// hashOneByOne requests the hashes, and returns how many voters it has finished. It stops at the first
+// failure, because that member may still be hashing, and then the cluster needs all others.
+func (a *API) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*voterCopy, revision int64, limit time.Duration, spareLeader bool) (int, error) {
 	var longest time.Duration
 	for i, v := range voters {
 		if v.Short {
@@ -163,9 +166,9 @@ func (a *API) hashInTurn(ctx context.Context, cluster joiner.ID, voters []*voter
 		if err != nil {
 			return i, err
 		}
-		if spareLeader && leader == v.Member && longest > longHash && agree(voters[:i]) {
+		if spareLeader && leader == v.Member && longest > longHash && sameHashes(voters[:i]) {
 			if err := a.MoveLeader(ctx, cluster, voters[0].member); err != nil {
-				return i, v.fail(fmt.Errorf("it leads, and does not hand over: %w", err))
+				return i, v.fail(fmt.Errorf("it is the leader, and transferring the leadership failed: %w", err))
 			}
 		}
 		began := time.Now()
@@ -177,7 +180,7 @@ func (a *API) hashInTurn(ctx context.Context, cluster joiner.ID, voters []*voter
 	return len(voters), nil
 }
 
-// leaderIfAllServe returns the leader, or an error if a voter does not answer or has none.
+// leaderIfAllServe returns the leader, or an error if a voter does not answer or has no leader.
 func (a *API) leaderIfAllServe(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (leader joiner.ID, err error) {
 	for _, v := range voters {
 		_, status, err := a.reach(ctx, cluster, v.member)
@@ -188,12 +191,14 @@ func (a *API) leaderIfAllServe(ctx context.Context, cluster joiner.ID, voters []
 	return leader, nil
 }
 
-// agree reports whether these voters have the same data. If not, none of them is made the leader.
-func agree(voters []*voterCopy) bool {
+// sameHashes reports whether these voters have the same data. If they do not, none of them may be made the
+// leader.
+func sameHashes(voters []*voterCopy) bool {
 	return !slices.ContainsFunc(voters, func(v *voterCopy) bool { return v.Short || v.Hash != voters[0].Hash })
 }
 
-// hash returns once the member has also applied the writes that had to wait.
+// hash requests the voter's hash. It returns only after the member has also applied the writes that queued
+// up in the meantime.
 func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s, the time that elastic-etcd allows for its hash", limit))
 	defer cancel()
@@ -203,7 +208,7 @@ func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duratio
 	}
 	res, err := v.client.snapshots.HashKV(ctx, request)
 	switch {
-	case said(err, rpctypes.ErrGRPCCompacted):
+	case isEtcdError(err, rpctypes.ErrGRPCCompacted):
 		return ErrCompacted
 	case err != nil:
 		return cause(ctx, err)
@@ -214,17 +219,18 @@ func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duratio
 	return v.readLatest(ctx)
 }
 
-// idleSinceCompaction reports whether a revision is both the latest and that of a compaction. It must
-// then be asked for as "the latest". For its number, older releases return an error, and newer ones
-// the hash that they noted during the compaction, unless they were restarted since.
+// idleSinceCompaction reports whether the latest revision is also the one of the last compaction. Its hash
+// must then be requested as revision 0, which means "latest". If it is requested by number, older releases
+// return an error. Newer ones return the hash that they cached during the compaction, unless they have
+// restarted since.
 func (v *voterCopy) idleSinceCompaction(ctx context.Context, revision int64) bool {
 	_, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true, Revision: revision - 1})
-	return said(err, rpctypes.ErrGRPCCompacted) && v.readLatest(ctx) == nil && v.latest == revision
+	return isEtcdError(err, rpctypes.ErrGRPCCompacted) && v.readLatest(ctx) == nil && v.latest == revision
 }
 
 // revision returns the latest revision. The read needs a quorum.
 func (a *API) revision(ctx context.Context, at answer) (int64, error) {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	c, err := a.conns.get(at.url)
 	if err != nil {
@@ -237,8 +243,8 @@ func (a *API) revision(ctx context.Context, at answer) (int64, error) {
 	return res.Header.Revision, nil
 }
 
-// hashTime returns how long a member may take for the hash of a database of this size, in bytes.
-// It reads all of it, maybe from a slow disk.
+// hashTime returns how long a member may take to hash a database of this size, in bytes. It has to read the
+// whole database, possibly from a slow disk.
 func hashTime(size int64) time.Duration {
 	const perSecond, most = 10 << 20, 1 << 40
 	return changeTimeout + time.Duration(min(max(size, 0), most)/perSecond)*time.Second

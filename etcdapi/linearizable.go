@@ -8,30 +8,30 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// linear has the linearizable answers of members on their peer ports.
-type linear struct {
-	// proven are the members that answered, so they take part now.
-	proven map[joiner.ID]bool
+// linearizableReads has the results of the linearizable reads on the members' peer ports.
+type linearizableReads struct {
+	// quorumConfirmed has the members that answered, which proves that they are part of a working quorum.
+	quorumConfirmed map[joiner.ID]bool
 	// downgrading reports whether the cluster is being downgraded.
 	downgrading bool
 }
 
-// askLinear makes members, including learners, do a linearizable read. etcd 3.5 and
-// later do one on the peer port to answer whether a downgrade is enabled
-// (etcdserver/server.go, downgradeEnabledHandler). The leader's answer decides about
-// the downgrade. Without it, any positive answer counts. With all, askLinear waits for
-// every member, in order to find those that take part.
-func (a *API) askLinear(ctx context.Context, b belief, all bool) linear {
-	ctx, cancel := a.bounded(ctx)
+// readLinearizable makes the members, including learners, do a linearizable read. It asks their peer ports
+// whether a downgrade is enabled, which etcd 3.5 and later answer with such a read (etcdserver/server.go,
+// downgradeEnabledHandler). Whether a downgrade is in progress is taken from the leader's answer or, if the
+// leader does not answer, from any member that says so. If all is set, it waits for every member, to find
+// out which ones are part of the quorum.
+func (a *API) readLinearizable(ctx context.Context, b belief, all bool) linearizableReads {
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	type said struct {
 		by      peerOf
 		enabled bool
 		err     error
 	}
-	l := linear{proven: map[joiner.ID]bool{}}
+	l := linearizableReads{quorumConfirmed: map[joiner.ID]bool{}}
 	var byLeader *bool
-	if v := b.reporters()[0].server; v.Known() && !readsLinearly(v) {
+	if v := b.reporters()[0].server; v.Known() && !hasLinearizableMemberList(v) {
 		return l
 	}
 	for s := range askAll(ctx, peersOf(b.Members), func(ctx context.Context, p peerOf) said {
@@ -42,7 +42,7 @@ func (a *API) askLinear(ctx context.Context, b belief, all bool) linear {
 			continue
 		}
 		if !a.refusesPlain(s.by.endpoint) {
-			l.proven[s.by.id] = true
+			l.quorumConfirmed[s.by.id] = true
 		}
 		if s.by.id == b.Leader {
 			byLeader = &s.enabled

@@ -18,15 +18,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Any value under the key is an intent, even if this host cannot parse it. The value
-// cannot set the lease.
-func TestParseIntent(t *testing.T) {
+// Any value of the key is treated as a membership lock, even if this host cannot parse it. The value cannot
+// set the lease.
+func TestParseLock(t *testing.T) {
 	for value, want := range map[string]joiner.Intent{
 		`{"name":"n1","purpose":"join","lease":7,"revision":8,"left":"1h","unclear":"x"}`: {Name: "n1", Purpose: joiner.ToJoin},
 		`{"unclear":"for ever"}`: {},
 		`garbage`:                {Name: "unknown"},
 	} {
-		got := parseIntent([]byte(value))
+		got := parseLock([]byte(value))
 		if got.Name != want.Name || got.Purpose != want.Purpose || got.Lease != 0 || got.Revision != 0 || got.Left != 0 || got.Unclear != "" {
 			t.Errorf("%s: got %+v", value, got)
 		}
@@ -39,15 +39,15 @@ func TestSampleOfRestartLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lock := parseIntent(value)
-	if lock.Purpose != joiner.ToStop || lock.Member != 0x2a || lock.PID != 4711 || intentValue(*lock)+"\n" != string(value) {
-		t.Errorf("read %+v, and written as %s", lock, intentValue(*lock))
+	lock := parseLock(value)
+	if lock.Purpose != joiner.ToStop || lock.Member != 0x2a || lock.PID != 4711 || lockValue(*lock)+"\n" != string(value) {
+		t.Errorf("read %+v, and written as %s", lock, lockValue(*lock))
 	}
 }
 
-// Only permanent errors mean that the cluster cannot store intents. After others, an
-// existing intent would be overlooked.
-func TestImpossible(t *testing.T) {
+// Only permanent errors mean that the cluster cannot store locks. If a temporary error did, this host would
+// overlook an existing lock.
+func TestUnusableErrors(t *testing.T) {
 	for err, want := range map[error]bool{
 		rpctypes.ErrGRPCPermissionDenied:                       true,
 		status.Error(codes.Unknown, "auth: permission denied"): true, // of 3.4
@@ -61,9 +61,9 @@ func TestImpossible(t *testing.T) {
 		rpctypes.ErrGRPCTimeout:                                false,
 		status.Error(codes.ResourceExhausted, "grpc: received message larger than max (1200150 vs. 1048576)"): false,
 		status.Error(codes.PermissionDenied, "unexpected HTTP status code received from server: 403"):         false,
-		errWantsUser: true,
+		errUserRequired: true,
 	} {
-		if got := errors.Is(orForbidden(t.Context(), err), errForbidden); got != want {
+		if got := errors.Is(classifyLockError(t.Context(), err), errLockUnusable); got != want {
 			t.Errorf("%v: %t", err, got)
 		}
 	}
@@ -77,8 +77,8 @@ type busy struct {
 
 func (b busy) Invoke(context.Context, string, any, any, ...grpc.CallOption) error { return b.err }
 
-// An overloaded server may have an intent, and can store ours later.
-func TestBusyIsNotForbidden(t *testing.T) {
+// An overloaded server may already store a lock, and may be able to store ours later.
+func TestBusyIsNotUnusable(t *testing.T) {
 	for err, impossible := range map[error]bool{rpctypes.ErrGRPCRequestTooManyRequests: false, rpctypes.ErrGRPCPermissionDenied: true} {
 		a, err0 := New(Config{})
 		if err0 != nil {
@@ -92,15 +92,15 @@ func TestBusyIsNotForbidden(t *testing.T) {
 		known := a.conns.open[url]
 		known.calls = newAuthConn(busy{err: err}, Credentials{}, tells(true))
 		a.conns.open[url] = known
-		read := a.readIntent(t.Context(), answer{endpoint: endpoint{clientPort, url}, cluster: 1, api: "v3"})
-		i, none := read.intent, read.noIntent
+		read := a.readLocksAt(t.Context(), answer{endpoint: endpoint{clientPort, url}, cluster: 1, api: "v3"})
+		i, none := read.membershipLock, read.whyNoLocks
 		if (none != "") != impossible || (i != nil && i.Unclear != "") == impossible {
 			t.Errorf("%v: reads %+v, %q", err, i, none)
 		}
 	}
 }
 
-// shelf has both keys. Some values are too long to receive.
+// shelf is a server with the membership lock and the join record. Some values are too long to receive.
 type shelf struct {
 	grpc.ClientConnInterface
 	long map[string]bool
@@ -127,16 +127,16 @@ func (s shelf) Invoke(_ context.Context, method string, args, reply any, _ ...gr
 	return nil
 }
 
-// A join record that is too long to receive does not hide the intent. An intent that is
-// too long still exists.
+// A join record that is too long to receive does not prevent reading the membership lock. A lock that is
+// too long is still respected.
 func TestLongValueHidesNothing(t *testing.T) {
-	for i, long := range []map[string]bool{{}, {begunKey: true}, {joiner.SizeKey: true}, {begunKey: true, joiner.SizeKey: true}, {intentKey: true}, {begunKey: true, intentKey: true}} {
+	for i, long := range []map[string]bool{{}, {joinRecordKey: true}, {joiner.SizeKey: true}, {joinRecordKey: true, joiner.SizeKey: true}, {membershipLockKey: true}, {joinRecordKey: true, membershipLockKey: true}} {
 		lease := int64(6 + i%2) // 7 is right
 		conn := shelf{long: long}
-		read, err := v3Client{keys: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn)}.intent(t.Context(), lease, true)
-		live, begun := read.intent, read.begun
-		if long[intentKey] {
-			if err == nil || errors.Is(err, errForbidden) || !strings.Contains(err.Error(), "delete the key") || !strings.Contains(err.Error(), intentKey) {
+		read, err := v3Client{keys: pb.NewKVClient(conn), leases: pb.NewLeaseClient(conn)}.readLocks(t.Context(), lease, true)
+		live, begun := read.membershipLock, read.joinRecord
+		if long[membershipLockKey] {
+			if err == nil || errors.Is(err, errLockUnusable) || !strings.Contains(err.Error(), "delete the key") || !strings.Contains(err.Error(), membershipLockKey) {
 				t.Errorf("%v: %+v, %v", long, live, err)
 			}
 			continue
@@ -144,16 +144,16 @@ func TestLongValueHidesNothing(t *testing.T) {
 		if err != nil || live == nil || begun == nil || live.Left <= 0 || live.Revision != 5 || begun.Revision != 5 {
 			t.Fatalf("%v: %+v, %+v, %v", long, live, begun, err)
 		}
-		if (len(read.sealedSize.Value) == 0) != long[joiner.SizeKey] {
-			t.Errorf("%v: the size is %q", long, read.sealedSize.Value)
+		if (len(read.signedSize.Value) == 0) != long[joiner.SizeKey] {
+			t.Errorf("%v: the size is %q", long, read.signedSize.Value)
 		}
-		if live.Name != "n1" || (begun.Name == "unknown") != long[begunKey] {
+		if live.Name != "n1" || (begun.Name == "unknown") != long[joinRecordKey] {
 			t.Errorf("%v: %+v, %+v", long, live, begun)
 		}
 	}
 }
 
-// An intent counts until its lease expires, including the last second.
+// A membership lock is valid until its lease expires, including the last second.
 func TestTimeLeft(t *testing.T) {
 	for ttl, want := range map[int64]time.Duration{-1: 0, 0: time.Second, 119: 2 * time.Minute} {
 		if got := timeLeft(ttl); time.Duration(got) != want {
@@ -162,10 +162,10 @@ func TestTimeLeft(t *testing.T) {
 	}
 }
 
-// keys is the key store of an etcd 3 with the current intent.
+// keys is the key store of an etcd 3, with the current membership lock.
 type keys struct {
 	grpc.ClientConnInterface
-	revision, lease int64 // of the intent, 0 if absent
+	revision, lease int64 // of the membership lock, 0 if absent
 	revoked         []int64
 }
 
@@ -181,7 +181,7 @@ func (k *keys) Invoke(_ context.Context, _ string, args, reply any, _ ...grpc.Ca
 		res.Succeeded = true
 		for _, c := range args.(*pb.TxnRequest).Compare {
 			at, is := c.TargetUnion.(*pb.Compare_ModRevision)
-			res.Succeeded = res.Succeeded && is && string(c.Key) == intentKey && c.Result == pb.Compare_EQUAL && at.ModRevision == k.revision
+			res.Succeeded = res.Succeeded && is && string(c.Key) == membershipLockKey && c.Result == pb.Compare_EQUAL && at.ModRevision == k.revision
 		}
 	}
 	return nil
@@ -197,13 +197,13 @@ func (k *keys) client() v3Client {
 	return v3Client{keys: pb.NewKVClient(k), leases: pb.NewLeaseClient(k)}
 }
 
-// TestClaimOnlyWhatIsThere: an intent is written only if the key is absent or still has
-// the revision that was read. The lease of a failed claim is revoked.
+// TestClaimOnlyWhatIsThere: the membership lock is written only if the key is absent or still has the
+// revision that was read. The lease of a failed attempt is revoked.
 func TestClaimOnlyWhatIsThere(t *testing.T) {
 	for _, c := range []struct{ there, seen int64 }{{0, 0}, {5, 5}, {5, 0}, {6, 5}, {0, 5}} {
 		k := &keys{revision: c.there}
 		err := k.client().claim(t.Context(), &joiner.Intent{Name: "n1", Revision: c.seen})
-		if lost := c.there != c.seen; errors.Is(err, errIntentLost) != lost || (len(k.revoked) == 1) != lost || !lost && err != nil {
+		if lost := c.there != c.seen; errors.Is(err, errLockLost) != lost || (len(k.revoked) == 1) != lost || !lost && err != nil {
 			t.Errorf("at %d, where %d was seen: %v, revoked %v", c.there, c.seen, err, k.revoked)
 		}
 	}
@@ -218,19 +218,19 @@ func TestClaimOnlyWhatIsThere2(t *testing.T) {
 	}{{"", 0, false}, {"another's", 0, true}, {"another's", 5, false}, {"another's", 4, true}} {
 		f := newFake(t, 1)
 		f.intent = c.there
-		client, err := newTestAPI(t, patient, f.url).v2Client(f.url)
+		client, err := newTestAPI(t, longTimeout, f.url).v2Client(f.url)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := client.claim(t.Context(), &joiner.Intent{Name: "n1", Revision: c.seen}); errors.Is(err, errIntentLost) != c.lost || !c.lost && err != nil {
+		if err := client.claim(t.Context(), &joiner.Intent{Name: "n1", Revision: c.seen}); errors.Is(err, errLockLost) != c.lost || !c.lost && err != nil {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }
 
-// TestRenewOnlyOurs: the lease of another host's intent is not renewed.
+// TestRenewOnlyOurs: the lease of another host's lock is not renewed.
 func TestRenewOnlyOurs(t *testing.T) {
-	for lease, want := range map[int64]error{7: errStream, 8: errIntentLost, 0: errIntentLost} {
+	for lease, want := range map[int64]error{7: errStream, 8: errLockLost, 0: errLockLost} {
 		k := &keys{revision: 5, lease: lease}
 		if err := k.client().renew(t.Context(), joiner.Intent{Name: "n1", Lease: 7}); !errors.Is(err, want) {
 			t.Errorf("the lease is %d: %v, want %v", lease, err, want)

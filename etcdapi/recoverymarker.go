@@ -15,47 +15,48 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MarkRecovered lets a recovered cluster take writes (joiner.RecoveryAlarm), and writes the
-// mark of the recovery into it. The members that an earlier recovery left behind stay
-// barred. If the cluster has the mark already, nothing changes for its reader.
+// MarkRecovered clears the alarm that blocks writes in a recovered cluster (joiner.RecoveryAlarm), and
+// writes the recovery marker. Members that an earlier recovery left behind stay in the marker. If the
+// cluster has this marker already, its content does not change.
 func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error {
 	at, err := a.quorumMember(ctx, cluster)
 	if err == nil {
-		err = a.keep(ctx, at, func(ctx context.Context, k keeper) error { return k.mark(ctx, r) })
+		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) error { return k.writeMarker(ctx, r) })
 	}
 	if err != nil {
-		return fmt.Errorf("write the mark of the recovery (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
+		return fmt.Errorf("write the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
 	}
 	return nil
 }
 
-// errMarkChanged means that another host has written the mark meanwhile.
-var errMarkChanged = errors.New("another host has changed the key meanwhile")
+// errMarkerChanged means that another host has written the recovery marker in the meantime.
+var errMarkerChanged = errors.New("another host has changed the key in the meantime")
 
-// withMark adds the mark of a recovery to an answer, if a decision may need it. The member
-// needs no quorum for this: the others of the recovered cluster may be down.
-func (l *probe) withMark(ctx context.Context, ans answer) answer {
+// withMarker adds the recovery marker to an answer, if a decision may need it. The read does not require a
+// quorum, because the other members of the recovered cluster may be down.
+func (l *probe) withMarker(ctx context.Context, ans answer) answer {
 	ans = l.withSuccession(ctx, ans)
 	if ans.port == clientPort && len(ans.list) > 0 && l.servesOther(ans) {
-		ans.leaves, ans.unread = l.leftByRestore(ctx, ans)
+		ans.leftBehind, ans.markerErr = l.leftByRestore(ctx, ans)
 	}
-	if ans.port != clientPort || len(ans.list) == 0 || !l.needsMark(ans) {
+	if ans.port != clientPort || len(ans.list) == 0 || !l.needsMarker(ans) {
 		return ans
 	}
-	ctx, cancel := l.api.bounded(ctx)
+	ctx, cancel := l.api.withProbeTimeout(ctx)
 	defer cancel()
-	server, err := l.api.changer(ans)
+	server, err := l.api.memberClient(ans)
 	if err == nil {
-		ans.mark, err = server.marked(ctx)
+		ans.marker, err = server.readMarker(ctx)
 	}
-	ans.unread = err
+	ans.markerErr = err
 	return ans
 }
 
-// needsMark reports whether the mark matters. A host with data may have been left behind
-// if its cluster does not list it. A host without data may have a list of founders that
-// did not form the cluster. No other host asks for the mark.
-func (l *probe) needsMark(ans answer) bool {
+// needsMarker reports whether the recovery marker can affect this host's decision. There are two cases. A
+// host with data that its cluster no longer lists may have been left behind by a recovery. A host without
+// data may have a list of initial members that does not match the cluster's ID. No other host reads the
+// marker.
+func (l *probe) needsMarker(ans answer) bool {
 	if l.where.Self == 0 {
 		return l.where.Discovery.Listed() && !l.where.Discovery.Founded(ans.cluster)
 	}
@@ -63,16 +64,16 @@ func (l *probe) needsMark(ans answer) bool {
 	return !listed && ans.cluster == l.where.Data
 }
 
-// bars returns the members that the mark names.
-func (a answer) bars() []joiner.ID {
-	if a.mark == nil {
+// barredMembers returns the members that the recovery marker names as left behind.
+func (a answer) barredMembers() []joiner.ID {
+	if a.marker == nil {
 		return nil
 	}
-	return a.mark.Barred
+	return a.marker.Barred
 }
 
-// withKnown returns the answers. If no certain list has this host's member, it also asks the members
-// to which only the data leads, and appends their answers.
+// withKnown returns the answers of the probe. Unless a member list that is certain includes this host's
+// member, it also asks the members that are known only from the data directory, and appends their answers.
 func (l *probe) withKnown(ctx context.Context) []answer {
 	answers := slices.Clone(l.answers)
 	own := l.beliefs[l.where.Data]
@@ -82,16 +83,17 @@ func (l *probe) withKnown(ctx context.Context) []answer {
 	return answers
 }
 
-// recoveries returns the marks with the members that gave them, and then those that could not be read.
+// recoveries returns the recovery markers, each with the member that returned it, followed by an entry for
+// each marker that could not be read.
 func (l *probe) recoveries(ctx context.Context, answers []answer) []joiner.Recovery {
 	if l.where.Self == 0 || l.beliefs[l.where.Data].Certain() {
-		return l.marks(answers)
+		return l.markers(answers)
 	}
-	answers, unread := l.lockedOut(ctx, answers)
-	return append(l.marks(answers), unread...)
+	answers, unread := l.unreadableMarkers(ctx, answers)
+	return append(l.markers(answers), unread...)
 }
 
-// askMore adds the answers of the endpoints that have given none yet.
+// askMore asks those endpoints in more that have not answered yet, and appends their answers.
 func (l *probe) askMore(ctx context.Context, answers []answer, more []endpoint) []answer {
 	var unheard []endpoint
 	for _, c := range more {
@@ -99,21 +101,21 @@ func (l *probe) askMore(ctx context.Context, answers []answer, more []endpoint) 
 			unheard = append(unheard, c)
 		}
 	}
-	ask := func(ctx context.Context, c endpoint) answer { return l.withMark(ctx, l.api.ask(ctx, c)) }
+	ask := func(ctx context.Context, c endpoint) answer { return l.withMarker(ctx, l.api.ask(ctx, c)) }
 	return slices.AppendSeq(answers, askAll(ctx, firstOf(unheard, maxRemembered), ask))
 }
 
-// marks returns what client ports say of recoveries and restores.
-func (l *probe) marks(answers []answer) (list []joiner.Recovery) {
+// markers returns the markers of recoveries and restores that client ports have returned.
+func (l *probe) markers(answers []answer) (list []joiner.Recovery) {
 	for _, ans := range answers {
-		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.proven, From: l.witness(ans)}
+		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.quorumConfirmed, From: l.witness(ans)}
 		switch {
-		case ans.leaves:
+		case ans.leftBehind:
 			r.Restored, r.Barred = ans.cluster, []joiner.ID{l.where.Self}
-		case ans.mark != nil:
-			r.Recovered = *ans.mark
-		case ans.unread != nil && !l.servesOther(ans):
-			r.Unread = ans.unread.Error()
+		case ans.marker != nil:
+			r.Recovered = *ans.marker
+		case ans.markerErr != nil && !l.servesOther(ans):
+			r.Unread = ans.markerErr.Error()
 		default:
 			continue
 		}
@@ -131,53 +133,54 @@ func (l *probe) witness(ans answer) joiner.Witness {
 
 func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From.URL) }
 
-// onlyKnown returns the addresses of the other members in this host's data that the probe has not
-// asked, or only as a guess that it has not counted.
+// onlyKnown returns the addresses of the other members in this host's data that the probe has not asked, or
+// whose answer it has ignored because the address was a guess.
 func (l *probe) onlyKnown() (some []endpoint) {
 	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self && !l.where.Restores })
 	for _, c := range l.api.remoteEndpoints(others) {
 		_, asked := l.depths[c]
 		ignored := slices.ContainsFunc(l.unconfirmed, func(ans answer) bool { return ans.endpoint == c })
-		if (!asked || ignored) && !l.refusesPlain(c) {
+		lacksAnswer := !asked || ignored
+		if lacksAnswer && !l.refusesPlain(c) {
 			some = append(some, c)
 		}
 	}
 	return some
 }
 
-// marked reads the server's own copy of the mark. It returns nil if there is none. A
-// value that is too long to receive is a mark too.
-func (c v3Client) marked(ctx context.Context) (*joiner.Recovered, error) {
+// readMarker reads the recovery marker from the server's local data, without a quorum. It returns nil if
+// there is none. A value that is too long to receive is treated as a marker too.
+func (c v3Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), Serializable: true})
 	switch {
 	case tooLong(err):
-		return parseMark(nil), nil
+		return parseMarker(nil), nil
 	case err != nil:
-		return nil, orForbidden(ctx, err)
+		return nil, classifyLockError(ctx, err)
 	case len(res.Kvs) == 0:
 		return nil, nil
 	}
-	return parseMark(res.Kvs[0].Value), nil
+	return parseMarker(res.Kvs[0].Value), nil
 }
 
-func parseMark(value []byte) *joiner.Recovered {
+func parseMarker(value []byte) *joiner.Recovered {
 	r := joiner.ParseRecovered(value)
 	return &r
 }
 
-func (c v3Client) mark(ctx context.Context, r joiner.Recovered) error {
+func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	if _, err := c.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: uint64(joiner.RecoveryAlarm), Alarm: pb.AlarmType_CORRUPT}); err != nil {
-		return orForbidden(ctx, err)
+		return classifyLockError(ctx, err)
 	}
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey)})
 	if err != nil {
-		return orForbidden(ctx, err)
+		return classifyLockError(ctx, err)
 	}
 	revision := int64(0)
 	if len(res.Kvs) > 0 {
 		stored := joiner.ParseRecovered(res.Kvs[0].Value)
 		if stored.Plan == r.Plan && len(stored.After(r).Barred) == len(stored.Barred) {
-			return nil // the usual case. Under an alarm, etcd would refuse to write it again
+			return nil // the usual case; do not write it again, which etcd would refuse during an alarm
 		}
 		revision, r = res.Kvs[0].ModRevision, r.After(stored)
 	}
@@ -187,27 +190,27 @@ func (c v3Client) mark(ctx context.Context, r joiner.Recovered) error {
 	})
 	switch {
 	case err != nil:
-		return orForbidden(ctx, err)
+		return classifyLockError(ctx, err)
 	case !done.Succeeded:
-		return errMarkChanged
+		return errMarkerChanged
 	}
 	return nil
 }
 
-func (c v2Client) marked(ctx context.Context) (*joiner.Recovered, error) {
+func (c v2Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
 	res, err := clientv2.NewKeysAPI(c.Client).Get(ctx, joiner.RecoveredKey, nil)
 	switch {
 	case clientv2.IsKeyNotFound(err):
 		return nil, nil
 	case errors.As(err, new(*http.MaxBytesError)):
-		return parseMark(nil), nil
+		return parseMarker(nil), nil
 	case err != nil:
-		return nil, v2Intent(err)
+		return nil, v2LockError(err)
 	}
-	return parseMark([]byte(res.Node.Value)), nil
+	return parseMarker([]byte(res.Node.Value)), nil
 }
 
-func (c v2Client) mark(ctx context.Context, r joiner.Recovered) error {
+func (c v2Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 	keys := clientv2.NewKeysAPI(c.Client)
 	options := &clientv2.SetOptions{PrevExist: clientv2.PrevNoExist}
 	res, err := keys.Get(ctx, joiner.RecoveredKey, &clientv2.GetOptions{Quorum: true})
@@ -218,8 +221,8 @@ func (c v2Client) mark(ctx context.Context, r joiner.Recovered) error {
 	if err == nil || clientv2.IsKeyNotFound(err) {
 		_, err = keys.Set(ctx, joiner.RecoveredKey, r.Value(), options)
 	}
-	if err = v2Intent(err); errors.Is(err, errIntentLost) {
-		return errMarkChanged
+	if err = v2LockError(err); errors.Is(err, errLockLost) {
+		return errMarkerChanged
 	}
 	return err
 }

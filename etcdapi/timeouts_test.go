@@ -37,9 +37,9 @@ func TestThawIsNoticed(t *testing.T) {
 	}
 }
 
-// TestSilentSinceAsked: the first Look waits for a silent member. Its silence counts from
-// the moment it was asked. Later Looks do not wait.
-func TestSilentSinceAsked(t *testing.T) {
+// TestUnreachableSinceAsked: the first Look waits for a member that does not answer. The member counts as
+// unreachable from the moment at which it was asked. Later Looks do not wait.
+func TestUnreachableSinceAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 3)
 		a := farAPI(t, c)
@@ -84,8 +84,8 @@ func TestKeepsWhoIsBack(t *testing.T) {
 	})
 }
 
-// TestKeepsWhoListens: a dead member refused connections in the last Look, and is started
-// right before its removal. It is not removed, also if its etcd does not answer yet.
+// TestKeepsWhoListens: a dead member refused connections in the last Look, and is started right before its
+// removal. It is not removed, even if its etcd does not answer yet.
 func TestKeepsWhoListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 3)
@@ -97,7 +97,7 @@ func TestKeepsWhoListens(t *testing.T) {
 		}
 		c.freeze(3, true)
 		up()
-		intent := farIntent
+		intent := farLock
 		if err := a.Claim(t.Context(), farID, &intent); err != nil {
 			t.Fatal(err)
 		}
@@ -106,7 +106,7 @@ func TestKeepsWhoListens(t *testing.T) {
 		}
 		c.net.close(farHost(3)+":2379", farHost(3)+":2380")
 		m.ClientURLs = append(m.ClientURLs, "http://"+farHost(2)+":2379") // of another host, and not asked as the member's
-		holdTrips(t, "remove a dead member", part{"remove it", 4, func() error { return a.Remove(t.Context(), farID, m, underFar(&intent, 1, 2, 3)) }})
+		checkTrips(t, "remove a dead member", part{"remove it", 4, func() error { return a.Remove(t.Context(), farID, m, underFar(&intent, 1, 2, 3)) }})
 		if left := len(a.Look(t.Context(), Where{}).Clusters[0].Members); left != 2 {
 			t.Errorf("%d members are left", left)
 		}

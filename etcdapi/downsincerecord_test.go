@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 )
 
-// authAnswers is a server with a fixed answer to a login. It has none for AuthStatus, whose log entry
-// would end a member with an older etcd 3.4.
+// authAnswers is a server with a fixed answer to a login. It does not implement AuthStatus, because the
+// raft entry of that request would crash a member with an older etcd 3.4.
 type authAnswers struct {
 	pb.AuthClient
 	loginErr error
@@ -20,8 +20,8 @@ func (a authAnswers) Authenticate(context.Context, *pb.AuthenticateRequest, ...g
 	return nil, a.loginErr
 }
 
-// TestUnsignedRecords: they count only if etcd says that auth is off. Otherwise an application that may
-// only write keys could get a member removed.
+// TestUnsignedRecords: unsigned down-since records are trusted only if etcd reports that authentication is
+// disabled. Otherwise an application that is only allowed to write keys could cause a member to be removed.
 func TestUnsignedRecords(t *testing.T) {
 	for name, c := range map[string]struct {
 		server authAnswers
@@ -33,7 +33,7 @@ func TestUnsignedRecords(t *testing.T) {
 		"a timeout":        {authAnswers{loginErr: rpctypes.ErrGRPCTimeout}, false},
 	} {
 		a := &API{records: Records{IfAuthIsOff: true}}
-		if got := a.silenceTrust(t.Context(), farID, v3Client{auth: c.server}).Unsigned; got != c.count {
+		if got := a.recordTrust(t.Context(), farID, v3Client{auth: c.server}).Unsigned; got != c.count {
 			t.Errorf("%s: unsigned records count: %t", name, got)
 		}
 	}

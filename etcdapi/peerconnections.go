@@ -9,11 +9,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// connections has the Connections of each member whose /metrics could be read.
+// connections has, for each member whose /metrics could be read, the peers that it is connected to. See
+// joiner.Member.Connections.
 type connections map[joiner.ID]map[joiner.ID]bool
 
-// readConnections asks all members which others their etcd is connected to. Only commands that may let
-// a voter go need to know, and their Looks are thorough.
+// readConnections asks each member which peers it is connected to. It does so only in a thorough Look,
+// because only the commands that may stop or remove a voter need this, and they look thoroughly.
 func (a *API) readConnections(ctx context.Context, members []joiner.Member) connections {
 	if !a.thorough || len(members) < 2 {
 		return nil
@@ -32,8 +33,9 @@ func (a *API) readConnections(ctx context.Context, members []joiner.Member) conn
 	return all
 }
 
-// connectionsOf returns nil for an etcd that has never been connected to any member, or is too old to
-// report it. Otherwise a member that is missing in its metrics has never been connected.
+// connectionsOf returns which members are connected to the member "by". It returns nil if that etcd has
+// never been connected to any member, or is too old to report connections. Otherwise, a member that is
+// missing from its metrics has never been connected.
 func connectionsOf(by joiner.ID, peers map[joiner.ID]PeerVitals, members []joiner.Member) map[joiner.ID]bool {
 	connected, reports := map[joiner.ID]bool{}, false
 	for _, m := range members {
@@ -48,12 +50,13 @@ func connectionsOf(by joiner.ID, peers map[joiner.ID]PeerVitals, members []joine
 	return connected
 }
 
-// addConnections adds what the members report, and what this host's own attempts to connect show.
-// Those count only if a member runs here, because any other host may be on another network.
+// addConnections adds to each member the connections that it reports, and whether this host could connect
+// to its peer port. The latter is used only if a member runs on this host, because any other host may be on
+// a different network.
 //
-// etcd has one flag for both directions of a connection. On a closed member, the flag stays off after
-// the inbound direction has failed, although the outbound one works. So a connection that this host
-// has just made overrules the report of its own member.
+// etcd has a single flag for both directions of a connection. If a member's peer port is blocked, the flag
+// stays off after the inbound direction has failed, although the outbound direction works. So if this host
+// has just connected to a peer, that overrides what its own member reports.
 func (l *probe) addConnections(c *joiner.Cluster, reported connections) {
 	_, listed := memberOf(c.Members, l.where.Self)
 	runsHere := listed && l.where.Running && l.where.Data == c.ID
@@ -66,7 +69,7 @@ func (l *probe) addConnections(c *joiner.Cluster, reported connections) {
 		}
 		answers := l.peerAnswers(*m)
 		m.Health.PeerPortClosed = len(answers) > 0 && !slices.ContainsFunc(answers, func(ans answer) bool { return !ans.foundPortClosed() })
-		if own != nil && slices.ContainsFunc(answers, func(ans answer) bool { return l.by(ans, c.ID, *m) }) {
+		if own != nil && slices.ContainsFunc(answers, func(ans answer) bool { return l.isFrom(ans, c.ID, *m) }) {
 			own[m.ID] = true
 		}
 	}
@@ -78,8 +81,8 @@ func (l *probe) peerAnswers(m joiner.Member) []answer {
 	return slices.DeleteFunc(slices.Clone(l.answers), func(ans answer) bool { return !slices.Contains(ports, ans.endpoint) })
 }
 
-// foundPortClosed reports whether the connection was rejected or dropped. A name that this host
-// cannot resolve says nothing about the port.
+// foundPortClosed reports whether the connection attempt was rejected or dropped. A DNS failure is
+// excluded, because it says nothing about the port.
 func (ans answer) foundPortClosed() bool {
-	return errors.As(ans.err, new(unconnected)) && !errors.As(ans.err, new(*net.DNSError))
+	return errors.As(ans.err, new(connectError)) && !errors.As(ans.err, new(*net.DNSError))
 }

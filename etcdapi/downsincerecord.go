@@ -14,45 +14,47 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Records says which records of silence count (joiner.Silence).
+// Records says which down-since records (joiner.Silence) this host trusts.
 type Records struct {
 	joiner.SilenceTrust
-	// IfAuthIsOff lets every record count in a cluster without auth, where whoever can write one can
-	// remove members, too.
+	// IfAuthIsOff trusts every record in a cluster without authentication. Anyone who can write a record there
+	// can also remove members directly.
 	IfAuthIsOff bool
 }
 
-// ErrRecordsIgnored means that this host writes no record, because it would not count.
-var ErrRecordsIgnored = errors.New("records of silence do not count on this host")
+// ErrRecordsIgnored means that this host does not write a down-since record, because it would not trust
+// that record itself.
+var ErrRecordsIgnored = errors.New("down-since records are ignored on this host")
 
-// recorded has the records of silence in a cluster.
-type recorded struct {
+// downSinceRecords has the down-since records that were read from a cluster.
+type downSinceRecords struct {
 	found         []joiner.FoundSilence
 	leaderStarted int64
-	aged          time.Time // no age was measured later
+	aged          time.Time // the ages of all records were measured before this time
 }
 
-// readSilences costs a cluster without records one request beside the others, and no log entry. The
-// server has just confirmed its quorum, so its own copy will do. After an error there are no records.
-func (a *API) readSilences(ctx context.Context, b belief) recorded {
-	ctx, cancel := a.bounded(ctx)
+// readDownSince reads the down-since records. If there are none, it costs one request, in parallel with the
+// others, and no raft entry. A serializable read is enough, because the server has just confirmed that it
+// has a quorum. After an error, it returns no records.
+func (a *API) readDownSince(ctx context.Context, b belief) downSinceRecords {
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	at := b.reporters()[0]
 	if at.api != "v3" {
-		return recorded{}
+		return downSinceRecords{}
 	}
 	c, err := a.conns.get(at.url)
 	if err != nil {
-		return recorded{}
+		return downSinceRecords{}
 	}
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.SilenceKeys), RangeEnd: []byte(joiner.SilenceKeysEnd), Limit: maxMembers, Serializable: true})
 	if err != nil || len(res.Kvs) == 0 {
-		return recorded{}
+		return downSinceRecords{}
 	}
-	started := later(func() int64 { return a.processStart(ctx, b.Members, b.Leader) })
-	trusted := later(func() joiner.SilenceTrust { return a.silenceTrust(ctx, b.Cluster, c) })
+	started := async(func() int64 { return a.processStart(ctx, b.Members, b.Leader) })
+	trusted := async(func() joiner.SilenceTrust { return a.recordTrust(ctx, b.Cluster, c) })
 	stored := c.withLeases(ctx, res.Kvs)
-	r := recorded{aged: time.Now()}
+	r := downSinceRecords{aged: time.Now()}
 	r.leaderStarted = started()
 	trust := trusted()
 	for _, s := range stored {
@@ -61,11 +63,11 @@ func (a *API) readSilences(ctx context.Context, b belief) recorded {
 	return r
 }
 
-// withLeases leaves out a key whose lease cannot be read.
+// withLeases adds the TTL of its lease to each key. It leaves out a key whose lease cannot be read.
 func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all []joiner.StoredSilence) {
 	leases := make([]func() timeToLive, len(kvs))
 	for i, kv := range kvs {
-		leases[i] = later(func() timeToLive { return c.timeToLive(ctx, kv.Lease) })
+		leases[i] = async(func() timeToLive { return c.timeToLive(ctx, kv.Lease) })
 	}
 	for i, kv := range kvs {
 		if lease := leases[i](); lease.err == nil {
@@ -75,24 +77,24 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 	return all
 }
 
-// authState is whether a cluster had auth off, and when. With auth on, the question costs a warning in
-// the log of etcd.
+// authState caches whether a cluster has authentication disabled. It is cached because, with authentication
+// enabled, each query causes a warning in etcd's log.
 type authState struct {
 	cluster joiner.ID
 	off     bool
 	at      time.Time
 }
 
-// authStateFor is how long the answer counts.
-const authStateFor = 30 * time.Second
+// authStateTTL is how long an authState is cached.
+const authStateTTL = 30 * time.Second
 
-func (a *API) silenceTrust(ctx context.Context, cluster joiner.ID, c v3Client) joiner.SilenceTrust {
+func (a *API) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) joiner.SilenceTrust {
 	trust := a.records.SilenceTrust
 	if trust.Unsigned || !a.records.IfAuthIsOff {
 		return trust
 	}
 	known := a.auth.Load()
-	if known == nil || known.cluster != cluster || time.Since(known.at) > authStateFor {
+	if known == nil || known.cluster != cluster || time.Since(known.at) > authStateTTL {
 		known = &authState{cluster, c.authIsOff(ctx), time.Now()}
 		if ctx.Err() == nil {
 			a.auth.Store(known)
@@ -102,14 +104,14 @@ func (a *API) silenceTrust(ctx context.Context, cluster joiner.ID, c v3Client) j
 	return trust
 }
 
-// authIsOff is false if that is unknown.
+// authIsOff reports whether authentication is disabled. It returns false if that is unknown.
 func (c v3Client) authIsOff(ctx context.Context) bool {
-	const mayRun34 = true // a member is silent, as during an upgrade, so its version is not known
+	const mayRun34 = true // a member is unreachable, as during an upgrade, so its version is unknown
 	on, _ := etcdconn.AuthIsOn(ctx, c.auth, mayRun34)
 	return !on
 }
 
-// KeepsSilences reports whether the records that this host writes would count for it.
+// KeepsSilences reports whether this host would trust the down-since records that it writes.
 func (a *API) KeepsSilences(ctx context.Context, cluster joiner.ID) bool {
 	return a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		_, err := a.writersTrust(ctx, cluster, c)
@@ -118,21 +120,22 @@ func (a *API) KeepsSilences(ctx context.Context, cluster joiner.ID) bool {
 }
 
 func (a *API) writersTrust(ctx context.Context, cluster joiner.ID, c v3Client) (joiner.SilenceTrust, error) {
-	trust := a.silenceTrust(ctx, cluster, c)
+	trust := a.recordTrust(ctx, cluster, c)
 	if !trust.Unsigned && len(trust.Keys) == 0 {
 		return trust, ErrRecordsIgnored
 	}
 	return trust, nil
 }
 
-// RecordSilence writes a record under a lease of its own. It reports false if another host was first.
+// RecordSilence writes a down-since record with a new lease. It returns false if another host has written
+// the record first.
 func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error) {
 	err = a.withV3(ctx, s.Cluster, func(ctx context.Context, c v3Client) error {
 		trust, err := a.writersTrust(ctx, s.Cluster, c)
 		if err != nil {
 			return err
 		}
-		s.LeaderStarted = a.processStart(ctx, a.believedMembers(s.Cluster), s.Leader)
+		s.LeaderStarted = a.processStart(ctx, a.acceptedMembers(s.Cluster), s.Leader)
 		lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.SilenceTime / time.Second)})
 		if err != nil {
 			return err
@@ -153,14 +156,14 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 	return written, nil
 }
 
-// ForgetSilence deletes a record, unless it was replaced. The lease of one that is not trusted may be
-// that of an application, and stays.
+// ForgetSilence deletes a down-since record, unless it has been replaced. For an untrusted record it
+// deletes only the key, because the lease may belong to an application.
 func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error {
 	err := a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		if !f.Trusted {
 			return c.deleteIf(ctx, f.StoredAt, f.Revision)
 		}
-		if _, err := c.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: f.Lease}); !said(err, rpctypes.ErrGRPCLeaseNotFound) {
+		if _, err := c.leases.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: f.Lease}); !isEtcdError(err, rpctypes.ErrGRPCLeaseNotFound) {
 			return err
 		}
 		return nil
@@ -171,9 +174,10 @@ func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.Fou
 	return nil
 }
 
-// withV3 gives a request no more time than a probe, because the start of an etcd may wait for it.
+// withV3 calls do with a client of the cluster. It allows only one ProbeTimeout, because the start of etcd
+// may be waiting for the request.
 func (a *API) withV3(ctx context.Context, cluster joiner.ID, do func(context.Context, v3Client) error) error {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	at, err := a.server(ctx, cluster)
 	if err != nil {

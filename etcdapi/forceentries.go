@@ -9,9 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Stir makes a cluster write raft entries from time to time in the next minutes, after this
-// process has ended. It grants leases without keys: each expiry is an entry, and changes no
-// revision. See joiner.Observation.NeedsEntries.
+// Stir forces raft entries: it makes a cluster write an entry from time to time during the next minutes,
+// even after this process has exited. It grants leases without keys, because the expiry of a lease is a
+// raft entry that does not change the revision. See joiner.Observation.NeedsEntries.
 func (a *API) Stir(ctx context.Context, cluster joiner.ID) error {
 	at, err := a.server(ctx, cluster)
 	if err != nil {
@@ -21,7 +21,7 @@ func (a *API) Stir(ctx context.Context, cluster joiner.ID) error {
 	if err != nil {
 		return err
 	}
-	const first, last = 2, 512 // seconds: a small database arrives at once, a large one takes minutes
+	const first, last = 2, 512 // seconds; a new member receives a small database immediately, a large one in minutes
 	for ttl := int64(first); ttl <= last; ttl *= 2 {
 		if _, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: ttl}); err != nil {
 			return fmt.Errorf("grant a lease in cluster %s: %w", cluster, err)

@@ -12,7 +12,7 @@ import (
 func withUser(t *testing.T, cfg Config) *API {
 	t.Helper()
 	cfg.As = Credentials{User: "root", Password: rootPassword}
-	cfg.ClientPort, cfg.ProbeTimeout = 1, patient
+	cfg.ClientPort, cfg.ProbeTimeout = 1, longTimeout
 	a, err := New(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -33,9 +33,9 @@ func TestAskAgain(t *testing.T) {
 	}
 }
 
-// TestTellOwn: this host's own etcd may get the password while it runs. Otherwise any user of
+// TestPasswordForOwnEtcd: this host's own etcd may get the password while it runs. Otherwise any user of
 // this host may listen at its port, even if two members list it.
-func TestTellOwn(t *testing.T) {
+func TestPasswordForOwnEtcd(t *testing.T) {
 	const guessed, advertised, other = "http://10.0.0.1:1", "http://one.example:2379", "http://10.0.0.1:7777"
 	known := []joiner.Member{{ID: 1, ClientURLs: []string{advertised}}, {ID: 2, ClientURLs: []string{"http://10.0.0.2:2379"}}}
 	for name, c := range map[string]struct {
@@ -60,9 +60,9 @@ func TestTellOwn(t *testing.T) {
 	}
 }
 
-// TestTellListenerBeforeStart: a local user who listens at this host's client port before
+// TestNoPasswordForLocalListener: a local user who listens at this host's client port before
 // etcd starts does not get the password.
-func TestTellListenerBeforeStart(t *testing.T) {
+func TestNoPasswordForLocalListener(t *testing.T) {
 	for _, running := range []bool{false, true} {
 		f := newFake(t, 1)
 		f.locked = true
@@ -76,15 +76,15 @@ func TestTellListenerBeforeStart(t *testing.T) {
 	}
 }
 
-// TestAdmissionOfStranger: a server that may not get the password cannot reject it, so
+// TestUntrustedServerCannotDeny: a server that may not get the password cannot reject it, so
 // access does not count as denied.
-func TestAdmissionOfStranger(t *testing.T) {
+func TestUntrustedServerCannotDeny(t *testing.T) {
 	a := withUser(t, Config{})
 	stranger := answer{endpoint: endpoint{clientPort, locked(t, true)}, api: "v2", cluster: 0xc1}
-	if err := a.askAdmission(t.Context(), stranger); !errors.Is(err, errUntrusted) {
+	if err := a.checkRootRoleAt(t.Context(), stranger); !errors.Is(err, errUntrusted) {
 		t.Errorf("got %v", err)
 	}
-	if denial := a.admits(t.Context(), []answer{stranger}); denial != nil {
+	if denial := a.checkAuthorized(t.Context(), []answer{stranger}); denial != nil {
 		t.Errorf("denial: %+v", denial)
 	}
 }
@@ -98,7 +98,7 @@ func TestTwoNamesOfOneHost(t *testing.T) {
 	liar := newFake(t, 1)
 	liar.members = []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{"http://127.9.9.1:1"}, ClientURLs: []string{liar.url}}}
 	liar.second = strings.Replace(liar.serve(t, companion), "127.0.0.1", "localhost", 1)
-	s := newTestAPI(t, patient, real.url, liar.url, liar.second).Look(t.Context(), Where{})
+	s := newTestAPI(t, longTimeout, real.url, liar.url, liar.second).Look(t.Context(), Where{})
 	if len(s.Clusters) != 0 || len(s.Disputes) != 1 {
 		t.Errorf("clusters %+v, disputes %+v", s.Clusters, s.Disputes)
 	}

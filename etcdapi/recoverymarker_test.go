@@ -17,9 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// keepMark serves the mark of a recovery. It writes it only if the request knows the old
-// one.
-func (f *fake) keepMark(w http.ResponseWriter, r *http.Request) {
+// serveMarker serves the recovery marker. It accepts a write only if the request's condition matches the
+// stored marker.
+func (f *fake) serveMarker(w http.ResponseWriter, r *http.Request) {
 	q, code := r.URL.Query(), http.StatusOK
 	switch {
 	case r.Method == http.MethodPut && (q.Get("prevIndex") == "5") != (f.mark != ""):
@@ -38,46 +38,46 @@ func (f *fake) keepMark(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintf(w, `{"action":"x","node":{"key":"/x","value":%s,"modifiedIndex":5}}`, value)
 }
 
-// TestMarkSaysWhetherQuorumConfirms: a list without a quorum may be old. It must not keep down a
-// member that joined later.
+// TestMarkSaysWhetherQuorumConfirms: a list without a quorum may be outdated, so it must not prevent a
+// member that joined later from starting.
 func TestMarkSaysWhetherQuorumConfirms(t *testing.T) {
 	for leader, want := range map[joiner.ID]bool{1: true, 0: false} {
 		f := newFake(t, 1)
 		one := joiner.Member{ID: 1, Name: "one", PeerURLs: []string{f.url}, ClientURLs: []string{f.url}}
 		f.members, f.mark, f.leader = []joiner.Member{one}, "by-hand", leader
-		s := newTestAPI(t, patient, f.url).Look(t.Context(), Where{Data: f.cluster, Self: 7})
+		s := newTestAPI(t, longTimeout, f.url).Look(t.Context(), Where{Data: f.cluster, Self: 7})
 		if len(s.Recoveries) != 1 || s.Recoveries[0].Claims != want {
 			t.Errorf("with leader %s: got %+v, want one mark with Claims %v", leader, s.Recoveries, want)
 		}
 	}
 }
 
-// TestOnlyDataLeadsToMark: the sources lead elsewhere, and only the data to a member that
-// does not list this host. Its list counts only without any other source.
+// TestOnlyDataLeadsToMark: a member that does not list this host is known only from the data directory, and
+// the discovery sources lead elsewhere. Its list is used only if there is no other source.
 func TestOnlyDataLeadsToMark(t *testing.T) {
 	f := newFake(t, 1)
 	one := joiner.Member{ID: 1, Name: "one", PeerURLs: []string{f.url}, ClientURLs: []string{f.url}}
 	f.members, f.mark = []joiner.Member{one}, "by-hand"
 	where := Where{Data: f.cluster, Self: 7, Known: []joiner.Member{one, {ID: 7}}}
 	const elsewhere = "http://127.0.0.1:1"
-	if s := newTestAPI(t, patient, elsewhere).Look(t.Context(), where); len(s.Recoveries) != 1 || !s.Recoveries[0].Bars(7) || len(s.Clusters)+len(s.Views) > 0 {
+	if s := newTestAPI(t, longTimeout, elsewhere).Look(t.Context(), where); len(s.Recoveries) != 1 || !s.Recoveries[0].Bars(7) || len(s.Clusters)+len(s.Views) > 0 {
 		t.Errorf("%+v", s)
 	}
-	if s := newTestAPI(t, patient).Look(t.Context(), where); len(s.Clusters) != 1 || len(s.Clusters[0].Members) != 1 {
+	if s := newTestAPI(t, longTimeout).Look(t.Context(), where); len(s.Clusters) != 1 || len(s.Clusters[0].Members) != 1 {
 		t.Errorf("without a source: %+v", s)
 	}
 	where.Self = 1 // then the fake is this host itself
-	if s := newTestAPI(t, patient, elsewhere).Look(t.Context(), where); len(s.Recoveries) > 0 {
+	if s := newTestAPI(t, longTimeout, elsewhere).Look(t.Context(), where); len(s.Recoveries) > 0 {
 		t.Errorf("%+v", s)
 	}
 }
 
-// TestMarkOfRecovery writes two marks. Only hosts to which they matter read them. The
-// cluster needs no quorum for that.
-func TestMarkOfRecovery(t *testing.T) {
+// TestRecoveryMarker writes two recovery markers. Only the hosts that they can affect read them, and that
+// needs no quorum.
+func TestRecoveryMarker(t *testing.T) {
 	f := newFake(t, 1)
 	f.members = []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{"http://127.9.9.1:1"}, ClientURLs: []string{f.url}}}
-	a := newTestAPI(t, patient, f.url)
+	a := newTestAPI(t, longTimeout, f.url)
 	for i, barred := range []joiner.ID{7, 8} {
 		if i == 0 {
 			lookAt(t, a)
@@ -107,8 +107,8 @@ func TestMarkOfRecovery(t *testing.T) {
 	}
 }
 
-// TestServedElsewhere asks a member of the cluster, one of another, a port that is closed, one
-// that accepts connections but does not answer, and one whose certificate has expired.
+// TestServedElsewhere asks a member of the cluster, a member of another cluster, a closed port, a port that
+// accepts connections but does not answer, and a port whose certificate has expired.
 func TestServedElsewhere(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")

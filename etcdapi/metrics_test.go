@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The samples are the pages of real servers, without the lines of gRPC, of Go and of debugging.
+// The samples are the /metrics of real servers, without the gRPC, Go runtime and debugging metrics.
 func TestParseVitals(t *testing.T) {
 	for _, version := range []string{"3.4.34", "3.7.3"} {
 		page, err := os.ReadFile("testdata/vitals-" + version + ".txt")

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// crowd starts one host that answers at many ports, as another cluster at each. It lists
+// crowd starts one host that answers on many ports, and claims to be a different cluster on each. It lists
 // hundreds of addresses, which sort before all others.
 func crowd(t *testing.T, ports int) (peerURLs []string) {
 	for i := range ports {
@@ -41,7 +41,7 @@ func TestCrowdLeavesRoom(t *testing.T) {
 	}
 	t.Parallel()
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
-	a := newTestAPI(t, patient)
+	a := newTestAPI(t, longTimeout)
 	_, port, _ := strings.Cut(strings.TrimPrefix(f.url, "http://"), ":")
 	fmt.Sscan(port, &a.clientPort)
 	f.members[0].PeerURLs = []string{"http://127.0.0.1:1"}
@@ -57,23 +57,23 @@ func TestCrowdLeavesRoom(t *testing.T) {
 	}
 }
 
-// TestOwnClusterIsRemembered, however many others claim to be one.
+// TestOwnClusterIsRemembered: this host's cluster is remembered, however many other clusters are reported.
 func TestOwnClusterIsRemembered(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: reads lists of 12 large clusters")
 	}
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	f.cluster = 0xfff // the last one in every order
-	a := newTestAPI(t, patient, f.url)
+	a := newTestAPI(t, longTimeout, f.url)
 	a.Look(t.Context(), Where{Registered: crowd(t, 12)})
 	if _, known := a.known[f.cluster]; !known || len(a.known) != maxClusters {
 		t.Errorf("%d clusters are remembered, the one that the admin named: %t", len(a.known), known)
 	}
 }
 
-// TestSilentStrangerIsAwaitedOnce: a registration that leads to a host which takes
-// connections and never answers costs one look its time, not every look.
-func TestSilentStrangerIsAwaitedOnce(t *testing.T) {
+// TestHangingHostIsAwaitedOnce: a registered host that accepts connections but never answers delays only
+// the first Look.
+func TestHangingHostIsAwaitedOnce(t *testing.T) {
 	frozen, err := net.Listen("tcp", "127.0.0.66:0")
 	if err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func TestSilentStrangerIsAwaitedOnce(t *testing.T) {
 	defer frozen.Close()
 	stranger := "http://" + frozen.Addr().String()
 	for several, awaited := range map[bool]bool{true: false, false: true} {
-		a := newTestAPI(t, patient)
+		a := newTestAPI(t, longTimeout)
 		a.slow = map[endpoint]bool{{peerPort, stranger}: true}
 		l := newProbe(t.Context(), a, Where{})
 		l.pending[endpoint{peerPort, stranger}] = true
@@ -101,27 +101,28 @@ func TestSilentStrangerIsAwaitedOnce(t *testing.T) {
 	}
 }
 
-// TestForgedClientURLsCutNobodyShort: the peer port of a member has answered, and its client port has not
-// yet. That answer is needless only if the believed list is the member's own, with its addresses.
-func TestForgedClientURLsCutNobodyShort(t *testing.T) {
+// TestForgedClientURLsDoNotEndTheWait: the peer port of a member has answered, but its client port has not
+// yet. The probe may stop waiting for it only if the accepted list equals the member's own, including the
+// addresses.
+func TestForgedClientURLsDoNotEndTheWait(t *testing.T) {
 	peer, client := endpoint{peerPort, "http://127.9.9.1:2380"}, endpoint{clientPort, "http://127.9.9.1:2379"}
-	version := versions{agreed: joiner.Version{Major: 3, Minor: 6}}
+	version := versions{clusterVersion: joiner.Version{Major: 3, Minor: 6}}
 	listAt := func(clientURL string) []joiner.Member {
 		return []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{peer.url}, ClientURLs: []string{clientURL}}}
 	}
 	for believedURL, awaited := range map[string]bool{client.url: false, "http://127.9.9.66:2379": true} {
-		l := newProbe(t.Context(), newTestAPI(t, patient), Where{})
+		l := newProbe(t.Context(), newTestAPI(t, longTimeout), Where{})
 		l.pending[client], l.guesses[client] = true, []endpoint{peer}
 		l.answers = []answer{{endpoint: peer, cluster: 0xc1, list: listAt(client.url), versions: version}}
 		b := joiner.Belief{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
-		l.beliefs[b.Cluster], l.evidence[b.Key()] = belief{Belief: b}, evidence{linear: linear{proven: map[joiner.ID]bool{1: true}}}
+		l.beliefs[b.Cluster], l.evidence[b.Key()] = belief{Belief: b}, evidence{linearizableReads: linearizableReads{quorumConfirmed: map[joiner.ID]bool{1: true}}}
 		if l.done() == awaited {
 			t.Errorf("the believed list has %s; want the client port awaited: %t", believedURL, awaited)
 		}
 	}
 }
 
-// TestSlowAreRemembered, as long as they are asked.
+// TestSlowAreRemembered: slow endpoints are remembered for as long as they are asked.
 func TestSlowAreRemembered(t *testing.T) {
 	t.Parallel()
 	frozen, err := net.Listen("tcp", "127.0.0.66:0")

@@ -9,10 +9,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// comparisonKey has the result of the last comparison of the hashes, by any host.
+// comparisonKey stores the result of the most recent comparison of the members' hashes, whichever host made
+// it.
 const comparisonKey = "_elastic-etcd/hashes"
 
-// LastComparison returns what RecordComparison has stored, or nil. It costs no entry in the log.
+// LastComparison returns what RecordComparison has stored, or nil. It adds no entry to the raft log.
 func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []byte, err error) {
 	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(comparisonKey), Serializable: true})
@@ -27,8 +28,8 @@ func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []b
 	return record, nil
 }
 
-// RecordComparison stores a result for the other hosts. The write has no condition on a revision,
-// which members whose data differs would judge differently.
+// RecordComparison stores the result of a comparison for the other hosts. The write is unconditional,
+// because members whose data differs might evaluate a condition on the revision differently.
 func (a *API) RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
 	defer cancel()

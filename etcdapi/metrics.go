@@ -16,11 +16,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Vitals are the counters of a member that show stalls. They start anew with its process.
+// Vitals are the health metrics of a member: the counters that reveal stalls. They are reset when its
+// process restarts.
 type Vitals struct {
 	Version string    `json:"version"`
 	Started time.Time `json:"started"` // by the clock of its host
-	// ClockAhead is how far that clock is ahead of this host's at least. It is negative if it is behind.
+	// ClockAhead is the minimum by which the member's clock is ahead of this host's. It is negative if the
+	// member's clock is behind.
 	ClockAhead time.Duration `json:"-"`
 
 	HasLeader      bool `json:"has_leader"`
@@ -44,13 +46,13 @@ type Vitals struct {
 	Peers map[joiner.ID]PeerVitals `json:"peers"`
 }
 
-// PeerVitals are the counters of a member about one of its peers.
+// PeerVitals are a member's metrics about one of its peers.
 type PeerVitals struct {
 	Connected   bool `json:"connected"`
 	Disconnects int  `json:"disconnects"`
 	// RoundTrips has no buckets. etcd adds a smoothed value every 30 seconds.
 	RoundTrips Histogram `json:"round_trips"`
-	// RoundTripBuckets are apart from it, because the history does not store them.
+	// RoundTripBuckets are kept separately from RoundTrips, because they are not stored in the history.
 	RoundTripBuckets []Bucket `json:"-"`
 }
 
@@ -58,7 +60,7 @@ type PeerVitals struct {
 type Histogram struct {
 	Count   int      `json:"count"`
 	Sum     float64  `json:"sum"`
-	Buckets []Bucket `json:"buckets,omitempty"` // ascending, without the last, endless one
+	Buckets []Bucket `json:"buckets,omitempty"` // ascending, without the +Inf bucket
 }
 
 // Bucket counts all durations up to a limit.
@@ -69,7 +71,7 @@ type Bucket struct {
 
 // Vitals reads the /metrics of a member. It needs no quorum, and adds no entry to the log.
 func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	var failure error
 	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
@@ -91,13 +93,14 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 	if failure != nil && ctx.Err() != nil {
 		return Vitals{}, fmt.Errorf("%w: %w", failure, ctx.Err())
 	}
-	return Vitals{}, cmp.Or(failure, errors.New("the member has no client URL that this host may ask"))
+	return Vitals{}, cmp.Or(failure, errors.New("the member has no client URL that this host is allowed to contact"))
 }
 
-// RoundTrip measures the way to a member that has answered, and returns 0 if that fails. It takes the
-// fastest of three small requests, because a new connection, a lost packet or a busy host only adds time.
+// RoundTrip measures the round-trip time to a member that has answered, and returns 0 if that fails. It
+// uses the fastest of three small requests, because a new connection, a lost packet or a busy host can only
+// add time.
 func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Duration) {
-	ctx, cancel := a.bounded(ctx)
+	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
 		for range 3 {
@@ -116,7 +119,7 @@ func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Dura
 	return fastest
 }
 
-// clockAhead reads the header Date, which has whole seconds.
+// clockAhead calculates Vitals.ClockAhead from the Date header, which has a resolution of one second.
 func clockAhead(header http.Header, asked, answered time.Time) time.Duration {
 	date, err := http.ParseTime(header.Get("Date"))
 	if err != nil {
@@ -125,8 +128,8 @@ func clockAhead(header http.Header, asked, answered time.Time) time.Duration {
 	return max(date.Sub(answered), 0) + min(date.Add(time.Second).Sub(asked), 0)
 }
 
-// parseVitals also returns the member whose page this is. It looks only at the few lines that it needs:
-// a parser of the whole format would double the cost of an idle maintain.
+// parseVitals parses /metrics, and also returns the ID of the member that they belong to. It reads only the
+// few lines that it needs, because a full parser would double the cost of an idle run of maintain.
 func parseVitals(page []byte) (v Vitals, member joiner.ID) {
 	v.Peers = map[joiner.ID]PeerVitals{}
 	for line := range bytes.Lines(page) {
@@ -175,7 +178,7 @@ func (v *Vitals) add(s sample) {
 }
 
 func (v *Vitals) addNetwork(s sample) {
-	if s.name == "etcd_network_peer_received_bytes_total" && s.label("From") == "0" { // a keepalive names no sender
+	if s.name == "etcd_network_peer_received_bytes_total" && s.label("From") == "0" { // a keepalive has no sender ID
 		v.KeepaliveBytes = s.value
 	}
 	if strings.HasPrefix(s.name, "etcd_network_client_grpc_") {
@@ -241,7 +244,7 @@ func parseSample(line string) (s sample, valid bool) {
 	return s, valid
 }
 
-// parseValue accepts only what a counter can be.
+// parseValue accepts only values that are possible for a counter.
 func parseValue(text string) (float64, bool) {
 	value, err := strconv.ParseFloat(text, 64)
 	return value, err == nil && value >= 0 && value < math.MaxInt64/2

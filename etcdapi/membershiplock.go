@@ -1,0 +1,238 @@
+package etcdapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// These keys store the membership lock, which says which host is changing the membership, the join record
+// (joiner.Cluster.PendingJoin), and the restart lock.
+const (
+	membershipLockKey = joiner.IntentKey
+	joinRecordKey     = joiner.PendingJoinKey
+	restartLockKey    = joiner.HoldKey
+)
+
+// maxLockSize limits the size of a lock's value, because any etcd client can write the key.
+const maxLockSize = 4 << 10 // bytes
+
+// errLockLost means that this host no longer holds the membership lock.
+var errLockLost = errors.New("this host has lost the membership lock (key " + membershipLockKey + "): it expired, or another host took it over")
+
+// errLockUnusable means that our user is not allowed to read or write the key, or that the database is
+// full.
+var errLockUnusable = errors.New("the key " + membershipLockKey + " cannot be used")
+
+// lockClient reads and writes the locks and the recovery marker through one server. Its errors wrap
+// errLockUnusable if the cluster cannot store locks, and errLockLost if this host does not hold the lock.
+type lockClient interface {
+	// readLocks returns the current membership lock, the join record, the restart lock and, if withSize is
+	// set, the key with the cluster size. It is faster if the membership lock still has the given lease, which
+	// the caller knows from an earlier read.
+	readLocks(ctx context.Context, lease int64, withSize bool) (locks, error)
+	// claim acquires the membership lock. For a join it also stores the join record, and for a stop the
+	// restart lock. With etcd 3, it sets the lease and the revision in i.
+	claim(ctx context.Context, i *joiner.Intent) error
+	renew(ctx context.Context, i joiner.Intent) error
+	release(ctx context.Context, i joiner.Intent) error
+	deleteJoinRecord(ctx context.Context, begun joiner.Intent) error
+	// readMarker returns the recovery marker, or nil. writeMarker writes it.
+	readMarker(ctx context.Context) (*joiner.Recovered, error)
+	writeMarker(ctx context.Context, r joiner.Recovered) error
+}
+
+// Claim acquires the membership lock i, with a TTL of joiner.IntentTime. If i has a Revision, it takes over
+// the lock that has this revision. If i has a Lease, it renews the lock that this host already holds. If
+// the cluster cannot store locks, Claim does nothing, and later Looks report the reason. If i has a lease
+// and a revision afterwards, it equals the lock that the cluster stores.
+func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
+	if i.Purpose == joiner.ToStop && i.Lease == 0 {
+		i.Process = a.processStart(ctx, a.acceptedMembers(cluster), i.Member)
+	}
+	return a.withLockClient(ctx, cluster, "acquire the membership lock", func(ctx context.Context, k lockClient) error {
+		if i.Lease != 0 {
+			return k.renew(ctx, *i)
+		}
+		i.Since = time.Now().UTC().Truncate(time.Second)
+		err := k.claim(ctx, i)
+		if err == nil {
+			a.recordLease(cluster, i.Lease)
+		}
+		return err
+	})
+}
+
+// Release releases this host's membership lock. It is not an error if the lock is already gone. If i is a
+// restart lock, Release deletes it together with the membership lock that was written with it.
+func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error {
+	return a.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k lockClient) error {
+		return k.release(ctx, i)
+	})
+}
+
+// Forget deletes the join record. It does nothing if the record is absent or belongs to
+// a newer join.
+func (a *API) Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error {
+	return a.withLockClient(ctx, cluster, "delete the join record", func(ctx context.Context, k lockClient) error {
+		return k.deleteJoinRecord(ctx, begun)
+	})
+}
+
+func (a *API) withLockClient(ctx context.Context, cluster joiner.ID, what string, do func(context.Context, lockClient) error) error {
+	at, err := a.server(ctx, cluster)
+	if err == nil {
+		err = a.withLockClientAt(ctx, at, do)
+	}
+	if errors.Is(err, errLockUnusable) {
+		a.recordLockFailure(cluster, err)
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s in cluster %s: %w", what, cluster, err)
+	}
+	return nil
+}
+
+func (a *API) withLockClientAt(ctx context.Context, at answer, do func(context.Context, lockClient) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+	defer cancel()
+	server, err := a.memberClient(at)
+	if err != nil {
+		return err
+	}
+	return do(ctx, server)
+}
+
+// lockFailure records why and when the membership lock could not be written to a cluster.
+type lockFailure struct {
+	why error
+	at  time.Time
+}
+
+// lockFailureTTL is how long a lockFailure is remembered. After that the write is tried again, because the
+// operator may have freed space or granted a role.
+const lockFailureTTL = time.Minute
+
+// recordLockFailure records that a cluster cannot store locks.
+func (a *API) recordLockFailure(cluster joiner.ID, why error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lockFailures[cluster] = lockFailure{why, time.Now()}
+}
+
+func (a *API) recentLockFailure(cluster joiner.ID) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if f := a.lockFailures[cluster]; time.Since(f.at) < lockFailureTTL {
+		return f.why
+	}
+	return nil
+}
+
+// locks has the membership lock, the join record, the restart lock and the cluster size, which are read
+// together.
+type locks struct {
+	membershipLock, joinRecord, restartLock *joiner.Intent
+	signedSize                              *mvccpb.KeyValue // the signed cluster size, or nil
+	resized                                 joiner.Resized   // the verified content of signedSize
+	whyNoLocks                              string           // why the cluster cannot store locks
+	failed                                  error            // why the locks cannot be read or stored
+}
+
+// readLocks reads the locks from all reporters, which must agree.
+func (a *API) readLocks(ctx context.Context, reporters []answer) locks {
+	var all []locks
+	for read := range askAll(ctx, reporters, a.readLocksAt) {
+		all = append(all, read)
+	}
+	for _, read := range all[1:] {
+		if !read.same(all[0]) {
+			return locks{membershipLock: &joiner.Intent{Unclear: "the leader does not answer, and the members disagree"}}
+		}
+	}
+	return all[0]
+}
+
+func (i locks) same(other locks) bool {
+	return i.whyNoLocks == other.whyNoLocks && i.resized == other.resized && sameLock(i.membershipLock, other.membershipLock) && sameLock(i.joinRecord, other.joinRecord) && sameLock(i.restartLock, other.restartLock)
+}
+
+// sameLock reports whether two members returned the same lock. It ignores the remaining TTL, which differs
+// between two reads.
+func sameLock(a, b *joiner.Intent) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Revision == b.Revision && a.Lease == b.Lease && a.Unclear == b.Unclear && lockValue(*a) == lockValue(*b)
+}
+
+// readLocksAt reads the locks from one server, and adds the reason if the cluster cannot store locks.
+// Another host's lock must be respected even if this host cannot write one.
+func (a *API) readLocksAt(ctx context.Context, proof answer) (read locks) {
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	server, err := a.memberClient(proof)
+	if err == nil {
+		read, err = server.readLocks(ctx, a.lastLease(proof.cluster), len(a.sizeKeys) > 0)
+	}
+	if read.signedSize != nil {
+		read.resized = rollout.VerifySize(a.sizeKeys, proof.cluster, read.signedSize.Value)
+	}
+	if err == nil && read.membershipLock != nil {
+		a.recordLease(proof.cluster, read.membershipLock.Lease)
+	}
+	switch {
+	case errors.Is(err, errLockUnusable):
+		return locks{whyNoLocks: err.Error(), failed: err}
+	case err != nil: // a lock may exist although it cannot be read
+		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, failed: err}
+	}
+	if read.failed = a.recentLockFailure(proof.cluster); read.failed != nil {
+		read.whyNoLocks = read.failed.Error()
+	}
+	return read
+}
+
+func (a *API) lastLease(cluster joiner.ID) int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.leases[cluster]
+}
+
+func (a *API) recordLease(cluster joiner.ID, lease int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.leases[cluster] = lease
+}
+
+// parseLock parses the value of a lock's key. An invalid value is treated as a lock that an unknown host
+// holds.
+func parseLock(value []byte) *joiner.Intent {
+	i := &joiner.Intent{}
+	if len(value) > maxLockSize || json.Unmarshal(value, i) != nil {
+		return &joiner.Intent{Name: "unknown"}
+	}
+	*i = storedFields(*i)
+	return i
+}
+
+// lockValue returns the value that is stored for a lock.
+func lockValue(i joiner.Intent) string {
+	b, _ := json.Marshal(storedFields(i)) // cannot fail: it has only strings, numbers and a time that was valid
+	return string(b)
+}
+
+// storedFields returns a lock without the fields that are not part of its stored value.
+func storedFields(i joiner.Intent) joiner.Intent {
+	i.Lease, i.Revision, i.Left, i.Unclear = 0, 0, 0, ""
+	i.HoldRevision, i.Restarted, i.Record = 0, false, false
+	return i
+}

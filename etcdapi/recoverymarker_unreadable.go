@@ -1,0 +1,182 @@
+package etcdapi
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Sometimes a host cannot read the recovery marker. If authentication is enabled, the client port of a
+// current etcd 3.5 or later reveals nothing to a host without a valid user, not even the cluster ID. The
+// same is true if TLS fails, if the client port is at another address, or if etcd has started without a
+// quorum. But the peer port returns the member list to anyone who can connect. This file uses that list to
+// detect that a marker may exist.
+
+// unreadableMarkers returns an "unreadable marker" entry for each server that does not list this host's
+// member, unless a client port has returned that server's markers. If a quorum does list the member, only a
+// verified server of this host's own cluster gets an entry, because that quorum serves with or without this
+// host. It also returns the answers, extended by the requests that it has made.
+func (l *probe) unreadableMarkers(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
+	locked := l.peersOfLockedPorts(answers)
+	all = l.askMore(ctx, answers, slices.Collect(maps.Keys(locked)))
+	suspects := slices.DeleteFunc(slices.Clone(all), func(ans answer) bool { return !l.mayHideMarker(ans, locked) })
+	all = l.askMore(ctx, all, l.clientsOf(suspects, all))
+	listed := l.quorumLists(all)
+	for _, ans := range suspects {
+		verifiedInOwnCluster := !l.servesOther(ans) && l.api.verifies(ans.endpoint)
+		relevant := !listed || verifiedInOwnCluster
+		if relevant && !l.markersKnown(ans, all) {
+			list = append(list, l.unreadableAt(ans, locked[ans.endpoint], all))
+		}
+	}
+	slices.SortFunc(list, byWitness)
+	return all, list
+}
+
+// mayHideMarker reports whether the markers of a server could affect this host, and are missing from this
+// answer. A server that is still replaying its log returns an old member list, which can be recognized
+// because it does not include the server itself. Another cluster is relevant only at an address where this
+// host expects its own.
+func (l *probe) mayHideMarker(ans answer, locked map[endpoint]answer) bool {
+	client, isLocked := locked[ans.endpoint]
+	switch {
+	case len(ans.list) == 0:
+		return false
+	case !l.servesOther(ans):
+		mayBeCurrent := isLocked || ans.listedSelf() != nil
+		return ans.port == peerPort && !l.listsSelf(ans) && mayBeCurrent
+	case ans.port == clientPort && ans.markerErr == nil, ans.server.Major == 2: // etcd 2 cannot be restored from a snapshot
+		return false
+	}
+	atExpectedClientPort := isLocked && l.expects(client.endpoint) && l.isSameEtcd(ans, client.endpoint)
+	return l.expects(ans.endpoint) || l.where.Discovery.Founded(ans.cluster) || atExpectedClientPort
+}
+
+// expects reports whether an address is in this host's data, or was given by the operator.
+func (l *probe) expects(c endpoint) bool {
+	return l.named[c] || slices.ContainsFunc(l.where.Known, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), c) })
+}
+
+// listedSelf returns the member that an answer lists at the address from which the answer came, or nil.
+func (a answer) listedSelf() *joiner.Member {
+	if i := slices.IndexFunc(a.list, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), a.endpoint) }); i >= 0 {
+		return &a.list[i]
+	}
+	return nil
+}
+
+// clientsOf returns further client ports from which the markers of these servers might be read.
+func (l *probe) clientsOf(servers, answers []answer) (clients []endpoint) {
+	for _, ans := range servers {
+		for _, c := range l.api.remoteEndpoints(ans.list) {
+			if c.port == clientPort && !l.markersKnown(ans, answers) && l.mayAskListed(c, ans) && !l.refusesPlain(c) {
+				clients = append(clients, c)
+			}
+		}
+	}
+	return clients
+}
+
+// markersKnown reports whether a client port has already returned the markers that apply to a server. For a
+// restored cluster, any member will do, because all have the same markers. A recovered cluster has the same
+// ID as the members that it left behind, so there the member lists must match too.
+func (l *probe) markersKnown(server answer, answers []answer) bool {
+	return slices.ContainsFunc(answers, func(ans answer) bool {
+		if ans.port != clientPort || ans.cluster != server.cluster || len(ans.list) == 0 {
+			return false
+		}
+		if l.servesOther(ans) {
+			return ans.markerErr == nil
+		}
+		return slices.Equal(idsOf(ans.list), idsOf(server.list))
+	})
+}
+
+func (l *probe) listsSelf(ans answer) bool {
+	_, listed := memberOf(ans.list, l.where.Self)
+	return listed && ans.cluster == l.where.Data
+}
+
+// quorumLists reports whether a quorum of the voters in this host's data list this host's member
+// at their peer ports.
+func (l *probe) quorumLists(peers []answer) bool {
+	return joiner.QuorumOf(l.where.Known, func(m joiner.Member) bool {
+		return slices.ContainsFunc(peers, func(ans answer) bool { return ans.port == peerPort && l.leadsTo(ans.endpoint, m) && l.listsSelf(ans) })
+	})
+}
+
+// peersOfLockedPorts returns the answers of the client ports that lock this host out, indexed by the peer
+// ports that the same servers may have. If this host uses TLS, a plain http peer port is included only if
+// the client port is verified.
+func (l *probe) peersOfLockedPorts(answers []answer) map[endpoint]answer {
+	locked := map[endpoint]answer{}
+	for _, ans := range answers {
+		if !ans.locksOut() {
+			continue
+		}
+		for _, peer := range l.peerPortsFor(ans.endpoint) {
+			if !l.refusesPlain(peer) || l.api.verifies(ans.endpoint) {
+				locked[peer] = ans
+			}
+		}
+	}
+	return locked
+}
+
+// locksOut reports whether a client port is open, but reveals nothing. That also happens with the right
+// password, because a login needs a quorum.
+func (a answer) locksOut() bool {
+	isOpen := a.server.Known() || a.accessDenied() || a.wantedPassword()
+	return a.port == clientPort && a.err != nil && isOpen
+}
+
+// peerPortsFor returns the peer ports that belong to a client port. If they are unknown, it returns the
+// peer ports that the data directory lists on the same host, and the default peer port.
+func (l *probe) peerPortsFor(client endpoint) []endpoint {
+	own := l.knownPeers(func(m joiner.Member) bool { return l.leadsTo(client, m) })
+	if own = append(own, l.guesses[client]...); len(own) > 0 {
+		return own
+	}
+	near := l.knownPeers(func(m joiner.Member) bool { return client.sameHost(endpointsOf(m)) })
+	return append(near, l.api.guessPeer(client))
+}
+
+func (l *probe) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
+	for _, m := range l.where.Known {
+		if of(m) {
+			peers = append(peers, parseEndpoints(peerPort, m.PeerURLs)...)
+		}
+	}
+	return peers
+}
+
+// unreadableAt returns the entry for a server whose marker cannot be read. The server is the witness,
+// because the member list comes from it.
+func (l *probe) unreadableAt(server, client answer, answers []answer) joiner.Recovery {
+	r := joiner.Recovery{From: l.witness(server), Lists: idsOf(server.list), Unread: whyUnread(server, client, answers)}
+	r.From.Peer, r.From.Named = server.port == peerPort, r.From.Named || l.named[client.endpoint]
+	if m := server.listedSelf(); m != nil && r.From.Peer {
+		r.From.Member = m.ID
+	}
+	if l.servesOther(server) {
+		r.Restored = server.cluster
+	}
+	return r
+}
+
+// whyUnread returns the error of the client port that belongs to a server.
+func whyUnread(server, locked answer, answers []answer) string {
+	why := cmp.Or(server.markerErr, locked.err)
+	for _, ans := range answers {
+		if m := server.listedSelf(); why == nil && m != nil && slices.Contains(endpointsOf(*m), ans.endpoint) {
+			why = cmp.Or(ans.markerErr, ans.err, ans.quorumErr)
+		}
+	}
+	if why == nil {
+		return "this host reaches no client URL of that member"
+	}
+	return why.Error()
+}
