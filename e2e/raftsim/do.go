@@ -21,7 +21,7 @@ var (
 	errIntentLost  = errors.New("another host has the intent")
 )
 
-// removalWindow is how old the evidence may be when a member is removed (etcdapi, windowOfRemoval).
+// removalWindow is how old the evidence may be when a member is removed (etcdapi, removalWindow).
 const removalWindow = 7 * time.Second
 
 // changeTimeout is how long a host waits for a change (etcdapi).

@@ -20,7 +20,7 @@ type silence struct {
 
 const silenceSeconds = int64(joiner.SilenceTime / time.Second)
 
-// addSilences adds the records as the leader tells them (etcdapi, readSilences).
+// addSilences adds the records as the leader tells them (etcdapi, readDownSince).
 func (h *host) addSilences(c *joiner.Cluster) {
 	leader := h.reporters[c.ID][0]
 	if leader.from == nil || leader.Member != c.Leader {

@@ -346,7 +346,7 @@ func (h *host) addKeys(c *joiner.Cluster) {
 	}
 }
 
-// checked returns the record of a hold, with whether its etcd has started again (etcdapi, checkHold).
+// checked returns the record of a hold, with whether its etcd has started again (etcdapi, checkRestartLock).
 func (h *host) checked(hold *joiner.Intent) *joiner.Intent {
 	if hold == nil {
 		return nil
