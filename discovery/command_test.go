@@ -183,8 +183,8 @@ func TestCommandHangs(t *testing.T) {
 	wantEnded(t, child)
 }
 
-// TestCommandOutOfTime: the error at the end of the run's time is plain.
-func TestCommandOutOfTime(t *testing.T) {
+// TestCommandDeadline: if the caller's deadline passes, the error says so in plain words.
+func TestCommandDeadline(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits")
 	}
@@ -241,8 +241,8 @@ func written(ctx context.Context, file string) string {
 	}
 }
 
-// TestCommandIsSpared: the command does not run again within a short time.
-func TestCommandIsSpared(t *testing.T) {
+// TestCommandResultIsCached: the command does not run again within a short time.
+func TestCommandResultIsCached(t *testing.T) {
 	count := filepath.Join(t.TempDir(), "count")
 	cmd, err := NewCommand(script(t, "echo >>"+count+"; echo 10.0.0.1"), "http")
 	if err != nil {
@@ -257,7 +257,7 @@ func TestCommandIsSpared(t *testing.T) {
 	}
 }
 
-// TestCommandEnv: a command gets a few common variables, and none of elastic-etcd.
+// TestCommandEnv: a command inherits a few common variables, and none of elastic-etcd's own.
 func TestCommandEnv(t *testing.T) {
 	keep := []string{"PATH=/bin", "HOME=/root", "LANG=C.UTF-8", "LC_ALL=C", "LC_TIME=C", "TZ=UTC", "https_proxy=http://p:1", "NO_PROXY=10.0.0.0/8"}
 	drop := []string{"ELASTIC_ETCD_USER=root:hidden", "elastic_etcd_user=x", "PATHS=x", "LCX=x", "NOTIFY_SOCKET=/run/x", "LISTEN_FDS=1", "LD_PRELOAD=x", "=x", "x"}

@@ -57,9 +57,9 @@ func refusesCertificates(t *testing.T, alert bool) (url, ca string) {
 	return s.URL, pemFile(t, "CERTIFICATE", s.Certificate().Raw)
 }
 
-// TestOwnDates: a refused certificate that is outdated can be renewed. So the error is
-// not final, and it names the file.
-func TestOwnDates(t *testing.T) {
+// TestExpiredClientCertificate: a certificate that is rejected because of its dates can be renewed,
+// so the error is not permanent. It names the file.
+func TestExpiredClientCertificate(t *testing.T) {
 	const hour = time.Hour
 	for name, c := range map[string]struct {
 		from, until time.Duration

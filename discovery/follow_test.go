@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// polls answers reads at once, and a long poll after an index with the next event, if there
-// is one.
+// polls is a service that answers reads immediately, and answers a long poll with the event after
+// its index, if there is one.
 type polls struct{ events chan int }
 
 func (p polls) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -44,8 +44,8 @@ func TestFollow(t *testing.T) {
 	cancel()
 }
 
-// TestFollowWithoutPolls: a service that ignores the option answers at once. It must not be
-// asked again and again.
+// TestFollowWithoutPolls: a service without long polls answers immediately. Follow must not poll it
+// in a busy loop.
 func TestFollowWithoutPolls(t *testing.T) {
 	s := &keyStore{nodes: map[string]string{"/t": value("3")}}
 	v := newV2(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

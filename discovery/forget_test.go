@@ -65,7 +65,7 @@ func TestV3Forget(t *testing.T) {
 	}
 }
 
-// TestForgettable: an entry that Forget refuses is known without a request.
+// TestForgettable: Forgettable predicts, without a request, which entries Forget refuses.
 func TestForgettable(t *testing.T) {
 	v := newV2(t, "http://h/t")
 	for e, says := range map[joiner.Entry]string{

@@ -40,7 +40,7 @@ func TestNewToken(t *testing.T) {
 	for _, c := range []struct {
 		code int
 		body string
-		says string // "" = made
+		says string // "" = created
 	}{
 		{200, "http://d/token\n", ""},
 		{200, "http://d/$(reboot)", "did not answer with a URL"},
@@ -70,13 +70,13 @@ func TestAdminSecret(t *testing.T) {
 	}
 }
 
-// TestNewV2Token: the token is where V2 reads it, and only the answer of an etcd
-// counts.
+// TestNewV2Token: the token is created where V2 reads it, and only a response from etcd is accepted
+// as success.
 func TestNewV2Token(t *testing.T) {
 	for _, c := range []struct {
 		code int
 		body string
-		says string // "" = made
+		says string // "" = created
 	}{
 		{201, `{"action":"create"}`, ""},
 		{200, `{"action":"set"}`, "200 OK"},

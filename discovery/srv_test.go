@@ -54,8 +54,8 @@ func TestNewSRVRefuses(t *testing.T) {
 	}
 }
 
-// TestSRVUnreachable: without an answer of the DNS server, a look ends in time, and a
-// possibly incomplete list founds no cluster.
+// TestSRVUnreachable: if the DNS server does not answer, Look returns within its timeout, and no
+// cluster is bootstrapped from a list that may be incomplete.
 func TestSRVUnreachable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")
@@ -90,9 +90,9 @@ func TestSRVUnreachable(t *testing.T) {
 	}
 }
 
-// TestSRVUnusableRecords: an invalid record may be that of a founder. So no cluster is
-// founded until it is corrected, but the other hosts are asked.
-func TestSRVUnusableRecords(t *testing.T) {
+// TestSRVInvalidRecords: an invalid record may belong to an initial member. No cluster is
+// bootstrapped until it is corrected, but the other hosts are still contacted.
+func TestSRVInvalidRecords(t *testing.T) {
 	const name = "_etcd-server._tcp.x.test"
 	for says, records := range map[string][]string{
 		"": {"n1.x.test. 2380", "N2.x.test. 2380"},
@@ -125,9 +125,9 @@ func wantCorrected(t *testing.T, d joiner.Discovery) {
 	}
 }
 
-// TestSRVFailsBeforeItIsUnusable: while a lookup fails, other records may be missing.
-// That can pass.
-func TestSRVFailsBeforeItIsUnusable(t *testing.T) {
+// TestSRVFailureTakesPrecedence: a failed lookup is reported in preference to an invalid record,
+// because it may hide further records and may succeed later.
+func TestSRVFailureTakesPrecedence(t *testing.T) {
 	const secure, plain = "_etcd-server-ssl._tcp.x.test", "_etcd-server._tcp.x.test"
 	for bad, broken := range map[string]string{secure: plain, plain: secure} {
 		d := newZoned(t, zone{bad: {". 0"}, broken: {"broken"}}).Look(t.Context())
@@ -137,8 +137,8 @@ func TestSRVFailsBeforeItIsUnusable(t *testing.T) {
 	}
 }
 
-// TestSRVHintTellsFailures: the hint reports a failed lookup, even one for clients.
-func TestSRVHintTellsFailures(t *testing.T) {
+// TestSRVHintReportsFailures: the hint reports a failed lookup, even one for clients.
+func TestSRVHintReportsFailures(t *testing.T) {
 	const neither = "there is neither _etcd-server-ssl._tcp.x.test nor _etcd-server._tcp.x.test"
 	const clients, servers = "_etcd-client._tcp.x.test", "_etcd-server._tcp.x.test"
 	for name, c := range map[string]struct {
@@ -159,9 +159,9 @@ func TestSRVHintTellsFailures(t *testing.T) {
 	}
 }
 
-// TestSRVInBoth: the error names a host that is listed both with and without TLS, and
+// TestSRVListedWithBothSchemes: the error names a host that is listed both with and without TLS, and
 // both records.
-func TestSRVInBoth(t *testing.T) {
+func TestSRVListedWithBothSchemes(t *testing.T) {
 	s := newZoned(t, zone{"_etcd-server._tcp.x.test": {"n1.x.test. 2380", "n2.x.test. 2380"}, "_etcd-server-ssl._tcp.x.test": {"n2.x.test. 2380", "n1.x.test. 2381"}})
 	d := s.Look(t.Context())
 	if want := "both _etcd-server-ssl._tcp.x.test and _etcd-server._tcp.x.test list n2.x.test:2380"; d.Invalid != want || d.Error != "" || d.Size != 4 {
@@ -182,9 +182,9 @@ func (s searching) LookupSRV(ctx context.Context, service, proto, name string) (
 	return cname, list, err
 }
 
-// TestSRVFailureIsNotNone: a failed lookup does not count as an empty one, even with a
-// search list. Otherwise hosts could found with different lists.
-func TestSRVFailureIsNotNone(t *testing.T) {
+// TestSRVFailureIsNotEmptyResult: a failed lookup is not treated as an empty one, even with a
+// search list. Otherwise hosts could bootstrap with different lists.
+func TestSRVFailureIsNotEmptyResult(t *testing.T) {
 	const secure, plain = "_etcd-server-ssl._tcp.x.test", "_etcd-server._tcp.x.test"
 	for kind, fails := range map[string]bool{"broken": true, "refused": true, "empty": false, "none": false} {
 		z := zone{plain: {"n1.x.test. 2380"}, secure: {kind}}
@@ -202,7 +202,7 @@ func TestSRVFailureIsNotNone(t *testing.T) {
 	}
 }
 
-// TestSRVWithoutName: a host without a name is called as the record names it.
+// TestSRVWithoutName: a host without a configured name takes the name in its record.
 func TestSRVWithoutName(t *testing.T) {
 	s, err := NewSRV(SRVConfig{Domain: "x", PeerURLs: []string{"http://a.x:1"}})
 	if err != nil {

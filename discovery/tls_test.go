@@ -120,8 +120,8 @@ func TestV3TLS(t *testing.T) {
 	}
 }
 
-// TestUntrusted: TLS errors that can pass are tried again.
-func TestUntrusted(t *testing.T) {
+// TestPermanentTLSErrors: TLS errors that may be transient are retried.
+func TestPermanentTLSErrors(t *testing.T) {
 	for text, want := range map[string]bool{
 		"tls: failed to verify certificate: x509: certificate signed by unknown authority":                                 true,
 		"tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time ... is before": false,

@@ -161,7 +161,8 @@ func TestLookFails(t *testing.T) {
 	}
 }
 
-// TestLookInvalid: an invalid size is final. The registrations still lead to members.
+// TestLookInvalid: an invalid size is a permanent error. The registrations can still be used to
+// find members.
 func TestLookInvalid(t *testing.T) {
 	for size, says := range map[string]string{
 		"many\n": `its size is "many\n", not a number from 1 to 99: make a new token`, strings.Repeat("x", 1e4): `xxx"..., not a number`,
@@ -200,9 +201,9 @@ func TestLookNoSuchHost(t *testing.T) {
 	}
 }
 
-// TestLookInTime has services that stop before, within and after the header. The
-// deadline of the caller is shorter than requestTimeout.
-func TestLookInTime(t *testing.T) {
+// TestLookDeadline uses services that hang before, within and after the header. The caller's
+// deadline is shorter than requestTimeout.
+func TestLookDeadline(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]string{"silent": "", "half an answer": `{"action":`} {
 		t.Run(name, func(t *testing.T) {
@@ -371,8 +372,9 @@ func canned(t *testing.T, status int, body string) *V2 {
 	return v
 }
 
-// TestNoTextHasTheToken: the answer of an etcd names the key, and with it the token.
-func TestNoTextHasTheToken(t *testing.T) {
+// TestErrorsHideToken: etcd's errors contain the key, and therefore the token, which must be
+// shortened.
+func TestErrorsHideToken(t *testing.T) {
 	const token = "94335f89031375125337a4cfa662e4e5"
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)

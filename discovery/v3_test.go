@@ -69,8 +69,8 @@ func TestNewV3Refuses(t *testing.T) {
 	}
 }
 
-// TestV3Unreachable: without an answer, a look ends within its timeouts, and the error
-// names the source.
+// TestV3Unreachable: if no server answers, Look returns within its timeouts, and the error names
+// the source.
 func TestV3Unreachable(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")

@@ -34,9 +34,9 @@ func (s *service) counts() *counting {
 	return c
 }
 
-// TestManyWaitForOneReader: a change causes one read of the store, however many clients
+// TestManyPollsShareOneRead: a change causes one read of the store, however many clients
 // wait.
-func TestManyWaitForOneReader(t *testing.T) {
+func TestManyPollsShareOneRead(t *testing.T) {
 	const polls, changes = 50, 20
 	s := startService(t, Options{})
 	token := s.newToken("1")
@@ -64,9 +64,9 @@ func TestManyWaitForOneReader(t *testing.T) {
 	}
 }
 
-// TestWhoReadBeforeIsTold: if a change falls between the reads of two listeners, the
+// TestEarlierListenerGetsChange: if a change falls between the reads of two listeners, the
 // first one receives it.
-func TestWhoReadBeforeIsTold(t *testing.T) {
+func TestEarlierListenerGetsChange(t *testing.T) {
 	ts := broadcasts{store: &counting{Store: &silent{}}}
 	early, late := ts.listen("t"), ts.listen("t")
 	defer early.leave()
@@ -81,7 +81,7 @@ func TestWhoReadBeforeIsTold(t *testing.T) {
 	}
 }
 
-// silent is a store without changes.
+// silent is a store that never reports a change.
 type silent struct{ Store }
 
 func (silent) Wait(ctx context.Context, _ string, _ uint64) error {
@@ -100,9 +100,9 @@ func (b broken) Wait(context.Context, string, uint64) error {
 	return errors.New("broken")
 }
 
-// TestAStoreThatFailsLetsGo: a failing store ends all long polls. Later ones start
+// TestFailingStoreEndsPolls: a failing store ends all long polls. Later ones start
 // again.
-func TestAStoreThatFailsLetsGo(t *testing.T) {
+func TestFailingStoreEndsPolls(t *testing.T) {
 	b := broken{fail: make(chan struct{})}
 	ts := broadcasts{store: b}
 	var all []*listener
@@ -180,8 +180,8 @@ func (s *seen) Load(ctx context.Context, token string) (Directory, error) {
 	return dir, err
 }
 
-// TestWhoWaitsHoldsNothing: waiting clients keep no copies of a long token in memory.
-func TestWhoWaitsHoldsNothing(t *testing.T) {
+// TestPollsKeepNoCopyOfToken: waiting clients keep no copies of a long token in memory.
+func TestPollsKeepNoCopyOfToken(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("2")
 	s.put(token+"/1", "a=http://a:1")

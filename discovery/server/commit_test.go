@@ -56,9 +56,9 @@ func TestChangesTogether(t *testing.T) {
 	}
 }
 
-// TestChangesAreGathered: concurrent changes need fewer transactions than there are
+// TestChangesAreBatched: concurrent changes need fewer transactions than there are
 // changes.
-func TestChangesAreGathered(t *testing.T) {
+func TestChangesAreBatched(t *testing.T) {
 	db, err := bbolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -73,7 +73,7 @@ func TestNewEchoesOnlyARealHost(t *testing.T) {
 	}
 }
 
-func TestBaseURLStandsBeforeTheToken(t *testing.T) {
+func TestBaseURLPrefixesToken(t *testing.T) {
 	for public, want := range map[string]string{
 		"https://d.example.org":         "https://d.example.org/",
 		"https://d.example.org:8/base/": "https://d.example.org:8/base/",

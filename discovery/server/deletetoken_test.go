@@ -80,7 +80,7 @@ func (s *service) directory(token string) Directory {
 	return dir
 }
 
-// TestATokenWithoutASecret: only the operator can delete the token of an older service.
+// TestATokenWithoutASecret: only the operator can delete a token that an older version created.
 func TestATokenWithoutASecret(t *testing.T) {
 	s := startService(t, Options{MayDelete: func(sent string) bool { return sent == "operator" }})
 	token := "/" + registry.NewToken()
@@ -97,8 +97,8 @@ func TestATokenWithoutASecret(t *testing.T) {
 	}
 }
 
-// TestNoSecretIsKept: neither the file nor later answers contain the secret.
-func TestNoSecretIsKept(t *testing.T) {
+// TestSecretIsNotStored: neither the file nor later answers contain the secret.
+func TestSecretIsNotStored(t *testing.T) {
 	var told []string
 	s := startService(t, Options{Served: func(r Served) { told = append(told, fmt.Sprint(r)) }})
 	token, secret := s.made()
@@ -133,8 +133,8 @@ func TestRemovalsAreBounded(t *testing.T) {
 	}
 }
 
-// TestWhoWaitsForADeletedToken: its long polls end, and later ones get an error.
-func TestWhoWaitsForADeletedToken(t *testing.T) {
+// TestPollOfDeletedToken: its long polls end, and later ones get an error.
+func TestPollOfDeletedToken(t *testing.T) {
 	s := startService(t, Options{})
 	token, secret := s.made()
 	ended := make(chan reply, 1)

@@ -29,8 +29,8 @@ type panicking struct{ Store }
 
 func (panicking) Load(context.Context, string) (Directory, error) { panic("a bug") }
 
-// TestServeComplains: errors outside of requests are reported, too.
-func TestServeComplains(t *testing.T) {
+// TestServeReportsErrors: errors outside of requests are reported, too.
+func TestServeReportsErrors(t *testing.T) {
 	told := make(chan error, 10)
 	s, err := New(panicking{}, Options{Report: func(err error) { told <- err }})
 	if err != nil {
@@ -58,8 +58,8 @@ func TestServeComplains(t *testing.T) {
 	}
 }
 
-// TestComplaintsAreFew: clients cannot fill the log.
-func TestComplaintsAreFew(t *testing.T) {
+// TestErrorLogIsRateLimited: clients cannot fill the log.
+func TestErrorLogIsRateLimited(t *testing.T) {
 	var told []error
 	log := newErrorLog(func(err error) { told = append(told, err) })
 	for range 100 {

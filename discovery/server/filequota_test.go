@@ -27,8 +27,8 @@ func used(t *testing.T, f *FileStore) (n int64) {
 	return n
 }
 
-// TestOneAddressHasAnEighth: one address cannot use more than its share of the file,
-// whatever tokens it makes. Others can still make tokens.
+// TestOneAddressHasAnEighth: one address cannot use more than its share of the file, whatever
+// tokens it creates. Other addresses can still create tokens.
 func TestOneAddressHasAnEighth(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: fills eight databases")
@@ -69,8 +69,8 @@ func TestOneAddressHasAnEighth(t *testing.T) {
 	}
 }
 
-// fillToken makes a token with founders and later entries, and reports whether the
-// quota allowed it.
+// fillToken creates a token with initial members and later entries, and reports whether the quota
+// allowed it.
 func (f *FileStore) fillToken(t *testing.T, by string, size, value, late int) bool {
 	t.Helper()
 	token := registry.NewToken()
@@ -96,8 +96,8 @@ func (f *FileStore) fillToken(t *testing.T, by string, size, value, late int) bo
 	return true
 }
 
-// TestQuotaOfAClient: the answer names the remedy. Founders and other addresses are
-// still accepted, and the quota survives a restart.
+// TestQuotaOfAClient: the response says what to do. Initial members and other addresses are still
+// accepted, and the quota survives a restart.
 func TestQuotaOfAClient(t *testing.T) {
 	s := startService(t, Options{})
 	quota := Quota{Tokens: 2, Bytes: 2 * Directory{Size: 1}.Charge()}

@@ -61,7 +61,7 @@ func TestTheIndexNeverGoesBack(t *testing.T) {
 	}
 }
 
-func TestOpenSaysWhoHoldsTheFile(t *testing.T) {
+func TestOpenReportsLockedFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
 	}
@@ -168,8 +168,8 @@ func TestOpenRefusesADamagedFile(t *testing.T) {
 	}
 }
 
-// TestOpenTakesAnEmptyFile: a power failure during the creation leaves an empty file.
-func TestOpenTakesAnEmptyFile(t *testing.T) {
+// TestOpenAcceptsEmptyFile: a power failure during the creation leaves an empty file.
+func TestOpenAcceptsEmptyFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "d.db")
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -184,9 +184,9 @@ func TestOpenTakesAnEmptyFile(t *testing.T) {
 	}
 }
 
-// TestPlacesAreGivenOnce: concurrent registrations get all places, each once, and all
+// TestSlotsAreAssignedOnce: concurrent registrations fill all slots, each exactly once, and all
 // watchers see the same order.
-func TestPlacesAreGivenOnce(t *testing.T) {
+func TestSlotsAreAssignedOnce(t *testing.T) {
 	const members = 40
 	s := startService(t, Options{})
 	token := s.newToken("3")
@@ -316,7 +316,7 @@ func TestNothingAcknowledgedIsLostInACrash(t *testing.T) {
 	}
 }
 
-func TestWaitReturnsAtOnceForThePast(t *testing.T) {
+func TestWaitReturnsImmediatelyForOldIndex(t *testing.T) {
 	s := startService(t, Options{})
 	token := strings.Trim(s.newToken("3"), "/")
 	if err := s.store.Wait(t.Context(), token, 0); err != nil {

@@ -16,9 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/registry"
 )
 
-// FuzzRequest sends requests to a service with a full token, one with free places, and
-// one with a late entry. There must be no panic and no 5xx, each answer must be v2
-// JSON, and the founders must not change.
+// FuzzRequest sends requests to a service that has a complete token, a token with free slots, and a
+// token with a later entry. There must be no panic and no 5xx, each response must be v2 JSON, and
+// the initial members must not change.
 func FuzzRequest(f *testing.F) {
 	full, open := "/"+strings.Repeat("f", registry.TokenLen), "/"+strings.Repeat("0", registry.TokenLen)
 	addSeeds(f, full, open)
@@ -35,7 +35,7 @@ func FuzzRequest(f *testing.F) {
 		s.ServeHTTP(w, r.WithContext(t.Context()))
 		checkAnswer(t, r, w)
 		if got := founders(t, store, full[1:]); !reflect.DeepEqual(got, want) {
-			t.Errorf("founders: %+v, want %+v", got, want)
+			t.Errorf("initial members: %+v, want %+v", got, want)
 		}
 	})
 }
@@ -97,7 +97,7 @@ func founders(t testing.TB, store *FileStore, token string) []Entry {
 	t.Helper()
 	dir, err := store.Load(t.Context(), token)
 	if err != nil || len(dir.Entries) < dir.Size {
-		t.Fatalf("founders: %+v %v", dir, err)
+		t.Fatalf("initial members: %+v %v", dir, err)
 	}
 	return dir.Entries[:dir.Size]
 }

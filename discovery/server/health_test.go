@@ -75,8 +75,8 @@ func (c *counted) Load(ctx context.Context, _ string) (Directory, error) {
 	return Directory{}, errors.Join(c.err, ctx.Err())
 }
 
-// TestHealthIsRemembered: frequent health checks do not reach the store.
-func TestHealthIsRemembered(t *testing.T) {
+// TestHealthIsCached: frequent health checks do not reach the store.
+func TestHealthIsCached(t *testing.T) {
 	store := &counted{err: ErrUnknownToken}
 	reports := 0
 	s, err := New(store, Options{Report: func(error) { reports++ }})

@@ -95,8 +95,8 @@ func TestSlowClientsAreCutOff(t *testing.T) {
 	}
 }
 
-// TestASlowBodyIsNoMistake: a client with a slow request may try again.
-func TestASlowBodyIsNoMistake(t *testing.T) {
+// TestSlowBodyCanBeRetried: a client with a slow request may try again.
+func TestSlowBodyCanBeRetried(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")
 	}
@@ -178,8 +178,8 @@ func TestMalformedRequests(t *testing.T) {
 	}
 }
 
-// FuzzWire sends arbitrary bytes over a connection. The service must go on, and the
-// founders must not change.
+// FuzzWire sends arbitrary bytes over a connection. The service must keep running, and the initial
+// members must not change.
 func FuzzWire(f *testing.F) {
 	full, open := strings.Repeat("f", registry.TokenLen), strings.Repeat("0", registry.TokenLen)
 	for _, seed := range []string{
@@ -200,7 +200,7 @@ func FuzzWire(f *testing.F) {
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		exchange(t, addr, sent)
 		if got := founders(t, store, full); len(got) != len(want) || got[0] != want[0] {
-			t.Errorf("founders: %+v, want %+v", got, want)
+			t.Errorf("initial members: %+v, want %+v", got, want)
 		}
 		if resp, err := http.Get(server.URL + "/health"); err != nil || resp.StatusCode != 200 {
 			t.Fatalf("health: %v, %v", resp, err)

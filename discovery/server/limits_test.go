@@ -107,7 +107,7 @@ func TestConnections(t *testing.T) {
 	}
 }
 
-// TestNoRoom: a full store accepts only founders of existing tokens.
+// TestNoRoom: a full store accepts only the initial members of existing tokens.
 func TestNoRoom(t *testing.T) {
 	store, err := Open(filepath.Join(t.TempDir(), "db"))
 	if err != nil {
@@ -138,8 +138,8 @@ func TestNoRoom(t *testing.T) {
 	}
 }
 
-// TestNoRoomIsTold: a full store is logged, but not for every request.
-func TestNoRoomIsTold(t *testing.T) {
+// TestFullStoreIsReported: a full store is logged, but not for every request.
+func TestFullStoreIsReported(t *testing.T) {
 	var told []string
 	s := startService(t, Options{Report: func(err error) { told = append(told, err.Error()) }})
 	token := s.newToken("1")
@@ -181,9 +181,9 @@ func longValue(i int) string {
 	return fmt.Sprintf("%s=http://h%d:1,%[1]s=http://h%[2]d:2", name, i)
 }
 
-// TestAnswersUnderWay: the memory for unread answers is limited. Small answers are
+// TestResponseBudget: the memory for unread answers is limited. Small answers are
 // always sent.
-func TestAnswersUnderWay(t *testing.T) {
+func TestResponseBudget(t *testing.T) {
 	s := startService(t, Options{Rate: 1000})
 	token, small := s.newToken("40"), s.newToken("1")
 	for i := range 40 {
@@ -256,8 +256,8 @@ func TestLongValues(t *testing.T) {
 	}
 }
 
-// TestLateRegistrationsAreBounded: late registrations cannot make a token too long for
-// its readers. Founders always have a place, and are never that long.
+// TestLateRegistrationsAreBounded: later registrations cannot make a token too large for its
+// readers. Initial members are always accepted, and cannot reach that size.
 func TestLateRegistrationsAreBounded(t *testing.T) {
 	d := Directory{Size: 1, Entries: []Entry{{Value: strings.Repeat("x", maxBytes)}}}
 	if err := d.Admit("a=http://h:1", 10); !errors.Is(err, ErrFull) {
@@ -268,7 +268,7 @@ func TestLateRegistrationsAreBounded(t *testing.T) {
 		t.Errorf("a founder: %v", err)
 	}
 	if o := (Options{}).withDefaults(); o.MaxSize*o.MaxValue > maxBytes {
-		t.Errorf("founders may have %d bytes", o.MaxSize*o.MaxValue)
+		t.Errorf("initial members may have %d bytes", o.MaxSize*o.MaxValue)
 	}
 }
 

@@ -45,8 +45,8 @@ func TestMetricsText(t *testing.T) {
 	}
 }
 
-// TestMetricsOfAFailedStore: what needs no store is still shown. Scrapes read the store
-// once in a while, and report its failure once.
+// TestMetricsOfAFailedStore: metrics that do not depend on the store are still served. Scrapes read
+// the store only occasionally, and its failure is reported once.
 func TestMetricsOfAFailedStore(t *testing.T) {
 	var reported []error
 	s := startService(t, Options{Report: func(err error) { reported = append(reported, err) }})

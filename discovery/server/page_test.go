@@ -27,9 +27,9 @@ func (s *service) ask(method, path, accept string) reply {
 	return s.send(r)
 }
 
-// TestMachinesGetTheProtocol: only a browser that reads a token gets a page. All other
-// answers keep every byte.
-func TestMachinesGetTheProtocol(t *testing.T) {
+// TestOnlyBrowsersGetPages: only a browser that reads a token gets a page. All other responses are
+// the same, byte for byte.
+func TestOnlyBrowsersGetPages(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("3")
 	s.put(token+"/1", "a=http://a:1")
@@ -96,8 +96,8 @@ func TestPageOfAServiceWithASecret(t *testing.T) {
 	}
 }
 
-// hostile are texts that must stay texts. The service refuses most of them today, but
-// its store may have them.
+// hostile are strings that must never be interpreted as markup. The service rejects most of them,
+// but an older version may have stored them.
 func hostile() []string {
 	return []string{
 		"<script>document.title='x'</script>=http://a:1",
@@ -125,7 +125,7 @@ func (s *service) hostileToken() string {
 	return token
 }
 
-func TestHostileTextsStayTexts(t *testing.T) {
+func TestHostileTextIsEscaped(t *testing.T) {
 	s := startService(t, Options{})
 	body := s.ask("GET", s.hostileToken(), firefox).body
 	for _, never := range []string{"<script", "<img", "<a href='", "<h1>hacked", "\x00", "\x1b", "\u202e", "\xff", strings.Repeat("\u05d0", maxShown+1)} {
@@ -148,7 +148,8 @@ func TestHostileTextsStayTexts(t *testing.T) {
 	}
 }
 
-// TestPagesAreBounded: a long token makes no long page, and pages count as answers.
+// TestPagesAreBounded: the page of a large token has a limited size, and pages count against the
+// response budget.
 func TestPagesAreBounded(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("1")
@@ -165,8 +166,8 @@ func TestPagesAreBounded(t *testing.T) {
 	}
 }
 
-// TestPagesHaveARate: pages read the store, too.
-func TestPagesHaveARate(t *testing.T) {
+// TestPagesAreRateLimited: the rate limit applies to pages, because they read the store too.
+func TestPagesAreRateLimited(t *testing.T) {
 	s := startService(t, Options{Rate: 0.001})
 	if re := s.ask("GET", "/", firefox); re.status != 200 {
 		t.Errorf("first: %d", re.status)
@@ -176,8 +177,8 @@ func TestPagesHaveARate(t *testing.T) {
 	}
 }
 
-// TestAPageIsNoUse: a token whose page is read, but which no host uses, still expires.
-func TestAPageIsNoUse(t *testing.T) {
+// TestPageViewIsNotAUse: a token whose page is read, but which no host uses, still expires.
+func TestPageViewIsNotAUse(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("1")
 	s.put(token+"/1", "a=http://a:1")

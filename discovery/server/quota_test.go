@@ -45,8 +45,8 @@ func TestEighth(t *testing.T) {
 	}
 }
 
-// TestCharge: founders count before they register, and a token never counts less than
-// it uses.
+// TestCharge: initial members are charged before they register, and a token is never charged less
+// than it uses.
 func TestCharge(t *testing.T) {
 	d := Directory{Size: 3}
 	empty := d.Charge()

@@ -24,7 +24,7 @@ func TestRates(t *testing.T) {
 	}{
 		{"10.0.0.1:1", 0, 5}, {"10.0.0.1:2", 0, 0}, {"10.0.0.2:1", 0, 5}, {"[::ffff:10.0.0.2]:1", 0, 0},
 		{"10.0.0.1:1", 4 * time.Second, 2},
-		{"10.0.0.1:1", 11 * time.Second, 3}, // beyond a turn of the buckets
+		{"10.0.0.1:1", 11 * time.Second, 3}, // until after the buckets have been rotated
 		{"10.0.0.1:1", 60 * time.Second, 5},
 		{"[fd00::1]:1", 60 * time.Second, 5}, {"[fd00::2]:1", 60 * time.Second, 0}, {"[fd00:0:0:1::1]:1", 60 * time.Second, 5},
 		{"@", 60 * time.Second, 5}, {"", 60 * time.Second, 0},

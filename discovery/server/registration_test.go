@@ -89,7 +89,7 @@ func FuzzRegistration(f *testing.F) {
 	})
 }
 
-func TestGarbageTakesNoPlace(t *testing.T) {
+func TestInvalidValueTakesNoSlot(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("1")
 	for _, value := range []string{"garbage", "a=", "a=http://h:1,b=http://h:2"} {
@@ -101,8 +101,8 @@ func TestGarbageTakesNoPlace(t *testing.T) {
 	s.put(token+"/1", "a=http://h:1")
 }
 
-// TestOneNameIsRegisteredOnce: if founders register one name or peer URL concurrently,
-// one gets a place, and the token stays usable.
+// TestOneNameIsRegisteredOnce: if several initial members register the same name or peer URL
+// concurrently, exactly one gets a slot, and the token stays usable.
 func TestOneNameIsRegisteredOnce(t *testing.T) {
 	s := startService(t, Options{})
 	for name, value := range map[string]func(id string) string{

@@ -59,7 +59,7 @@ func fetch(t *testing.T, url string) (*http.Response, string) {
 	return resp, string(body)
 }
 
-func TestServeEndsPollsWhenItEnds(t *testing.T) {
+func TestShutdownEndsPolls(t *testing.T) {
 	base, stop, ended := serving(t)
 	_, discovery := fetch(t, base+"/new")
 	if !strings.HasPrefix(discovery, base+"/") {

@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/etcd/client/v2"
 )
 
-func TestRegistrationLooksAsEtcdShowsIt(t *testing.T) {
+func TestRegistrationHasEtcdFormat(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("3")
 	value := "a\"\\<&>\u00e9 %41+=http://1.2.3.4:2380"
@@ -35,7 +35,7 @@ func TestRegistrationLooksAsEtcdShowsIt(t *testing.T) {
 	}
 }
 
-func TestDirectoryListsMembersOnlyInPlaceOrder(t *testing.T) {
+func TestDirectoryListsOnlyMembersInSlotOrder(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("3")
 	if n := s.do("GET", token, nil).event(t).Node; !n.Dir || n.Nodes != nil || n.Value != nil {
@@ -56,7 +56,7 @@ func TestDirectoryListsMembersOnlyInPlaceOrder(t *testing.T) {
 	}
 }
 
-func TestPlacesCannotBeChanged(t *testing.T) {
+func TestSlotsCannotBeChanged(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("1")
 	key := token + "/1"
@@ -96,7 +96,7 @@ func TestPlacesCannotBeChanged(t *testing.T) {
 	}
 }
 
-func TestOnlyEntriesBehindTheFoundersCanGo(t *testing.T) {
+func TestOnlyLaterEntriesCanBeDeleted(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("2")
 	s.put(token+"/1", "a=http://a:1")
@@ -254,9 +254,9 @@ func TestAFailingStoreIsReported(t *testing.T) {
 	}
 }
 
-// TestEtcdsClientFoundsACluster follows the steps of etcd's discovery, with etcd's
+// TestEtcdClientBootstraps follows the steps of etcd's discovery, with etcd's
 // client.
-func TestEtcdsClientFoundsACluster(t *testing.T) {
+func TestEtcdClientBootstraps(t *testing.T) {
 	s := startService(t, Options{})
 	keys, ctx := s.keys(), t.Context()
 	token := s.newToken("3")

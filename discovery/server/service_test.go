@@ -15,7 +15,7 @@ import (
 	"go.etcd.io/etcd/client/v2"
 )
 
-// patience bounds every wait of a test. Only a failure uses it up.
+// patience limits every wait in a test. It is reached only if the test fails.
 const patience = 20 * time.Second
 
 // service is a Server with a new file and a real listener.
@@ -44,7 +44,7 @@ func (s *service) start(o Options) {
 	if s.store, err = Open(s.path); err != nil {
 		s.t.Fatal(err)
 	}
-	s.store.db.NoSync = true // no test pulls the plug
+	s.store.db.NoSync = true // no test simulates a power failure
 	if s.srv, err = New(s.store, o); err != nil {
 		s.t.Fatal(err)
 	}

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unwritten counts the pages of a file that a power cut would take: those that the
-// kernel holds and has not written to the disk.
+// unwritten counts the pages of a file that a power failure would lose: those that the kernel has
+// not yet written to the disk.
 func unwritten(t *testing.T, path string) uint64 {
 	t.Helper()
 	f, err := os.Open(path)

@@ -25,8 +25,8 @@ func TestSpan(t *testing.T) {
 	}
 }
 
-// TestExpireOnce: no complete token expires before the service has run for as long as
-// one may be idle, whatever the clock says. The same holds if that time is unknown.
+// TestExpireOnce: no complete token expires before the service has been running for the idle time,
+// whatever the clock says. The same holds if the uptime is unknown.
 func TestExpireOnce(t *testing.T) {
 	f, err := Open(filepath.Join(t.TempDir(), "db"))
 	if err != nil {
@@ -50,7 +50,7 @@ func TestExpireOnce(t *testing.T) {
 		}
 	}
 	round(0, 0)
-	round(10*365*useDay, 0) // after a long break, or with a wrong clock
+	round(10*365*useDay, 0) // after a long downtime, or with a wrong clock
 	round(useDay, 0)
 	for at := 2 * useDay; at < age; at += 5 * useDay {
 		round(at, 0)

@@ -90,9 +90,9 @@ func TestPollSeesHistory(t *testing.T) {
 	}
 }
 
-// TestPollIsNotToldOfTheSizeOrARemoval: etcd's client treats every event under the
+// TestPollIgnoresSizeAndRemovals: etcd's client treats every event under the
 // token as a new member.
-func TestPollIsNotToldOfTheSizeOrARemoval(t *testing.T) {
+func TestPollIgnoresSizeAndRemovals(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("1")
 	p := s.poll(token + "?wait=true&recursive=true&waitIndex=1")
@@ -125,9 +125,9 @@ func TestPollEndsEmptyAtItsTimeout(t *testing.T) {
 	}
 }
 
-// TestEtcdsClientPollsOn: etcd's client continues after many empty answers, and misses
+// TestEtcdClientKeepsPolling: etcd's client continues after many empty answers, and misses
 // no event.
-func TestEtcdsClientPollsOn(t *testing.T) {
+func TestEtcdClientKeepsPolling(t *testing.T) {
 	s := startService(t, Options{PollTimeout: time.Millisecond})
 	token := s.newToken("2")
 	w := s.keys().Watcher(token, &client.WatcherOptions{AfterIndex: 1, Recursive: true})
@@ -167,7 +167,7 @@ func TestPollRefusesBadQueries(t *testing.T) {
 	}
 }
 
-func TestCloseLetsPollsGo(t *testing.T) {
+func TestCloseEndsPolls(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("2")
 	p := s.poll(token + "?wait=true&recursive=true")
@@ -181,7 +181,7 @@ func TestCloseLetsPollsGo(t *testing.T) {
 	s.put(token+"/1", "a=http://still:1")
 }
 
-func TestAClientThatLeavesIsForgotten(t *testing.T) {
+func TestDisconnectReleasesPoll(t *testing.T) {
 	s := startService(t, Options{})
 	token := s.newToken("2")
 	ctx, cancel := context.WithCancel(t.Context())

@@ -6,7 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server/internal/wake"
 )
 
-// TestWake: a change of a token wakes only those who wait for it.
+// TestWake: a change to a token wakes only the subscribers of that token.
 func TestWake(t *testing.T) {
 	var w wake.Tokens
 	w.Notify("unused")

@@ -30,8 +30,8 @@ func TestGather(t *testing.T) {
 	})
 }
 
-// TestParts: changes that count for one address apply together, within its quota. All
-// others apply by themselves.
+// TestParts: changes that are charged to one address are applied together, within its quota. All
+// others are applied individually.
 func TestParts(t *testing.T) {
 	s := &Store{quota: server.Quota{Tokens: 3}}
 	s.usages.put("a", addressUsage{by: "a", used: server.Usage{Tokens: 1}})
@@ -50,7 +50,7 @@ func TestParts(t *testing.T) {
 	if of := parts[2]; of.usage.used.Tokens != 3 || len(of.ops) != 3 || len(of.cmps) != 1 {
 		t.Errorf("the part of an address: %+v", of)
 	}
-	for _, w := range []write{unknown, late} { // they look at the share again
+	for _, w := range []write{unknown, late} { // they check the usage again
 		if r := <-w.result; !errors.Is(r.err, errConflict) {
 			t.Errorf("%+v", r)
 		}

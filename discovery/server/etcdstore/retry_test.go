@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-func TestAgain(t *testing.T) {
+func TestRetry(t *testing.T) {
 	final := errors.New("final")
 	for name, c := range map[string]struct {
 		first error
@@ -46,7 +46,7 @@ func TestAgain(t *testing.T) {
 	}
 }
 
-func TestAgainEnds(t *testing.T) {
+func TestRetryStops(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	for _, e := range []error{errConflict, rpctypes.ErrNoLeader} {

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-func TestRoom(t *testing.T) {
+func TestSpaceCheck(t *testing.T) {
 	const mb = 1 << 20
 	for name, c := range map[string]struct {
 		limit int64
@@ -51,8 +51,8 @@ func told(size, quota int64) map[string]*clientv3.StatusResponse {
 	return map[string]*clientv3.StatusResponse{"a": (*clientv3.StatusResponse)(&pb.StatusResponse{DbSize: size, DbSizeQuota: quota})}
 }
 
-// TestRoomIsRemembered: not every new token causes a check.
-func TestRoomIsRemembered(t *testing.T) {
+// TestSpaceCheckIsCached: not every new token causes a check.
+func TestSpaceCheckIsCached(t *testing.T) {
 	asked := 0
 	g := spaceChecker{endpoints: []string{"a"}, status: func(ctx context.Context, _ string) (*clientv3.StatusResponse, error) {
 		asked++
