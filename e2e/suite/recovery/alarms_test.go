@@ -83,7 +83,7 @@ func fills(s *scenario.Scenario, h *cluster.Host, hosts []*cluster.Host) {
 	})
 }
 
-var alarmAdvice = regexp.MustCompile(`the alarm (\w+) remains.* while etcd runs: (etcdctl .*)`)
+var alarmAdvice = regexp.MustCompile(`the alarm (\w+) remains.* while etcd is running: (etcdctl .*)`)
 
 // clearsAlarms checks that a command has named the alarms that the cluster has, and types what it said.
 func clearsAlarms(s *scenario.Scenario, h *cluster.Host, r cluster.Result, kinds ...string) {

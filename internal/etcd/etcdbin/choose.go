@@ -8,22 +8,22 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Facts are what the choice of an etcd rests on. A version that is not known is zero.
+// Facts are the inputs from which Choose selects an etcd binary. An unknown version is zero.
 type Facts struct {
 	joiner.Versions
 	Record    Record
 	Installed []Package
-	Own       joiner.Version // of the unit's own program
+	Own       joiner.Version // the version of the unit's own program
 	Binary    string         // --etcd-binary
 	Named     joiner.Version // --etcd-version
-	Restore   joiner.Version // of the snapshot, if this host restores one
+	Restore   joiner.Version // the version of the snapshot, if this host restores one
 	Opened    bool           // the new etcd of an unfinished upgrade has opened the data
 }
 
-// Missing is the error for a minor that a host needs, and does not have.
+// Missing is the error for a minor version that a host needs, but that is not installed.
 type Missing struct {
 	Minor joiner.Version
-	Why   string // this host needs it
+	Why   string // why this host needs that version
 }
 
 func (m *Missing) Error() string {
@@ -33,13 +33,13 @@ func (m *Missing) Error() string {
 // Hint says what to do.
 func (m *Missing) Hint() string {
 	if older(m.Minor, Oldest) {
-		return fmt.Sprintf("install the distribution's etcd %s as on the other hosts (on Debian: apt install etcd-server), or unpack a release of etcd into %s/%[1]s. Our packages begin with %[3]s", m.Minor, Dir, Oldest)
+		return fmt.Sprintf("install the distribution's etcd %s as on the other hosts (on Debian: apt install etcd-server), or unpack a release of etcd into %s/%[1]s. The etcd packages of elastic-etcd start at version %[3]s", m.Minor, Dir, Oldest)
 	}
 	return "install the package " + PackageName(m.Minor)
 }
 
-// Choose returns the etcd that the next start of a host gets. The zero Package stands for the unit's
-// own program, and one without a minor for --etcd-binary. The error is a *Missing.
+// Choose returns the etcd that a host runs at its next start. The zero Package means the unit's own program, and a
+// Package without a minor version means --etcd-binary. The error is a *Missing.
 func Choose(f Facts) (Package, error) {
 	chosen, err := f.choose()
 	if f.crashes(chosen) && f.has(replaysOldEntries) && f.allows(replaysOldEntries) {
@@ -48,7 +48,8 @@ func Choose(f Facts) (Package, error) {
 	return chosen, err
 }
 
-// replaysOldEntries is the last minor version that starts on a log with entries of etcd 3.5.
+// replaysOldEntries is the last minor version that can start if the write-ahead log contains entries from etcd
+// 3.5.
 var replaysOldEntries = joiner.Version{Major: 3, Minor: 6}
 
 // crashes reports whether an etcd that Choose may return would crash on the log of this host.
@@ -59,8 +60,8 @@ func (f Facts) crashes(p Package) bool {
 	return f.OldEntries && !f.Restore.Known() && p.Minor.CrashesOnOldEntries()
 }
 
-// IsSecondBest reports whether Choose has returned p only because the right minor version is not
-// installed. A restore or a recovery would then upgrade the cluster, although nobody has asked for that.
+// IsSecondBest reports whether Choose has returned p only because the right minor version is not installed. A
+// restore or a recovery with p would then upgrade the cluster, although nobody has asked for an upgrade.
 func (f Facts) IsSecondBest(p Package) bool {
 	switch {
 	case f.crashes(p):
@@ -85,21 +86,21 @@ func (f Facts) choose() (Package, error) {
 		return f.need(upgrade, "an upgrade has begun to move this host to etcd "+upgrade.String())
 	case f.joinsGroup():
 		return f.toJoinGroup()
-	case !f.Record.InUse && f.ownFits():
+	case !f.Record.InUse && f.keepsOwnProgram():
 		return Package{}, nil
 	case f.Restore.Known():
-		return f.need(f.forData(f.Restore), "the snapshot is of etcd "+f.Restore.String())
+		return f.need(f.forData(f.Restore), "the snapshot was taken with etcd "+f.Restore.String())
 	case f.HasData:
 		return f.toResume()
 	case f.Cluster.Known():
 		return f.need(f.Cluster, "the cluster has version "+f.Cluster.String())
 	}
-	return f.toFound()
+	return f.toBootstrap()
 }
 
-// upgrade returns the new minor of an unfinished upgrade, if the start takes it. It does not if that
-// etcd has failed or was removed before it opened the data: the old one goes on then.
-func (f Facts) upgrade() (to joiner.Version, takes bool) {
+// upgrade returns the target version of an unfinished upgrade, and whether this start uses it. If the new etcd
+// failed or was removed before it opened the data, the host continues with the old version.
+func (f Facts) upgrade() (to joiner.Version, use bool) {
 	u := f.Record.Upgrade
 	if u == nil || !f.HasData || f.Restore.Known() || f.downgrades(u.To) || !f.allows(u.To) {
 		return to, false
@@ -109,9 +110,9 @@ func (f Facts) upgrade() (to joiner.Version, takes bool) {
 	return u.To, !failed || !mayGoBack
 }
 
-// ownFits reports whether the unit keeps its own program. It does unless that is too old, or setup has
-// named another minor for a new cluster.
-func (f Facts) ownFits() bool {
+// keepsOwnProgram reports whether the unit keeps its own program. It does unless that program is too old, or setup
+// has requested a different minor version for a new cluster.
+func (f Facts) keepsOwnProgram() bool {
 	switch {
 	case !f.Own.Known():
 		return true
@@ -124,64 +125,66 @@ func (f Facts) ownFits() bool {
 	return !tooFarBehind && cmp.Or(f.Record.Founds, f.Own) == f.Own
 }
 
-// toResume returns the etcd of a host with data. That is the one of its last start, unless the data
-// or the cluster rule it out.
+// toResume returns the etcd for a host that has data. This is the version of its last start, unless that version
+// is incompatible with the data or the cluster.
 func (f Facts) toResume() (Package, error) {
 	last := f.Record.Minor
 	if u := f.Record.Upgrade; u != nil && f.Opened {
 		last = u.To
 	}
 	written := slices.MaxFunc([]joiner.Version{f.Data, f.Format, f.Cluster}, compare)
-	// A recovery must not wait for a package if another one serves.
-	takesLast := last.Known() && f.allows(last) && (f.has(last) || !f.Recovers)
+	// A recovery must not wait for a missing package if another version can do the job.
+	installedOrCanWait := f.has(last) || !f.Recovers
+	usesLast := last.Known() && f.allows(last) && installedOrCanWait
 	switch {
 	case f.downgrades(last):
 		return f.need(cmp.Or(f.Cluster, f.Data), "the cluster is being downgraded")
-	case takesLast:
+	case usesLast:
 		return f.need(last, "this host last ran etcd "+last.String())
 	case written.Known():
-		return f.need(f.forData(written), "the data of this host is that of a cluster of version "+written.String())
+		return f.need(f.forData(written), "the data of this host belongs to a cluster of version "+written.String())
 	}
-	return f.toFound()
+	return f.toBootstrap()
 }
 
-// downgrades reports whether a host that ran a minor changes to the cluster's older one. etcd
-// lowers the version of the cluster first, and then converts the data of each member.
+// downgrades reports whether a host that last ran version from should switch to the cluster's older version. In a
+// downgrade, etcd first lowers the cluster version, and then converts the data of each member.
 func (f Facts) downgrades(from joiner.Version) bool {
 	to := cmp.Or(f.Cluster, f.Data)
 	converted := !older(to, f.Data) && !older(to, f.Format)
 	return f.Downgrading && older(to, from) && converted && f.has(to)
 }
 
-// allows reports whether an etcd can run on the data and beside the members: it has the version of
-// the cluster, or the next minor. The data may not have heard of the cluster's version yet.
+// allows reports whether a version of etcd is compatible with the data and with the other members. It must be the
+// cluster version or the next minor version. The data may not yet record the current cluster version.
 //
-// Founders that start at the same time do not see each other. If they are two minors apart, the newer
-// one ends on the first entry of the older one, and the cluster never gets a version. It then starts
-// again with an older minor, which runs on its data.
+// Initial members that start simultaneously do not see each other. If they are two minor versions apart, the newer
+// member crashes on the first log entry of the older member, and the cluster never gets a version. The newer
+// member then restarts with an older minor version that can read its data.
 func (f Facts) allows(v joiner.Version) bool {
 	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return older(next(other), v) }) {
 		return false
 	}
 	cluster := cmp.Or(f.Cluster, f.Data)
-	readsFormat := older(Oldest, v) // etcd 3.5 does not look at it
-	if older(v, f.Data) || older(v, cluster) || (readsFormat && older(v, f.Format)) {
+	formatTooNew := older(Oldest, v) && older(v, f.Format) // etcd 3.5 ignores the storage format version
+	if older(v, f.Data) || older(v, cluster) || formatTooNew {
 		return false
 	}
 	return !cluster.Known() || !older(next(cluster), v)
 }
 
-// forData returns the minor that wrote some data, or the next one if only that can be had.
+// forData returns the minor version that wrote the data, or the next minor version if only that is available.
 func (f Facts) forData(written joiner.Version) joiner.Version {
-	if !f.has(written) && (f.has(next(written)) || older(written, Oldest)) {
+	preferNext := f.has(next(written)) || older(written, Oldest)
+	if !f.has(written) && preferNext {
 		return next(written)
 	}
 	return written
 }
 
-// toFound returns the etcd of a host whose cluster has no version yet. Founders that run already
-// decide, because etcd forms a cluster only of two neighbouring minors.
-func (f Facts) toFound() (Package, error) {
+// toBootstrap returns the etcd for a host whose cluster has no version yet. The initial members that are already
+// running determine the choice, because the members of a cluster can be at most one minor version apart.
+func (f Facts) toBootstrap() (Package, error) {
 	named := cmp.Or(f.Named, f.Record.Founds)
 	fits := func(v joiner.Version) bool {
 		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return older(next(v), other) || older(next(other), v) })
@@ -189,7 +192,7 @@ func (f Facts) toFound() (Package, error) {
 	if named.Known() && fits(named) {
 		return f.need(named, "--etcd-version names etcd "+named.String())
 	}
-	wanted, why := Oldest, "this host runs the packages of etcd"
+	wanted, why := Oldest, "this host is set up to run the etcd packages"
 	if len(f.Servers) > 0 {
 		wanted = slices.MinFunc(f.Servers, compare)
 		why = "another member runs etcd " + wanted.String()
@@ -208,7 +211,7 @@ func (f Facts) toFound() (Package, error) {
 	return f.need(wanted, why)
 }
 
-// newestPackaged is the minor that a message recommends to a host without any.
+// newestPackaged is the minor version that a message recommends to a host that has no etcd package.
 var newestPackaged = joiner.Version{Major: 3, Minor: 7}
 
 func (f Facts) has(minor joiner.Version) bool {

@@ -17,20 +17,20 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Source says where the version of this host's etcd comes from.
+// Source says how the version of this host's etcd is determined.
 type Source struct {
 	Given   bool           // the version is given, or does not matter: no binary is run
 	Version joiner.Release // if Given; zero matches any version
-	Binary  string         // the program to run; if empty, the one in PATH
-	Unit    string         // the unit whose ExecStart= names Binary; empty if the administrator did
+	Binary  string         // the program to run; if empty, it is looked up in PATH
+	Unit    string         // the unit whose ExecStart= names Binary; empty if the administrator named it
 
-	Packages *Packages    // nil unless the unit may run the packages of etcd; Choose then sets all other fields
+	Packages *Packages    // nil unless the unit is allowed to run the etcd packages; if set, Choose sets all other fields
 	Chosen   Package      // zero if the unit runs its own program
-	Lacks    *joiner.Lack // the package that would have been chosen
+	Lacks    *joiner.Lack // the package that would have been chosen, but is not installed
 }
 
-// Program is the etcd binary of this host. It caches the version, and notices when a package
-// replaces the file: elastic-etcd may be waiting meanwhile, with --standby for months.
+// Program is the etcd binary of this host. It caches the version, and notices when a package manager replaces the
+// file. That can happen while elastic-etcd is waiting, which may take months with --standby.
 type Program struct {
 	Source
 	file  os.FileInfo // of the binary that ran last; nil before the first run
@@ -67,7 +67,8 @@ const retryAfter = 5 * time.Second
 // unchanged reports whether the binary is the same file as in the last run.
 func (p *Program) unchanged() bool {
 	file, err := os.Stat(p.path())
-	if err != nil || p.file == nil || p.err != nil && time.Since(p.ranAt) > retryAfter {
+	retryIsDue := p.err != nil && time.Since(p.ranAt) > retryAfter
+	if err != nil || p.file == nil || retryIsDue {
 		return false
 	}
 	return os.SameFile(file, p.file) && file.ModTime().Equal(p.file.ModTime()) && file.Size() == p.file.Size()
@@ -105,7 +106,7 @@ func (p *Program) path() string {
 	return ""
 }
 
-// checkRunnable returns an error if the unit starts a script. That must not be run, because it
+// checkRunnable returns an error if the unit starts a script. A script must not be run with --version, because it
 // might ignore its arguments and start etcd.
 func (p *Program) checkRunnable(path string) error {
 	if p.Unit == "" {
@@ -116,7 +117,7 @@ func (p *Program) checkRunnable(path string) error {
 		return fmt.Errorf("read the ExecStart= program of %s: %w", p.Unit, err)
 	}
 	if script {
-		return fmt.Errorf("%s starts a script, %s, which cannot tell the version: give --etcd-binary or --etcd-version", p.Unit, path)
+		return fmt.Errorf("%s starts a script, %s, so the version of etcd cannot be determined: pass --etcd-binary or --etcd-version", p.Unit, path)
 	}
 	return nil
 }
@@ -124,7 +125,7 @@ func (p *Program) checkRunnable(path string) error {
 // Confinable reports whether a sandboxed process can still find out the version.
 func (p *Program) Confinable() bool { return p.Given || isEtcd(p.path()) }
 
-// Itself returns the binary if it is etcd and no script, and "" otherwise.
+// Itself returns the path of the binary if it is etcd itself rather than a script, and "" otherwise.
 func (p *Program) Itself() string {
 	if path := p.path(); !p.Given && isEtcd(path) {
 		return path
@@ -132,8 +133,8 @@ func (p *Program) Itself() string {
 	return ""
 }
 
-// isEtcd reports whether a program is etcd itself, and not a script or a launcher, which could need
-// any access right to start etcd.
+// isEtcd reports whether a program is etcd itself. A script or a launcher is treated differently, because there is
+// no way to know which permissions it needs to start etcd.
 func isEtcd(program string) bool {
 	script, err := isScript(program)
 	if err != nil || script {

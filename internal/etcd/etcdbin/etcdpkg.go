@@ -11,30 +11,32 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Dir has a directory for each minor, such as 3.6. It holds a release that a user has unpacked, or the
-// links of a package, whose programs are below /usr/libexec because of SELinux.
+// Dir contains a subdirectory for each minor version, such as 3.6. A subdirectory holds either a release that a
+// user has unpacked, or the symbolic links of a package. The programs of a package are in /usr/libexec because of
+// SELinux.
 const Dir = "/usr/lib/elastic-etcd/etcd"
 
-// Oldest is the first minor that has a package.
+// Oldest is the oldest minor version for which there is a package.
 var Oldest = joiner.Version{Major: 3, Minor: 5}
 
-// Package is one minor of etcd on this host. The path of a tool that it lacks is "".
+// Package is one minor version of etcd that is installed on this host. The path of a missing tool is "".
 type Package struct {
 	Minor                  joiner.Version
 	Etcd, Etcdctl, Etcdutl string
 }
 
-// PackageName returns the name of the deb and the rpm of a minor.
+// PackageName returns the name of the deb and rpm packages for a minor version.
 func PackageName(minor joiner.Version) string { return "elastic-etcd-etcd-" + minor.String() }
 
-// ParseMinor reads a minor such as 3.6, or the minor of a release such as 3.6.16.
+// ParseMinor parses a minor version such as 3.6. It also accepts a release such as 3.6.16, and returns its minor
+// version.
 func ParseMinor(text string) (joiner.Version, error) {
 	for _, release := range []string{text, text + ".0"} {
 		if r, err := joiner.ParseRelease(release); err == nil && r.Known() {
 			return r.Version, nil
 		}
 	}
-	return joiner.Version{}, fmt.Errorf("version %.80q: want a minor such as 3.6", text)
+	return joiner.Version{}, fmt.Errorf("version %.80q: expected a minor version such as 3.6", text)
 }
 
 // Installed returns the packages below a directory, the oldest first.
@@ -59,7 +61,7 @@ func executable(path string) string {
 	return path
 }
 
-// Find returns the package of a minor.
+// Find returns the package for a minor version.
 func Find(installed []Package, minor joiner.Version) (Package, bool) {
 	i := slices.IndexFunc(installed, func(p Package) bool { return p.Minor == minor })
 	if i < 0 {
@@ -68,7 +70,8 @@ func Find(installed []Package, minor joiner.Version) (Package, bool) {
 	return installed[i], true
 }
 
-// Etcdutl returns the etcdutl of the oldest package that can read data of a version, "" for none.
+// Etcdutl returns the etcdutl of the oldest package that can read data of the given version, or "" if there is
+// none.
 func Etcdutl(installed []Package, data joiner.Version) string {
 	for _, p := range installed {
 		if p.Etcdutl != "" && !older(p.Minor, data) {
@@ -78,8 +81,9 @@ func Etcdutl(installed []Package, data joiner.Version) string {
 	return ""
 }
 
-// Etcdctl returns the etcdctl of the newest package. It takes precedence over the distribution's, which
-// may lack commands such as downgrade. It returns "" if there is none, or if PATH leads to it already.
+// Etcdctl returns the etcdctl of the newest package. It takes precedence over the distribution's etcdctl, which
+// may lack commands such as downgrade. The result is "" if no package has an etcdctl, or if it is the one in PATH
+// anyway.
 func Etcdctl(installed []Package) string {
 	inPath, _ := exec.LookPath("etcdctl")
 	for _, p := range slices.Backward(installed) {

@@ -7,14 +7,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// joinsGroup reports whether toJoinGroup chooses. A unit keeps its own program if the version of that is unknown.
+// joinsGroup reports whether the etcd is chosen by toJoinGroup. A unit keeps its own program if that program's
+// version is unknown.
 func (f Facts) joinsGroup() bool {
-	return f.JoinsGroup && !f.Restore.Known() && (f.Record.InUse || f.Own.Known())
+	canCompareVersions := f.Record.InUse || f.Own.Known()
+	return f.JoinsGroup && !f.Restore.Known() && canCompareVersions
 }
 
-// toJoinGroup returns the etcd of a new host of a group. It prefers the next minor version if the cluster is
-// ready for that, and otherwise the cluster's. If the host has only an etcd that must not join, it returns
-// that one, and the decision says why it waits.
+// toJoinGroup returns the etcd for a new host of a group. It prefers the next minor version if the cluster is
+// ready for an upgrade, and otherwise the cluster's version. If the host has only an etcd that is not allowed to
+// join, toJoinGroup returns that etcd, and the join decision then explains why the host waits.
 func (f Facts) toJoinGroup() (Package, error) {
 	preferred := []joiner.Version{f.Cluster, next(f.Cluster)}
 	if f.upgradesGroup() {
@@ -37,8 +39,9 @@ func (f Facts) toJoinGroup() (Package, error) {
 	return f.need(f.Cluster, "the cluster has version "+f.Cluster.String())
 }
 
-// upgradesGroup reports whether a host with both versions takes the next one. It does not if it would bootstrap
-// a cluster with the present one, because a group would then upgrade itself without a new image.
+// upgradesGroup reports whether a host that has both versions uses the newer one. It does not if it would
+// bootstrap a new cluster with the current version, because the group would then upgrade itself without a new
+// image.
 func (f Facts) upgradesGroup() bool {
 	if named := cmp.Or(f.Named, f.Record.Founds); named.Known() {
 		return f.NoUpgrade == "" && older(f.Cluster, named)
@@ -49,5 +52,6 @@ func (f Facts) upgradesGroup() bool {
 // mayJoinGroup reports whether an etcd that toJoinGroup has returned can join now.
 func (f Facts) mayJoinGroup(p Package) bool {
 	minor := cmp.Or(p.Minor, f.Own)
-	return minor == f.Cluster || (minor == next(f.Cluster) && f.NoUpgrade == "")
+	isAllowedUpgrade := minor == next(f.Cluster) && f.NoUpgrade == ""
+	return minor == f.Cluster || isAllowedUpgrade
 }

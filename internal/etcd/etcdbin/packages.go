@@ -9,17 +9,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Packages lets the etcd of a unit be one of several, as Choose decides.
+// Packages holds what Choose needs to select one of several etcd binaries for a unit.
 type Packages struct {
 	Host
 	DataDir string
-	Own     Program        // of the unit
+	Own     Program        // the unit's own program
 	Binary  string         // --etcd-binary
 	Named   joiner.Version // --etcd-version
 }
 
-// Choose makes Binary the etcd that fits these versions. restore is the version of a snapshot that
-// this host restores, or zero. Without Packages it does nothing.
+// Choose sets Binary to the etcd that is compatible with these versions. restore is the version of a snapshot that
+// this host restores, or zero. If Packages is nil, Choose does nothing.
 func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.Version) {
 	p := s.Packages
 	if p == nil {
@@ -27,7 +27,7 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	}
 	f := Facts{Versions: v, Installed: p.Installed(), Binary: p.Binary, Named: p.Named, Restore: restore, Opened: p.Opened(p.DataDir)}
 	if f.Record, _ = p.Read(); !f.Record.InUse {
-		own, _ := p.Own.Release(ctx) // if that is unknown, the unit keeps it
+		own, _ := p.Own.Release(ctx) // if its version is unknown, the unit keeps its own program
 		f.Own = own.Version
 	}
 	chosen, err := p.choose(ctx, f)
@@ -40,9 +40,9 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	}
 }
 
-// choose falls back on the distribution's etcd if no package fits, as on a new host for a cluster
-// with etcd 3.4, or for a snapshot of that. Only then are those programs run for their version, which
-// would delay every start.
+// choose falls back to the distribution's etcd if no package is suitable, for example on a new host for an etcd
+// 3.4 cluster, or for a snapshot of such a cluster. It asks those programs for their version only in that case,
+// because running them would delay every start.
 func (p *Packages) choose(ctx context.Context, f Facts) (Package, error) {
 	chosen, missing := Choose(f)
 	if missing == nil && !f.IsSecondBest(chosen) {
@@ -62,7 +62,7 @@ func (p *Packages) choose(ctx context.Context, f Facts) (Package, error) {
 	return chosen, missing
 }
 
-// Offers reports whether Choose could take a minor version from the packages, or as the unit's own program.
+// Offers reports whether a minor version is available to Choose, either as a package or as the unit's own program.
 func (s Source) Offers(ctx context.Context, minor joiner.Version) bool {
 	p := s.Packages
 	if p == nil {
@@ -79,7 +79,7 @@ func (s Source) Offers(ctx context.Context, minor joiner.Version) bool {
 func (s Source) Lack(found joiner.Version) *joiner.Lack {
 	if want := s.Chosen.Minor; want.Known() && found.Known() && found != want {
 		return &joiner.Lack{
-			Text: fmt.Sprintf("%s is etcd %s, and not %s", s.Chosen.Etcd, found, want),
+			Text: fmt.Sprintf("%s is etcd %s, not %s", s.Chosen.Etcd, found, want),
 			Hint: "remove that file, and install the package " + PackageName(want),
 		}
 	}
@@ -92,6 +92,6 @@ func (s Source) RecordStart(version joiner.Version) error {
 		return nil
 	}
 	started := s.Chosen
-	started.Minor = cmp.Or(started.Minor, version) // --etcd-binary has no minor of its own
+	started.Minor = cmp.Or(started.Minor, version) // with --etcd-binary, Chosen has no minor version
 	return s.Packages.Started(started, s.Packages.DataDir)
 }

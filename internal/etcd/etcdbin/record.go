@@ -15,28 +15,33 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Record is the stored format of what a host remembers of its etcd. Without the file, the unit runs
-// its own program, whatever is installed.
+// Record is the stored format of the file that records which etcd a host runs. If the file does not exist, the
+// unit runs its own program, regardless of which packages are installed.
 type Record struct {
-	// InUse says that the unit runs the packages. Otherwise it runs its own program, unless that does not fit.
+	// InUse says that the unit runs the etcd packages. Otherwise it runs its own program, unless that program is
+	// unsuitable.
 	InUse bool `json:"in_use"`
-	// Minor is that of the last start. During an upgrade it is the old one.
+	// Minor is the minor version of the last start. During an upgrade it is the old version.
 	Minor   joiner.Version `json:"minor,omitzero"`
-	Founds  joiner.Version `json:"founds,omitzero"` // the minor that setup has named for a new cluster
+	Founds  joiner.Version `json:"founds,omitzero"` // the minor version that setup has requested for bootstrapping a cluster
 	Upgrade *Upgrade       `json:"upgrade,omitempty"`
 }
 
-// Upgrade is one that has begun. The rest of the record stays as it was, and so is the way back.
+// Upgrade describes an upgrade in progress. The rest of the record stays unchanged, so that the upgrade can be
+// rolled back.
 type Upgrade struct {
 	To    joiner.Version `json:"to"`
 	Tried bool           `json:"tried,omitempty"`       // the new etcd was started
-	Tx    uint64         `json:"transaction,omitempty"` // the last one of the database before that
+	Tx    uint64         `json:"transaction,omitempty"` // the ID of the last database transaction before that start
 }
 
-// Host is the packages and the record of one unit.
+// neverStarted reports whether no attempt has been made to start the new etcd.
+func (u *Upgrade) neverStarted() bool { return !u.Tried && u.Tx == 0 }
+
+// Host gives access to the etcd packages and to the record of one unit.
 type Host struct {
 	Dir, File string
-	// SystemEtcds are the places of an etcd that the distribution or the administrator has installed.
+	// SystemEtcds are the paths at which the distribution or the administrator may have installed an etcd.
 	SystemEtcds []string
 }
 
@@ -51,8 +56,8 @@ func Of(root, unit string) Host {
 // Installed returns the packages of this host, the oldest first.
 func (h Host) Installed() []Package { return Installed(h.Dir) }
 
-// Read returns the record, and whether there is one. A file that cannot be read says that the packages
-// are in use, and no more: the data and the cluster then show which one fits.
+// Read returns the record, and whether it exists. If the file exists but cannot be read, Read assumes only that
+// the packages are in use. The data and the cluster then determine which package is chosen.
 func (h Host) Read() (r Record, exists bool) {
 	text, err := boundedfile.Read(h.File)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -71,19 +76,19 @@ func (h Host) InUse() bool {
 	return r.InUse || r.Upgrade != nil
 }
 
-// Use makes the unit run the packages from its next start on. If it founds a cluster, it takes the
-// minor founds, or the newest if that is zero.
-func (h Host) Use(founds joiner.Version) error {
+// Use makes the unit run the packages from its next start on. If the host bootstraps a cluster, it uses the minor
+// version bootstrapWith, or the newest version if that is zero.
+func (h Host) Use(bootstrapWith joiner.Version) error {
 	r, _ := h.Read()
-	r.InUse, r.Founds = true, founds
+	r.InUse, r.Founds = true, bootstrapWith
 	return h.write(r)
 }
 
-// Allow lets a unit take the packages if its own program is too old for its cluster or its data, or
-// if it founds a cluster and has another minor than founds.
-func (h Host) Allow(founds joiner.Version) error {
+// Allow lets a unit switch to the packages in two cases: if its own program is too old for its cluster or its
+// data, or if it bootstraps a cluster and its own program does not have the minor version bootstrapWith.
+func (h Host) Allow(bootstrapWith joiner.Version) error {
 	r, _ := h.Read()
-	r.Founds = founds
+	r.Founds = bootstrapWith
 	return h.write(r)
 }
 
@@ -95,8 +100,8 @@ func (h Host) Forget() error {
 	return nil
 }
 
-// BeginUpgrade records both minors, so that the next start takes the package of to. from is the minor
-// that runs, which may be the unit's own program, and may be the same as to.
+// BeginUpgrade records both minor versions, so that the next start uses the package for version to. from is the
+// version that is running. It may be the unit's own program, and it may be equal to to.
 func (h Host) BeginUpgrade(from, to joiner.Version) error {
 	r, _ := h.Read()
 	begun := Upgrade{To: to}
@@ -104,17 +109,18 @@ func (h Host) BeginUpgrade(from, to joiner.Version) error {
 	case earlier == nil:
 	case earlier.To == to:
 		begun.Tx = earlier.Tx
-		if earlier.Tried && from == to && r.Minor != to { // the old minor is left behind, and is no way back
+		if earlier.Tried && from == to && r.Minor != to { // the host has left the old version, and cannot roll back to it
 			r.InUse = true
 		}
-	case earlier.To == from && earlier.Tried: // it succeeded, and nobody finished it
+	case earlier.To == from && earlier.Tried: // the earlier upgrade succeeded, but was never marked as finished
 		r.InUse = true
 	}
 	r.Minor, r.Upgrade = from, &begun
 	return h.write(r)
 }
 
-// FinishUpgrade forgets the old minor, once the etcd of to runs. It fails if the last start took another.
+// FinishUpgrade removes the old version from the record, once version to is running. It fails if the last start
+// used a different version.
 func (h Host) FinishUpgrade(to joiner.Version) error {
 	r, _ := h.Read()
 	switch {
@@ -123,10 +129,10 @@ func (h Host) FinishUpgrade(to joiner.Version) error {
 	case r.Upgrade == nil && r.InUse && r.Minor == to:
 		return nil
 	}
-	return fmt.Errorf("the last start of etcd did not take the package %s", PackageName(to))
+	return fmt.Errorf("the last start of etcd did not use the package %s", PackageName(to))
 }
 
-// AbandonUpgrade makes the next start take the old etcd. WayBack says whether it may.
+// AbandonUpgrade makes the next start use the old etcd. WayBack says whether that is safe.
 func (h Host) AbandonUpgrade() error {
 	r, _ := h.Read()
 	switch {
@@ -144,13 +150,13 @@ func (h Host) AbandonUpgrade() error {
 func (h Host) Opened(dataDir string) bool {
 	r, _ := h.Read()
 	u := r.Upgrade
-	if u == nil || (!u.Tried && u.Tx == 0) {
+	if u == nil || u.neverStarted() {
 		return false
 	}
 	return u.Tx == 0 || u.Tx != datadir.Transaction(dataDir)
 }
 
-// Started records that the unit starts what Choose has returned, on this data dir.
+// Started records that the unit is starting the etcd that Choose has returned, with this data directory.
 func (h Host) Started(p Package, dataDir string) error {
 	r, _ := h.Read()
 	switch u := r.Upgrade; {
@@ -158,7 +164,7 @@ func (h Host) Started(p Package, dataDir string) error {
 		return h.AbandonUpgrade()
 	case u == nil || u.To != p.Minor:
 		return h.write(Record{InUse: true, Minor: p.Minor, Founds: r.Founds})
-	case !u.Tried && u.Tx == 0:
+	case u.neverStarted():
 		u.Tx = datadir.Transaction(dataDir)
 	}
 	r.Upgrade.Tried = true

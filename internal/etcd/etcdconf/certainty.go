@@ -2,11 +2,12 @@ package etcdconf
 
 import "github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 
-// Followed reports whether the way from the unit to etcd is understood, so that the settings are
-// those that etcd gets.
+// Followed reports whether every step from the unit to etcd could be analyzed, so that these are the settings that
+// etcd really receives.
 func (c Config) Followed() bool { return !c.start.Opaque && c.start.Doubt == "" }
 
-// Whole reports whether etcd gets no setting beyond those of Flags.
+// Whole reports whether the settings are complete, which means that etcd receives no setting other than those that
+// Flags lists.
 func (c Config) Whole() bool {
 	if c.File != "" {
 		return true
@@ -16,11 +17,12 @@ func (c Config) Whole() bool {
 			return false
 		}
 	}
-	return c.Followed() && (c.Launch == Direct || c.Launch == Shell)
+	unitStartsEtcd := c.Launch == Direct || c.Launch == Shell
+	return c.Followed() && unitStartsEtcd
 }
 
-// OnHost is Path for a file that is known to be on the host. It returns "" for one that only a
-// container has.
+// OnHost is like Path, but only for a file that is known to be on the host. It returns "" for a file that exists
+// only in a container.
 func (c Config) OnHost(flag string) string {
 	if path, known := c.onHost(c.start, c.Get(flag)); known {
 		return path
@@ -36,8 +38,8 @@ func (c Config) Dir() string {
 	return c.start.Dir
 }
 
-// Overrides reports whether etcd gets another value than the unit has in a variable, as by a flag, a
-// configuration file, or a script that reads the same file as a shell does.
+// Overrides reports whether the value that etcd receives differs from the value of the unit's variable. The cause
+// can be a flag, a configuration file, or a script that reads the same environment file with the rules of a shell.
 func (c Config) Overrides(variable string) bool {
 	flag, _ := flagOf(variable)
 	v, set := c.values[flag]

@@ -7,27 +7,28 @@ import (
 	"unicode"
 )
 
-// command returns the unit's command without the flags that are in the way, as the value of
-// ExecStart=. A shell gets the path merged in place of the operator's configuration file.
+// command returns a value for ExecStart=: the unit's command without the flags that would override the decision.
+// If a shell starts etcd, the path merged replaces the path of the operator's configuration file.
 func (c Config) command(merged string) (string, error) {
-	if c.Launch != Direct && c.Launch != Shell { // without its flags, an etcd that gets no variables would lose its data dir
-		return "", errors.New("it does not start etcd itself")
+	if c.Launch != Direct && c.Launch != Shell { // an etcd that receives no variables would lose its data directory with the flags
+		return "", errors.New("it does not start etcd directly")
 	}
 	own, err := c.loadedCommand()
 	switch {
 	case err != nil:
 		return "", err
 	case c.Launch != Shell:
-		own.words = c.without(own.words, c.inTheWay())
+		own.words = c.withoutEtcdFlags(own.words, c.overridingFlags())
 	case c.File != "" && strings.Count(own.words[2], c.flags["config-file"]) == 1:
 		own.words[2] = strings.Replace(own.words[2], c.flags["config-file"], merged, 1)
 	default:
-		return "", errors.New("a shell passes them")
+		return "", errors.New("the flags are part of a shell command")
 	}
 	return c.lineWithBinary(own)
 }
 
-// loadedCommand returns the command as the unit's files have it, if systemd has loaded those.
+// loadedCommand returns the command as it is written in the unit's files. It fails if systemd has loaded a
+// different command.
 func (c Config) loadedCommand() (execStart, error) {
 	own, err := readExecStart(c.unit)
 	if err == nil && !slices.Equal(own.words[1:], c.unit.Command[1:]) {
@@ -36,8 +37,8 @@ func (c Config) loadedCommand() (execStart, error) {
 	return own, err
 }
 
-// forwarded returns the flags that ExecStart= gives to a script, and the script to etcd, as with
-// Flatcar's etcd-wrapper.
+// forwarded returns the flags that ExecStart= passes to a script and that the script passes on to etcd, as
+// Flatcar's etcd-wrapper does.
 func (c Config) forwarded() (flags []string) {
 	if c.start.At.File == "" || c.start.Opaque {
 		return nil
@@ -51,9 +52,9 @@ func (c Config) forwarded() (flags []string) {
 	return flags
 }
 
-// withoutForwarded returns the settings of a unit that hands its script no flags by which etcd
-// would find a cluster itself, and the ExecStart= of that unit: "" if the command stays. Names and
-// paths stay, because the script may need them.
+// withoutForwarded removes the bootstrap flags from the arguments that the unit passes to its script. It returns
+// the resulting settings and the new value of ExecStart=, which is "" if the command is unchanged. Names and paths
+// are kept, because the script may need them.
 func (c Config) withoutForwarded() (Config, string) {
 	flags := slices.DeleteFunc(c.forwarded(), func(flag string) bool { return !slices.Contains(bootstrap, flag) })
 	if len(flags) == 0 || c.File != "" {
@@ -63,7 +64,7 @@ func (c Config) withoutForwarded() (Config, string) {
 	if err != nil {
 		return c, ""
 	}
-	own.words = c.without(own.words, flags)
+	own.words = c.withoutEtcdFlags(own.words, flags)
 	line, err := own.line()
 	if err != nil {
 		return c, ""
@@ -72,11 +73,12 @@ func (c Config) withoutForwarded() (Config, string) {
 	return c, line
 }
 
-// without returns the words of a command without some flags of etcd. Variables stay unexpanded,
-// because they may hold secrets, unless one holds such a flag among others.
-func (c Config) without(words, flags []string) []string {
+// withoutEtcdFlags returns the words of a command without the given flags of etcd. Variables stay unexpanded,
+// because they may contain secrets. The exception is a variable that contains one of those flags: it is replaced
+// by its other words.
+func (c Config) withoutEtcdFlags(words, flags []string) []string {
 	var expanded []string
-	var origin []int // of each expanded word
+	var origin []int // for each expanded word, the index of the word that it came from
 	for i, word := range words {
 		for _, w := range c.process.Expand(word) {
 			expanded, origin = append(expanded, w), append(origin, i)
@@ -110,7 +112,7 @@ var inQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 // line returns the command as the value of ExecStart=.
 func (e execStart) line() (string, error) {
 	if strings.ContainsFunc(strings.Join(e.words, ""), unicode.IsControl) || slices.Contains(e.words, ";") || strings.ContainsAny(e.words[0], ` \"'`) {
-		return "", errors.New("it has a character that a unit file cannot hold")
+		return "", errors.New("it contains a character that cannot be written to a unit file")
 	}
 	line := e.prefix + inQuotes.Replace(e.words[0]) // systemd 247 does not accept quotes around prefix and path
 	for _, word := range e.words[1:] {

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	// bootstrap are the settings by which etcd would find or found a cluster itself.
+	// bootstrap are the settings with which etcd would discover or bootstrap a cluster by itself.
 	bootstrap = []string{
 		"initial-cluster", "initial-cluster-state", "initial-cluster-token", "force-new-cluster", "proxy",
 		"discovery", "discovery-srv", "discovery-srv-name", "discovery-proxy", "discovery-fallback", "discovery-token", "discovery-endpoints",
@@ -21,9 +21,9 @@ var (
 	decided = append([]string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}, bootstrap...)
 )
 
-// Files are the paths that hold a decision for an etcd with a configuration file, or with a proxy.
+// Files are the paths to which a decision is written if etcd uses a configuration file or an HTTP proxy.
 type Files struct {
-	Merged  string // the copy of that file
+	Merged  string // the copy of the configuration file, with the decision merged in
 	Pointer string // the environment file that sets ETCD_CONFIG_FILE to the copy
 	NoProxy string // the environment file that sets NO_PROXY
 }
@@ -42,21 +42,21 @@ func IsNoProxyFile(path string) bool {
 
 // Delivery is what must be written so that etcd starts with a decision.
 type Delivery struct {
-	// Variables is the part of the decision that etcd gets as variables.
+	// Variables is the part of the decision that etcd receives as environment variables.
 	Variables joiner.EtcdConfig
-	// Merged is the content of Files.Merged, nil if etcd gets variables.
+	// Merged is the content of Files.Merged. It is nil if etcd receives the decision as variables.
 	Merged []byte
-	// Command is the value of ExecStart= that replaces the unit's own, "" if that stays.
+	// Command is the value of ExecStart= that replaces the unit's own, or "" if the unit keeps its command.
 	Command string
 	// OwnFile is the content of the environment file, if a script or a container reads it.
 	OwnFile []byte
 }
 
-// Deliver returns how a decision gets to etcd. Where Reaches fails, etcd gets as much of it as does
-// no harm, which is enough to resume.
+// Deliver returns what must be written to pass a decision to etcd. If the whole decision cannot reach etcd (see
+// Reaches), etcd receives the part that does no harm, which is enough to resume.
 func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err error) {
 	reaches := c.Reaches(d) == nil
-	if reaches && len(c.inTheWay()) > 0 && c.rewrites() {
+	if reaches && len(c.overridingFlags()) > 0 && c.canRewriteCommand() {
 		if out.Command, err = c.command(files.Merged); err != nil {
 			return out, err
 		}
@@ -66,7 +66,7 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 		out.Command, out.Variables = command, stripped.variablesFor(d)
 	case c.File != "" && reaches:
 		out.Merged, err = c.Merged(c.inFile(d))
-	case c.File != "": // etcd reads no variables
+	case c.File != "": // etcd ignores variables if it has a configuration file
 	case out.Command != "":
 		out.Variables = d
 	case c.Launch == Direct:
@@ -81,7 +81,8 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 	return out, err
 }
 
-// withoutFlags drops the settings that stay on etcd's command line: their variables would end etcd.
+// withoutFlags removes the settings that remain on etcd's command line, because etcd fails to start if a setting
+// is given both as a flag and as a variable.
 func withoutFlags(d joiner.EtcdConfig, flags []string) joiner.EtcdConfig {
 	for _, flag := range flags {
 		switch flag {
@@ -102,25 +103,25 @@ func withoutFlags(d joiner.EtcdConfig, flags []string) joiner.EtcdConfig {
 	return d
 }
 
-// inTheWay returns the flags of etcd's command line that would beat a decision.
-func (c Config) inTheWay() []string {
+// overridingFlags returns the flags on etcd's command line that would override a decision.
+func (c Config) overridingFlags() []string {
 	all := decided
 	if c.File != "" {
 		all = []string{"config-file"}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(flag string) bool {
 		value, set := c.flags[flag]
-		obeys := c.Launch == Shell && value == c.process.Environ[unitfile.Variable(flag)] && strings.Contains(c.unit.Command[2], unitfile.Variable(flag))
-		return !set || obeys
+		fromVariable := c.Launch == Shell && value == c.process.Environ[unitfile.Variable(flag)] && strings.Contains(c.unit.Command[2], unitfile.Variable(flag))
+		return !set || fromVariable
 	})
 }
 
-// rewrites reports whether the flags that are in the way can be taken off the command line.
-func (c Config) rewrites() bool { return c.checkCommand() == nil }
+// canRewriteCommand reports whether the flags that would override a decision can be removed from the command line.
+func (c Config) canRewriteCommand() bool { return c.checkCommand() == nil }
 
-// checkCommand returns an error if flags are in the way, and the command cannot be replaced.
+// checkCommand returns an error if flags would override a decision, and the command cannot be replaced.
 func (c Config) checkCommand() error {
-	flags := c.inTheWay()
+	flags := c.overridingFlags()
 	if len(flags) == 0 {
 		return nil
 	}
@@ -137,9 +138,9 @@ func (c Config) Check() error {
 	case c.Unread != nil:
 		return c.Unread
 	case forced && value != "false" && c.File == "":
-		return fmt.Errorf("%s sets --force-new-cluster in %s, so its etcd would leave the other members behind: remove it there (elastic-etcd recover mends a lost quorum)", c.unit.Name, c.start.At)
+		return fmt.Errorf("%s sets --force-new-cluster in %s, so its etcd would leave the other members behind: remove it there (elastic-etcd recover repairs a cluster that has lost its quorum)", c.unit.Name, c.start.At)
 	case c.Get("force-new-cluster") == "true" && c.File != "":
-		return fmt.Errorf("%s sets force-new-cluster, so etcd would leave the other members behind: remove it there (elastic-etcd recover mends a lost quorum)", c.File)
+		return fmt.Errorf("%s sets force-new-cluster, so etcd would leave the other members behind: remove it there (elastic-etcd recover repairs a cluster that has lost its quorum)", c.File)
 	}
 	return nil
 }

@@ -20,8 +20,8 @@ func OfEnviron(environ []string) Config {
 	return OfUnit(u, "")
 }
 
-// stock are the values that packages and sample files write down, and that no operator has chosen.
-var stock = map[string]string{
+// stockValues are the values that distribution packages and sample files contain, and that no operator has chosen.
+var stockValues = map[string]string{
 	"name":                        "default",
 	"initial-advertise-peer-urls": "http://localhost:2380", "listen-peer-urls": "http://localhost:2380",
 	"advertise-client-urls": "http://localhost:2379", "listen-client-urls": "http://localhost:2379",
@@ -34,19 +34,20 @@ func (c Config) Explicit(flag string) string {
 	isHostName := v.Text == host || v.Text == "localhost"
 	switch {
 	case v.From == Flag:
-	case v.From == Derived, v.Text == stock[flag], c.files != nil && v.Place == c.files.own:
+	case v.From == Derived, v.Text == stockValues[flag], c.files != nil && v.Place == c.files.own:
 		return ""
-	case flag == "name" && strings.HasPrefix(v.Place, "Environment=") && isHostName: // ETCD_NAME=%H of a package
+	case flag == "name" && strings.HasPrefix(v.Place, "Environment=") && isHostName: // ETCD_NAME=%H in the unit of a package
 		return ""
 	case v.From == YAML && strings.HasSuffix(flag, "client-cert-auth") && v.Text == "false": // etcd's sample file
 		return ""
-	case v.From == YAML && flag == allowedCN && v.Text == secret.MemberName: // the release may need another spelling
+	case v.From == YAML && flag == allowedCN && v.Text == secret.MemberName: // this release of etcd may need a different spelling
 		return ""
 	}
 	return v.Text
 }
 
-// With returns the settings together with derived ones, and those of them that no explicit one beats.
+// With returns the settings with the derived ones added. Explicit settings take precedence, so it also returns the
+// derived settings that were actually used.
 func (c Config) With(derived []joiner.Setting) (_ Config, used []joiner.Setting) {
 	values := map[string]Value{}
 	maps.Copy(values, c.values)

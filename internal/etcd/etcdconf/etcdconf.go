@@ -1,8 +1,10 @@
-// Package etcdconf is the one model of etcd's settings on a host. It says what an etcd reads at its
-// start and where each value stands, as which user it runs, and how a decision can reach it.
+// Package etcdconf determines the settings that etcd will receive on this host. It finds out what etcd reads when
+// it starts, where each value is defined, and as which user etcd runs. It also works out how to pass a decision to
+// etcd, which here means the settings that package joiner has chosen for the next start. Package launch analyzes
+// wrapper scripts for it, and package startcheck validates the result.
 //
-// etcd takes a setting from a flag or else from a variable. With --config-file it takes all from
-// that file, and ignores flags and variables.
+// etcd reads each setting from a flag or, if there is no such flag, from an environment variable. With
+// --config-file it reads all settings from that file, and ignores flags and variables.
 package etcdconf
 
 import (
@@ -21,7 +23,7 @@ import (
 // Source is the form in which etcd gets a setting.
 type Source int
 
-// The sources. Default is for a value that etcd derives, and Derived for one that elastic-etcd does.
+// The sources of a setting. Default means that etcd derives the value, and Derived that elastic-etcd does.
 const (
 	Default Source = iota
 	Variable
@@ -38,11 +40,11 @@ type Value struct {
 	Untrusted bool   // a user other than root may have set it
 }
 
-// User is who runs etcd. The zero value is root.
+// User is the user that etcd runs as. The zero value is root.
 type User struct {
 	Name, Group string
 	Groups      []string
-	Dynamic     bool // systemd makes the user at the start
+	Dynamic     bool // systemd allocates the user at each start
 }
 
 // Account returns the user's IDs.
@@ -54,47 +56,49 @@ type Config struct {
 	Launch Launch
 	// File is the path of the configuration file, "" if etcd has none.
 	File string
-	// Unread says why that file could not be read. Then no setting is known.
+	// Unread is the error from reading File. If it is set, no setting is known.
 	Unread error
-	// Vouched is the operator's word that a wrapper which cannot be followed passes variables on.
+	// Vouched means that the operator has confirmed that a wrapper which cannot be analyzed passes the variables
+	// on to etcd.
 	Vouched bool
-	// Release is that of etcd, if it is known. One key of the configuration file depends on it.
+	// Release is the release of etcd, if it is known. The spelling of one key in the configuration file depends on
+	// it.
 	Release joiner.Release
-	// Binary is the etcd that a delivery puts in place of the unit's own, "" for none.
+	// Binary is the etcd that Deliver substitutes for the unit's own, or "" to keep the unit's etcd.
 	Binary string
 
 	unit     generator.Unit
 	process  generator.Process
 	values   map[string]Value  // by the name of the flag
-	flags    map[string]string // on etcd's command line, even if it ignores them
+	flags    map[string]string // the flags on etcd's command line, even if etcd ignores them
 	document document          // the content of File
 
 	files                 *files
-	start                 launch.Start // one way in which the unit starts etcd
+	start                 launch.Start // the first of the ways in which the unit may start etcd
 	program, imageVersion string
-	strangers             []error
+	untrustedFiles        []error
 }
 
-// OfUnit returns the settings that a unit gives its etcd. They leave out the environment file
-// ownFile, which holds an earlier decision.
+// OfUnit returns the settings that a unit passes to its etcd. It ignores the environment file ownFile, which
+// contains an earlier decision.
 func OfUnit(u generator.Unit, ownFile string) Config {
 	u = withOwnCommand(u)
 	own := cmp.Or(ownFile, "/run/elastic-etcd/"+u.Name+".env")
 	written := []string{ownFile, FilesOf("", u.Name).Pointer, FilesOf("", u.Name).NoProxy}
 	c := ofProcess(u, u.Process(written...), files{own: own})
-	roots := ofProcess(u, u.OnlyRoots().Process(written...), files{own: own, onlyRoots: true})
-	for _, flag := range slices.Concat(c.Flags(), roots.Flags()) {
-		if v := c.values[flag]; v.Text != roots.Get(flag) || c.Path(flag) != roots.Path(flag) {
+	trusted := ofProcess(u, u.OnlyRoots().Process(written...), files{own: own, onlyTrusted: true})
+	for _, flag := range slices.Concat(c.Flags(), trusted.Flags()) {
+		if v := c.values[flag]; v.Text != trusted.Get(flag) || c.Path(flag) != trusted.Path(flag) {
 			v.Untrusted = true
 			c.values[flag] = v
 		}
 	}
-	c.User, c.strangers = roots.runsAs(), roots.files.strangers
-	c.program, c.imageVersion = roots.start.Program, roots.start.Container.Version()
+	c.User, c.untrustedFiles = trusted.runsAs(), trusted.files.untrusted
+	c.program, c.imageVersion = trusted.start.Program, trusted.start.Container.Version()
 	if file := c.values["config-file"]; file.Text != "" {
 		withFile := c
 		withFile.readFile(c.Path("config-file"), file.Untrusted)
-		if withFile.Unread == nil || !c.Launch.indirect() { // a script may write the file, and an image may have it
+		if withFile.Unread == nil || !c.Launch.indirect() { // a script may still write the file, or a container image may contain it
 			return withFile
 		}
 	}
@@ -118,7 +122,7 @@ func ofProcess(u generator.Unit, p generator.Process, f files) Config {
 	return c
 }
 
-// flagOf returns the flag that a variable of etcd stands for.
+// flagOf returns the flag that corresponds to an environment variable of etcd.
 func flagOf(variable string) (flag string, is bool) {
 	name, is := strings.CutPrefix(variable, "ETCD_")
 	flag = strings.ToLower(strings.ReplaceAll(name, "_", "-"))
@@ -143,15 +147,15 @@ func (c Config) Path(flag string) string {
 // Flags returns the names of all settings, sorted.
 func (c Config) Flags() []string { return slices.Sorted(maps.Keys(c.values)) }
 
-// Clashes returns the flags whose variable is set too, even to the same or an empty value. etcd 3.4
-// and later end on them. Those that a decision replaces are left out.
+// Clashes returns the flags whose variable is set as well, even to the same or an empty value. etcd 3.4 and later
+// fail to start in that case. Flags that a decision replaces are omitted.
 func (c Config) Clashes() []string {
 	if c.File != "" || c.Launch == Container || c.start.Opaque {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.flags)), func(flag string) bool {
 		_, set := c.start.Env[unitfile.Variable(flag)]
-		replaced := c.rewrites() && slices.Contains(decided, flag)
+		replaced := c.canRewriteCommand() && slices.Contains(decided, flag)
 		return !set || replaced
 	})
 }
@@ -159,11 +163,11 @@ func (c Config) Clashes() []string {
 // argument is a flag on a command line.
 type argument struct {
 	name, value string
-	at, words   int // its first word, and how many it has
+	at, words   int // the index of its first word, and the number of its words
 }
 
-// parseFlags returns the flags among words. A word that is no flag counts as the value of the flag
-// before it: after a boolean flag, etcd would end on it.
+// parseFlags returns the flags in a command line. A word that is not a flag is treated as the value of the
+// preceding flag. This holds even for a boolean flag, because etcd would fail to start with such a word there.
 func parseFlags(words []string) []argument {
 	var all []argument
 	for i, word := range words {

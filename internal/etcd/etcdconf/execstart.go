@@ -17,18 +17,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
 
-// CommandName is the drop-in that replaces a unit's ExecStart=. It sorts after override.conf of
-// systemctl edit, where operators often put their own.
+// CommandName is the name of the drop-in that replaces a unit's ExecStart=. It sorts after override.conf, the
+// drop-in that systemctl edit creates, in which operators often set their own ExecStart=.
 const CommandName = "zz-elastic-etcd-command.conf"
 
-// execStart is the command of a unit as its files have it.
+// execStart is the command of a unit as it is written in the unit's files.
 type execStart struct {
 	prefix string   // such as "-" or "+"
 	words  []string // with specifiers expanded, but not variables
 }
 
-// withOwnCommand returns the unit with the command that the operator wrote. While our drop-in
-// replaces it, systemd reports only ours, and would hide every later edit.
+// withOwnCommand returns the unit with the command that the operator wrote. While our drop-in replaces that
+// command, systemd reports only the replacement, which would hide every later edit by the operator.
 func withOwnCommand(u generator.Unit) generator.Unit {
 	if !slices.ContainsFunc(u.DropIns, isCommandDropIn) {
 		return u
@@ -43,7 +43,8 @@ func withOwnCommand(u generator.Unit) generator.Unit {
 // apply. It reads the files of the unit, because systemd before 243 does not report prefixes.
 func (c Config) HasPrivilegedCommand() bool {
 	own, err := readExecStart(c.unit)
-	return err == nil && (strings.Contains(own.prefix, "+") || strings.Count(own.prefix, "!") == 1)
+	privileged := strings.Contains(own.prefix, "+") || strings.Count(own.prefix, "!") == 1
+	return err == nil && privileged
 }
 
 func isCommandDropIn(path string) bool { return filepath.Base(path) == CommandName }
@@ -96,17 +97,17 @@ func execStartLines(file string) ([]string, error) {
 	return values, nil
 }
 
-// cEscape matches the escapes that stand for another character than the one after the backslash.
+// cEscape matches escape sequences such as \n, which mean something other than the character after the backslash.
 var cEscape = regexp.MustCompile(`\\[^\\"']`)
 
-// parseExecStart reads the common forms of systemd.service(5), and rejects the others.
+// parseExecStart parses the common forms of ExecStart= that systemd.service(5) describes, and rejects the others.
 func parseExecStart(line, name string) (execStart, error) {
 	rest := strings.TrimLeft(line, "-+!")
 	e := execStart{prefix: line[:len(line)-len(rest)], words: generator.Split(rest)}
 	hasPrefix := strings.IndexAny(rest, "@:|") == 0
 	hasEscape := cEscape.MatchString(strings.ReplaceAll(rest, `\\`, ""))
 	if len(e.words) == 0 || hasPrefix || slices.Contains(e.words, ";") || hasEscape {
-		return e, errors.New("it has a prefix, a semicolon or an escape that only systemd can read")
+		return e, errors.New("it contains a prefix, a semicolon or an escape sequence that elastic-etcd cannot parse")
 	}
 	known := specifiers(name)
 	var err error
@@ -114,7 +115,7 @@ func parseExecStart(line, name string) (execStart, error) {
 		e.words[i] = specifier.ReplaceAllStringFunc(word, func(found string) string {
 			value, is := known[found]
 			if !is {
-				err = fmt.Errorf("it has the specifier %s", found)
+				err = fmt.Errorf("it contains the specifier %s", found)
 			}
 			return value
 		})
@@ -124,7 +125,8 @@ func parseExecStart(line, name string) (execStart, error) {
 
 var specifier = regexp.MustCompile(`%[%a-zA-Z]`)
 
-// specifiers returns those of systemd.unit(5) that are in use for names and paths of etcd.
+// specifiers returns the values of the specifiers from systemd.unit(5) that are commonly used in the names and
+// paths of etcd.
 func specifiers(name string) map[string]string {
 	bare := strings.TrimSuffix(name, ".service")
 	prefix, instance, _ := strings.Cut(bare, "@")

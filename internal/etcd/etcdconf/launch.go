@@ -15,23 +15,22 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 )
 
-// Launch is the way from a unit's ExecStart= to etcd.
+// Launch says how a unit's ExecStart= starts etcd.
 type Launch int
 
-// The ways.
+// The kinds of Launch.
 const (
 	NoUnit    Launch = iota
-	Direct           // etcd is the program, or follows one such as env or nice
+	Direct           // the program is etcd, or a launcher such as env or nice that runs etcd
 	Shell            // sh -c runs etcd
 	Script           // a script or another program
-	Container        // podman, docker or nerdctl, also in a script
+	Container        // podman, docker or nerdctl, which a script may run
 )
 
-// indirect reports whether etcd's command line is not that of the unit.
+// indirect reports whether etcd's command line is built by something other than the unit.
 func (l Launch) indirect() bool { return l == Script || l == Container }
 
-// launchOf returns how a unit starts etcd and which arguments etcd gets, as far as its command
-// alone shows that.
+// launchOf returns how a unit starts etcd and which arguments etcd receives, judging only by the unit's command.
 func launchOf(u generator.Unit, p generator.Process) (Launch, []string) {
 	words := p.Words
 	switch {
@@ -44,7 +43,9 @@ func launchOf(u generator.Unit, p generator.Process) (Launch, []string) {
 		}
 		return Script, nil
 	}
-	if i := slices.IndexFunc(words, isEtcd); i == 0 || (i > 0 && !strings.HasPrefix(words[i-1], "--")) {
+	i := slices.IndexFunc(words, isEtcd)
+	isOptionValue := i > 0 && strings.HasPrefix(words[i-1], "--")
+	if i >= 0 && !isOptionValue {
 		return Direct, words[i+1:]
 	}
 	return Script, words[1:]
@@ -54,17 +55,17 @@ func isEtcd(word string) bool {
 	return !strings.Contains(word, "=") && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(word))
 }
 
-// files reads the scripts and environment files on the way to etcd.
+// files reads the scripts and environment files that are involved in starting etcd.
 type files struct {
-	user      User   // who reads them at a start
-	own       string // the environment file of a decision
-	onlyRoots bool   // leave out those that another user can change
+	user        User   // the user who reads them when the unit starts
+	own         string // the environment file to which elastic-etcd writes its decision
+	onlyTrusted bool   // skip the files that a user other than root can change
 
-	readsOwn  bool    // a script or a container reads that file
-	strangers []error // for each file that was left out
+	readsOwn  bool    // a script or a container reads the file own
+	untrusted []error // the reason for each file that was skipped
 }
 
-// read reads with the rights of the unit's user, who may have chosen the path.
+// read reads a file with the permissions of the unit's user, because that user may have chosen the path.
 func (f *files) read(path string, own []byte) (content []byte, err error) {
 	if path == f.own {
 		f.readsOwn = true
@@ -73,12 +74,12 @@ func (f *files) read(path string, own []byte) (content []byte, err error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	if err := boundedfile.OnlyRoot("/", path); f.onlyRoots && err != nil {
-		f.strangers = append(f.strangers, err)
+	if err := boundedfile.OnlyRoot("/", path); f.onlyTrusted && err != nil {
+		f.untrusted = append(f.untrusted, err)
 		return nil, err
 	}
 	reader, err := f.user.Account()
-	if err != nil { // systemd makes the user at the start
+	if err != nil { // systemd allocates the user at each start
 		reader = account.Account{UID: 65534, GID: 65534}
 	}
 	err = reader.Do(func() (err error) {
@@ -88,10 +89,10 @@ func (f *files) read(path string, own []byte) (content []byte, err error) {
 	return content, err
 }
 
-// follow returns the ways in which etcd may start if the unit has these variables, and the
-// environment file of a decision has this content. A wrapper that cannot be followed is taken to
-// pass everything on, and its start keeps the doubt.
-func (c Config) follow(environ map[string]string, own []byte) []launch.Start {
+// possibleStarts returns the ways in which etcd may be started if the unit has these variables, and the
+// environment file of the decision has this content. A wrapper that cannot be analyzed is assumed to pass
+// everything on, and its Start records why that is uncertain.
+func (c Config) possibleStarts(environ map[string]string, own []byte) []launch.Start {
 	p := generator.Process{Environ: environ}
 	expand := func(command []string) (words []string) {
 		for _, word := range command {
@@ -122,13 +123,13 @@ func (c Config) follow(environ map[string]string, own []byte) []launch.Start {
 	return starts
 }
 
-// readStarts sets the launch, and the settings on which all ways to start etcd agree.
+// readStarts sets c.Launch, and the settings that are the same in all possible starts of etcd.
 func (c *Config) readStarts() {
 	if c.Launch, _ = launchOf(c.unit, c.process); c.Launch == NoUnit {
 		c.values = c.variablesOfUnit()
 		return
 	}
-	starts := c.follow(c.process.Environ, nil)
+	starts := c.possibleStarts(c.process.Environ, nil)
 	c.start, c.values = starts[0], c.settingsOf(starts[0])
 	for _, s := range starts {
 		others := c.settingsOf(s)
@@ -136,17 +137,19 @@ func (c *Config) readStarts() {
 		for _, a := range parseFlags(s.Args) {
 			c.flags[a.name] = a.value
 		}
+		viaScript := s.Opaque || s.At.File != ""
 		switch {
 		case s.Container != nil:
 			c.Launch = Container
-		case c.Launch != Container && (s.Opaque || s.At.File != ""):
+		case c.Launch != Container && viaScript:
 			c.Launch = Script
 		}
 	}
-	if c.Get("force-new-cluster") == "" { // at most a branch has it, which may be for emergencies
+	if c.Get("force-new-cluster") == "" { // only some branches of a script may set it, perhaps for emergencies
 		delete(c.flags, "force-new-cluster")
 	}
-	// What the unit says of the member still holds where etcd's own view is unknown or cut off.
+	// The unit's variables still identify the member if it is unknown what etcd receives, or if the variables do
+	// not reach etcd.
 	for flag, v := range c.variablesOfUnit() {
 		if _, set := c.values[flag]; !set && slices.Contains(identity, flag) {
 			c.values[flag] = v
@@ -188,8 +191,8 @@ func (c Config) settingsOf(s launch.Start) map[string]Value {
 	return values
 }
 
-// onHost returns where a path that etcd uses is on the host. If a container has it elsewhere, it is
-// not known, and the result is the path as it stands.
+// onHost translates a path that etcd uses to a path on the host. If etcd runs in a container and the host path
+// cannot be determined, known is false and the path is returned untranslated.
 func (c Config) onHost(s launch.Start, path string) (onHost string, known bool) {
 	isRelative := path != "" && !filepath.IsAbs(path)
 	if isRelative && s.Dir != "" && launch.Known(s.Dir) {
@@ -202,7 +205,8 @@ func (c Config) onHost(s launch.Start, path string) (onHost string, known bool) 
 	return path, false
 }
 
-// runsAs returns the user that sudo, a container or the like gives etcd, or else that of the unit.
+// runsAs returns the user to which sudo, a container or a similar wrapper switches for etcd. If there is none, it
+// returns the unit's user.
 func (c Config) runsAs() User {
 	name, group, _ := strings.Cut(c.start.User, ":")
 	_, err := strconv.Atoi(name)
@@ -222,7 +226,7 @@ func (c Config) runsAs() User {
 // Program returns the file that can be asked for etcd's version, "" if there is none.
 func (c Config) Program() string { return cmp.Or(c.program, c.unit.Program()) }
 
-// Executed returns what systemd executes by the unit's own ExecStart=: etcd, or whatever starts it.
+// Executed returns the program that the unit's own ExecStart= names: etcd, or the wrapper that starts it.
 func (c Config) Executed() string {
 	if len(c.unit.Command) == 0 {
 		return ""
@@ -233,5 +237,6 @@ func (c Config) Executed() string {
 // ImageVersion returns the release that the tag of etcd's image names, "" for none.
 func (c Config) ImageVersion() string { return c.imageVersion }
 
-// Strangers has an error for each script or file on the way to etcd that another user can change.
-func (c Config) Strangers() []error { return c.strangers }
+// Strangers returns an error for each script or file that is involved in starting etcd, and that a user other than
+// root can change.
+func (c Config) Strangers() []error { return c.untrustedFiles }

@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Merged returns the configuration file with a decision in place of the settings by which etcd
-// would find a cluster itself. Other keys keep their values, even those that no etcd knows.
+// Merged returns the configuration file with its bootstrap settings replaced by a decision. All other keys keep
+// their values, even keys that no version of etcd knows.
 func (c Config) Merged(d joiner.EtcdConfig) ([]byte, error) {
 	merged, err := c.merged(d)
 	if err != nil {
@@ -45,14 +45,15 @@ func (c Config) merged(d joiner.EtcdConfig) (document, error) {
 
 const gateway = "enable-grpc-gateway"
 
-// lacksGateway reports whether an etcd with the secret's certificates may start without the JSON gateway,
-// which Patroni needs. etcd 3.4 has it by default, except with a configuration file.
+// lacksGateway reports whether an etcd that uses the secret's certificates may start without the JSON gateway,
+// which Patroni needs. etcd 3.4 enables the gateway by default, except when it reads a configuration file.
 func (c Config) lacksGateway(d joiner.EtcdConfig) bool {
 	hasSecret := slices.ContainsFunc(d.More, func(s joiner.Setting) bool { return s.Flag == "cert-file" })
-	return hasSecret && c.Get(gateway) == "" && (!c.Release.Known() || Before35(c.Release, 0))
+	mayBe34 := !c.Release.Known() || Before35(c.Release, 0)
+	return hasSecret && c.Get(gateway) == "" && mayBe34
 }
 
-// MergedJSON is Merged as JSON, which etcd reads too.
+// MergedJSON is like Merged, but returns JSON, which etcd accepts too.
 func (c Config) MergedJSON(d joiner.EtcdConfig) ([]byte, error) {
 	merged, err := c.merged(d)
 	if err != nil {
@@ -70,7 +71,7 @@ func (d document) set(s joiner.Setting, etcd joiner.Release) error {
 		return err
 	case s.Flag == allowedCN:
 		return d.setAllowedCN(s.Value, etcd)
-	case slices.Contains(boolKeys, s.Flag), s.Flag == "auth-token-ttl": // no strings
+	case slices.Contains(boolKeys, s.Flag), s.Flag == "auth-token-ttl": // these values are not strings
 		raw = []byte(s.Value)
 	}
 	section, key := keyOf(s.Flag)
@@ -81,7 +82,7 @@ func (d document) set(s joiner.Setting, etcd joiner.Release) error {
 	return d.replaceIn(section, key, raw)
 }
 
-// section returns the keys below all spellings of a name.
+// section returns the keys of a section, merged from all spellings of its name.
 func (d document) section(name string) (inner document, err error) {
 	inner = document{}
 	for _, written := range slices.Sorted(maps.Keys(d)) {
@@ -92,7 +93,7 @@ func (d document) section(name string) (inner document, err error) {
 	return inner, err
 }
 
-// replaceIn is replace within a section. It leaves no empty section.
+// replaceIn is like replace, for a key within a section. It removes the section if that becomes empty.
 func (d document) replaceIn(section, key string, raw json.RawMessage) error {
 	inner, err := d.section(section)
 	if err != nil {
@@ -107,7 +108,7 @@ func (d document) replaceIn(section, key string, raw json.RawMessage) error {
 	return err
 }
 
-// replace sets a key in place of all its spellings. nil removes it.
+// replace sets a key, and removes its other spellings. A nil value removes the key.
 func (d document) replace(key string, raw json.RawMessage) {
 	maps.DeleteFunc(d, func(written string, _ json.RawMessage) bool { return strings.EqualFold(written, key) })
 	if raw != nil {

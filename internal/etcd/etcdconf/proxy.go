@@ -7,9 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 )
 
-// Proxy returns the proxy variables that etcd gets, and where the unit or its script sets the proxy.
-// The place is "" if it comes from defaults, the variables that systemd gives every service. If
-// noProxy is not empty, the unit is taken to have it as NO_PROXY.
+// Proxy returns the HTTP proxy variables that etcd receives, and the place where the unit or its script sets the
+// proxy. The place is "" if the proxy comes from defaults, the variables that systemd passes to every service. If
+// noProxy is not empty, the unit is assumed to set NO_PROXY to it.
 func (c Config) Proxy(defaults map[string]string, noProxy string) (vars proxyenv.Vars, place string) {
 	if c.Launch == NoUnit {
 		return vars, ""
@@ -25,7 +25,7 @@ func (c Config) Proxy(defaults map[string]string, noProxy string) (vars proxyenv
 	for _, name := range c.unit.Unset {
 		delete(environ, name)
 	}
-	env := c.follow(environ, nil)[0].Env
+	env := c.possibleStarts(environ, nil)[0].Env
 	maps.DeleteFunc(env, func(_ string, v launch.Value) bool { return v.Text == "" || !launch.Known(v.Text) })
 	for _, name := range proxyenv.ProxyNames {
 		v, set := env[name]

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Reaches returns an error if a decision is known not to reach etcd. The error says what to change.
-// An etcd with data starts all the same, so this is for hosts that found or join.
+// Reaches returns an error if a decision is known not to reach etcd. The error says what to change. An etcd that
+// has data starts regardless, so the check matters only for hosts that bootstrap or join.
 func (c Config) Reaches(d joiner.EtcdConfig) error {
 	_, err := c.trace(d)
 	return err
@@ -27,18 +27,18 @@ func (c Config) Doubt(d joiner.EtcdConfig) string {
 		return ""
 	}
 	return "it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + cause +
-		". Without them it founds a cluster of its own: make sure that each start hands the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
+		". Without them, it bootstraps a separate cluster: make sure that every start passes the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
 }
 
-// trace follows the unit's command as a founder and as a joining host would run it, and compares what
-// etcd gets with what was decided. doubt says why it could not be followed.
-func (c Config) trace(d joiner.EtcdConfig) (doubt string, err error) {
+// trace simulates the unit's command twice, for an initial member and for a joining host, and compares the
+// settings that etcd would receive with the decision. If the command cannot be analyzed, uncertainty says why.
+func (c Config) trace(d joiner.EtcdConfig) (uncertainty string, err error) {
 	switch {
 	case c.Launch == NoUnit:
 		return "", nil
 	case c.File != "":
 		return c.traceFile(d)
-	case c.Launch == Direct && !c.rewrites():
+	case c.Launch == Direct && !c.canRewriteCommand():
 		return "", c.checkCommand()
 	}
 	c, _ = c.withoutForwarded()
@@ -47,7 +47,7 @@ func (c Config) trace(d joiner.EtcdConfig) (doubt string, err error) {
 	join.InitialCluster = append(slices.Clone(d.InitialCluster), joiner.Peer{Name: "other", URLs: []string{"http://other.invalid:2380"}})
 	var found obstacles
 	for _, decision := range []joiner.EtcdConfig{d, join} {
-		for _, s := range c.followWith(c.variablesFor(decision)) {
+		for _, s := range c.possibleStartsWith(c.variablesFor(decision)) {
 			if c.Launch == Direct { // its command is replaced
 				s.Args = nil
 			}
@@ -57,8 +57,9 @@ func (c Config) trace(d joiner.EtcdConfig) (doubt string, err error) {
 	return c.explain(found)
 }
 
-// traceFile is trace for an etcd with a configuration file, which must get the path of the copy.
-func (c Config) traceFile(d joiner.EtcdConfig) (doubt string, err error) {
+// traceFile is like trace, for an etcd with a configuration file. That etcd must receive the path of the merged
+// copy.
+func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 	if err := c.checkCommand(); err != nil && !c.Launch.indirect() {
 		return "", err
 	}
@@ -67,8 +68,8 @@ func (c Config) traceFile(d joiner.EtcdConfig) (doubt string, err error) {
 	environ := maps.Clone(c.process.Environ)
 	environ[variable] = merged
 	var found obstacles
-	for _, s := range c.follow(environ, nil) {
-		found.doubt = cmp.Or(found.doubt, s.Doubt)
+	for _, s := range c.possibleStarts(environ, nil) {
+		found.uncertainty = cmp.Or(found.uncertainty, s.Doubt)
 		switch got := c.settingsOf(s)["config-file"]; {
 		case got.Text == merged, got.From == Flag && !c.Launch.indirect():
 		case got.From == Flag:
@@ -94,8 +95,8 @@ func (c Config) traceFile(d joiner.EtcdConfig) (doubt string, err error) {
 	return c.explain(found)
 }
 
-// followWith returns the ways in which etcd may start once the drop-in has these variables.
-func (c Config) followWith(variables joiner.EtcdConfig) []launch.Start {
+// possibleStartsWith returns the ways in which etcd may be started once the drop-in sets these variables.
+func (c Config) possibleStartsWith(variables joiner.EtcdConfig) []launch.Start {
 	environ := maps.Clone(c.process.Environ)
 	for _, flag := range bootstrap {
 		delete(environ, unitfile.Variable(flag))
@@ -103,15 +104,17 @@ func (c Config) followWith(variables joiner.EtcdConfig) []launch.Start {
 	for _, s := range variables.Settings() {
 		environ[unitfile.Variable(s.Flag)] = s.Value
 	}
-	return c.follow(environ, c.ownFile(variables))
+	return c.possibleStarts(environ, c.ownFile(variables))
 }
 
-// variablesFor returns the part of a decision that the unit gets as variables, if its command stays.
+// variablesFor returns the part of a decision that the unit receives as variables if its command is not replaced.
 func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
-	if (c.Launch == Direct && c.rewrites()) || c.Launch == NoUnit {
+	noFlagsRemain := c.Launch == Direct && c.canRewriteCommand()
+	if noFlagsRemain || c.Launch == NoUnit {
 		return d
 	}
-	// A decision has the paths of the host. What leads etcd to them already must stay as it is.
+	// A decision contains paths on the host. If a setting already leads etcd to the same directory, it must not
+	// change.
 	if c.Launch.indirect() && d.DataDir == c.Path("data-dir") && d.DataDir != c.Get("data-dir") {
 		d.DataDir = c.process.Environ["ETCD_DATA_DIR"]
 	}
@@ -119,7 +122,7 @@ func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
 		d.WALDir = c.process.Environ["ETCD_WAL_DIR"]
 	}
 	var clashing []string
-	for _, s := range c.followWith(d) {
+	for _, s := range c.possibleStartsWith(d) {
 		for _, a := range parseFlags(s.Args) {
 			if _, set := s.Env[unitfile.Variable(a.name)]; set {
 				clashing = append(clashing, a.name)
@@ -129,8 +132,8 @@ func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
 	return withoutFlags(d, clashing)
 }
 
-// inFile returns a decision as the copy of the configuration file has it. A decision has the paths of
-// the host, and a container keeps those by which it gets there.
+// inFile returns a decision in the form in which it is written to the copy of the configuration file. A decision
+// contains paths on the host, but a container must keep the paths under which it mounts those directories.
 func (c Config) inFile(d joiner.EtcdConfig) joiner.EtcdConfig {
 	if c.Launch == Container && c.Get("data-dir") != "" {
 		d.DataDir = c.Get("data-dir")
@@ -141,8 +144,8 @@ func (c Config) inFile(d joiner.EtcdConfig) joiner.EtcdConfig {
 	return d
 }
 
-// ownFile returns the environment file of a decision, if a script or a container reads it. docker
-// and podman take quotes for a part of the value, so it has them only where a value needs them.
+// ownFile returns the content of the decision's environment file, if a script or a container reads that file.
+// docker and podman treat quotes as part of the value, so a value is quoted only if that is necessary.
 func (c Config) ownFile(variables joiner.EtcdConfig) []byte {
 	quoted, err := unitfile.Render(unitfile.Env, variables, unitfile.Options{})
 	if err != nil || c.files == nil || !c.files.readsOwn {
@@ -158,7 +161,7 @@ func (c Config) ownFile(variables joiner.EtcdConfig) []byte {
 	return lines
 }
 
-// overriding are the settings by which etcd ignores a list of members, with their harmless values.
+// overriding are the settings that make etcd ignore the list of members, each with the value that is harmless.
 var overriding = map[string]string{
 	"config-file": "", "discovery": "", "discovery-srv": "", "discovery-token": "", "discovery-endpoints": "",
 	"force-new-cluster": "false", "proxy": "off",
@@ -166,17 +169,17 @@ var overriding = map[string]string{
 
 // compare records how one start of etcd differs from a decision.
 func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
-	found.doubt = cmp.Or(found.doubt, s.Doubt)
+	found.uncertainty = cmp.Or(found.uncertainty, s.Doubt)
 	got := c.settingsOf(s)
 	for _, want := range d.Settings() {
 		v, variable := got[want.Flag], unitfile.Variable(want.Flag)
 		_, twice := s.Env[variable]
 		isDir := want.Flag == "data-dir" || want.Flag == "wal-dir"
 		switch kept := slices.Contains(identity, want.Flag); {
-		case v.From == Flag && twice && !kept: // etcd ends on that
+		case v.From == Flag && twice && !kept: // etcd fails to start if both are set
 			c.remove(s, v, want.Flag, found)
 		case kept && !launch.Known(v.Text):
-			found.doubt = cmp.Or(found.doubt, fmt.Sprintf("%s sets %s to a value that only a run would show", v.Place, want.Flag))
+			found.uncertainty = cmp.Or(found.uncertainty, fmt.Sprintf("%s sets %s to a value that is known only at run time", v.Place, want.Flag))
 		case isDir && s.Container != nil:
 			c.compareMounted(s, v.Text, want, found)
 		case isDir && c.sameDir(s, v.Text, want.Value), !isDir && sameList(v.Text, want.Value):
@@ -193,8 +196,9 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 	}
 }
 
-// compareMounted records if a directory of a container is not the one that was looked at. Without a
-// setting the image chooses it, and without a mount it is empty at each start.
+// compareMounted records an obstacle if a directory in a container is not the host directory that elastic-etcd has
+// inspected. If there is no setting, the image chooses the directory, and if there is no mount, the directory is
+// empty at each start.
 func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, found *obstacles) {
 	onHost, visible := s.Container.HostPath(filepath.Join(s.Dir, dir))
 	if filepath.IsAbs(dir) {
@@ -204,9 +208,9 @@ func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, 
 	switch {
 	case dir == "" || !visible || c.sameDir(s, dir, want.Value):
 	case launch.Known(onHost):
-		found.add(fmt.Sprintf("set %s=%s, where the container has its %s, instead of %s", ours, onHost, want.Flag, want.Value), "")
+		found.add(fmt.Sprintf("set %s=%s, which the container mounts as its %s, instead of %s", ours, onHost, want.Flag, want.Value), "")
 	case want.Value == c.Path(want.Flag):
-		found.add(fmt.Sprintf("set %s to the directory of the host that the container has as %s (%s volume inspect shows it)", ours, dir, s.Container.Engine), "")
+		found.add(fmt.Sprintf("set %s to the host directory that the container mounts as %s (%s volume inspect shows it)", ours, dir, s.Container.Engine), "")
 	}
 }
 
@@ -233,13 +237,13 @@ func sameList(a, b string) bool {
 	return slices.Equal(items(a), items(b))
 }
 
-// obstacles are what keeps a decision from etcd.
+// obstacles collects what prevents a decision from reaching etcd.
 type obstacles struct {
-	remedies []remedy
-	doubt    string
+	remedies    []remedy
+	uncertainty string
 }
 
-// remedy is a sentence, in which the words take the place of an ellipsis.
+// remedy is an instruction for the operator. The words replace the ellipsis in the sentence.
 type remedy struct {
 	sentence string
 	words    []string
@@ -255,7 +259,7 @@ func (o *obstacles) add(sentence, word string) {
 	}
 }
 
-// remove records a flag or an assignment that beats the decision.
+// remove records that a flag or an assignment overrides the decision, and must be removed.
 func (c Config) remove(s launch.Start, v Value, flag string, found *obstacles) {
 	variable := unitfile.Variable(flag)
 	switch {
@@ -280,30 +284,41 @@ func (c Config) placeOfFlag(s launch.Start, flag string) string {
 	return s.At.String()
 }
 
-// lacks records a variable that does not get through. If the way is in doubt, it may after all.
+// lacks records that a variable does not reach etcd. It records nothing if the start could not be fully analyzed,
+// because the variable may then reach etcd after all.
 func (o *obstacles) lacks(s launch.Start, variable string) {
-	switch c := s.Container; {
+	c := s.Container
+	switch {
 	case s.Doubt != "":
-	case s.Barrier != nil && (s.Barrier.Only == "" || s.Barrier.Only == variable):
+	case drops(s.Barrier, variable):
 		o.add(fmt.Sprintf("%s in %s drops variables: %s", s.Barrier.What, s.Barrier.At, s.Barrier.Mend), "")
 	case c == nil:
 		o.add("export … before "+s.At.String(), variable)
-	case c.Engine == "podman" && c.At.File == "" && !isOption(s.Env[variable], c):
+	case c.Engine == "podman" && c.At.File == "" && !isSetByOption(s.Env[variable], c):
 		o.add("add --env=ETCD_* after podman "+c.Verb+" in ExecStart=, or PodmanArgs=--env=ETCD_* to a quadlet", "")
-	case isOption(s.Env[variable], c):
+	case isSetByOption(s.Env[variable], c):
 		o.add(fmt.Sprintf("remove the value after … in %s", c.At), variable)
 	default:
 		o.add(fmt.Sprintf("add … after %s %s in %s", c.Engine, c.Verb, c.At), "-e "+variable)
 	}
 }
 
-// isOption reports whether the command of a container gives the variable a value of its own.
-func isOption(v launch.Value, c *launch.Container) bool {
+// drops reports whether there is a barrier, and it keeps this variable from etcd.
+func drops(b *launch.Barrier, variable string) bool {
+	if b == nil {
+		return false
+	}
+	return b.Only == "" || b.Only == variable
+}
+
+// isSetByOption reports whether an option of the container command gives the variable a value of its own.
+func isSetByOption(v launch.Value, c *launch.Container) bool {
 	return v.Text != "" && !v.Inherited && v.At == c.At
 }
 
-// explain returns the error for the obstacles. If there are none, it returns the doubt.
-func (c Config) explain(found obstacles) (doubt string, err error) {
+// explain returns an error that says how to remove the obstacles. If there are none, it returns why the analysis
+// is uncertain, if it is.
+func (c Config) explain(found obstacles) (uncertainty string, err error) {
 	var steps []string
 	for _, r := range found.remedies {
 		steps = append(steps, strings.Replace(r.sentence, "…", strings.Join(r.words, " "), 1))
@@ -311,5 +326,5 @@ func (c Config) explain(found obstacles) (doubt string, err error) {
 	if len(steps) > 0 {
 		return "", fmt.Errorf("the etcd of %s would not get the settings that say how it joins: %s", c.unit.Name, strings.Join(steps, "; "))
 	}
-	return found.doubt, nil
+	return found.uncertainty, nil
 }

@@ -127,7 +127,7 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		{wrapped{command: "/usr/bin/podman run --env=ETCD_* -e ETCD_DISCOVERY_SRV=example.org" + image}, "remove ETCD_DISCOVERY_SRV from ExecStart="},
 		{wrapped{command: "/usr/bin/podman run --env=ETCD_*" + image + " --initial-cluster n1=x"}, "remove --initial-cluster from ExecStart="},
 		{wrapped{command: "/usr/bin/podman run --env=ETCD_*" + image + " --config-file /in/the/image"}, "remove --config-file from ExecStart="},
-		{wrapped{command: "/usr/bin/podman run --env=ETCD_* -v /srv:/var/lib/etcd etcd"}, "set ELASTIC_ETCD_DATA_DIR=/srv, where"},
+		{wrapped{command: "/usr/bin/podman run --env=ETCD_* -v /srv:/var/lib/etcd etcd"}, "set ELASTIC_ETCD_DATA_DIR=/srv, which"},
 		{wrapped{command: "/usr/bin/nerdctl run --env-file @/etcd.env " + both + " -v data:/var/lib/etcd etcd"}, "(nerdctl volume inspect shows it)"},
 		{wrapped{script: ". @/etcd.env\nexec etcd"}, "remove ETCD_INITIAL_CLUSTER from @/etcd.env:4; remove ETCD_INITIAL_CLUSTER_STATE from @/etcd.env:5"},
 		{wrapped{script: "export $(grep -v '^#' @/etcd.env | xargs)\n@/inner"}, "remove ETCD_INITIAL_CLUSTER ETCD_INITIAL_CLUSTER_STATE from @/wrapper:2"},

@@ -14,11 +14,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 )
 
-// document is a mapping of a configuration file. etcd converts the file to JSON, and decodes that.
-// So keys match in any case, an empty value leaves the default, and a number is no string.
+// document is a mapping in a configuration file. etcd converts the file to JSON, and decodes the JSON. As a
+// result, keys are case-insensitive, an empty value keeps the default, and a number is not accepted as a string.
 type document map[string]json.RawMessage
 
-// sections are the mappings within a file. Each has the flag for each of its keys.
+// sections are the nested mappings in a configuration file. Each maps its keys to the corresponding flags.
 var sections = map[string]map[string]string{
 	"client-transport-security": {
 		"cert-file": "cert-file", "key-file": "key-file", "client-cert-file": "client-cert-file", "client-key-file": "client-key-file",
@@ -33,7 +33,7 @@ var sections = map[string]map[string]string{
 	},
 }
 
-// keyOf returns where a file has the setting of a flag. section is "" for the top level.
+// keyOf returns the section and the key for a flag in a configuration file. section is "" for the top level.
 func keyOf(flag string) (section, key string) {
 	for section, keys := range sections {
 		for key, f := range keys {
@@ -45,12 +45,13 @@ func keyOf(flag string) (section, key string) {
 	return "", flag
 }
 
-// onlyFlags have no key in a file. etcd ignores these names there, as all that it does not know.
+// onlyFlags are the flags that have no key in a configuration file. etcd ignores these names there, like all
+// unknown keys.
 var onlyFlags = []string{"config-file", "client-crl-file", "peer-crl-file"}
 
-// readFile replaces the settings with those of a unit's configuration file. If another user chose
-// the file or can replace it, it is read with the rights of etcd: root hands a copy to etcd's user,
-// and must not be led to a file of its own.
+// readFile replaces the settings with those from a unit's configuration file. If a user other than root chose the
+// file or can replace it, the file is read with the permissions of etcd's user. That user receives a copy, so root
+// must not be tricked into copying a file that only root may read.
 func (c *Config) readFile(path string, chosenByOther bool) {
 	c.File, c.values = path, nil
 	untrusted := chosenByOther || boundedfile.OnlyRoot("/", path) != nil
@@ -110,7 +111,7 @@ func parseDocument(text []byte) (document, error) {
 // settings returns the values that are not empty, by the names of their flags.
 func (d document) settings() (map[string]string, error) {
 	texts := map[string]string{}
-	for _, written := range slices.Sorted(maps.Keys(d)) { // of two spellings, etcd takes the last
+	for _, written := range slices.Sorted(maps.Keys(d)) { // if a key has two spellings, etcd uses the last
 		key := strings.ToLower(written)
 		var err error
 		if flags, is := sections[key]; is {
@@ -161,7 +162,7 @@ func readValue(texts map[string]string, flag, key string, raw json.RawMessage) e
 	return nil
 }
 
-// The settings whose type is the same in every etcd from 3.4 on. etcd ends on another type.
+// These settings have the same type in every etcd since 3.4. etcd fails to start if a value has another type.
 var (
 	stringKeys = strings.Fields(`name data-dir wal-dir listen-peer-urls listen-client-urls listen-metrics-urls initial-advertise-peer-urls
 		advertise-client-urls initial-cluster initial-cluster-state initial-cluster-token auto-compaction-mode auto-compaction-retention
@@ -173,11 +174,11 @@ var (
 func checkType(flag string, raw json.RawMessage) error {
 	switch {
 	case slices.Contains(stringKeys, flag) && json.Unmarshal(raw, new(string)) != nil:
-		return errors.New("etcd wants one text here, and ends on a number, a boolean or a list: put the value in quotes, with commas between its parts")
+		return errors.New("etcd expects a single string here, and fails to start with a number, a boolean or a list: put the value in quotes, with commas between its parts")
 	case slices.Contains(numberKeys, flag) && json.Unmarshal(raw, new(int64)) != nil && json.Unmarshal(raw, new(uint64)) != nil:
-		return errors.New("etcd wants a whole number here: write it without quotes and without a unit")
+		return errors.New("etcd expects a whole number here: write it without quotes and without a unit")
 	case slices.Contains(boolKeys, flag) && json.Unmarshal(raw, new(bool)) != nil:
-		return errors.New("etcd wants true or false here, without quotes")
+		return errors.New("etcd expects true or false here, without quotes")
 	}
 	return nil
 }

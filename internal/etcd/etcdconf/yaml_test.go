@@ -43,8 +43,8 @@ func TestBadFile(t *testing.T) {
 	for text, says := range map[string]string{
 		"ETCD_NAME=n1\n":                    "belongs in EnvironmentFile=",
 		"name: n1\n\tdata-dir: /x\n":        "line 2",
-		"name: 1\n":                         "name: etcd wants one text",
-		"snapshot-count: '10'\n":            "snapshot-count: etcd wants a whole number",
+		"name: 1\n":                         "name: etcd expects a single string",
+		"snapshot-count: '10'\n":            "snapshot-count: etcd expects a whole number",
 		"peer-transport-security: /p.pem\n": "indented lines",
 	} {
 		path := write(t, t.TempDir(), "etcd.yml", text)

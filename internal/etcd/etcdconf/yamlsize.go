@@ -11,15 +11,15 @@ import (
 // indented by its depth.
 const maxExpanded = 4 << 20
 
-// checkExpansion refuses a file that would grow too much. etcd's parser limits the number of
-// aliases but not their size, and cannot show the file without replacing them.
+// checkExpansion rejects a file that would grow too large when its aliases are expanded. etcd's parser limits the
+// number of aliases but not their size, and it cannot parse a file without expanding them.
 func checkExpansion(text []byte) error {
 	var root yamltree.Node
 	if err := yamltree.Unmarshal(text, &root); err != nil {
 		if bytes.ContainsRune(text, '&') && bytes.ContainsRune(text, '*') {
 			return err
 		}
-		return nil // it has no alias, so etcd's parser may judge it
+		return nil // the file has no aliases, so etcd's parser can safely report the error
 	}
 	if roomAfter(&root, 0, maxExpanded) < 0 {
 		return fmt.Errorf("its aliases (*name) or its nesting expand it to more than %d MiB", maxExpanded>>20)
@@ -27,8 +27,8 @@ func checkExpansion(text []byte) error {
 	return nil
 }
 
-// roomAfter subtracts the size of a node from room, and stops counting below zero. That also ends
-// an alias that contains itself.
+// roomAfter subtracts the size of a node from room, and stops counting once the result is negative. This also
+// stops the recursion for an alias that contains itself.
 func roomAfter(n *yamltree.Node, depth, room int) int {
 	if n.Alias != nil {
 		n = n.Alias

@@ -1,10 +1,10 @@
-// Package etcdconn connects to the ports of members, and to those of this host's own etcd where it listens.
-// It also has the settings that all gRPC connections to a member share.
+// Package etcdconn opens network connections to members, including the member on this host. It also provides the
+// settings that all gRPC connections to a member share. Package etcdapi sends its requests over these connections.
 //
-// The URLs of a member are meant for other hosts, and its own host may not reach them. Debian's
-// /etc/hosts gives the name of the host the address 127.0.1.1, at which etcd does not listen, and a
-// router with NAT may not send a connection back. Only the connection goes elsewhere then. TLS verifies
-// the host in the URL as always, and the ID in the answer shows which member it is.
+// A member's URLs are meant for other hosts, and its own host may be unable to reach them. Debian's /etc/hosts
+// maps the host name to 127.0.1.1, where etcd does not listen, and a NAT router may not route a connection back to
+// its source. In these cases, the connection is made to the address at which etcd really listens. Nothing else
+// changes: TLS still verifies the host in the URL, and the ID in the response shows which member has answered.
 package etcdconn
 
 import (
@@ -20,17 +20,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Dialer connects to members. The zero value knows no member of this host.
+// Dialer connects to members. The zero value treats no member as the local one.
 type Dialer struct {
 	// Own is the member whose etcd runs on this host.
 	Own joiner.Member
 	// Net opens each connection.
 	Net net.Dialer
 
-	listeners func(port uint16) []netip.AddrPort // nil for those of the kernel
+	listeners func(port uint16) []netip.AddrPort // if nil, the kernel is asked
 }
 
-// For returns the dialer for the members in a status. It knows the own member only if that has answered.
+// For returns the dialer for the members in a status. It sets Own only if the local member has answered.
 func For(s joiner.Status) (d Dialer) {
 	for _, m := range s.Cluster.Members {
 		if m.ID == s.Self && m.Health.Reached != "" {
@@ -40,12 +40,12 @@ func For(s joiner.Status) (d Dialer) {
 	return d
 }
 
-// ownTimeout is how long the own member is tried at its URL before its listener is. A router may drop
-// the connection in silence.
+// ownTimeout is how long Dial tries the local member's URL before it tries the member's listening address. A
+// router may silently drop the connection.
 const ownTimeout = 300 * time.Millisecond
 
-// Dial connects to a host:port. If that fails for the own member, or for a name that resolves to
-// loopback, it connects to the address at which this host listens on that port.
+// Dial connects to a host:port. If that fails for the local member, or for a name that resolves to loopback, it
+// connects to the address at which this host listens on that port.
 func (d Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	if d.isOwn(address) {
 		if conn, err := d.dialOwn(ctx, address); err == nil {
@@ -70,7 +70,7 @@ func (d Dialer) LocalURL(ctx context.Context, raw string) string {
 	if err != nil || joiner.Loopback(raw) {
 		return raw
 	}
-	addrs, _ := d.Net.Resolver.LookupNetIP(ctx, "ip", u.Hostname()) // without an address, the URL stays
+	addrs, _ := d.Net.Resolver.LookupNetIP(ctx, "ip", u.Hostname()) // if the lookup fails, the URL is returned unchanged
 	if !slices.ContainsFunc(addrs, netip.Addr.IsLoopback) {
 		return raw
 	}
@@ -126,7 +126,8 @@ func (d Dialer) listenersFor(address string) []netip.AddrPort {
 	return listenersOn(uint16(port))
 }
 
-// Guard can fail a connection to a host:port before it is made. Unit tests keep off the machine's etcd with it.
+// Guard can reject a connection to a host:port before it is made. Unit tests use it to stay away from a real etcd
+// on the machine.
 var Guard = func(address string) error { return nil }
 
 func (d Dialer) open(ctx context.Context, address string) (net.Conn, error) {
@@ -136,9 +137,9 @@ func (d Dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	return d.Net.DialContext(ctx, "tcp", address)
 }
 
-// StayedHere reports whether a connection to a host:port has failed without leaving this host, because
-// its name resolves to loopback. That says nothing about the host that has the name elsewhere. A name
-// such as localhost means loopback to every host, and does not count.
+// StayedHere reports whether a connection to a host:port has failed without leaving this host, because the name
+// resolves to a loopback address here. Such a failure says nothing about the host that the name refers to
+// elsewhere. The result is false for a name such as localhost, which means loopback on every host.
 func StayedHere(address string, err error) bool {
 	var failed *net.OpError
 	if !errors.As(err, &failed) || joiner.Loopback("http://"+address) {

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Config returns the settings of a client for one URL. It uses no proxy, logs nothing, and takes no
-// answer of more than maxAnswer bytes.
+// Config returns the settings of an etcd client for one URL. The client uses no proxy, logs nothing, and rejects
+// responses of more than maxAnswer bytes.
 func Config(url string, tls *tls.Config, dial func(context.Context, string) (net.Conn, error), maxAnswer int) clientv3.Config {
 	return clientv3.Config{
 		Endpoints:          []string{url},
@@ -31,11 +31,12 @@ func Config(url string, tls *tls.Config, dial func(context.Context, string) (net
 	}
 }
 
-// AuthIsOn asks a member whether its cluster has auth on. After an error, the answer is true.
+// AuthIsOn asks a member whether authentication is enabled in its cluster. If there is an error, the result is
+// true.
 //
-// etcd 3.4 tells only in its answer to a login, and its older releases panic at the entry that
-// AuthStatus writes to the log. So if any member may run 3.4, this tries to log in as a user that
-// does not exist. With auth on, etcd logs a warning for that.
+// etcd 3.4 reveals this only in its response to a login, and older 3.4 releases panic on the log entry that
+// AuthStatus writes. So if any member may run 3.4, AuthIsOn tries to log in as a user that does not exist. If
+// authentication is enabled, etcd logs a warning about that attempt.
 func AuthIsOn(ctx context.Context, auth pb.AuthClient, mayRun34 bool) (bool, error) {
 	if !mayRun34 {
 		answer, err := auth.AuthStatus(ctx, &pb.AuthStatusRequest{})

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// ListensInVain reports whether this host listens at one of the TCP ports, and has no connection at
-// any of them. Without /proc it returns false.
+// ListensInVain reports whether this host listens on one of the TCP ports, but no other host is connected to any
+// of them. It returns false if /proc is not available.
 func ListensInVain(ports []int) bool {
 	var states []string
 	for _, path := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} {
@@ -22,8 +22,8 @@ func ListensInVain(ports []int) bool {
 	return slices.Contains(states, listening) && !slices.Contains(states, established)
 }
 
-// socketStates returns the states of the sockets at the local ports, from the kernel's table. It
-// leaves out this host's connections to itself.
+// socketStates returns the states of the sockets on the given local ports, from the kernel's table. It omits this
+// host's connections to itself.
 func socketStates(table io.Reader, ports []int) (states []string) {
 	for lines := bufio.NewScanner(table); lines.Scan(); {
 		fields := strings.Fields(lines.Text())

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// listenersOn returns the addresses at which a TCP port of this host is open, IPv4 first. It leaves
-// out loopback addresses, each of which may belong to another member. Without /proc it returns none.
+// listenersOn returns the addresses at which this host listens on a TCP port, IPv4 first. It omits loopback
+// addresses, because each of them may belong to a different member. It returns nothing if /proc is not available.
 func listenersOn(port uint16) (found []netip.AddrPort) {
 	for _, path := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} { // ProcSubset=pid hides /proc/net
 		if table, err := os.Open(path); err == nil {
@@ -26,12 +26,12 @@ func listenersOn(port uint16) (found []netip.AddrPort) {
 	return found
 }
 
-// readListeners reads the kernel's table of sockets up to the first connection. The listeners come
-// first, and a busy host has very many connections.
+// readListeners reads the listening sockets from the kernel's table. It stops at the first connection, because the
+// listeners come first, and a busy host has a very large number of connections.
 func readListeners(table io.Reader) (all []netip.AddrPort) {
 	const listening = "0A"
 	lines := bufio.NewScanner(table)
-	lines.Scan() // the headings
+	lines.Scan() // skip the header line
 	for lines.Scan() {
 		fields := strings.Fields(lines.Text())
 		if len(fields) < 4 || fields[3] != listening {
@@ -44,8 +44,8 @@ func readListeners(table io.Reader) (all []netip.AddrPort) {
 	return all
 }
 
-// parseSocket reads ADDRESS:PORT in hex. The kernel prints an address as numbers of four bytes each,
-// in the byte order of the machine.
+// parseSocket parses a hexadecimal ADDRESS:PORT. The kernel prints an address as a sequence of 32-bit numbers in
+// the byte order of the machine.
 func parseSocket(text string) (at netip.AddrPort, ok bool) {
 	hexAddr, hexPort, _ := strings.Cut(text, ":")
 	words, badAddr := hex.DecodeString(hexAddr)

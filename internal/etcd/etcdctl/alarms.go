@@ -1,4 +1,5 @@
-// Package etcdctl words the commands of etcdctl that an operator has to type.
+// Package etcdctl builds the etcdctl command lines that messages tell an operator to run, and the environment
+// variables that connect etcdctl to a cluster. It does not run etcdctl.
 package etcdctl
 
 import (
@@ -10,19 +11,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Access is how etcdctl reaches a cluster. An empty field is left out.
+// Access holds the options with which etcdctl connects to a cluster. Empty fields are omitted from the command.
 type Access struct {
 	Program       string // the path of etcdctl, "" for the one in PATH
-	Endpoint      string // "" if it is not known: etcdctl's default could lead to another cluster
+	Endpoint      string // "" if unknown; the command then requires $URL, because etcdctl's default could be another cluster
 	CA, Cert, Key string
-	User          string // etcdctl asks for the password, unless a file has it
+	User          string // etcdctl prompts for the password, unless PasswordFile is set
 	PasswordFile  string // needs ByVariables
-	// ByVariables gives the settings as variables. etcdctl ends on a flag whose variable is set, as
-	// they are after elastic-etcd client env.
+	// ByVariables passes the options as environment variables instead of flags. etcdctl fails if both a flag and
+	// its variable are set, and the variables are set after "elastic-etcd client env".
 	ByVariables bool
 }
 
-// flags returns the names and values of those that are given.
+// flags returns the names and values of the flags that are set.
 func (a Access) flags() [][2]string {
 	all := [][2]string{{"endpoints", a.Endpoint}, {"cacert", a.CA}, {"cert", a.Cert}, {"key", a.Key}, {"user", a.User}}
 	return slices.DeleteFunc(all, func(f [2]string) bool { return f[1] == "" })
@@ -50,20 +51,20 @@ func (a Access) Command(args string) string {
 	return strings.Join(append(words, args), " ")
 }
 
-// Alarm says what to do about an alarm that a cluster of one has kept through a recovery or a
-// restore, or returns "" for a kind that etcd does not have. compact is the revision up to which
-// the history has to be compacted, 0 if it is already.
+// Alarm returns instructions for clearing an alarm that is still active in a single-member cluster after a
+// recovery or a restore. It returns "" for an unknown kind of alarm. compact is the revision up to which the
+// history must be compacted, or 0 if it already is.
 func (a Access) Alarm(kind string, compact int64) string {
 	disarm := a.Command("alarm disarm")
 	switch kind {
 	case "CORRUPT":
-		return "the alarm CORRUPT remains, so etcd takes no writes: the former members had different data, and this may be the wrong one; if you trust it, run while etcd runs: " + disarm
+		return "the alarm CORRUPT remains, so etcd accepts no writes: the former members had different data, and this copy may be the wrong one; if you trust it, run this while etcd is running: " + disarm
 	case "NOSPACE":
 		free := a.Command("--command-timeout=10m defrag")
 		if compact != 0 {
 			free = fmt.Sprintf("%s && %s", a.Command(fmt.Sprintf("--command-timeout=10m compact --physical %d", compact)), free)
 		}
-		return "the alarm NOSPACE remains, so etcd takes no writes; elastic-etcd maintain --nospace, with the options of status, frees the space of old revisions and clears it; for the same by etcdctl, run while etcd runs: " + free + " && " + disarm
+		return "the alarm NOSPACE remains, so etcd accepts no writes; elastic-etcd maintain --nospace, with the same options as status, frees the space of old revisions and clears the alarm; to do that with etcdctl instead, run this while etcd is running: " + free + " && " + disarm
 	}
 	return ""
 }

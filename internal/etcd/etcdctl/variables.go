@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Variables returns the variables that stand for the flags.
+// Variables returns the ETCDCTL_ environment variables that are equivalent to the flags.
 func (a Access) Variables() map[string]string {
 	all := map[string]string{}
 	for _, f := range a.flags() {
@@ -23,13 +23,14 @@ func (a Access) assignments() (words []string) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		words = append(words, name+"="+format.ShellWord(all[name]))
 	}
-	if a.PasswordFile != "" { // so that it is in no history and no process list
+	if a.PasswordFile != "" { // keeps the password out of the shell history and the process list
 		words = append(words, `ETCDCTL_PASSWORD="$(cat `+format.ShellWord(a.PasswordFile)+`)"`)
 	}
 	return words
 }
 
-// Exports returns lines for the eval of a shell. An earlier login would beat the user of the certificate.
+// Exports returns commands for a shell to eval. They unset an earlier login, which would take precedence over the
+// user in the certificate.
 func (a Access) Exports() string {
 	words := a.assignments()
 	if a.Program != "" {

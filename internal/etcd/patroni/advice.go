@@ -9,16 +9,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// Override is the flag with which a command goes on in spite of Patroni.
+// Override is the flag that makes a command proceed despite the risk to Patroni.
 const Override = "--ignore-patroni"
 
-// mostNamed is how many clusters a message names. The next run names the next ones.
-const mostNamed = 20
+// maxListed is the maximum number of clusters that a message lists. Once those are dealt with, the next run lists
+// more.
+const maxListed = 20
 
-func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), mostNamed)] }
+func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxListed)] }
 
-// Refusal says why the change must wait, and what to do, or is "". That needs evidence: a cluster that is exposed, or a
-// node on this host that the change would keep from starting. resume are the clusters whose pause must end afterwards.
+// Refusal explains why the change must wait and what to do, or returns "" if it can proceed. A refusal needs
+// evidence: a cluster whose primary may be demoted, or a node on this host that the change would prevent from
+// starting. resume are the clusters that must be resumed after the change.
 func (v Verdict) Refusal(resume []Cluster) string {
 	var harms, remedies []string
 	for _, o := range firstOf(slices.DeleteFunc(slices.Clone(v.Obstacles), func(o Obstacle) bool { return !o.refuses() })) {
@@ -39,7 +41,7 @@ func (v Verdict) Refusal(resume []Cluster) string {
 
 func (o Obstacle) refuses() bool { return o.Certain && o.New }
 
-// Warnings names the obstacles that are no reason to refuse.
+// Warnings describes the obstacles that do not justify a refusal.
 func (v Verdict) Warnings() (warnings []string) {
 	for _, o := range firstOf(v.Obstacles) {
 		if !o.refuses() {
@@ -49,7 +51,7 @@ func (v Verdict) Warnings() (warnings []string) {
 	return warnings
 }
 
-// All names everything that was found, for a caller that does not refuse.
+// All describes every finding as a warning, for a caller that never refuses.
 func (v Verdict) All() (warnings []string) {
 	for _, o := range firstOf(v.Obstacles) {
 		warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
@@ -60,7 +62,7 @@ func (v Verdict) All() (warnings []string) {
 	return warnings
 }
 
-// Reminders says how to end the pause that has made the change safe, if any.
+// Reminders explains how to resume the clusters that were paused for the change, if there are any.
 func (v Verdict) Reminders() []string {
 	if len(v.Paused) == 0 {
 		return nil
@@ -87,7 +89,7 @@ func (v Verdict) harm() string {
 		names = append(names, fmt.Sprintf("%d more", left))
 	}
 	if v.Change.EnablesAuth {
-		return fmt.Sprintf("switching auth on may demote the primary of %s: %s has no login while auth is off, and does not log in to renew its leader key", strings.Join(names, " and "), Old)
+		return fmt.Sprintf("enabling authentication may demote the primary of %s: %s is not logged in while authentication is disabled, and does not log in to renew its leader key", strings.Join(names, " and "), Old)
 	}
 	return fmt.Sprintf("a restart of etcd may demote and restart the primary of %s: a member forgets all logins when it restarts, and %s does not log in again to renew its leader key",
 		strings.Join(names, " and "), Old)
@@ -95,28 +97,29 @@ func (v Verdict) harm() string {
 
 // Harm says why Patroni would not start.
 func (o Obstacle) Harm() string {
-	setting, etcd := "no use_proxies", "etcd 3.4.42, 3.5.28, 3.6.9 or later while auth is on"
+	setting, etcd := "no use_proxies", "etcd 3.4.42, 3.5.28, 3.6.9 or later with authentication enabled"
 	if o.Login {
-		setting, etcd = "a username and a password", "etcd 3.6 or later while auth is off"
+		setting, etcd = "a username and a password", "etcd 3.6 or later with authentication disabled"
 	}
 	condition := "if it has"
 	if o.Certain {
 		condition = "because it has"
 	}
 	version, _ := o.Cluster.Lacks(LoginFix)
-	return fmt.Sprintf("Patroni %s of %q will fail at its next start %s %s in its section etcd3: with that, %s does not start on %s", version, o.Cluster.Dir, condition, setting, Old, etcd)
+	return fmt.Sprintf("Patroni %s of %q will fail at its next start %s %s in its etcd3 section: with that configuration, %s does not start on %s", version, o.Cluster.Dir, condition, setting, Old, etcd)
 }
 
-// Remedy needs no restart of Patroni, because only its next start reads these settings.
+// Remedy says how to remove the obstacle. Patroni need not be restarted, because these settings matter only at its
+// next start.
 func (o Obstacle) Remedy() string {
 	edit := "add use_proxies: true to"
 	if o.Login {
 		edit = "remove username and password from"
 	}
-	return fmt.Sprintf("on each of its nodes, %s the section etcd3 of %s, or %s", edit, format.Printable(cmp.Or(o.Cluster.Local.File, "its configuration")), o.Cluster.HowToUpgrade())
+	return fmt.Sprintf("on each of its nodes, %s the etcd3 section of %s, or %s", edit, format.Printable(cmp.Or(o.Cluster.Local.File, "its configuration")), o.Cluster.HowToUpgrade())
 }
 
-// HowToUpgrade names the nearest release that is not old.
+// HowToUpgrade returns the advice to upgrade to the nearest release of Patroni that has LoginFix.
 func (c Cluster) HowToUpgrade() string {
 	version, _ := c.Lacks(LoginFix)
 	fixed, _ := LoginFix.For(version)
@@ -125,7 +128,7 @@ func (c Cluster) HowToUpgrade() string {
 
 // Pause returns the commands that make the exposed clusters safe.
 func Pause(exposed []Cluster) []string {
-	paused := func(c Cluster) bool { return c.Paused } // patronictl would refuse
+	paused := func(c Cluster) bool { return c.Paused } // patronictl refuses to pause a paused cluster
 	return patronictl("pause --wait", slices.DeleteFunc(slices.Clone(exposed), paused))
 }
 
@@ -139,25 +142,25 @@ func howToPause(exposed []Cluster) string {
 	return "wait until every node of Patroni has noticed the pause"
 }
 
-// howToResume returns the advice for the time after the change. Without a restart of its own, Patroni keeps a
-// login that only some members know, and demotes its primary when it next turns to another one.
+// howToResume returns the steps to take after the change. Patroni must be restarted, because it otherwise keeps an
+// auth token that only some members know, and demotes its primary when it next switches to another member.
 func (ch Change) howToResume(clusters []Cluster) string {
 	first := "let Patroni log in again"
 	if ch.EnablesAuth {
-		first = "make sure that Patroni's section etcd3 has its username, its password and use_proxies: true, and let it log in"
+		first = "make sure that Patroni's etcd3 section has its username, its password and use_proxies: true, and let it log in"
 	}
 	return fmt.Sprintf("%s. While it is paused, that leaves PostgreSQL running, provided that its unit has KillMode=process. On each of its nodes, run: %s; and once %s shows the leader, run: %s",
 		first, strings.Join(restarts(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), strings.Join(Resume(clusters), "; "))
 }
 
-// restarts returns the commands that restart the nodes, as far as this host shows their units.
+// restarts returns the commands that restart the nodes. It uses the unit names from this host if they are known.
 func restarts(clusters []Cluster) (commands []string) {
 	for _, c := range firstOf(clusters) {
 		command := "systemctl restart UNIT (Patroni's unit there: in Debian's layout, that is systemctl restart patroni@VERSION-CLUSTER)"
 		if len(c.Local.Units) > 0 {
 			command = "systemctl restart"
 			for _, unit := range c.Local.Units {
-				command += " " + word(unit)
+				command += " " + shellWord(unit)
 			}
 		}
 		if !slices.Contains(commands, command) {
@@ -167,10 +170,10 @@ func restarts(clusters []Cluster) (commands []string) {
 	return commands
 }
 
-// anyFile stands for the configuration of a cluster that this host has none of.
+// anyFile is the placeholder for the configuration file of a cluster that has none on this host.
 const anyFile = "FILE"
 
-// onNode introduces commands of patronictl.
+// onNode returns the text that precedes patronictl commands in a message.
 func onNode(clusters []Cluster) string {
 	if slices.ContainsFunc(clusters, func(c Cluster) bool { return c.Local.File == "" }) {
 		return "on a node of Patroni, with its configuration as " + anyFile + ", run: "
@@ -180,16 +183,16 @@ func onNode(clusters []Cluster) string {
 
 func patronictl(verb string, clusters []Cluster) (commands []string) {
 	for _, c := range firstOf(clusters) {
-		words := []string{"patronictl -c", word(cmp.Or(c.Local.File, anyFile)), verb}
+		words := []string{"patronictl -c", shellWord(cmp.Or(c.Local.File, anyFile)), verb}
 		if c.Group != "" {
-			words = append(words, "--group", word(c.Group))
+			words = append(words, "--group", shellWord(c.Group))
 		}
 		if strings.HasPrefix(c.Scope, "-") {
 			words = append(words, "--")
 		}
-		commands = append(commands, strings.Join(append(words, word(c.Scope)), " "))
+		commands = append(commands, strings.Join(append(words, shellWord(c.Scope)), " "))
 	}
 	return commands
 }
 
-func word(text string) string { return format.Printable(format.ShellWord(text)) }
+func shellWord(text string) string { return format.Printable(format.ShellWord(text)) }

@@ -8,16 +8,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// searchTime bounds a search among many leases or clusters.
+// searchTime limits the duration of a search through many leases or clusters.
 const searchTime = 20 * time.Second
 
-// Attempts is how often a caller tries Check. A read fails if its member has just lost the leadership.
+// Attempts is how many times a caller should try Check. A read fails if the member that serves it has just lost
+// the leadership.
 const Attempts = 3
 
-// Check reads what Judge needs, and no more: the question whether auth is on costs an entry in the log. It ignores
-// ch.Auth. root has this host's files. partial reports that it may have missed a cluster.
+// Check reads the clusters from etcd, and returns the verdict of Judge. It reads only what Judge needs, because
+// asking whether authentication is enabled adds an entry to the raft log. The value of ch.Auth is ignored. This
+// host's files are below root. partial reports that the search may have missed a cluster.
 func Check(ctx context.Context, store Store, etcd joiner.ID, root string, ch Change) (v Verdict, partial bool, err error) {
-	if !ch.meets(wantsLogin) && !ch.meets(hasNewErrors) {
+	if !ch.affectsOldPatroni() {
 		return Verdict{}, false, nil
 	}
 	limited, cancel := context.WithTimeout(ctx, searchTime)

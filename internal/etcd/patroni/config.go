@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Config is what matters here of a node's local configuration. It keeps no password.
+// Config is the relevant part of a node's local configuration. It does not store the password.
 type Config struct {
 	Name, Namespace, Scope string
 	CitusGroup             string
@@ -23,7 +23,8 @@ func (c Config) dir() string {
 	return path.Join("/", cmp.Or(c.Namespace, defaultNamespace), c.Scope, c.CitusGroup)
 }
 
-// readConfig reads a file, or as Patroni does, the YAML files of a directory in their order.
+// readConfig reads a configuration file. If name is a directory, it reads the YAML files in it in sorted order, as
+// Patroni does.
 func readConfig(root, name string) (c Config, ok bool) {
 	files := []string{name}
 	if info, err := os.Stat(filepath.Join(root, name)); err == nil && info.IsDir() {
@@ -44,15 +45,16 @@ func readConfig(root, name string) (c Config, ok bool) {
 		}
 	}
 	etcd := stored.Etcd3
+	hasCredentials := etcd.Username != "" && etcd.Password != ""
 	return Config{
 		Name: stored.Name, Namespace: stored.Namespace, Scope: stored.Scope, CitusGroup: stored.Citus.Group,
-		HasLogin:    (etcd.Username != "" && etcd.Password != "") || strings.Contains(etcd.URL+etcd.Proxy, "@"),
+		HasLogin:    hasCredentials || strings.Contains(etcd.URL+etcd.Proxy, "@"),
 		UsesProxies: isTrue(etcd.UseProxies) || etcd.Proxy != "",
 	}, true
 }
 
-// with applies the variables of a process, which override its files.
-func (c Config) with(environ []string) Config {
+// withEnviron applies the environment variables of a process, which override its configuration files.
+func (c Config) withEnviron(environ []string) Config {
 	get := func(name string) string { return variable(environ, "PATRONI_"+name) }
 	c.Name = cmp.Or(get("NAME"), c.Name)
 	c.Namespace = cmp.Or(get("NAMESPACE"), c.Namespace)

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Group is the clusters of which there is the same to say.
+// Group is a set of clusters to which the same message applies.
 type Group struct {
 	Text     string
 	Clusters []Cluster
@@ -14,31 +14,32 @@ type Group struct {
 
 // An etcd may serve hundreds of clusters, and a report must stay readable.
 const (
-	mostGroups   = 5
-	mostPerGroup = 5
+	maxGroups   = 5
+	maxPerGroup = 5
 )
 
-// GroupBy returns the first groups of clusters with the same text. It leaves out those whose text is empty.
+// GroupBy groups the clusters by their text, and returns at most maxGroups groups. It omits clusters whose text is
+// empty.
 func GroupBy(clusters []Cluster, text func(Cluster) string) (groups []Group) {
 	for _, c := range clusters {
-		said := text(c)
-		i := slices.IndexFunc(groups, func(g Group) bool { return g.Text == said })
+		message := text(c)
+		i := slices.IndexFunc(groups, func(g Group) bool { return g.Text == message })
 		switch {
 		case i >= 0:
 			groups[i].Clusters = append(groups[i].Clusters, c)
-		case said != "" && len(groups) < mostGroups:
-			groups = append(groups, Group{said, []Cluster{c}})
+		case message != "" && len(groups) < maxGroups:
+			groups = append(groups, Group{message, []Cluster{c}})
 		}
 	}
 	return groups
 }
 
-func (g Group) named() []Cluster { return g.Clusters[:min(len(g.Clusters), mostPerGroup)] }
+func (g Group) listed() []Cluster { return g.Clusters[:min(len(g.Clusters), maxPerGroup)] }
 
-// String returns the text after the names of the first clusters.
+// String returns the names of the first few clusters, followed by the text.
 func (g Group) String() string {
 	var dirs []string
-	for _, c := range g.named() {
+	for _, c := range g.listed() {
 		dirs = append(dirs, fmt.Sprintf("%.100s", c.Dir))
 	}
 	names := strings.Join(dirs, ", ")
@@ -48,13 +49,13 @@ func (g Group) String() string {
 	return names + ": " + g.Text
 }
 
-// HowToSet returns the advice to change dynamic settings, such as ttl=30, of the clusters that a group names.
-// Without --quiet, patronictl wants a pager.
+// HowToSet returns the advice to change dynamic settings, such as ttl=30, in the clusters that String lists. It
+// uses --quiet because patronictl otherwise needs a pager.
 func (g Group) HowToSet(settings ...string) string {
 	return g.HowToRun("edit-config --force --quiet --set " + strings.Join(settings, " --set "))
 }
 
-// HowToRun returns the advice to run a command of patronictl for the clusters that a group names.
+// HowToRun returns the advice to run a patronictl command for the clusters that String lists.
 func (g Group) HowToRun(verb string) string {
-	return onNode(g.named()) + strings.Join(patronictl(verb, g.named()), "; ")
+	return onNode(g.listed()) + strings.Join(patronictl(verb, g.listed()), "; ")
 }

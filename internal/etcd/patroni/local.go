@@ -12,11 +12,12 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
-// Local is what this host has of a cluster. A field is empty if the host does not show it.
+// Local describes the files, units and node of a cluster on this host. A field is empty if it cannot be determined
+// here.
 type Local struct {
 	File  string   // the configuration with which patronictl finds the cluster
-	Units []string // of its nodes on this host
-	Node  *Config  // of a node that runs here
+	Units []string // the units of the cluster's nodes on this host
+	Node  *Config  // the configuration of a node that runs on this host
 }
 
 // instance is a configuration of Patroni on this host.
@@ -26,7 +27,7 @@ type instance struct {
 	runs       bool
 }
 
-// Locate returns the clusters with what this host has of each. The host's files are below root.
+// Locate returns a copy of the clusters in which Local is filled in. The host's files are below root.
 func Locate(root string, clusters []Cluster) []Cluster {
 	if len(clusters) == 0 {
 		return nil
@@ -38,7 +39,7 @@ func Locate(root string, clusters []Cluster) []Cluster {
 	return located
 }
 
-// LocalDirs returns the directory in etcd of each cluster that this host has a configuration for, with a final slash.
+// LocalDirs returns the directory in etcd, with a trailing slash, of each cluster that is configured on this host.
 func LocalDirs(root string) (dirs []string) {
 	for _, in := range instances(root) {
 		dirs = append(dirs, in.dir()+"/")
@@ -47,7 +48,8 @@ func LocalDirs(root string) (dirs []string) {
 	return slices.Compact(dirs)
 }
 
-// locate prefers the nodes that run, and then the file that is named after the scope, because others may be copies.
+// locate sets c.Local from the cluster's instances on this host. It prefers running nodes, and then the file that
+// is named after the scope, because other files may be copies.
 func (c *Cluster) locate(own []instance) {
 	if len(own) == 0 {
 		return
@@ -60,9 +62,9 @@ func (c *Cluster) locate(own []instance) {
 	case named >= 0:
 		own = own[named : named+1]
 	case len(own) > 1:
-		own = []instance{{Config: own[0].Config, file: own[0].file}} // any of them serves patronictl, but the unit is unknown
+		own = []instance{{Config: own[0].Config, file: own[0].file}} // any of the files works for patronictl, but the unit is unknown
 	}
-	c.Scope, c.Group, c.Local.File = own[0].Scope, own[0].CitusGroup, own[0].file // the keys do not show where a scope begins
+	c.Scope, c.Group, c.Local.File = own[0].Scope, own[0].CitusGroup, own[0].file // the keys do not show where the namespace ends and the scope begins
 	for _, in := range own {
 		if in.unit != "" && !slices.Contains(c.Local.Units, in.unit) {
 			c.Local.Units = append(c.Local.Units, in.unit)
@@ -70,7 +72,8 @@ func (c *Cluster) locate(own []instance) {
 	}
 }
 
-// instances returns those that run, and then those in the places that Debian, PGDG and Patroni's own unit use.
+// instances returns the running instances, followed by the configurations in the locations that Debian, PGDG and
+// Patroni's own unit use.
 func instances(root string) (all []instance) {
 	root = cmp.Or(root, "/")
 	for _, pid := range names(root, "/proc") {
@@ -86,8 +89,9 @@ func instances(root string) (all []instance) {
 	return all
 }
 
-// running returns the Patroni that a process is. Only one that the system's service manager has started counts: any
-// user can run a program of that name, and the paths of one in a container are not this host's.
+// running returns the Patroni instance that a process is running. It accepts only a process that the system's
+// service manager has started, because any user can run a program named patroni, and the paths of a process in a
+// container are not valid on the host.
 func running(root, pid string) (in instance, ok bool) {
 	if _, err := strconv.Atoi(pid); err != nil {
 		return in, false
@@ -99,7 +103,7 @@ func running(root, pid string) (in instance, ok bool) {
 	}
 	environ := strings.Split(readText(root, "/proc/"+pid+"/environ"), "\x00")
 	in.unit = systemUnit(readText(root, "/proc/"+pid+"/cgroup"))
-	if in.unit == "" || variable(environ, "INVOCATION_ID") == "" { // a child of cron or sshd has their cgroup, but not that
+	if in.unit == "" || variable(environ, "INVOCATION_ID") == "" { // a child of cron or sshd is in a service's cgroup too, but lacks INVOCATION_ID
 		return in, false
 	}
 	if in.file = args[program+1]; !path.IsAbs(in.file) {
@@ -107,8 +111,8 @@ func running(root, pid string) (in instance, ok bool) {
 		in.file = path.Join("/", dir, in.file)
 	}
 	stored, ok := readConfig(root, in.file)
-	in.Config, in.runs = stored.with(environ), true
-	if in.Namespace != stored.Namespace { // patronictl would look in the wrong one
+	in.Config, in.runs = stored.withEnviron(environ), true
+	if in.Namespace != stored.Namespace { // with this file, patronictl would look in the wrong namespace
 		in.file = ""
 	}
 	return in, ok && in.Scope != ""
@@ -125,8 +129,9 @@ func systemUnit(cgroups string) string {
 	return ""
 }
 
-// unitFor returns the installed unit that names a file, or "". Debian has patroni for config.yml, and patroni@NAME for
-// NAME.yml. With another file, both do nothing, and systemctl reports success.
+// unitFor returns the installed unit that uses a configuration file, or "". On Debian, that is patroni for
+// config.yml, and patroni@NAME for NAME.yml. Restarting the wrong one of these units does nothing, although
+// systemctl reports success.
 func unitFor(root, file string) string {
 	text := func(unit string) string {
 		var versions []string

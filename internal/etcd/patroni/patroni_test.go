@@ -246,10 +246,10 @@ func TestGroupsAreBounded(t *testing.T) {
 		clusters = append(clusters, Cluster{Dir: fmt.Sprint("/", i), Scope: fmt.Sprint(i)})
 	}
 	groups := GroupBy(clusters, func(c Cluster) string { return strings.TrimPrefix(c.Dir[len(c.Dir)-1:], "0") })
-	if len(groups) != mostGroups || groups[0].String() != "/1, /11, /21, /31, /41 and 95 more: 1" {
+	if len(groups) != maxGroups || groups[0].String() != "/1, /11, /21, /31, /41 and 95 more: 1" {
 		t.Fatalf("got %v", groups)
 	}
-	if advice := groups[0].HowToSet("ttl=30"); strings.Count(advice, "patronictl") != mostPerGroup {
+	if advice := groups[0].HowToSet("ttl=30"); strings.Count(advice, "patronictl") != maxPerGroup {
 		t.Error(advice)
 	}
 }

@@ -1,8 +1,10 @@
-// Package patroni reads the clusters of Patroni from their keys in etcd, and decides whether a change of
-// etcd would cost one of them its primary, or keep it from starting. It finds their files and units on this host for
-// the commands that it prints. It writes no key.
+// Package patroni protects Patroni clusters from changes to etcd, such as a restart, an upgrade or enabling
+// authentication. It discovers the clusters from their keys in etcd, and decides whether a change would demote a
+// primary or prevent Patroni from starting. It also finds Patroni's files and units on this host, so that the
+// commands in its advice are complete. It never writes to etcd.
 //
-// Any application may have written these keys. So all reads are bounded, and all names are untrusted text.
+// Any application may have written these keys, so all reads are limited in size, and all names are treated as
+// untrusted text.
 package patroni
 
 import (
@@ -25,15 +27,15 @@ type Store interface {
 	AuthIsOn(ctx context.Context, cluster joiner.ID) (bool, error)
 }
 
-// Cluster is a cluster of Patroni of which at least one node runs.
+// Cluster is a Patroni cluster with at least one running node.
 type Cluster struct {
 	Dir    string // NAMESPACE/SCOPE, and with Citus NAMESPACE/SCOPE/GROUP
 	Scope  string
-	Group  string // of Citus, or ""
+	Group  string // the Citus group, or ""
 	Nodes  []Node
-	Paused bool // by its settings, which a node may not have noticed yet
+	Paused bool // according to the dynamic settings; a node may not have noticed yet
 
-	Leaderless bool // no node has the leader key, although one should
+	Leaderless bool // no node holds the leader key, although one should
 	Failsafe   bool
 	Timeouts   Timeouts // as Patroni applies them
 	Promotions []Promotion
@@ -45,7 +47,7 @@ type Cluster struct {
 type Node struct {
 	Name    string
 	Version Version
-	Paused  bool // it has noticed the pause
+	Paused  bool // the node has noticed the pause
 }
 
 // Found is the result of a search.
@@ -65,7 +67,8 @@ const (
 
 const defaultNamespace = "/service/"
 
-// Read finds the clusters in any namespace. With an error, it returns those that it has read so far.
+// Read finds the clusters in all namespaces. If there is an error, it also returns the clusters that it has read
+// so far.
 func Read(ctx context.Context, store Store, etcd joiner.ID) (Found, error) {
 	names, partial, err := findKeys(ctx, store, etcd)
 	if err != nil {
@@ -88,8 +91,9 @@ func Read(ctx context.Context, store Store, etcd joiner.ID) (Found, error) {
 	return found, nil
 }
 
-// findKeys returns names among which are the keys of all nodes. Patroni's keys begin with a slash. If there are
-// too many such keys, the leases lead to the nodes, because each keeps its key under a lease of its own.
+// findKeys returns a list of key names that includes the keys of all nodes. Patroni's keys begin with a slash. If
+// too many keys do, findKeys finds the nodes through the leases instead, because each node attaches its key to a
+// lease of its own.
 func findKeys(ctx context.Context, store Store, etcd joiner.ID) (names []string, partial bool, err error) {
 	names, more, err := store.KeyNames(ctx, etcd, "/", maxKeys)
 	if err != nil || !more {
@@ -99,7 +103,7 @@ func findKeys(ctx context.Context, store Store, etcd joiner.ID) (names []string,
 	if err != nil {
 		return names, true, err
 	}
-	// Half of the time is left to read what has been found.
+	// Leave half of the time for reading the clusters that were found.
 	limited, cancel := context.WithTimeout(ctx, searchTime/2)
 	defer cancel()
 	leased, partial, err := store.LeasedKeyNames(limited, etcd, maxLeases)
@@ -122,7 +126,8 @@ func clusterDirs(names []string) []string {
 	return slices.Sorted(maps.Keys(dirs))
 }
 
-// scopeOf takes a directory apart. With Citus, each group has a number below the scope, and the coordinator's is 0.
+// scopeOf splits a cluster's directory into scope and group. With Citus, each group is a numbered directory below
+// the scope, and the coordinator is group 0.
 func scopeOf(dir string, keys []string) (scope, group string) {
 	parent, last := path.Dir(dir), path.Base(dir)
 	ofCoordinator := func(key string) bool { return strings.HasPrefix(key, parent+"/0/") }
@@ -157,19 +162,22 @@ func readCluster(ctx context.Context, store Store, etcd joiner.ID, dir string) (
 	return c, partial, nil
 }
 
-// needsLeader reports whether a cluster should have a primary. While the first node runs initdb, the key initialize is
-// empty, and config is written afterwards. The nodes of a standby cluster follow the remote primary without a leader, too.
+// needsLeader reports whether a cluster should have a primary. It should not while the first node runs initdb: the
+// initialize key is empty then, and config is written only afterwards. A standby cluster need not either, because
+// its nodes replicate from the remote primary even without a leader.
 func needsLeader(dir string, keys map[string][]byte) bool {
 	var config struct {
 		Standby map[string]json.RawMessage `json:"standby_cluster"`
 	}
 	_ = json.Unmarshal(keys[dir+"/config"], &config) // as in setConfig
 	systemID, claimed := keys[dir+"/initialize"]
-	initialized := len(systemID) > 0 || (!claimed && len(keys[dir+"/config"]) > 0)
+	hasOnlyConfig := !claimed && len(keys[dir+"/config"]) > 0
+	initialized := len(systemID) > 0 || hasOnlyConfig
 	return initialized && len(config.Standby) == 0
 }
 
-// parseNode reports false for the key of another application. Each Patroni that speaks the v3 API writes these fields.
+// parseNode parses the value of a member key. It returns false if the key belongs to another application. Every
+// Patroni that supports the v3 API writes these fields.
 func parseNode(name string, value []byte) (Node, bool) {
 	var fields struct {
 		Version string

@@ -9,30 +9,33 @@ import (
 
 // An old Patroni, which is one without LoginFix, fails on current releases of etcd in three ways:
 //
-//   - With auth on, etcd wants a login to renew a lease, and a member forgets all logins when it restarts. Patroni does
-//     not log in again for a renewal. It takes its leader key for lost, and restarts PostgreSQL as a replica, also in
-//     failsafe mode. Only a pause keeps it from that.
-//   - With auth on, etcd wants a login to list the members. Patroni lists them at its start before it logs in, unless it
-//     has use_proxies.
-//   - With auth off, etcd rejects a login. Patroni expects that, but does not recognize the error of etcd 3.6.
+//   - With authentication enabled, etcd requires a login to renew a lease, and a member forgets all logins when it
+//     restarts. Patroni does not log in again for a renewal. It concludes that it has lost its leader key, and restarts
+//     PostgreSQL as a replica, even in failsafe mode. Only pausing Patroni prevents that.
+//   - With authentication enabled, etcd requires a login to list the members. At startup, Patroni lists them before it
+//     logs in, unless use_proxies is set.
+//   - With authentication disabled, etcd rejects a login. Patroni expects that, but does not recognize the error that
+//     etcd 3.6 returns.
 //
-// The last two show only at Patroni's next start, which may be months after the change of etcd that caused them.
+// The last two failures appear only at Patroni's next start, which may be months after the change that caused
+// them.
 
-// Change is a restart of members, an upgrade, or the switch to auth. With only Auth and Running, it is the present state.
+// Change describes a restart of members, an upgrade, or the enabling of authentication. If only Auth and Running
+// are set, it describes the current state.
 type Change struct {
-	Auth        bool // before the change
+	Auth        bool // authentication is enabled before the change
 	EnablesAuth bool
-	Running     []joiner.Release // on all members
-	Replaced    []joiner.Release // on those that restart
-	Next        joiner.Release   // on those afterwards; it may be unknown
+	Running     []joiner.Release // the releases of all members
+	Replaced    []joiner.Release // the releases of the members that will restart
+	Next        joiner.Release   // the release of those members after the restart; it may be unknown
 }
 
-// Latest stands for the current release of a minor, whose number is not known here.
+// Latest returns a placeholder for the latest release of a minor version, whose patch number is not known here.
 func Latest(minor joiner.Version) joiner.Release {
 	return joiner.Release{Version: minor, Patch: math.MaxInt32}
 }
 
-// Releases returns those that the members have reported.
+// Releases returns the releases that the members have reported.
 func Releases(members []joiner.Member) (releases []joiner.Release) {
 	for _, m := range members {
 		if release, err := joiner.ParseRelease(m.Details.Version); err == nil {
@@ -42,7 +45,7 @@ func Releases(members []joiner.Member) (releases []joiner.Release) {
 	return releases
 }
 
-// Verdict lists the clusters that cannot live with a change by themselves.
+// Verdict lists the clusters that need an operator's help to get through a change.
 type Verdict struct {
 	Change    Change
 	Exposed   []Cluster // the change may demote the primary
@@ -53,15 +56,17 @@ type Verdict struct {
 // NeedPause returns the clusters that must be paused during the change.
 func (v Verdict) NeedPause() []Cluster { return slices.Concat(v.Paused, v.Exposed) }
 
-// Obstacle is a setting with which an old Patroni does not start after a change. The keys in etcd do not show it.
+// Obstacle is a local setting that prevents an old Patroni from starting after a change. The keys in etcd do not
+// show these settings.
 type Obstacle struct {
 	Cluster Cluster
-	Login   bool // it has a login while auth is off; otherwise it lacks use_proxies while auth is on
-	Certain bool // the node on this host has that setting
-	New     bool // the change brings such a release to a member
+	Login   bool // true: has credentials although authentication is disabled; false: lacks use_proxies although it is enabled
+	Certain bool // the node on this host is known to be configured that way
+	New     bool // the change moves a member to a release on which the setting is fatal
 }
 
-// Judge decides what a change does to the clusters. An old replica counts too, because it may be the primary by then.
+// Judge determines the effect of a change on the clusters. A replica with an old Patroni matters too, because it
+// may have become the primary by the time of the change.
 func Judge(clusters []Cluster, ch Change) Verdict {
 	v := Verdict{Change: ch}
 	for _, c := range clusters {
@@ -82,38 +87,48 @@ func Judge(clusters []Cluster, ch Change) Verdict {
 	return v
 }
 
-// losesLease reports whether an old Patroni that runs cannot renew its lease after the change.
+// losesLease reports whether a running old Patroni will be unable to renew its lease after the change.
 func (ch Change) losesLease() bool {
-	if ch.EnablesAuth { // on etcd 3.6, it has started without a login
-		return !ch.Auth && (ch.meets(wantsLogin) || ch.meets(hasNewErrors))
+	if ch.EnablesAuth { // on etcd 3.6, an old Patroni can only have started without credentials
+		return !ch.Auth && ch.affectsOldPatroni()
 	}
-	return ch.Auth && ch.meets(wantsLogin)
+	return ch.Auth && ch.involves(requiresLogin)
 }
 
-// obstacle leaves out a mere possibility that the change does not bring about, so that it is not named at each restart.
+// obstacle returns the setting that would prevent a cluster's Patroni from starting. An obstacle that is neither
+// certain nor caused by this change is omitted, so that it is not reported at every restart.
 func (ch Change) obstacle(c Cluster) (o Obstacle, found bool) {
-	if ch.EnablesAuth { // the steps that end the pause name both settings
+	if ch.EnablesAuth { // the instructions for resuming already mention both settings
 		return o, false
 	}
-	o, stops := Obstacle{Cluster: c, Login: !ch.Auth}, wantsLogin
+	o, isFatal := Obstacle{Cluster: c, Login: !ch.Auth}, requiresLogin
 	if o.Login {
-		stops = hasNewErrors
+		isFatal = hasNewErrors
 	}
 	if own := c.Local.Node; own != nil && c.isOld(own.Name) {
-		o.Certain = (o.Login && own.HasLogin) || (!o.Login && !own.UsesProxies)
+		o.Certain = !own.UsesProxies
+		if o.Login {
+			o.Certain = own.HasLogin
+		}
 	}
-	o.New = stops(ch.Next) && slices.ContainsFunc(ch.Replaced, func(r joiner.Release) bool { return !stops(r) })
-	return o, ch.meets(stops) && (o.Certain || o.New)
+	o.New = isFatal(ch.Next) && slices.ContainsFunc(ch.Replaced, func(r joiner.Release) bool { return !isFatal(r) })
+	worthReporting := o.Certain || o.New
+	return o, worthReporting && ch.involves(isFatal)
 }
 
-// meets reports whether a member runs, or will run, a release with a trait.
-func (ch Change) meets(trait func(joiner.Release) bool) bool {
+// affectsOldPatroni reports whether a member runs, or will run, a release on which an old Patroni can fail.
+func (ch Change) affectsOldPatroni() bool {
+	return ch.involves(requiresLogin) || ch.involves(hasNewErrors)
+}
+
+// involves reports whether a member runs, or will run, a release for which trait is true.
+func (ch Change) involves(trait func(joiner.Release) bool) bool {
 	return trait(ch.Next) || slices.ContainsFunc(ch.Running, trait)
 }
 
-// wantsLogin reports whether a release wants a login to renew a lease and to list the members. It is false for an
-// unknown release.
-func wantsLogin(r joiner.Release) bool {
+// requiresLogin reports whether a release of etcd requires a login to renew a lease and to list the members. It
+// returns false for an unknown release.
+func requiresLogin(r joiner.Release) bool {
 	since, isPatched := map[int64]int64{4: 42, 5: 28, 6: 9}[r.Minor]
 	if r.Major == 3 && isPatched {
 		return r.Patch >= since
@@ -121,8 +136,14 @@ func wantsLogin(r joiner.Release) bool {
 	return hasNewErrors(r)
 }
 
-// hasNewErrors reports whether the JSON gateway of a release has the text of an error in "message" alone.
-func hasNewErrors(r joiner.Release) bool { return r.Major > 3 || (r.Major == 3 && r.Minor >= 6) }
+// hasNewErrors reports whether the JSON gateway of a release returns the text of an error only in the "message"
+// field.
+func hasNewErrors(r joiner.Release) bool {
+	if r.Major == 3 {
+		return r.Minor >= 6
+	}
+	return r.Major > 3
+}
 
 // isOld reports whether a node is registered under that name, and lacks LoginFix.
 func (c Cluster) isOld(name string) bool {

@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// Timeouts are the dynamic settings that decide for how long Patroni can do without etcd.
+// Timeouts are the dynamic settings that determine how long Patroni tolerates an outage of etcd.
 type Timeouts struct {
 	TTL, LoopWait, Retry time.Duration
 }
 
-// LeastTTL is the shortest life of the leader key with which a primary steps down before the key expires.
+// LeastTTL is the shortest TTL of the leader key with which a primary steps down before the key expires.
 func (t Timeouts) LeastTTL() time.Duration { return t.LoopWait + 2*t.Retry }
 
 // The releases of Patroni that matter when etcd fails.
 var (
 	hasFailsafe     = Fix{{3, 0, 0}}
 	adjustsTimeouts = Fix{{3, 2, 0}}
-	failsafeEngages = Fix{{3, 3, 10}, {4, 0, 9}, {4, 1, 3}} // also if etcd loses its leader during a renewal
+	failsafeEngages = Fix{{3, 3, 10}, {4, 0, 9}, {4, 1, 3}} // failsafe mode works even if etcd loses its leader during a lease renewal
 )
 
 // setConfig reads the dynamic settings. It is as lenient as Patroni, which ignores a setting that it cannot read.
@@ -57,17 +57,17 @@ func (t Timeouts) adjusted() Timeouts {
 // HasFailsafe reports whether all nodes know the setting failsafe_mode.
 func (c Cluster) HasFailsafe() bool { return c.has(hasFailsafe) }
 
-// FailsafeCondition says when failsafe_mode keeps the primary.
+// FailsafeCondition describes the condition under which failsafe_mode keeps the primary running.
 func (c Cluster) FailsafeCondition() string {
 	condition := "provided that it can reach all other nodes of Patroni"
 	if version, lacks := c.Lacks(failsafeEngages); lacks {
 		fixed, _ := failsafeEngages.For(version)
-		condition += fmt.Sprintf(" (Patroni %s misses some errors of etcd, and then demotes it all the same, which %s has fixed)", version, fixed)
+		condition += fmt.Sprintf(" (Patroni %s does not recognize some errors from etcd, and then demotes the primary anyway; this is fixed in %s)", version, fixed)
 	}
 	return condition
 }
 
-// Promotion is a switch to a new timeline. A primary that was demoted and is promoted again makes one too.
+// Promotion is a switch to a new timeline. It also occurs when a demoted primary is promoted again.
 type Promotion struct {
 	Time time.Time // by the clock of that node
 	Node string    // empty before Patroni 2.1.1
@@ -75,10 +75,11 @@ type Promotion struct {
 
 const maxPromotions = 1000
 
-// parseHistory returns the last promotions. A line is [timeline, LSN, reason, time, node], and may end after the reason.
+// parseHistory returns the most recent promotions. Each entry is [timeline, LSN, reason, time, node], and the last
+// two fields are optional.
 func parseHistory(history []byte) (promotions []Promotion) {
 	var lines [][5]json.RawMessage
-	_ = json.Unmarshal(history, &lines) // it keeps the lines that it can read
+	_ = json.Unmarshal(history, &lines) // Unmarshal keeps the entries that it can decode
 	for _, line := range lines[max(len(lines)-maxPromotions, 0):] {
 		var p Promotion
 		_ = json.Unmarshal(line[4], &p.Node)

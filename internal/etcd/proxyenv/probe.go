@@ -21,28 +21,29 @@ type Verdict int
 // The verdicts.
 const (
 	Unknown Verdict = iota
-	Needed          // it reaches a member that this host cannot reach directly
-	Broken          // it reaches no member, and this host reaches them directly
+	Needed          // the proxy reaches a member that this host cannot reach directly
+	Broken          // the proxy reaches no member, but this host reaches them directly
 )
 
 // answer is the result of one attempt to connect.
 type answer int
 
 const (
-	silent  answer = iota // also a proxy that got no answer itself, or that was not asked
-	refused               // by the member's host, or by the proxy
+	noAnswer answer = iota // includes a proxy that got no answer itself, or that was not tried
+	refused                // by the member's host, or by the proxy
 	connected
 )
 
-// route holds both attempts for one URL.
+// route holds the results of the direct and the proxied attempt for one URL.
 type route struct{ direct, proxied answer }
 
 const (
 	probeTimeout = time.Second // for each attempt
-	maxProbes    = 16          // a list of members may be forged
+	maxProbes    = 16          // a limit, because the member list may be forged
 )
 
-// Probe returns the verdict on the proxy for the peers, if the decision depends on it.
+// Probe tests whether the proxy works for the peers. It returns Unknown without a test if the operator has set the
+// mode.
 func (f Facts) Probe(ctx context.Context) Verdict {
 	if f.Mode.Chosen() {
 		return Unknown
@@ -50,8 +51,8 @@ func (f Facts) Probe(ctx context.Context) Verdict {
 	return Probe(ctx, f.Vars, f.Peers, f.OfUnit)
 }
 
-// Probe tries the URLs that etcd would dial through a proxy. Unless always is set, it asks the proxy
-// only for those that it cannot connect to directly, which is enough to find out whether it is Needed.
+// Probe tests the URLs that etcd would dial through a proxy. Unless always is set, it tries the proxy only for the
+// URLs that it cannot reach directly, which is enough to find out whether the proxy is Needed.
 func Probe(ctx context.Context, v Vars, urls []string, always bool) Verdict {
 	urls = v.Proxied(urls)
 	routes := make([]route, min(len(urls), maxProbes))
@@ -61,14 +62,16 @@ func Probe(ctx context.Context, v Vars, urls []string, always bool) Verdict {
 	}
 	probes.Wait()
 	verdict := judge(routes)
-	if ctx.Err() != nil || (verdict == Broken && !always) {
+	unproven := verdict == Broken && !always // the proxy was not tried for every URL
+	if ctx.Err() != nil || unproven {
 		return Unknown
 	}
 	return verdict
 }
 
 func try(ctx context.Context, proxy *url.URL, target string, always bool) (r route) {
-	if r.direct = dialDirect(ctx, target); always || r.direct != connected {
+	r.direct = dialDirect(ctx, target)
+	if always || r.direct != connected {
 		r.proxied = dialProxied(ctx, proxy, target)
 	}
 	if r.proxied == connected && r.direct != connected { // the member may have started meanwhile
@@ -77,9 +80,10 @@ func try(ctx context.Context, proxy *url.URL, target string, always bool) (r rou
 	return r
 }
 
-// judge compares the two ways. Before a bootstrap no member listens yet, so a host that refuses the
-// connection counts as reachable. Then only the proxy's own refusal is evidence, and only if every
-// member is reachable: one that is not may need the proxy once it is back.
+// judge compares the direct and the proxied attempts. Before a bootstrap no member listens yet, so a host that
+// refuses the connection counts as reachable. In that situation, the proxy is Broken only if it refuses the
+// connections itself, and only if every member is reachable, because an unreachable member may need the proxy once
+// it is back.
 func judge(routes []route) Verdict {
 	works := func(r route) bool { return r.proxied == connected }
 	switch {
@@ -98,7 +102,7 @@ func judge(routes []route) Verdict {
 func dialDirect(ctx context.Context, target string) answer {
 	u, err := url.Parse(target)
 	if err != nil {
-		return silent
+		return noAnswer
 	}
 	conn, err := (&net.Dialer{Timeout: probeTimeout}).DialContext(ctx, "tcp", u.Host)
 	switch {
@@ -108,7 +112,7 @@ func dialDirect(ctx context.Context, target string) answer {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return refused
 	}
-	return silent
+	return noAnswer
 }
 
 var (
@@ -116,14 +120,15 @@ var (
 	errMember = errors.New("the server asks for a certificate")
 )
 
-// dialProxied reports connected only for an answer of etcd: its version, or its request for a client
-// certificate. A proxy that inspects TLS accepts every CONNECT, even to a host that is down.
+// dialProxied returns connected only if etcd itself responds, either with its version or with a request for a
+// client certificate. A successful CONNECT proves nothing, because a proxy that inspects TLS accepts it even for a
+// host that is down.
 func dialProxied(ctx context.Context, proxy *url.URL, target string) answer {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target+"/version", nil)
 	if err != nil {
-		return silent
+		return noAnswer
 	}
 	resp, err := transportVia(proxy).RoundTrip(req)
 	switch {
@@ -132,7 +137,7 @@ func dialProxied(ctx context.Context, proxy *url.URL, target string) answer {
 	case errors.Is(err, errDenied), errors.Is(err, syscall.ECONNREFUSED):
 		return refused
 	case err != nil:
-		return silent
+		return noAnswer
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, 256)) // a part of the answer may be enough
@@ -142,7 +147,7 @@ func dialProxied(ctx context.Context, proxy *url.URL, target string) answer {
 	case denies(resp):
 		return refused
 	}
-	return silent
+	return noAnswer
 }
 
 func denies(resp *http.Response) bool { return resp.StatusCode/100 == 4 }
@@ -151,9 +156,9 @@ func transportVia(proxy *url.URL) *http.Transport {
 	return &http.Transport{
 		Proxy:             http.ProxyURL(proxy),
 		DisableKeepAlives: true,
-		DialTLSContext:    new(tls.Dialer).DialContext, // verifies an https proxy, which may get a password
+		DialTLSContext:    new(tls.Dialer).DialContext, // verifies the certificate of an https proxy, which may receive a password
 		TLSClientConfig: &tls.Config{
-			InsecureSkipVerify:   true, // the member gets neither a certificate nor data
+			InsecureSkipVerify:   true, // safe, because neither a certificate nor data is sent to the member
 			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return nil, errMember },
 		},
 		OnProxyConnectResponse: func(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {

@@ -1,8 +1,9 @@
-// Package proxyenv keeps an HTTP proxy that is meant for the Internet out of etcd's connections.
+// Package proxyenv prevents etcd from sending its connections through an HTTP proxy that is meant for the
+// Internet. Package etcdconf finds out which proxy variables etcd would receive.
 //
-// etcd obeys HTTP_PROXY and HTTPS_PROXY when it dials its peers, and its JSON gateway obeys
-// HTTPS_PROXY when it dials the member's own client port. Neither reads ALL_PROXY. The cure is a
-// value for NO_PROXY, because that leaves the address of the proxy to the other programs of a unit.
+// etcd uses HTTP_PROXY and HTTPS_PROXY when it dials its peers, and its JSON gateway uses HTTPS_PROXY when it
+// dials the member's own client port. Neither reads ALL_PROXY. This package computes a value for NO_PROXY instead
+// of unsetting those variables, so that the other programs of the unit can still use the proxy.
 package proxyenv
 
 import (
@@ -18,14 +19,14 @@ import (
 // Mode is the value of --peer-proxy.
 type Mode string
 
-// The modes. The zero value is Auto, too.
+// The modes. The zero value means Auto.
 const (
 	Auto Mode = "auto"
 	Yes  Mode = "yes"
 	No   Mode = "no"
 )
 
-// Chosen reports whether the operator has decided.
+// Chosen reports whether the operator has explicitly chosen yes or no.
 func (m Mode) Chosen() bool { return m == Yes || m == No }
 
 // The names of the variables.
@@ -50,7 +51,7 @@ func (v Vars) proxy(target string) *url.URL {
 		return nil
 	}
 	config := httpproxy.Config{HTTPProxy: v.HTTP, HTTPSProxy: v.HTTPS, NoProxy: v.NoProxy}
-	proxy, _ := config.ProxyFunc()(u) // it fails only in a CGI program
+	proxy, _ := config.ProxyFunc()(u) // ProxyFunc fails only in a CGI program
 	return proxy
 }
 
@@ -71,8 +72,8 @@ func (v Vars) Describe(target string) string {
 	return "the proxy " + proxy.Host + " (HTTP_PROXY)"
 }
 
-// Gateway returns what the JSON gateway dials for etcd's client URLs. gRPC selects its proxy as for
-// https, even without TLS.
+// Gateway returns the URLs that the JSON gateway dials for etcd's client URLs. They all use https, because gRPC
+// selects its proxy as it would for https even without TLS.
 func Gateway(clientURLs []string) (urls []string) {
 	for _, raw := range clientURLs {
 		if u, err := url.Parse(raw); err == nil && strings.HasPrefix(u.Scheme, "http") {
@@ -86,18 +87,19 @@ func Gateway(clientURLs []string) (urls []string) {
 type Facts struct {
 	Mode Mode
 	Vars Vars // what etcd would get
-	// OfUnit reports that etcd's own unit or script sets the proxy. Otherwise it is a default of the
-	// host, which every service or shell inherits.
+	// OfUnit reports that etcd's own unit or script sets the proxy. Otherwise the proxy is a host-wide default
+	// that every service or shell inherits.
 	OfUnit bool
 	// Shared reports that other programs get the same variables, and may need the proxy, as podman
 	// does to pull an image.
 	Shared         bool
 	Peers, Gateway []string // the URLs that etcd dials
-	Verdict        Verdict  // of a probe of the peers
+	Verdict        Verdict  // the result of probing the peers
 }
 
-// KeepsProxy reports whether etcd goes on dialling its peers as its variables say. Without a setting,
-// what is known to work takes precedence over the guess from where the proxy was set.
+// KeepsProxy reports whether etcd continues to dial its peers as its proxy variables say. The mode decides if it
+// is set. Otherwise the result of the probe decides, and if that is unknown, the proxy is kept only if the unit
+// itself sets it.
 func (f Facts) KeepsProxy() bool {
 	switch {
 	case f.Mode.Chosen():
@@ -108,9 +110,9 @@ func (f Facts) KeepsProxy() bool {
 	return f.OfUnit
 }
 
-// NoProxy returns the value of NO_PROXY that etcd needs, or "" if it can keep its own.
+// NoProxy returns the value of NO_PROXY that etcd needs, or "" if the current value is sufficient.
 func (f Facts) NoProxy() string {
-	// Today's NO_PROXY may cover all members, and miss the next one.
+	// Ignore the current NO_PROXY, which may cover all present members but not the next one to join.
 	unlimited := Vars{HTTP: f.Vars.HTTP, HTTPS: f.Vars.HTTPS}
 	switch {
 	case f.Vars.NoProxy == "*", len(unlimited.Proxied(slices.Concat(f.Peers, f.Gateway))) == 0:
@@ -139,8 +141,8 @@ func hostPorts(urls []string) (all []string) {
 	return all
 }
 
-// domains returns entries for the host names in the URLs. A name below a domain of its own, such as
-// n1.db.example.org, stands for that domain, because later members will probably be there too.
+// domains returns NO_PROXY entries for the host names in the URLs. For a name such as n1.db.example.org, the entry
+// covers the whole parent domain, because future members will probably be in that domain too.
 func domains(urls []string) (all []string) {
 	for _, raw := range urls {
 		u, err := url.Parse(raw)
@@ -160,7 +162,8 @@ func domains(urls []string) (all []string) {
 	return all
 }
 
-// isNotInName guards the list, because a peer URL comes from other hosts.
+// isNotInName reports whether a character is invalid in a host name. Peer URLs come from other hosts, and must not
+// be able to inject entries into NO_PROXY.
 func isNotInName(r rune) bool {
 	return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_", r)
 }

@@ -64,11 +64,11 @@ func TestJudge(t *testing.T) {
 	}{
 		"nothing is proxied":       {nil, Unknown},
 		"both ways work":           {[]route{{connected, connected}, {connected, refused}}, Unknown},
-		"a remote site":            {[]route{{connected, refused}, {silent, connected}}, Needed},
-		"no route from the proxy":  {[]route{{connected, silent}, {silent, silent}}, Broken},
+		"a remote site":            {[]route{{connected, refused}, {noAnswer, connected}}, Needed},
+		"no route from the proxy":  {[]route{{connected, noAnswer}, {noAnswer, noAnswer}}, Broken},
 		"denied before bootstrap":  {[]route{{refused, refused}, {refused, refused}}, Broken},
-		"allowed before bootstrap": {[]route{{refused, silent}, {refused, silent}}, Unknown},
-		"a remote site is down":    {[]route{{refused, refused}, {silent, refused}}, Unknown},
+		"allowed before bootstrap": {[]route{{refused, noAnswer}, {refused, noAnswer}}, Unknown},
+		"a remote site is down":    {[]route{{refused, refused}, {noAnswer, refused}}, Unknown},
 	} {
 		if got := judge(c.routes); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
@@ -89,7 +89,7 @@ func TestDial(t *testing.T) {
 	if direct, proxied := dialDirect(t.Context(), closed.String()), dialProxied(t.Context(), closed, closed.String()); direct != refused || proxied != refused {
 		t.Errorf("a closed port: got %d and %d", direct, proxied)
 	}
-	for status, want := range map[int]answer{200: silent, 403: refused, 407: refused, 503: silent} {
+	for status, want := range map[int]answer{200: noAnswer, 403: refused, 407: refused, 503: noAnswer} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
 		defer server.Close()
 		proxy := &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}

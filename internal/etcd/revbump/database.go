@@ -11,13 +11,13 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Database is a transaction on the database of an etcd.
+// Database is a write transaction on etcd's bbolt database.
 type Database struct {
 	keys, meta, alarms *bbolt.Bucket
 }
 
-// Change changes the database in a file, and closes the file. An empty file is a new database.
-// bbolt trusts the pages that it reads, so check them first.
+// Change opens the database in a file, calls change in a write transaction, and closes the file. An empty file
+// becomes a new database. bbolt trusts the pages that it reads, so the caller must verify them first.
 func Change(f *os.File, change func(Database) error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
@@ -42,14 +42,14 @@ func Change(f *os.File, change func(Database) error) (err error) {
 	})
 }
 
-// State returns the alarms, and the newest value of a key, even if that was deleted since.
+// State returns the active alarms and the latest value of a key, even if the key has since been deleted.
 func (d Database) State(key string) *State {
 	s := &State{Key: key}
 	alarms := d.alarms.Cursor()
 	for a, _ := alarms.First(); a != nil; a, _ = alarms.Next() {
-		s.noteAlarm(alarmRaise, Alarm{get(a, 1).value, get(a, 2).value})
+		s.applyAlarm(alarmRaise, Alarm{get(a, 1).value, get(a, 2).value})
 	}
-	named := text(1, []byte(key)) // an mvccpb.KeyValue begins with its key
+	named := bytesField(1, []byte(key)) // an mvccpb.KeyValue begins with its key
 	keys := d.keys.Cursor()
 	for revision, kv := keys.Last(); revision != nil && s.Values == nil; revision, kv = keys.Prev() {
 		if bytes.HasPrefix(kv, named) && len(revision) == revisionSize {
@@ -59,14 +59,14 @@ func (d Database) State(key string) *State {
 	return s
 }
 
-// revisionSize is the size of a revision in the database. That of a deletion has one more byte.
+// revisionSize is the size of an encoded revision in the database. The revision of a deletion has one more byte.
 const revisionSize = 8 + 1 + 8
 
-// Revision returns the revision of an etcd that has read the database: the last one in it, or
-// that of the last compaction (mvcc/kvstore.go, restore).
+// Revision returns the revision that etcd would have after loading the database. That is the last revision in the
+// database, or the revision of the last compaction if that is higher (mvcc/kvstore.go, restore).
 func (d Database) Revision() uint64 {
 	last, _ := d.keys.Cursor().Last()
-	revision := uint64(1) // without any key
+	revision := uint64(1) // the revision of an empty database
 	for _, b := range [][]byte{last, d.meta.Get([]byte("finishedCompactRev")), d.meta.Get([]byte("scheduledCompactRev"))} {
 		if len(b) >= 8 {
 			revision = max(revision, binary.BigEndian.Uint64(b))
@@ -75,8 +75,7 @@ func (d Database) Revision() uint64 {
 	return revision
 }
 
-// SetRevision raises the revision as etcdutl does: by a write of the empty key, which no
-// client can name.
+// SetRevision raises the revision in the same way as etcdutl: it writes the empty key, which no client can use.
 func (d Database) SetRevision(revision int64) error {
 	key := make([]byte, revisionSize)
 	binary.BigEndian.PutUint64(key, uint64(revision))
@@ -84,10 +83,10 @@ func (d Database) SetRevision(revision int64) error {
 	return d.keys.Put(key, []byte{})
 }
 
-// SetApplied sets the last entry of the log that the database contains.
+// SetApplied records the index and term of the last log entry that has been applied to the database.
 func (d Database) SetApplied(index, term uint64) error {
 	err := d.meta.Put([]byte("consistent_index"), binary.BigEndian.AppendUint64(nil, index))
-	if err != nil || d.meta.Get([]byte("term")) == nil { // the key tells etcd 3.5 from 3.4
+	if err != nil || d.meta.Get([]byte("term")) == nil { // do not add the key: its presence distinguishes data of etcd 3.5 from 3.4
 		return err
 	}
 	return d.meta.Put([]byte("term"), binary.BigEndian.AppendUint64(nil, term))

@@ -1,8 +1,7 @@
-// Package revbump moves the revision, the raft index and the raft term of a member's data above
-// all that clients of a lost cluster may have seen. It has the margins, the change of the
-// database, and the requests that a recovery or a restore puts into the log.
+// Package revbump raises the revision, the raft index and the raft term in a member's data above any value that
+// the clients of a lost cluster may have seen. Recoveries and restores use it. It computes the new values, writes
+// them to the database, and builds the requests that are appended to the write-ahead log.
 //
-// Clients remember all three numbers. A watch resumes at a revision, etcd waits for the index
-// in a simple auth token before it rejects the token, and Patroni takes a member with a lower
-// term for stale.
+// Clients depend on all three numbers. A watch resumes at a revision. etcd waits until it has reached the index in
+// a simple auth token before it rejects the token. Patroni considers a member with a lower term to be stale.
 package revbump

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// These are fields of the request that etcd 3 puts into its log for a client: an
-// InternalRaftRequest (raft_internal.proto, rpc.proto).
+// These are the field numbers of InternalRaftRequest, the message that etcd 3 writes to its log for a client
+// request (raft_internal.proto, rpc.proto).
 const (
 	requestV2         = 2 // a bare request of the v2 API has this field, too
 	requestPut        = 4
@@ -44,8 +44,8 @@ func (a Alarm) String() string {
 	return "CORRUPT"
 }
 
-// OnlyInDatabase reports whether a request changes nothing but the database. Once that has
-// it, etcd skips it at each start. The others rebuild the v2 store.
+// OnlyInDatabase reports whether a request changes only the database. Once the database contains such a request,
+// etcd skips it when it replays the log. Other requests are replayed at each start to rebuild the v2 store.
 func OnlyInDatabase(request []byte) bool {
 	for f := range fields(request) {
 		if f.number == requestV2 || f.number >= requestOfCluster {
@@ -58,11 +58,11 @@ func OnlyInDatabase(request []byte) bool {
 // Shift is a jump of the revision of a database.
 type Shift struct{ From, To int64 }
 
-// Request returns a request that has the same outcome after the jump as this one had before.
+// Request rewrites a request so that it has the same outcome after the jump as it would have had without it.
 //
-// The requests that the database lacks make the revisions after From, and will now make those
-// after To. So each such revision that a request names moves by as much. That keeps the order
-// of all revisions, and with it the result of each comparison.
+// The requests that have not been applied to the database would have created the revisions after From, and will
+// now create the revisions after To. So every revision above From that a request refers to is shifted by the same
+// amount. This preserves the order of all revisions, and therefore the result of each comparison.
 func (s Shift) Request(request []byte) []byte {
 	if !OnlyInDatabase(request) {
 		return request
@@ -77,7 +77,7 @@ func (s Shift) Request(request []byte) []byte {
 	})
 }
 
-// maxDepth bounds the nesting of transactions in a forged log, as protobuf does for etcd.
+// maxDepth limits the nesting of transactions in a forged log. It is the same limit that protobuf applies in etcd.
 const maxDepth = protowire.DefaultRecursionLimit
 
 func (s Shift) txn(txn []byte, depth int) []byte {
@@ -94,7 +94,7 @@ func (s Shift) txn(txn []byte, depth int) []byte {
 func (s Shift) operation(op []byte, depth int) []byte {
 	return rewrite(op, func(f *field) {
 		switch {
-		case f.number == opRange: // a revision that is compacted or still to come fails the transaction
+		case f.number == opRange: // a compacted or future revision makes the transaction fail
 			f.bytes = s.revisions(f.bytes, rangeRevision)
 		case f.number == opTxn && depth < maxDepth:
 			f.bytes = s.txn(f.bytes, depth+1)
@@ -102,7 +102,7 @@ func (s Shift) operation(op []byte, depth int) []byte {
 	})
 }
 
-// revisions moves these fields of a message.
+// revisions shifts the revisions in the given fields of a message.
 func (s Shift) revisions(message []byte, numbers ...protowire.Number) []byte {
 	return rewrite(message, func(f *field) {
 		if r := int64(f.value); r > s.From && slices.Contains(numbers, f.number) {
@@ -111,16 +111,17 @@ func (s Shift) revisions(message []byte, numbers ...protowire.Number) []byte {
 	})
 }
 
-// State is what the closing requests have to know of a database and of the requests after it.
+// State is what Requests needs to know about the database, and about the log entries that have not been applied to
+// it.
 type State struct {
-	// Key is the key to write, and Values are those that it has had, the newest last.
+	// Key is the key that Requests writes. Values are its earlier values, the newest last.
 	Key    string
 	Values [][]byte
 	// Alarms are the raised alarms.
 	Alarms []Alarm
 }
 
-// Note follows a request that the database lacks.
+// Note updates the state with a request that has not been applied to the database.
 func (s *State) Note(request []byte) {
 	if !OnlyInDatabase(request) {
 		return
@@ -128,57 +129,59 @@ func (s *State) Note(request []byte) {
 	for f := range fields(request) {
 		switch f.number {
 		case requestPut:
-			s.notePut(f.bytes)
+			s.applyPut(f.bytes)
 		case requestTxn:
 			for op := range fields(f.bytes) {
 				if op.number == txnSuccess {
-					s.notePut(get(op.bytes, opPut).bytes)
+					s.applyPut(get(op.bytes, opPut).bytes)
 				}
 			}
 		case requestAlarm:
-			s.noteAlarm(get(f.bytes, 1).value, Alarm{get(f.bytes, 2).value, get(f.bytes, 3).value})
+			s.applyAlarm(get(f.bytes, 1).value, Alarm{get(f.bytes, 2).value, get(f.bytes, 3).value})
 		}
 	}
 }
 
-// maxValues bounds the values that are kept. Any client can write the key.
+// maxValues limits the number of values that are kept, because any client can write the key.
 const maxValues = 8
 
-func (s *State) notePut(put []byte) {
+func (s *State) applyPut(put []byte) {
 	if string(get(put, 1).bytes) == s.Key {
 		s.Values = append(s.Values[max(0, len(s.Values)+1-maxValues):], slices.Clone(get(put, 2).bytes))
 	}
 }
 
-func (s *State) noteAlarm(action uint64, a Alarm) {
+func (s *State) applyAlarm(action uint64, a Alarm) {
+	isKnownKind := a.Kind == NoSpace || a.Kind == Corrupt
 	switch {
-	case action == alarmRaise && (a.Kind == NoSpace || a.Kind == Corrupt) && !slices.Contains(s.Alarms, a):
+	case action == alarmRaise && isKnownKind && !slices.Contains(s.Alarms, a):
 		s.Alarms = append(s.Alarms, a)
 	case action == alarmClear:
 		s.Alarms = slices.DeleteFunc(s.Alarms, func(raised Alarm) bool { return raised == a })
 	}
 }
 
-// Closing is what a member does after its whole log, and before it serves.
+// Closing describes the final changes that a member applies after it has replayed its log, and before it serves
+// clients.
 type Closing struct {
-	Value   string   // of the key
-	Delete  []string // other keys
-	Compact int64    // the revision, 0 for none
-	Alarms  []Alarm  // those to have in the end
+	Value   string   // the new value of State.Key
+	Delete  []string // other keys to delete
+	Compact int64    // the revision to compact to, or 0 for no compaction
+	Alarms  []Alarm  // the alarms that should be active afterwards
 }
 
-// Requests returns the requests for that. Under an alarm etcd would drop them, so all alarms are
-// cleared first. A database that is over its quota does take the write: etcd only raises the alarm.
+// Requests returns the log entries that make these changes. etcd would drop them while an alarm is active, so all
+// alarms are cleared first. A database that exceeds its quota still accepts the write: etcd only raises the alarm.
 func (s *State) Requests(c Closing) (list [][]byte) {
 	for _, a := range s.Alarms {
 		list = append(list, a.request(alarmClear))
 	}
 	if c.Compact != 0 {
-		list = append(list, request(requestCompaction, number(compactionRevision, uint64(c.Compact))))
+		list = append(list, request(requestCompaction, varintField(compactionRevision, uint64(c.Compact))))
 	}
-	txn := text(txnSuccess, text(opPut, slices.Concat(text(1, []byte(s.Key)), text(2, []byte(c.Value)))))
+	txn := bytesField(txnSuccess, bytesField(opPut, slices.Concat(bytesField(1, []byte(s.Key)), bytesField(2, []byte(c.Value)))))
 	for _, key := range c.Delete {
-		txn = append(txn, text(txnSuccess, text(opDelete, text(1, []byte(key))))...)
+		txn = append(txn, bytesField(txnSuccess, bytesField(opDelete, bytesField(1, []byte(key))))...)
 	}
 	list = append(list, request(requestTxn, txn))
 	for _, kind := range []uint64{NoSpace, Corrupt} { // before 3.6, only the kind that was raised last is enforced
@@ -192,12 +195,12 @@ func (s *State) Requests(c Closing) (list [][]byte) {
 }
 
 func (a Alarm) request(action uint64) []byte {
-	return request(requestAlarm, slices.Concat(number(1, action), number(2, a.Member), number(3, a.Kind)))
+	return request(requestAlarm, slices.Concat(varintField(1, action), varintField(2, a.Member), varintField(3, a.Kind)))
 }
 
-// request returns a request of the user root, whom each cluster with auth has. The revision of
-// auth is the latest one.
+// request wraps a body in a request from the user root, who exists in every cluster that has authentication
+// enabled. The auth revision is the highest possible, so that etcd never considers it outdated.
 func request(kind protowire.Number, body []byte) []byte {
-	header := slices.Concat(number(1, 1), text(2, []byte("root")), number(3, math.MaxUint64))
-	return slices.Concat(text(kind, body), text(requestHeader, header))
+	header := slices.Concat(varintField(1, 1), bytesField(2, []byte("root")), varintField(3, math.MaxUint64))
+	return slices.Concat(bytesField(kind, body), bytesField(requestHeader, header))
 }

@@ -54,7 +54,7 @@ func TestShift(t *testing.T) {
 			}
 		}
 	}
-	v2 := slices.Concat(text(2, []byte("PUT")), text(requestCompaction, number(1, 50)))
+	v2 := slices.Concat(bytesField(2, []byte("PUT")), bytesField(requestCompaction, varintField(1, 50)))
 	for _, b := range [][]byte{v2, []byte("no protobuf")} {
 		if got := (Shift{From: 10, To: 1000}).Request(b); !bytes.Equal(got, b) {
 			t.Errorf("%q has become %q", b, got)

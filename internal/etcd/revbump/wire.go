@@ -6,13 +6,14 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// field is a field of a protobuf message. etcd's own types would bring gRPC to the code that
-// reads disks, and lack the fields of older releases.
+// field is a field of a protobuf message. This package does not use etcd's generated types, because they would add
+// a dependency on gRPC to the code that reads data directories, and because they lack the fields of older
+// releases.
 type field struct {
 	number protowire.Number
 	kind   protowire.Type
-	value  uint64 // of a number
-	bytes  []byte // of a text or a message
+	value  uint64 // the value of a varint
+	bytes  []byte // the value of a string or a nested message
 	raw    []byte // the whole field
 }
 
@@ -32,7 +33,8 @@ func fields(message []byte) iter.Seq[field] {
 			case protowire.BytesType:
 				f.bytes, _ = protowire.ConsumeBytes(rest[tag:])
 			}
-			if rest = rest[size:]; !yield(f) {
+			rest = rest[size:]
+			if !yield(f) {
 				return
 			}
 		}
@@ -49,14 +51,16 @@ func get(message []byte, number protowire.Number) (found field) {
 	return found
 }
 
-// rewrite returns a message with the fields as change leaves them. What is not valid stays.
+// rewrite applies change to each field of a message, and returns the result. An invalid remainder is copied
+// unchanged.
 func rewrite(message []byte, change func(*field)) []byte {
 	out, done := make([]byte, 0, len(message)), 0
 	for f := range fields(message) {
 		done += len(f.raw)
-		switch change(&f); f.kind {
+		change(&f)
+		switch f.kind {
 		case protowire.VarintType:
-			out = append(out, number(f.number, f.value)...)
+			out = append(out, varintField(f.number, f.value)...)
 		case protowire.BytesType:
 			out = protowire.AppendBytes(protowire.AppendTag(out, f.number, f.kind), f.bytes)
 		default:
@@ -66,10 +70,10 @@ func rewrite(message []byte, change func(*field)) []byte {
 	return append(out, message[done:]...)
 }
 
-func number(field protowire.Number, value uint64) []byte {
+func varintField(field protowire.Number, value uint64) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(nil, field, protowire.VarintType), value)
 }
 
-func text(field protowire.Number, b []byte) []byte {
+func bytesField(field protowire.Number, b []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(nil, field, protowire.BytesType), b)
 }

@@ -13,23 +13,24 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// Certificate returns why members would reject the peer certificates of e at these URLs, and when
-// the first stops being valid. own are the files that are known for it, from flags or the unit.
+// Certificate returns the reasons why other members would reject the peer certificates of e at these URLs, and the
+// time at which the first certificate expires. own holds the certificate files that the flags or the unit name.
 func (e Etcd) Certificate(own preflight.Files, urls []string, version joiner.Version, now time.Time) ([]joiner.Fault, time.Time) {
 	c := check{Etcd: e, version: version}
 	p := preflight.Peer{Files: own}
 	if cert := e.path("peer-client-cert-file"); cert != "" && !c.is34() {
 		p.ClientCert, p.ClientKey = cert, e.path("peer-client-key-file")
-		if server := e.path("peer-cert-file"); server != "" { // own may be the pair for calls
+		if server := e.path("peer-cert-file"); server != "" { // own may hold the client certificate for outgoing connections
 			p.Cert, p.Key = server, e.path("peer-key-file")
 		}
 	}
 	p.Anonymous = c.lacks("peer-trusted-ca-file") && !c.mayBeOn("peer-client-cert-auth") && c.given("peer-cert-file")
-	faults, ends := p.Check(urls, now)
-	return slices.DeleteFunc(faults, func(f joiner.Fault) bool { return e.comesLater(f.What) }), ends
+	faults, expires := p.Check(urls, now)
+	return slices.DeleteFunc(faults, func(f joiner.Fault) bool { return e.mayExistForEtcd(f.What) }), expires
 }
 
-// path returns the file that a flag names, if root may read it on that word.
+// path returns the file that a flag names. It returns "" if the setting comes from an untrusted source, because
+// root must not read a file that such a source has chosen.
 func (e Etcd) path(flag string) string {
 	if s := e.settings[flag]; s.Text != "" && !s.Untrusted {
 		return cmp.Or(s.onHost, s.Text)
@@ -37,9 +38,9 @@ func (e Etcd) path(flag string) string {
 	return ""
 }
 
-// comesLater reports whether a file is missing here, but may be there for etcd. If it is not,
-// Check reports it.
-func (e Etcd) comesLater(path string) bool {
+// mayExistForEtcd reports whether a file is missing for this process, but may exist when etcd starts. If it is
+// certain to be missing then too, Check reports it.
+func (e Etcd) mayExistForEtcd(path string) bool {
 	_, err := os.Stat(path)
 	return errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(path) && (e.unsure || !e.process.sees(path))
 }

@@ -15,7 +15,7 @@ import (
 
 const all = account.Read | account.Write | account.Search
 
-// dirs checks that etcd can write its data dir and its WAL dir.
+// dirs checks that etcd can write to its data directory and its WAL directory.
 func (c *check) dirs() {
 	if c.user == nil || c.DataDir == "" {
 		return
@@ -23,7 +23,7 @@ func (c *check) dirs() {
 	data := c.process.abs(c.DataDir)
 	if c.writable("data-dir", data, data) {
 		for _, name := range []string{"member", "member/snap", "member/snap/db"} {
-			if !c.ownIfAny("data-dir", data, filepath.Join(data, name)) {
+			if !c.usableIfExists("data-dir", data, filepath.Join(data, name)) {
 				break
 			}
 		}
@@ -33,38 +33,39 @@ func (c *check) dirs() {
 	}
 }
 
-// walDir checks a separate WAL dir. etcd writes its first WAL into a new directory beside it, and
-// then replaces the WAL dir with that one.
+// walDir checks a separate WAL directory. At its first start, etcd writes the WAL into a temporary directory next
+// to the WAL directory, and then renames the temporary directory to replace it.
 func (c *check) walDir(path string) {
 	entries, err := os.ReadDir(path)
 	switch {
-	case errors.Is(err, fs.ErrPermission), !c.process.shares(filepath.Dir(path)):
+	case errors.Is(err, fs.ErrPermission), !c.process.sharesPath(filepath.Dir(path)):
 	case slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".wal") }):
 		c.writable("wal-dir", path, path)
 	case isMountPoint(path):
-		c.failAt("wal-dir", path, "is a mount point, and etcd replaces its WAL dir at the first start: name a directory below it", false)
+		c.failAt("wal-dir", path, "is a mount point, but etcd must replace its WAL directory at the first start: use a subdirectory of it", false)
 	default:
 		c.writable("wal-dir", path, filepath.Dir(path))
 	}
 }
 
-// writable checks that etcd can create files in a directory, which is made if it is missing.
+// writable checks that etcd can create files in dir. A directory that is missing will be created.
 func (c *check) writable(flag, named, dir string) bool {
-	if !c.process.shares(named) || belowAny(dir, c.pending) {
+	if !c.process.sharesPath(named) || belowAny(dir, c.pending) {
 		return false
 	}
-	if c.process.protects(dir) {
+	if c.process.isReadOnly(dir) {
 		c.failAt(flag, named, "the unit makes read-only (ProtectSystem=strict, DynamicUser=): add ReadWritePaths= or StateDirectory=", false)
 		return false
 	}
-	if at := nearest(dir); at != dir && !c.process.user.Dynamic { // Owner makes it
+	if at := nearest(dir); at != dir && !c.process.user.Dynamic { // elastic-etcd creates it for the user that Owner returns
 		return c.usableFor(flag, named, at+"/.", 0)
 	}
 	return c.usableFor(flag, named, nearest(dir)+"/", account.Write|account.Search)
 }
 
-// ownIfAny checks what an earlier etcd, or a tool that ran as root, has left in the data dir.
-func (c *check) ownIfAny(flag, named, path string) bool {
+// usableIfExists checks that etcd can use a file or directory that an earlier etcd, or a tool that ran as root,
+// has left in the data directory.
+func (c *check) usableIfExists(flag, named, path string) bool {
 	info, err := os.Stat(path)
 	if err != nil {
 		return false
@@ -95,8 +96,8 @@ func isMountPoint(path string) bool {
 	return info.IsDir() && info.Sys().(*syscall.Stat_t).Dev != parent.Sys().(*syscall.Stat_t).Dev
 }
 
-// Owner returns the user who must own what is made for etcd. It is nil if that is root or unknown,
-// or if systemd chooses it at each start.
+// Owner returns the user who must own the files and directories that are created for etcd. It returns nil if that
+// user is root or unknown, or if systemd allocates the user at each start.
 func (e Etcd) Owner() *datadir.Owner {
 	if e.process.user == nil || e.process.user.Dynamic {
 		return nil

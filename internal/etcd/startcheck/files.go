@@ -38,22 +38,23 @@ func (c *check) readAt(flag, value string) (content []byte, ok bool) {
 	if err == nil && info.IsDir() {
 		c.failAt(flag, path, "is a directory", false)
 	}
-	if err != nil || !info.Mode().IsRegular() { // reading a pipe would take its content away
+	if err != nil || !info.Mode().IsRegular() { // reading a pipe would consume its content
 		return nil, false
 	}
 	content, err = boundedfile.Read(path)
 	return content, err == nil
 }
 
-// usable reports a path that is missing, or for which etcd lacks a right. It returns false if it
-// did, or if it cannot tell.
+// usable reports a problem if a path is missing, or if etcd lacks a permission for it. It returns false in that
+// case, and also if the path cannot be checked.
 func (c *check) usable(flag, path string, want account.Right) bool {
 	return c.usableFor(flag, path, path, want)
 }
 
-// usableFor is usable for a path that etcd needs to use the named one, such as its directory.
+// usableFor is like usable, but checks a path that etcd needs in order to use the path that the flag names, such
+// as its parent directory.
 func (c *check) usableFor(flag, named, path string, want account.Right) bool {
-	if !c.process.shares(named) {
+	if !c.process.sharesPath(named) {
 		return false
 	}
 	pending := belowAny(path, c.pending)
@@ -64,7 +65,7 @@ func (c *check) usableFor(flag, named, path string, want account.Right) bool {
 		c.failAt(flag, named, "the unit hides from etcd (ProtectHome=, InaccessiblePaths=): move it", false)
 		return false
 	}
-	var user account.Account // root, who still needs the file to exist
+	var user account.Account // root by default, for whom the file must still exist
 	if c.user != nil && !pending {
 		user = *c.user
 	}
@@ -80,38 +81,39 @@ func (c *check) usableFor(flag, named, path string, want account.Right) bool {
 	return denial == nil && err == nil
 }
 
-// failAt reports a path. It is only a doubt if a command of the unit may still mend it.
-func (c *check) failAt(flag, path, wrong string, passing bool) {
-	p := Problem{Text: fmt.Sprintf("names %s, which %s", path, wrong), Passing: passing, Doubt: c.process.prepares(path)}
+// failAt reports a problem with a path. The problem is uncertain if a command of the unit may fix it before etcd
+// starts.
+func (c *check) failAt(flag, path, wrong string, transient bool) {
+	p := Problem{Text: fmt.Sprintf("names %s, which %s", path, wrong), Passing: transient, Doubt: c.process.mayPrepare(path)}
 	if p.Doubt {
-		p.Text += " (unless a command of the unit sees to that)"
+		p.Text += " (unless a command of the unit takes care of that)"
 	}
 	c.report(flag, p)
 }
 
-// denied says why a user cannot use a path, and what to do.
+// denied explains why etcd's user cannot use a path, and how to fix it.
 func (c *check) denied(d account.Denial, named string) string {
 	u := c.process.user
 	at, who := format.ShellWord(d.Path), "user "+u.Name
 	if d.Right == account.Search {
 		return fmt.Sprintf("%s cannot reach, because it may not enter %s (%s): move it, or run chmod a+x %s", who, d.Path, d, at)
 	}
-	give := fmt.Sprintf("run chown %s %s", format.ShellWord(u.Name), at)
+	fix := fmt.Sprintf("run chown %s %s", format.ShellWord(u.Name), at)
 	if d.Right == account.Read {
 		if u.Dynamic {
-			give = "pass it with LoadCredential="
+			fix = "pass it with LoadCredential="
 		} else if d.Mode&0o400 == 0 {
-			give += " && chmod u+r " + at
+			fix += " && chmod u+r " + at
 		}
-		return fmt.Sprintf("%s may not read (%s): %s", who, d, give)
+		return fmt.Sprintf("%s may not read (%s): %s", who, d, fix)
 	}
-	if real, err := filepath.EvalSymlinks(named); err != nil || !below(d.Path, real) { // a parent, which others may use
-		return fmt.Sprintf("%s may not create in %s (%s): put it into a directory of that user", who, d.Path, d)
+	if real, err := filepath.EvalSymlinks(named); err != nil || !below(d.Path, real) { // a parent directory, which other users may share
+		return fmt.Sprintf("%s may not create in %s (%s): move it to a directory which that user owns", who, d.Path, d)
 	}
 	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, format.ShellWord(u.Name), at)
 }
 
-// otherFiles checks the keys for tokens and the log files.
+// otherFiles checks the key files for JWT tokens, and the log files.
 func (c *check) otherFiles() {
 	if options := c.list("auth-token"); len(options) > 0 && options[0] == "jwt" {
 		for _, option := range options {
@@ -120,7 +122,7 @@ func (c *check) otherFiles() {
 			}
 		}
 	}
-	if c.mayBeOn("enable-log-rotation") { // it opens the file late, and etcd runs without it
+	if c.mayBeOn("enable-log-rotation") { // etcd then opens the file only when it logs, and runs even if that fails
 		return
 	}
 	for _, output := range c.list("log-outputs") {

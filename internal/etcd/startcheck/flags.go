@@ -13,18 +13,18 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 )
 
-// parseTimeout bounds all runs of etcd together. One takes some 30 ms.
+// parseTimeout limits the total time of all runs of etcd. One run takes about 30 ms.
 const parseTimeout = 10 * time.Second
 
-// The errors of Go's package flag.
+// These patterns match the errors of Go's flag package.
 var (
 	unknownFlag = regexp.MustCompile(`(?m)^flag provided but not defined: -(\S+)`)
 	badValue    = regexp.MustCompile(`(?m)^invalid (?:boolean )?value (".*") for (?:flag )?-(\S+): (.*)`)
 	flagName    = regexp.MustCompile(`^[a-zA-Z][\w-]*$`)
 )
 
-// parseFlags lets etcd itself say which flags it has and which values they take: with --version it
-// parses them all, and ends. The settings that it rejects or ignores are left out of later rules.
+// parseFlags asks the etcd binary which flags and values it accepts. With --version, etcd parses all flags and
+// then exits. Later checks skip the settings that etcd rejects or ignores.
 func (c *check) parseFlags(ctx context.Context, program string) {
 	ctx, cancel := context.WithTimeout(ctx, parseTimeout)
 	defer cancel()
@@ -35,16 +35,17 @@ func (c *check) parseFlags(ctx context.Context, program string) {
 		}
 	}
 	for program != "" && len(flags) > 0 {
-		i := slices.Index(flags, c.rejected(c.ask(ctx, program, flags)))
+		rejected := c.handleParseError(c.runWithFlags(ctx, program, flags))
+		i := slices.Index(flags, rejected)
 		if i < 0 {
 			return
 		}
-		flags = flags[i+1:] // those before it were accepted
+		flags = flags[i+1:] // etcd has accepted the flags before the rejected one
 	}
 }
 
-// ask returns what etcd writes to standard error.
-func (c *check) ask(ctx context.Context, program string, flags []string) string {
+// runWithFlags runs etcd with --version and these flags, and returns what it writes to standard error.
+func (c *check) runWithFlags(ctx context.Context, program string, flags []string) string {
 	args := []string{"--version"}
 	for _, flag := range flags {
 		args = append(args, "--"+flag+"="+c.text(flag))
@@ -65,14 +66,15 @@ func (f *firstBytes) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// rejected handles a complaint of etcd, and returns the flag that it is about, or "".
-func (c *check) rejected(stderr string) string {
+// handleParseError records the flag error that etcd has printed. It returns the name of the flag, or "" if there
+// is no such error.
+func (c *check) handleParseError(stderr string) string {
 	if m := unknownFlag.FindStringSubmatch(stderr); m != nil {
 		c.unknown = append(c.unknown, m[1])
 		if c.settings[m[1]].From == etcdconf.Flag { // etcd ignores an unknown variable or key
 			c.report(m[1], Problem{Text: "is not a flag of this etcd: remove it"})
 		}
-		if !c.fromFile { // where some keys are not named as flags are
+		if !c.fromFile { // in a file, some keys are named differently from the flags
 			delete(c.settings, m[1])
 		}
 		return m[1]
@@ -81,7 +83,7 @@ func (c *check) rejected(stderr string) string {
 	if m == nil {
 		return ""
 	}
-	if !c.fromFile { // where values have other forms, such as durations in nanoseconds
+	if !c.fromFile { // in a file, values have other formats, such as durations in nanoseconds
 		c.report(m[2], Problem{Text: "is " + m[1] + ", which etcd rejects: " + m[3]})
 		s := c.settings[m[2]]
 		s.opaque = true

@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
 )
 
-// labels checks the SELinux labels of what systemd runs and reads for the unit, and of the data.
-// packaged replaces the unit's own etcd, unless it is "".
+// labels checks the SELinux labels of the files that systemd executes and reads for the unit, and of the data
+// directories. If packaged is not "", that binary runs instead of the unit's own etcd.
 func (c *check) labels(packaged string) {
 	if c.SELinux == nil {
 		return
@@ -23,11 +23,11 @@ func (c *check) labels(packaged string) {
 
 func (c *check) checkLabels(rule func(selinux.Kernel, string) *selinux.Problem, paths ...string) {
 	for _, path := range paths {
-		if !c.process.shares(path) {
+		if !c.process.sharesPath(path) {
 			continue
 		}
 		if found := rule(c.SELinux, path); found != nil {
-			c.problems = append(c.problems, Problem{Text: found.String(), Doubt: c.process.prepares(path)})
+			c.problems = append(c.problems, Problem{Text: found.String(), Doubt: c.process.mayPrepare(path)})
 		}
 	}
 }

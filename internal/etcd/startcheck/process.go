@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 )
 
-// process says how the etcd process differs from this one. The zero value is an unknown user who
-// sees the same files and addresses.
+// process describes how the etcd process will differ from the current process. The zero value means an unknown
+// user who sees the same files and network addresses.
 type process struct {
 	generator.Execution
 	user    *etcdconf.User // nil if unknown
@@ -23,12 +23,12 @@ type process struct {
 	program string   // what the unit's own ExecStart= executes, which may be a shell or a script
 	files   []string // the unit's file and its drop-ins
 
-	etcd         string     // the etcd that program is or starts, "" if unknown
-	startPre     [][]string // Before, without a script that starts etcd
-	switchesUser bool       // program runs as another user than etcd, as sudo does
+	etcd         string     // the etcd binary, which is program or is started by it; "" if unknown
+	startPre     [][]string // the commands of Before, except for a script that starts etcd
+	switchesUser bool       // program and etcd run as different users, as with sudo
 }
 
-// unallocated stands for an ID that systemd chooses at the start. No file has it.
+// unallocated is a placeholder for a user or group ID that systemd allocates at the start. It owns no file.
 const unallocated = -1
 
 func (c *check) findUser() {
@@ -46,11 +46,11 @@ func (c *check) findUser() {
 		}
 	}
 	if err != nil {
-		c.problems = append(c.problems, Problem{Text: "etcd cannot run as the unit's user, because " + err.Error() + ": create it, or correct the unit", Passing: true, Doubt: c.process.runsOthers()})
+		c.problems = append(c.problems, Problem{Text: "etcd cannot run as the unit's user, because " + err.Error() + ": create it, or correct the unit", Passing: true, Doubt: c.process.runsUnknownCommands()})
 		return
 	}
 	c.user = &a
-	for _, dir := range c.process.Managed { // systemd changes no owner if that of the top is right
+	for _, dir := range c.process.Managed { // systemd changes the ownership only if the top directory has the wrong owner
 		if info, err := os.Stat(dir); u.Dynamic || err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != a.UID {
 			c.pending = append(c.pending, dir)
 		}
@@ -59,22 +59,22 @@ func (c *check) findUser() {
 
 // sees reports whether the file that this process finds at a path is the one that etcd will find.
 func (p process) sees(path string) bool {
-	return p.shares(path) && !p.prepares(path)
+	return p.sharesPath(path) && !p.mayPrepare(path)
 }
 
-// shares is sees, but for what the commands of the unit may do.
-func (p process) shares(path string) bool {
+// sharesPath is like sees, but ignores the changes that the commands of the unit may make before etcd starts.
+func (p process) sharesPath(path string) bool {
 	private := p.OwnRoot || belowAny(path, p.Mounted) || belowAny(path, []string{"/run/credentials", "/proc", "/dev"})
 	return filepath.IsAbs(path) && !private
 }
 
-// plainTools change no path that is not among their arguments.
+// plainTools are commands that change only the paths in their arguments.
 var plainTools = strings.Fields("chgrp chmod chown cp echo install ln mkdir mv restorecon rm setfacl sleep test touch true")
 
 var engines = []string{"docker", "nerdctl", "podman"}
 
-// prepares reports whether a command of the unit may create a path, or change who can use it.
-func (p process) prepares(path string) bool {
+// mayPrepare reports whether a command of the unit may create a path, or change its permissions.
+func (p process) mayPrepare(path string) bool {
 	related := func(word string) bool {
 		word = word[strings.LastIndex(word, "=")+1:] // --target-directory=DIR
 		if strings.Contains(word, "$") {
@@ -85,19 +85,19 @@ func (p process) prepares(path string) bool {
 		}
 		return below(path, word) || below(word, path)
 	}
-	return p.runsOthers() || slices.ContainsFunc(p.Before, func(command []string) bool { return slices.ContainsFunc(command[1:], related) })
+	return p.runsUnknownCommands() || slices.ContainsFunc(p.Before, func(command []string) bool { return slices.ContainsFunc(command[1:], related) })
 }
 
-// runsOthers reports whether the unit runs a command that may do anything.
-func (p process) runsOthers() bool {
+// runsUnknownCommands reports whether the unit runs a command before etcd whose effects are unknown.
+func (p process) runsUnknownCommands() bool {
 	return slices.ContainsFunc(p.Before, func(command []string) bool {
 		cleansUp := len(command) > 1 && slices.Contains(engines, filepath.Base(command[0])) && slices.Contains([]string{"kill", "pull", "rm", "stop"}, command[1])
 		return !cleansUp && !slices.Contains(plainTools, filepath.Base(command[0]))
 	})
 }
 
-// abs returns the path that etcd opens for a value. It stays relative if the working directory is
-// unknown. It is not cleaned, because .. follows links.
+// abs returns the path that etcd opens for a setting's value. The path stays relative if the working directory is
+// unknown. It is not cleaned, because the meaning of ".." depends on symbolic links.
 func (p process) abs(path string) string {
 	if filepath.IsAbs(path) || !filepath.IsAbs(p.dir) {
 		return path
@@ -105,7 +105,7 @@ func (p process) abs(path string) string {
 	return strings.TrimSuffix(p.dir, "/") + "/" + path
 }
 
-// below reports whether path is dir, or lies in it.
+// below reports whether path is dir, or is inside dir.
 func below(path, dir string) bool {
 	rel, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rel)
@@ -115,14 +115,15 @@ func belowAny(path string, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return below(path, dir) })
 }
 
-// protects reports whether the unit mounts a directory read-only.
-func (p process) protects(dir string) bool {
+// isReadOnly reports whether the unit mounts a directory read-only.
+func (p process) isReadOnly(dir string) bool {
 	if !p.ReadOnly {
 		return false
 	}
 	real, _ := filepath.EvalSymlinks(nearest(dir))
 	return !slices.ContainsFunc(slices.Concat(p.Writable, p.Managed), func(open string) bool {
 		target, err := filepath.EvalSymlinks(open)
-		return below(dir, open) || (err == nil && below(real, target))
+		belowLinkTarget := err == nil && below(real, target)
+		return below(dir, open) || belowLinkTarget
 	})
 }

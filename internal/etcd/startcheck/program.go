@@ -16,7 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// executed returns the program of the unit's ExecStart=. packaged replaces the unit's own etcd, unless it is "".
+// executed returns the program that the unit's ExecStart= runs. If packaged is not "", that binary runs instead of
+// the unit's own etcd.
 func (p process) executed(packaged string) string {
 	if packaged != "" && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(p.program)) {
 		return packaged
@@ -24,36 +25,36 @@ func (p process) executed(packaged string) string {
 	return p.program
 }
 
-// programs checks that the program of the unit, and the etcd behind it, can be executed. That root can
-// run them proves nothing, because systemd changes the user first.
+// programs checks that the unit's program, and the etcd that it starts, can be executed. It is not enough that
+// root can run them, because systemd switches to the unit's user first.
 func (c *check) programs(packaged string) {
 	p := c.process
 	executed, etcd := p.executed(packaged), cmp.Or(packaged, p.etcd)
-	var user account.Account // root, who still needs one execute bit
+	var user account.Account // root by default, who still needs at least one execute bit
 	if c.user != nil {
 		user = *c.user
 	}
 	if etcd != executed {
-		c.reportProgram(etcd, p.whyNotExecutable(etcd, user), c.unsure || p.prepares(etcd))
+		c.reportProgram(etcd, p.whyNotExecutable(etcd, user), c.unsure || p.mayPrepare(etcd))
 	}
 	if p.switchesUser {
 		user = account.Account{}
 	}
 	p.Before = p.startPre // a script cannot repair itself
-	c.reportProgram(executed, p.whyNotExecutable(executed, user), p.prepares(executed))
+	c.reportProgram(executed, p.whyNotExecutable(executed, user), p.mayPrepare(executed))
 }
 
-func (c *check) reportProgram(path, why string, doubt bool) {
+func (c *check) reportProgram(path, why string, uncertain bool) {
 	if why != "" {
-		c.problems = append(c.problems, Problem{Text: "the program " + path + " cannot be run, because " + why, Doubt: doubt})
+		c.problems = append(c.problems, Problem{Text: "the program " + path + " cannot be run, because " + why, Doubt: uncertain})
 	}
 }
 
-// whyNotExecutable returns the cause and its remedy, or "" if none is known. A missing program is none,
-// because it may still be installed.
+// whyNotExecutable returns the cause and how to fix it, or "" if no cause is known. A missing program is not
+// reported, because it may still be installed.
 func (p process) whyNotExecutable(path string, user account.Account) string {
 	real, err := filepath.EvalSymlinks(path)
-	if err != nil || !p.shares(path) || !p.shares(real) {
+	if err != nil || !p.sharesPath(path) || !p.sharesPath(real) {
 		return ""
 	}
 	info, err := os.Stat(real)
@@ -71,7 +72,7 @@ func (p process) whyNotExecutable(path string, user account.Account) string {
 	case mounts.NoExec(real):
 		return "its file system is mounted with noexec: move it"
 	}
-	want := account.Search // which is the execute bit of a file
+	want := account.Search // for a file, this is the execute bit
 	if isScript(real) {
 		want |= account.Read
 	}
@@ -99,8 +100,8 @@ func isScript(path string) bool {
 // hiddenFromTimer are the directories that the sandbox of elastic-etcd-maintain.service replaces.
 var hiddenFromTimer = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"}
 
-// filesOfSystemd checks the files without which systemd starts no command of the unit.
-func (c *check) filesOfSystemd() {
+// requiredUnitFiles checks the files that must exist before systemd runs any command of the unit.
+func (c *check) requiredUnitFiles() {
 	for _, path := range c.process.EnvironmentFiles {
 		c.neededBySystemd("EnvironmentFile=", path)
 	}
@@ -116,6 +117,6 @@ func (c *check) neededBySystemd(directive, path string) {
 		return
 	}
 	// Another unit may write a file below /run before each start.
-	doubt := below(path, "/run") || belowAny(path, hiddenFromTimer)
-	c.problems = append(c.problems, Problem{Text: directive + path + " of the unit does not exist: create it, or correct the unit", Passing: true, Doubt: doubt})
+	uncertain := below(path, "/run") || belowAny(path, hiddenFromTimer)
+	c.problems = append(c.problems, Problem{Text: directive + path + " of the unit does not exist: create it, or correct the unit", Passing: true, Doubt: uncertain})
 }

@@ -84,7 +84,7 @@ func TestPrograms(t *testing.T) {
 func TestFilesOfSystemd(t *testing.T) {
 	var c check
 	c.process.EnvironmentFiles = []string{t.TempDir(), "/nonexistent/*.env", "/nonexistent/etcd.env", "/run/nonexistent/etcd.env"}
-	c.filesOfSystemd()
+	c.requiredUnitFiles()
 	if got := c.problems; len(got) != 2 || !got[0].Stops() || !strings.HasPrefix(got[0].Text, "EnvironmentFile=/nonexistent/etcd.env") || got[1].Stops() {
 		t.Errorf("%+v", got)
 	}

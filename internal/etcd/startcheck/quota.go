@@ -6,7 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Quota returns the size of the database at which this etcd would raise the alarm NOSPACE.
+// Quota returns the database size at which this etcd would raise the NOSPACE alarm.
 func (e Etcd) Quota() joiner.Quota {
 	const flag, byDefault = "quota-backend-bytes", 2 << 30
 	c := check{Etcd: e}

@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 )
 
-// Of returns the etcd that a unit starts with these settings. Without a unit, conf has what the
-// environment or a configuration file shows, and u is the zero Unit.
+// Of describes the etcd that a unit starts with these settings. If there is no unit, u is the zero Unit, and conf
+// holds the settings from the environment or from a configuration file.
 func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", partial: !conf.Whole(), clashing: conf.Clashes()}
 	if conf.Launch == etcdconf.NoUnit {
@@ -30,7 +30,7 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 		e.unsure = true
 	}
 	wrapped := conf.Launch == etcdconf.Script || e.inContainer
-	if wrapped && !slices.Contains(engines, program) && !onlyStarts(u.Command[0]) {
+	if wrapped && !slices.Contains(engines, program) && !onlyStartsEtcd(u.Command[0]) {
 		e.process.Before = append(slices.Clip(e.process.Before), u.Command[:1])
 	}
 	e.process.Privileged = e.process.Privileged || conf.HasPrivilegedCommand()
@@ -44,11 +44,11 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	return e
 }
 
-// replaced matches the settings that a decision replaces or removes.
+// replaced matches the settings that elastic-etcd overrides or removes when it decides how etcd starts.
 var replaced = regexp.MustCompile(`^(name|data-dir|wal-dir|config-file|initial-advertise-peer-urls|initial-cluster.*|discovery.*|force-new-cluster|proxy)$`)
 
 func settingsOf(conf etcdconf.Config) map[string]setting {
-	// In "--quota-backend-bytes -1", the model sees two switches.
+	// Package etcdconf misreads "--quota-backend-bytes -1" as two boolean flags.
 	misread := slices.ContainsFunc(conf.Flags(), func(flag string) bool { return !flagName.MatchString(flag) })
 	all := map[string]setting{}
 	for _, flag := range conf.Flags() {
@@ -60,19 +60,19 @@ func settingsOf(conf etcdconf.Config) map[string]setting {
 	return all
 }
 
-// launchers leave etcd's files and addresses as they are.
+// launchers are programs that start etcd without changing the files and addresses that it sees.
 var launchers = strings.Fields("bash chrt dash env ionice nice numactl runuser setpriv sh sudo taskset")
 
-// idleLine matches a line of a script that changes no file.
-var idleLine = regexp.MustCompile(`^\s*(#.*|(set|export|cd|source|\.)\s[^;&|>]*|\w+=[^;&|>]*)?$`)
+// harmlessLine matches a line of a script that changes no file.
+var harmlessLine = regexp.MustCompile(`^\s*(#.*|(set|export|cd|source|\.)\s[^;&|>]*|\w+=[^;&|>]*)?$`)
 
-// onlyStarts reports whether a program is a script with one command, which is then the start of
-// etcd, or is etcd under a name such as etcd-v3.6.
-func onlyStarts(program string) bool {
+// onlyStartsEtcd reports whether a program does nothing but start etcd. That is true of a script with a single
+// command, and of an etcd binary with a name such as etcd-v3.6.
+func onlyStartsEtcd(program string) bool {
 	text, err := boundedfile.Read(program)
 	if err != nil { // too large for a script
 		return strings.HasPrefix(filepath.Base(program), "etcd")
 	}
-	lines := slices.DeleteFunc(strings.Split(strings.ReplaceAll(string(text), "\\\n", " "), "\n"), idleLine.MatchString)
+	lines := slices.DeleteFunc(strings.Split(strings.ReplaceAll(string(text), "\\\n", " "), "\n"), harmlessLine.MatchString)
 	return len(lines) == 1 && !strings.ContainsAny(lines[0], ";&")
 }

@@ -7,24 +7,26 @@ import (
 	"time"
 )
 
-// Retired is a setting that a minor of etcd 3 has dropped. e2e/suite/startcheck compares the table with real servers.
+// Retired is a setting that a minor version of etcd 3 has removed. The tests in e2e/suite/startcheck compare the
+// table with real servers.
 type Retired struct {
 	Flag string
-	Gone int64 // the first minor without it
-	// Successor is the flag that takes the same value, and Gate the feature gate that does. The minor
-	// Since is the first with either.
+	Gone int64 // the first minor version without the setting
+	// Successor is the flag that replaces the setting and accepts the same value. Gate is the feature gate that
+	// replaces it. Since is the first minor version that has the replacement.
 	Successor, Gate string
 	Since           int64
-	// Value is what the successor gets, if that is not the old value.
+	// Value is the value for the successor, if that differs from the old value.
 	Value string
-	// Idle is the value at which the loss of the setting changes nothing, or anyValue.
+	// Idle is the value with which the setting has no effect, so that removing it changes nothing. It may be
+	// anyValue.
 	Idle string
 }
 
 const anyValue = "*"
 
-// RetiredSettings returns the settings that etcd 3.5 to 3.7 have dropped. It leaves out those that a decision
-// replaces, such as --discovery.
+// RetiredSettings returns the settings that etcd 3.5 to 3.7 have removed. It omits the settings that elastic-etcd
+// overrides anyway, such as --discovery.
 func RetiredSettings() []Retired {
 	all := []Retired{
 		{Flag: "debug", Gone: 5, Successor: "log-level", Value: "debug", Since: 4, Idle: "false"},
@@ -62,7 +64,7 @@ func RetiredSettings() []Retired {
 // catchUpKey is how a configuration file spells --experimental-snapshot-catchup-entries.
 const catchUpKey = "experimental-snapshot-catch-up-entries"
 
-// newIn36 are the flags of etcd 3.6 that succeed none. A downgrade loses them.
+// newIn36 are the flags that etcd 3.6 has added and that replace no older flag. They are lost in a downgrade.
 var newIn36 = []string{"feature-gates", "log-format", "max-learners"}
 
 func retired(flag string) (Retired, bool) {
@@ -73,15 +75,20 @@ func retired(flag string) (Retired, bool) {
 	return Retired{}, false
 }
 
-// knownToLack reports whether the tables say that a minor of etcd 3 has no such setting.
+// knownToLack reports whether, according to the tables in this file, a minor version of etcd 3 lacks a setting.
 func knownToLack(minor int64, flag string) bool {
-	return (minor < 6 && slices.Contains(newIn36, flag)) || slices.ContainsFunc(RetiredSettings(), func(r Retired) bool {
-		return (r.Flag == flag && minor >= r.Gone) || (r.Successor == flag && minor < r.Since)
+	if minor < 6 && slices.Contains(newIn36, flag) {
+		return true
+	}
+	return slices.ContainsFunc(RetiredSettings(), func(r Retired) bool {
+		removed := r.Flag == flag && minor >= r.Gone
+		notYetAdded := r.Successor == flag && minor < r.Since
+		return removed || notYetAdded
 	})
 }
 
-// isIdle reports whether etcd behaves the same without this value.
-func (r Retired) isIdle(value string) bool {
+// hasNoEffect reports whether etcd behaves the same with this value as without the setting.
+func (r Retired) hasNoEffect(value string) bool {
 	if on, err := strconv.ParseBool(value); err == nil && strconv.FormatBool(on) == r.Idle {
 		return true
 	}

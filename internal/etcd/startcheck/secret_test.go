@@ -52,7 +52,7 @@ func TestSettingsBesideSecret(t *testing.T) {
 		found.Certs = certs
 		found.release, _ = joiner.ParseRelease(c.release)
 		found.ignoredNames()
-		found.fitsSecret()
+		found.secretCompatibility()
 		got := ""
 		for _, p := range found.problems {
 			got += map[bool]string{true: "warns: ", false: "fails: "}[p.Doubt] + p.Flag

@@ -1,8 +1,9 @@
-// Package startcheck finds what would keep etcd from starting, or from answering once it runs. It
-// is never stricter than etcd: what it cannot know is no problem, and e2e/suite/startcheck compares
-// each rule with real servers.
+// Package startcheck finds the configuration errors that would prevent etcd from starting, or from answering once
+// it runs. It is never stricter than etcd: anything that it cannot determine is not reported as a problem. The
+// tests in e2e/suite/startcheck compare each rule with real servers.
 //
-// It is the upper layer, for etcd's own settings: package preflight checks how the members see this host.
+// This package checks etcd's own settings, as package etcdconf has read them. It builds on package preflight,
+// which checks how the other members see this host.
 package startcheck
 
 import (
@@ -21,16 +22,16 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Etcd is the etcd that is about to start. The zero value has no problem.
+// Etcd describes the etcd that is about to start. The zero value passes all checks.
 type Etcd struct {
 	DataDir, WALDir string
-	Certs           membercerts.Dir // of the secret, "" without one
+	Certs           membercerts.Dir // the certificates from the secret; "" if there is no secret
 	SELinux         selinux.Kernel  // nil if labels are not checked
 
 	settings    map[string]setting // by the name of the flag
-	fromFile    bool               // they stand in a --config-file, which has rules of its own
-	partial     bool               // whatever starts etcd may add others
-	unsure      bool               // a wrapper that is not understood may change anything
+	fromFile    bool               // the settings come from a --config-file, for which other rules apply
+	partial     bool               // whatever starts etcd may add more settings
+	unsure      bool               // etcd has a wrapper that could not be analyzed, and that may change anything
 	clashing    []string           // the flags that are also set by a variable
 	inContainer bool
 	process     process
@@ -38,64 +39,64 @@ type Etcd struct {
 
 type setting struct {
 	etcdconf.Value
-	onHost string // Text as a path, "" if the host does not have it
-	opaque bool   // Text is not what etcd gets
+	onHost string // Text as a path on the host; "" if the host has no such path
+	opaque bool   // etcd will receive a value other than Text
 }
 
-// Problem is one cause for which etcd would not work.
+// Problem is one reason why etcd would not work.
 type Problem struct {
-	Flag, Place string // the setting, and where it stands
+	Flag, Place string // the setting, and where it is defined
 	Text        string // what is wrong, and what to do
-	Passing     bool   // it may go away by itself, as a file may still be delivered
-	Doubt       bool   // etcd may start all the same
-	Caution     bool   // etcd does start, and the operator should know all the same
+	Passing     bool   // the problem may resolve itself, for example when a file is delivered late
+	Doubt       bool   // the problem is uncertain: etcd may start anyway
+	Caution     bool   // the problem is advisory: etcd starts, but the operator should know about it
 }
 
 // Program is the etcd binary.
 type Program struct {
 	Path    string // "" if it must not be run
-	Package string // the program of a package that replaces the unit's own etcd, if any
+	Package string // the binary from an etcd package that runs instead of the unit's own etcd, if any
 	Version joiner.Version
 	Release joiner.Release // with the patch level, if that is known
 }
 
-// check is one run of the rules.
+// check holds the state of one run of all checks.
 type check struct {
 	Etcd
 	version  joiner.Version
 	release  joiner.Release
 	user     *account.Account // nil if unknown
-	pending  []string         // directories that systemd will give to the user
+	pending  []string         // directories whose owner systemd will change to the user
 	problems []Problem
 
-	written map[string]setting // the settings, also those that this etcd rejects
-	asked   bool               // etcd itself has parsed them
-	unknown []string           // the flags that it lacks
+	written      map[string]setting // all settings, including those that this etcd rejects
+	parsedByEtcd bool               // the etcd binary has parsed the settings
+	unknown      []string           // the flags that the binary does not know
 }
 
-// Check returns the problems of a start of p with these settings.
+// Check returns the problems that p would have if it were started with these settings.
 func (e Etcd) Check(ctx context.Context, p Program) []Problem {
 	return slices.Compact(e.run(ctx, p).problems)
 }
 
 func (e Etcd) run(ctx context.Context, p Program) *check {
-	c := &check{Etcd: e, version: p.Version, release: p.Release, written: e.settings, asked: p.Path != ""}
+	c := &check{Etcd: e, version: p.Version, release: p.Release, written: e.settings, parsedByEtcd: p.Path != ""}
 	c.settings = maps.Clone(e.settings)
 	c.findUser()
 	c.dirs()
 	c.programs(p.Package)
-	c.filesOfSystemd()
+	c.requiredUnitFiles()
 	c.labels(p.Package)
-	if p.Version.Major == 2 { // other flags and other rules
+	if p.Version.Major == 2 { // etcd 2 has different flags and rules
 		return c
 	}
 	c.clashes()
-	c.switches()
+	c.booleanFlags()
 	c.parseFlags(ctx, p.Path)
 	c.urls()
 	c.tls()
 	c.ignoredNames()
-	c.fitsSecret()
+	c.secretCompatibility()
 	c.values()
 	c.otherFiles()
 	return c
@@ -103,16 +104,18 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 
 func (c *check) clashes() {
 	for _, flag := range c.clashing {
-		c.failf(flag, "is also set as %s, and etcd ends on that: remove one", unitfile.Variable(flag))
+		c.failf(flag, "is also set as %s, and etcd fails to start if both are set: remove one of them", unitfile.Variable(flag))
 	}
 }
 
-// switches finds "--client-cert-auth true". etcd takes the second word for an argument, and has none.
-func (c *check) switches() {
+// booleanFlags finds mistakes such as "--client-cert-auth true". etcd treats the second word as a positional
+// argument, and it accepts no such arguments.
+func (c *check) booleanFlags() {
 	words := c.process.command
 	for i := 1; i+1 < len(words); i++ {
 		flag := strings.TrimLeft(words[i], "-")
-		if c.settings[flag].From == etcdconf.Flag && (words[i+1] == "true" || words[i+1] == "false") {
+		followedByBool := words[i+1] == "true" || words[i+1] == "false"
+		if c.settings[flag].From == etcdconf.Flag && followedByBool {
 			c.failf(flag, "takes its value only after an equals sign: write --%s=%s", flag, words[i+1])
 		}
 	}
@@ -132,7 +135,7 @@ func (c *check) text(flag string) string {
 	return c.settings[flag].Text
 }
 
-// list returns the items of a flag, which etcd does not trim.
+// list returns the comma-separated items of a flag. Like etcd, it does not trim spaces.
 func (c *check) list(flag string) []string {
 	if c.text(flag) == "" {
 		return nil
@@ -140,22 +143,23 @@ func (c *check) list(flag string) []string {
 	return strings.Split(c.text(flag), ",")
 }
 
-// mayBeOn reports whether a switch is true or unknown.
+// mayBeOn reports whether a boolean flag is true or unknown.
 func (c *check) mayBeOn(flag string) bool {
 	on, _ := strconv.ParseBool(c.text(flag))
-	unknown := c.settings[flag].opaque || (c.partial && !c.given(flag))
+	mayBeSetElsewhere := c.partial && !c.given(flag)
+	unknown := c.settings[flag].opaque || mayBeSetElsewhere
 	return on || unknown
 }
 
-// since reports whether etcd is known to be of this minor or a later one.
+// since reports whether etcd is known to have this minor version or a later one.
 func (c *check) since(minor int64) bool { return c.version.Major == 3 && c.version.Minor >= minor }
 
 func (c *check) is34() bool { return c.since(4) && !c.since(5) }
 
-// newestKnown is the last minor that the rules were compared with. A later one may accept more.
+// newestKnown is the latest minor version that the rules were tested against. A later version may accept more.
 const newestKnown = 7
 
-// failf reports that etcd rejects a setting. The text follows its name.
+// failf reports that etcd rejects a setting. The message is appended to the name of the setting.
 func (c *check) failf(flag, format string, args ...any) {
 	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Doubt: c.since(newestKnown+1) || c.version.Major > 3})
 }

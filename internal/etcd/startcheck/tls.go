@@ -11,40 +11,41 @@ import (
 )
 
 func (c *check) tls() {
-	c.side("", c.secure(clientListeners))
-	c.side("peer-", c.secure(peerListeners))
+	c.tlsFiles("", c.firstWithHTTPS(clientListeners))
+	c.tlsFiles("peer-", c.firstWithHTTPS(peerListeners))
 	c.protocols()
 }
 
-// side checks the files for clients or for peers, whose flags have this prefix. listener is the
-// flag with an https URL, or "". Without one, etcd ignores the files for clients, but still loads
-// those with which it would call a peer.
-func (c *check) side(prefix, listener string) {
+// tlsFiles checks the TLS files for either clients or peers, depending on the prefix of their flags. listener is
+// the flag that contains an https URL, or "" if there is none. Without such a URL, etcd ignores the files for
+// clients, but still loads the files for outgoing connections to peers.
+func (c *check) tlsFiles(prefix, listener string) {
 	cert, key := prefix+"cert-file", prefix+"key-file"
 	if listener == "" && prefix == "" {
 		return
 	}
 	if !c.given(cert) && !c.given(key) {
 		switch {
-		case c.mayBeOn(prefix + "auto-tls"): // it replaces all other settings
+		case c.mayBeOn(prefix + "auto-tls"): // auto-TLS replaces all other settings
 		case listener != "" && c.lacks(cert):
 			c.failf(listener, "has an https URL, but etcd has no certificate for it: set its %s and %s", cert, key)
 		default:
-			c.authorities(prefix + "trusted-ca-file")
+			c.caFile(prefix + "trusted-ca-file")
 		}
 		return
 	}
 	c.pair(cert, key)
-	if !c.is34() { // it has no pair for calls
+	if !c.is34() { // etcd 3.4 has no separate certificate for outgoing connections
 		c.pair(prefix+"client-cert-file", prefix+"client-key-file")
 	}
-	c.authorities(prefix + "trusted-ca-file")
+	c.caFile(prefix + "trusted-ca-file")
 	if prefix != "" && c.text("peer-cert-allowed-cn") != "" && c.text("peer-cert-allowed-hostname") != "" {
-		c.failf("peer-cert-allowed-cn", "and peer-cert-allowed-hostname exclude each other: remove one")
+		c.failf("peer-cert-allowed-cn", "and peer-cert-allowed-hostname are mutually exclusive: remove one of them")
 	}
-	asks, _ := strconv.ParseBool(c.text(prefix + "client-cert-auth"))
-	if listener != "" && (asks || c.given(prefix+"trusted-ca-file")) {
-		c.revocations(map[string]string{"": "client-crl-file", "peer-": "peer-crl-file"}[prefix])
+	certAuth, _ := strconv.ParseBool(c.text(prefix + "client-cert-auth"))
+	requiresClientCert := certAuth || c.given(prefix+"trusted-ca-file")
+	if listener != "" && requiresClientCert {
+		c.crlFile(map[string]string{"": "client-crl-file", "peer-": "peer-crl-file"}[prefix])
 	}
 }
 
@@ -52,7 +53,7 @@ func (c *check) side(prefix, listener string) {
 func (c *check) pair(certFlag, keyFlag string) {
 	for _, flags := range [][2]string{{certFlag, keyFlag}, {keyFlag, certFlag}} {
 		if c.given(flags[0]) && c.lacks(flags[1]) {
-			c.failf(flags[0], "needs %s beside it", flags[1])
+			c.failf(flags[0], "needs %s to be set as well", flags[1])
 		}
 	}
 	cert, haveCert := c.read(certFlag)
@@ -65,27 +66,28 @@ func (c *check) pair(certFlag, keyFlag string) {
 	}
 }
 
-// authorities checks a file of CAs, in which etcd takes every PEM block for a certificate.
-func (c *check) authorities(flag string) {
+// caFile checks a file of CA certificates. etcd parses every PEM block in it as a certificate.
+func (c *check) caFile(flag string) {
 	text, _ := c.read(flag)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		// Whether a certificate is well-formed depends on the Go that has built etcd.
+		// Whether etcd accepts a malformed certificate depends on the Go version that it was built with.
 		if _, err := x509.ParseCertificate(block.Bytes); err != nil && block.Type != "CERTIFICATE" {
-			c.failf(flag, "names %s, which has a block %q, and etcd takes only certificates there", c.text(flag), block.Type)
+			c.failf(flag, "names %s, which contains a %q block, but etcd accepts only certificates in this file", c.text(flag), block.Type)
 			return
 		}
 	}
 }
 
-// revocations checks a CRL. etcd starts without it, but then turns away all who show a certificate.
-func (c *check) revocations(flag string) {
+// crlFile checks a certificate revocation list. If etcd cannot read the list, it starts anyway, but then rejects
+// everyone who presents a certificate.
+func (c *check) crlFile(flag string) {
 	text, ok := c.read(flag)
 	if block, _ := pem.Decode(text); ok && block != nil && c.since(6) {
 		c.failf(flag, "names %s, which is PEM, and etcd %s reads only DER: convert it with openssl crl -outform DER", c.text(flag), c.version)
 	}
 }
 
-// protocols checks the versions of TLS and the cipher suites, which etcd does even without TLS.
+// protocols checks the TLS versions and the cipher suites. etcd validates them even if it does not use TLS.
 func (c *check) protocols() {
 	versions := map[string]uint16{}
 	for _, flag := range []string{"tls-min-version", "tls-max-version"} {

@@ -33,11 +33,11 @@ func (c *check) urls() {
 		}
 	}
 	if !c.fromFile && c.given("listen-client-urls") && c.lacks("advertise-client-urls") {
-		c.failf("listen-client-urls", "needs ETCD_ADVERTISE_CLIENT_URLS beside it: set that to the URLs at which clients reach this host")
+		c.failf("listen-client-urls", "needs ETCD_ADVERTISE_CLIENT_URLS as well: set that variable to the URLs at which clients reach this host")
 	}
 }
 
-// parse returns the URLs of a flag, and reports them if etcd's parser rejects one.
+// parse returns the URLs of a flag. It reports a problem if etcd's parser rejects one of them.
 func (c *check) parse(flag string) types.URLs {
 	if c.text(flag) == "" {
 		return nil
@@ -53,21 +53,22 @@ func (c *check) parse(flag string) types.URLs {
 func (c *check) bindable(flag string, u url.URL) {
 	ip := net.ParseIP(u.Hostname())
 	if port, err := strconv.Atoi(u.Port()); err == nil && port > 65535 {
-		c.failf(flag, "has %s, and no port is above 65535", u.String())
+		c.failf(flag, "has %s, but a port cannot be above 65535", u.String())
 	}
 	canCheckAddress := !c.process.OwnNetwork && !c.partial
 	switch {
 	case u.Hostname() == "localhost":
 	case ip == nil:
 		c.failf(flag, "has %s, but etcd listens only at an IP address or localhost: write the address, or 0.0.0.0 for all", u.String())
-	case canCheckAddress && !ip.IsUnspecified() && !isOwn(ip):
-		c.report(flag, Problem{Text: "has " + u.String() + ", but this host does not have that address", Passing: true, Doubt: c.process.runsOthers()})
+	case canCheckAddress && !ip.IsUnspecified() && !isLocalAddress(ip):
+		c.report(flag, Problem{Text: "has " + u.String() + ", but this host does not have that address", Passing: true, Doubt: c.process.runsUnknownCommands()})
 	}
 }
 
-// isOwn asks the kernel, which also knows of ip_nonlocal_bind and local routes. It takes UDP,
-// because the sandbox of this process allows no TCP port.
-func isOwn(ip net.IP) bool {
+// isLocalAddress reports whether this host can bind to an address. It asks the kernel, which also takes
+// ip_nonlocal_bind and local routes into account. It uses UDP, because the sandbox of this process does not allow
+// it to bind a TCP port.
+func isLocalAddress(ip net.IP) bool {
 	conn, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
 	if err == nil {
 		conn.Close()
@@ -75,11 +76,11 @@ func isOwn(ip net.IP) bool {
 	return !errors.Is(err, syscall.EADDRNOTAVAIL)
 }
 
-// secure returns the first of the flags with which etcd listens for TLS, or "".
-func (c *check) secure(flags []string) string {
+// firstWithHTTPS returns the first of the flags that makes etcd listen for TLS, or "" if none does.
+func (c *check) firstWithHTTPS(flags []string) string {
 	for _, flag := range flags {
 		list := c.list(flag)
-		if s := c.settings[flag]; s.From == etcdconf.Derived { // it needs no check itself, but etcd loads files for it
+		if s := c.settings[flag]; s.From == etcdconf.Derived { // a derived value needs no check itself, but etcd loads TLS files for it
 			list = strings.Split(s.Text, ",")
 		}
 		urls, _ := types.NewURLs(list)

@@ -22,30 +22,31 @@ func (c *check) values() {
 		}
 	}
 	level := c.text("log-level")
-	if _, err := zapcore.ParseLevel(level); err != nil || (c.is34() && level != strings.ToLower(level)) {
+	wrongCase := c.is34() && level != strings.ToLower(level)
+	if _, err := zapcore.ParseLevel(level); err != nil || wrongCase {
 		c.failf("log-level", "is %q: write debug, info, warn or error", level)
 	}
 	if logger := c.text("logger"); logger != "" && logger != "zap" && c.since(5) {
-		c.failf("logger", "is %q, but etcd %s has only zap: remove it", logger, c.version)
+		c.failf("logger", "is %q, but etcd %s supports only zap: remove it", logger, c.version)
 	}
 }
 
-// timing checks the two intervals of raft, in milliseconds.
+// timing checks the heartbeat interval and the election timeout, which are in milliseconds.
 func (c *check) timing() {
-	const beatsPerElection, longestElection = 5, 50000
-	beat, beatKnown := c.number("heartbeat-interval", 100)
+	const heartbeatsPerElection, longestElection = 5, 50000
+	heartbeat, heartbeatKnown := c.number("heartbeat-interval", 100)
 	election, electionKnown := c.number("election-timeout", 1000)
 	switch {
-	case beatKnown && beat == 0:
+	case heartbeatKnown && heartbeat == 0:
 		c.failf("heartbeat-interval", "must be above 0")
 	case electionKnown && election > longestElection:
-		c.failf("election-timeout", "is %d ms, and etcd takes at most %d", election, longestElection)
-	case beatKnown && electionKnown && election < beatsPerElection*beat:
+		c.failf("election-timeout", "is %d ms, but etcd accepts at most %d", election, longestElection)
+	case heartbeatKnown && electionKnown && election < heartbeatsPerElection*heartbeat:
 		flag := "election-timeout"
 		if !c.given(flag) {
 			flag = "heartbeat-interval"
 		}
-		c.failf(flag, "does not fit: the election-timeout (%d ms) must be at least %d times the heartbeat-interval (%d ms)", election, beatsPerElection, beat)
+		c.failf(flag, "is out of range: the election-timeout (%d ms) must be at least %d times the heartbeat-interval (%d ms)", election, heartbeatsPerElection, heartbeat)
 	}
 }
 

@@ -29,7 +29,7 @@ func TestPatroni(t *testing.T) {
 		"old, with a login while auth is off": {func(f *Facts, c *patroni.Cluster) {
 			runs(c, patroni.Version{4, 0, 7})
 			f.Status.Auth, c.Local.Node = joiner.AuthOff, &patroni.Config{HasLogin: true}
-		}, "patroni-too-old soon", "remove username and password from the section etcd3 of /p.yml, or upgrade Patroni to 4.0.8"},
+		}, "patroni-too-old soon", "remove username and password from the etcd3 section of /p.yml, or upgrade Patroni to 4.0.8"},
 		"old and paused": {func(_ *Facts, c *patroni.Cluster) {
 			c.Paused, c.Nodes = true, []patroni.Node{{Version: patroni.Version{3, 0, 2}, Paused: true}}
 		}, "patroni-paused soon; patroni-too-old soon", "version 3.0.2 needs a restart on each node"},

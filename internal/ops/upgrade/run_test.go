@@ -160,7 +160,7 @@ func TestUpgradeOfThisHost(t *testing.T) {
 		"the record cannot be written": {3, func(u *upgrading) {
 			u.On[hosttest.Lock] = func() error { return os.WriteFile(filepath.Join(u.Unit.HostRoot, "var"), nil, 0o644) }
 		}, ending{"lock unlock", "old", 78, "record the upgrade"}},
-		"the start takes the old etcd": {3, func(u *upgrading) { u.Boot = u.Started }, ending{"lock reload restart unlock", "unfinished", 78, "did not take the package"}},
+		"the start takes the old etcd": {3, func(u *upgrading) { u.Boot = u.Started }, ending{"lock reload restart unlock", "unfinished", 78, "did not use the package"}},
 		"the new etcd crashes":         {3, (*upgrading).crashOnce, ending{"lock reload restart reload restart unlock", "old", 78, "runs again as it did before"}},
 		"no other voter holds the version": {3, func(u *upgrading) {
 			u.runs(2, "3.7.3")

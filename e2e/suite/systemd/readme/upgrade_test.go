@@ -57,7 +57,7 @@ func TestOperationsUpgrade(t *testing.T) {
 	s.Shell(first, "elastic-etcd upgrade --to 3.6", "0", "nothing to do")
 	s.Shell(first, "elastic-etcd upgrade --to 3.5", "78", "newer than 3.5")
 
-	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "replace it by ETCD_FEATURE_GATES=InitialCorruptCheck=true")
+	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "replace it with ETCD_FEATURE_GATES=InitialCorruptCheck=true")
 	second.Shell("sed -i 's/^ETCD_EXPERIMENTAL_INITIAL.*/ETCD_FEATURE_GATES=InitialCorruptCheck=true/' /etc/default/etcd")
 	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "entries of etcd 3.5", "elastic-etcd upgrade --to=3.7")
 	upgradeEachAtOnce(s, hosts, "3.7")

@@ -10,7 +10,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// call follows a simple command.
+// call simulates a simple command.
 func (b block) call(s state, c *syntax.CallExpr) []state {
 	words := b.fields(&s, c.Args)
 	outer := s.vars
@@ -18,10 +18,10 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 		b.assign(&s, a, len(words) > 0)
 	}
 	if len(words) == 0 {
-		return s.end(either)
+		return s.finish(either)
 	}
 	after := b.invoke(s, words)
-	for i := range after { // NAME=value before a command holds only for that command
+	for i := range after { // NAME=value before a command applies only to that command
 		for _, a := range c.Assigns {
 			if !b.spend(len(after[i].vars)) {
 				return nil
@@ -35,7 +35,7 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 	return after
 }
 
-// invoke follows a function, a builtin or a program.
+// invoke simulates a call of a function, a builtin or a program.
 func (r *reader) invoke(s state, words []string) []state {
 	name, args := words[0], words[1:]
 	if f, defined := s.funcs[name]; defined {
@@ -49,17 +49,17 @@ func (r *reader) invoke(s state, words []string) []state {
 	case "eval":
 		return r.eval(s, strings.Join(args, " "))
 	case "test":
-		return s.end(r.testCommand(&s, args))
+		return s.finish(r.testCommand(&s, args))
 	case "[":
-		return s.end(r.testCommand(&s, args[:max(0, len(args)-1)]))
+		return s.finish(r.testCommand(&s, args[:max(0, len(args)-1)]))
 	}
 	if result, isBuiltin := s.builtin(name, args); isBuiltin {
-		return s.end(result)
+		return s.finish(result)
 	}
 	return r.spawn(s, words)
 }
 
-// builtin follows a builtin that changes only the shell itself.
+// builtin simulates a builtin that changes only the state of the shell.
 func (s *state) builtin(name string, args []string) (result status, isBuiltin bool) {
 	first := strings.Join(args[:min(1, len(args))], "")
 	switch name {
@@ -98,16 +98,17 @@ func (s *state) builtin(name string, args []string) (result status, isBuiltin bo
 func (s *state) unsetAll(names []string) {
 	for _, name := range names {
 		if !Known(name) {
-			s.doubtf("unsets variables that only a run would show")
+			s.uncertainf("unsets variables that are known only at run time")
 		}
-		if s.vars[name].inherited && (s.barrier == nil || s.barrier.Only != "") {
+		allDropped := s.barrier != nil && s.barrier.Only == ""
+		if s.vars[name].inherited && !allDropped {
 			s.barrier = &Barrier{What: "unset " + name, Mend: "remove it", Only: name, At: s.at}
 		}
 		s.unset(name)
 	}
 }
 
-// options follows the arguments of set.
+// options applies the arguments of the set builtin.
 func (s *state) options(args []string) {
 	for i := 0; i < len(args); i++ {
 		switch arg := args[i]; {
@@ -130,7 +131,7 @@ func (s *state) options(args []string) {
 	}
 }
 
-// declare follows export, local, declare and readonly. A local variable counts as a global one.
+// declare simulates export, local, declare and readonly. A local variable is treated as a global one.
 func (b block) declare(s state, c *syntax.DeclClause) []state {
 	export := c.Variant.Value == "export"
 	for _, a := range c.Args {
@@ -144,12 +145,13 @@ func (b block) declare(s state, c *syntax.DeclClause) []state {
 			s.declareWord(a.Name.Value, export)
 		default:
 			for _, word := range b.fields(&s, []*syntax.Word{a.Value}) {
-				export = export || strings.HasPrefix(word, "-") && strings.Contains(word, "x")
+				isExportOption := strings.HasPrefix(word, "-") && strings.Contains(word, "x")
+				export = export || isExportOption
 				s.declareWord(word, export)
 			}
 		}
 	}
-	return s.end(succeeded)
+	return s.finish(succeeded)
 }
 
 func (s *state) declareWord(word string, export bool) {
@@ -157,7 +159,7 @@ func (s *state) declareWord(word string, export bool) {
 	v := s.vars[name]
 	switch {
 	case !Known(name) || word == "-n":
-		s.doubtf("sets variables that only a run would show")
+		s.uncertainf("sets variables that are known only at run time")
 	case !syntax.ValidName(name):
 	case assigned:
 		v.Variable = text(value)
@@ -169,7 +171,7 @@ func (s *state) declareWord(word string, export bool) {
 	}
 }
 
-// nested follows a function or a sourced file, which have their own arguments and may return.
+// nested simulates a function or a sourced file. Both have their own arguments, and may use return.
 func (r *reader) nested(s state, args []string, body func(state) []state) []state {
 	outer := s.args
 	s.args = slices.Concat(outer[:1], args)
@@ -182,15 +184,15 @@ func (r *reader) nested(s state, args []string, body func(state) []state) []stat
 
 func (r *reader) source(s state, args []string) []state {
 	if len(args) == 0 {
-		return s.end(failed)
+		return s.finish(failed)
 	}
 	content, err := r.file(&s, args[0])
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return s.end(failed)
+		return s.finish(failed)
 	case err != nil || !Known(content):
-		s.doubtf("reads %s, whose content is unknown", printable(args[0]))
-		return s.end(either)
+		s.uncertainf("reads %s, whose content is unknown", printable(args[0]))
+		return s.finish(either)
 	}
 	file := s.abs(args[0])
 	if args = args[1:]; len(args) == 0 {
@@ -201,16 +203,16 @@ func (r *reader) source(s state, args []string) []state {
 
 func (r *reader) eval(s state, source string) []state {
 	if !Known(source) {
-		s.doubtf("evaluates text that only a run would show")
-		return s.end(either)
+		s.uncertainf("evaluates text that is known only at run time")
+		return s.finish(either)
 	}
 	return r.script(s, source, "")
 }
 
 func (r *reader) exec(s state, args []string) []state {
 	options, command := parseOptions(args, takesValue("-a"))
-	if len(command) == 0 { // it only redirects
-		return s.end(succeeded)
+	if len(command) == 0 { // without a command, exec only redirects
+		return s.finish(succeeded)
 	}
 	if options.has("-c") {
 		s.drop("exec -c", "remove -c")

@@ -88,7 +88,8 @@ func (r *reader) unary(s *state, op, operand string) status {
 	return either
 }
 
-// exists reports whether a regular file exists. What belongs to etcd's data comes and goes.
+// exists reports whether a regular file exists. For a file in etcd's data directory the result is unknown, because
+// it changes from one start to the next.
 func (r *reader) exists(s *state, path string) status {
 	if strings.Contains(s.abs(path)+"/", "/member/") {
 		return either

@@ -21,12 +21,12 @@ type Container struct {
 
 // Mount is a directory or file of the host in a container.
 type Mount struct {
-	Source string // has Unknown in it for a volume whose place is unknown
+	Source string // contains Unknown for a volume whose location is unknown
 	Target string
 }
 
-// HostPath returns where an absolute path of the container is on the host. It is not visible there
-// if no mount has it. A nil container stands for the host.
+// HostPath translates an absolute path in the container to the path on the host. visible is false if no mount
+// contains the path. A nil container means the host itself.
 func (c *Container) HostPath(path string) (onHost string, visible bool) {
 	if c == nil {
 		return path, true
@@ -40,8 +40,8 @@ func (c *Container) HostPath(path string) (onHost string, visible bool) {
 	return onHost, longest >= 0
 }
 
-// release matches an image of etcd whose tag names one release. The tags of registry.k8s.io end with
-// a build number. A tag such as v3.5 moves, and a digest beats the tag.
+// release matches an etcd image whose tag identifies a single release. The tags of registry.k8s.io end with a
+// build number. It does not match a moving tag such as v3.5, or an image with a digest, which overrides the tag.
 var release = regexp.MustCompile(`(?:^|/)etcd:v?(\d+\.\d+\.\d+)(?:-(?:\d+|amd64|arm64))?$`)
 
 // Version returns the release of etcd that the tag of the image names, "" for none.
@@ -62,7 +62,7 @@ func (r *reader) mounts(host *state, engine string, o options) (mounts []Mount) 
 			source = host.abs(source)
 		case source != "":
 			source = r.volume(host, engine, source)
-		default: // it goes with the container
+		default: // an anonymous volume, which disappears with the container
 			return
 		}
 		mounts = append(mounts, Mount{Source: source, Target: filepath.Clean(target)})

@@ -9,36 +9,38 @@ import (
 	"strings"
 )
 
-// switches are the options of docker, podman and nerdctl that take no value.
-var switches = strings.Fields(`-D -P -d -i -q -t --debug --detach --disable-content-trust --env-host --help
+// booleanOptions are the options of docker, podman and nerdctl that take no value.
+var booleanOptions = strings.Fields(`-D -P -d -i -q -t --debug --detach --disable-content-trust --env-host --help
 	--http-proxy --init --insecure-registry --interactive --no-healthcheck --no-hostname --no-hosts --oom-kill-disable
 	--passwd --privileged --publish-all --quiet --read-only --read-only-tmpfs --remote --replace --rm --rmi --rootfs
 	--sig-proxy --syslog --tls --tls-verify --tlsverify --transient-store --tty --unsetenv-all --use-api-socket`)
 
-func isNoSwitch(name string) bool { return !slices.Contains(switches, name) }
+func engineOptionTakesValue(name string) bool { return !slices.Contains(booleanOptions, name) }
 
-// engine follows docker, podman or nerdctl.
+// engine simulates a docker, podman or nerdctl command.
 func (r *reader) engine(s state, engine string, args []string) []state {
 	s.print(Unknown + "\n")
-	_, args = parseOptions(args, isNoSwitch)
+	_, args = parseOptions(args, engineOptionTakesValue)
 	if len(args) > 0 && args[0] == "container" {
 		args = args[1:]
 	}
 	if len(args) == 0 {
-		return s.end(either)
+		return s.finish(either)
 	}
-	switch verb := args[0]; {
+	verb := args[0]
+	startsExisting := verb == "start" || verb == "restart"
+	switch {
 	case verb == "run" || verb == "create":
 		return r.container(s, &Container{Engine: engine, Verb: verb, At: s.at}, args[1:])
-	case (verb == "start" || verb == "restart") && !s.created:
+	case startsExisting && !s.created:
 		r.opaque(s, engine, args, "uses "+engine+" "+verb+", and a container keeps the variables with which it was created")
 	case verb == "compose" && slices.ContainsFunc(args, takesValue("up", "run", "start")):
 		r.opaque(s, engine, args, "uses "+engine+" compose, which passes on only the variables that its file names under environment:")
 	}
-	return s.end(either)
+	return s.finish(either)
 }
 
-// opaque records the start of a container whose settings stand elsewhere.
+// opaque records the start of a container whose settings are defined elsewhere.
 func (r *reader) opaque(s state, engine string, args []string, why string) {
 	start := Start{Opaque: true, At: s.at, Container: &Container{Engine: engine, Verb: args[0], At: s.at}, Doubt: s.at.String() + " " + why}
 	if strings.Contains(strings.Join(args, " "), "etcd") {
@@ -48,11 +50,11 @@ func (r *reader) opaque(s state, engine string, args []string, why string) {
 	}
 }
 
-// container follows run or create into the container.
+// container simulates the run or create command, and continues with the command inside the container.
 func (r *reader) container(host state, c *Container, args []string) []state {
-	options, args := parseOptions(args, isNoSwitch)
+	options, args := parseOptions(args, engineOptionTakesValue)
 	if len(args) == 0 {
-		return host.end(either)
+		return host.finish(either)
 	}
 	c.Image, c.Mounts = args[0], r.mounts(&host, c.Engine, options)
 	c.EnvFiles = options.values("--env-file")
@@ -60,7 +62,7 @@ func (r *reader) container(host state, c *Container, args []string) []state {
 	s.container, s.dir, s.user = c, path.Join("/", options.last("-w", "--workdir")), options.last("-u", "--user")
 	r.containerEnv(&s, &host, options)
 	if args[0] == Unknown && len(args) > 1 && !etcdName.MatchString(path.Base(args[1])) {
-		s.doubtf("gives %s options that only a run would show", c.Engine)
+		s.uncertainf("passes options to %s that are known only at run time", c.Engine)
 	}
 	command := args[1:]
 	if entrypoint := options.last("--entrypoint"); entrypoint != "" {
@@ -69,20 +71,21 @@ func (r *reader) container(host state, c *Container, args []string) []state {
 		if !strings.Contains(c.Image, "etcd") {
 			r.guesses = append(r.guesses, s.start("", command))
 			host.created = true
-			return host.end(either)
+			return host.finish(either)
 		}
 		command = append([]string{"etcd"}, command...)
 	}
 	found := len(r.starts)
 	after := r.run(s, command)
 	if len(r.starts) == found && !strings.HasPrefix(path.Base(command[0]), "etcd") {
-		s.doubtf("runs %s in a container, which cannot be followed", printable(command[0]))
+		s.uncertainf("runs %s in a container, which cannot be analyzed", printable(command[0]))
 		r.guesses = append(r.guesses, s.start("", nil))
 	}
 	return after
 }
 
-// containerEnv gives s the variables of a container. Options beat files, whatever their order.
+// containerEnv sets the variables of a container in s. Options override environment files, regardless of their
+// order.
 func (r *reader) containerEnv(s, host *state, o options) {
 	s.vars = map[string]variable{}
 	if o.has("--env-host") {
@@ -96,9 +99,9 @@ func (r *reader) containerEnv(s, host *state, o options) {
 	for _, file := range o.values("--env-file") {
 		content, err := r.file(host, file)
 		if errors.Is(err, fs.ErrNotExist) {
-			s.doubtf("reads %s, which does not exist", file)
+			s.uncertainf("reads %s, which does not exist", file)
 		} else if err != nil {
-			s.doubtf("reads %s, whose content is unknown", printable(file))
+			s.uncertainf("reads %s, whose content is unknown", printable(file))
 		}
 		_, generated := host.written[host.abs(file)]
 		for i, line := range strings.Split(strings.TrimPrefix(content, "\uFEFF"), "\n") {
@@ -106,7 +109,7 @@ func (r *reader) containerEnv(s, host *state, o options) {
 			if generated {
 				at = host.at
 			}
-			// The engines know neither quotes nor comments after a value.
+			// The engines support neither quotes nor trailing comments.
 			if line = strings.TrimLeft(strings.TrimSuffix(line, "\r"), " \t"); line != "" && line[0] != '#' {
 				s.pass(host, line, at, generated)
 			}
@@ -117,20 +120,23 @@ func (r *reader) containerEnv(s, host *state, o options) {
 	}
 }
 
-// pass sets a variable of a container by NAME=value, or by NAME from the host. If the entry may be
-// an expansion, the value of the host counts as passed on.
+// pass sets a variable in a container, either from NAME=value or, for a bare NAME, from the host. If expanded is
+// set, the entry may be the result of NAME=$NAME, so a value equal to the host's is treated as passed on from the
+// host.
 func (s *state) pass(host *state, entry string, at Place, expanded bool) {
 	name, value, assigned := strings.Cut(entry, "=")
 	prefix, wildcard := strings.CutSuffix(name, "*")
 	outside, set := host.vars[name]
+	repeatsHostValue := expanded && value == outside.Str
+	fromHost := !assigned || repeatsHostValue
 	switch {
 	case !Known(name):
-		s.doubtf("gives %s variables that only a run would show", s.container.Engine)
-	case set && (!assigned || expanded && value == outside.Str):
+		s.uncertainf("passes variables to %s that are known only at run time", s.container.Engine)
+	case set && fromHost:
 		s.vars[name] = outside
 	case assigned:
 		s.vars[name] = variable{Variable: exported(value), at: at}
-	case wildcard && s.container.Engine == "podman": // the others take the star literally
+	case wildcard && s.container.Engine == "podman": // the other engines take the asterisk literally
 		for name, v := range host.vars {
 			if strings.HasPrefix(name, prefix) {
 				s.vars[name] = v

@@ -1,6 +1,7 @@
-// Package launch follows a command through shells, scripts, sudo and container engines, and finds
-// out with which arguments and variables etcd starts in the end. It reads files and runs nothing.
-// Where a script depends on something that cannot be read, it follows both branches.
+// Package launch determines the arguments and environment variables with which a unit's command eventually starts
+// etcd. To do so, it simulates the shells, scripts, sudo and container engines in between. It only reads files,
+// and never runs anything. If a condition in a script cannot be evaluated, it simulates both branches. Package
+// etcdconf turns the result into etcd's settings.
 package launch
 
 import (
@@ -14,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/boundedfile"
 )
 
-// Unknown stands in a value for what only a run would show, such as the output of curl.
+// Unknown is a placeholder for a part of a value that is known only at run time, such as the output of curl.
 const Unknown = "\uE000"
 
 // Known reports whether a value has no unknown part.
@@ -30,7 +31,7 @@ type Service struct {
 	Read func(path string) ([]byte, error)
 }
 
-// Place is a line of a file. The zero value stands for the unit.
+// Place is a line in a file. The zero value means the unit's ExecStart=.
 type Place struct {
 	File string
 	Line int
@@ -47,32 +48,32 @@ func (p Place) String() string {
 type Value struct {
 	Text      string
 	At        Place
-	Inherited bool // it is still the one of the unit
+	Inherited bool // the value is still the one that the unit has set
 }
 
 // Start is one way in which the service may start etcd.
 type Start struct {
 	Program   string // on the host; "" in a container, or if it is not found
 	Args      []string
-	At        Place // of the command
+	At        Place // the location of the command
 	Env       map[string]Value
 	Dir       string
-	User      string // USER[:GROUP] that sudo or the like switches to; "" for that of the unit
+	User      string // the USER[:GROUP] that sudo or a similar program switches to; "" for the unit's user
 	Container *Container
-	Barrier   *Barrier // what kept the variables of the unit from etcd, other than a container
+	Barrier   *Barrier // the command that kept the unit's variables from etcd, other than a container
 	Doubt     string   // why Args and Env may be incomplete
-	Opaque    bool     // nothing but Doubt is known
+	Opaque    bool     // the start could not be analyzed, and Doubt says why
 }
 
-// Barrier is a command that drops variables.
+// Barrier is a command that drops environment variables. What names it, and Mend says how to fix it.
 type Barrier struct {
 	What, Mend string
 	Only       string // the one variable that it drops; "" for all
 	At         Place
 }
 
-// Follow returns the ways in which a service starts etcd, at least one. If it finds none, that one
-// is opaque.
+// Follow returns the ways in which a service may start etcd. If it finds none, it returns a single Start that is
+// Opaque.
 func Follow(service Service) []Start {
 	r := &reader{read: service.Read, parsed: map[string]*syntax.File{}, deadline: time.Now().Add(maxTime)}
 	if r.read == nil {
@@ -88,7 +89,7 @@ func Follow(service Service) []Start {
 	r.spawn(unit, service.Command)
 	switch {
 	case r.steps > maxSteps:
-		return []Start{{Opaque: true, Doubt: "its scripts have too many branches, or too much text, to follow"}}
+		return []Start{{Opaque: true, Doubt: "its scripts have too many branches, or too much text, to be analyzed"}}
 	case len(r.starts) > 0:
 		return r.starts
 	case len(r.guesses) > 0:
@@ -99,20 +100,20 @@ func Follow(service Service) []Start {
 	return []Start{{Opaque: true, Doubt: "no command that starts etcd was found in " + strings.Join(service.Command[:min(1, len(service.Command))], "")}}
 }
 
-// runsNow reports whether a start is more than the creation of a container for later.
+// runsNow reports whether a start runs etcd immediately, rather than creating a container that is started later.
 func runsNow(s Start) bool { return s.Container == nil || s.Container.Verb != "create" }
 
-// reader collects what it finds while it follows a service.
+// reader collects the results while a service is simulated.
 type reader struct {
 	read     func(string) ([]byte, error)
 	starts   []Start
-	guesses  []Start // containers that may be etcd's, and count if nothing else is
-	problem  error   // the first script that could not be read
+	guesses  []Start // containers that may run etcd; used only if no start is found
+	problem  error   // the error for the first script that could not be read
 	steps    int
 	depth    int
 	bytes    int
 	deadline time.Time
-	parsed   map[string]*syntax.File // by their text
+	parsed   map[string]*syntax.File // parsed scripts, keyed by their text
 }
 
 // enter counts a step and a level of nesting. If it returns true, the caller must call leave.
@@ -120,7 +121,8 @@ func (r *reader) enter() bool {
 	if r.depth >= maxDepth {
 		r.giveUp()
 	}
-	if r.steps++; !r.spend(0) {
+	r.steps++
+	if !r.spend(0) {
 		return false
 	}
 	r.depth++

@@ -12,7 +12,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Limits on the work for one service. Beyond them, what it starts is unknown.
+// These constants limit the work for one service. If a limit is exceeded, the result is unknown.
 const (
 	maxSteps   = 50_000
 	maxStates  = 128
@@ -20,17 +20,18 @@ const (
 	maxValue   = 128 << 10 // the longest variable that the kernel passes on
 	maxWords   = 1000
 	maxWord    = 1 << 20         // bytes that go into one word
-	maxBytes   = 64 << 20        // that are read, expanded or copied in all
-	maxTime    = 5 * time.Second // for work that is slow and takes no memory
-	maxFrames  = 5000            // of the parser's stack
-	entryBytes = 32              // what a variable, a file name or a byte of a script counts for
+	maxBytes   = 64 << 20        // bytes that are read, expanded or copied in total
+	maxTime    = 5 * time.Second // limits work that is slow but uses no memory
+	maxFrames  = 5000            // stack frames of the parser
+	entryBytes = 32              // the cost in bytes of a variable, a file name or one byte of a script
 )
 
-var errTooMuch = errors.New("too much to follow")
+var errTooComplex = errors.New("too complex to analyze")
 
-// spend counts bytes of work, and reports whether the reader goes on.
+// spend charges bytes of work to the budget, and reports whether the simulation may continue.
 func (r *reader) spend(bytes int) bool {
-	if r.bytes += bytes; r.bytes > maxBytes || time.Now().After(r.deadline) {
+	r.bytes += bytes
+	if r.bytes > maxBytes || time.Now().After(r.deadline) {
 		r.giveUp()
 	}
 	return r.steps <= maxSteps
@@ -38,18 +39,18 @@ func (r *reader) spend(bytes int) bool {
 
 func (r *reader) readDir(path string) ([]fs.DirEntry, error) {
 	if !r.spend(len(path) + os.Getpagesize()) {
-		return nil, errTooMuch
+		return nil, errTooComplex
 	}
 	entries, err := os.ReadDir(path)
 	r.spend(len(entries) * (len(path) + 8*entryBytes))
 	return entries, err
 }
 
-// expansion is the environment in which one word is expanded. It counts what goes into the word.
+// expansion is the environment in which one word is expanded. It counts the bytes that go into the word.
 type expansion struct {
 	*state
 	reader   *reader
-	searches bool // the word has a pattern, whose work is the product of two lengths
+	searches bool // the word matches a pattern, which costs the product of two lengths
 	bytes    int
 	longest  int
 }
@@ -61,26 +62,28 @@ func (e *expansion) Get(name string) expand.Variable {
 	for _, element := range v.List {
 		size += len(element) + 1
 	}
-	e.take(size)
+	e.charge(size)
 	return v
 }
 
 // Each implements expand.Environ.
 func (e *expansion) Each(yield func(string, expand.Variable) bool) {
 	e.state.Each(func(name string, v expand.Variable) bool {
-		e.take(len(name))
+		e.charge(len(name))
 		return yield(name, v)
 	})
 }
 
-// take counts a value. Only a panic stops the library within a word, and guarded recovers from it.
-func (e *expansion) take(size int) {
+// charge adds the size of a value to the budget. It panics if the budget is exhausted, because that is the only
+// way to stop the library in the middle of a word. guarded recovers from the panic.
+func (e *expansion) charge(size int) {
 	e.bytes, e.longest = e.bytes+size, max(e.longest, size)
-	if e.bytes > maxWord || (e.searches && e.longest > maxBytes/max(1, e.bytes)) {
+	searchTooSlow := e.searches && e.longest > maxBytes/max(1, e.bytes)
+	if e.bytes > maxWord || searchTooSlow {
 		e.reader.giveUp()
 	}
 	if !e.reader.spend(size) {
-		panic(errTooMuch)
+		panic(errTooComplex)
 	}
 }
 
@@ -90,17 +93,17 @@ func (r *reader) newExpansion(s *state, word *syntax.Word) *expansion {
 	syntax.Walk(word, func(node syntax.Node) bool {
 		p, isParameter := node.(*syntax.ParamExp)
 		if !isParameter {
-			_, isCommand := node.(*syntax.Stmt) // its words are counted when it is followed
+			_, isCommand := node.(*syntax.Stmt) // its words are counted when the command is simulated
 			return !isCommand
 		}
 		removes := p.Exp != nil && strings.ContainsAny(p.Exp.Op.String(), "#%^,")
 		e.searches = e.searches || removes || p.Repl != nil
-		if p.Repl != nil && p.Repl.With != nil && replaces(p.Repl.With) { // each level multiplies
-			panic(errTooMuch)
+		if p.Repl != nil && p.Repl.With != nil && hasReplaceAll(p.Repl.With) { // each nested replacement multiplies the size
+			panic(errTooComplex)
 		}
 		return true
 	})
-	e.take(0)
+	e.charge(0)
 	r.spend(e.bytes)
 	return e
 }
@@ -109,8 +112,8 @@ func length(word *syntax.Word) int {
 	return max(0, int(word.End().Offset())-int(word.Pos().Offset()))
 }
 
-// replaces reports whether a word has a ${name//pattern/text}.
-func replaces(word *syntax.Word) (found bool) {
+// hasReplaceAll reports whether a word contains ${name//pattern/text}.
+func hasReplaceAll(word *syntax.Word) (found bool) {
 	syntax.Walk(word, func(node syntax.Node) bool {
 		if p, is := node.(*syntax.ParamExp); is && p.Repl != nil && p.Repl.All {
 			found = true
@@ -120,8 +123,8 @@ func replaces(word *syntax.Word) (found bool) {
 	return found
 }
 
-// multiplies reports whether braces such as {a,b}{c,d} may make too much of a word.
-func multiplies(word *syntax.Word) bool {
+// expandsTooMuch reports whether brace expansion such as {a,b}{c,d} may produce too many words or too much text.
+func expandsTooMuch(word *syntax.Word) bool {
 	var unquoted strings.Builder
 	for _, part := range word.Parts {
 		if lit, is := part.(*syntax.Lit); is {
@@ -141,7 +144,7 @@ func multiplies(word *syntax.Word) bool {
 // compile compiles a regular expression, unless a search of text with it would take too long.
 func compile(expr, text string) (*regexp.Regexp, error) {
 	if len(expr) > min(maxValue, maxBytes/(1+len(text))) {
-		return nil, errTooMuch
+		return nil, errTooComplex
 	}
 	return regexp.Compile(expr)
 }

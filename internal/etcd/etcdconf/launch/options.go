@@ -10,7 +10,7 @@ type option struct{ name, value string }
 
 type options []option
 
-// parseOptions splits arguments as getopt does, and stops at the first that is no option.
+// parseOptions splits arguments as getopt does, and stops at the first argument that is not an option.
 func parseOptions(args []string, valued func(name string) bool) (found options, rest []string) {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		word := args[0]
@@ -53,7 +53,7 @@ func (o options) has(names ...string) bool {
 	return len(values) > 0 && values[len(values)-1] != "false"
 }
 
-// last returns the value that counts, "" for none.
+// last returns the value of the last occurrence of an option, or "" if there is none.
 func (o options) last(names ...string) string {
 	values := o.values(names...)
 	if len(values) == 0 {

@@ -9,26 +9,26 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// parse parses each text once, although many branches may read it.
+// parse parses a script. It caches the result, because many branches may read the same text.
 func (r *reader) parse(source, name string) (*syntax.File, error) {
 	if parsed, found := r.parsed[source]; found {
 		return parsed, nil
 	}
 	if !r.spend(len(source) * entryBytes) {
-		return nil, errTooMuch
+		return nil, errTooComplex
 	}
-	parsed, err := syntax.NewParser().Parse(shallow{strings.NewReader(source)}, name)
+	parsed, err := syntax.NewParser().Parse(depthLimitedReader{strings.NewReader(source)}, name)
 	if err == nil {
 		r.parsed[source] = parsed
 	}
 	return parsed, err
 }
 
-// shallow fails if its caller is deep in a recursion. The parser has no limit on nesting, and an
-// overflow of the stack ends the process.
-type shallow struct{ io.Reader }
+// depthLimitedReader fails if it is called from deep within a recursion. The parser has no limit on nesting, and a
+// stack overflow would crash the process.
+type depthLimitedReader struct{ io.Reader }
 
-func (s shallow) Read(p []byte) (int, error) {
+func (s depthLimitedReader) Read(p []byte) (int, error) {
 	if runtime.Callers(maxFrames, make([]uintptr, 1)) > 0 {
 		return 0, errors.New("a script is nested too deeply")
 	}

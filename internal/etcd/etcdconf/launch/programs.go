@@ -13,7 +13,7 @@ import (
 var (
 	shells  = []string{"sh", "bash", "dash", "ash", "ksh"}
 	engines = []string{"docker", "podman", "nerdctl"}
-	// transparent programs start a command among their arguments with the environment as it is.
+	// transparent programs run a command from their arguments with an unchanged environment.
 	transparent = strings.Fields(`catatonit cgexec choom chrt command dumb-init flock ionice nice nohup numactl
 		prlimit runcon sdnotify-proxy setsid stdbuf strace systemd-cat systemd-inhibit taskset time timeout tini`)
 	// switching programs do the same as another user.
@@ -22,15 +22,15 @@ var (
 	etcdName = regexp.MustCompile(`^etcd([-_.]?(v?\d.*|server|bin|real|amd64|arm64|linux.*))?$`)
 )
 
-// spawn follows a program in a child of s.
+// spawn simulates a program in a child process of s.
 func (r *reader) spawn(s state, words []string) []state {
-	return r.apart(s, func(s state) []state { return r.run(s, words) })
+	return r.inChild(s, func(s state) []state { return r.run(s, words) })
 }
 
-// run follows a program that replaces the process s.
+// run simulates a program that replaces the process s.
 func (r *reader) run(s state, words []string) []state {
 	if len(words) == 0 || !r.enter() {
-		return s.end(either)
+		return s.finish(either)
 	}
 	defer r.leave()
 	r.spend(len(s.vars) * entryBytes)
@@ -57,12 +57,12 @@ func (r *reader) run(s state, words []string) []state {
 	if output, known := r.utility(&s, name, args); known {
 		r.spend(len(output))
 		s.print(output)
-		return s.end(either)
+		return s.finish(either)
 	}
 	return r.program(s, words)
 }
 
-// program follows a script, or records the start of etcd.
+// program simulates a script, or records a start of etcd if the program is etcd.
 func (r *reader) program(s state, words []string) []state {
 	path := s.lookPath(words[0])
 	if interpreter := interpreterOf(path); len(interpreter) > 0 {
@@ -78,7 +78,7 @@ func (r *reader) program(s state, words []string) []state {
 		s.created = s.created || s.container != nil
 	}
 	s.print(Unknown + "\n")
-	return s.end(either)
+	return s.finish(either)
 }
 
 func (s *state) start(program string, args []string) Start {
@@ -88,14 +88,14 @@ func (s *state) start(program string, args []string) Start {
 	for i, arg := range args {
 		isValue := i > 0 && strings.HasPrefix(args[i-1], "-") && !strings.Contains(args[i-1], "=")
 		if name, _, _ := strings.Cut(arg, "="); !Known(name) && !isValue {
-			s.doubtf("gives etcd arguments that only a run would show")
+			s.uncertainf("passes arguments to etcd that are known only at run time")
 		}
 	}
 	env := map[string]Value{}
 	for name, v := range s.environ() {
 		env[name] = Value{Text: v.Str, At: v.at, Inherited: v.inherited}
 	}
-	return Start{Program: program, Args: args, At: s.at, Env: env, Dir: s.dir, User: s.user, Container: s.container, Barrier: s.barrier, Doubt: s.doubt}
+	return Start{Program: program, Args: args, At: s.at, Env: env, Dir: s.dir, User: s.user, Container: s.container, Barrier: s.barrier, Doubt: s.uncertainty}
 }
 
 // systemPath is the PATH of a service.
@@ -140,8 +140,8 @@ func interpreterOf(path string) []string {
 	return nil
 }
 
-// commandIn returns the command among the arguments of a program such as nice, whatever its options
-// are. In "systemd-cat -t etcd etcd" the first is a name.
+// commandIn finds the command in the arguments of a program such as nice, without knowing that program's options.
+// In "systemd-cat -t etcd etcd", the first "etcd" is only a name.
 func (s *state) commandIn(args []string) []string {
 	isCommand := func(word string) bool {
 		name := filepath.Base(word)
@@ -166,7 +166,7 @@ func (r *reader) shell(s state, words []string) []state {
 	options, args := parseOptions(words[1:], takesValue("-o", "-O"))
 	s.allExport = options.has("-a") || slices.Contains(options.values("-o"), "allexport")
 	if len(args) == 0 {
-		return s.end(either)
+		return s.finish(either)
 	}
 	if options.has("-c") {
 		if s.args = args[1:]; len(s.args) == 0 {
@@ -177,7 +177,7 @@ func (r *reader) shell(s state, words []string) []state {
 	content, err := r.file(&s, args[0])
 	if err != nil {
 		r.problem = cmp.Or(r.problem, err)
-		return s.end(either)
+		return s.finish(either)
 	}
 	s.args = args
 	return r.script(s, content, s.abs(args[0]))
@@ -196,12 +196,13 @@ func (r *reader) env(s state, args []string) []state {
 	listing := s.listing()
 	r.spend(len(listing))
 	s.print(listing)
-	return s.end(succeeded)
+	return s.finish(succeeded)
 }
 
-// assignments follows the words NAME=value before a command, and returns the command.
+// assignments applies the NAME=value words before a command, and returns the command.
 func (s *state) assignments(args []string) []string {
-	for ; len(args) > 0 && (strings.Contains(args[0], "=") || args[0] == Unknown); args = args[1:] {
+	mayAssign := func(word string) bool { return strings.Contains(word, "=") || word == Unknown }
+	for ; len(args) > 0 && mayAssign(args[0]); args = args[1:] {
 		s.declareWord(args[0], true)
 	}
 	return args
@@ -212,7 +213,7 @@ func (r *reader) sudo(s state, args []string) []state {
 	kept := options.values("-E", "--preserve-env")
 	switch {
 	case options.has("-i", "--login"):
-		s.drop("sudo -i", "replace -i by --preserve-env")
+		s.drop("sudo -i", "replace -i with --preserve-env")
 	case !slices.Contains(kept, ""):
 		s.drop("sudo", "add --preserve-env after sudo", strings.Split(strings.Join(kept, ","), ",")...)
 	}
@@ -221,26 +222,28 @@ func (r *reader) sudo(s state, args []string) []state {
 	return r.run(s, args)
 }
 
-// switchUser follows setpriv, gosu and the like.
+// switchUser simulates setpriv, gosu and similar programs.
 func (r *reader) switchUser(s state, name string, args []string) []state {
 	options, args := parseOptions(args, takesValue("-u", "--reuid", "--regid", "--groups"))
 	if options.has("--reset-env") {
 		s.drop(name+" --reset-env", "remove --reset-env")
 	}
-	if s.user = options.last("-u", "--reuid"); name != "setpriv" && name != "chpst" && len(args) > 0 {
+	s.user = options.last("-u", "--reuid")
+	if name != "setpriv" && name != "chpst" && len(args) > 0 {
 		s.user, args = args[0], args[1:]
 	}
 	return r.run(s, s.commandIn(args))
 }
 
-// su follows su and runuser, whose options may also follow the user.
+// su simulates su and runuser, whose options may also come after the user name.
 func (r *reader) su(s state, name string, args []string) []state {
 	valued := takesValue("-c", "--command", "-u", "--user", "-g", "--group", "-G", "-s", "--shell", "-w")
 	options, args := parseOptions(args, valued)
 	if s.user = options.last("-u", "--user"); s.user != "" {
 		return r.run(s, args)
 	}
-	if s.user = "root"; len(args) > 0 {
+	s.user = "root"
+	if len(args) > 0 {
 		more, _ := parseOptions(args[1:], valued)
 		s.user, options = args[0], append(options, more...)
 	}

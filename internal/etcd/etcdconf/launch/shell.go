@@ -10,19 +10,19 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// script follows the text of a script. For text without a file of its own, as that of sh -c, all
-// lines count as the one where it stands.
+// script simulates the text of a script. If the text has no file of its own, as with sh -c, all its lines are
+// attributed to the line that contains it.
 func (r *reader) script(s state, source, file string) []state {
 	parsed, err := r.parse(source, cmp.Or(file, s.at.String()))
 	if err != nil {
 		r.problem = cmp.Or(r.problem, err)
-		s.doubtf("reads a script that does not parse: %v", err)
-		return s.end(either)
+		s.uncertainf("reads a script that does not parse: %v", err)
+		return s.finish(either)
 	}
 	return block{r, file}.list([]state{s}, parsed.Stmts)
 }
 
-// block follows the statements of one file.
+// block simulates the statements of one file.
 type block struct {
 	*reader
 	file string
@@ -45,7 +45,7 @@ func (b block) stmt(s state, stmt *syntax.Stmt) []state {
 	}
 	run := func(s state) []state { return b.redirected(s, stmt) }
 	if stmt.Background {
-		return b.apart(s, run)
+		return b.inChild(s, run)
 	}
 	after := run(s)
 	for i := range after {
@@ -56,7 +56,7 @@ func (b block) stmt(s state, stmt *syntax.Stmt) []state {
 	return after
 }
 
-// redirected follows a command, and keeps track of the files that it reads and writes.
+// redirected simulates a command with its redirections, and keeps track of the files that it reads and writes.
 func (b block) redirected(s state, stmt *syntax.Stmt) []state {
 	outer, target := s, ""
 	for _, to := range stmt.Redirs {
@@ -84,7 +84,8 @@ func (b block) redirected(s state, stmt *syntax.Stmt) []state {
 		if target != "" && !strings.HasPrefix(target, "/dev/") {
 			a.written = with(a.written, target, a.out)
 		}
-		if a.in = outer.in; target != "" {
+		a.in = outer.in
+		if target != "" {
 			a.out, a.capture = outer.out, outer.capture
 		}
 	}
@@ -100,7 +101,7 @@ func (b block) command(s state, command syntax.Command) []state {
 	case *syntax.Block:
 		return b.list([]state{s}, c.Stmts)
 	case *syntax.Subshell:
-		return b.apart(s, func(s state) []state { return b.list([]state{s}, c.Stmts) })
+		return b.inChild(s, func(s state) []state { return b.list([]state{s}, c.Stmts) })
 	case *syntax.BinaryCmd:
 		return b.binary(s, c)
 	case *syntax.IfClause:
@@ -113,15 +114,16 @@ func (b block) command(s state, command syntax.Command) []state {
 		return b.whileClause(s, c)
 	case *syntax.TestClause:
 		result := b.test(&s, c.X)
-		return s.end(result)
+		return s.finish(result)
 	case *syntax.FuncDecl:
 		s.funcs = with(s.funcs, c.Name.Value, function{c.Body, b.file})
-		return s.end(succeeded)
+		return s.finish(succeeded)
 	}
-	return s.end(either)
+	return s.finish(either)
 }
 
-// branch continues each state by its status, and in both ways if that is unknown.
+// branch continues each state with then or otherwise, depending on its exit status. If the status is unknown, it
+// continues with both.
 func (b block) branch(states []state, then, otherwise func(state) []state) []state {
 	return b.each(states, func(s state) (after []state) {
 		yes, no := s, s
@@ -147,7 +149,7 @@ func (b block) binary(s state, c *syntax.BinaryCmd) []state {
 		return b.branch(b.stmt(s, c.X), stay, right)
 	}
 	piped := b.output(s, []*syntax.Stmt{c.X})
-	return b.apart(s, func(s state) []state {
+	return b.inChild(s, func(s state) []state {
 		s.in = piped
 		return right(s)
 	})
@@ -155,7 +157,7 @@ func (b block) binary(s state, c *syntax.BinaryCmd) []state {
 
 func (b block) ifClause(s state, c *syntax.IfClause) []state {
 	if c == nil {
-		return s.end(succeeded)
+		return s.finish(succeeded)
 	}
 	s.status = succeeded // an else has no condition
 	return b.branch(b.list([]state{s}, c.Cond),
@@ -217,8 +219,8 @@ func (b block) forClause(s state, c *syntax.ForClause) []state {
 	return resume(states, broke)
 }
 
-// whileClause follows a loop until no round leads to a new state. A loop that waits for something
-// does that after one round.
+// whileClause simulates a loop until no iteration produces a new state. A loop that only waits for something
+// reaches that point after one iteration.
 func (b block) whileClause(s state, c *syntax.WhileClause) (after []state) {
 	round := func(s state) []state { return resume(b.list([]state{s}, c.Do), continued) }
 	leave := func(s state) []state {
@@ -243,7 +245,7 @@ func (b block) whileClause(s state, c *syntax.WhileClause) (after []state) {
 	return resume(after, broke)
 }
 
-// resume lets the states run on that stopped for this reason.
+// resume marks the states that have stopped for this reason as running again.
 func resume(states []state, reason flow) []state {
 	states = slices.Clone(states)
 	for i := range states {

@@ -44,23 +44,24 @@ const (
 	exited
 )
 
-// state is a process on one branch. Branches share its maps, so a change replaces them.
+// state is the state of a process on one branch of a script. Branches share its maps, so a change must copy a map
+// instead of modifying it.
 type state struct {
-	vars      map[string]variable
-	funcs     map[string]function
-	args      []string // from $0
-	dir, user string
-	allExport bool
-	container *Container
-	barrier   *Barrier
-	doubt     string
-	at        Place
-	in        string // standard input
-	flow      flow
+	vars        map[string]variable
+	funcs       map[string]function
+	args        []string // the positional parameters, starting with $0
+	dir, user   string
+	allExport   bool
+	container   *Container
+	barrier     *Barrier
+	uncertainty string
+	at          Place
+	in          string // standard input
+	flow        flow
 	effects
 }
 
-// effects are what a process leaves to its parent.
+// effects are the results of a process that its parent can observe.
 type effects struct {
 	status  status
 	out     string            // standard output, if captured
@@ -163,16 +164,16 @@ func (s *state) environ() map[string]variable {
 	return env
 }
 
-// drop removes all variables but those to keep.
-func (s *state) drop(what, mend string, keep ...string) {
+// drop removes all variables except those in keep, and records the command as a Barrier.
+func (s *state) drop(what, fix string, keep ...string) {
 	s.vars = maps.Clone(s.vars)
 	maps.DeleteFunc(s.vars, func(name string, _ variable) bool { return !slices.Contains(keep, name) })
-	s.barrier = &Barrier{What: what, Mend: mend, At: s.at}
+	s.barrier = &Barrier{What: what, Mend: fix, At: s.at}
 }
 
-// doubtf records the first reason why the state may be wrong.
-func (s *state) doubtf(format string, a ...any) {
-	s.doubt = cmp.Or(s.doubt, s.at.String()+" "+fmt.Sprintf(format, a...))
+// uncertainf records why the state may be inaccurate. Only the first reason is kept.
+func (s *state) uncertainf(format string, a ...any) {
+	s.uncertainty = cmp.Or(s.uncertainty, s.at.String()+" "+fmt.Sprintf(format, a...))
 }
 
 func (s *state) print(output string) {
@@ -196,8 +197,8 @@ func (s *state) abs(path string) string {
 	return filepath.Join(s.dir, path)
 }
 
-// end returns s as the only outcome of a command.
-func (s state) end(result status) []state {
+// finish returns s, with this exit status, as the only outcome of a command.
+func (s state) finish(result status) []state {
 	s.status = result
 	return []state{s}
 }
@@ -206,7 +207,7 @@ func (s state) end(result status) []state {
 func (r *reader) file(s *state, path string) (string, error) {
 	path = s.abs(path)
 	if !r.spend(len(path) + len(s.written[path])) {
-		return "", errTooMuch
+		return "", errTooComplex
 	}
 	if content, found := s.written[path]; found {
 		return content, nil
@@ -215,7 +216,7 @@ func (r *reader) file(s *state, path string) (string, error) {
 	if !visible || !Known(onHost) {
 		return "", fmt.Errorf("the content of %s is unknown", printable(path))
 	}
-	if info, err := os.Stat(onHost); err == nil && !info.Mode().IsRegular() { // a read would take from a pipe
+	if info, err := os.Stat(onHost); err == nil && !info.Mode().IsRegular() { // reading a pipe would consume its content
 		return "", &fs.PathError{Op: "read", Path: onHost, Err: fs.ErrInvalid}
 	}
 	content, err := r.read(onHost)
@@ -223,7 +224,7 @@ func (r *reader) file(s *state, path string) (string, error) {
 	return string(content), err
 }
 
-// each applies step to all states that still run, and merges the branches that end alike.
+// each applies step to all states that are still running, and merges branches whose resulting states are equal.
 func (r *reader) each(states []state, step func(state) []state) []state {
 	var merged []state
 	for _, s := range states {
@@ -258,8 +259,8 @@ func merge(states []state, s state) []state {
 	return append(states, s)
 }
 
-// apart runs step in a process of its own, of which s sees only the effects.
-func (r *reader) apart(s state, step func(state) []state) []state {
+// inChild runs step in a child process, of which s sees only the effects.
+func (r *reader) inChild(s state, step func(state) []state) []state {
 	var after []state
 	for _, child := range step(s) {
 		s.effects = child.effects

@@ -9,8 +9,8 @@ import (
 	"mvdan.cc/sh/v3/expand"
 )
 
-// utility returns what one of the programs prints with which scripts find their files and pass
-// variables on.
+// utility returns the output of a common utility that scripts use to find their files or to pass variables on.
+// known is false for any other program or usage.
 func (r *reader) utility(s *state, name string, args []string) (output string, known bool) {
 	options, operands := parseOptions(args, takesValue())
 	last := strings.Join(operands[max(0, len(operands)-1):], "")
@@ -72,7 +72,7 @@ func (s *state) listing() string {
 	return b.String()
 }
 
-// input returns the content of the files, or else the standard input.
+// input returns the content of the files, or the standard input if there are no files.
 func (r *reader) input(s *state, files []string) string {
 	if len(files) == 0 {
 		return s.in

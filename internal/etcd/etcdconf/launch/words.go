@@ -10,7 +10,7 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// config returns how a word is expanded in s. It must be called within guarded.
+// config returns the configuration for expanding a word in s. It must be called within guarded.
 func (b block) config(s *state, word *syntax.Word) *expand.Config {
 	env := b.newExpansion(s, word)
 	return &expand.Config{
@@ -18,7 +18,7 @@ func (b block) config(s *state, word *syntax.Word) *expand.Config {
 		ReadDir2: b.readDir,
 		CmdSubst: func(w io.Writer, c *syntax.CmdSubst) error {
 			output := b.output(*s, c.Stmts)
-			env.take(len(output))
+			env.charge(len(output))
 			_, err := io.WriteString(w, output)
 			return err
 		},
@@ -30,7 +30,7 @@ func (b block) config(s *state, word *syntax.Word) *expand.Config {
 	}
 }
 
-// output returns what statements print, Unknown if that depends on the branch.
+// output returns what the statements print, or Unknown if that differs between branches.
 func (b block) output(s state, stmts []*syntax.Stmt) string {
 	if len(stmts) == 1 && stmts[0].Cmd == nil && len(stmts[0].Redirs) == 1 { // $(<file)
 		return b.content(&s, b.literal(&s, stmts[0].Redirs[0].Word))
@@ -71,7 +71,7 @@ func (b block) expanded(s *state, word *syntax.Word, how func(*expand.Config, *s
 	if word == nil {
 		return ""
 	}
-	if counts(word) {
+	if hasCounter(word) {
 		return Unknown
 	}
 	return guarded(Unknown, func() (string, error) { return how(b.config(s, word), word) })
@@ -86,7 +86,7 @@ func (b block) fields(s *state, words []*syntax.Word) (fields []string) {
 		if len(fields) > maxWords {
 			break
 		}
-		if counts(word) || multiplies(word) {
+		if hasCounter(word) || expandsTooMuch(word) {
 			fields = append(fields, Unknown)
 			continue
 		}
@@ -98,15 +98,15 @@ func (b block) fields(s *state, words []*syntax.Word) (fields []string) {
 	return fields
 }
 
-// counts reports whether a word has arithmetic or a range such as {1..60}. Loops count their tries
-// with those, and following each try would show nothing new.
-func counts(word *syntax.Word) bool {
+// hasCounter reports whether a word contains arithmetic or a range such as {1..60}. Retry loops count their
+// attempts with these, and simulating every attempt would reveal nothing new.
+func hasCounter(word *syntax.Word) bool {
 	return slices.ContainsFunc(word.Parts, func(part syntax.WordPart) bool {
 		switch p := part.(type) {
 		case *syntax.ArithmExp:
 			return true
 		case *syntax.DblQuoted:
-			return counts(&syntax.Word{Parts: p.Parts})
+			return hasCounter(&syntax.Word{Parts: p.Parts})
 		case *syntax.Lit:
 			return strings.Contains(p.Value, "{") && strings.Contains(p.Value, "..")
 		}
@@ -114,7 +114,7 @@ func counts(word *syntax.Word) bool {
 	})
 }
 
-// assign follows NAME=value, NAME+=value and their forms for arrays.
+// assign simulates NAME=value, NAME+=value and their forms for arrays.
 func (b block) assign(s *state, a *syntax.Assign, export bool) {
 	if !b.spend(len(s.vars)) {
 		return

@@ -19,21 +19,21 @@ func TestCheckRoute(t *testing.T) {
 		settings string // flags, variables, or the lines of a file
 		want     string
 	}{
-		{[]int64{5, 6}, "--enable-v2=false", inCommand + "--enable-v2 is not a flag of etcd 3.6, which would end on it: remove it"},
+		{[]int64{5, 6}, "--enable-v2=false", inCommand + "--enable-v2 is not a flag of etcd 3.6, which would fail to start because of it: remove it"},
 		{[]int64{5, 6}, "ETCD_ENABLE_V2=false", "warning: " + inVariables + "ETCD_ENABLE_V2 will be ignored by etcd 3.6, which changes nothing: remove it afterwards"},
-		{[]int64{5, 6, 7}, "ETCD_ENABLE_V2=1", inVariables + "ETCD_ENABLE_V2 would be ignored by etcd 3.6: move the clients of the API v2 to v3, such as a Patroni with the section etcd, and remove it (docs/restart.md)"},
+		{[]int64{5, 6, 7}, "ETCD_ENABLE_V2=1", inVariables + "ETCD_ENABLE_V2 would be ignored by etcd 3.6: move all clients of the v2 API to v3 (Patroni uses v2 if its configuration has an etcd section), then remove the setting (docs/restart.md)"},
 		{[]int64{6, 7}, "ETCD_ENABLE_V2=true ETCD_TYPO=1 --proxy=off --discovery=http://x", ""},
 		{[]int64{5, 6}, "--experimental-initial-corrupt-check", ""},
-		{[]int64{6, 7}, "--experimental-initial-corrupt-check", inCommand + "--experimental-initial-corrupt-check is not a flag of etcd 3.7, which would end on it: replace it by --feature-gates=InitialCorruptCheck=true"},
-		{[]int64{6, 7}, "ETCD_FEATURE_GATES=LeaseCheckpoint=true ETCD_EXPERIMENTAL_TXN_MODE_WRITE_WITH_SHARED_BUFFER=false", inVariables + "ETCD_EXPERIMENTAL_TXN_MODE_WRITE_WITH_SHARED_BUFFER would be ignored by etcd 3.7: replace it by ETCD_FEATURE_GATES=LeaseCheckpoint=true,TxnModeWriteWithSharedBuffer=false"},
-		{[]int64{4, 5, 6, 7}, "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=1h", inVariables + "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME would be ignored by etcd 3.7: upgrade to 3.6 first, which has both, then replace it by ETCD_CORRUPT_CHECK_TIME=1h, and go on to 3.7"},
+		{[]int64{6, 7}, "--experimental-initial-corrupt-check", inCommand + "--experimental-initial-corrupt-check is not a flag of etcd 3.7, which would fail to start because of it: replace it with --feature-gates=InitialCorruptCheck=true"},
+		{[]int64{6, 7}, "ETCD_FEATURE_GATES=LeaseCheckpoint=true ETCD_EXPERIMENTAL_TXN_MODE_WRITE_WITH_SHARED_BUFFER=false", inVariables + "ETCD_EXPERIMENTAL_TXN_MODE_WRITE_WITH_SHARED_BUFFER would be ignored by etcd 3.7: replace it with ETCD_FEATURE_GATES=LeaseCheckpoint=true,TxnModeWriteWithSharedBuffer=false"},
+		{[]int64{4, 5, 6, 7}, "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=1h", inVariables + "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME would be ignored by etcd 3.7: upgrade to 3.6 first, which supports both settings, then replace it with ETCD_CORRUPT_CHECK_TIME=1h, and continue to 3.7"},
 		{[]int64{6, 7}, "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=0s", "warning: " + inVariables + "ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME will be ignored by etcd 3.7, which changes nothing: remove it afterwards"},
-		{[]int64{5, 6, 7}, "ETCD_EXPERIMENTAL_MEMORY_MLOCK=true ETCD_MEMORY_MLOCK=true", inVariables + "ETCD_EXPERIMENTAL_MEMORY_MLOCK is set together with its successor, and etcd 3.6 ends on that: remove one"},
-		{[]int64{6, 7}, "experimental-snapshot-catch-up-entries: 9", "FILE: experimental-snapshot-catch-up-entries would be ignored by etcd 3.7: replace it by snapshot-catchup-entries: 9"},
-		{[]int64{4, 5}, "debug: true", "FILE: debug would be ignored by etcd 3.5: replace it by log-level: debug"},
-		{[]int64{4, 5}, "ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE=array", inVariables + "ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE would be ignored by etcd 3.5: set ETCD_BACKEND_BBOLT_FREELIST_TYPE=array beside it"},
-		{[]int64{4, 5, 6}, "ETCD_LOGGER=capnslog", inVariables + `with etcd 3.5, ETCD_LOGGER is "capnslog", but etcd 3.5 has only zap: remove it`},
-		{[]int64{6, 5}, "ETCD_FEATURE_GATES=InitialCorruptCheck=true", inVariables + "ETCD_FEATURE_GATES would be ignored by etcd 3.5: remove it, and set experimental-initial-corrupt-check in its place"},
+		{[]int64{5, 6, 7}, "ETCD_EXPERIMENTAL_MEMORY_MLOCK=true ETCD_MEMORY_MLOCK=true", inVariables + "ETCD_EXPERIMENTAL_MEMORY_MLOCK is set together with its successor, so etcd 3.6 would fail to start: remove one of them"},
+		{[]int64{6, 7}, "experimental-snapshot-catch-up-entries: 9", "FILE: experimental-snapshot-catch-up-entries would be ignored by etcd 3.7: replace it with snapshot-catchup-entries: 9"},
+		{[]int64{4, 5}, "debug: true", "FILE: debug would be ignored by etcd 3.5: replace it with log-level: debug"},
+		{[]int64{4, 5}, "ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE=array", inVariables + "ETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE would be ignored by etcd 3.5: set ETCD_BACKEND_BBOLT_FREELIST_TYPE=array as well"},
+		{[]int64{4, 5, 6}, "ETCD_LOGGER=capnslog", inVariables + `with etcd 3.5, ETCD_LOGGER is "capnslog", but etcd 3.5 supports only zap: remove it`},
+		{[]int64{6, 5}, "ETCD_FEATURE_GATES=InitialCorruptCheck=true", inVariables + "ETCD_FEATURE_GATES would be ignored by etcd 3.5: remove it, and set experimental-initial-corrupt-check instead"},
 		{[]int64{5, 5}, "ETCD_ENABLE_V2=true ETCD_HEARTBEAT_INTERVAL=0", ""},
 	} {
 		u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd"}, Environment: map[string]string{}}

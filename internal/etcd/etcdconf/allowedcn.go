@@ -6,11 +6,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// allowedCN is the rule that keeps applications from the peer port. A configuration file has three
-// spellings for it, and etcd ignores, or ends on, those of other releases:
+// allowedCN is the setting that keeps applications away from the peer port. Its spelling in a configuration file
+// depends on the release, and etcd either ignores the spellings of other releases or fails to start:
 //
 //	up to 3.5.13   no key, but etcd decodes the field PeerTLSInfo.AllowedCN of its own struct
-//	3.5.14         allowed-cn as a text, which overwrites that field even if the key is missing
+//	3.5.14         allowed-cn as a string, which overwrites that field even if the key is missing
 //	from 3.5.15    allowed-cn as a list. The field still works, but both together are an error
 const allowedCN = "peer-cert-allowed-cn"
 
@@ -18,13 +18,16 @@ const allowedCN = "peer-cert-allowed-cn"
 // configuration file.
 func ReadsAllowedNames(etcd joiner.Release) bool { return etcd.Known() && !Before35(etcd, 14) }
 
-// Before35 reports whether a release is known to be older than this patch of 3.5.
+// Before35 reports whether a release is known to be older than 3.5.patch.
 func Before35(etcd joiner.Release, patch int64) bool {
-	return etcd.Major == 3 && (etcd.Minor < 5 || (etcd.Minor == 5 && etcd.Patch < patch))
+	earlierPatch := etcd.Minor == 5 && etcd.Patch < patch
+	earlier := etcd.Minor < 5 || earlierPatch
+	return etcd.Major == 3 && earlier
 }
 
-// setAllowedCN writes the rule as a release reads it. An unknown release gets the field, which all
-// but 3.5.14 read. A text in the file stays then, because only an etcd up to 3.5.14 starts with it.
+// setAllowedCN writes the setting in the spelling that a release reads. If the release is unknown, it sets the
+// struct field, which all releases except 3.5.14 read. In that case it also keeps an allowed-cn string with the
+// same name, because only releases up to 3.5.14 can start with such a string.
 func (d document) setAllowedCN(name string, etcd joiner.Release) error {
 	section, key := keyOf(allowedCN)
 	text, err := json.Marshal(name)

@@ -12,9 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// CheckRoute returns the problems that these settings get if each etcd of the route in turn takes the place
-// of the present one. A setting that an etcd would silently ignore is one of them: a caution if that changes
-// nothing. A Program without a Path is judged by the tables alone.
+// CheckRoute returns the problems that these settings would cause during an upgrade or downgrade, in which each
+// etcd of route replaces the present one in turn. A setting that a version would silently ignore is a problem too,
+// but only an advisory one if ignoring it changes nothing. A Program without a Path is checked against the tables
+// only.
 func (e Etcd) CheckRoute(ctx context.Context, present Program, route ...Program) (problems []Problem) {
 	before := e.run(ctx, present)
 	for _, next := range route {
@@ -26,7 +27,7 @@ func (e Etcd) CheckRoute(ctx context.Context, present Program, route ...Program)
 				found = append(found, p)
 			}
 		}
-		for _, p := range found { // the first word on a setting is the most exact one
+		for _, p := range found { // the first problem with a setting is the most specific
 			if !slices.ContainsFunc(problems, func(earlier Problem) bool { return earlier.Flag == p.Flag }) {
 				problems = append(problems, p)
 			}
@@ -35,12 +36,14 @@ func (e Etcd) CheckRoute(ctx context.Context, present Program, route ...Program)
 	return problems
 }
 
-// ignores reports whether this etcd has no such setting, by its own word or by the tables.
+// ignores reports whether this etcd lacks a setting, according to the binary itself or to the tables.
 func (c *check) ignores(flag string) bool {
-	return (slices.Contains(c.unknown, flag) && flag != catchUpKey) || (c.version.Major == 3 && knownToLack(c.version.Minor, flag))
+	unknownToBinary := slices.Contains(c.unknown, flag) && flag != catchUpKey
+	missingInTables := c.version.Major == 3 && knownToLack(c.version.Minor, flag)
+	return unknownToBinary || missingInTables
 }
 
-// lostSince returns a problem for each setting that the present etcd obeys, and this one does not.
+// lostSince returns a problem for each setting that the present etcd supports and this etcd does not.
 func (c *check) lostSince(present *check) []Problem {
 	lost := &check{Etcd: c.Etcd, version: c.version}
 	lost.settings = c.written
@@ -48,15 +51,17 @@ func (c *check) lostSince(present *check) []Problem {
 		s := lost.settings[flag]
 		r, isRetired := retired(flag)
 		inTables := isRetired || knownToLack(c.version.Minor, flag)
-		wasObeyed := !present.ignores(flag) && (inTables || present.asked)
+		supportIsKnown := inTables || present.parsedByEtcd
+		wasSupported := supportIsKnown && !present.ignores(flag)
+		hasNoEffect := isRetired && r.hasNoEffect(s.Text)
 		switch {
 		case replaced.MatchString(flag), s.From == etcdconf.Derived:
 		case !c.ignores(flag):
-			lost.besideSuccessor(r)
+			lost.conflictWithSuccessor(r)
 		case s.From == etcdconf.Flag:
-			lost.report(flag, Problem{Text: fmt.Sprintf("is not a flag of etcd %s, which would end on it: %s", c.version, lost.remedy(r, flag, present))})
-		case !wasObeyed:
-		case (isRetired && r.isIdle(s.Text)) || lost.hasSuccessor(r):
+			lost.report(flag, Problem{Text: fmt.Sprintf("is not a flag of etcd %s, which would fail to start because of it: %s", c.version, lost.remedy(r, flag, present))})
+		case !wasSupported:
+		case hasNoEffect || lost.hasSuccessor(r):
 			lost.report(flag, Problem{Text: fmt.Sprintf("will be ignored by etcd %s, which changes nothing: remove it afterwards", c.version), Caution: true})
 		default:
 			lost.report(flag, Problem{Text: fmt.Sprintf("would be ignored by etcd %s: %s", c.version, lost.remedy(r, flag, present))})
@@ -67,39 +72,42 @@ func (c *check) lostSince(present *check) []Problem {
 
 // hasSuccessor reports whether the successor of a setting is set as well.
 func (c *check) hasSuccessor(r Retired) bool {
-	return (r.Gate != "" && strings.Contains(c.text("feature-gates"), r.Gate)) || (r.Successor != "" && c.given(r.Successor))
+	gateIsSet := r.Gate != "" && strings.Contains(c.text("feature-gates"), r.Gate)
+	flagIsSet := r.Successor != "" && c.given(r.Successor)
+	return gateIsSet || flagIsSet
 }
 
-// besideSuccessor reports the one etcd that has both names of a setting, because it takes only one of them.
-func (c *check) besideSuccessor(r Retired) {
+// conflictWithSuccessor reports a problem if both the old and the new name of a setting are set for etcd 3.6. That
+// version knows both names, but accepts only one of them at a time.
+func (c *check) conflictWithSuccessor(r Retired) {
 	if r.Since == 6 && c.version.Minor == 6 && r.Flag != catchUpKey && c.given(r.Flag) && c.hasSuccessor(r) {
-		c.report(r.Flag, Problem{Text: "is set together with its successor, and etcd 3.6 ends on that: remove one"})
+		c.report(r.Flag, Problem{Text: "is set together with its successor, so etcd 3.6 would fail to start: remove one of them"})
 	}
 }
 
-// remedy says what to write in place of a setting, and when.
+// remedy says what should replace a setting, and at which point of the upgrade.
 func (c *check) remedy(r Retired, flag string, present *check) string {
 	switch {
-	case flag == "enable-v2" && !r.isIdle(c.text(flag)):
-		return "move the clients of the API v2 to v3, such as a Patroni with the section etcd, and remove it (docs/restart.md)"
+	case flag == "enable-v2" && !r.hasNoEffect(c.text(flag)):
+		return "move all clients of the v2 API to v3 (Patroni uses v2 if its configuration has an etcd section), then remove the setting (docs/restart.md)"
 	case r.Flag == "" && c.version.Minor < present.version.Minor:
 		return "remove it" + c.predecessors(flag)
-	case r.Successor == "" && r.Gate == "", r.isIdle(c.text(flag)):
+	case r.Successor == "" && r.Gate == "", r.hasNoEffect(c.text(flag)):
 		return "remove it"
 	}
 	successor := c.successor(r)
 	switch {
 	case present.version.Minor >= r.Since:
-		return "replace it by " + successor
+		return "replace it with " + successor
 	case r.Since == r.Gone && c.settings[flag].From == etcdconf.Flag:
-		return fmt.Sprintf("replace it by the variables %s=%s and %s=%[2]s, of which each etcd reads its own", unitfile.Variable(flag), c.text(flag), unitfile.Variable(r.Successor))
+		return fmt.Sprintf("replace it with the variables %s=%s and %s=%[2]s, so that each version of etcd reads the one that it knows", unitfile.Variable(flag), c.text(flag), unitfile.Variable(r.Successor))
 	case r.Since == r.Gone:
-		return "set " + successor + " beside it"
+		return "set " + successor + " as well"
 	}
-	return fmt.Sprintf("upgrade to 3.%d first, which has both, then replace it by %s, and go on to %s", r.Since, successor, c.version)
+	return fmt.Sprintf("upgrade to 3.%d first, which supports both settings, then replace it with %s, and continue to %s", r.Since, successor, c.version)
 }
 
-// successor returns the new setting in the form in which the old one is written.
+// successor returns the new setting in the same form as the old one: as a flag, a variable or a key in a file.
 func (c *check) successor(r Retired) string {
 	flag, value := r.Successor, cmp.Or(r.Value, c.text(r.Flag))
 	if r.Gate != "" {
@@ -121,25 +129,26 @@ func (c *check) successor(r Retired) string {
 	return unitfile.Variable(flag) + "=" + value
 }
 
-// predecessors completes the advice for a downgrade.
+// predecessors returns the part of the advice for a downgrade that names the older settings to use instead.
 func (c *check) predecessors(flag string) string {
 	var names []string
 	for _, r := range RetiredSettings() {
 		gated := flag == "feature-gates" && r.Gate != "" && strings.Contains(c.text(flag), r.Gate+"=")
-		if gated || (r.Successor == flag && r.Flag != catchUpKey) {
+		renamed := r.Successor == flag && r.Flag != catchUpKey
+		if gated || renamed {
 			names = append(names, r.Flag)
 		}
 	}
 	if len(names) == 0 {
 		return ""
 	}
-	return ", and set " + strings.Join(names, " and ") + " in its place"
+	return ", and set " + strings.Join(names, " and ") + " instead"
 }
 
-// Stops reports whether the problem is certain, and more than a caution.
+// Stops reports whether the problem is fatal, which means that it is neither uncertain nor merely advisory.
 func (p Problem) Stops() bool { return !p.Caution && !p.Doubt }
 
-// String returns the problem with the place of its setting.
+// String returns the text of the problem, preceded by the location of its setting.
 func (p Problem) String() string {
 	if p.Place == "" {
 		return p.Text

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Lasting returns what etcd gets at each start, by the names of its flags and of other variables. It
-// leaves out the settings that a decision replaces, which may differ from one start to the next.
+// Lasting returns the configuration that etcd receives unchanged at every start, keyed by flag name or, for other
+// variables, by variable name. It omits the settings that a decision replaces, because they may differ from one
+// start to the next.
 func (c Config) Lasting() map[string]string {
 	all := map[string]string{}
 	for flag, v := range c.values {
@@ -20,7 +21,7 @@ func (c Config) Lasting() map[string]string {
 			all[name] = text
 		}
 	}
-	if !c.Followed() { // etcd may get anything of the command
+	if !c.Followed() { // any part of the command may affect etcd
 		all["ExecStart="] = fmt.Sprintf("%q", c.unit.Command)
 	}
 	all["User="] = c.User.Name
