@@ -39,7 +39,7 @@ func (s *stage) play() {
 	fmt.Print("There is no systemd here, so each host runs what elastic-etcd setup would arrange.\n\n")
 	hosts := s.lab.Hosts(3, version)
 	s.shared = []string{"--secret-file=" + s.newSecret(), "--hosts=" + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr, window}
-	s.step("boot three hosts with --new: after 5 s they found a cluster with mutual TLS and auth")
+	s.step("boot three hosts with --new: after 5 s they bootstrap a cluster with mutual TLS and authentication")
 	s.boot(hosts, "--new")
 	app := s.addClient()
 	s.write(app, hosts[0])
@@ -49,7 +49,7 @@ func (s *stage) play() {
 }
 
 func (s *stage) newSecret() (file string) {
-	s.step("make a secret")
+	s.step("create a secret")
 	s.command("elastic-etcd secret new >etcd.secret")
 	file = filepath.Join(s.lab.Dir(), "etcd.secret")
 	r := s.lab.Elastic("secret", "new")
@@ -92,10 +92,10 @@ func (s *stage) elastic(args ...string) cluster.Result {
 // replace kills a host, and boots one with another address.
 func (s *stage) replace(victim *cluster.Host) *cluster.Host {
 	fresh := s.lab.Host(version)
-	s.step("lose %s for good", victim.Addr)
+	s.step("lose %s permanently", victim.Addr)
 	s.command("kill -9 %d", victim.Etcd().Pid())
 	victim.Kill()
-	s.step("boot %s with the same flags, but without --new: after 5 s it takes that place", fresh.Addr)
+	s.step("boot %s with the same flags, but without --new: after 5 s it replaces the lost member", fresh.Addr)
 	s.boot([]*cluster.Host{fresh})
 	return fresh
 }

@@ -11,7 +11,7 @@ import (
 // unitlessPatches let restart --all and maintain work on a host without systemd.
 var unitlessPatches = []struct{ file, old, new string }{
 	{"rollout.go", "restartHandler{h, t}", "orUnitless(restartHandler{h, t})"},
-	{"cmd_restart.go", "return restart.ErrNoUnit", "_ = restart.ErrNoUnit"},
+	{"connect.go", "return nil, errNoUnit", "_ = errNoUnit"},
 }
 
 // addUnitless adds testdata/unitless.go and its patches to an overlay for go build.

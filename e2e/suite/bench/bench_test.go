@@ -227,7 +227,7 @@ func BenchmarkBootstrap(b *testing.B) {
 		}
 		s.lab.WaitFor("the cluster to serve", func(ctx context.Context) error { return s.healthy(ctx) })
 	}
-	compare(b, "found a cluster of three, until it serves", "the same with a static list", func() time.Duration {
+	compare(b, "bootstrap a cluster of three, until it serves", "the same with a static list", func() time.Duration {
 		token, hosts := s.disco.NewToken(3), s.freshHosts()
 		return timed(func() { told = s.decide(token, hosts); start() })
 	}, func() time.Duration {
