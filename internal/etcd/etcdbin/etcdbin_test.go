@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestOwnEtcdChanges: only a changed file is run again.
+// TestOwnEtcdChanges checks that the binary is run again only if the file has changed.
 func TestOwnEtcdChanges(t *testing.T) {
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "etcd"), filepath.Join(dir, "link")
@@ -44,8 +44,8 @@ func wantMissing(t *testing.T, e *Program, want bool) {
 	}
 }
 
-// TestOwnEtcdComesLate: an etcd that is installed during the wait counts.
-func TestOwnEtcdComesLate(t *testing.T) {
+// TestOwnEtcdInstalledLater checks that an etcd that is installed while the host waits is found.
+func TestOwnEtcdInstalledLater(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir)
 	e := &Program{}
@@ -66,9 +66,8 @@ func TestGivenVersion(t *testing.T) {
 	wantVersion(t, e, 6)
 }
 
-// TestOwnEtcdIsLate: an etcd that was killed may answer later, one that failed does
-// not.
-func TestOwnEtcdIsLate(t *testing.T) {
+// TestOwnEtcdIsSlow checks that an etcd that was killed is a temporary error, and an etcd that failed is not.
+func TestOwnEtcdIsSlow(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "etcd")
 	for script, late := range map[string]bool{"kill -9 $$": true, "exit 3": false, "echo etcd Version: 3.6.16": false} {
 		if err := os.WriteFile(file, []byte("#!/bin/sh\n"+script), 0o755); err != nil {
@@ -91,7 +90,7 @@ func timesAsked(t *testing.T, path string) int {
 	return len(b)
 }
 
-// TestIsEtcd: only an etcd itself is asked for its version by a confined process.
+// TestIsEtcd checks that a sandboxed process asks only a real etcd binary for its version.
 func TestIsEtcd(t *testing.T) {
 	dir := t.TempDir()
 	real, snap, script := filepath.Join(dir, "etcd-3.6"), filepath.Join(dir, "snap"), filepath.Join(dir, "etcd.sh")
@@ -117,7 +116,7 @@ func TestIsEtcd(t *testing.T) {
 	}
 }
 
-// fakeEtcd replaces a program, as a package does. It counts its runs.
+// fakeEtcd replaces a program, as a package manager does. The new program counts its runs.
 func fakeEtcd(t *testing.T, path, version string) {
 	t.Helper()
 	script := "#!/bin/sh\necho >>" + path + ".asked\necho etcd Version: " + version + "\n"

@@ -26,7 +26,7 @@ func wantRecord(t *testing.T, h Host, want Record) {
 	}
 }
 
-// commit commits a transaction to the database of a data dir, as each start of etcd does.
+// commit commits a transaction to the database in a data directory, as each start of etcd does.
 func commit(t *testing.T, dataDir string) {
 	t.Helper()
 	must(t, os.MkdirAll(filepath.Join(dataDir, "member/snap"), 0o700))
@@ -78,7 +78,7 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 	wantRecord(t, h, Record{InUse: true, Minor: v(5)})
 }
 
-// The way back from the second step is the package of the first, and not the unit's own etcd.
+// A rollback of the second upgrade returns to the package of the first upgrade, not to the unit's own etcd.
 func TestUpgradeAfterAnUnfinishedOne(t *testing.T) {
 	h := Of(t.TempDir(), "etcd.service")
 	must(t, h.BeginUpgrade(v(4), v(5)))

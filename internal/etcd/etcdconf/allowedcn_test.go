@@ -7,7 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestMergedForRelease: each release gets the one spelling that it reads, whatever the file has.
+// TestMergedForRelease checks that each release receives the spelling that it reads, regardless of the spelling in
+// the file.
 func TestMergedForRelease(t *testing.T) {
 	const (
 		field, text, list = "PeerTLSInfo:\n  AllowedCN: etcd-member\n", "peer-transport-security:\n  allowed-cn: etcd-member\n", "peer-transport-security:\n  allowed-cn:\n  - etcd-member\n"

@@ -4,7 +4,7 @@ import "github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 
 // Followed reports whether every step from the unit to etcd could be analyzed, so that these are the settings that
 // etcd really receives.
-func (c Config) Followed() bool { return !c.start.Opaque && c.start.Doubt == "" }
+func (c Config) Followed() bool { return !c.start.Opaque && c.start.Uncertainty == "" }
 
 // Whole reports whether the settings are complete, which means that etcd receives no setting other than those that
 // Flags lists.

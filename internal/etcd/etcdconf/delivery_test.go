@@ -49,7 +49,8 @@ func TestCommandWithoutFlags(t *testing.T) {
 	}
 }
 
-// TestCommandThatStays: a join is refused, and a resume gets no variable that would end etcd.
+// TestCommandThatStays covers a command that cannot be replaced. A join is refused, and a resuming etcd receives
+// no variable that would make it fail to start.
 func TestCommandThatStays(t *testing.T) {
 	for says, u := range map[string]generator.Unit{
 		"specifier %b":  unitWith(t, "/bin/etcd --name=%b", "/bin/etcd", "--name=4711"),

@@ -106,7 +106,7 @@ func (c Config) possibleStarts(environ map[string]string, own []byte) []launch.S
 	for _, command := range c.unit.Before {
 		service.Before = append(service.Before, expand(command))
 	}
-	starts := launch.Follow(service)
+	starts := launch.Simulate(service)
 	for i, s := range starts {
 		if !s.Opaque {
 			continue

@@ -69,7 +69,7 @@ func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 	environ[variable] = merged
 	var found obstacles
 	for _, s := range c.possibleStarts(environ, nil) {
-		found.uncertainty = cmp.Or(found.uncertainty, s.Doubt)
+		found.uncertainty = cmp.Or(found.uncertainty, s.Uncertainty)
 		switch got := c.settingsOf(s)["config-file"]; {
 		case got.Text == merged, got.From == Flag && !c.Launch.indirect():
 		case got.From == Flag:
@@ -169,7 +169,7 @@ var overriding = map[string]string{
 
 // compare records how one start of etcd differs from a decision.
 func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
-	found.uncertainty = cmp.Or(found.uncertainty, s.Doubt)
+	found.uncertainty = cmp.Or(found.uncertainty, s.Uncertainty)
 	got := c.settingsOf(s)
 	for _, want := range d.Settings() {
 		v, variable := got[want.Flag], unitfile.Variable(want.Flag)
@@ -289,9 +289,9 @@ func (c Config) placeOfFlag(s launch.Start, flag string) string {
 func (o *obstacles) lacks(s launch.Start, variable string) {
 	c := s.Container
 	switch {
-	case s.Doubt != "":
+	case s.Uncertainty != "":
 	case drops(s.Barrier, variable):
-		o.add(fmt.Sprintf("%s in %s drops variables: %s", s.Barrier.What, s.Barrier.At, s.Barrier.Mend), "")
+		o.add(fmt.Sprintf("%s in %s drops variables: %s", s.Barrier.What, s.Barrier.At, s.Barrier.Fix), "")
 	case c == nil:
 		o.add("export … before "+s.At.String(), variable)
 	case c.Engine == "podman" && c.At.File == "" && !isSetByOption(s.Env[variable], c):

@@ -110,8 +110,8 @@ func TestDecisionReaches(t *testing.T) {
 	}
 }
 
-// TestDecisionDoesNotReach also checks that an unknown way is only a warning, and that the operator's
-// word silences nothing else.
+// TestDecisionDoesNotReach also checks that a wrapper that cannot be analyzed causes only a warning, and that the
+// operator's confirmation suppresses nothing but that warning.
 func TestDecisionDoesNotReach(t *testing.T) {
 	for _, tt := range []struct {
 		wrapped
@@ -213,7 +213,7 @@ func TestSettingsBehindWrappers(t *testing.T) {
 	}
 }
 
-// TestForwardedFlags: flags that a script only hands on are taken out of ExecStart=.
+// TestForwardedFlags checks that flags which a script merely passes on are removed from ExecStart=.
 func TestForwardedFlags(t *testing.T) {
 	_, dir := wrapped{script: flatcar}.config(t)
 	line := dir + "/wrapper --name=n1 --initial-cluster n1=http://10.0.0.1:2380 --initial-cluster-state=new"
@@ -225,7 +225,7 @@ func TestForwardedFlags(t *testing.T) {
 	}
 }
 
-// TestScriptOfAnotherUser: root takes no program from it, and it cannot make root read a file.
+// TestScriptOfAnotherUser checks that such a script can make root neither run a program nor read a file.
 func TestScriptOfAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: it takes root to act as another user")

@@ -18,7 +18,8 @@ func write(t *testing.T, dir, name, text string) string {
 	return path
 }
 
-// TestFileSettings has the forms that TestConfigFileAsSaved in e2e cannot observe in a running etcd.
+// TestFileSettings covers the forms that the end-to-end test TestConfigFileAsSaved cannot observe in a running
+// etcd.
 func TestFileSettings(t *testing.T) {
 	for name, c := range map[string]struct{ text, flag, want string }{
 		"etcd's default name":      {"name:\n", "name", "default"},
@@ -54,7 +55,7 @@ func TestBadFile(t *testing.T) {
 	}
 }
 
-// TestMerged: nothing stays by which etcd would found a cluster itself, in any spelling.
+// TestMerged checks that no setting remains, in any spelling, with which etcd would bootstrap a cluster by itself.
 func TestMerged(t *testing.T) {
 	conf := OfFile(write(t, t.TempDir(), "etcd.yml", `Name: old
 Initial-Cluster: a=http://a:2380

@@ -52,8 +52,8 @@ func resolvingTo(ip string) net.Dialer {
 	}}}
 }
 
-// beside returns a dialer for which each name resolves to 127.0.1.1, and the port of a listener that
-// stands for that of etcd.
+// beside returns a dialer for which each name resolves to 127.0.1.1, and the port of a listener that plays the
+// role of etcd.
 func beside(t *testing.T) (d Dialer, etcd netip.AddrPort, port string) {
 	etcd = listen(t, "127.0.0.2:0")
 	d = Dialer{Net: resolvingTo("127.0.1.1"), listeners: func(uint16) []netip.AddrPort { return []netip.AddrPort{etcd} }}
@@ -100,7 +100,8 @@ func TestLocalURL(t *testing.T) {
 	}
 }
 
-// TestOwnMemberBehindNAT: the router drops each connection to a public address. None is really sent.
+// TestOwnMemberBehindNAT simulates a router that drops each connection to a public address. No such connection is
+// really made.
 func TestOwnMemberBehindNAT(t *testing.T) {
 	d, etcd, port := beside(t)
 	d.Own = joiner.Member{ClientURLs: []string{"https://192.0.2.1" + port}}

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// member answers as it is told to.
+// member is a fake etcd member with preset responses.
 type member struct {
 	pb.UnimplementedAuthServer
 	enabled             bool

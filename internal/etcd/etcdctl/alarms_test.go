@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestCommand lets a shell read the words.
+// TestCommand checks the quoting by letting a real shell parse the command.
 func TestCommand(t *testing.T) {
 	a := Access{Endpoint: "https://[::1]:2379", CA: "/etc/it's $HOME/ca.pem", User: "a;b"}
 	out, err := exec.Command("sh", "-c", `printf '%s|' `+a.Command("alarm disarm")).Output()

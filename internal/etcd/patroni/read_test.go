@@ -70,14 +70,14 @@ func numbered(n int, format, value string) map[string]string {
 	return values
 }
 
-// crowded has an old Patroni behind more keys than one read returns.
+// crowded returns a store in which an old Patroni comes after more keys than one read returns.
 func crowded() *keys {
 	values := numbered(maxKeys+1, "/registry/%d", "")
 	values["/service/s/members/a"] = node("3.0.2", false)
 	return &keys{values: values}
 }
 
-// A search that has not seen every key must never pass for one that has found no old Patroni.
+// An incomplete search must never be mistaken for a complete search that has found no old Patroni.
 func TestEachFailedReadIsReported(t *testing.T) {
 	for _, hangs := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

@@ -29,7 +29,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-func TestReleasesLeavesOutSilentMembers(t *testing.T) {
+func TestReleasesOmitsUnreachableMembers(t *testing.T) {
 	got := Releases([]joiner.Member{{}, {Details: joiner.Details{Version: "3.6.9"}}})
 	if len(got) != 1 || got[0].String() != "3.6.9" {
 		t.Errorf("got %v", got)

@@ -19,8 +19,8 @@ func marshal(t *testing.T, r *pb.InternalRaftRequest) []byte {
 	return b
 }
 
-// naming returns requests with a revision at each place where it decides their outcome, and with
-// other numbers beside it.
+// naming returns requests that have a revision in every field where it affects the outcome, and other numbers in
+// neighbouring fields.
 func naming(revision int64) []*pb.InternalRaftRequest {
 	txn := func(more ...*pb.RequestOp) *pb.TxnRequest {
 		return &pb.TxnRequest{
@@ -62,8 +62,8 @@ func TestShift(t *testing.T) {
 	}
 }
 
-// TestNote: the alarms and the mark may be in the log only.
-func TestNote(t *testing.T) {
+// TestUpdate checks that alarms and the recovery marker are found even if they are only in the log.
+func TestUpdate(t *testing.T) {
 	s := &State{Key: "mark", Alarms: []Alarm{{1, NoSpace}, {2, NoSpace}}}
 	put := func(key, value string) *pb.PutRequest { return &pb.PutRequest{Key: []byte(key), Value: []byte(value)} }
 	for _, r := range []*pb.InternalRaftRequest{

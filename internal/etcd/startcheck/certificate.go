@@ -42,5 +42,8 @@ func (e Etcd) path(flag string) string {
 // certain to be missing then too, Check reports it.
 func (e Etcd) mayExistForEtcd(path string) bool {
 	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(path) && (e.unsure || !e.process.sees(path))
+	if !errors.Is(err, fs.ErrNotExist) || !filepath.IsAbs(path) {
+		return false
+	}
+	return e.unsure || !e.process.sees(path)
 }

@@ -81,7 +81,7 @@ func TestPrograms(t *testing.T) {
 	}
 }
 
-func TestFilesOfSystemd(t *testing.T) {
+func TestRequiredUnitFiles(t *testing.T) {
 	var c check
 	c.process.EnvironmentFiles = []string{t.TempDir(), "/nonexistent/*.env", "/nonexistent/etcd.env", "/run/nonexistent/etcd.env"}
 	c.requiredUnitFiles()

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// TestWhatCannotBeKnown: a missing key is certain only if nothing on the way to etcd can supply it.
-// e2e/suite/startcheck has the rules themselves.
+// TestWhatCannotBeKnown checks that a missing key is a certain problem only if nothing that runs before etcd can
+// supply it. The rules themselves are tested in e2e/suite/startcheck.
 func TestWhatCannotBeKnown(t *testing.T) {
 	dir := t.TempDir()
 	script := func(name, text string) []string {

@@ -11,7 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestCheckRoute has the rules for an etcd that is not installed. e2e/suite/startcheck asks real ones.
+// TestCheckRoute covers the rules for an etcd that is not installed. The tests in e2e/suite/startcheck use real
+// binaries.
 func TestCheckRoute(t *testing.T) {
 	const inVariables, inCommand = "Environment= of etcd.service: ", "ExecStart= of etcd.service: "
 	for _, c := range []struct {

@@ -102,7 +102,7 @@ func (s *state) unsetAll(names []string) {
 		}
 		allDropped := s.barrier != nil && s.barrier.Only == ""
 		if s.vars[name].inherited && !allDropped {
-			s.barrier = &Barrier{What: "unset " + name, Mend: "remove it", Only: name, At: s.at}
+			s.barrier = &Barrier{What: "unset " + name, Fix: "remove it", Only: name, At: s.at}
 		}
 		s.unset(name)
 	}

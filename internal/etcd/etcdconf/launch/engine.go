@@ -42,7 +42,7 @@ func (r *reader) engine(s state, engine string, args []string) []state {
 
 // opaque records the start of a container whose settings are defined elsewhere.
 func (r *reader) opaque(s state, engine string, args []string, why string) {
-	start := Start{Opaque: true, At: s.at, Container: &Container{Engine: engine, Verb: args[0], At: s.at}, Doubt: s.at.String() + " " + why}
+	start := Start{Opaque: true, At: s.at, Container: &Container{Engine: engine, Verb: args[0], At: s.at}, Uncertainty: s.at.String() + " " + why}
 	if strings.Contains(strings.Join(args, " "), "etcd") {
 		r.starts = append(r.starts, start)
 	} else {

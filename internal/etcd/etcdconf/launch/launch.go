@@ -53,28 +53,28 @@ type Value struct {
 
 // Start is one way in which the service may start etcd.
 type Start struct {
-	Program   string // on the host; "" in a container, or if it is not found
-	Args      []string
-	At        Place // the location of the command
-	Env       map[string]Value
-	Dir       string
-	User      string // the USER[:GROUP] that sudo or a similar program switches to; "" for the unit's user
-	Container *Container
-	Barrier   *Barrier // the command that kept the unit's variables from etcd, other than a container
-	Doubt     string   // why Args and Env may be incomplete
-	Opaque    bool     // the start could not be analyzed, and Doubt says why
+	Program     string // on the host; "" in a container, or if it is not found
+	Args        []string
+	At          Place // the location of the command
+	Env         map[string]Value
+	Dir         string
+	User        string // the USER[:GROUP] that sudo or a similar program switches to; "" for the unit's user
+	Container   *Container
+	Barrier     *Barrier // the command that kept the unit's variables from etcd, other than a container
+	Uncertainty string   // why Args and Env may be incomplete
+	Opaque      bool     // the start could not be analyzed, and Uncertainty says why
 }
 
-// Barrier is a command that drops environment variables. What names it, and Mend says how to fix it.
+// Barrier is a command that drops environment variables. What names it, and Fix says how to fix it.
 type Barrier struct {
-	What, Mend string
-	Only       string // the one variable that it drops; "" for all
-	At         Place
+	What, Fix string
+	Only      string // the one variable that it drops; "" for all
+	At        Place
 }
 
-// Follow returns the ways in which a service may start etcd. If it finds none, it returns a single Start that is
+// Simulate returns the ways in which a service may start etcd. If it finds none, it returns a single Start that is
 // Opaque.
-func Follow(service Service) []Start {
+func Simulate(service Service) []Start {
 	r := &reader{read: service.Read, parsed: map[string]*syntax.File{}, deadline: time.Now().Add(maxTime)}
 	if r.read == nil {
 		r.read = boundedfile.Read
@@ -89,15 +89,15 @@ func Follow(service Service) []Start {
 	r.spawn(unit, service.Command)
 	switch {
 	case r.steps > maxSteps:
-		return []Start{{Opaque: true, Doubt: "its scripts have too many branches, or too much text, to be analyzed"}}
+		return []Start{{Opaque: true, Uncertainty: "its scripts have too many branches, or too much text, to be analyzed"}}
 	case len(r.starts) > 0:
 		return r.starts
 	case len(r.guesses) > 0:
 		return r.guesses
 	case r.problem != nil:
-		return []Start{{Opaque: true, Doubt: r.problem.Error()}}
+		return []Start{{Opaque: true, Uncertainty: r.problem.Error()}}
 	}
-	return []Start{{Opaque: true, Doubt: "no command that starts etcd was found in " + strings.Join(service.Command[:min(1, len(service.Command))], "")}}
+	return []Start{{Opaque: true, Uncertainty: "no command that starts etcd was found in " + strings.Join(service.Command[:min(1, len(service.Command))], "")}}
 }
 
 // runsNow reports whether a start runs etcd immediately, rather than creating a container that is started later.

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// scripts have one way to start etcd, which does not depend on any program.
+// Each of these scripts has a single way to start etcd, which does not depend on the output of any program.
 var scripts = []string{
 	`exec etcd "$@"`,
 	`etcd $*`,
@@ -33,7 +33,7 @@ var scripts = []string{
 	`declare -x ETCD_D=1; : "${ETCD_E:=2}"; export ETCD_E; command etcd`,
 }
 
-// TestAsBash compares what is read with what a program named etcd gets from a real bash.
+// TestAsBash compares the simulation with what a program named etcd receives from a real bash.
 func TestAsBash(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip("NOT TESTED: bash is missing")
@@ -44,7 +44,7 @@ func TestAsBash(t *testing.T) {
 		put(t, dir, "wrapper", "#!/usr/bin/env bash\n"+script+"\n")
 		service := Service{Command: []string{dir + "/wrapper", "a b", "--log-level=warn"}, Dir: dir, Env: map[string]string{"ETCD_NAME": "n1", "PATH": dir + ":/usr/bin:/bin"}}
 		put(t, dir, "etcd", "") // stands for a binary
-		starts := Follow(service)
+		starts := Simulate(service)
 		if _, err := os.Stat(dir + "/made"); err == nil {
 			t.Errorf("%s: reading it has written a file", script)
 		}
@@ -52,7 +52,7 @@ func TestAsBash(t *testing.T) {
 		cmd := exec.Command(service.Command[0], service.Command[1:]...)
 		cmd.Dir, cmd.Env = dir, []string{"ETCD_NAME=n1", "PATH=" + service.Env["PATH"]}
 		want, err := cmd.Output()
-		if err != nil || len(starts) != 1 || starts[0].Doubt != "" || starts[0].Program != dir+"/etcd" || describe(starts[0]) != string(want) {
+		if err != nil || len(starts) != 1 || starts[0].Uncertainty != "" || starts[0].Program != dir+"/etcd" || describe(starts[0]) != string(want) {
 			t.Errorf("%s:\nread %+v\nbash (%v) gives\n%s", script, starts, err, want)
 		}
 	}
@@ -78,7 +78,7 @@ func describe(s Start) string {
 	return b.String()
 }
 
-// FuzzFollow: any script has an answer.
+// FuzzFollow checks that the simulation returns a result for any script.
 func FuzzFollow(f *testing.F) {
 	for _, script := range scripts {
 		f.Add(script)
@@ -86,7 +86,7 @@ func FuzzFollow(f *testing.F) {
 	f.Add(`sudo -u x docker run -itv a:/b --env-file <(env) -e A --mount src=x,dst=/y etcd sh -c 'su - x -c etcd'`)
 	f.Add(`while :; do x="$x$x."; a+=("${a[@]}" .); done`)
 	f.Fuzz(func(t *testing.T, script string) {
-		if len(Follow(Service{Command: []string{"sh", "-c", script}, Dir: t.TempDir()})) == 0 {
+		if len(Simulate(Service{Command: []string{"sh", "-c", script}, Dir: t.TempDir()})) == 0 {
 			t.Error("no start")
 		}
 	})

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestScriptsThatGrow: without the limits, each of these takes gigabytes, or does not end.
+// TestScriptsThatGrow covers scripts that would need gigabytes of memory, or never finish, without the limits.
 func TestScriptsThatGrow(t *testing.T) {
 	times := strings.Repeat
 	long := "a=xy;" + times("a=$a$a;", 15)
@@ -38,7 +38,7 @@ func TestScriptsThatGrow(t *testing.T) {
 		put(t, dir, "wrapper", "#!/bin/bash\n"+script+"\n")
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		starts := Follow(Service{Command: []string{dir + "/wrapper"}, Dir: dir})
+		starts := Simulate(Service{Command: []string{dir + "/wrapper"}, Dir: dir})
 		runtime.ReadMemStats(&after)
 		if used := (after.TotalAlloc + after.StackSys - before.TotalAlloc) >> 20; used > 500 || !starts[0].Opaque {
 			t.Errorf("%s: %d MiB, %.200v", name, used, starts)

@@ -168,7 +168,7 @@ func (s *state) environ() map[string]variable {
 func (s *state) drop(what, fix string, keep ...string) {
 	s.vars = maps.Clone(s.vars)
 	maps.DeleteFunc(s.vars, func(name string, _ variable) bool { return !slices.Contains(keep, name) })
-	s.barrier = &Barrier{What: what, Mend: fix, At: s.at}
+	s.barrier = &Barrier{What: what, Fix: fix, At: s.at}
 }
 
 // uncertainf records why the state may be inaccurate. Only the first reason is kept.
