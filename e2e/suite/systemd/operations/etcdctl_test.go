@@ -8,6 +8,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/docs/page"
 	"github.com/sttts/elastic-etcd/e2e/harness/machine"
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -39,7 +40,7 @@ var withoutSecret = []string{`eval "$(elastic-etcd client env)"`, "true"}
 func etcdctl(f *systemd.Fleet) string {
 	f.Helper()
 	program := f.TempDir() + "/etcdctl"
-	f.RunLocal("go", "-C", "etcds/3.6", "build", "-o", program, "go.etcd.io/etcd/etcdctl/v3")
+	f.RunLocal("go", "-C", repo.Path("e2e/etcds/3.6"), "build", "-o", program, "go.etcd.io/etcd/etcdctl/v3")
 	return program
 }
 
