@@ -212,7 +212,7 @@ func (f *finding) quoteLog(of Span, topics ...Topic) {
 	for _, topic := range topics {
 		if l, found := of.logged(topic); found && f.Window.widened(longStall, 0).Touches(l.period()) {
 			f.setTime(l.Time)
-			f.addEvidence("the log of %s has: %s", Member{of.Member, of.Name}, l.Text)
+			f.addEvidence("the log of %s says: %s", Member{of.Member, of.Name}, l.Text)
 		}
 	}
 }

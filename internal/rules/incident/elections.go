@@ -53,7 +53,7 @@ func (a *analyzer) explainElection(seen Span) {
 		f.conclude(Unknown, "%s lost etcd's leadership", f.Member)
 		f.Member, f.Peers = Member{}, []Member{f.Member}
 		if reported {
-			f.addEvidence("it saw no slow disk, no pause and no lost peer: a short network partition looks like this, and so does etcdctl move-leader")
+			f.addEvidence("it recorded no slow disk, pause or lost connection, so the cause may be a short network partition or etcdctl move-leader")
 		} else {
 			f.addEvidence(notReported)
 		}
@@ -84,6 +84,6 @@ func (f *finding) explainLateLeader(own Span, heard bool) {
 		if own.Syncs.Count > 0 {
 			f.addEvidence("%s", own.Syncs)
 		}
-		f.addEvidence("that fits a pause of under five seconds, and a disk that blocked a write")
+		f.addEvidence("the cause may be a pause of under five seconds, or a disk that blocked a write")
 	}
 }

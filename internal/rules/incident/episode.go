@@ -227,7 +227,7 @@ func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *f
 	f.setLength(min(silent, e.Length()))
 	switch {
 	case len(witnesses) > 0 && silent > 0:
-		f.addEvidence("%s got none of its keepalives for %s", joinNames(a.named(witnesses)), roundDuration(f.Lasted))
+		f.addEvidence("%s received no keepalives from it for %s", joinNames(a.named(witnesses)), roundDuration(f.Lasted))
 	case len(witnesses) > 0:
 		f.addEvidence("%s lost the connection to it", joinNames(a.named(witnesses)))
 	}

@@ -65,12 +65,12 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 	waiting := e.others(own.Member, func(s Span) bool { return s.unanswered() && s.MissedKeepalives > 0 && len(s.Lost) == 0 })
 	switch {
 	case own.lostAllPeers() && len(waiting) > 0 && len(waiting) == len(e.views)-1:
-		return own.Peers, "its etcd ran and could connect to no peer, while their packets to it got no answer"
+		return own.Peers, "its etcd was running but could not connect to any peer, and the peers' packets to it got no answer"
 	case e.lostLeaderBehindPartition(own):
 		return peersWhere(func(peer Span, reported bool, id joiner.ID) bool {
 			unreportedFollower := !reported && own.wasLeader()
 			return id == own.Leader || own.lost(id) || peer.lost(own.Member) || peer.unanswered() || unreportedFollower
-		}), "etcd ran, and lost contact with the quorum"
+		}), "etcd was running, but lost contact with the quorum"
 	case len(e.absent) > 0:
 		return nil, ""
 	}
@@ -152,7 +152,7 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 	if len(noticed) > 0 && len(e.absent) == 0 && len(e.members) > 1 {
 		f := a.addFinding(0, e.Period)
 		f.conclude(Unknown, "%s lost contact with other members", joinNames(a.named(noticed)))
-		f.addEvidence("what the hosts have reported does not show which of them failed, or which link")
+		f.addEvidence("the history does not show which member or link failed")
 		f.Peers, f.Ongoing = a.named(e.members), e.views[noticed[0]].Leaderless && a.isDownNow(noticed[0])
 	}
 }
@@ -166,7 +166,7 @@ func (a *analyzer) findUnreachable(e *episode) {
 		switch {
 		case own.Failure != "":
 			f.conclude(Unreachable, "the client port of %s could not be used", f.Member)
-			f.addEvidence("etcd ran, and the request of its own host failed: %s", own.Failure)
+			f.addEvidence("etcd was running, but a request from its own host failed: %s", own.Failure)
 		case len(e.others(id, Span.heardAll)) > 0:
 			f.conclude(Unreachable, "the client port of %s did not answer", f.Member)
 			f.addEvidence("a request from its own host timed out, while its peers kept receiving its keepalives")

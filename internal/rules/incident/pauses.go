@@ -69,14 +69,14 @@ func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	switch {
 	case ran:
 	case kernelAnswered && stayedConnected && reportedOrFollower():
-		return "its kernel acknowledged their packets meanwhile, so the link was up and the process did not run"
+		return "its kernel kept acknowledging the peers' packets, so the network worked and the process was not running"
 	case !reported:
 	case own.wasLeader() && own.LateHeartbeats > 0:
-		return "it was etcd's leader, and its heartbeats were late: behind a network partition it would have sent them on time"
+		return "it was etcd's leader, and its heartbeats were late. A network partition would not have delayed sending them"
 	case !own.wasLeader() && !own.missedLeader() && silent > 2*own.timeout():
-		return "it never missed etcd's leader, as it would have if it had run behind a network partition"
+		return "it never lost contact with etcd's leader, which rules out a network partition"
 	case !own.wasLeader() && stayedConnected && len(own.Lost) == 0:
-		return "their packets got no answer, but none of its own went unanswered, as they would have behind a network partition"
+		return "the peers' packets got no answer, but its own host had no unanswered packets, which rules out a network partition"
 	}
 	return ""
 }
@@ -92,7 +92,7 @@ func (s Span) directPauseEvidence(least time.Duration) (evidence []string) {
 			evidence = append(evidence, fmt.Sprintf(text, roundDuration(time.Duration(d))))
 		}
 	}
-	add(s.Starved.Throttled, "the CPU limit of its cgroup held it back for %s")
+	add(s.Starved.Throttled, "the CPU limit of its cgroup throttled it for %s")
 	add(s.Starved.Queued, "it waited %s for a processor")
 	add(s.Starved.Stolen, "the hypervisor took the processors away for %s more than usual")
 	add(s.Starved.Memory, "its host waited %s more than usual for memory")

@@ -79,12 +79,12 @@ func (a *analyzer) explainStall(run []Span) {
 	switch {
 	case outlastsPeers:
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
-		f.addEvidence("its peers heard it all the time, so the process ran")
+		f.addEvidence("its peers kept receiving its keepalives, so the process was running")
 	case own.loggedDuringSync():
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
 		f.addEvidence("etcd logged messages during the fsync, so the process was running")
 	case slowForPeers:
-		f.addEvidence("its peers got slow answers, too, which fits short pauses better than a slow disk")
+		f.addEvidence("it also answered its peers slowly, which suggests short pauses rather than a slow disk")
 	case kernelWaited:
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
 		f.addEvidence("the kernel waited %s more than usual for I/O", roundDuration(time.Duration(own.IOWait)))
