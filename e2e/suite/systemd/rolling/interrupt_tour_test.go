@@ -72,5 +72,5 @@ func (r rollingRestart) endRestartOfLeader(signal string) {
 	leader := leaderAmong(r.Fleet, r.hosts)
 	leader.Shell(": >/tmp/out; elastic-etcd restart >/tmp/out 2>&1 & while kill -0 $! && ! grep -q 'moving the leadership' /tmp/out; do sleep 0.05; done; " +
 		"kill -s " + signal[len("SIG"):] + " $!; wait $! || true")
-	r.await(leader, "elastic-etcd status >/tmp/status && ! grep 'has a hold' /tmp/status")
+	r.await(leader, "elastic-etcd status >/tmp/status && ! grep 'holds the restart lock' /tmp/status")
 }
