@@ -52,7 +52,7 @@ type app struct {
 	// or dropped from it.
 	inherited environ.Vars
 	// wrapperPassesEnv is not in options, because it describes etcd's unit and not the cluster. See
-	// etcdconf.Config.Vouched.
+	// etcdconf.Config.WrapperPassesEnv.
 	wrapperPassesEnv bool
 
 	// host is the host's configuration. It is nil until useConfig has applied it to env and the flags.

@@ -9,11 +9,11 @@ import (
 // revokeBootstrapPermit removes the file in which setup has recorded --new, once this host has the data of a
 // member. From then on, the host is no longer allowed to bootstrap a cluster.
 func (a *app) revokeBootstrapPermit(s settings.Settings) {
-	permit := statedir.NewMarkOf(a.hostRoot, s.Policy.Unit)
+	permit := statedir.BootstrapPermitOf(a.hostRoot, s.Policy.Unit)
 	if !permit.Exists() {
 		return
 	}
-	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsNewMark(d) {
+	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsBootstrapPermit(d) {
 		return
 	}
 	if err := permit.Remove(); err != nil {

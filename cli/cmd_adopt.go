@@ -96,7 +96,7 @@ func (cmd *adoptCmd) adoptNew(ctx context.Context, given adopt.Flags) (none adop
 		return none, err
 	}
 	defer t.Close()
-	t.Etcd.Vouched = cmd.wrapperPassesEnv
+	t.Etcd.WrapperPassesEnv = cmd.wrapperPassesEnv
 	proposal, err := adopt.Propose(ctx, t, given, cmd.options, cmd.env)
 	if err != nil {
 		return none, err

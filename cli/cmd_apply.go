@@ -179,7 +179,7 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *etcdunit.Ta
 			h.Reporter.Log.Warn(proxy.Warning)
 		}
 		t.NoProxy = proxy.NoProxy
-		t.Patience = max(h.Settings.Timeout-time.Since(start), etcdunit.ShortestPatience)
+		t.ReloadTimeout = max(h.Settings.Timeout-time.Since(start), etcdunit.MinReloadTimeout)
 		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
 			return plan, err
 		}

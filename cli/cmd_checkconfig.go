@@ -82,7 +82,7 @@ func checkSettings(ctx context.Context, conf *conffile.Config) []conffile.Findin
 		return []conffile.Finding{{Text: err.Error()}}
 	}
 	defer t.Close()
-	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSlips(conf), t.CheckDependents(ctx))
+	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSyntax(conf), t.CheckDependents(ctx))
 	s, err := configuredSettings(ctx, conf, t.AtNextStart(conf))
 	all = append(all, checkPasswordFiles(conf)...) // must follow the settings, which determine with whose permissions a file is read
 	if err == nil {
@@ -135,7 +135,7 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 	if text := s.IgnoredSecret.Warning; text != "" {
 		all = append(all, conffile.Finding{Text: text, Warning: true})
 	}
-	if s.Sources.Founding.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
+	if s.Sources.Bootstrap.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
 		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or set ELASTIC_ETCD_DISCOVERY to a URL from elastic-etcd discovery new"})
 	}
 	if m := s.LastStart.Moved; m != nil {
@@ -155,14 +155,14 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 	if lack := etcd.Lack(release.Version); lack != nil {
 		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.Itself(), Package: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.EtcdPath(), Package: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
 		aboutDataDir := p.Flag == "data-dir" || p.Flag == "wal-dir"
 		onMissingDisk := s.Unmounted != nil && aboutDataDir
 		if conf.Provisional && onMissingDisk { // the check has seen only the empty mount point
 			continue
 		}
-		mayPass := conf.Provisional && p.Passing
-		all = append(all, conffile.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Doubt || mayPass})
+		mayPass := conf.Provisional && p.Transient
+		all = append(all, conffile.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Uncertain || mayPass})
 	}
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {

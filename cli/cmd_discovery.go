@@ -246,7 +246,7 @@ func (a *app) openToken(c *cli.Command) (*host.Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.Sources.Founding.Flag == "" {
+	if s.Sources.Bootstrap.Flag == "" {
 		return nil, exit.Usagef("no token was given: pass its URL, or --discovery-token and --discovery-endpoints")
 	}
 	s.Policy.PeerURLs = nil // an etcd on this host does not matter

@@ -114,9 +114,9 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	var last endpoints.Memory
+	var last endpoints.State
 	if cmd.file.Path != "" {
-		if last, err = cmd.file.Recall(); err != nil {
+		if last, err = cmd.file.ReadState(); err != nil {
 			return err
 		}
 	}

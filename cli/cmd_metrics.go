@@ -73,7 +73,7 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	defer disconnect()
 	needs, comparisons := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), statedir.ComparisonsOf(h.Settings.HistoryDir)
-	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), statedir.VitalsDir(h.Settings.HistoryDir), "/sys")...) // a health sample reads etcd's cgroup and disk
+	needs.Reads = sandbox.Distinct(append(needs.Reads, string(comparisons), statedir.SamplesDir(h.Settings.HistoryDir), "/sys")...) // a health sample reads etcd's cgroup and disk
 	if err := cmd.confineHost(h, needs); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o jo
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 	defer cancel()
 	present := risk.Gather(ctx, h, t, o)
-	past := h.Recall(ctx, o)
+	past := h.ReadHistory(ctx, o)
 	now := time.Now()
 	return doctor.Facts{Since: now.Add(-24 * time.Hour), Now: now, Disk: o.Disk, Past: past, Present: present}
 }

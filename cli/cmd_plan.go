@@ -89,7 +89,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if err := t.CheckEnvironment(); err != nil {
 		return decisionlog.Report{}, err
 	}
-	s, err := cmd.settingsWithBootstrapPermit(ctx, t, confload.Rehearsal)
+	s, err := cmd.settingsWithBootstrapPermit(ctx, t, confload.DryRun)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}

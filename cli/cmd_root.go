@@ -125,10 +125,10 @@ func (cmd *printCmd) output() (output, error) {
 // checkOutput fails before anything is changed if the configuration could not be printed, or if the
 // environment would override it.
 func (cmd *printCmd) checkOutput(out output, s settings.Settings) error {
-	if _, err := out.render(s.FounderConfig()); err != nil {
+	if _, err := out.render(s.BootstrapConfig()); err != nil {
 		return exit.With(exit.CodeUsage, err)
 	}
-	if err := unitfile.Conflicts(out.format, cmd.env, s.FounderConfig()); err != nil {
+	if err := unitfile.Conflicts(out.format, cmd.env, s.BootstrapConfig()); err != nil {
 		return exit.Refused(err)
 	}
 	return nil

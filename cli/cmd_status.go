@@ -88,7 +88,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	needs := rightsToInspect(cmd.options, h.Settings, cmd.env)
 	if h.AuthPending() {
-		needs.Reads = append(needs.Reads, string(h.Founding()))
+		needs.Reads = append(needs.Reads, string(h.AuthDueFile()))
 	}
 	if cmd.watching {
 		needs = rightsToWatch()
@@ -125,7 +125,7 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)
 		}
 		secrets := cmd.secrets(ctx, h, s)
-		secrets.Order = rolloutexec.InProgress(ctx, h, s)
+		secrets.Rollout = rolloutexec.InProgress(ctx, h, s)
 		if err := cmd.print(s, cmd.withSecrets(show, secrets)); err != nil {
 			return exit.Unexpected(err)
 		}

@@ -45,6 +45,6 @@ func (cmd *statusCmd) withSecrets(show statusFormat, secrets render.Secrets) sta
 		return secrets.StatusJSON
 	}
 	return func(w io.Writer, s joiner.Status, now time.Time) error {
-		return errors.Join(show(w, s, now), render.OrderText(w, secrets.Order, s), secrets.WriteText(w))
+		return errors.Join(show(w, s, now), render.RolloutText(w, secrets.Rollout, s), secrets.WriteText(w))
 	}
 }

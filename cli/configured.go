@@ -119,7 +119,7 @@ func (a *app) useConfig(conf *conffile.Config, flags []cli.Flag) error {
 // a setting is missing, although the user has written it with a typo.
 func (a *app) showMistakes(conf *conffile.Config) {
 	for _, f := range conf.Mistakes(nil, knownNames()) {
-		if conffile.Misleads(f) {
+		if conffile.IsMistakeOrTypo(f) {
 			a.complain(f.String())
 		}
 	}

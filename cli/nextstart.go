@@ -24,7 +24,7 @@ func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Setti
 	conf, err := conffile.Read(a.hostRoot)
 	switch {
 	case a.host == nil || conf == nil:
-		return a.startSettings(ctx, a.input(t.AtNextStart(nil), a.options.WithoutDeadAfter()), confload.Rehearsal)
+		return a.startSettings(ctx, a.input(t.AtNextStart(nil), a.options.WithoutDeadAfter()), confload.DryRun)
 	case err != nil:
 		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
 	}

@@ -49,7 +49,7 @@ func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, 
 	if err != nil {
 		return nil, err
 	}
-	h.Deliverable = func() error { return t.Deliverable(s.FounderConfig()) }
+	h.Deliverable = func() error { return t.Deliverable(s.BootstrapConfig()) }
 	return h, nil
 }
 
@@ -78,7 +78,7 @@ func (a *app) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
 // a path inside a container, so it is ignored if the file cannot be read.
 func (a *app) etcdWithoutUnit() *etcdunit.Target {
 	t := etcdunit.OfFile(cmp.Or(a.common.etcdFile, a.env.Get("ETCD_CONFIG_FILE")))
-	if a.common.etcdFile == "" && t.Etcd.Unread != nil {
+	if a.common.etcdFile == "" && t.Etcd.ReadErr != nil {
 		return etcdunit.OfFile("")
 	}
 	return t
@@ -100,13 +100,13 @@ func (a *app) warnf(format string, args ...any) {
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
 // does not start etcd.
 func (a *app) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	return a.startSettings(ctx, a.input(t, a.options), confload.Rehearsal)
+	return a.startSettings(ctx, a.input(t, a.options), confload.DryRun)
 }
 
 // settingsWithBootstrapPermit returns the settings of a start, including the --new that setup has recorded for it.
 func (a *app) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
 	in := a.input(t, a.options)
-	in.Marked = true
+	in.UseBootstrapPermit = true
 	return a.startSettings(ctx, in, purpose)
 }
 
@@ -115,18 +115,18 @@ func (a *app) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Targe
 // host can join as a learner.
 func (a *app) startSettings(ctx context.Context, in confload.Input, purpose confload.Purpose) (settings.Settings, error) {
 	t := in.Unit
-	t.Etcd.Vouched = a.wrapperPassesEnv
+	t.Etcd.WrapperPassesEnv = a.wrapperPassesEnv
 	s, err := confload.Resolve(ctx, in, purpose)
 	s.Policy.Promotes = a.host != nil
 	conf, _ := conffile.Read(a.hostRoot)
-	s.Slips, s.Doubts = t.Slips(conf)
-	s.Doubts = append(s.Doubts, s.Ignored...)
+	s.SyntaxErrors, s.StartWarnings = t.SyntaxErrors(conf)
+	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
 	s.LastStart = t.LastStart(s)
 	if err != nil {
 		return s, err
 	}
-	if warning := t.Etcd.Doubt(s.FounderConfig()); warning != "" {
-		s.Doubts = append(s.Doubts, warning)
+	if warning := t.Etcd.DeliveryWarning(s.BootstrapConfig()); warning != "" {
+		s.StartWarnings = append(s.StartWarnings, warning)
 	}
 	return s, nil
 }

@@ -181,7 +181,7 @@ var errTooHigh = errors.New("its revision, index or term is higher than any that
 func (s *continuation) target(reached raftlog.Mark) (raftlog.Mark, error) {
 	end, err := s.end()
 	index, term := max(end.Index, s.last, reached.Index), max(end.Term, s.log.Term, reached.Term)
-	if err == nil && max(index, term) > revbump.Most {
+	if err == nil && max(index, term) > revbump.Limit {
 		err = errTooHigh
 	}
 	return raftlog.Mark{Index: revbump.Index(index, s.now), Term: revbump.Term(term, s.now)}, err
@@ -245,7 +245,7 @@ func (s *continuation) shift(db revbump.Database) (revbump.Shift, error) {
 	switch from := db.Revision(); {
 	case !s.recovers:
 		return revbump.Shift{}, nil
-	case from > revbump.Most:
+	case from > revbump.Limit:
 		return revbump.Shift{}, errTooHigh
 	default:
 		shift := revbump.Shift{From: int64(from), To: revbump.Revision(int64(from), s.now)}
@@ -266,7 +266,7 @@ func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 	applied, err = s.segment.Carry(s.db.applied, last, func(index uint64, request []byte) []byte {
 		switch {
 		case index > s.db.applied:
-			state.Note(request)
+			state.Update(request)
 			return shift.Request(request)
 		case revbump.OnlyInDatabase(request):
 			return nil

@@ -26,7 +26,7 @@ var errNoContent = errors.New("not a small regular file")
 // Passing reports whether an error of this package is transient, such as a full or failing disk, exhausted
 // resources or a running etcd.
 func Passing(err error) bool {
-	return exit.MayPass(err, errMoved, ErrRunning, ErrCarriedOut, errCancelled)
+	return exit.IsTransient(err, errMoved, ErrRunning, ErrCarriedOut, errCancelled)
 }
 
 // withLock makes one change in the data directory while it holds a lock against other elastic-etcd

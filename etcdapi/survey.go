@@ -58,7 +58,7 @@ func (a *API) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *joi
 	switch {
 	case ans.complete():
 		return s
-	case etcdconn.StayedHere(c.address(), unreached) && !c.sameHost(parseEndpoints(peerPort, a.own)): // the refusal came from this host, so it says nothing about the remote one
+	case etcdconn.FailedOnLoopback(c.address(), unreached) && !c.sameHost(parseEndpoints(peerPort, a.own)): // the refusal came from this host, so it says nothing about the remote one
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}

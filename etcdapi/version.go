@@ -91,7 +91,7 @@ func Passing(err error) bool {
 	if errors.As(err, &ended) && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
 		return true
 	}
-	return exit.MayPass(err, errVersionTimeout)
+	return exit.IsTransient(err, errVersionTimeout)
 }
 
 func askVersion(ctx context.Context, binary string) (joiner.Release, error) {

@@ -5,8 +5,8 @@ import (
 	"crypto/sha256"
 )
 
-// SilenceKeys returns the keys that sign the down-since records of unreachable members, one key for each secret.
-func (all CAs) SilenceKeys() [][]byte { return all.keysFor("elastic-etcd 1 silence") }
+// DownSinceKeys returns the keys that sign the down-since records of unreachable members, one key for each secret.
+func (all CAs) DownSinceKeys() [][]byte { return all.keysFor("elastic-etcd 1 silence") }
 
 // SuccessionKeys returns the keys that sign the statement that a restored cluster succeeds another, one key for each
 // secret.
@@ -22,8 +22,8 @@ func (all CAs) keysFor(info string) (keys [][]byte) {
 	return keys
 }
 
-// OrderKeys returns the keys that sign rolling operations and their reports, by the ID of their secret.
-func (all CAs) OrderKeys() map[string][]byte {
+// RolloutKeys returns the keys that sign rolling operations and their reports, by the ID of their secret.
+func (all CAs) RolloutKeys() map[string][]byte {
 	keys := map[string][]byte{}
 	for _, ca := range all {
 		key, err := hkdf.Key(sha256.New, ca.secret.key(), nil, "elastic-etcd 1 order", keySize)

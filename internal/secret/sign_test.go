@@ -14,7 +14,7 @@ func TestSilenceKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = "18e87567a7ddf08f84b2c5a4bf81ae15cce352a4644df22e2c924c342de0740c"
-	if keys := (CAs{ca}).SilenceKeys(); len(keys) != 1 || hex.EncodeToString(keys[0]) != want {
+	if keys := (CAs{ca}).DownSinceKeys(); len(keys) != 1 || hex.EncodeToString(keys[0]) != want {
 		t.Errorf("%x, want %s", keys, want)
 	}
 }

@@ -120,7 +120,7 @@ func (h *host) set(settings string) {
 // etcd returns what elastic-etcd knows of the next start.
 func (h *host) etcd() (startcheck.Etcd, etcdconf.Config) {
 	conf := etcdconf.OfUnit(h.unit, "")
-	must(h.t, conf.Unread)
+	must(h.t, conf.ReadErr)
 	e := startcheck.Of(h.unit, conf)
 	e.DataDir, e.WALDir = conf.Path("data-dir"), conf.Path("wal-dir")
 	return e, conf

@@ -53,8 +53,8 @@ func TestRetiredSettings(t *testing.T) {
 		}
 	}
 	for _, r := range table {
-		if !has[r.Gone-1][r.Flag] || has[r.Gone][r.Flag] {
-			t.Errorf("etcd 3.%d is not the first without --%s", r.Gone, r.Flag)
+		if !has[r.RemovedIn-1][r.Flag] || has[r.RemovedIn][r.Flag] {
+			t.Errorf("etcd 3.%d is not the first without --%s", r.RemovedIn, r.Flag)
 		}
 		if next := r.Successor + r.Gate; next != "" && (has[r.Since-1][next] || !has[r.Since][next] || !has[7][next]) {
 			t.Errorf("etcd 3.%d is not the first with %s, or 3.7 lacks it", r.Since, next)

@@ -180,7 +180,7 @@ func TestStartCheck(t *testing.T) {
 		}
 		s := h.start()
 		works := s.outcome(t, func() bool { return h.answers("2379", "/health") && h.answers("2380", "/version") }, "missing.crl: no such file", "malformed crl")
-		if works != (len(problems) == 0) || slices.ContainsFunc(problems, func(p startcheck.Problem) bool { return p.Doubt }) {
+		if works != (len(problems) == 0) || slices.ContainsFunc(problems, func(p startcheck.Problem) bool { return p.Uncertain }) {
 			log := s.String()
 			t.Errorf("etcd works: %t, and the check finds %+v\n%s", works, problems, log[max(0, len(log)-700):])
 		}

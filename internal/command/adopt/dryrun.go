@@ -16,7 +16,7 @@ import (
 // dryRun makes the decision that the next start would make with the proposed settings. It returns an error if etcd
 // would not be allowed to start, and warns if the host could not rejoin after losing its disk.
 func (a *adoption) dryRun(ctx context.Context, c joiner.Cluster) error {
-	s, err := confload.Resolve(ctx, a.input(a.options), confload.Rehearsal)
+	s, err := confload.Resolve(ctx, a.input(a.options), confload.DryRun)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func healthy() Facts {
 	return Facts{
 		Since: now.Add(-24 * time.Hour), Now: now, Disk: joiner.Disk{ClusterID: c.ID, MemberID: 1, Members: c.Members},
 		Host:    Host{HistoryDir: statedir.DefaultHistoryDir, Root: true, Timer: true, Maintain: "elastic-etcd maintain --name=n1"},
-		Past:    healthlog.Recollection{Since: now.AddDate(0, 0, -7), Last: now.Add(-time.Minute)},
+		Past:    healthlog.History{Since: now.AddDate(0, 0, -7), Last: now.Add(-time.Minute)},
 		Present: risk.Facts{Now: now, Status: joiner.Status{Cluster: c, Quorum: true, Self: 1, Voters: 3, Healthy: 3, Tolerance: 1}},
 	}
 }
@@ -175,7 +175,7 @@ func TestClocks(t *testing.T) {
 }
 
 func TestHistory(t *testing.T) {
-	forget := func(f *Facts) { f.Past = healthlog.Recollection{} }
+	forget := func(f *Facts) { f.Past = healthlog.History{} }
 	for want, change := range map[string]func(*Facts){
 		"systemctl enable --now elastic-etcd-maintain.timer\n": forget,
 		"journalctl -u elastic-etcd-maintain.service\n":        func(f *Facts) { forget(f); f.Host.TimerRuns = true },

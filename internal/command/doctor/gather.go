@@ -37,15 +37,15 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	}
 	ctx, cancel := context.WithTimeout(ctx, max(readBudget-time.Since(began), minReadTime))
 	defer cancel()
-	past := make(chan healthlog.Recollection, 1)
-	go func() { past <- h.Recall(ctx, o) }()
+	past := make(chan healthlog.History, 1)
+	go func() { past <- h.ReadHistory(ctx, o) }()
 	f := Facts{Disk: o.Disk, Present: risk.Gather(ctx, h, t, o)}
 	deadline, _ := ctx.Deadline()
 	select {
 	case f.Past = <-past:
 	case <-time.After(max(time.Until(deadline), 0) + readGrace): // a context cannot interrupt a read from a stalled disk
 		late := errors.New("the read timed out")
-		f.Past = healthlog.Recollection{OwnErr: late, ListErr: late}
+		f.Past = healthlog.History{OwnErr: late, ListErr: late}
 	}
 	f.Now = time.Now()
 	return f, o, nil

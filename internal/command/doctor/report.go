@@ -23,7 +23,7 @@ type Facts struct {
 	Since, Until, Now time.Time
 	Disk              joiner.Disk
 	Host              Host
-	Past              healthlog.Recollection
+	Past              healthlog.History
 	// Present is the current state. Its status lists no members if none answered.
 	Present risk.Facts
 }

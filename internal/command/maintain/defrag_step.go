@@ -46,7 +46,7 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}
 	joiner.EndDefrag(ctx, p, m, h)
-	h.RecordVitals(ctx, h.Last) // the others may have seen a leader election, and doctor needs its cause
+	h.RecordHealthSample(ctx, h.Last) // the others may have seen a leader election, and doctor needs its cause
 	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {

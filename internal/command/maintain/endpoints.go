@@ -23,7 +23,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if file.Program, err = backup.TrustedProgram("--endpoints-run", file.Program); err != nil {
 		return err
 	}
-	memory, err := file.Recall()
+	memory, err := file.ReadState()
 	if err != nil {
 		return err
 	}

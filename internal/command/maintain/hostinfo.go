@@ -19,8 +19,8 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	if r.DryRun || !writable || s.Data != joiner.OwnMember || !o.Disk.Running {
 		return nil
 	}
-	info := hostinfo.Note{Version: r.Version, Orders: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
-	next := func(before hostinfo.Note) hostinfo.Note {
+	info := hostinfo.Info{Version: r.Version, Orders: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
+	next := func(before hostinfo.Info) hostinfo.Info {
 		info.Host = risk.OfHost(ctx, h, r.Unit, s, before.Host)
 		return info
 	}

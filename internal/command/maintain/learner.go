@@ -53,5 +53,5 @@ func (r *Run) promoteRuns(ctx context.Context) bool {
 		return false
 	}
 	state, err := r.Unit.Manager.State(ctx, host.PromotionUnit(r.Unit.Name))
-	return err == nil && host.IsUnderWay(state)
+	return err == nil && host.IsActiveOrStarting(state)
 }

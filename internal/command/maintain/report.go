@@ -18,8 +18,8 @@ type Report struct {
 
 // Action is one thing that a maintenance task has done. Chore is the name of that task.
 type Action struct {
-	Chore string `json:"chore"`
-	Text  string `json:"text"`
+	Task string `json:"chore"`
+	Text string `json:"text"`
 }
 
 // Write prints the report as text, or as JSON.

@@ -6,7 +6,7 @@ import "context"
 // as an action.
 func recordSample(ctx context.Context, r *Run) error {
 	if o, err := r.observation(); err == nil && !r.DryRun {
-		r.Host.RecordVitals(ctx, o)
+		r.Host.RecordHealthSample(ctx, o)
 	}
 	return nil
 }

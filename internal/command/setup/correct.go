@@ -96,7 +96,7 @@ func (r *run) correct(ctx context.Context, d data) error {
 
 func stillUnformed(d data) error {
 	disk, err := datadir.Read(d.dir, d.walDir)
-	if err != nil || !statedir.SpendsNewMark(disk) {
+	if err != nil || !statedir.SpendsBootstrapPermit(disk) {
 		return err
 	}
 	return datadir.Unformed(d.dir, d.walDir)

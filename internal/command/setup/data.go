@@ -56,7 +56,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 		return d, exit.Unexpected(err)
 	}
 	isKnown := s.Awaited == "" // otherwise the settings hold placeholders, which match no data
-	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Founding.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
+	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Bootstrap.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
 	d.unformed = d.member && datadir.Unformed(d.dir, d.walDir) == nil
 	unwanted := differs || r.NoStart
 	d.outdated = d.unformed && unwanted
@@ -99,7 +99,7 @@ func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
 	case looksPackaged(disk):
 		why = datadir.Untouched(d.dir, d.walDir)
 	case ours:
-		d.member = statedir.SpendsNewMark(disk)
+		d.member = statedir.SpendsBootstrapPermit(disk)
 		return d, nil
 	}
 	if why != nil {
@@ -150,18 +150,18 @@ func (r *run) archive(ctx context.Context, d data) error {
 // updateBootstrapPermit stores --new in a file, the bootstrap permit, so that it applies to every start of etcd until
 // this host has data. A run without --new removes the permit.
 func (r *run) updateBootstrapPermit(d data) (err error) {
-	permit := statedir.NewMarkOf(r.root, r.unit)
+	permit := statedir.BootstrapPermitOf(r.root, r.unit)
 	wanted := r.New && !d.member
 	awaitsInitialMembers := r.New && d.member && d.unformed
 	switch {
 	case awaitsInitialMembers:
 	case wanted && !permit.Allows(r.initialMembers):
-		r.record(AllowFounding, string(permit))
+		r.record(AllowBootstrap, string(permit))
 		if !r.DryRun {
 			err = permit.Set(r.initialMembers)
 		}
 	case !wanted && permit.Exists():
-		r.record(ForbidFounding, string(permit))
+		r.record(ForbidBootstrap, string(permit))
 		if !r.DryRun {
 			err = permit.Remove()
 		}

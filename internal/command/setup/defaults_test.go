@@ -76,7 +76,7 @@ func TestOlderHostOptsIn(t *testing.T) {
 	h.runsOn(memberData, "active")
 	req = h.request().with("priority", "yes").with("pre-vote", "yes")
 	req.DailySnapshot = "yes"
-	report := h.setUp(req, Write, ForbidFounding, ScheduleSnapshots)
+	report := h.setUp(req, Write, ForbidBootstrap, ScheduleSnapshots)
 	h.wantChoices("PRE_VOTE=yes PRIORITY=yes enabled active")
 	if dir := report.Changes[2].What; dir != "/srv/backups" {
 		t.Errorf("the report names %s", dir)

@@ -82,7 +82,7 @@ func Unreachable(ctx context.Context, s settings.Settings) string {
 // second while it has none.
 func hasNoPeers(ctx context.Context, ports []int) bool {
 	const timeout = 3 * time.Second
-	for start := time.Now(); etcdconn.ListensInVain(ports) && ctx.Err() == nil; sleep.For(ctx, poll) {
+	for start := time.Now(); etcdconn.HasNoInbound(ports) && ctx.Err() == nil; sleep.For(ctx, poll) {
 		if time.Since(start) > timeout {
 			return true
 		}

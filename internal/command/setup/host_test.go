@@ -157,7 +157,7 @@ func (h *testHost) setUp(req Request, want ...Action) Report {
 // found sets a new host up as a founder.
 func (h *testHost) found() {
 	h.Helper()
-	h.setUp(h.request(), InstallSecret, Write, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
+	h.setUp(h.request(), InstallSecret, Write, AllowBootstrap, ScheduleSnapshots, Enable, Enable, Start, Start)
 }
 
 func actionsOf(r Report) (all []Action) {

@@ -9,7 +9,7 @@ import (
 func TestSetsUpWithoutAnAddress(t *testing.T) {
 	h := newHost(t)
 	h.awaited = "this host has no address"
-	report := h.setUp(h.request(), InstallSecret, Write, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
+	report := h.setUp(h.request(), InstallSecret, Write, AllowBootstrap, ScheduleSnapshots, Enable, Enable, Start, Start)
 	if report.Member != nil || len(report.Warnings) != 1 || !warns(report, h.awaited) {
 		t.Errorf("the report shows a placeholder, or not what is missing: %+v", report)
 	}

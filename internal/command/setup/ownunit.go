@@ -196,7 +196,7 @@ func (r *run) offerPackages(d data) error {
 	isOwn := r.unit == generator.DefaultUnit && strings.HasPrefix(string(text), ownUnitHeader)
 	record, recorded := r.packages().Read()
 	named, _ := etcdbin.ParseMinor(r.minorVersion) // zero for none
-	namesAnother := named.Known() && named != record.Founds && !d.member
+	namesAnother := named.Known() && named != record.BootstrapWith && !d.member
 	upToDate := recorded && !namesAnother
 	switch {
 	case upToDate || r.plannedUnit != nil:

@@ -54,7 +54,7 @@ func (h *testHost) wantProgram(minor string) {
 
 func TestOwnUnit(t *testing.T) {
 	h := newBareHost(t, "3.5", "3.7")
-	want := append(slices.Clone(ownUnitActions), InstallSecret, Write, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
+	want := append(slices.Clone(ownUnitActions), InstallSecret, Write, AllowBootstrap, ScheduleSnapshots, Enable, Enable, Start, Start)
 	dry := h.request()
 	dry.DryRun = true
 	shown, err := h.leavesNoTrace(dry)
@@ -133,7 +133,7 @@ func TestNamedMinorStaysOutOfTheFile(t *testing.T) {
 	for _, minor := range []string{"3.5", "3.6"} {
 		report, err := h.run(h.request().with("etcd-version", minor))
 		record, _ := etcdbin.Of(h.root, etcdUnit).Read()
-		if err != nil || record.Founds.String() != minor || strings.Contains(report.Text, "VERSION") {
+		if err != nil || record.BootstrapWith.String() != minor || strings.Contains(report.Text, "VERSION") {
 			t.Errorf("%s: got %v, the record %v, and the file\n%s", minor, err, record, report.Text)
 		}
 	}
@@ -144,7 +144,7 @@ func TestUnitOfDistributionStays(t *testing.T) {
 	h := newHost(t)
 	h.write("/usr/bin/etcd", "", 0o755)
 	h.install("3.6")
-	h.setUp(h.request(), InstallSecret, Write, AllowFounding, AllowPackages, ScheduleSnapshots, Enable, Enable, Start, Start)
+	h.setUp(h.request(), InstallSecret, Write, AllowBootstrap, AllowPackages, ScheduleSnapshots, Enable, Enable, Start, Start)
 	if record, exists := etcdbin.Of(h.root, etcdUnit).Read(); h.has(ownUnitFile) || !exists || record.InUse {
 		t.Errorf("the record is %v, and the host has\n%s", record, h.state())
 	}

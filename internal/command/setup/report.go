@@ -24,8 +24,8 @@ const (
 	InstallSecret     Action = "install-secret"
 	Write             Action = "write"
 	Archive           Action = "archive"
-	AllowFounding     Action = "allow-founding"
-	ForbidFounding    Action = "forbid-founding"
+	AllowBootstrap    Action = "allow-founding"
+	ForbidBootstrap   Action = "forbid-founding"
 	AllowPackages     Action = "allow-packages"
 	OpenFirewall      Action = "open-firewall"
 	ScheduleSnapshots Action = "schedule-snapshots"
@@ -49,8 +49,8 @@ var wording = map[Action][2]string{
 	InstallSecret:     {"Installed the secret as %s, readable only by root.", "Would install the secret as %s, readable only by root."},
 	Write:             {"Wrote %s:", "Would write %s:"},
 	Archive:           {"Archived the empty cluster that etcd's package had started as %s.", "Would stop the empty cluster that etcd's package has started, and archive it in %s."},
-	AllowFounding:     {"This host is allowed to bootstrap the cluster until it is a member (%s).", "Would allow this host to bootstrap the cluster until it is a member (%s)."},
-	ForbidFounding:    {"This host is no longer allowed to bootstrap a cluster (removed %s).", "Would prevent this host from bootstrapping a cluster (remove %s)."},
+	AllowBootstrap:    {"This host is allowed to bootstrap the cluster until it is a member (%s).", "Would allow this host to bootstrap the cluster until it is a member (%s)."},
+	ForbidBootstrap:   {"This host is no longer allowed to bootstrap a cluster (removed %s).", "Would prevent this host from bootstrapping a cluster (remove %s)."},
 	OpenFirewall:      {"Opened the firewall with: %s", "Would open the firewall with: %s"},
 	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, readable only by root. Copy them off this host: see \"Back up\" in the manual.", "Would let a timer save a snapshot every day in %s, readable only by root."},
 	Disable:           {"Disabled and stopped %s.", "Would disable and stop %s."},

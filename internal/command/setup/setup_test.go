@@ -35,7 +35,7 @@ func TestOrder(t *testing.T) {
 		"stop " + etcdUnit:    want(map[string]bool{SecretPath: true, confwrite.Path: true, dataDir + "/member": true, markFile: false}),
 		"restart " + etcdUnit: want(map[string]bool{dataDir + "/member": false, dataDir + "/member.package-*/wal/*.wal": true, markFile: true}),
 	}
-	h.setUp(h.request(), InstallSecret, Write, Archive, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
+	h.setUp(h.request(), InstallSecret, Write, Archive, AllowBootstrap, ScheduleSnapshots, Enable, Enable, Start, Start)
 	h.wantCalls("reload", "stop "+etcdUnit, "enable "+snapshotTimer, "reload", "restart "+snapshotTimer, "enable "+etcdUnit, "enable "+timer, "reload", "restart "+timer, "restart "+etcdUnit)
 }
 
@@ -168,7 +168,7 @@ func TestDryRunOfMaskedUnit(t *testing.T) {
 	dry.DryRun = true
 	h.setUp(dry, Unmask)
 	h.wantCalls()
-	h.setUp(h.request(), Unmask, InstallSecret, Write, AllowFounding, ScheduleSnapshots, Enable, Enable, Start, Start)
+	h.setUp(h.request(), Unmask, InstallSecret, Write, AllowBootstrap, ScheduleSnapshots, Enable, Enable, Start, Start)
 }
 
 // TestWriteBeforeTheStop: a client writes to the package's cluster after setup has found it empty.
@@ -201,7 +201,7 @@ func TestMemberIsLeftRunning(t *testing.T) {
 	h.found()
 	h.runsOn(memberData, "active")
 	h.write(confwrite.Path, h.read(confwrite.Path)+"ETCD_LOG_LEVEL=warn\n", 0o644)
-	report := h.setUp(h.request().with("hosts", founders+",127.89.0.4,127.89.0.5"), Write, ForbidFounding)
+	report := h.setUp(h.request().with("hosts", founders+",127.89.0.4,127.89.0.5"), Write, ForbidBootstrap)
 	h.wantCalls("reload")
 	for _, line := range []string{"ETCD_LOG_LEVEL=warn\n", "ELASTIC_ETCD_CLUSTER_SIZE=5\n"} {
 		if !strings.Contains(h.read(confwrite.Path), line) {
@@ -226,7 +226,7 @@ func TestCorrection(t *testing.T) {
 	h.runsOn(unformedData, "activating")
 	former := h.read(SecretPath)
 	h.secret = newSecret(t)
-	report := h.setUp(h.request().with("hosts", otherFounders), ArchiveUnformed, ArchiveSecret, InstallSecret, Write, AllowFounding, Start)
+	report := h.setUp(h.request().with("hosts", otherFounders), ArchiveUnformed, ArchiveSecret, InstallSecret, Write, AllowBootstrap, Start)
 	h.wantCalls("stop "+etcdUnit, "reload", "restart "+etcdUnit)
 	h.wantPrivateSecret()
 	if h.read(report.Changes[1].What) != former || !h.has(dataDir+"/member.unformed-*/wal/*.wal") || h.read(markFile) != otherFounders+"\n" {

@@ -57,7 +57,7 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 		case state.Masked():
 			why = unit + " is masked"
 			w.say("masked", "etcd is running, but its member is not a voter yet: "+why)
-		case !started && !host.IsUnderWay(state):
+		case !started && !host.IsActiveOrStarting(state):
 			started = true
 			if err := m.StartPromotion(ctx, w.Unit); err != nil {
 				why = err.Error()
@@ -74,7 +74,7 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 func (w *Watch) awaitUnit(ctx context.Context, m promoter, unit string) {
 	for start := time.Now(); time.Since(start) < promotionGrace; sleep.For(ctx, poll) {
 		state, err := m.State(ctx, unit)
-		if err != nil || !host.IsUnderWay(state) {
+		if err != nil || !host.IsActiveOrStarting(state) {
 			return
 		}
 	}

@@ -95,7 +95,7 @@ type unitReader interface {
 func staysDown(ctx context.Context, m unitReader, unit string) bool {
 	disk, diskErr := m.State(ctx, generator.DiskUnit(unit))
 	etcd, err := m.State(ctx, unit)
-	return diskErr == nil && err == nil && !host.IsUnderWay(disk) && isDown(etcd)
+	return diskErr == nil && err == nil && !host.IsActiveOrStarting(disk) && isDown(etcd)
 }
 
 // survey keeps w.obstacles up to date while etcd is running but not yet serving. It never blocks.

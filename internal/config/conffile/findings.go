@@ -38,9 +38,9 @@ func (f Finding) String() string {
 // IsMistake reports whether a finding is more than a warning.
 func IsMistake(f Finding) bool { return !f.Warning }
 
-// Misleads reports whether a finding is about a line that does not do what the administrator
+// IsMistakeOrTypo reports whether a finding is about a line that does not do what the administrator
 // intended: a mistake, or a likely typo.
-func Misleads(f Finding) bool { return IsMistake(f) || f.typo }
+func IsMistakeOrTypo(f Finding) bool { return IsMistake(f) || f.typo }
 
 // placeholderValue matches the placeholders that the administrator has to fill in in the examples.
 var placeholderValue = regexp.MustCompile(`@[A-Z][A-Z0-9_]*@`)
@@ -142,11 +142,11 @@ func (c *Config) Mistakes(err error, known Names) []Finding {
 	for _, err := range unjoin(err) {
 		all = append(all, Finding{Text: err.Error()})
 	}
-	return slices.Concat(all, OfSlips(c.files.Slips), checkNames(c.files.Lines, known.Variables), checkKernel(c.kernel, known.KernelFlags))
+	return slices.Concat(all, SyntaxFindings(c.files.Slips), checkNames(c.files.Lines, known.Variables), checkKernel(c.kernel, known.KernelFlags))
 }
 
-// OfSlips returns a finding for each syntax error. A line that only might be wrong results in a warning.
-func OfSlips(slips []generator.Slip) []Finding {
+// SyntaxFindings returns a finding for each syntax error. A line that only might be wrong results in a warning.
+func SyntaxFindings(slips []generator.Slip) []Finding {
 	var all []Finding
 	for _, s := range slips {
 		all = append(all, Finding{Place: fmt.Sprintf("%s:%d", s.File, s.Line), Text: s.Name + " " + s.Why, Warning: s.Doubtful})

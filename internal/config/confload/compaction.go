@@ -36,7 +36,7 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Find
 	set, _ := etcd.Lookup(compactionRetention)
 	derived := slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
 	compacts := derived || strings.ContainsAny(set.Text, "123456789") // 0, 0h and 0s switch it off
-	unknown := etcd.Unread != nil || !etcd.Followed()
+	unknown := etcd.ReadErr != nil || !etcd.Analyzed()
 	if compacts || unknown || servesKubernetes(etcd, conf.Root) {
 		return nil
 	}

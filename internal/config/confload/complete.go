@@ -48,11 +48,11 @@ func hasToken(o settings.Options) bool {
 // be read, because that may contain the data of a member.
 func (f facts) hasBootstrapPermit(o settings.Options) bool {
 	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
-	if !f.Marked || hasToken(o) || !statedir.NewMarkOf(f.Root, f.Unit.Name).Allows(founders) {
+	if !f.UseBootstrapPermit || hasToken(o) || !statedir.BootstrapPermitOf(f.Root, f.Unit.Name).Allows(founders) {
 		return false
 	}
 	d, err := f.disk.Read(o.DataDirOrDefault(), o.WALDir)
-	return err == nil && !statedir.SpendsNewMark(d)
+	return err == nil && !statedir.SpendsBootstrapPermit(d)
 }
 
 func withSettingsOfEtcd(o settings.Options, etcd etcdconf.Config) settings.Options {

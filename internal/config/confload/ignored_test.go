@@ -30,7 +30,7 @@ func TestIgnoredSettings(t *testing.T) {
 		for _, set := range c.flags {
 			set(&in)
 		}
-		s, err := Resolve(t.Context(), in, Rehearsal)
+		s, err := Resolve(t.Context(), in, DryRun)
 		got := strings.Join(s.Ignored, "\n")
 		if err != nil || !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("%s: got %q, %v; want %q", c.variable, got, err, c.want)

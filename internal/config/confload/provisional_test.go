@@ -25,11 +25,11 @@ func TestProvisional(t *testing.T) {
 		in := Input{Options: defaults(), Unit: etcdunit.OfFile(""), Root: t.TempDir()}
 		o := &in.Options
 		o.Fleet.Hosts, o.Fleet.Address, o.Strategy, o.DataDir, o.Given.DataDir = c.hosts, c.address, c.strategy, in.Root+"/data", true
-		if _, err := Resolve(t.Context(), in, Rehearsal); exit.Code(err) != c.start {
+		if _, err := Resolve(t.Context(), in, DryRun); exit.Code(err) != c.start {
 			t.Errorf("%s: a start exits with %d: %v", name, exit.Code(err), err)
 		}
 		in.Provisional = true
-		s, err := Resolve(t.Context(), in, Rehearsal)
+		s, err := Resolve(t.Context(), in, DryRun)
 		if exit.Code(err) != c.provisional || !strings.Contains(s.Awaited, c.awaited) || (s.Awaited == "") != (c.awaited == "") {
 			t.Errorf("%s: setup exits with %d (%v), and waits for %q", name, exit.Code(err), err, s.Awaited)
 		}

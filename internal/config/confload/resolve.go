@@ -27,15 +27,15 @@ const (
 	// Start is for a decision after which etcd starts. Only this purpose waits for a missing address and writes files:
 	// the settings refer to the host's certificates, so any that are due are renewed first.
 	Start Purpose = iota
-	// Rehearsal returns the settings of the next start to a command that does not start etcd.
-	Rehearsal
+	// DryRun returns the settings of the next start to a command that does not start etcd.
+	DryRun
 	// Member is for a command that acts on this host's member while its etcd runs.
 	Member
 	// Observer is for a read-only command, which may run on any host that can reach the cluster.
 	Observer
 )
 
-func (p Purpose) starts() bool { return p == Start || p == Rehearsal }
+func (p Purpose) starts() bool { return p == Start || p == DryRun }
 
 // Input is what a command knows before it reads anything about etcd.
 type Input struct {
@@ -43,9 +43,9 @@ type Input struct {
 	Env     environ.Vars
 	Root    string           // the directory that contains /etc, or "" for /
 	Unit    *etcdunit.Target // the zero value if etcd has no unit
-	// Marked applies the --new that setup has recorded for the unit, if any.
-	Marked bool
-	// Provisional lets a Rehearsal go on without an address or a DNS record that may still come.
+	// UseBootstrapPermit applies the --new that setup has recorded for the unit, if any.
+	UseBootstrapPermit bool
+	// Provisional lets a DryRun continue without an address or a DNS record that may still come.
 	Provisional bool
 	// Logf reports a wait for this host's disk or address. Only Start needs it.
 	Logf func(format string, args ...any)
@@ -64,7 +64,7 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	unmounted := findUnmounted(ctx)
 	cannotStart := purpose == Start && unmounted != nil
 	if cannotStart { // nothing is written to the empty mount point
-		purpose = Rehearsal
+		purpose = DryRun
 	}
 	s, err := resolve(ctx, in, purpose)
 	if err != nil && cannotStart { // the error may be an effect of the missing disk, and must not be final
@@ -125,12 +125,12 @@ func complete(ctx context.Context, in Input, purpose Purpose) (completed, error)
 // to query the cluster without it.
 func (in Input) deniedEtcdFile() bool {
 	o := in.Options
-	return errors.Is(in.Unit.Etcd.Unread, fs.ErrPermission) && o.Given.Source && !o.Fleet.Given()
+	return errors.Is(in.Unit.Etcd.ReadErr, fs.ErrPermission) && o.Given.Source && !o.Fleet.Given()
 }
 
 func withoutEtcdFile(in Input) (settings.Settings, error) {
 	s, err := settings.ReadUnnamed(in.Options, in.Env, in.Root)
 	s.Policy.Unit, s.Policy.DataDir = in.Unit.Name, ""
-	s.NoDataDir = in.Unit.Etcd.Unread.Error() + ": run this command with sudo"
+	s.NoDataDir = in.Unit.Etcd.ReadErr.Error() + ": run this command with sudo"
 	return s.ReadOnly(), err
 }

@@ -117,7 +117,7 @@ func TestSettings(t *testing.T) {
 		for _, p := range []struct {
 			name string
 			Purpose
-		}{{"start", Rehearsal}, {"member", Member}, {"observer", Observer}} {
+		}{{"start", DryRun}, {"member", Member}, {"observer", Observer}} {
 			in := Input{Options: defaults(), Unit: etcdunit.OfFile(""), Root: dir}
 			c.change(&in)
 			s, err := Resolve(t.Context(), in, p.Purpose)
@@ -149,7 +149,7 @@ func describe(s settings.Settings, err error) string {
 	p := s.Policy
 	var b strings.Builder
 	fmt.Fprintf(&b, "member %q at %v, clients at %v, data %q, WAL %q, size %d, unit %q\n", p.Name, p.PeerURLs, s.OwnClientURLs, p.DataDir, p.WALDir, p.Size, p.Unit)
-	fmt.Fprintf(&b, "founds by %q, %d hints, endpoints %v, etcd %q, thorough %t\n", s.Sources.Founding.Flag, len(s.Sources.Hints), s.Endpoints, s.Etcd.Binary, s.Thorough)
+	fmt.Fprintf(&b, "founds by %q, %d hints, endpoints %v, etcd %q, thorough %t\n", s.Sources.Bootstrap.Flag, len(s.Sources.Hints), s.Endpoints, s.Etcd.Binary, s.Thorough)
 	fmt.Fprintf(&b, "client %v, peer %v, checked %v, other CAs %v, signs in memory %t %t\n", s.Client, s.Peer, s.OwnCerts, s.OwnCAFiles, s.ClientTLS != nil, s.PeerTLS != nil)
 	if s.Dialer != nil && !s.Dialer.Unsigned {
 		fmt.Fprintf(&b, "etcd dials with %v\n", s.Dialer.TLSFiles)

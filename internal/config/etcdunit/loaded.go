@@ -76,7 +76,7 @@ func checkLoadable(kernel selinux.Kernel, u generator.Unit, conf *conffile.Confi
 	}
 	for _, file := range settingsFiles(u) {
 		if p := selinux.Unreadable(kernel, file.path); p != nil {
-			return fmt.Errorf("%w: run %s && systemctl daemon-reload", p, p.Cure)
+			return fmt.Errorf("%w: run %s && systemctl daemon-reload", p, p.Fix)
 		}
 	}
 	return nil

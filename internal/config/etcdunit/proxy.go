@@ -90,7 +90,7 @@ func (p Proxy) Check(ctx context.Context) error {
 // checkProxy warns if the next etcd would use a proxy. It does not use the network.
 func (t *Target) checkProxy(s settings.Settings) []conffile.Finding {
 	offline := func(proxyenv.Facts) proxyenv.Verdict { return proxyenv.Unknown }
-	if p := t.planProxy(s.ProxyFacts(joiner.Observation{}, s.FounderConfig()), offline, t.defaults()); p.Warning != "" {
+	if p := t.planProxy(s.ProxyFacts(joiner.Observation{}, s.BootstrapConfig()), offline, t.defaults()); p.Warning != "" {
 		return []conffile.Finding{{Text: p.Warning, Warning: true}}
 	}
 	return nil

@@ -18,10 +18,10 @@ func (t *Target) CheckReach(s settings.Settings) []conffile.Finding {
 // checkDecision returns a finding if the settings from a decision would not reach etcd. The finding is only a warning on a
 // host with data, because that host resumes, and for a wrapper script that cannot be read.
 func (t *Target) checkDecision(s settings.Settings) []conffile.Finding {
-	if doubt := t.Etcd.Doubt(s.FounderConfig()); doubt != "" {
+	if doubt := t.Etcd.DeliveryWarning(s.BootstrapConfig()); doubt != "" {
 		return []conffile.Finding{{Text: doubt, Warning: true}}
 	}
-	err := t.Etcd.Reaches(s.FounderConfig())
+	err := t.Etcd.Reaches(s.BootstrapConfig())
 	if err == nil {
 		return nil
 	}

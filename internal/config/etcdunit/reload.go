@@ -30,8 +30,8 @@ func (t *Target) Reloadable() error {
 	return nil
 }
 
-// ShortestPatience is the time that a reload gets even if the run has used up its -timeout.
-const ShortestPatience = 10 * time.Second
+// MinReloadTimeout is the time that a reload gets even if the run has used up its -timeout.
+const MinReloadTimeout = 10 * time.Second
 
 // reloadWithRetry makes systemd read the drop-in. systemd 253 and later can limit the rate of
 // reloads, so it retries until patience runs out.

@@ -46,15 +46,15 @@ func isDir(path string) bool {
 func (t *Target) configFileError() error {
 	for _, s := range t.syntaxErrors(nil) {
 		if s.Name == "ETCD_CONFIG_FILE" {
-			return fmt.Errorf("%w: %w", t.Etcd.Unread, s)
+			return fmt.Errorf("%w: %w", t.Etcd.ReadErr, s)
 		}
 	}
-	return t.Etcd.Unread
+	return t.Etcd.ReadErr
 }
 
-// Slips describes the syntax errors in the unit's files. harmful lists those that would start the member with the wrong
+// SyntaxErrors describes the syntax errors in the unit's files. harmful lists those that would start the member with the wrong
 // settings, and doubtful the other lines that look mistyped.
-func (t *Target) Slips(conf *conffile.Config) (harmful, doubtful []string) {
+func (t *Target) SyntaxErrors(conf *conffile.Config) (harmful, doubtful []string) {
 	for _, s := range t.syntaxErrors(conf) {
 		if s.Doubtful {
 			doubtful = append(doubtful, s.Error())
@@ -65,10 +65,10 @@ func (t *Target) Slips(conf *conffile.Config) (harmful, doubtful []string) {
 	return harmful, doubtful
 }
 
-// CheckSlips returns a finding for each mistyped line that conf does not report itself.
-func (t *Target) CheckSlips(conf *conffile.Config) []conffile.Finding {
+// CheckSyntax returns a finding for each mistyped line that conf does not report itself.
+func (t *Target) CheckSyntax(conf *conffile.Config) []conffile.Finding {
 	own := conf.AddTo(generator.Unit{}).EnvironmentFiles
-	return conffile.OfSlips(slices.DeleteFunc(t.syntaxErrors(conf), func(s generator.Slip) bool { return slices.Contains(own, s.File) }))
+	return conffile.SyntaxFindings(slices.DeleteFunc(t.syntaxErrors(conf), func(s generator.Slip) bool { return slices.Contains(own, s.File) }))
 }
 
 // LastStart returns this host's record of the last start of its member.
@@ -77,5 +77,5 @@ func (t *Target) LastStart(s settings.Settings) statedir.LastStart {
 	if t.Manager == nil { // with --root, many hosts may share one unit name
 		unit = ""
 	}
-	return statedir.RecallStart(statedir.HistoryDir(s.HistoryDir), unit, s.Policy)
+	return statedir.ReadLastStart(statedir.HistoryDir(s.HistoryDir), unit, s.Policy)
 }

@@ -45,7 +45,7 @@ func TestIneffectiveSyntaxErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		u := generator.Unit{Name: "etcd.service", Command: []string{"/usr/bin/etcd", c.flag}, EnvironmentFiles: []string{dir + "/etcd"}}
-		if harmful, doubtful := Of(u).Slips(nil); len(harmful)+len(doubtful) != 1 || (len(harmful) == 1) != c.harmful {
+		if harmful, doubtful := Of(u).SyntaxErrors(nil); len(harmful)+len(doubtful) != 1 || (len(harmful) == 1) != c.harmful {
 			t.Errorf("%+v: harmful %q, doubtful %q", c, harmful, doubtful)
 		}
 	}

@@ -34,9 +34,9 @@ type Target struct {
 	Files   etcdconf.Files // for an etcd with a configuration file, or with a proxy
 	NoProxy string         // what Write sets NO_PROXY to: see PlanProxy
 
-	Gates    bool          // this process is an ExecCondition= of the unit
-	HostRoot string        // the root directory of the host's configuration
-	Patience time.Duration // how long a reload may be retried
+	Gates         bool          // this process is an ExecCondition= of the unit
+	HostRoot      string        // the root directory of the host's configuration
+	ReloadTimeout time.Duration // how long a reload may be retried
 
 	CertsDir membercerts.Dir // "" if the certificates are next to the data directory
 	Unknown  bool            // systemd runs, but could not be asked about the unit

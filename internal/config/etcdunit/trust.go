@@ -28,7 +28,7 @@ import (
 // CheckSettings returns an error if etcd's settings cannot be read. It applies the rule above to the settings that a user
 // other than root may have written, and must be called before any of them is used.
 func (t *Target) CheckSettings(o settings.Options) error {
-	if t.Etcd.Unread != nil {
+	if t.Etcd.ReadErr != nil {
 		return exit.Refused(t.configFileError())
 	}
 	if !slices.ContainsFunc(t.Etcd.Flags(), t.untrusted) {
@@ -68,7 +68,7 @@ func (t *Target) untrusted(flag string) bool {
 
 // untrustedFiles returns an error for each file with etcd settings that a user other than root can change.
 func (t *Target) untrustedFiles() []error {
-	all := slices.Concat(t.Unit.Strangers(), t.Etcd.Strangers())
+	all := slices.Concat(t.Unit.Strangers(), t.Etcd.UntrustedFiles())
 	if t.Etcd.File != "" {
 		if err := boundedfile.OnlyRoot("/", t.Etcd.File); err != nil {
 			all = append(all, err)

@@ -60,7 +60,7 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if err := t.Reloadable(); err != nil {
 		return err
 	}
-	if err := reloadWithRetry(ctx, t.Manager.Reload, t.Patience, logf); err != nil {
+	if err := reloadWithRetry(ctx, t.Manager.Reload, t.ReloadTimeout, logf); err != nil {
 		return err
 	}
 	return t.checkDelivered(ctx, d.Variables)

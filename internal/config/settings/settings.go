@@ -49,9 +49,9 @@ type Settings struct {
 	Unmounted       *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
 	Awaited         string            // why the list or the address of this host is a placeholder; only for setup
 	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
-	Slips           []string          // mistyped lines in the files of the unit
+	SyntaxErrors    []string          // mistyped lines in the files of the unit
 	Ignored         []string          // settings of this member that another setting overrides
-	Doubts          []string          // warnings about how etcd is started, which may be intentional
+	StartWarnings   []string          // warnings about how etcd is started, which may be intentional
 	CipherSuites    []uint16          // etcd's --cipher-suites
 	Thorough        bool              // wait for every address to answer
 	NoDataDir       string            // why the data dir is unknown, if this host should have one
@@ -176,16 +176,16 @@ func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 // SkipV2Check is the value of etcd's --v2-deprecation that lets 3.6 start even if its data has v2 keys.
 const SkipV2Check = "write-only-skip-check"
 
-// FounderConfig returns the configuration that etcd would get as an initial member. Checks that run before the decision
+// BootstrapConfig returns the configuration that etcd would get as an initial member. Checks that run before the decision
 // use it in place of the real configuration, which is not known yet.
-func (s Settings) FounderConfig() joiner.EtcdConfig {
+func (s Settings) BootstrapConfig() joiner.EtcdConfig {
 	p := s.Policy
 	return joiner.EtcdConfig{
 		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
 		InitialAdvertisePeerURLs: p.PeerURLs,
 		InitialCluster:           []joiner.Peer{{Name: p.Name, URLs: p.PeerURLs}},
 		InitialClusterState:      joiner.StateNew,
-		InitialClusterToken:      s.Sources.Founding.Token,
+		InitialClusterToken:      s.Sources.Bootstrap.Token,
 		More:                     s.Derived,
 	}
 }
@@ -195,7 +195,7 @@ func (s Settings) FounderConfig() joiner.EtcdConfig {
 // does not also probe the default peer URL on this host, which may be any machine.
 func (s Settings) ReadOnly() Settings {
 	s.Thorough = true
-	hasSource := s.Sources.Founding.Flag != "" || len(s.Sources.Hints) > 0
+	hasSource := s.Sources.Bootstrap.Flag != "" || len(s.Sources.Hints) > 0
 	findsBySecret := s.Secret && hasSource
 	namesCluster := len(s.Endpoints) > 0 || findsBySecret
 	if namesCluster && !s.Policy.Announces {

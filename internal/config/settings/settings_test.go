@@ -103,8 +103,8 @@ func TestReadSources(t *testing.T) {
 			}
 			continue
 		}
-		if got.Founding.Flag != c.founding || got.Founding.Token != c.token || len(got.Hints) != c.hints {
-			t.Errorf("%s: got %q, token %q, %d hints", c.name, got.Founding.Flag, got.Founding.Token, len(got.Hints))
+		if got.Bootstrap.Flag != c.founding || got.Bootstrap.Token != c.token || len(got.Hints) != c.hints {
+			t.Errorf("%s: got %q, token %q, %d hints", c.name, got.Bootstrap.Flag, got.Bootstrap.Token, len(got.Hints))
 		}
 		if strings.Count(flags.InitialCluster, "=") != len(got.Listed) {
 			t.Errorf("%s: the listed peer URLs are %q", c.name, got.Listed)

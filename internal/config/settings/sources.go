@@ -15,9 +15,9 @@ const DefaultClusterToken = "etcd-cluster"
 
 // Sources are the discovery sources of a command line, before they are opened.
 type Sources struct {
-	Founding BootstrapSource
-	Hints    []discovery.Hinter // sources that only supply addresses of possible members
-	Listed   []string           // the peer URLs in --hosts or --initial-cluster
+	Bootstrap BootstrapSource
+	Hints     []discovery.Hinter // sources that only supply addresses of possible members
+	Listed    []string           // the peer URLs in --hosts or --initial-cluster
 	// HostsMayGrow reports that a DNS name in --hosts may stand for a group of hosts.
 	HostsMayGrow bool
 }
@@ -56,7 +56,7 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 			return all, err
 		}
 	}
-	if state == joiner.StateNew && all.Founding.Flag == "" {
+	if state == joiner.StateNew && all.Bootstrap.Flag == "" {
 		return all, exit.Usagef("--initial-cluster-state=new needs a list of the initial members: give --initial-cluster or --discovery-srv, or use --hosts with --new").About("initial-cluster-state", "initial-cluster")
 	}
 	return all, nil
@@ -72,13 +72,13 @@ func (s *Sources) add(src *source) error {
 	case !src.bootstraps:
 		s.Hints = append(s.Hints, src.hint)
 		return nil
-	case s.Founding.Flag != "" && src.Flag == joiner.SourceHosts:
-		return exit.Usagef("%s and --hosts with --new would both bootstrap a cluster: leave out --new", s.Founding.Flag).About(strings.TrimPrefix(s.Founding.Flag, "--"))
-	case s.Founding.Flag != "":
-		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them (with --initial-cluster-state=existing, a list is only used to find members)", s.Founding.Flag, src.Flag).
-			About(strings.TrimPrefix(s.Founding.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
+	case s.Bootstrap.Flag != "" && src.Flag == joiner.SourceHosts:
+		return exit.Usagef("%s and --hosts with --new would both bootstrap a cluster: leave out --new", s.Bootstrap.Flag).About(strings.TrimPrefix(s.Bootstrap.Flag, "--"))
+	case s.Bootstrap.Flag != "":
+		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them (with --initial-cluster-state=existing, a list is only used to find members)", s.Bootstrap.Flag, src.Flag).
+			About(strings.TrimPrefix(s.Bootstrap.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
 	}
-	s.Founding = src.BootstrapSource
+	s.Bootstrap = src.BootstrapSource
 	if src.hint != nil {
 		s.Hints = append(s.Hints, src.hint)
 	}
@@ -88,12 +88,12 @@ func (s *Sources) add(src *source) error {
 // Connect opens the sources. It sends no request yet.
 func (s Sources) Connect() (discovery.Several, error) {
 	several := discovery.Several{Hints: s.Hints}
-	if s.Founding.Flag == "" {
+	if s.Bootstrap.Flag == "" {
 		return several, nil
 	}
 	var err error
-	if several.Founding, err = s.Founding.open(); err != nil {
-		return several, exit.Usagef("%s: %w", s.Founding.Flag, err).About(strings.TrimPrefix(s.Founding.Flag, "--"))
+	if several.Founding, err = s.Bootstrap.open(); err != nil {
+		return several, exit.Usagef("%s: %w", s.Bootstrap.Flag, err).About(strings.TrimPrefix(s.Bootstrap.Flag, "--"))
 	}
 	return several, nil
 }

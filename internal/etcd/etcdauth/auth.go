@@ -24,7 +24,7 @@ const (
 type AuthRequest struct {
 	Trigger  Trigger
 	Declined bool
-	Founding statedir.AuthDue
+	AuthDue  statedir.AuthDue
 }
 
 // Auth is the state of a cluster after SettleAuth.
@@ -52,7 +52,7 @@ func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err er
 			a = Auth{On: true, Switched: true}
 		}
 		_, err = c.client.Put(ctx, settledKey, "settled")
-		if !f.Founder {
+		if !f.Bootstrapped {
 			return unless(err, rpctypes.ErrNoSpace) // only an initial member depends on the key being written
 		}
 		return err
@@ -71,7 +71,7 @@ func (c *Cluster) AuthState(ctx context.Context, r AuthRequest) (on, due bool, e
 // facts gathers the inputs of Decide. It reads settledKey after the auth state. In the opposite order, auth could be
 // enabled, recorded and disabled again between the two reads, and would then wrongly be enabled a second time.
 func (c *Cluster) facts(ctx context.Context, r AuthRequest) (f Facts, err error) {
-	f = Facts{Trigger: r.Trigger, Declined: r.Declined, Founder: r.Founding.Cluster() == c.Status.Cluster.ID.String()}
+	f = Facts{Trigger: r.Trigger, Declined: r.Declined, Bootstrapped: r.AuthDue.Cluster() == c.Status.Cluster.ID.String()}
 	if r.Trigger == NewClient {
 		if f.Unused, err = c.unused(ctx); err != nil {
 			return f, err
@@ -105,7 +105,7 @@ func (c *Cluster) unused(ctx context.Context) (bool, error) {
 
 // enable creates the root user and role, and enables auth. If root already exists, its password is kept.
 func (c *Cluster) enable(ctx context.Context, f Facts) error {
-	if !f.Founder {
+	if !f.Bootstrapped {
 		if err := c.checkMembers(ctx); err != nil {
 			return err
 		}

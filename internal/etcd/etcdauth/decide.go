@@ -12,12 +12,12 @@ const (
 
 // Facts holds the inputs of Decide.
 type Facts struct {
-	Trigger  Trigger
-	Declined bool // --auth=no
-	Founder  bool // this host bootstrapped this cluster with a secret
-	On       bool
-	Settled  bool // the cluster has settledKey, which records that the decision has been made
-	Unused   bool // the cluster has no application keys, and no user but root
+	Trigger      Trigger
+	Declined     bool // --auth=no
+	Bootstrapped bool // this host bootstrapped this cluster with a secret
+	On           bool
+	Settled      bool // the cluster has settledKey, which records that the decision has been made
+	Unused       bool // the cluster has no application keys, and no user but root
 }
 
 // Step is what to do about auth.
@@ -39,13 +39,13 @@ const (
 // next run writes the record.
 func Decide(f Facts) Step {
 	firstClient := f.Trigger == NewClient && f.Unused
-	due := f.Founder || firstClient
+	due := f.Bootstrapped || firstClient
 	switch {
 	case f.Trigger == Request && !f.On:
 		return Enable
 	case f.Settled:
 		return Leave
-	case f.On, f.Declined && f.Founder:
+	case f.On, f.Declined && f.Bootstrapped:
 		return Settle
 	case due && !f.Declined:
 		return Enable

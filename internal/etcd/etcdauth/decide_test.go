@@ -9,14 +9,14 @@ func TestDecide(t *testing.T) {
 		facts Facts
 		want  Step
 	}{
-		"just founded":                      {Facts{Founder: true}, Enable},
-		"killed after the switch":           {Facts{Founder: true, On: true}, Settle},
-		"another founder was first":         {Facts{Founder: true, On: true, Settled: true}, Leave},
-		"switched off by an operator":       {Facts{Founder: true, Settled: true}, Leave},
-		"founded with --auth=no":            {Facts{Founder: true, Declined: true}, Settle},
+		"just founded":                      {Facts{Bootstrapped: true}, Enable},
+		"killed after the switch":           {Facts{Bootstrapped: true, On: true}, Settle},
+		"another founder was first":         {Facts{Bootstrapped: true, On: true, Settled: true}, Leave},
+		"switched off by an operator":       {Facts{Bootstrapped: true, Settled: true}, Leave},
+		"founded with --auth=no":            {Facts{Bootstrapped: true, Declined: true}, Settle},
 		"older than its secret":             {Facts{}, Leave},
 		"older than its secret, and empty":  {Facts{Unused: true}, Leave},
-		"a client, on a founder":            {Facts{Trigger: NewClient, Founder: true}, Enable},
+		"a client, on a founder":            {Facts{Trigger: NewClient, Bootstrapped: true}, Enable},
 		"the first client, from elsewhere":  {Facts{Trigger: NewClient, Unused: true}, Enable},
 		"the first client, with --auth=no":  {Facts{Trigger: NewClient, Unused: true, Declined: true}, Leave},
 		"the first client, auth is settled": {Facts{Trigger: NewClient, Unused: true, Settled: true}, Leave},

@@ -23,7 +23,7 @@ type Issued struct {
 	Auth      Auth
 	Etcd      joiner.Version
 	Secret    string // the ID of the secret that signed the certificate
-	Ends      time.Time
+	Expires   time.Time
 	// InstalledIn is where the application will find the files. If it is empty, that is Out.
 	InstalledIn Out
 
@@ -116,7 +116,7 @@ type IssuedJSON struct {
 	PasswordFile *string   `json:"password_file"`
 	InstalledIn  string    `json:"installed_in"`
 	Secret       string    `json:"signed_by"`
-	Ends         time.Time `json:"certificate_ends"`
+	Expires      time.Time `json:"certificate_ends"`
 	Patroni      *string   `json:"patroni"`
 	Etcdctl      string    `json:"etcdctl"`
 	Prometheus   *string   `json:"prometheus"`
@@ -127,7 +127,7 @@ func (i Issued) JSON() IssuedJSON {
 	doc := IssuedJSON{
 		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints,
 		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
-		InstalledIn: string(i.installed()), Secret: i.Secret, Ends: i.Ends, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
+		InstalledIn: string(i.installed()), Secret: i.Secret, Expires: i.Expires, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
 		Prometheus: format.OrNull(i.prometheus()),
 	}
 	if i.Password != "" {

@@ -60,9 +60,9 @@ func (f Facts) crashes(p Package) bool {
 	return f.OldEntries && !f.Restore.Known() && p.Minor.CrashesOnOldEntries()
 }
 
-// IsSecondBest reports whether Choose has returned p only because the right minor version is not installed. A
+// IsFallback reports whether Choose has returned p only because the right minor version is not installed. A
 // restore or a recovery with p would then upgrade the cluster, although nobody has asked for an upgrade.
-func (f Facts) IsSecondBest(p Package) bool {
+func (f Facts) IsFallback(p Package) bool {
 	switch {
 	case f.crashes(p):
 		return true
@@ -122,7 +122,7 @@ func (f Facts) keepsOwnProgram() bool {
 		return !older(f.Own, f.Data) && !older(f.Own, f.Cluster)
 	}
 	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return older(next(f.Own), v) })
-	return !tooFarBehind && cmp.Or(f.Record.Founds, f.Own) == f.Own
+	return !tooFarBehind && cmp.Or(f.Record.BootstrapWith, f.Own) == f.Own
 }
 
 // toResume returns the etcd for a host that has data. This is the version of its last start, unless that version
@@ -185,7 +185,7 @@ func (f Facts) forData(written joiner.Version) joiner.Version {
 // toBootstrap returns the etcd for a host whose cluster has no version yet. The initial members that are already
 // running determine the choice, because the members of a cluster can be at most one minor version apart.
 func (f Facts) toBootstrap() (Package, error) {
-	named := cmp.Or(f.Named, f.Record.Founds)
+	named := cmp.Or(f.Named, f.Record.BootstrapWith)
 	fits := func(v joiner.Version) bool {
 		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return older(next(v), other) || older(next(other), v) })
 	}

@@ -45,8 +45,8 @@ func TestChoose(t *testing.T) {
 		want string // the program, "own", or "lacks MINOR"
 	}{
 		"founder":                           {Facts{Record: used, Installed: all}, "3.7"},
-		"founder, named by setup":           {Facts{Record: Record{InUse: true, Founds: v(6)}, Installed: all}, "3.6"},
-		"founder, named by the flag":        {Facts{Record: Record{InUse: true, Founds: v(6)}, Named: v(5), Installed: all}, "3.5"},
+		"founder, named by setup":           {Facts{Record: Record{InUse: true, BootstrapWith: v(6)}, Installed: all}, "3.6"},
+		"founder, named by the flag":        {Facts{Record: Record{InUse: true, BootstrapWith: v(6)}, Named: v(5), Installed: all}, "3.5"},
 		"founder, the named one is missing": {Facts{Record: used, Named: v(6), Installed: packages(7)}, "lacks 3.6"},
 		"founder without a package":         {Facts{Record: used}, "lacks 3.7"},
 		"founder after an older one":        {Facts{Record: used, Versions: servers(6, 5), Installed: all}, "3.5"},
@@ -61,13 +61,13 @@ func TestChoose(t *testing.T) {
 		"the same, with its own etcd":       {Facts{Own: v(5), Versions: unformed(7), Installed: all}, "own"},
 
 		"joiner":                    {Facts{Record: used, Versions: seen{Cluster: v(6)}, Installed: all}, "3.6"},
-		"joiner with the old line":  {Facts{Record: Record{InUse: true, Founds: v(5)}, Versions: seen{Cluster: v(7)}, Installed: all}, "3.7"},
+		"joiner with the old line":  {Facts{Record: Record{InUse: true, BootstrapWith: v(5)}, Versions: seen{Cluster: v(7)}, Installed: all}, "3.7"},
 		"joiner that lost its disk": {Facts{Record: ran(5), Versions: seen{Cluster: v(6)}, Installed: all}, "3.6"},
 		"joiner with only the next": {Facts{Record: used, Versions: seen{Cluster: v(6)}, Installed: packages(7)}, "lacks 3.6"},
 		"joiner of 3.4":             {Facts{Record: used, Versions: seen{Cluster: v(4)}, Installed: all}, "lacks 3.4"},
 
 		"own etcd founds":             {Facts{Own: v(4), Installed: all}, "own"},
-		"own etcd, another is named":  {Facts{Record: Record{Founds: v(6)}, Own: v(5), Installed: all}, "3.6"},
+		"own etcd, another is named":  {Facts{Record: Record{BootstrapWith: v(6)}, Own: v(5), Installed: all}, "3.6"},
 		"own etcd fits":               {Facts{Own: v(5), Versions: seen{Cluster: v(5)}, Installed: all}, "own"},
 		"own etcd resumes":            {Facts{Own: v(5), Versions: member(5, 5), Installed: all}, "own"},
 		"own etcd is unknown":         {Facts{Versions: seen{Cluster: v(7)}, Installed: all}, "own"},
@@ -151,7 +151,7 @@ func TestIsSecondBest(t *testing.T) {
 		"3.7 on old entries":     {Facts{Record: ran(7), Versions: joiner.Versions{HasData: true, Data: v(6), OldEntries: true}}, true},
 	} {
 		c.Installed = packages(5, 7)
-		if p, err := Choose(c.Facts); err != nil || c.IsSecondBest(p) != c.want {
+		if p, err := Choose(c.Facts); err != nil || c.IsFallback(p) != c.want {
 			t.Errorf("%s: etcd %s (%v), want second best: %v", name, p.Minor, err, c.want)
 		}
 	}
@@ -186,7 +186,7 @@ func TestWayBack(t *testing.T) {
 		"only a learner":        {true, cluster(5, joiner.Member{Version: v(5), Health: answers, Learner: true}), "no other voter"},
 		"the voter is silent":   {true, cluster(5, joiner.Member{Version: v(5)}), "no other voter"},
 	} {
-		err := WayBack(Failed{From: v(5), Opened: c.opened, Self: self, Cluster: c.cluster})
+		err := CheckRollback(Failed{From: v(5), Opened: c.opened, Self: self, Cluster: c.cluster})
 		if (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: got %v, want %q", name, err, c.refusal)
 		}

@@ -125,8 +125,8 @@ func (p *Program) checkRunnable(path string) error {
 // Confinable reports whether a sandboxed process can still find out the version.
 func (p *Program) Confinable() bool { return p.Given || isEtcd(p.path()) }
 
-// Itself returns the path of the binary if it is etcd itself rather than a script, and "" otherwise.
-func (p *Program) Itself() string {
+// EtcdPath returns the path of the binary if it is etcd itself rather than a script, and "" otherwise.
+func (p *Program) EtcdPath() string {
 	if path := p.path(); !p.Given && isEtcd(path) {
 		return path
 	}

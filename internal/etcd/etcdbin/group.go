@@ -43,7 +43,7 @@ func (f Facts) toJoinGroup() (Package, error) {
 // bootstrap a new cluster with the current version, because the group would then upgrade itself without a new
 // image.
 func (f Facts) upgradesGroup() bool {
-	if named := cmp.Or(f.Named, f.Record.Founds); named.Known() {
+	if named := cmp.Or(f.Named, f.Record.BootstrapWith); named.Known() {
 		return f.NoUpgrade == "" && older(f.Cluster, named)
 	}
 	return f.NoUpgrade == "" && f.Own != f.Cluster

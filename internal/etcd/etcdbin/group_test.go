@@ -21,8 +21,8 @@ func TestChooseInGroup(t *testing.T) {
 		"both":                             {Facts{Record: used, Versions: ready, Installed: packages(6, 7)}, "3.7", false},
 		"both, not ready":                  {Facts{Record: used, Versions: blocked, Installed: packages(6, 7)}, "3.6", false},
 		"one step at a time":               {Facts{Record: used, Versions: ready, Installed: packages(6, 7, 8)}, "3.7", false},
-		"setup names the cluster's":        {Facts{Record: Record{InUse: true, Founds: v(6)}, Versions: ready, Installed: packages(6, 7)}, "3.6", false},
-		"setup names the next":             {Facts{Record: Record{Founds: v(7)}, Own: v(6), Versions: ready, Installed: packages(7)}, "3.7", false},
+		"setup names the cluster's":        {Facts{Record: Record{InUse: true, BootstrapWith: v(6)}, Versions: ready, Installed: packages(6, 7)}, "3.6", false},
+		"setup names the next":             {Facts{Record: Record{BootstrapWith: v(7)}, Own: v(6), Versions: ready, Installed: packages(7)}, "3.7", false},
 		"two ahead":                        {Facts{Record: used, Versions: ready, Installed: packages(8)}, "3.8", true},
 		"an old image":                     {Facts{Record: used, Versions: ready, Installed: packages(5)}, "3.5", true},
 		"own etcd is the cluster's":        {Facts{Own: v(6), Versions: ready, Installed: packages(7)}, "own", false},
@@ -34,8 +34,8 @@ func TestChooseInGroup(t *testing.T) {
 		"an old member with both, as well": {Facts{Record: Record{InUse: true, Minor: v(6)}, Versions: joiner.Versions{HasData: true, Data: v(6), Cluster: v(6)}, Installed: packages(6, 7)}, "3.6", false},
 	} {
 		p, err := Choose(c.Facts)
-		if got := cmp.Or(p.Etcd, "own"); err != nil || got != c.want || c.IsSecondBest(p) != c.waits {
-			t.Errorf("%s: got %s, second best %t, error %v; want %s, %t", name, got, c.IsSecondBest(p), err, c.want, c.waits)
+		if got := cmp.Or(p.Etcd, "own"); err != nil || got != c.want || c.IsFallback(p) != c.waits {
+			t.Errorf("%s: got %s, second best %t, error %v; want %s, %t", name, got, c.IsFallback(p), err, c.want, c.waits)
 		}
 	}
 }

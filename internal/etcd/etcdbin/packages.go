@@ -45,7 +45,7 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 // because running them would delay every start.
 func (p *Packages) choose(ctx context.Context, f Facts) (Package, error) {
 	chosen, missing := Choose(f)
-	if missing == nil && !f.IsSecondBest(chosen) {
+	if missing == nil && !f.IsFallback(chosen) {
 		return chosen, nil
 	}
 	for _, path := range p.SystemEtcds {

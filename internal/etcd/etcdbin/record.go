@@ -22,9 +22,9 @@ type Record struct {
 	// unsuitable.
 	InUse bool `json:"in_use"`
 	// Minor is the minor version of the last start. During an upgrade it is the old version.
-	Minor   joiner.Version `json:"minor,omitzero"`
-	Founds  joiner.Version `json:"founds,omitzero"` // the minor version that setup has requested for bootstrapping a cluster
-	Upgrade *Upgrade       `json:"upgrade,omitempty"`
+	Minor         joiner.Version `json:"minor,omitzero"`
+	BootstrapWith joiner.Version `json:"founds,omitzero"` // the minor version that setup has requested for bootstrapping a cluster
+	Upgrade       *Upgrade       `json:"upgrade,omitempty"`
 }
 
 // Upgrade describes an upgrade in progress. The rest of the record stays unchanged, so that the upgrade can be
@@ -80,7 +80,7 @@ func (h Host) InUse() bool {
 // version bootstrapWith, or the newest version if that is zero.
 func (h Host) Use(bootstrapWith joiner.Version) error {
 	r, _ := h.Read()
-	r.InUse, r.Founds = true, bootstrapWith
+	r.InUse, r.BootstrapWith = true, bootstrapWith
 	return h.write(r)
 }
 
@@ -88,7 +88,7 @@ func (h Host) Use(bootstrapWith joiner.Version) error {
 // data, or if it bootstraps a cluster and its own program does not have the minor version bootstrapWith.
 func (h Host) Allow(bootstrapWith joiner.Version) error {
 	r, _ := h.Read()
-	r.Founds = bootstrapWith
+	r.BootstrapWith = bootstrapWith
 	return h.write(r)
 }
 
@@ -125,14 +125,14 @@ func (h Host) FinishUpgrade(to joiner.Version) error {
 	r, _ := h.Read()
 	switch {
 	case r.Upgrade != nil && r.Upgrade.To == to && r.Upgrade.Tried:
-		return h.write(Record{InUse: true, Minor: to, Founds: r.Founds})
+		return h.write(Record{InUse: true, Minor: to, BootstrapWith: r.BootstrapWith})
 	case r.Upgrade == nil && r.InUse && r.Minor == to:
 		return nil
 	}
 	return fmt.Errorf("the last start of etcd did not use the package %s", PackageName(to))
 }
 
-// AbandonUpgrade makes the next start use the old etcd. WayBack says whether that is safe.
+// AbandonUpgrade makes the next start use the old etcd. CheckRollback says whether that is safe.
 func (h Host) AbandonUpgrade() error {
 	r, _ := h.Read()
 	switch {
@@ -163,7 +163,7 @@ func (h Host) Started(p Package, dataDir string) error {
 	case p.Etcd == "":
 		return h.AbandonUpgrade()
 	case u == nil || u.To != p.Minor:
-		return h.write(Record{InUse: true, Minor: p.Minor, Founds: r.Founds})
+		return h.write(Record{InUse: true, Minor: p.Minor, BootstrapWith: r.BootstrapWith})
 	case u.neverStarted():
 		u.Tx = datadir.Transaction(dataDir)
 	}

@@ -37,7 +37,7 @@ func commit(t *testing.T, dataDir string) {
 }
 
 func TestStoredRecordOpens(t *testing.T) {
-	wantRecord(t, Host{File: "testdata/record-1.json"}, Record{InUse: true, Minor: v(5), Founds: v(5), Upgrade: &Upgrade{To: v(6), Tried: true, Tx: 42}})
+	wantRecord(t, Host{File: "testdata/record-1.json"}, Record{InUse: true, Minor: v(5), BootstrapWith: v(5), Upgrade: &Upgrade{To: v(6), Tried: true, Tx: 42}})
 }
 
 func TestDamagedRecordLeavesTheChoiceToTheData(t *testing.T) {

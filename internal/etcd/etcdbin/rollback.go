@@ -15,12 +15,12 @@ type Failed struct {
 	Cluster *joiner.Cluster // the state that a quorum has just confirmed; nil if there is no quorum
 }
 
-// WayBack returns nil if the host can safely roll back to its old etcd, and otherwise the reason why it cannot.
+// CheckRollback returns nil if the host can safely roll back to its old etcd, and otherwise the reason why it cannot.
 //
 // If the new etcd has not opened the data, the data is still as the old etcd left it. Otherwise the cluster must
 // still have the old version, and must be certain to keep it. etcd raises the cluster version as soon as all
 // members run the new minor version, and an older etcd crashes on the log entry that records this change.
-func WayBack(f Failed) error {
+func CheckRollback(f Failed) error {
 	keepsOldVersion := func(m joiner.Member) bool {
 		return m.ID != f.Self && !m.Learner && m.Health.Reached != "" && m.Version == f.From
 	}

@@ -2,13 +2,13 @@ package etcdconf
 
 import "github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 
-// Followed reports whether every step from the unit to etcd could be analyzed, so that these are the settings that
+// Analyzed reports whether every step from the unit to etcd could be analyzed, so that these are the settings that
 // etcd really receives.
-func (c Config) Followed() bool { return !c.start.Opaque && c.start.Uncertainty == "" }
+func (c Config) Analyzed() bool { return !c.start.Opaque && c.start.Uncertainty == "" }
 
-// Whole reports whether the settings are complete, which means that etcd receives no setting other than those that
+// Complete reports whether the settings are complete, which means that etcd receives no setting other than those that
 // Flags lists.
-func (c Config) Whole() bool {
+func (c Config) Complete() bool {
 	if c.File != "" {
 		return true
 	}
@@ -18,7 +18,7 @@ func (c Config) Whole() bool {
 		}
 	}
 	unitStartsEtcd := c.Launch == Direct || c.Launch == Shell
-	return c.Followed() && unitStartsEtcd
+	return c.Analyzed() && unitStartsEtcd
 }
 
 // OnHost is like Path, but only for a file that is known to be on the host. It returns "" for a file that exists

@@ -135,8 +135,8 @@ func (c Config) checkCommand() error {
 // Check returns an error if etcd must not start with these settings, whatever the decision is.
 func (c Config) Check() error {
 	switch value, forced := c.flags["force-new-cluster"]; {
-	case c.Unread != nil:
-		return c.Unread
+	case c.ReadErr != nil:
+		return c.ReadErr
 	case forced && value != "false" && c.File == "":
 		return fmt.Errorf("%s sets --force-new-cluster in %s, so its etcd would leave the other members behind: remove it there (elastic-etcd recover repairs a cluster that has lost its quorum)", c.unit.Name, c.start.At)
 	case c.Get("force-new-cluster") == "true" && c.File != "":

@@ -56,11 +56,11 @@ type Config struct {
 	Launch Launch
 	// File is the path of the configuration file, "" if etcd has none.
 	File string
-	// Unread is the error from reading File. If it is set, no setting is known.
-	Unread error
-	// Vouched means that the operator has confirmed that a wrapper which cannot be analyzed passes the variables
+	// ReadErr is the error from reading File. If it is set, no setting is known.
+	ReadErr error
+	// WrapperPassesEnv means that the operator has confirmed that a wrapper which cannot be analyzed passes the variables
 	// on to etcd.
-	Vouched bool
+	WrapperPassesEnv bool
 	// Release is the release of etcd, if it is known. The spelling of one key in the configuration file depends on
 	// it.
 	Release joiner.Release
@@ -98,7 +98,7 @@ func OfUnit(u generator.Unit, ownFile string) Config {
 	if file := c.values["config-file"]; file.Text != "" {
 		withFile := c
 		withFile.readFile(c.Path("config-file"), file.Untrusted)
-		if withFile.Unread == nil || !c.Launch.indirect() { // a script may still write the file, or a container image may contain it
+		if withFile.ReadErr == nil || !c.Launch.indirect() { // a script may still write the file, or a container image may contain it
 			return withFile
 		}
 	}
@@ -110,7 +110,7 @@ func OfFile(path string) Config {
 	var c Config
 	c.unit.WorkingDirectory = "."
 	c.File = path
-	c.Unread = c.parse(account.Account{}, false)
+	c.ReadErr = c.parse(account.Account{}, false)
 	return c
 }
 

@@ -237,6 +237,6 @@ func (c Config) Executed() string {
 // ImageVersion returns the release that the tag of etcd's image names, "" for none.
 func (c Config) ImageVersion() string { return c.imageVersion }
 
-// Strangers returns an error for each script or file that is involved in starting etcd, and that a user other than
+// UntrustedFiles returns an error for each script or file that is involved in starting etcd, and that a user other than
 // root can change.
-func (c Config) Strangers() []error { return c.untrustedFiles }
+func (c Config) UntrustedFiles() []error { return c.untrustedFiles }

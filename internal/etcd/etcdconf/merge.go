@@ -23,8 +23,8 @@ func (c Config) Merged(d joiner.EtcdConfig) ([]byte, error) {
 }
 
 func (c Config) merged(d joiner.EtcdConfig) (document, error) {
-	if c.Unread != nil {
-		return nil, c.Unread
+	if c.ReadErr != nil {
+		return nil, c.ReadErr
 	}
 	merged := document{}
 	for key, raw := range c.document {

@@ -20,10 +20,10 @@ func (c Config) Reaches(d joiner.EtcdConfig) error {
 	return err
 }
 
-// Doubt returns a warning if it is unknown whether a decision reaches etcd, and otherwise "".
-func (c Config) Doubt(d joiner.EtcdConfig) string {
+// DeliveryWarning returns a warning if it is unknown whether a decision reaches etcd, and otherwise "".
+func (c Config) DeliveryWarning(d joiner.EtcdConfig) string {
 	cause, _ := c.trace(d)
-	if cause == "" || c.Vouched {
+	if cause == "" || c.WrapperPassesEnv {
 		return ""
 	}
 	return "it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + cause +

@@ -153,15 +153,15 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		{wrapped{script: "exec $0"}, vouch},
 	} {
 		c, dir := tt.config(t)
-		said, err := c.Doubt(firstStart), c.Reaches(firstStart)
+		said, err := c.DeliveryWarning(firstStart), c.Reaches(firstStart)
 		if err != nil {
 			said = err.Error()
 		}
 		if (err == nil) != (tt.says == vouch) || !strings.Contains(said, strings.ReplaceAll(tt.says, "@", dir)) {
 			t.Errorf("%+v: %v, %q, want %q", tt.wrapped, err, said, tt.says)
 		}
-		c.Vouched = true
-		if err := c.Reaches(firstStart); (err == nil) != (tt.says == vouch) || c.Doubt(firstStart) != "" {
+		c.WrapperPassesEnv = true
+		if err := c.Reaches(firstStart); (err == nil) != (tt.says == vouch) || c.DeliveryWarning(firstStart) != "" {
 			t.Errorf("%+v, with the operator's word: %v", tt.wrapped, err)
 		}
 	}
@@ -240,7 +240,7 @@ func TestScriptOfAnotherUser(t *testing.T) {
 	}
 	c.unit.User = "nobody"
 	c = OfUnit(c.unit, "")
-	if v, _ := c.Lookup("data-dir"); v.Text != "/root" || !v.Untrusted || c.Get("name") != "" || c.Program() == "/opt/etcd" || len(c.Strangers()) != 1 {
-		t.Errorf("data dir %+v, name %q, program %q, strangers %v", v, c.Get("name"), c.Program(), c.Strangers())
+	if v, _ := c.Lookup("data-dir"); v.Text != "/root" || !v.Untrusted || c.Get("name") != "" || c.Program() == "/opt/etcd" || len(c.UntrustedFiles()) != 1 {
+		t.Errorf("data dir %+v, name %q, program %q, strangers %v", v, c.Get("name"), c.Program(), c.UntrustedFiles())
 	}
 }

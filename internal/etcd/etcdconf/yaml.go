@@ -57,12 +57,12 @@ func (c *Config) readFile(path string, chosenByOther bool) {
 	untrusted := chosenByOther || boundedfile.OnlyRoot("/", path) != nil
 	var reader account.Account
 	if untrusted {
-		if reader, c.Unread = c.User.Account(); c.Unread != nil {
-			c.Unread = fmt.Errorf("etcd's configuration file %s: %w", path, c.Unread)
+		if reader, c.ReadErr = c.User.Account(); c.ReadErr != nil {
+			c.ReadErr = fmt.Errorf("etcd's configuration file %s: %w", path, c.ReadErr)
 			return
 		}
 	}
-	c.Unread = c.parse(reader, untrusted)
+	c.ReadErr = c.parse(reader, untrusted)
 }
 
 // parse reads c.File.

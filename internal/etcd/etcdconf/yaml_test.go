@@ -34,8 +34,8 @@ func TestFileSettings(t *testing.T) {
 		"a file of comments alone": {"# nothing\n", "wal-dir", ""},
 	} {
 		conf := OfFile(write(t, t.TempDir(), "etcd.yml", c.text))
-		if got := conf.Get(c.flag); conf.Unread != nil || got != c.want {
-			t.Errorf("%s: %s is %q, want %q: %v", name, c.flag, got, c.want, conf.Unread)
+		if got := conf.Get(c.flag); conf.ReadErr != nil || got != c.want {
+			t.Errorf("%s: %s is %q, want %q: %v", name, c.flag, got, c.want, conf.ReadErr)
 		}
 	}
 }

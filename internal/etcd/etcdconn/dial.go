@@ -53,7 +53,7 @@ func (d Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 		}
 	}
 	conn, err := d.open(ctx, address)
-	if StayedHere(address, err) {
+	if FailedOnLoopback(address, err) {
 		if conn, found := d.dialListener(ctx, address); found {
 			return conn, nil
 		}
@@ -137,10 +137,10 @@ func (d Dialer) open(ctx context.Context, address string) (net.Conn, error) {
 	return d.Net.DialContext(ctx, "tcp", address)
 }
 
-// StayedHere reports whether a connection to a host:port has failed without leaving this host, because the name
+// FailedOnLoopback reports whether a connection to a host:port has failed without leaving this host, because the name
 // resolves to a loopback address here. Such a failure says nothing about the host that the name refers to
 // elsewhere. The result is false for a name such as localhost, which means loopback on every host.
-func StayedHere(address string, err error) bool {
+func FailedOnLoopback(address string, err error) bool {
 	var failed *net.OpError
 	if !errors.As(err, &failed) || joiner.Loopback("http://"+address) {
 		return false

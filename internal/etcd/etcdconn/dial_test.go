@@ -77,13 +77,13 @@ func TestNameAtLoopback(t *testing.T) {
 	wantConnection(t, d, "db1.test."+port, etcd)
 
 	for _, host := range []string{"127.0.1.1", "localhost"} {
-		if _, err := d.Dial(t.Context(), host+port); err == nil || StayedHere(host+port, err) {
+		if _, err := d.Dial(t.Context(), host+port); err == nil || FailedOnLoopback(host+port, err) {
 			t.Errorf("%s counts as the name of this host: %v", host, err)
 		}
 	}
 
 	d.listeners = nil
-	if _, err := d.Dial(t.Context(), "db1.test."+port); !errors.Is(err, syscall.ECONNREFUSED) || !StayedHere("db1.test."+port, err) {
+	if _, err := d.Dial(t.Context(), "db1.test."+port); !errors.Is(err, syscall.ECONNREFUSED) || !FailedOnLoopback("db1.test."+port, err) {
 		t.Errorf("with a listener at another loopback address alone, the error is %v", err)
 	}
 }

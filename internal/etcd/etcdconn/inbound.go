@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// ListensInVain reports whether this host listens on one of the TCP ports, but no other host is connected to any
+// HasNoInbound reports whether this host listens on one of the TCP ports, but no other host is connected to any
 // of them. It returns false if /proc is not available.
-func ListensInVain(ports []int) bool {
+func HasNoInbound(ports []int) bool {
 	var states []string
 	for _, path := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} {
 		if table, err := os.Open(path); err == nil {

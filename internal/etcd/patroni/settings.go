@@ -13,8 +13,8 @@ type Timeouts struct {
 	TTL, LoopWait, Retry time.Duration
 }
 
-// LeastTTL is the shortest TTL of the leader key with which a primary steps down before the key expires.
-func (t Timeouts) LeastTTL() time.Duration { return t.LoopWait + 2*t.Retry }
+// MinTTL is the shortest TTL of the leader key with which a primary steps down before the key expires.
+func (t Timeouts) MinTTL() time.Duration { return t.LoopWait + 2*t.Retry }
 
 // The releases of Patroni that matter when etcd fails.
 var (

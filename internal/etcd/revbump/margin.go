@@ -16,8 +16,8 @@ const (
 	minAge = 1000 * time.Second
 )
 
-// Most is the upper limit of the numbers that can be raised. Only forged data contains greater numbers.
-const Most = 1 << 62
+// Limit is the upper limit of the numbers that can be raised. Only forged data contains greater numbers.
+const Limit = 1 << 62
 
 // Revision returns the revision to which old is raised.
 func Revision(old int64, now time.Time) int64 { return int64(above(uint64(old), perWrite, now)) }

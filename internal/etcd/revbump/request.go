@@ -121,8 +121,8 @@ type State struct {
 	Alarms []Alarm
 }
 
-// Note updates the state with a request that has not been applied to the database.
-func (s *State) Note(request []byte) {
+// Update updates the state with a request that has not been applied to the database.
+func (s *State) Update(request []byte) {
 	if !OnlyInDatabase(request) {
 		return
 	}

@@ -74,7 +74,7 @@ func TestUpdate(t *testing.T) {
 		{Put: put("other", "x")},
 		{Txn: &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put("mark", "second")}}}}},
 	} {
-		s.Note(marshal(t, r))
+		s.Update(marshal(t, r))
 	}
 	if !slices.Equal(s.Alarms, []Alarm{{2, NoSpace}, {3, Corrupt}}) || string(bytes.Join(s.Values, []byte(" "))) != "first second" {
 		t.Errorf("alarms %v, values %q", s.Alarms, s.Values)

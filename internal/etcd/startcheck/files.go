@@ -84,8 +84,8 @@ func (c *check) usableFor(flag, named, path string, want account.Right) bool {
 // failAt reports a problem with a path. The problem is uncertain if a command of the unit may fix it before etcd
 // starts.
 func (c *check) failAt(flag, path, wrong string, transient bool) {
-	p := Problem{Text: fmt.Sprintf("names %s, which %s", path, wrong), Passing: transient, Doubt: c.process.mayPrepare(path)}
-	if p.Doubt {
+	p := Problem{Text: fmt.Sprintf("names %s, which %s", path, wrong), Transient: transient, Uncertain: c.process.mayPrepare(path)}
+	if p.Uncertain {
 		p.Text += " (unless a command of the unit takes care of that)"
 	}
 	c.report(flag, p)

@@ -27,7 +27,7 @@ func (c *check) checkLabels(rule func(selinux.Kernel, string) *selinux.Problem, 
 			continue
 		}
 		if found := rule(c.SELinux, path); found != nil {
-			c.problems = append(c.problems, Problem{Text: found.String(), Doubt: c.process.mayPrepare(path)})
+			c.problems = append(c.problems, Problem{Text: found.String(), Uncertain: c.process.mayPrepare(path)})
 		}
 	}
 }

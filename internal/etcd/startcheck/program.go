@@ -46,7 +46,7 @@ func (c *check) programs(packaged string) {
 
 func (c *check) reportProgram(path, why string, uncertain bool) {
 	if why != "" {
-		c.problems = append(c.problems, Problem{Text: "the program " + path + " cannot be run, because " + why, Doubt: uncertain})
+		c.problems = append(c.problems, Problem{Text: "the program " + path + " cannot be run, because " + why, Uncertain: uncertain})
 	}
 }
 
@@ -118,5 +118,5 @@ func (c *check) neededBySystemd(directive, path string) {
 	}
 	// Another unit may write a file below /run before each start.
 	uncertain := below(path, "/run") || belowAny(path, hiddenFromTimer)
-	c.problems = append(c.problems, Problem{Text: directive + path + " of the unit does not exist: create it, or correct the unit", Passing: true, Doubt: uncertain})
+	c.problems = append(c.problems, Problem{Text: directive + path + " of the unit does not exist: create it, or correct the unit", Transient: true, Uncertain: uncertain})
 }

@@ -74,7 +74,7 @@ func TestPrograms(t *testing.T) {
 		check := check{Etcd: Of(u, etcdconf.OfUnit(u, "")), user: &user}
 		check.programs(c.packaged)
 		got := check.problems
-		named := len(got) == 1 && strings.Contains(got[0].Text, c.want) && got[0].Doubt == c.doubt
+		named := len(got) == 1 && strings.Contains(got[0].Text, c.want) && got[0].Uncertain == c.doubt
 		if (c.want == "" && len(got) > 0) || (c.want != "" && !named) {
 			t.Errorf("%s: got %+v, want %q", name, got, c.want)
 		}
@@ -85,7 +85,7 @@ func TestRequiredUnitFiles(t *testing.T) {
 	var c check
 	c.process.EnvironmentFiles = []string{t.TempDir(), "/nonexistent/*.env", "/nonexistent/etcd.env", "/run/nonexistent/etcd.env"}
 	c.requiredUnitFiles()
-	if got := c.problems; len(got) != 2 || !got[0].Stops() || !strings.HasPrefix(got[0].Text, "EnvironmentFile=/nonexistent/etcd.env") || got[1].Stops() {
+	if got := c.problems; len(got) != 2 || !got[0].IsFatal() || !strings.HasPrefix(got[0].Text, "EnvironmentFile=/nonexistent/etcd.env") || got[1].IsFatal() {
 		t.Errorf("%+v", got)
 	}
 }

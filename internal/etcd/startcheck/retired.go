@@ -10,17 +10,17 @@ import (
 // Retired is a setting that a minor version of etcd 3 has removed. The tests in e2e/suite/startcheck compare the
 // table with real servers.
 type Retired struct {
-	Flag string
-	Gone int64 // the first minor version without the setting
+	Flag      string
+	RemovedIn int64 // the first minor version without the setting
 	// Successor is the flag that replaces the setting and accepts the same value. Gate is the feature gate that
 	// replaces it. Since is the first minor version that has the replacement.
 	Successor, Gate string
 	Since           int64
 	// Value is the value for the successor, if that differs from the old value.
 	Value string
-	// Idle is the value with which the setting has no effect, so that removing it changes nothing. It may be
+	// NoEffectAt is the value with which the setting has no effect, so that removing it changes nothing. It may be
 	// anyValue.
-	Idle string
+	NoEffectAt string
 }
 
 const anyValue = "*"
@@ -29,17 +29,17 @@ const anyValue = "*"
 // overrides anyway, such as --discovery.
 func RetiredSettings() []Retired {
 	all := []Retired{
-		{Flag: "debug", Gone: 5, Successor: "log-level", Value: "debug", Since: 4, Idle: "false"},
-		{Flag: "log-output", Gone: 5, Successor: "log-outputs", Since: 4, Idle: "default"},
-		{Flag: "log-package-levels", Gone: 5, Idle: anyValue},
-		{Flag: "next-cluster-version-compatible", Gone: 5, Idle: anyValue},
-		{Flag: "experimental-backend-bbolt-freelist-type", Gone: 5, Successor: "backend-bbolt-freelist-type", Since: 5, Idle: "map"},
-		{Flag: "enable-v2", Gone: 6, Idle: "false"},
-		{Flag: "experimental-enable-v2v3", Gone: 6},
-		{Flag: catchUpKey, Gone: 7, Successor: "snapshot-catchup-entries", Since: 6, Idle: "5000"},
+		{Flag: "debug", RemovedIn: 5, Successor: "log-level", Value: "debug", Since: 4, NoEffectAt: "false"},
+		{Flag: "log-output", RemovedIn: 5, Successor: "log-outputs", Since: 4, NoEffectAt: "default"},
+		{Flag: "log-package-levels", RemovedIn: 5, NoEffectAt: anyValue},
+		{Flag: "next-cluster-version-compatible", RemovedIn: 5, NoEffectAt: anyValue},
+		{Flag: "experimental-backend-bbolt-freelist-type", RemovedIn: 5, Successor: "backend-bbolt-freelist-type", Since: 5, NoEffectAt: "map"},
+		{Flag: "enable-v2", RemovedIn: 6, NoEffectAt: "false"},
+		{Flag: "experimental-enable-v2v3", RemovedIn: 6},
+		{Flag: catchUpKey, RemovedIn: 7, Successor: "snapshot-catchup-entries", Since: 6, NoEffectAt: "5000"},
 	}
 	for _, name := range strings.Fields("dial-timeout failure-wait read-timeout refresh-interval write-timeout") {
-		all = append(all, Retired{Flag: "proxy-" + name, Gone: 6, Idle: anyValue})
+		all = append(all, Retired{Flag: "proxy-" + name, RemovedIn: 6, NoEffectAt: anyValue})
 	}
 	for _, plain := range [][2]string{
 		{"bootstrap-defrag-threshold-megabytes", "0"}, {"compact-hash-check-time", "1m"}, {"compaction-batch-limit", "1000"},
@@ -49,14 +49,14 @@ func RetiredSettings() []Retired {
 		{"peer-skip-client-san-verification", "false"}, {"snapshot-catchup-entries", "5000"}, {"warning-apply-duration", "100ms"},
 		{"warning-unary-request-duration", "300ms"}, {"watch-progress-notify-interval", "10m"},
 	} {
-		all = append(all, Retired{Flag: "experimental-" + plain[0], Gone: 7, Successor: plain[0], Since: 6, Idle: plain[1]})
+		all = append(all, Retired{Flag: "experimental-" + plain[0], RemovedIn: 7, Successor: plain[0], Since: 6, NoEffectAt: plain[1]})
 	}
 	for _, gated := range [][3]string{
 		{"compact-hash-check-enabled", "CompactHashCheck", "false"}, {"enable-lease-checkpoint", "LeaseCheckpoint", "false"},
 		{"enable-lease-checkpoint-persist", "LeaseCheckpointPersist", "false"}, {"initial-corrupt-check", "InitialCorruptCheck", "false"},
 		{"stop-grpc-service-on-defrag", "StopGRPCServiceOnDefrag", "false"}, {"txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer", "true"},
 	} {
-		all = append(all, Retired{Flag: "experimental-" + gated[0], Gone: 7, Gate: gated[1], Since: 6, Idle: gated[2]})
+		all = append(all, Retired{Flag: "experimental-" + gated[0], RemovedIn: 7, Gate: gated[1], Since: 6, NoEffectAt: gated[2]})
 	}
 	return all
 }
@@ -81,7 +81,7 @@ func knownToLack(minor int64, flag string) bool {
 		return true
 	}
 	return slices.ContainsFunc(RetiredSettings(), func(r Retired) bool {
-		removed := r.Flag == flag && minor >= r.Gone
+		removed := r.Flag == flag && minor >= r.RemovedIn
 		notYetAdded := r.Successor == flag && minor < r.Since
 		return removed || notYetAdded
 	})
@@ -89,11 +89,11 @@ func knownToLack(minor int64, flag string) bool {
 
 // hasNoEffect reports whether etcd behaves the same with this value as without the setting.
 func (r Retired) hasNoEffect(value string) bool {
-	if on, err := strconv.ParseBool(value); err == nil && strconv.FormatBool(on) == r.Idle {
+	if on, err := strconv.ParseBool(value); err == nil && strconv.FormatBool(on) == r.NoEffectAt {
 		return true
 	}
 	length, err := time.ParseDuration(value)
-	idleLength, idleErr := time.ParseDuration(r.Idle)
+	idleLength, idleErr := time.ParseDuration(r.NoEffectAt)
 	sameLength := err == nil && idleErr == nil && length == idleLength
-	return r.Idle == anyValue || value == r.Idle || value == "" || sameLength
+	return r.NoEffectAt == anyValue || value == r.NoEffectAt || value == "" || sameLength
 }

@@ -54,7 +54,7 @@ func (c *check) conflictf(inEffect bool, flag, format string, args ...any) {
 
 // warnf reports a setting with which etcd starts and serves requests, but may not behave as the operator expects.
 func (c *check) warnf(flag, format string, args ...any) {
-	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Doubt: true, Caution: true})
+	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Uncertain: true, Advisory: true})
 }
 
 // suitesForSecret checks the cipher suites. They can be configured only for TLS 1.2.

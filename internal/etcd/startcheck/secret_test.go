@@ -55,7 +55,7 @@ func TestSettingsBesideSecret(t *testing.T) {
 		found.secretCompatibility()
 		got := ""
 		for _, p := range found.problems {
-			got += map[bool]string{true: "warns: ", false: "fails: "}[p.Doubt] + p.Flag
+			got += map[bool]string{true: "warns: ", false: "fails: "}[p.Uncertain] + p.Flag
 		}
 		if got != c.want {
 			t.Errorf("etcd %q with %s: got %q, want %q", c.release, c.settings, got, c.want)

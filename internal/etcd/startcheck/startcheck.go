@@ -47,9 +47,9 @@ type setting struct {
 type Problem struct {
 	Flag, Place string // the setting, and where it is defined
 	Text        string // what is wrong, and what to do
-	Passing     bool   // the problem may resolve itself, for example when a file is delivered late
-	Doubt       bool   // the problem is uncertain: etcd may start anyway
-	Caution     bool   // the problem is advisory: etcd starts, but the operator should know about it
+	Transient   bool   // the problem may resolve itself, for example when a file is delivered late
+	Uncertain   bool   // the problem is uncertain: etcd may start anyway
+	Advisory    bool   // the problem is advisory: etcd starts, but the operator should know about it
 }
 
 // Program is the etcd binary.
@@ -161,7 +161,7 @@ const newestKnown = 7
 
 // failf reports that etcd rejects a setting. The message is appended to the name of the setting.
 func (c *check) failf(flag, format string, args ...any) {
-	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Doubt: c.since(newestKnown+1) || c.version.Major > 3})
+	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Uncertain: c.since(newestKnown+1) || c.version.Major > 3})
 }
 
 func (c *check) report(flag string, p Problem) {
@@ -173,6 +173,6 @@ func (c *check) report(flag string, p Problem) {
 	case c.fromFile:
 		name = flag
 	}
-	p.Flag, p.Place, p.Text, p.Doubt = flag, s.Place, name+" "+p.Text, p.Doubt || c.unsure
+	p.Flag, p.Place, p.Text, p.Uncertain = flag, s.Place, name+" "+p.Text, p.Uncertain || c.unsure
 	c.problems = append(c.problems, p)
 }

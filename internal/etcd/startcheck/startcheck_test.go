@@ -52,7 +52,7 @@ func TestWhatCannotBeKnown(t *testing.T) {
 		e, got := Of(u, etcdconf.OfUnit(u, "")), ""
 		problems := e.Check(t.Context(), Program{})
 		if len(problems) > 0 {
-			got = map[bool]string{true: "doubt", false: "certain"}[problems[0].Doubt]
+			got = map[bool]string{true: "doubt", false: "certain"}[problems[0].Uncertain]
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q: %+v", name, got, c.want, problems)
@@ -67,7 +67,7 @@ func TestUnknownRelease(t *testing.T) {
 	u := generator.Unit{Command: []string{"/usr/bin/etcd", "--listen-peer-urls=http://n1:2380"}}
 	e := Of(u, etcdconf.OfUnit(u, ""))
 	for minor, doubt := range map[int64]bool{newestKnown: false, newestKnown + 1: true} {
-		if got := e.Check(t.Context(), Program{Version: joiner.Version{Major: 3, Minor: minor}}); len(got) != 1 || got[0].Doubt != doubt {
+		if got := e.Check(t.Context(), Program{Version: joiner.Version{Major: 3, Minor: minor}}); len(got) != 1 || got[0].Uncertain != doubt {
 			t.Errorf("3.%d: %+v", minor, got)
 		}
 	}

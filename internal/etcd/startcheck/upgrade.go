@@ -62,7 +62,7 @@ func (c *check) lostSince(present *check) []Problem {
 			lost.report(flag, Problem{Text: fmt.Sprintf("is not a flag of etcd %s, which would fail to start because of it: %s", c.version, lost.remedy(r, flag, present))})
 		case !wasSupported:
 		case hasNoEffect || lost.hasSuccessor(r):
-			lost.report(flag, Problem{Text: fmt.Sprintf("will be ignored by etcd %s, which changes nothing: remove it afterwards", c.version), Caution: true})
+			lost.report(flag, Problem{Text: fmt.Sprintf("will be ignored by etcd %s, which changes nothing: remove it afterwards", c.version), Advisory: true})
 		default:
 			lost.report(flag, Problem{Text: fmt.Sprintf("would be ignored by etcd %s: %s", c.version, lost.remedy(r, flag, present))})
 		}
@@ -99,9 +99,9 @@ func (c *check) remedy(r Retired, flag string, present *check) string {
 	switch {
 	case present.version.Minor >= r.Since:
 		return "replace it with " + successor
-	case r.Since == r.Gone && c.settings[flag].From == etcdconf.Flag:
+	case r.Since == r.RemovedIn && c.settings[flag].From == etcdconf.Flag:
 		return fmt.Sprintf("replace it with the variables %s=%s and %s=%[2]s, so that each version of etcd reads the one that it knows", unitfile.Variable(flag), c.text(flag), unitfile.Variable(r.Successor))
-	case r.Since == r.Gone:
+	case r.Since == r.RemovedIn:
 		return "set " + successor + " as well"
 	}
 	return fmt.Sprintf("upgrade to 3.%d first, which supports both settings, then replace it with %s, and continue to %s", r.Since, successor, c.version)
@@ -111,7 +111,7 @@ func (c *check) remedy(r Retired, flag string, present *check) string {
 func (c *check) successor(r Retired) string {
 	flag, value := r.Successor, cmp.Or(r.Value, c.text(r.Flag))
 	if r.Gate != "" {
-		flag, value = "feature-gates", fmt.Sprintf("%s=%t", r.Gate, r.Idle != "true")
+		flag, value = "feature-gates", fmt.Sprintf("%s=%t", r.Gate, r.NoEffectAt != "true")
 		if others := c.text(flag); others != "" {
 			value = others + "," + value
 		}
@@ -145,8 +145,8 @@ func (c *check) predecessors(flag string) string {
 	return ", and set " + strings.Join(names, " and ") + " instead"
 }
 
-// Stops reports whether the problem is fatal, which means that it is neither uncertain nor merely advisory.
-func (p Problem) Stops() bool { return !p.Caution && !p.Doubt }
+// IsFatal reports whether the problem is fatal, which means that it is neither uncertain nor merely advisory.
+func (p Problem) IsFatal() bool { return !p.Advisory && !p.Uncertain }
 
 // String returns the text of the problem, preceded by the location of its setting.
 func (p Problem) String() string {

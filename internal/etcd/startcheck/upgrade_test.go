@@ -58,7 +58,7 @@ func TestCheckRoute(t *testing.T) {
 		}
 		var lines []string
 		for _, p := range Of(u, conf).CheckRoute(t.Context(), route[0], route[1:]...) {
-			lines = append(lines, map[bool]string{false: "warning: "}[p.Stops()]+strings.ReplaceAll(p.String(), file, "FILE"))
+			lines = append(lines, map[bool]string{false: "warning: "}[p.IsFatal()]+strings.ReplaceAll(p.String(), file, "FILE"))
 		}
 		if got := strings.Join(lines, "\n"); got != c.want {
 			t.Errorf("%v with %s:\n got %s\nwant %s", c.minors, c.settings, got, c.want)

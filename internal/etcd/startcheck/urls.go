@@ -61,7 +61,7 @@ func (c *check) bindable(flag string, u url.URL) {
 	case ip == nil:
 		c.failf(flag, "has %s, but etcd listens only at an IP address or localhost: write the address, or 0.0.0.0 for all", u.String())
 	case canCheckAddress && !ip.IsUnspecified() && !isLocalAddress(ip):
-		c.report(flag, Problem{Text: "has " + u.String() + ", but this host does not have that address", Passing: true, Doubt: c.process.runsUnknownCommands()})
+		c.report(flag, Problem{Text: "has " + u.String() + ", but this host does not have that address", Transient: true, Uncertain: c.process.runsUnknownCommands()})
 	}
 }
 

@@ -74,7 +74,7 @@ func TestWriteKeepsRights(t *testing.T) {
 		must(t, os.Chown(f.Path, owner, owner))
 	}
 	for _, want := range []bool{true, false} {
-		if changed, err := f.Write(l, new(Memory)); changed != want || err != nil {
+		if changed, err := f.Write(l, new(State)); changed != want || err != nil {
 			t.Errorf("changed: %t, want %t: %v", changed, want, err)
 		}
 	}
@@ -90,15 +90,15 @@ func TestRecall(t *testing.T) {
 	stored, err := os.ReadFile("testdata/state-1.json")
 	must(t, err)
 	must(t, os.WriteFile(f.statePath(), stored, 0o644))
-	if m, err := f.Recall(); err != nil || m.Cluster != 0xc1 || !m.Pending || len(m.Seeds) != 2 || !slices.Equal(m.Members, []joiner.ID{1, 2}) {
+	if m, err := f.ReadState(); err != nil || m.Cluster != 0xc1 || !m.Pending || len(m.Seeds) != 2 || !slices.Equal(m.Members, []joiner.ID{1, 2}) {
 		t.Errorf("%+v, %v", m, err)
 	}
 	must(t, os.WriteFile(f.statePath(), stored[:20], 0o644))
-	if _, err := f.Recall(); err == nil || !strings.Contains(err.Error(), f.statePath()) {
+	if _, err := f.ReadState(); err == nil || !strings.Contains(err.Error(), f.statePath()) {
 		t.Errorf("a cut record: %v", err)
 	}
 	must(t, os.Symlink("other", f.Path))
-	if _, err := f.Recall(); err == nil || !strings.Contains(err.Error(), "is a link") {
+	if _, err := f.ReadState(); err == nil || !strings.Contains(err.Error(), "is a link") {
 		t.Errorf("a link: %v", err)
 	}
 }

@@ -35,9 +35,9 @@ type File struct {
 	Log     io.Writer // receives the output of Program
 }
 
-// Memory is the state that one run saves for the next, in a hidden file next to the File. Later releases must be able
+// State is the state that one run saves for the next, in a hidden file next to the File. Later releases must be able
 // to read its format.
-type Memory struct {
+type State struct {
 	Cluster joiner.ID   `json:"cluster_id"`
 	Members []joiner.ID `json:"members"`
 	Seeds   []string    `json:"seeds"`
@@ -49,9 +49,9 @@ func (f File) statePath() string {
 	return filepath.Join(filepath.Dir(f.Path), "."+filepath.Base(f.Path)+".state")
 }
 
-// Recall returns the state that the last run saved, which is empty before the first run. It also returns an error
+// ReadState returns the state that the last run saved, which is empty before the first run. It also returns an error
 // if Path exists and is not a regular file.
-func (f File) Recall() (m Memory, err error) {
+func (f File) ReadState() (m State, err error) {
 	if info, err := os.Lstat(f.Path); err == nil && !info.Mode().IsRegular() {
 		return m, exit.Refused(fmt.Errorf("%s is a link, a directory or a device: name a regular file", f.Path))
 	}
@@ -76,9 +76,9 @@ func (f File) Outdated(l List) bool {
 
 // Write updates the file and its saved state. The state is written first, so that the program still runs if this
 // process crashes in between.
-func (f File) Write(l List, m *Memory) (changed bool, err error) {
+func (f File) Write(l List, m *State) (changed bool, err error) {
 	programIsDue := f.Program != "" && f.Outdated(l)
-	*m = Memory{Cluster: l.Cluster, Members: l.members, Seeds: l.URLs, Pending: programIsDue || m.Pending}
+	*m = State{Cluster: l.Cluster, Members: l.members, Seeds: l.URLs, Pending: programIsDue || m.Pending}
 	if err := f.writeState(*m); err != nil {
 		return false, err
 	}
@@ -89,7 +89,7 @@ func (f File) Write(l List, m *Memory) (changed bool, err error) {
 }
 
 // Notify runs the program, if it has not succeeded since the last change.
-func (f File) Notify(ctx context.Context, m Memory) (ran bool, err error) {
+func (f File) Notify(ctx context.Context, m State) (ran bool, err error) {
 	if !m.Pending || f.Program == "" {
 		return false, nil
 	}
@@ -102,7 +102,7 @@ func (f File) Notify(ctx context.Context, m Memory) (ran bool, err error) {
 	return true, f.writeState(m)
 }
 
-func (f File) writeState(m Memory) error {
+func (f File) writeState(m State) error {
 	text, err := json.Marshal(m)
 	if err == nil {
 		_, err = atomicfile.Update(f.statePath(), append(text, '\n'), 0o644)

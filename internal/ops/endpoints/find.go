@@ -25,7 +25,7 @@ type Search struct {
 	API    *etcdapi.API
 	TLS    bool
 	Seeds  []string // client URLs that the operator gave
-	Last   Memory
+	Last   State
 	Accept joiner.ID // the cluster that is allowed to replace the last one (--accept), or 0
 }
 

@@ -18,7 +18,7 @@ type Observer func(context.Context) (joiner.Status, joiner.Observation, error)
 // Find returns the voters, and works on any host. On a member, the data directory identifies the cluster. Any other
 // host first queries --endpoints and the last known members, as an application could, and uses its other discovery
 // sources only if that fails.
-func Find(ctx context.Context, s settings.Settings, observe Observer, last Memory, accept joiner.ID) (List, error) {
+func Find(ctx context.Context, s settings.Settings, observe Observer, last State, accept joiner.ID) (List, error) {
 	// Without PeerTLS, New would read the files of s.Client, and a host that has only the secret has none.
 	api, err := etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, Client: s.Client, ClientTLS: s.ClientTLS, PeerTLS: s.ClientTLS, CipherSuites: s.CipherSuites, As: s.Credentials})
 	if err != nil {
@@ -28,7 +28,7 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last Memor
 	search := Search{API: api, TLS: SpeaksTLS(s), Seeds: s.Endpoints, Last: last, Accept: accept}
 	seeded := len(s.Endpoints)+len(last.Seeds) > 0
 	if seeded && s.Policy.DataDir == "" {
-		hasOtherSources := s.Sources.Founding.Flag != "" || len(s.Sources.Hints) > 0
+		hasOtherSources := s.Sources.Bootstrap.Flag != "" || len(s.Sources.Hints) > 0
 		if l, err := search.Find(ctx); err == nil || !hasOtherSources {
 			return l, err
 		}

@@ -77,7 +77,7 @@ const TransferPause = 1500 * time.Millisecond
 
 // moveLeader returns after TransferPause, so the next decision is based on a new observation.
 func (h *Host) moveLeader(ctx context.Context, plan joiner.Plan) error {
-	h.MarkVitals(incident.Handover)
+	h.AnnotateHistory(incident.Handover)
 	if err := h.API.MoveLeader(ctx, plan.Cluster, *plan.Member); err != nil {
 		return err
 	}

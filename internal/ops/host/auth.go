@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Founding returns the file in which an initial member records that it still has to enable auth.
-func (h *Host) Founding() statedir.AuthDue {
+// AuthDueFile returns the file in which an initial member records that it still has to enable auth.
+func (h *Host) AuthDueFile() statedir.AuthDue {
 	if h.Settings.Certs == nil {
 		return ""
 	}
@@ -21,7 +21,7 @@ func (h *Host) Founding() statedir.AuthDue {
 
 // recordAuthDue records that auth must be enabled in the cluster that this host's etcd is about to bootstrap.
 func (h *Host) recordAuthDue(c joiner.EtcdConfig) error {
-	if err := h.Founding().Record(c); err != nil {
+	if err := h.AuthDueFile().Record(c); err != nil {
 		return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 	}
 	return nil
@@ -29,12 +29,12 @@ func (h *Host) recordAuthDue(c joiner.EtcdConfig) error {
 
 // AuthRequest returns this host's inputs to the decision about auth.
 func (h *Host) AuthRequest(t etcdauth.Trigger) etcdauth.AuthRequest {
-	return etcdauth.AuthRequest{Trigger: t, Declined: h.Settings.DeclinesAuth, Founding: h.Founding()}
+	return etcdauth.AuthRequest{Trigger: t, Declined: h.Settings.DeclinesAuth, AuthDue: h.AuthDueFile()}
 }
 
 // AuthPending reports whether this host bootstrapped its cluster, and has not yet seen that auth was either enabled or
 // declined. It contacts no member.
-func (h *Host) AuthPending() bool { return h.Founding().Pending() }
+func (h *Host) AuthPending() bool { return h.AuthDueFile().Pending() }
 
 // AwaitAuth enables auth if this host still has to do so. Afterwards, further calls contact no member.
 func (h *Host) AwaitAuth(ctx context.Context) error {
@@ -57,7 +57,7 @@ func (h *Host) SettleAuth(ctx context.Context, cluster *etcdauth.Cluster) (etcda
 	if err != nil {
 		return auth, err
 	}
-	if err := h.Founding().Forget(); err != nil {
+	if err := h.AuthDueFile().Remove(); err != nil {
 		h.Reporter.Log.Warn(err) // the next run finds nothing left to do, and clears the record
 	}
 	return auth, nil

@@ -14,7 +14,7 @@ import (
 // only signed ones.
 func trustedRecords(s settings.Settings) etcdapi.Records {
 	if s.Secret || s.CAs != nil {
-		return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Keys: s.CAs.SilenceKeys()}}
+		return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Keys: s.CAs.DownSinceKeys()}}
 	}
 	return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Unsigned: s.TrustsUnsigned}, IfAuthIsOff: true}
 }

@@ -17,9 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// RecordVitals takes a health sample of this host's member, and adds it to the history that doctor reads. A failure is
+// RecordHealthSample takes a health sample of this host's member, and adds it to the history that doctor reads. A failure is
 // only a warning, because no other work depends on the history.
-func (h *Host) RecordVitals(ctx context.Context, o joiner.Observation) {
+func (h *Host) RecordHealthSample(ctx context.Context, o joiner.Observation) {
 	if h.healthLog() == "" {
 		return
 	}
@@ -32,20 +32,20 @@ func (h *Host) RecordVitals(ctx context.Context, o joiner.Observation) {
 	}
 }
 
-// MarkVitals annotates the history, so that doctor knows that the following restart or leader change is planned.
-func (h *Host) MarkVitals(did incident.Cause) {
+// AnnotateHistory annotates the history, so that doctor knows that the following restart or leader change is planned.
+func (h *Host) AnnotateHistory(did incident.Cause) {
 	if h.healthLog() == "" {
 		return
 	}
-	if err := h.healthLog().Mark(h.sampleSource(h.Last), did); err != nil {
+	if err := h.healthLog().Annotate(h.sampleSource(h.Last), did); err != nil {
 		h.Reporter.Log.Debugf("doctor may mistake this %s for an incident: %v", did, err)
 	}
 }
 
-// Recall returns the history that is stored on this host and in the cluster. It changes nothing, and may run
+// ReadHistory returns the history that is stored on this host and in the cluster. It changes nothing, and may run
 // concurrently with other reads.
-func (h *Host) Recall(ctx context.Context, o joiner.Observation) healthlog.Recollection {
-	return h.healthLog().Recall(ctx, h.sampleSource(o))
+func (h *Host) ReadHistory(ctx context.Context, o joiner.Observation) healthlog.History {
+	return h.healthLog().Read(ctx, h.sampleSource(o))
 }
 
 // FindLogFile finds the file to which etcd logs, if it does not log to the journal. It must be called before Landlock
@@ -67,8 +67,8 @@ func (h *Host) ElectionTimeout() time.Duration {
 	return incident.DefaultTimeout
 }
 
-func (h *Host) healthLog() healthlog.Memory {
-	return healthlog.Memory(statedir.VitalsDir(h.Settings.HistoryDir))
+func (h *Host) healthLog() healthlog.Dir {
+	return healthlog.Dir(statedir.SamplesDir(h.Settings.HistoryDir))
 }
 
 func (h *Host) sampleSource(o joiner.Observation) healthlog.Source {

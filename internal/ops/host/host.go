@@ -108,7 +108,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
 	}
-	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, CipherSuites: s.CipherSuites, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough, Records: trustedRecords(s), SizeKeys: s.CAs.OrderKeys()})
+	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, CipherSuites: s.CipherSuites, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough, Records: trustedRecords(s), SizeKeys: s.CAs.RolloutKeys()})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}

@@ -11,10 +11,10 @@ import (
 // ErrMistakes is wrapped by the error of Host.NextStart if the generator would reject the configuration.
 var ErrMistakes = errors.New("the configuration of this host has mistakes")
 
-// RehearseRestart is a dry run of a restart with the settings of h. It returns the refusal, if any, that the start
+// DryRunRestart is a dry run of a restart with the settings of h. It returns the refusal, if any, that the start
 // would run into once the running etcd has stopped, and the members that would reject the certificate of the restarted
 // etcd.
-func (h *Host) RehearseRestart(ctx context.Context) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
+func (h *Host) DryRunRestart(ctx context.Context) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
 	o, err := h.Observe(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -53,7 +53,7 @@ func (h *Host) addReadiness(ctx context.Context, c *joiner.Cluster) error {
 	for _, key := range stored {
 		values[key.Name] = key.Value
 	}
-	keys := h.Settings.CAs.OrderKeys()
+	keys := h.Settings.CAs.RolloutKeys()
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
 		c.Members[i].Readiness = rollout.VerifyStatement(keys, c.ID, m, values[rollout.ReadinessKey(m.ID)], time.Now()).Readiness

@@ -115,13 +115,13 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 	found := make(chan joiner.Preflight, 1)
 	go func() {
 		f := joiner.Preflight{
-			Slips:      h.Settings.Slips,
+			Slips:      h.Settings.SyntaxErrors,
 			Quota:      h.Settings.Next.Quota(),
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
 		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
 		faults, cautions := h.checkStartable(ctx, o)
-		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.Doubts, cautions)
+		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.StartWarnings, cautions)
 		f.Undeliverable, f.UndeliverableForGood = h.undeliverable()
 		found <- f
 	}()

@@ -28,7 +28,7 @@ func StartPromotion(ctx context.Context, m etcdunit.Manager, etcdUnit string, ar
 	})
 }
 
-// IsUnderWay reports whether a unit is running, or is about to start.
-func IsUnderWay(s generator.State) bool {
+// IsActiveOrStarting reports whether a unit is running, or is about to start.
+func IsActiveOrStarting(s generator.State) bool {
 	return s.Active == "active" || s.Active == "activating" || s.Queued
 }

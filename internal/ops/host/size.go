@@ -15,7 +15,7 @@ import (
 // have nothing to do. A rolling operation relies on the current members, so the size cannot be changed while one is in
 // progress.
 func (h *Host) Resize(ctx context.Context, c joiner.Cluster, size int, dryRun bool) error {
-	store, keys := h.API.Store(c.ID), h.Settings.CAs.OrderKeys()
+	store, keys := h.API.Store(c.ID), h.Settings.CAs.RolloutKeys()
 	current, err := store.Get(ctx, rollout.CurrentKey)
 	if err != nil {
 		return exit.NotNow(err)
@@ -40,7 +40,7 @@ func (h *Host) Resize(ctx context.Context, c joiner.Cluster, size int, dryRun bo
 // ResignSize signs the cluster's size again with all of this host's secrets, so that it stays valid when one of them
 // is dropped. It writes nothing if there is no size, if the size is invalid, or if it already has all the signatures.
 func (h *Host) ResignSize(ctx context.Context, cluster joiner.ID) error {
-	store, keys := h.API.Store(cluster), h.Settings.CAs.OrderKeys()
+	store, keys := h.API.Store(cluster), h.Settings.CAs.RolloutKeys()
 	const tries = 3 // the other hosts sign it, too
 	for range tries {
 		key, err := store.Get(ctx, joiner.SizeKey)

@@ -26,16 +26,16 @@ const startCheckAge = 3 * time.Second
 func (h *Host) checkStartable(ctx context.Context, o joiner.Observation) (faults []joiner.Fault, cautions []string) {
 	program := startcheck.Program{Package: h.Etcd.Chosen.Etcd, Version: o.EtcdVersion, Release: o.EtcdRelease}
 	if o.Disk.State != joiner.DiskData {
-		program.Path = h.Etcd.Itself()
+		program.Path = h.Etcd.EtcdPath()
 	}
 	if last := h.startCheck; last.program == program && time.Since(last.at) < startCheckAge {
 		return last.faults, last.cautions
 	}
 	for _, p := range h.Settings.Next.Check(ctx, program) {
-		if p.Caution {
+		if p.Advisory {
 			cautions = append(cautions, p.Text)
-		} else if !p.Doubt {
-			faults = append(faults, joiner.Fault{What: cmp.Or(p.Place, h.Settings.Policy.Unit, "etcd"), Wrong: p.Text, Passing: p.Passing})
+		} else if !p.Uncertain {
+			faults = append(faults, joiner.Fault{What: cmp.Or(p.Place, h.Settings.Policy.Unit, "etcd"), Wrong: p.Text, Passing: p.Transient})
 		}
 	}
 	if check := h.Settings.CheckAddress; check != nil {

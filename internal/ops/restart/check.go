@@ -70,7 +70,7 @@ func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Ta
 		return err
 	}
 	defer next.Close()
-	refusal, rejecting, err := next.RehearseRestart(ctx) // first, because it chooses the package of etcd
+	refusal, rejecting, err := next.DryRunRestart(ctx) // first, because it chooses the package of etcd
 	faults := faultsOf(ctx, next, t.Unit.Execution)
 	switch {
 	case ctx.Err() != nil:
@@ -86,7 +86,7 @@ func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Ta
 	case err != nil:
 		return err
 	}
-	return t.PlanProxy(ctx, s, next.Last, s.FounderConfig()).Check(ctx)
+	return t.PlanProxy(ctx, s, next.Last, s.BootstrapConfig()).Check(ctx)
 }
 
 // faultsOf returns the settings and files that would make etcd exit, or make the other members reject it.
@@ -100,8 +100,8 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
 		faults = append(faults, "the program "+program+" does not exist")
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.Itself(), Package: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
-		if !p.Doubt && !p.Caution {
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.EtcdPath(), Package: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+		if !p.Uncertain && !p.Advisory {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
 		}
 	}

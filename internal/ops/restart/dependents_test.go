@@ -72,8 +72,8 @@ func TestRetriesThatWouldRestartDependents(t *testing.T) {
 func TestWarnOfAllDependents(t *testing.T) {
 	w := hosttest.New(t, 3)
 	w.Dependents = patroniWith("PartOf")
-	note := func(hostinfo.Note) hostinfo.Note {
-		return hostinfo.Note{Host: hostinfo.Host{Dependents: "vault.service"}}
+	note := func(hostinfo.Info) hostinfo.Info {
+		return hostinfo.Info{Host: hostinfo.Host{Dependents: "vault.service"}}
 	}
 	if err := hostinfo.Publish(t.Context(), &w.Keys, w.Cluster.Members, 3, note); err != nil {
 		t.Fatal(err)

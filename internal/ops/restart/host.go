@@ -27,8 +27,8 @@ type Host interface {
 	WarnOfPatroni(ctx context.Context)
 
 	// The history by which doctor distinguishes a planned restart from an outage.
-	RecordVitals(ctx context.Context, o joiner.Observation)
-	MarkVitals(did incident.Cause)
+	RecordHealthSample(ctx context.Context, o joiner.Observation)
+	AnnotateHistory(did incident.Cause)
 }
 
 // configured is a Host with the settings and the reporter of one run.

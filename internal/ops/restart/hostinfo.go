@@ -22,7 +22,7 @@ func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(n *hostinfo.Note) {
+	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(n *hostinfo.Info) {
 		if current := n.Restart != nil && len(n.Restart) == 0; current {
 			return
 		}

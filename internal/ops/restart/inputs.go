@@ -44,7 +44,7 @@ var caFlags = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 func inputsOf(s settings.Settings) inputs {
 	etcd, p := s.EtcdConf, s.Policy
 	in := inputs{Binary: binaryOf(s), Settings: map[string]string{}, CAs: map[string][]string{}, Listeners: serving.Listeners(etcd)}
-	values := etcd.Lasting()
+	values := etcd.Persistent()
 	for _, derived := range s.Derived {
 		values[derived.Flag] = derived.Value
 	}

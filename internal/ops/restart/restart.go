@@ -114,7 +114,7 @@ func (r *run) run(ctx context.Context) error {
 		return r.dryRun(ctx)
 	}
 	if o, err := r.h.Observe(ctx); err == nil {
-		r.h.RecordVitals(ctx, o) // etcd's counters are lost when it exits
+		r.h.RecordHealthSample(ctx, o) // etcd's counters are lost when it exits
 	}
 	prepared, err := r.prepare(ctx)
 	if err == nil {
@@ -137,7 +137,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	err = r.confirmServed(ctx)
 	RefreshHostInfo(ctx, r.h, r.t)
-	r.h.RecordVitals(ctx, r.h.Latest())
+	r.h.RecordHealthSample(ctx, r.h.Latest())
 	return err
 }
 

@@ -63,7 +63,7 @@ func (r *run) restart(ctx context.Context) error {
 		return exit.Unexpected(err)
 	}
 	answered, began := r.ownMember().Health.QuorumConfirmed, time.Now()
-	r.h.MarkVitals(incident.Restart)
+	r.h.AnnotateHistory(incident.Restart)
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}

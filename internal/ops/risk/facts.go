@@ -56,7 +56,7 @@ type Facts struct {
 	DeadGateways map[joiner.ID]string
 
 	// HostInfo is what each host has published about itself in etcd. It is nil if that could not be read.
-	HostInfo map[joiner.ID]hostinfo.Note
+	HostInfo map[joiner.ID]hostinfo.Info
 	Hashes   Hashes
 	Logins   joiner.KeptLogins
 	Patroni  []patroni.Cluster
@@ -133,7 +133,7 @@ func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Stat
 
 func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, hasKeys bool) {
 	g.reads.Go(func() {
-		var infos map[joiner.ID]hostinfo.Note
+		var infos map[joiner.ID]hostinfo.Info
 		if hasKeys {
 			infos, _ = hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID))
 			g.add(func(f *Facts) { f.HostInfo = infos })

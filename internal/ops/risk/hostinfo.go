@@ -84,7 +84,7 @@ func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32)
 	}
 	millis := func(flag string, byDefault time.Duration) uint32 {
 		text := cmp.Or(flagValue(running, "--"+flag), conf.Get(flag))
-		knownFromUnit := t.Manager != nil && conf.Whole()
+		knownFromUnit := t.Manager != nil && conf.Complete()
 		allSettingsKnown := conf.File != "" || knownFromUnit
 		if text == "" && allSettingsKnown {
 			return uint32(byDefault.Milliseconds())

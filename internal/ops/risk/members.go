@@ -179,7 +179,7 @@ func learners(f Facts) (all []Risk) {
 		if !s.Quorum || !m.Learner || f.isJoining(m) {
 			continue
 		}
-		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", named(m), render.VerdictLine(s))
+		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", named(m), render.SummaryLine(s))
 		urgency, remedy := Soon, "To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"
 		switch {
 		case !m.Health.Following && m.Health.Reached == "":

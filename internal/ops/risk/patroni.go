@@ -135,7 +135,7 @@ func patroniRetryTimeout(f Facts) []Risk {
 		var ttl time.Duration
 		for _, c := range g.Clusters {
 			c.Timeouts.Retry = retry
-			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.LeastTTL())
+			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.MinTTL())
 		}
 		return "lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " + g.HowToSet(setting("retry_timeout", retry), setting("ttl", ttl))
 	})
@@ -146,11 +146,11 @@ func patroniRetryTimeout(f Facts) []Risk {
 func patroniTTL(f Facts) []Risk {
 	return perPatroni(f.Patroni, PatroniTTL, Soon, func(c patroni.Cluster) string {
 		t := c.Timeouts
-		if t.TTL >= t.LeastTTL() {
+		if t.TTL >= t.MinTTL() {
 			return ""
 		}
-		return fmt.Sprintf("the ttl of %s is less than loop_wait plus twice retry_timeout (%s), so the leader key may expire while the primary still accepts writes", t.TTL, t.LeastTTL())
-	}, func(g patroni.Group) string { return g.HowToSet(setting("ttl", g.Clusters[0].Timeouts.LeastTTL())) })
+		return fmt.Sprintf("the ttl of %s is less than loop_wait plus twice retry_timeout (%s), so the leader key may expire while the primary still accepts writes", t.TTL, t.MinTTL())
+	}, func(g patroni.Group) string { return g.HowToSet(setting("ttl", g.Clusters[0].Timeouts.MinTTL())) })
 }
 
 func patroniFailsafeOff(f Facts) []Risk {

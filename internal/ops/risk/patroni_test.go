@@ -18,7 +18,7 @@ import (
 
 func TestPatroni(t *testing.T) {
 	runs := func(c *patroni.Cluster, v patroni.Version) { c.Nodes = []patroni.Node{{Version: v}} }
-	elects := func(f *Facts, ms uint32) { changeInfo(f, func(n *hostinfo.Note) { n.ElectionMillis = ms }, 1, 2, 3) }
+	elects := func(f *Facts, ms uint32) { changeInfo(f, func(n *hostinfo.Info) { n.ElectionMillis = ms }, 1, 2, 3) }
 	for name, c := range map[string]struct {
 		change     func(*Facts, *patroni.Cluster)
 		want, says string

@@ -121,7 +121,7 @@ func quorum(f Facts) (all []Risk) {
 	for _, c := range down {
 		text := fmt.Sprintf("%s does not count for the quorum: %s", named(c.Member), c.Reason)
 		if s.Quorum {
-			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", named(c.Member), render.Condition(s, c.Member), render.VerdictLine(s))
+			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", named(c.Member), render.Condition(s, c.Member), render.SummaryLine(s))
 		}
 		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.downRemedy(c)))
 	}
@@ -181,7 +181,7 @@ func nameAndAddress(m joiner.Member) string {
 func (f Facts) noQuorum(down []liveness) []Risk {
 	r := Risk{Code: NoQuorum, Urgency: Now, Text: "no member answers this host"}
 	if f.Status.Voters > 0 {
-		r.Text, r.Members = render.VerdictLine(f.Status), f.members(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
+		r.Text, r.Members = render.SummaryLine(f.Status), f.members(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
 	}
 	var todo []string
 	if stopped := slices.DeleteFunc(slices.Clone(down), func(c liveness) bool { return !c.stopped }); len(stopped) > 0 {
@@ -256,6 +256,6 @@ func peersUnreachable(f Facts) []Risk {
 	members := f.members(func(m joiner.Member) bool {
 		return slices.ContainsFunc(affected, func(a joiner.Member) bool { return a.ID == m.ID })
 	})
-	text := strings.Join(append(s.PeerWarnings(), render.VerdictLine(s)), "; ")
+	text := strings.Join(append(s.PeerWarnings(), render.SummaryLine(s)), "; ")
 	return aboutMembers(members, PeersUnreachable, urgency, text, "To fix that, "+joiner.OpenPortsHint)
 }

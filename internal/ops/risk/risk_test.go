@@ -29,7 +29,7 @@ func healthy(voters int) *Facts {
 		Status:     joiner.Status{Quorum: true, Self: 1, Voters: voters, Healthy: voters, Tolerance: (voters - 1) / 2, Auth: joiner.AuthOn},
 		Units:      map[string]generator.State{maintainTimer: {Load: "loaded", Active: "active"}, snapshotTimer: {Load: "loaded", Active: "active"}},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{},
-		Vitals: map[joiner.ID]etcdapi.Vitals{}, HostInfo: map[joiner.ID]hostinfo.Note{},
+		Vitals: map[joiner.ID]etcdapi.Vitals{}, HostInfo: map[joiner.ID]hostinfo.Info{},
 	}
 	for id := joiner.ID(1); int(id) <= voters; id++ {
 		f.Status.Cluster.Members = append(f.Status.Cluster.Members, joiner.Member{ID: id, Name: fmt.Sprintf("n%d", id),
@@ -38,7 +38,7 @@ func healthy(voters int) *Facts {
 			Details: joiner.Details{Version: "3.7.3", DBSize: 100, DBInUse: 100, DBQuota: 1000, CertificateEnds: noon.Add(200 * day)}})
 		f.ClockAhead[id], f.AnswerTime[id] = 0, 5*time.Millisecond
 		f.Vitals[id] = etcdapi.Vitals{Started: noon.Add(-day), Peers: map[joiner.ID]etcdapi.PeerVitals{}}
-		f.HostInfo[id] = hostinfo.Note{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}
+		f.HostInfo[id] = hostinfo.Info{Host: hostinfo.Host{HeartbeatMillis: 100, ElectionMillis: 1000, Snapshots: hostinfo.SnapshotRecent}}
 	}
 	return f
 }
@@ -46,7 +46,7 @@ func healthy(voters int) *Facts {
 func member(f *Facts, id int) *joiner.Member { return &f.Status.Cluster.Members[id-1] }
 
 // changeInfo changes the host info of some members.
-func changeInfo(f *Facts, change func(*hostinfo.Note), members ...joiner.ID) {
+func changeInfo(f *Facts, change func(*hostinfo.Info), members ...joiner.ID) {
 	for _, id := range members {
 		note := f.HostInfo[id]
 		change(&note)
@@ -56,7 +56,7 @@ func changeInfo(f *Facts, change func(*hostinfo.Note), members ...joiner.ID) {
 
 func withSnapshots(f *Facts, last time.Time, states ...hostinfo.Snapshots) {
 	for i, state := range states {
-		changeInfo(f, func(n *hostinfo.Note) { n.Snapshots, n.LastSnapshot = state, last }, joiner.ID(i+1))
+		changeInfo(f, func(n *hostinfo.Info) { n.Snapshots, n.LastSnapshot = state, last }, joiner.ID(i+1))
 	}
 }
 
@@ -111,7 +111,7 @@ func TestFind(t *testing.T) {
 		"only the status":  {func(f *Facts) { *f = Facts{Now: noon, Status: f.Status, HasSecret: true} }, "", ""},
 		"by urgency": {func(f *Facts) {
 			member(f, 1).Details.Version, f.Status.Auth = "3.5.16", joiner.AuthOff
-			changeInfo(f, func(n *hostinfo.Note) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
+			changeInfo(f, func(n *hostinfo.Info) { n.Restart, n.DiskNearlyFull = []string{"why"}, true }, 2)
 		}, "disk-nearly-full now [n2]; auth-off soon []; restart-due soon [n2]; defects advice [n1]", "nested-txn-unchecked"},
 
 		"nobody answers":               {func(f *Facts) { *f = Facts{NoMemberAnswers: true} }, "no-quorum now []", ""},
@@ -135,10 +135,10 @@ func TestFind(t *testing.T) {
 			f.Firewall = []firewall.Finding{{Firewall: "firewalld", Temporary: []int{2380}, Commands: [][]string{{"firewall-cmd"}}}}
 		}, "firewall-closed soon [n1]", "2380 open only until"},
 		"a dropped secret": {func(f *Facts) {
-			changeInfo(f, func(n *hostinfo.Note) { n.DroppedSecret = "0123abcd" }, 2)
+			changeInfo(f, func(n *hostinfo.Info) { n.DroppedSecret = "0123abcd" }, 2)
 		}, "dropped-secret soon [n2]", "0123abcd"},
 		"a forged dropped secret": {func(f *Facts) {
-			changeInfo(f, func(n *hostinfo.Note) { n.DroppedSecret = "; run: rm -r /" }, 2)
+			changeInfo(f, func(n *hostinfo.Info) { n.DroppedSecret = "; run: rm -r /" }, 2)
 		}, "", ""},
 		"a slow firewall":    {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: context.DeadlineExceeded}} }, "firewall-unchecked advice [n1]", ""},
 		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: os.ErrPermission}} }, "", ""},
@@ -162,7 +162,7 @@ func TestFind(t *testing.T) {
 		"auth declined here": {func(f *Facts) { f.Status.Auth, f.DeclinesAuth = joiner.AuthOff, true }, "", ""},
 		"auth declined there": {func(f *Facts) {
 			f.Status.Auth = joiner.AuthOff
-			changeInfo(f, func(n *hostinfo.Note) { n.DeclinesAuth = true }, 3)
+			changeInfo(f, func(n *hostinfo.Info) { n.DeclinesAuth = true }, 3)
 		}, "", ""},
 		"logins":      {func(f *Facts) { f.Logins = joiner.KeptLogins{Bytes: 1 << 30} }, "kept-logins soon []", "1.1 GB"},
 		"stale hosts": {func(f *Facts) { f.Status.StaleHosts = &joiner.StaleHosts{Members: 1, Size: 3} }, "stale-hosts soon []", "n3=10.0.0.3"},
@@ -183,7 +183,7 @@ func TestFind(t *testing.T) {
 		"130 ms away": {func(f *Facts) { farAway(f, 130*time.Millisecond) }, "timeouts-too-short soon [n1 n3]", "INTERVAL=150 and ETCD_ELECTION_TIMEOUT=1500"},
 		"only the heartbeat is short": {func(f *Facts) {
 			farAway(f, 300*time.Millisecond)
-			changeInfo(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 1, 2, 3)
+			changeInfo(f, func(n *hostinfo.Info) { n.ElectionMillis = 5000 }, 1, 2, 3)
 		}, "timeouts-too-short advice [n1 n3]", ""},
 		"far, timeouts unknown": {func(f *Facts) { farAway(f, time.Second); f.HostInfo = nil }, "", ""},
 		"a peer was frozen":     {func(f *Facts) { farAway(f, time.Second); measure(f, 3, 1, time.Millisecond) }, "", ""},
@@ -198,17 +198,17 @@ func TestFind(t *testing.T) {
 			withMedian(f, 0.2048)
 			f.RoundTrip = map[joiner.ID]time.Duration{1: time.Millisecond, 3: 131 * time.Millisecond}
 		}, "timeouts-too-short soon [n1 n3]", "130ms"},
-		"election timeouts differ": {func(f *Facts) { changeInfo(f, func(n *hostinfo.Note) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
+		"election timeouts differ": {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
 		"own info is outdated":     {func(f *Facts) { f.Own = &hostinfo.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
-		"older host info":          {func(f *Facts) { f.HostInfo[2] = hostinfo.Note{} }, "", ""},
-		"beside PostgreSQL":        {func(f *Facts) { changeInfo(f, func(n *hostinfo.Note) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
-		"a unit requires etcd":     {func(f *Facts) { changeInfo(f, func(n *hostinfo.Note) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
+		"older host info":          {func(f *Facts) { f.HostInfo[2] = hostinfo.Info{} }, "", ""},
+		"beside PostgreSQL":        {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
+		"a unit requires etcd":     {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
 
 		"archives here": {func(f *Facts) {
 			f.Own, f.LeftArchives = &hostinfo.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}
 		}, "left-archives advice [n1]", "so you can delete it. Run: rm -r -- '/my data/member.left-1'"},
 		"archives fill a disk": {func(f *Facts) {
-			changeInfo(f, func(n *hostinfo.Note) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
+			changeInfo(f, func(n *hostinfo.Info) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
 		}, "left-archives soon [n2]", "run on that host: elastic-etcd doctor"},
 		"archives are still needed": {func(f *Facts) {
 			f.Own, f.Hashes.Differing = &hostinfo.Host{LeftArchives: 1}, []incident.Member{{ID: 2, Name: "n2"}}

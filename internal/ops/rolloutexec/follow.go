@@ -59,7 +59,7 @@ func (f Participant) Run(ctx context.Context, seen joiner.Observation) error {
 		return nil
 	}
 	r := participation{Participant: f, store: f.Host.API.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
-		disk: statedir.LastOrderIn(string(s.Certs.Dir)), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
+		disk: statedir.LastRolloutIn(string(s.Certs.Dir)), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
 	return r.participate(ctx)
 }
 
@@ -69,7 +69,7 @@ type participation struct {
 	store etcdapi.Store
 	keys  Keys
 	log   logrus.FieldLogger
-	disk  statedir.LastOrder
+	disk  statedir.LastRollout
 	rule  rollout.Host
 
 	current etcdapi.Key // the Order, from the last read
@@ -85,7 +85,7 @@ func (f *participation) participate(ctx context.Context) (err error) {
 		return f.dryRun()
 	}
 	lock, err := f.disk.Lock()
-	if errors.Is(err, statedir.ErrFollowed) {
+	if errors.Is(err, statedir.ErrRolloutLocked) {
 		return nil
 	} else if err != nil {
 		return exit.WriteFailed(err)

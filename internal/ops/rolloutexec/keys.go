@@ -21,7 +21,7 @@ type Keys struct{ Sign, Require rollout.Keys }
 // certificate names as its previous one. Other hosts may have dropped that secret already, and someone who has stolen
 // it gains nothing, because the new secret is still required.
 func KeysOf(s settings.Settings) Keys {
-	k := Keys{Sign: s.CAs.OrderKeys()}
+	k := Keys{Sign: s.CAs.RolloutKeys()}
 	k.Require = maps.Clone(k.Sign)
 	if s.Certs == nil {
 		return k

@@ -58,7 +58,7 @@ type cluster struct {
 	status  joiner.Status // the last status that showed a quorum
 	observe func(context.Context) (joiner.Status, error)
 	keys    func() Keys
-	disk    statedir.LastOrder // this host's record
+	disk    statedir.LastRollout // this host's record
 	store   etcdapi.Store
 	log     logrus.FieldLogger
 	timeout time.Duration
@@ -90,7 +90,7 @@ func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
 		status: status, store: h.Store(status.Cluster.ID), log: own.Reporter.Log, timeout: own.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Config().Settings) },
 		checkPatroni: h.CheckPatroni,
-		disk:         statedir.LastOrderIn(string(own.Settings.Certs.Dir)),
+		disk:         statedir.LastRolloutIn(string(own.Settings.Certs.Dir)),
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)

@@ -72,7 +72,7 @@ type fakeHost struct {
 	w                      *world
 	id                     joiner.ID
 	name                   string
-	disk                   statedir.LastOrder
+	disk                   statedir.LastRollout
 	keys                   rollout.Keys
 	down, learner, changed bool
 	unable, fails          error
@@ -106,10 +106,10 @@ func (w *world) change(do func()) {
 }
 
 func (w *world) add(name string) *fakeHost {
-	h := &fakeHost{w: w, id: joiner.ID(name[0]), name: name, disk: statedir.LastOrderIn(w.TempDir()), keys: oneKey}
+	h := &fakeHost{w: w, id: joiner.ID(name[0]), name: name, disk: statedir.LastRolloutIn(w.TempDir()), keys: oneKey}
 	w.change(func() {
 		w.hosts = append(w.hosts, h)
-		w.put(etcdapi.Key{Name: hostinfo.Key(h.id), Value: hostinfo.Note{Orders: hostinfo.Protocol}.Value()})
+		w.put(etcdapi.Key{Name: hostinfo.Key(h.id), Value: hostinfo.Info{Orders: hostinfo.Protocol}.Value()})
 	})
 	h.startTimer()
 	return h

@@ -50,10 +50,10 @@ func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []stri
 	}
 	s, _ := joiner.StatusOf(f.Policy, o)
 	from := f.running(s)
-	next := startcheck.Program{Path: own.Etcd.Itself(), Version: o.EtcdVersion, Release: o.EtcdRelease}
+	next := startcheck.Program{Path: own.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
-		if p.Stops() {
+		if p.IsFatal() {
 			o.Preflight.Unstartable = append(o.Preflight.Unstartable, joiner.Fault{What: cmp.Or(p.Place, "etcd"), Wrong: p.Text})
 		} else {
 			warnings = append(warnings, "; warning: "+p.String())

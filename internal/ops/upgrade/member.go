@@ -85,12 +85,12 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 		programs = append(programs, startcheck.Program{Path: p.Etcd, Package: p.Etcd, Version: step.Version, Release: step})
 	}
 	problems := next.Next.CheckRoute(ctx, present, programs...)
-	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.Stops) { // also find faults that the current etcd shares
-		problems = append(problems, slices.DeleteFunc(next.Next.Check(ctx, programs[0]), func(p startcheck.Problem) bool { return !p.Stops() })...)
+	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.IsFatal) { // also find faults that the current etcd shares
+		problems = append(problems, slices.DeleteFunc(next.Next.Check(ctx, programs[0]), func(p startcheck.Problem) bool { return !p.IsFatal() })...)
 	}
 	var faults []string
 	for _, p := range problems {
-		if p.Stops() {
+		if p.IsFatal() {
 			faults = append(faults, p.String())
 		} else {
 			r.Warnings = append(r.Warnings, p.String())
@@ -228,7 +228,7 @@ func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
 	if err == nil && s.Quorum {
 		failed.Cluster = &s.Cluster
 	}
-	return etcdbin.WayBack(failed)
+	return etcdbin.CheckRollback(failed)
 }
 
 // await polls the cluster until rule returns nil or a permanent error, or until --timeout expires. In a rolling

@@ -37,7 +37,7 @@ func (r Readiness) IsDue(ctx context.Context) bool {
 	}
 	key, err := r.store().Get(ctx, rollout.ReadinessKey(own.ID))
 	now := time.Now()
-	return err == nil && rollout.VerifyStatement(r.Host.Settings.CAs.OrderKeys(), s.Cluster.ID, own, key.Value, now).IsDue(now)
+	return err == nil && rollout.VerifyStatement(r.Host.Settings.CAs.RolloutKeys(), s.Cluster.ID, own, key.Value, now).IsDue(now)
 }
 
 // Publish checks this member's data, and stores the result in the cluster. If the member only lacks a raft snapshot,
@@ -111,5 +111,5 @@ func (r Readiness) write(ctx context.Context, found joiner.Readiness) error {
 	if err != nil {
 		return err
 	}
-	return r.store().Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Sign(r.Host.Settings.CAs.OrderKeys()), Lease: lease})
+	return r.store().Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Sign(r.Host.Settings.CAs.RolloutKeys()), Lease: lease})
 }

@@ -29,7 +29,7 @@ type record struct {
 // old secret cannot drop the new one. The whole record is signed with a secret that remains, so they cannot drop the
 // old one early either, and a host that reads the record always has a secret left.
 func VerifyDropped(cas secret.CAs, stored []byte) secret.Dropped {
-	keys := cas.OrderKeys()
+	keys := cas.RolloutKeys()
 	for _, ca := range cas {
 		var r record
 		payload, err := rollout.Verify(rollout.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
@@ -52,7 +52,7 @@ func SignDropped(cas secret.CAs, d secret.Dropped) []byte {
 		return nil
 	}
 	payload, _ := json.Marshal(record{d[max(0, len(d)-maxRecorded):]}) // cannot fail: it has only strings and bytes
-	return rollout.Sign(cas.OrderKeys(), kindDropped, payload)
+	return rollout.Sign(cas.RolloutKeys(), kindDropped, payload)
 }
 
 // Unrecorded returns the known entries that are missing from the cluster's record, and that can be added to it.

@@ -25,7 +25,7 @@ func TestOpenDropped(t *testing.T) {
 	old, next, other := newCA(t), newCA(t), newCA(t)
 	forge := func(by *secret.CA, r secret.Revocation) []byte {
 		payload, _ := json.Marshal(record{secret.Dropped{r}})
-		return rollout.Sign(secret.CAs{by}.OrderKeys(), kindDropped, payload)
+		return rollout.Sign(secret.CAs{by}.RolloutKeys(), kindDropped, payload)
 	}
 	good := SignDropped(secret.CAs{next}, secret.Dropped{old.Revocation()})
 	renamed, resigned := old.Revocation(), next.Revocation()

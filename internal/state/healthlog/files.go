@@ -17,9 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// Memory is the directory in which a host stores its health history. If it is empty, there is no local history, and
+// Dir is the directory in which a host stores its health history. If it is empty, there is no local history, and
 // Recall reads only the shared history in etcd.
-type Memory string
+type Dir string
 
 // The files in that directory.
 const (
@@ -48,10 +48,10 @@ type state struct {
 	Unsent []incident.Span `json:"unsent,omitempty"`
 }
 
-func (m Memory) file(name string) string { return filepath.Join(string(m), name) }
+func (m Dir) file(name string) string { return filepath.Join(string(m), name) }
 
 // state reads the saved state. It returns the zero value if the file is missing or damaged.
-func (m Memory) state() (state, error) {
+func (m Dir) state() (state, error) {
 	var s state
 	content, err := boundedfile.Read(m.file(stateFile))
 	if errors.Is(err, fs.ErrPermission) {
@@ -65,7 +65,7 @@ func (m Memory) state() (state, error) {
 
 // update changes the saved state. It takes a lock, because an operator may run a command while the timer runs. It calls
 // change even if the disk is full, so that the full disk can still be reported in the shared history.
-func (m Memory) update(change func(*state) error) error {
+func (m Dir) update(change func(*state) error) error {
 	if err := os.MkdirAll(string(m), 0o755); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (m Memory) update(change func(*state) error) error {
 // lockTimeout limits the wait for another run. A restart must not be blocked by a run that hangs on its disk.
 const lockTimeout = 3 * time.Second
 
-func (m Memory) lock() (io.Closer, error) {
+func (m Dir) lock() (io.Closer, error) {
 	// Only the owner may open the file, because otherwise any user could hold the lock.
 	f, err := os.OpenFile(m.file(lockFile), os.O_RDONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
@@ -109,7 +109,7 @@ func (m Memory) lock() (io.Closer, error) {
 
 // appendSpan appends a span to the current file. If that file is full, it first rotates it, which drops the older half
 // of the history.
-func (m Memory) appendSpan(span incident.Span) error {
+func (m Dir) appendSpan(span incident.Span) error {
 	line, err := json.Marshal(span)
 	if err != nil {
 		return err
@@ -129,7 +129,7 @@ func (m Memory) appendSpan(span incident.Span) error {
 }
 
 // readSpans returns the spans in both files. It skips damaged lines.
-func (m Memory) readSpans() (spans []incident.Span, err error) {
+func (m Dir) readSpans() (spans []incident.Span, err error) {
 	for _, name := range []string{olderFile, spansFile} {
 		f, err := os.Open(m.file(name))
 		if errors.Is(err, fs.ErrNotExist) {

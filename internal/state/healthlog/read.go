@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-// Recollection is the combined history from this host's files and from etcd.
-type Recollection struct {
+// History is the combined history from this host's files and from etcd.
+type History struct {
 	// Spans are unsorted, and may contain duplicates: see incident.Input.
 	Spans []incident.Span
 	// Since and Last are the times of this host's first and last sample. They are zero if there are no samples.
@@ -20,9 +20,9 @@ type Recollection struct {
 	OwnErr, ListErr error
 }
 
-// Recall reads the local and the shared history. It also takes a new sample, so that the result includes what has
+// Read reads the local and the shared history. It also takes a new sample, so that the result includes what has
 // happened to this host's member since the last recorded one. It writes nothing.
-func (m Memory) Recall(ctx context.Context, src Source) (r Recollection) {
+func (m Dir) Read(ctx context.Context, src Source) (r History) {
 	var shared []incident.Span
 	var reads sync.WaitGroup
 	if src.Store != nil {
@@ -43,7 +43,7 @@ func (m Memory) Recall(ctx context.Context, src Source) (r Recollection) {
 	return r
 }
 
-func (m Memory) readLocal(ctx context.Context, src Source, r *Recollection) error {
+func (m Dir) readLocal(ctx context.Context, src Source, r *History) error {
 	s, err := m.state()
 	if err != nil {
 		return err

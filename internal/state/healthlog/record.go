@@ -20,7 +20,7 @@ const uploadTimeout = 3 * time.Second
 
 // Record takes a sample. If something unusual has happened since the last one, it stores the span and uploads it. It
 // returns a failed upload separately as uploadErr, because etcd may refuse the write, for example when it is full.
-func (m Memory) Record(ctx context.Context, src Source) (uploadErr, err error) {
+func (m Dir) Record(ctx context.Context, src Source) (uploadErr, err error) {
 	if !src.hasMember() {
 		return nil, nil
 	}
@@ -43,9 +43,9 @@ func (m Memory) Record(ctx context.Context, src Source) (uploadErr, err error) {
 	return uploadErr, err
 }
 
-// Mark annotates the history with a planned action of elastic-etcd, which would otherwise look like an incident. The
+// Annotate annotates the history with a planned action of elastic-etcd, which would otherwise look like an incident. The
 // next call of Record uploads the annotation.
-func (m Memory) Mark(src Source, action incident.Cause) error {
+func (m Dir) Annotate(src Source, action incident.Cause) error {
 	if !src.hasMember() {
 		return nil
 	}

@@ -45,13 +45,13 @@ func (l *list) Delete(_ context.Context, name string) error {
 // host has a member whose counters a test sets.
 type host struct {
 	*testing.T
-	Memory
+	Dir
 	Source
 	etcd etcdapi.Vitals
 }
 
 func newHost(t *testing.T, id joiner.ID, l *list) *host {
-	h := &host{T: t, Memory: Memory(t.TempDir()), etcd: etcdapi.Vitals{HasLeader: true, WALSyncs: syncs()}}
+	h := &host{T: t, Dir: Dir(t.TempDir()), etcd: etcdapi.Vitals{HasLeader: true, WALSyncs: syncs()}}
 	h.Source = Source{
 		Disk: joiner.Disk{ClusterID: 0xc1, MemberID: id, Running: true}, Policy: joiner.Policy{DataDir: t.TempDir()}, Store: l,
 		Vitals: func(context.Context, joiner.Member) (etcdapi.Vitals, error) { return h.etcd, nil },
@@ -80,7 +80,7 @@ func TestOnlyEventsAreShared(t *testing.T) {
 	}
 	slow.etcd.WALSyncs, l.refuse = syncs(12), errors.New("no quorum")
 	slow.record()
-	if found := incident.Analyze(incident.Input{Spans: slow.Recall(t.Context(), slow.Source).Spans}).Incidents; len(found) != 1 {
+	if found := incident.Analyze(incident.Input{Spans: slow.Read(t.Context(), slow.Source).Spans}).Incidents; len(found) != 1 {
 		t.Errorf("without a quorum, its own host has recorded %+v", found)
 	}
 	l.refuse = nil
@@ -120,7 +120,7 @@ func TestSlowHostKeepsTheListBounded(t *testing.T) {
 }
 
 func TestMonthOfTroubleIsBounded(t *testing.T) {
-	m := Memory(t.TempDir())
+	m := Dir(t.TempDir())
 	span := incident.Span{Member: 1, Journal: slices.Repeat([]incident.Line{{Text: strings.Repeat("x", maxText)}}, 30)}
 	for minute := range 2000 {
 		span.From = noon.Add(time.Duration(minute) * time.Minute)
@@ -158,7 +158,7 @@ func TestDamagedHistory(t *testing.T) {
 
 // testdata/format-1 is the history of a real member that was killed. It is never rewritten.
 func TestFormat1(t *testing.T) {
-	m := Memory("testdata/format-1")
+	m := Dir("testdata/format-1")
 	s, err := m.state()
 	if err != nil || s.Last.Member == 0 || s.Last.Etcd.WALSyncs.Count == 0 || s.Last.Kernel.Process == "" || len(s.Last.Spares) != 1 {
 		t.Errorf("the state is %+v: %v", s, err)
@@ -172,7 +172,7 @@ func TestFormat1(t *testing.T) {
 // testdata/format-2 has the optional fields from which outages are derived. It is never rewritten. Its first two
 // spans are from a real cluster in which two members were stopped. Those of an overload and a closed port are made up.
 func TestFormat2(t *testing.T) {
-	m := Memory("testdata/format-2")
+	m := Dir("testdata/format-2")
 	s, err := m.state()
 	if err != nil {
 		t.Fatal(err)

@@ -17,9 +17,9 @@ const Prefix = "_elastic-etcd/hosts/"
 // Protocol is the version of the protocol for rolling operations that this elastic-etcd implements.
 const Protocol = 1
 
-// Note is the host info of one member. If a member has none, its host runs an older elastic-etcd, or its maintenance
+// Info is the host info of one member. If a member has none, its host runs an older elastic-etcd, or its maintenance
 // timer has never run.
-type Note struct {
+type Info struct {
 	Version string `json:"version"` // of elastic-etcd
 	Orders  int    `json:"orders"`  // Protocol
 	// Restart lists the reasons why the host's etcd needs a restart. It is empty if none is needed, and nil if the host
@@ -80,20 +80,20 @@ const (
 func Key(member joiner.ID) string { return Prefix + member.String() }
 
 // Value returns the host info in its stored form.
-func (n Note) Value() []byte {
+func (n Info) Value() []byte {
 	value, _ := json.Marshal(n.bounded()) // cannot fail: it has only strings, numbers and a time that was parsed
 	return value
 }
 
 // Parse decodes stored host info, and reports whether it is valid.
-func Parse(value []byte) (n Note, valid bool) {
+func Parse(value []byte) (n Info, valid bool) {
 	if len(value) > maxValue || json.Unmarshal(value, &n) != nil {
-		return Note{}, false
+		return Info{}, false
 	}
 	return n.bounded(), true
 }
 
-func (n Note) bounded() Note {
+func (n Info) bounded() Info {
 	n.Version, n.Dependents, n.DroppedSecret = shortened(n.Version), shortened(n.Dependents), shortened(n.DroppedSecret)
 	if n.Restart != nil {
 		reasons := []string{}

@@ -10,7 +10,7 @@ import (
 
 // The first five are samples of the stored format, and are never rewritten.
 func TestParse(t *testing.T) {
-	for value, want := range map[string]*Note{
+	for value, want := range map[string]*Info{
 		`{"version":"v1.0.0","orders":1,"restart":["the binary has changed"],"size":3}`: {"v1.0.0", 1, []string{"the binary has changed"}, 3, Host{}},
 		`{"version":"v1.1.0","orders":1,"restart":[],"heartbeat_ms":100,"election_ms":1000,"declines_auth":true,"shares_disk":true,` +
 			`"disk_nearly_full":true,"snapshots":"overdue","last_snapshot":"2026-03-01T02:00:00Z"}`: {"v1.1.0", 1, []string{}, 0,
@@ -33,7 +33,7 @@ func TestParse(t *testing.T) {
 
 // Host info that changed between being written and being read would be written again every minute.
 func TestLongNoteIsStable(t *testing.T) {
-	value := Note{Restart: slices.Repeat([]string{strings.Repeat("ä", maxValue)}, 100)}.Value()
+	value := Info{Restart: slices.Repeat([]string{strings.Repeat("ä", maxValue)}, 100)}.Value()
 	note, valid := Parse(value)
 	if !valid || len(note.Restart) != maxReasons || string(note.Value()) != string(value) {
 		t.Errorf("%s is read as %v", value, note)

@@ -12,12 +12,12 @@ import (
 )
 
 // ReadAll returns all host info in a cluster by member ID. Some of these members may have been removed.
-func ReadAll(ctx context.Context, store etcdapi.Store) (map[joiner.ID]Note, error) {
+func ReadAll(ctx context.Context, store etcdapi.Store) (map[joiner.ID]Info, error) {
 	keys, err := store.List(ctx, Prefix)
 	if err != nil {
 		return nil, err
 	}
-	notes := map[joiner.ID]Note{}
+	notes := map[joiner.ID]Info{}
 	for _, k := range keys {
 		member, err := joiner.ParseID(strings.TrimPrefix(k.Name, Prefix))
 		if note, valid := Parse(k.Value); valid && err == nil {
@@ -30,7 +30,7 @@ func ReadAll(ctx context.Context, store etcdapi.Store) (map[joiner.ID]Note, erro
 // Publish stores a member's host info if it has changed, and deletes the host info of removed members. If there is
 // nothing to do, it makes one read request and no write. next receives the stored host info, or the zero value, and
 // returns the new one.
-func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, self joiner.ID, next func(before Note) Note) error {
+func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, self joiner.ID, next func(before Info) Info) error {
 	keys, err := store.List(ctx, Prefix)
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, 
 
 // Amend updates a member's host info. It never creates the key, because the key's existence shows that the maintenance
 // timer runs.
-func Amend(ctx context.Context, store etcdapi.Store, member joiner.ID, change func(*Note)) error {
+func Amend(ctx context.Context, store etcdapi.Store, member joiner.ID, change func(*Info)) error {
 	k, err := store.Get(ctx, Key(member))
 	note, valid := Parse(k.Value)
 	if err != nil || !valid {

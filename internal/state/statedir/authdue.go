@@ -42,5 +42,5 @@ func (f AuthDue) Cluster() string {
 	return strings.TrimSpace(string(text))
 }
 
-// Forget removes the file.
-func (f AuthDue) Forget() error { return removeIfExists(string(f)) }
+// Remove removes the file.
+func (f AuthDue) Remove() error { return removeIfExists(string(f)) }

@@ -9,38 +9,38 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// NewMark is the path of the bootstrap permit: a file that records the --new of setup until this host has bootstrapped
+// BootstrapPermit is the path of the bootstrap permit: a file that records the --new of setup until this host has bootstrapped
 // or joined a cluster. It is a file because the initial members may reboot while they wait for each other. It is not
 // part of the configuration, because there it would remain after the bootstrap, and a host that has lost its disk could
 // bootstrap a second cluster.
-type NewMark string
+type BootstrapPermit string
 
-// NewMarkOf returns the bootstrap permit of a unit, below a root directory.
-func NewMarkOf(root, unit string) NewMark {
-	return NewMark(filepath.Join("/", root, Dir, unit+".new"))
+// BootstrapPermitOf returns the bootstrap permit of a unit, below a root directory.
+func BootstrapPermitOf(root, unit string) BootstrapPermit {
+	return BootstrapPermit(filepath.Join("/", root, Dir, unit+".new"))
 }
 
 // Set allows the unit to bootstrap a cluster with these initial members, as written in the setting that lists them.
-func (m NewMark) Set(founders string) error {
+func (m BootstrapPermit) Set(founders string) error {
 	_, err := atomicfile.Write(string(m), []byte(founders+"\n"), publicMode)
 	return err
 }
 
 // Exists reports whether there is a permit, for any list of initial members.
-func (m NewMark) Exists() bool {
+func (m BootstrapPermit) Exists() bool {
 	_, err := os.Lstat(string(m))
 	return err == nil
 }
 
 // Allows reports whether the permit was written for these initial members. It does not apply if the list has been
 // edited since.
-func (m NewMark) Allows(founders string) bool {
+func (m BootstrapPermit) Allows(founders string) bool {
 	text, err := boundedfile.Read(string(m))
 	return err == nil && founders != "" && string(text) == founders+"\n"
 }
 
 // Remove removes the permit, if there is one.
-func (m NewMark) Remove() error { return removeIfExists(string(m)) }
+func (m BootstrapPermit) Remove() error { return removeIfExists(string(m)) }
 
-// SpendsNewMark reports whether the permit is used up, because the member on this disk has taken part in a cluster.
-func SpendsNewMark(d joiner.Disk) bool { return d.State != joiner.DiskFresh && !d.Unused }
+// SpendsBootstrapPermit reports whether the permit is used up, because the member on this disk has taken part in a cluster.
+func SpendsBootstrapPermit(d joiner.Disk) bool { return d.State != joiner.DiskFresh && !d.Unused }

@@ -11,7 +11,7 @@ import (
 func TestNewMark(t *testing.T) {
 	const founders = "10.0.0.1,10.0.0.2,10.0.0.3"
 	root := t.TempDir()
-	mark := NewMarkOf(root, "etcd.service")
+	mark := BootstrapPermitOf(root, "etcd.service")
 	if mark.Exists() || mark.Allows(founders) {
 		t.Error("a fresh host may found")
 	}
@@ -22,7 +22,7 @@ func TestNewMark(t *testing.T) {
 	if !mark.Exists() || !mark.Allows(founders) {
 		t.Error("the mark does not count for its founders")
 	}
-	if mark.Allows("10.0.0.1") || NewMarkOf(root, "etcd@b.service").Allows(founders) {
+	if mark.Allows("10.0.0.1") || BootstrapPermitOf(root, "etcd@b.service").Allows(founders) {
 		t.Error("the mark counts for another list or unit")
 	}
 	must(t, mark.Remove())
@@ -42,7 +42,7 @@ func TestSpendsNewMark(t *testing.T) {
 		"a member that never took part": {joiner.Disk{State: joiner.DiskData, Unused: true}, false},
 		"a member":                      {joiner.Disk{State: joiner.DiskData}, true},
 	} {
-		if got := SpendsNewMark(c.disk); got != c.spent {
+		if got := SpendsBootstrapPermit(c.disk); got != c.spent {
 			t.Errorf("%s: spent is %t", name, got)
 		}
 	}

@@ -35,8 +35,8 @@ func HistoryDir(setting string) string {
 	return setting
 }
 
-// VitalsDir returns the directory of the health samples for a value of --history-dir, or "" if no history is kept.
-func VitalsDir(setting string) string {
+// SamplesDir returns the directory of the health samples for a value of --history-dir, or "" if no history is kept.
+func SamplesDir(setting string) string {
 	if dir := HistoryDir(setting); dir != "" {
 		return filepath.Join(dir, vitalsDir)
 	}

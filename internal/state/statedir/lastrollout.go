@@ -13,20 +13,20 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// LastOrder is the directory with the record of the last rolling operation that this host has executed. It is next to
+// LastRollout is the directory with the record of the last rolling operation that this host has executed. It is next to
 // the certificates because every host with a secret has that directory, whereas the history is optional.
-type LastOrder string
+type LastRollout string
 
-// LastOrderIn returns the directory within a directory of certificates.
-func LastOrderIn(certs string) LastOrder { return LastOrder(filepath.Join(certs, "order")) }
+// LastRolloutIn returns the directory within a directory of certificates.
+func LastRolloutIn(certs string) LastRollout { return LastRollout(filepath.Join(certs, "order")) }
 
-func (d LastOrder) file() string { return filepath.Join(string(d), "last.json") }
+func (d LastRollout) file() string { return filepath.Join(string(d), "last.json") }
 
-// ErrFollowed means that another process on this host is already executing rolling operations.
-var ErrFollowed = errors.New("another run of maintain is already executing the rolling operation")
+// ErrRolloutLocked means that another process on this host is already executing rolling operations.
+var ErrRolloutLocked = errors.New("another run of maintain is already executing the rolling operation")
 
 // Lock ensures that no other process on this host executes rolling operations until the result is closed.
-func (d LastOrder) Lock() (io.Closer, error) {
+func (d LastRollout) Lock() (io.Closer, error) {
 	if err := atomicfile.MakeDirs(string(d)); err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func (d LastOrder) Lock() (io.Closer, error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		lock.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, ErrFollowed
+			return nil, ErrRolloutLocked
 		}
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func (d LastOrder) Lock() (io.Closer, error) {
 }
 
 // Read returns the zero value for a record that is missing or cannot be read.
-func (d LastOrder) Read() (r rollout.Record) {
+func (d LastRollout) Read() (r rollout.Record) {
 	if b, err := boundedfile.Read(d.file()); err != nil || json.Unmarshal(b, &r) != nil {
 		return rollout.Record{}
 	}
@@ -54,7 +54,7 @@ func (d LastOrder) Read() (r rollout.Record) {
 }
 
 // Save replaces the record.
-func (d LastOrder) Save(r rollout.Record) error {
+func (d LastRollout) Save(r rollout.Record) error {
 	b, err := json.Marshal(r)
 	if err == nil {
 		_, err = atomicfile.Write(d.file(), append(b, '\n'), privateMode)

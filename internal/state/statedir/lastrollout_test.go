@@ -9,11 +9,11 @@ import (
 )
 
 func TestLastOrder(t *testing.T) {
-	d := LastOrderIn(t.TempDir())
+	d := LastRolloutIn(t.TempDir())
 	lock, err := d.Lock()
 	must(t, err)
 	defer lock.Close()
-	if _, err := d.Lock(); !errors.Is(err, ErrFollowed) {
+	if _, err := d.Lock(); !errors.Is(err, ErrRolloutLocked) {
 		t.Errorf("a second lock: %v", err)
 	}
 	sample, err := os.ReadFile("testdata/order-1.json")

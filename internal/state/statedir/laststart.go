@@ -33,9 +33,9 @@ type startRecord struct {
 	HadData bool   `json:"had_data"` // otherwise etcd was about to create it, and may have failed
 }
 
-// RecallStart reads a member's record below dir. The member is identified by its unit, or by its peer URLs if unit is "".
+// ReadLastStart reads a member's record below dir. The member is identified by its unit, or by its peer URLs if unit is "".
 // An unreadable record is ignored, because it is only a safeguard.
-func RecallStart(dir, unit string, p joiner.Policy) LastStart {
+func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	if dir == "" || p.DataDir == "" {
 		return LastStart{}
 	}

@@ -10,11 +10,11 @@ import (
 
 // The sample is never rewritten.
 func TestLastStartSample(t *testing.T) {
-	m := RecallStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default"}).Moved
+	m := ReadLastStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default"}).Moved
 	if m == nil || m.DataDir != "/var/lib/etcd/default" || m.WALDir != "/ssd/wal" {
 		t.Errorf("without the WAL dir: %+v", m)
 	}
-	if m := RecallStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default/", WALDir: "/ssd/wal"}).Moved; m != nil {
+	if m := ReadLastStart("testdata", "etcd.service", joiner.Policy{DataDir: "/var/lib/etcd/default/", WALDir: "/ssd/wal"}).Moved; m != nil {
 		t.Errorf("at the same paths: %+v", m)
 	}
 }
@@ -43,11 +43,11 @@ func TestRecallStart(t *testing.T) {
 			t.Chdir(t.TempDir())
 			must(t, os.MkdirAll("old/member/wal", 0o700))
 			must(t, os.Symlink("old", "link"))
-			must(t, RecallStart("state", c.last.unit, joiner.Policy{DataDir: "old", PeerURLs: []string{c.last.url}}).Save(c.had))
+			must(t, ReadLastStart("state", c.last.unit, joiner.Policy{DataDir: "old", PeerURLs: []string{c.last.url}}).Save(c.had))
 			if c.has {
 				must(t, os.WriteFile("old/member/wal/0000000000000000-0000000000000000.wal", nil, 0o600))
 			}
-			m := RecallStart("state", c.now.unit, joiner.Policy{DataDir: c.dir, PeerURLs: []string{c.now.url}}).Moved
+			m := ReadLastStart("state", c.now.unit, joiner.Policy{DataDir: c.dir, PeerURLs: []string{c.now.url}}).Moved
 			if (m != nil) != c.moved || m != nil && (!filepath.IsAbs(m.DataDir) || !filepath.IsAbs(m.File)) {
 				t.Errorf("%+v, want moved: %t", m, c.moved)
 			}

@@ -1,16 +1,16 @@
 // Package statedir defines the names and permissions of the files in /var/lib/elastic-etcd, in which a host keeps its
 // state between runs. docs/configuration.md lists these files for operators, and a test checks that list.
 //
-//	UNIT.new                 NewMark: permission to bootstrap a cluster
+//	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	history/                 HistoryDir: package decisionlog writes its records there
 //	history/starts/          LastStart, MountRecord and MoveFile
 //	history/hashes/          Comparisons
-//	history/vitals/          VitalsDir: package healthlog writes the health samples for doctor there
+//	history/vitals/          SamplesDir: package healthlog writes the health samples for doctor there
 //	history/defrag-consent   RecordConsentRequest
 //	tls/                     CertsDir: package membercerts writes the certificates, BeforeFile and DroppedFile there
 //	tls/auth-due             AuthDue
-//	tls/order/               LastOrder: the last rolling operation
+//	tls/order/               LastRollout: the last rolling operation
 //
 // Flags can move the history and the certificates elsewhere, so most functions take the directory as an argument.
 package statedir

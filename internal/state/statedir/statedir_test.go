@@ -24,14 +24,14 @@ func writeAll(t *testing.T, root string) {
 	must(t, os.WriteFile(filepath.Join(certs, BeforeFile), nil, publicMode))
 	must(t, os.WriteFile(filepath.Join(certs, DroppedFile), nil, privateMode))
 	must(t, AuthDueIn(certs).Record(joiner.EtcdConfig{InitialClusterState: joiner.StateNew, InitialCluster: []joiner.Peer{{Name: "a"}}}))
-	must(t, NewMarkOf(root, "UNIT").Set("a"))
+	must(t, BootstrapPermitOf(root, "UNIT").Set("a"))
 	must(t, os.WriteFile(EtcdRecord(root, "UNIT"), nil, publicMode))
-	must(t, RecallStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
+	must(t, ReadLastStart(history, "UNIT", joiner.Policy{DataDir: "/data"}).Save(true))
 	must(t, MoveFileOf(history, "/data").Save(Move{Current: netip.MustParseAddr("10.0.0.1")}))
 	must(t, ComparisonsOf(history).Save(1, nil))
 	RecordConsentRequest(history, "why")
-	must(t, os.Mkdir(VitalsDir(history), dirMode))
-	must(t, LastOrderIn(certs).Save(rollout.Record{}))
+	must(t, os.Mkdir(SamplesDir(history), dirMode))
+	must(t, LastRolloutIn(certs).Save(rollout.Record{}))
 }
 
 var listedPath = regexp.MustCompile("(?m)^\\| `(" + Dir + "/[^`]+)`")

@@ -38,13 +38,13 @@ type Kernel interface {
 // Problem is a file with a label that does not suit its use.
 type Problem struct {
 	Text string // names the file, its label and the effect
-	Cure string // a shell command for root
+	Fix  string // a shell command for root
 }
 
 func (p *Problem) Error() string { return p.Text }
 
 // String returns the problem and its cure in one line.
-func (p *Problem) String() string { return p.Text + ": run " + p.Cure }
+func (p *Problem) String() string { return p.Text + ": run " + p.Fix }
 
 // Unreadable returns a problem if SELinux is enforcing and prevents systemd from reading a file, such as that of
 // EnvironmentFile= or LoadCredential=. The commands of elastic-etcd can usually still read it.
@@ -55,7 +55,7 @@ func Unreadable(k Kernel, path string) *Problem {
 	}
 	return &Problem{
 		Text: fmt.Sprintf("SELinux does not let systemd read %s, because it has the label %s", path, label.Type()),
-		Cure: relabel(path, "etc_t", configDirs),
+		Fix:  relabel(path, "etc_t", configDirs),
 	}
 }
 
@@ -67,7 +67,7 @@ func Unexecutable(k Kernel, program string) *Problem {
 	}
 	return &Problem{
 		Text: fmt.Sprintf("SELinux does not let systemd run %s, because it has the label %s", program, label.Type()),
-		Cure: relabel(program, "bin_t", programDirs),
+		Fix:  relabel(program, "bin_t", programDirs),
 	}
 }
 
@@ -94,7 +94,7 @@ func UnfitForService(k Kernel, program string) *Problem {
 	}
 	return &Problem{
 		Text: fmt.Sprintf("%s has the SELinux label %s, so systemd runs it in the domain %s, which restricts its connections and files", program, label.Type(), systemd.Type()),
-		Cure: relabel(program, "bin_t", programDirs),
+		Fix:  relabel(program, "bin_t", programDirs),
 	}
 }
 
@@ -112,7 +112,7 @@ func Unwritable(k Kernel, program, dir string) *Problem {
 	}
 	return &Problem{
 		Text: fmt.Sprintf("SELinux does not let the domain %s write to %s, because it has the label %s", domain.Type(), dir, label.Type()),
-		Cure: "restorecon -R -F " + format.ShellWord(dir),
+		Fix:  "restorecon -R -F " + format.ShellWord(dir),
 	}
 }
 

@@ -27,7 +27,7 @@ func wantProblem(t *testing.T, p *selinux.Problem, label, cure string) {
 	case p == nil && cure == "":
 	case p == nil:
 		t.Errorf("no problem with %s, want the cure %q", label, cure)
-	case p.Cure != cure || !strings.Contains(p.Text, label):
-		t.Errorf("%s: got %q with the cure %q, want %q", label, p.Text, p.Cure, cure)
+	case p.Fix != cure || !strings.Contains(p.Text, label):
+		t.Errorf("%s: got %q with the cure %q, want %q", label, p.Text, p.Fix, cure)
 	}
 }

@@ -44,7 +44,7 @@ type removal struct {
 
 // NewResize describes the effect of a new size on a cluster with the given status. A size of zero deletes the
 // cluster-wide size. unit is the unit of this host's etcd.
-func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Note, size int, unit string) Resize {
+func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, unit string) Resize {
 	c := s.Cluster
 	r := Resize{Cluster: c.ID, Size: format.OrNull(size), Before: format.OrNull(c.Size), Remove: []removal{}}
 	for _, m := range rollout.ByName(c.Members) {

@@ -11,9 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// OrderText prints the rolling operation that is in progress, with the hosts grouped by their state. It prints nothing
+// RolloutText prints the rolling operation that is in progress, with the hosts grouped by their state. It prints nothing
 // if p is nil.
-func OrderText(w io.Writer, p *rollout.Progress, s joiner.Status) error {
+func RolloutText(w io.Writer, p *rollout.Progress, s joiner.Status) error {
 	if p == nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ func TestOrderText(t *testing.T) {
 		Reports: map[joiner.ID]rollout.Report{1: {State: rollout.Ready}, 2: {State: rollout.Ready}}}
 	var b strings.Builder
 	want := "\nrolling operation (order under way): \"restart --all\", started from host \"a\\n\"\n  restart; ready: \"a\", \"c\"; silent: \"b\"\n"
-	if err := OrderText(&b, p, s); err != nil || b.String() != want {
+	if err := RolloutText(&b, p, s); err != nil || b.String() != want {
 		t.Errorf("%v: %s", err, b.String())
 	}
 }

@@ -20,7 +20,7 @@ type Secrets struct {
 	Members  rotation.Members
 	Progress *rotation.Progress // nil if there is nothing to do
 	Advice   rotation.Advice
-	Order    *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
+	Rollout  *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
 }
 
 // WriteText prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
@@ -87,7 +87,7 @@ type memberSecretsJSON struct {
 // StatusJSON prints the same document as the function StatusJSON, with the keys about secrets filled in.
 func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, _ time.Time) error {
 	doc := statusDocument(status)
-	doc.Order = newOrderJSON(s.Order, status)
+	doc.Order = newOrderJSON(s.Rollout, status)
 	for i := range doc.Members {
 		if at := slices.IndexFunc(s.Members, func(m rotation.Member) bool { return m.ID == doc.Members[i].ID && m.Answers }); at >= 0 {
 			m := s.Members[at]

@@ -32,7 +32,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s), peerLines(s))
-	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), lockLine(s.Cluster), learnerLine(s), spaceLine(s), VerdictLine(s)) {
+	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
@@ -372,8 +372,8 @@ func rolloutLine(s joiner.Status) string {
 	return text + fmt.Sprintf(", and the cluster stays at %s until all do", s.Cluster.Version)
 }
 
-// VerdictLine summarizes how many voters are healthy, and how many failures the cluster tolerates.
-func VerdictLine(s joiner.Status) string {
+// SummaryLine summarizes how many voters are healthy, and how many failures the cluster tolerates.
+func SummaryLine(s joiner.Status) string {
 	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
 	if !s.Quorum {
 		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorum(s))

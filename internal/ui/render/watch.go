@@ -34,7 +34,7 @@ func FrameOf(p joiner.Policy, s joiner.Status, result error, now time.Time) Fram
 			f.foot = append(f.foot, format.Printable(line))
 		}
 	}
-	f.verdict = format.Printable(VerdictLine(s))
+	f.verdict = format.Printable(SummaryLine(s))
 	return f
 }
 

@@ -110,4 +110,4 @@ func Retryable(err error) bool {
 // Temporary reports whether a write of the result may succeed later without a change of the
 // configuration. Unlike for etcd's data, that includes a read-only file system: early in a boot, it
 // may not have been remounted yet.
-func Temporary(err error) bool { return MayPass(err, syscall.EROFS) }
+func Temporary(err error) bool { return IsTransient(err, syscall.EROFS) }
