@@ -120,7 +120,7 @@ func (r *restarted) findsEachChange() {
 	m.Shell("rm /etc/default/etcd; " + runMaintain)
 	r.wantWaiting(r.hosts[0], 1)
 	m.Shell("systemctl restart etcd")
-	systemd.RetryScript(r.hosts[0], "! elastic-etcd status | grep 'waits for'") // promote has changed the note
+	systemd.RetryScript(r.hosts[0], "! elastic-etcd status | grep 'needs a restart'") // promote has updated the host info
 }
 
 func (r *restarted) keepsSoundEtcd() {
