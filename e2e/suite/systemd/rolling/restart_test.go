@@ -82,6 +82,8 @@ func (r *restarted) showsWhatWaits() {
 		m.Shell("echo ETCD_AUTO_COMPACTION_RETENTION=5h >>" + systemd.ConfigFile)
 	}
 	r.wantWaiting(first, 1)
+	// Otherwise maintain would start the first snapshot, and its next run would publish it in the host info.
+	first.Shell("systemctl start elastic-etcd-snapshot.service")
 	for _, m := range r.hosts {
 		m.Shell(runMaintain)
 	}
