@@ -145,7 +145,7 @@ func (o *operated) repair() {
 
 func (o *operated) leave() {
 	m := o.hosts[2]
-	o.FollowManual(m, "docs/members.md", "## Leave for good")
+	o.FollowManual(m, "docs/members.md", "## Remove a running member")
 	o.WantHealthy(o.hosts[:2])
 	o.WantCommand(m, "systemctl is-enabled etcd", "1", "disabled")
 	m.Shell("systemctl enable --now etcd.service")
@@ -154,7 +154,7 @@ func (o *operated) leave() {
 func (o *operated) evict() {
 	m, dead := o.hosts[0], o.hosts[2]
 	dead.PowerOff()
-	o.FollowManual(m, "docs/members.md", "## Take out a dead member", "10.0.0.3", dead.Name)
+	o.FollowManual(m, "docs/members.md", "## Remove a dead member", "10.0.0.3", dead.Name)
 	m.Run("journalctl", "--sync")
 	o.WantContains(o.FollowManual(m, "docs/operations.md", "the journal still has the line"), "evict-dead")
 	o.hosts = o.hosts[:2]
@@ -172,7 +172,7 @@ func (o *operated) uninstall() {
 
 func (o *operated) save() {
 	m := o.hosts[0]
-	o.FollowManual(m, "docs/backup.md", "## Save one every day")
+	o.FollowManual(m, "docs/backup.md", "## Save a snapshot every day")
 	systemd.PutFile(m, "/usr/local/bin/copy-away", "#!/bin/sh\ncp \"$1\" /var/backups/copy.db\n")
 	m.Run("chmod", "+x", "/usr/local/bin/copy-away")
 	addSettings(m, page.After(o, "docs/backup.md", "To keep ten").Text)

@@ -45,9 +45,9 @@ func growAndShrink(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	}
 	s.WantVoters(append(hosts, added...)...)
 	s.WantContains(job(s, hosts[0], "docs/members.md", "## Shrink a cluster"), "elastic-etcd leave")
-	job(s, added[0], "docs/members.md", "### Leave for good")
+	job(s, added[0], "docs/members.md", "### Remove a running member")
 	added[1].PowerOff()
-	job(s, hosts[0], "docs/members.md", "### Take out a dead member", "10.0.0.3", added[1].Addr)
+	job(s, hosts[0], "docs/members.md", "### Remove a dead member", "10.0.0.3", added[1].Addr)
 	s.WantVoters(hosts...)
 }
 
@@ -97,7 +97,7 @@ func removePackage(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	admin := m.Shell("elastic-etcd client env")
 	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
 	s.Shell(m, "/root/preremove remove", "1", "removal.md")
-	job(s, m, "docs/removal.md", "### Keep a member from `setup`")
+	job(s, m, "docs/removal.md", "### Keep a member that `setup` created")
 	s.Shell(m, "/root/preremove remove", "0")
 	m.Shell("rm /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator /etc/elastic-etcd/secret")
 	m.Reboot()

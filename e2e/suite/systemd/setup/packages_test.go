@@ -35,7 +35,7 @@ func TestSystemdSetupOwnUnit(t *testing.T) {
 	}
 
 	m.Shell("sed -i s,/3.6/,/3.5/, " + unit + " && systemctl daemon-reload") // as after an upgrade
-	f.FollowManual(m, "docs/removal.md", "### Keep a member from `setup`")
+	f.FollowManual(m, "docs/removal.md", "### Keep a member that `setup` created")
 	f.FollowManual(m, "docs/removal.md", "also copy the command")
 	m.Shell("rm /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()
