@@ -41,15 +41,15 @@ type app struct {
 	// restrict irrevocably limits the process to the given rights. If nil, there is no sandbox.
 	restrict func(sandbox.Rights) error
 
-	helpErr error // why a help page could not be printed
+	helpErr error // the error from printing a help page, if any
 
 	// The values of the flags that several commands share. A flag of a single command is stored in
 	// that command's own type.
 	options    settings.Options
 	logOptions logging.Options
 	common     commonOptions
-	// inherited is the environment that this process started with, before variables were added to env
-	// or dropped from it.
+	// inherited is the environment that this process started with. Unlike env, it never has variables
+	// added or dropped.
 	inherited environ.Vars
 	// wrapperPassesEnv is not in options, because it describes etcd's unit and not the cluster. See
 	// etcdconf.Config.WrapperPassesEnv.

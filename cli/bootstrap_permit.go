@@ -6,8 +6,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
-// revokeBootstrapPermit removes the file in which setup has recorded --new, once this host has the data of a
-// member. From then on, the host is no longer allowed to bootstrap a cluster.
+// revokeBootstrapPermit removes the bootstrap permit once this host has the data of a member. The
+// permit is the file in which setup has recorded --new. Without it, the host is no longer allowed to
+// bootstrap a cluster.
 func (a *app) revokeBootstrapPermit(s settings.Settings) {
 	permit := statedir.BootstrapPermitOf(a.hostRoot, s.Policy.Unit)
 	if !permit.Exists() {

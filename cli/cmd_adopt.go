@@ -118,8 +118,8 @@ func (cmd *adoptCmd) adoptNew(ctx context.Context, given adopt.Flags) (none adop
 	})
 }
 
-// recheck checks a host that already has a configuration. If an earlier run was killed before it
-// reloaded systemd, recheck performs that reload.
+// recheck checks a host that already has a configuration. If an earlier run of adopt was killed after
+// it wrote the file but before it reloaded systemd, recheck performs the reload.
 func (cmd *adoptCmd) recheck(ctx context.Context, given adopt.Flags) (adopt.Report, error) {
 	conf, _ := conffile.Read("") // checkHost reports any error
 	report, err := adopt.Again(conf, given)
@@ -154,7 +154,7 @@ func splitFindings(all []conffile.Finding) (warnings []string, err error) {
 	var mistakes []string
 	for _, f := range all {
 		if f.Warning {
-			f.Warning = false // the report has its own prefix
+			f.Warning = false // the report adds the prefix "warning:" itself
 			warnings = append(warnings, f.String())
 		} else {
 			mistakes = append(mistakes, f.String())

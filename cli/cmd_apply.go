@@ -25,7 +25,7 @@ type applyCmd struct {
 	standby, promotes, retry bool
 	awaitMounts              bool
 	metricsDir               string
-	loaded                   bool // CheckLoaded has passed. It is not repeated, because during --retry the files may change after systemd has read them.
+	loaded                   bool // Target.CheckLoaded has passed. It is not repeated, because during --retry the files may change after systemd has read them.
 }
 
 func applyCommand(a *app) *cli.Command {
@@ -119,8 +119,8 @@ func (cmd *applyCmd) tryOnce(ctx context.Context, c *cli.Command) error {
 	return err
 }
 
-// decide returns the last plan. The plan is the zero value if the run failed before it made a
-// decision.
+// decide resolves the settings, decides how etcd starts, and configures the unit. It returns the last
+// plan of the decision. That plan is the zero value if the run failed before it made a decision.
 func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 	t, err := etcdunit.ForApply(ctx, cmd.unit)
 	if err != nil {
@@ -138,7 +138,7 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		cmd.loaded = true
 	}
 	if t.Gates {
-		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // clearRefusal reloads systemd
+		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // clearRefusal would reload systemd, which is unsafe with an invalid configuration
 			return none, err
 		}
 		cmd.clearRefusal(ctx)
@@ -170,7 +170,7 @@ func (cmd *applyCmd) configure(ctx context.Context, h *host.Host, t *etcdunit.Ta
 		return plan, err
 	}
 	if plan.Step == joiner.StepEmit {
-		if err := confload.Renew(h.Settings.Certs); err != nil { // a standby host may have waited for months
+		if err := confload.Renew(h.Settings.Certs); err != nil { // a spare host may have waited for months, so its certificates may be due for renewal
 			return plan, err
 		}
 		t.Etcd.Release, t.Etcd.Binary = h.Last.EtcdRelease, h.Etcd.Chosen.Etcd

@@ -70,8 +70,8 @@ func (cmd *authCmd) enable(ctx context.Context, _ *cli.Command) error {
 	})
 }
 
-// asAdmin runs work while it is connected to the cluster as etcd's user root. That is possible on any
-// host that has the secret. The sandbox allows work to write only below writableDir.
+// asAdmin connects to the cluster as etcd's user root, and calls the function work. That is possible on
+// any host that has the secret. The sandbox then allows writes only below writableDir.
 func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.Host, *etcdauth.Cluster) error) error {
 	h, err := a.openReadOnly(ctx, false)
 	if err != nil {

@@ -84,7 +84,7 @@ func checkSettings(ctx context.Context, conf *conffile.Config) []conffile.Findin
 	defer t.Close()
 	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSyntax(conf), t.CheckDependents(ctx))
 	s, err := configuredSettings(ctx, conf, t.AtNextStart(conf))
-	all = append(all, checkPasswordFiles(conf)...) // must follow the settings, which determine with whose permissions a file is read
+	all = append(all, checkPasswordFiles(conf)...) // must come after the settings are resolved, because they determine with whose permissions a file is read
 	if err == nil {
 		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), confload.CheckCompaction(conf, s))
 		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
@@ -147,11 +147,11 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 	return all
 }
 
-// etcdFindings returns the problems that would keep etcd from starting, or the other members from
-// trusting it.
+// etcdFindings returns the problems that would prevent etcd from starting, or would make the other
+// members reject its certificate.
 func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Settings) (all []conffile.Finding) {
 	etcd := etcdbin.Program{Source: s.Etcd}
-	release, _ := etcd.Release(ctx) // if it is unknown, only the checks for all versions apply
+	release, _ := etcd.Release(ctx) // if the release is unknown, only the checks for all versions apply
 	if lack := etcd.Lack(release.Version); lack != nil {
 		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
@@ -161,8 +161,8 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 		if conf.Provisional && onMissingDisk { // the check has seen only the empty mount point
 			continue
 		}
-		mayPass := conf.Provisional && p.Transient
-		all = append(all, conffile.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Uncertain || mayPass})
+		mayResolveItself := conf.Provisional && p.Transient
+		all = append(all, conffile.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Uncertain || mayResolveItself})
 	}
 	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
 	for _, fault := range faults {

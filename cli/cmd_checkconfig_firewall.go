@@ -9,7 +9,8 @@ import (
 )
 
 // firewallFindings warns about ports that are closed, or that will be closed after a reboot. Only
-// check-config calls it, because it takes a second and a closed port does not keep etcd from starting.
+// check-config calls it, because inspecting the firewall takes a second, and a closed port does not
+// keep etcd from starting.
 func firewallFindings(ctx context.Context, conf *conffile.Config) (all []conffile.Finding) {
 	if conf.Root != "" || !firewall.IsReadable() {
 		return nil

@@ -16,9 +16,9 @@ import (
 // peerCheckTimeout bounds the only part of check-config that uses the network.
 const peerCheckTimeout = 10 * time.Second
 
-// peerFindings presents etcd's peer certificate to the running members, and reports those that reject
-// it. If etcd has no certificate, it sends nothing. It is not a problem if no cluster answers, because
-// the cluster may not have been bootstrapped yet.
+// peerFindings presents etcd's peer certificate to the running members, and reports the members that
+// reject it. If etcd has no certificate, no member is contacted. It is not a problem if no cluster
+// answers, because the cluster may not have been bootstrapped yet.
 func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Finding) {
 	if s.Dialer == nil {
 		return nil

@@ -159,7 +159,7 @@ func (cmd *clientCmd) name(c *cli.Command) (string, error) {
 	return name, etcdauth.CheckReserved(name)
 }
 
-// issue calls write to create the client's files in --out, and prints the result.
+// issue creates the client's files in --out by calling the function write, and prints the result.
 func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.Host, *etcdauth.Cluster, etcdauth.Out) (etcdauth.Issued, error)) error {
 	installedIn, err := etcdauth.InstalledIn(cmd.installedIn)
 	if err != nil {

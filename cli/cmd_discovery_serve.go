@@ -56,7 +56,8 @@ func (cmd *discoveryServeCmd) serviceFlags() []cli.Flag {
 }
 
 // storeFlags say where the discovery service stores its data. Their variables have names of their own,
-// so that they do not collide with those of a host that uses a discovery service.
+// such as ELASTIC_ETCD_DISCOVERY_STORE_ENDPOINTS for --endpoints, so that they do not collide with the
+// variables of the global flags.
 func (cmd *discoveryServeCmd) storeFlags() []cli.Flag {
 	o := &cmd.service
 	return help.Group("Store",

@@ -116,9 +116,9 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings.Policy, o).Reason, statusErr))
 }
 
-// whyNoQuorum returns the error to print after the report if there is no quorum. It keeps the error
-// that status would return only if that error may add something to the report, for example that access
-// was denied.
+// whyNoQuorum returns the error to print after the report if there is no quorum. statusErr is the error
+// that elastic-etcd status would return. It is used only if it may add something to the report, for
+// example that access was denied. Otherwise the result just points to the report.
 func whyNoQuorum(r doctor.Report, reason joiner.Reason, statusErr error) error {
 	unreachable := reason == joiner.ClusterNoQuorum || reason == joiner.ClusterUnreachable
 	switch {
@@ -130,8 +130,9 @@ func whyNoQuorum(r doctor.Report, reason joiner.Reason, statusErr error) error {
 	return statusErr
 }
 
-// period returns the times of --since and --until. until is zero if the report extends to the present.
-// An empty period is an error, because its report would look like that of a healthy cluster.
+// period returns the times of --since and --until. The result until is zero if the report extends to
+// the present. An empty period is an error, because its report would look like that of a healthy
+// cluster.
 func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Time, err error) {
 	if since, err = timespec.Parse(cmd.since, now); err != nil {
 		return since, until, exit.Usagef("--since=%q: %v", cmd.since, err)

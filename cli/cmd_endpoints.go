@@ -23,8 +23,9 @@ type endpointsCmd struct {
 	accept string
 }
 
-// endpointsCommand defines flags without variables. Otherwise it would not print the list on a member
-// whose configuration names an endpoints file.
+// endpointsCommand returns the command endpoints. Its own flags cannot be set by variables. If they
+// could, then on a member whose configuration names an endpoints file, the command would write that
+// file instead of printing the list.
 func endpointsCommand(a *app) *cli.Command {
 	cmd := &endpointsCmd{app: a}
 	f := &cmd.file

@@ -53,15 +53,15 @@ EXAMPLES:
 }
 
 func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
-	who := c.Args().First()
-	if c.Args().Len() > 1 || (who != "") == cmd.dead {
+	member := c.Args().First()
+	if c.Args().Len() > 1 || (member != "") == cmd.dead {
 		return exit.Usagef("pass the name or ID of one member, as in elastic-etcd evict NAME, or --dead to remove all dead members")
 	}
 	show, err := cmd.stepsFormat()
 	if err != nil {
 		return err
 	}
-	h, err := cmd.openToEvict(ctx, who)
+	h, err := cmd.openToEvict(ctx, member)
 	if err != nil {
 		return err
 	}
@@ -89,14 +89,14 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 }
 
 // openToEvict connects to the cluster of this host, or to the one that the flags name.
-func (cmd *evictCmd) openToEvict(ctx context.Context, who string) (*host.Host, error) {
+func (cmd *evictCmd) openToEvict(ctx context.Context, member string) (*host.Host, error) {
 	s, err := cmd.observerSettings(ctx, cmd.options)
 	if err != nil {
 		return nil, err
 	}
-	s.Etcd = etcdbin.Source{Given: true} // its version does not matter
+	s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
 	hostname, _ := os.Hostname()
-	s.Policy.Evicts, s.Policy.Name = who, cmp.Or(s.Policy.Name, hostname)
+	s.Policy.Evicts, s.Policy.Name = member, cmp.Or(s.Policy.Name, hostname)
 	// This run needs its own identity for the membership lock. This host's member may be holding that
 	// lock in order to join or to be promoted, and two runs must never share it.
 	s.Policy.Own, s.Policy.OwnName = []string{"evict-" + rand.Text()}, s.Policy.Name

@@ -54,8 +54,8 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	return fleetlock.Serve(ctx, l, log, cmd.reconnecting((*host.Host).MayReboot), cmd.reconnecting((*host.Host).IsBack))
 }
 
-// reconnecting returns a Question that reconnects to the cluster for every request, because the settings
-// and the members can change while the service is running.
+// reconnecting returns a fleetlock.Question that reconnects to the cluster for every request, because
+// the settings and the members can change while the service is running.
 func (cmd *fleetLockCmd) reconnecting(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
 		h, _, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options.WithoutDeadAfter()))

@@ -56,9 +56,10 @@ func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 	})
 }
 
-// onlyHoldUnitStops reports whether this run is the ExecStop= of the hold unit while etcd keeps running,
-// as with systemctl disable --now. In that case nothing would ever release the restart lock. If
-// systemd gives no answer, it assumes that the host is shutting down.
+// onlyHoldUnitStops reports whether this run is the ExecStop= of the hold unit (generator.HoldUnit),
+// and only that unit is being stopped, as with systemctl disable --now. The unit exists to take the
+// restart lock at shutdown, and etcd's next start releases the lock. If etcd keeps running, nothing
+// would ever release it. If systemd does not answer, the host is assumed to be shutting down.
 func (cmd *holdCmd) onlyHoldUnitStops(ctx context.Context) bool {
 	if cmd.env.Get("SERVICE_RESULT") == "" { // systemd sets it for the commands that stop a unit
 		return false

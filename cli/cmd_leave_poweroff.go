@@ -16,9 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// leaveAtPowerOff is the ExecStop= of the leave unit. If etcd is running and its member cannot leave,
-// the power-off costs the cluster its quorum, so this function saves a snapshot. It cannot leave that
-// to the snapshot unit, because systemd starts no units during a shutdown.
+// leaveAtPowerOff is the ExecStop= of elastic-etcd-leave.service. If etcd is running and its member
+// cannot leave, the power-off costs the cluster its quorum, so this function saves a snapshot. It
+// cannot delegate that to the snapshot unit, because systemd starts no units during a shutdown.
 func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 	log, err := a.logger()
 	if err != nil {

@@ -110,7 +110,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 		return err
 	}
 	defer disconnect()
-	if !cmd.dryRun { // promote does this too, but may have run before etcd had data
+	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data
 		cmd.revokeBootstrapPermit(h.Settings)
 	}
 	if err := cmd.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {

@@ -76,8 +76,8 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 	return cmd.startTransientUnit(ctx, t)
 }
 
-// promoteWithRetry repeats the promotion if --retry is given. We cannot leave that to systemd, because
-// in version 239 a transient unit cannot distinguish a temporary failure from a final one.
+// promoteWithRetry repeats the promotion if --retry is given. systemd cannot do the retrying, because
+// in systemd 239 a transient unit cannot distinguish a temporary failure from a final one.
 func (cmd *promoteCmd) promoteWithRetry(ctx context.Context) error {
 	for {
 		err := cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *etcdunit.Target) error { return cmd.promote(ctx, h, t) })
@@ -111,7 +111,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 		restart.RefreshHostInfo(ctx, h, t)
 		upgrade.PublishIfReady(ctx, h)
 		err = h.AwaitAuth(ctx)
-		if lost := h.Serving().Recheck(ctx); lost != nil { // the command that restarted etcd may have exited before it could check
+		if lost := h.Serving().Recheck(ctx); lost != nil { // etcd may have stopped serving a URL or an API, and the command that restarted it may have exited before checking that
 			h.Reporter.Log.Warn(lost)
 		}
 	}

@@ -242,7 +242,7 @@ func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recov
 		return nil, err
 	}
 	h, t, _, err := a.connect(ctx, a.asNextStart(func(s *settings.Settings) {
-		s.Etcd = etcdbin.Source{Given: true} // the start of etcd checks its version
+		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
 	}))
 	if err != nil {
 		return nil, err

@@ -89,7 +89,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	return nil
 }
 
-// size returns zero for --unset.
+// size returns the cluster size from the command line, or zero for --unset.
 func (cmd *resizeCmd) size(c *cli.Command) (int, error) {
 	if c.Args().Len() > 1 || c.Args().Present() == cmd.unset {
 		return 0, exit.Usagef("pass either the number of members, as in elastic-etcd resize 5, or --unset")

@@ -14,7 +14,7 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 	o := rolloutexec.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, Own: servingGuard{restartHandler{h, t}, h, t}}
 	return cmd.coordinateRollout(ctx, h, o, func(s *rolloutexec.Session) error {
 		restart.WarnOfAllDependents(ctx, h, t, s.Status())
-		if cmd.restart.IgnoreLostEndpoints && !cmd.restart.DryRun { // here too, because a host that needs no restart is skipped
+		if cmd.restart.IgnoreLostEndpoints && !cmd.restart.DryRun { // restart.Run also forgets the lost endpoints, but is not called if this host needs no restart
 			if err := h.Serving().Forget(ctx); err != nil {
 				return err
 			}
@@ -31,10 +31,10 @@ type restartHandler struct {
 
 func (p restartHandler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
 	// systemd is reloaded only in Do. If the unit's files have changed since the last reload, this
-	// check cannot see how, and has to assume that a restart is due.
+	// check cannot see what has changed, and has to assume that a restart is due.
 	canCompare := p.t.Manager != nil && p.t.Unit.Up && !p.t.Unit.Stale
 	if task.IfChanged && canCompare {
-		_, _ = p.h.Observe(ctx) // needed only to detect a downgrade, so Changed also works if it fails
+		_, _ = p.h.Observe(ctx) // restart.Changed needs the observation only to detect a downgrade, so an error is ignored
 		if changes, err := restart.Changed(ctx, p.h, p.t); err == nil && len(changes) == 0 {
 			return false, nil
 		}

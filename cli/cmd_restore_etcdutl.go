@@ -11,7 +11,7 @@ import (
 
 // findEtcdutl returns an etcdutl that can restore data of the given etcd version. The version is zero
 // if the snapshot has not been read yet. Without --etcdutl, it falls back to the etcdutl of an
-// installed package if the one in PATH is missing or too old.
+// installed package if the etcdutl in PATH is missing or too old.
 func (cmd *restoreCmd) findEtcdutl(ctx context.Context, data joiner.Version) (backup.Etcdutl, error) {
 	find := func(path string) (backup.Etcdutl, error) {
 		u, err := backup.FindEtcdutl(ctx, path, !cmd.bumpGiven || cmd.bump > 0)

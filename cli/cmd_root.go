@@ -16,7 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// printCmd is elastic-etcd without a command.
+// printCmd implements elastic-etcd without a command, which decides how etcd starts and prints etcd's
+// configuration.
 type printCmd struct {
 	*app
 	format, requires string

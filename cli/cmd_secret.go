@@ -40,7 +40,7 @@ func (a *app) newSecret(_ context.Context, _ *cli.Command) error {
 	line := secret.New().Reveal() + "\n"
 	if f, is := a.stdout.(*os.File); is {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
-			_ = f.Chmod(info.Mode() & 0o700) // if this fails, the first command that uses the file reports its mode
+			_ = f.Chmod(info.Mode() & 0o700) // if this fails, the first command that uses the file complains about its permissions
 			if !endsWithNewline(f, info.Size()) {
 				line = "\n" + line
 			}
@@ -50,8 +50,8 @@ func (a *app) newSecret(_ context.Context, _ *cli.Command) error {
 }
 
 // endsWithNewline reports whether text that is appended to f would begin on a new line. The shell has
-// opened the file only for writing, so it is reopened for reading. If that fails, the result is false,
-// because an extra empty line does no harm.
+// opened the file only for writing, so the file is reopened for reading. If that fails, the result is
+// false, because an extra empty line does no harm.
 func endsWithNewline(f *os.File, size int64) bool {
 	if size == 0 {
 		return true

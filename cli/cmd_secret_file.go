@@ -72,8 +72,8 @@ func (a *app) readSecrets() (secret.CAs, error) {
 	return cas, nil
 }
 
-// withoutDropped omits a secret that this host knows the cluster has dropped, unless it is the only
-// secret in the file.
+// withoutDropped omits a secret that, according to this host's record, the cluster has dropped in a
+// rotation. The secret is kept if the file contains no other.
 func (a *app) withoutDropped(cas secret.CAs) secret.CAs {
 	dir := a.options.Fleet.TLSDir
 	switch {

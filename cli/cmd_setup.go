@@ -116,34 +116,34 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	if err != nil {
 		return err
 	}
-	var unwritten error
+	var writeErr error
 	if !asJSON {
-		unwritten = report.WriteText(cmd.stdout)
+		writeErr = report.WriteText(cmd.stdout)
 	}
 	starts := !cmd.dryRun && !cmd.noStart && !cmd.unitOnly
 	if starts && !cmd.noBlock {
 		err = cmd.awaitService(ctx, &report, checker.settings, asJSON)
 	}
 	if asJSON {
-		unwritten = report.WriteJSON(cmd.stdout)
+		writeErr = report.WriteJSON(cmd.stdout)
 	}
-	if err == nil && unwritten != nil {
-		return exit.Unexpected(fmt.Errorf("write the report: %w", unwritten))
+	if err == nil && writeErr != nil {
+		return exit.Unexpected(fmt.Errorf("write the report: %w", writeErr))
 	}
 	return err
 }
 
 // checkUnitOnly rejects the flags that would have no effect with --unit-only.
 func checkUnitOnly(r setup.Request) error {
-	dropped := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
+	ineffective := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
 	if r.DailySnapshot != "" {
-		dropped = slices.Insert(dropped, 0, "daily-snapshot")
+		ineffective = slices.Insert(ineffective, 0, "daily-snapshot")
 	}
 	if r.OpenFirewall {
-		dropped = slices.Insert(dropped, 0, "open-firewall")
+		ineffective = slices.Insert(ineffective, 0, "open-firewall")
 	}
-	if r.UnitOnly && len(dropped) > 0 {
-		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: omit one of the two flags", dropped[0])
+	if r.UnitOnly && len(ineffective) > 0 {
+		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: omit one of the two flags", ineffective[0])
 	}
 	return nil
 }
@@ -191,9 +191,9 @@ func readSecretOnce(path string) (secret.CAs, error) {
 	return secret.ParseFile(name, text)
 }
 
-// awaitService waits until etcd serves, and then says whether other hosts can connect to it.
+// awaitService waits until etcd serves clients, and then reports whether other hosts can connect to it.
 func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s settings.Settings, asJSON bool) error {
-	if asJSON { // warn now: the report is printed after the wait, which the firewall may prolong
+	if asJSON { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
 		for _, warning := range report.Firewall {
 			cmd.complain("warning: " + warning)
 		}
@@ -253,8 +253,8 @@ func (*setupChecker) Host(ctx context.Context) ([]string, error) {
 	return splitFindings(findings(ctx, conf, err))
 }
 
-// withoutPlaceholders reads the settings again if they were derived before the host's address or a DNS
-// record was available.
+// withoutPlaceholders returns s, or reads the settings again if s contains placeholders. It does if it
+// was derived before the host's address or a DNS record was available.
 func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Settings {
 	if s.Awaited == "" {
 		return s
@@ -267,8 +267,8 @@ func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Sett
 	return s
 }
 
-// checkDraft checks a configuration that has not been written yet. At that point it is not a mistake
-// that etcd's unit does not call elastic-etcd.
+// checkDraft checks a configuration that has not been written yet. etcd's unit calls elastic-etcd only
+// once the configuration exists, so the findings about that missing call are dropped.
 func checkDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error) {
 	unwired := t.CheckWiring(draft)
 	return splitFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f conffile.Finding) bool { return slices.Contains(unwired, f) }))

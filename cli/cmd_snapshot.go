@@ -159,7 +159,8 @@ func (cmd *snapshotSaveCmd) recordUpload(log *logrus.Logger, succeeded time.Time
 	}
 }
 
-// print prints the path, for scripts.
+// print prints the result of snapshot save. As text, that is only the path of the file, so that scripts
+// can use it.
 func (cmd *snapshotSaveCmd) print(s backup.Snapshot, asJSON bool) error {
 	if asJSON {
 		return cmd.showSnapshot(s, true)

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// stamped is set by the linker, see make build.
+// stamped is the version of this build. The linker sets it: see make build.
 var stamped string
 
 func versionCommand(a *app) *cli.Command {

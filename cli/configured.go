@@ -47,10 +47,10 @@ func (a *app) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
 }
 
 // withConfig runs a command with this host's configuration, if the command line refers to this host's
-// etcd.
-func (a *app) withConfig(action cli.ActionFunc, changes bool) cli.ActionFunc {
+// etcd. mayChange is set for a command that may change the membership or etcd's data.
+func (a *app) withConfig(action cli.ActionFunc, mayChange bool) cli.ActionFunc {
 	return a.withEnv(func(ctx context.Context, c *cli.Command) error {
-		conf, err := a.readConfig(changes)
+		conf, err := a.readConfig(mayChange)
 		switch {
 		case err != nil:
 			return err
@@ -66,7 +66,7 @@ func (a *app) withConfig(action cli.ActionFunc, changes bool) cli.ActionFunc {
 }
 
 // readConfig returns the configuration that applies to this command line, nil if there is none.
-func (a *app) readConfig(changes bool) (*conffile.Config, error) {
+func (a *app) readConfig(mayChange bool) (*conffile.Config, error) {
 	switch use := a.common.config; {
 	case use != "yes" && use != "no":
 		return nil, exit.Usagef("--config=%s is not yes or no", use)
@@ -77,19 +77,19 @@ func (a *app) readConfig(changes bool) (*conffile.Config, error) {
 	if conf == nil || !a.isAboutHost(conf) {
 		return nil, nil
 	}
-	tolerable := err != nil && !changes && conffile.OnlyUnreadable(err)
+	tolerable := err != nil && !mayChange && conffile.OnlyUnreadable(err)
 	switch {
 	case err != nil && !tolerable:
 		return nil, exit.Refused(fmt.Errorf("this host's configuration has mistakes, which elastic-etcd check-config lists: %s", format.OneLine(err)))
 	case err != nil:
 		a.complain("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
 	}
-	conf.UnitGiven, conf.ForChange = a.common.unitGiven, changes
+	conf.UnitGiven, conf.ForChange = a.common.unitGiven, mayChange
 	return conf, nil
 }
 
-// isAboutHost reports whether the command line is about the etcd of this host. It is not if it
-// names another unit, or if it names a cluster and no unit.
+// isAboutHost reports whether the command line is about the etcd of this host. The result is false if
+// --unit names another unit, or if the command line has a discovery source but no --unit.
 func (a *app) isAboutHost(conf *conffile.Config) bool {
 	if a.common.unitGiven {
 		return a.common.unit == conf.Unit

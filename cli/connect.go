@@ -25,21 +25,21 @@ func (a *app) connect(ctx context.Context, open opener) (h *host.Host, t *etcdun
 	return h, t, func() { h.Close(); t.Close() }, nil
 }
 
-// asObserver is for a command that can run on any host that reaches the cluster. Unless needsData is
-// set, the command continues if the user is not allowed to read the data directory.
+// asObserver returns the opener for a command that can run on any host that reaches the cluster. Unless
+// needsData is set, the command continues if the user is not allowed to read the data directory.
 func (a *app) asObserver(needsData bool) opener {
 	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
 		s, err := confload.Resolve(ctx, a.input(t, a.options.WithoutDeadAfter()), confload.Observer)
 		if err != nil {
 			return nil, err
 		}
-		s.Etcd = etcdbin.Source{Given: true} // its version does not matter
+		s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
 		s.SkipsDeniedData = !needsData
 		return a.open(s)
 	}
 }
 
-// asMember is for a command that acts for this host's member while its etcd is running.
+// asMember returns the opener for a command that acts for this host's member while its etcd is running.
 func (a *app) asMember(o settings.Options) opener {
 	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
 		s, err := confload.Resolve(ctx, a.input(t, o), confload.Member)
@@ -61,8 +61,8 @@ func (a *app) asMemberInUnit(errNoUnit error) opener {
 	}
 }
 
-// asNextStart is for a command that prepares the data for the next start of etcd. It uses the
-// settings of that start, after adjust has changed them.
+// asNextStart returns the opener for a command that prepares the data for the next start of etcd. It
+// resolves the settings of that start, and lets the function adjust change them.
 func (a *app) asNextStart(adjust func(*settings.Settings)) opener {
 	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
 		s, err := a.dryRunSettings(ctx, t)
@@ -99,7 +99,7 @@ func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide ho
 	})
 }
 
-// withOwnMember runs work while it is connected as this host's member.
+// withOwnMember connects with the settings of this host's member, and calls the function work.
 func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
 	h, t, disconnect, err := a.connect(ctx, func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
 		if _, err := a.wantsJSON(); err != nil {
@@ -111,6 +111,6 @@ func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*
 		return err
 	}
 	defer disconnect()
-	a.revokeBootstrapPermit(h.Settings) // promote runs after each start of etcd, and gets here
+	a.revokeBootstrapPermit(h.Settings) // this covers promote, which runs after each start of etcd
 	return work(h, t)
 }

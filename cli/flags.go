@@ -33,20 +33,21 @@ func (a *app) durationFlag(to *time.Duration, name string, value time.Duration, 
 	return &cli.DurationFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: a.variable(name)}
 }
 
-// tracked makes a flag record in set that it was given on the command line or by a variable.
+// tracked returns the flag f, modified so that *set becomes true if the flag is given on the command
+// line or by a variable.
 func tracked[T, C any, V cli.ValueCreator[T, C]](set *bool, f *cli.FlagBase[T, C, V]) cli.Flag {
 	f.Validator = func(T) error { *set = true; return nil }
 	return f
 }
 
-// decisionFlags are the global flags that a decision depends on. Many keep the names, defaults and
-// variables of the original elastic-etcd of 2016.
+// decisionFlags are the global flags that affect the decision whether this host bootstraps, joins or
+// resumes. Many keep the names, defaults and variables of the original elastic-etcd of 2016.
 func (a *app) decisionFlags() []cli.Flag {
 	return slices.Concat(a.fleetFlags(), a.hostFlags(), a.sourceFlags(), a.membershipFlags(), a.accessFlags(), a.v3DiscoveryFlags())
 }
 
-// fleetFlags can be the same on all hosts. Each host derives its own name, URLs and certificates from
-// them.
+// fleetFlags are the flags that can be the same on all hosts. Each host derives its own name, URLs and
+// certificates from them.
 func (a *app) fleetFlags() []cli.Flag {
 	o := &a.options.Fleet
 	return help.Group("Settings that can be the same on all hosts",
@@ -211,7 +212,7 @@ func (a *app) wantsJSON() (bool, error) {
 // variable is a cli.ValueSource: one variable of an environment.
 type variable struct {
 	name string
-	of   *environ.Vars // the configuration of the host is added after the flags are defined
+	of   *environ.Vars // a pointer, because the host's configuration is added to the environment after the flags are defined
 }
 
 // Lookup returns the value.
@@ -226,7 +227,7 @@ func (v variable) Key() string { return v.name }
 // String names the source in messages about a bad value.
 func (v variable) String() string { return fmt.Sprintf("environment variable %q", v.name) }
 
-// GoString hides the other variables: one may be a password.
+// GoString keeps %#v from printing the whole environment, which may contain a password.
 func (v variable) GoString() string { return v.String() }
 
 // variable returns the environment variable of a flag: ELASTIC_ETCD_ followed by the flag's name in

@@ -20,8 +20,8 @@ import (
 
 // isGate reports whether this run is the gate: the ExecCondition= that decides whether etcd starts. It
 // inspects the raw arguments, because etcd must also stay down if the flag library rejects the command
-// line. A later --gate=false, for example from the kernel command line, is ignored, because systemd
-// would then treat a refusal as a skipped unit instead of a failure.
+// line. A later --gate=false, for example from the kernel command line, is ignored. If it took effect,
+// systemd would treat a refusal as a skipped unit instead of a failure.
 func (a *app) isGate() bool {
 	isRefuse := len(a.args) > 1 && a.args[1] == "refuse"
 	return isRefuse || slices.ContainsFunc(a.args, setsGate)
@@ -53,8 +53,9 @@ func (a *app) reportFailure(f *exit.Error) {
 	a.complain(strings.TrimSuffix(f.Error(), "\n"))
 }
 
-// refusal turns an error into a plan, so that it can be written to the journal. In the gate, an error
-// that did not come from a decision is a mistake in the configuration, and the hint says so.
+// refusal turns an error into a joiner.Plan, which is the form in which results are written to the
+// journal. In the gate (see isGate), an error that did not come from a decision is a mistake in the
+// configuration, and the hint says so.
 func (a *app) refusal(f *exit.Error) joiner.Plan {
 	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Error()), Exit: f.Code}
 	switch {

@@ -18,10 +18,10 @@ import (
 // hangupPoll is how often a command checks that its output is still open.
 const hangupPoll = 50 * time.Millisecond
 
-// cancelOnHangup wraps a command that restarts etcd, and cancels it once its pipe or terminal is
-// closed. An ssh session without a terminal sends no SIGHUP, so the closed pipe is the only sign that
-// the connection was lost. The command is not canceled under nohup, nor in a service, where the pipe
-// also closes when journald restarts.
+// cancelOnHangup wraps a command that restarts etcd, and cancels the command once the pipe or terminal
+// that it writes to is closed. An ssh session without a terminal sends no SIGHUP, so the closed pipe is
+// the only sign that the connection was lost. The command is not canceled under nohup, nor in a
+// service, where the pipe also closes when journald restarts.
 func (a *app) cancelOnHangup(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if signal.Ignored(syscall.SIGHUP) || logging.UnderJournal() {

@@ -36,8 +36,8 @@ func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Setti
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
 }
 
-// recordStart saves the settings of this start, so that later commands can compare the next start with
-// it. It records nothing if the unit will not start after this decision.
+// recordStart saves the settings of this start, so that later commands can tell whether a restart would
+// change anything. It records nothing if the unit will not start after this decision.
 func recordStart(h *host.Host, t *etcdunit.Target) {
 	precedesStart := !t.Gates && !h.Last.Disk.Running
 	starts := t.Unit.Deciding || precedesStart
@@ -49,8 +49,9 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 	}
 }
 
-// restartReasons calls restart.Reasons for a command that has already closed etcd's unit. It returns
-// nothing for users other than root, who cannot read the record of the last start.
+// restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,
+// because the caller has already closed its connection to systemd. It returns nothing for users other
+// than root, who cannot read the record of the last start.
 func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
 	if a.host == nil || os.Geteuid() != 0 {
 		return nil
@@ -63,7 +64,8 @@ func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
 	return restart.Reasons(ctx, h, t)
 }
 
-// variablesOfUnit returns the variables of elastic-etcd that only the unit of etcd sets.
+// variablesOfUnit returns the ELASTIC_ETCD_ variables that are set in etcd's unit, but not in the
+// host's configuration.
 func variablesOfUnit(t *etcdunit.Target, conf *conffile.Config) (env environ.Vars) {
 	configured := conf.Variables()
 	for name, value := range t.Unit.OnlyRoots().Process().Environ {

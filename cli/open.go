@@ -42,8 +42,8 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	return h, nil
 }
 
-// openToStart is like open, for the start of a unit. plan uses it too, so that it makes the same
-// checks as the real start.
+// openToStart is like open, for the start of a unit. The command plan uses it too, in order to make the
+// same checks as the real start.
 func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
 	h, err := a.open(s)
 	if err != nil {
@@ -90,7 +90,7 @@ func (a *app) input(t *etcdunit.Target, o settings.Options) confload.Input {
 }
 
 // warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
-// warning is dropped, and open reports the flag later.
+// warning is dropped, and app.open reports the invalid flag later.
 func (a *app) warnf(format string, args ...any) {
 	if log, err := a.logger(); err == nil {
 		log.Warnf(format, args...)

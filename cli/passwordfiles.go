@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// checkPasswordFiles warns about characters in a password that are invisible in an editor. This is
-// only a warning, because only a login can show whether they are intended. An unreadable file is
+// checkPasswordFiles warns about characters in a password that are invisible in an editor. This is only
+// a warning, because only a login can show whether the characters are intended. An unreadable file is
 // reported along with the other settings.
 func checkPasswordFiles(conf *conffile.Config) []conffile.Finding {
 	var all []conffile.Finding

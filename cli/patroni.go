@@ -11,7 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
-// ignorePatroniFlag is for each command that restarts members or switches auth on.
+// ignorePatroniFlag returns --ignore-patroni, a flag of every command that restarts members or enables
+// authentication.
 func ignorePatroniFlag(to *bool) cli.Flag {
 	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
 }

@@ -50,8 +50,8 @@ func rightsToStart(s settings.Settings) sandbox.Rights {
 	return r
 }
 
-// rightsToApply returns the rights for apply, which also configures etcd's unit, and may keep its own
-// unit from restarting.
+// rightsToApply returns the rights for apply, which also configures etcd's unit, and after a refusal
+// may tell systemd not to restart the unit that apply runs in.
 func rightsToApply(s settings.Settings, t *etcdunit.Target, metricsDir string) sandbox.Rights {
 	r := rightsToStart(s).AlsoWriting(generator.RuntimeDir, t.DropIn, t.EnvFile, t.Files.Merged, metricsDir)
 	if p := s.Etcd.Packages; p != nil {
@@ -115,7 +115,7 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 }
 
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
-// if the etcd program is a script or a launcher.
+// if the etcd program is a script or a launcher, which may need other access.
 func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
 	h.FindLogFile()
 	if !h.Etcd.Confinable() {

@@ -29,8 +29,8 @@ func (a *app) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb
 }
 
 // servingGuard wraps a handler, and rejects a task while this host's member serves fewer URLs or APIs
-// than before its last restart. On its own, the handler would often report that there is nothing left
-// to do, and the rolling operation would move on to the next host.
+// than before its last restart. Without the guard, a repeated rolling operation would often find this
+// host already done, and would move on to the next host, which would then lose the same URLs or APIs.
 type servingGuard struct {
 	rolloutexec.Handler
 	h *host.Host
@@ -54,8 +54,8 @@ func (a *app) openForRollout(ctx context.Context) (rolloutexec.HostState, error)
 	return rolloutexec.HostState{Keys: rolloutexec.KeysOf(h.Settings), Handlers: a.rolloutHandlers(h, t), Reporter: h.Reporter, Close: disconnect}, nil
 }
 
-// coordinateRollout runs work with this host as the coordinating host, and prints the outcome of the rolling
-// operations that work has started.
+// coordinateRollout makes this host the coordinating host, and calls the function work to start rolling
+// operations. It then prints their outcome.
 func (a *app) coordinateRollout(ctx context.Context, h *host.Host, o rolloutexec.Options, work func(*rolloutexec.Session) error) error {
 	s, err := rolloutexec.Begin(ctx, h, o)
 	if err != nil {

@@ -61,23 +61,24 @@ func checkReader(stdout io.Writer) error {
 	return nil
 }
 
-// wasClosed reports whether standard output was closed when the program started. Go's
-// runtime then opens /dev/null to read and write. A shell that discards output opens it
-// only to write.
+// wasClosed reports whether standard output was closed when the program started. Go's runtime then
+// substitutes /dev/null, opened for reading and writing. That distinguishes this case from >/dev/null
+// in a shell, which opens it only for writing.
 func wasClosed(f *os.File) bool {
 	flags, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
 	if err != nil || flags&unix.O_ACCMODE != unix.O_RDWR {
 		return err != nil || flags&unix.O_ACCMODE == unix.O_RDONLY
 	}
-	there, err := f.Stat()
+	info, err := f.Stat()
 	if err != nil {
 		return false
 	}
 	null, err := os.Stat(os.DevNull)
-	return err == nil && os.SameFile(there, null)
+	return err == nil && os.SameFile(info, null)
 }
 
-// deliver writes the result and waits until it is on disk.
+// deliver writes a result to standard output. Unlike show, it fails if nothing reads the output, and if
+// the output is a file, it waits until the data is on disk.
 func (a *app) deliver(what string, b []byte) error {
 	err := checkReader(a.stdout)
 	if err == nil {

@@ -80,7 +80,7 @@ func (k *keys) putSilence(s silence) {
 	k.silences = append(slices.DeleteFunc(slices.Clone(k.silences), func(o silence) bool { return o.Key == s.Key }), s)
 }
 
-// maintain is one run of the timer (internal/command/maintain, recordSilence and followGroup).
+// maintain is one run of the timer (internal/command/maintain, recordUnreachable and maintainGroup).
 func (h *host) maintain() {
 	h.begin()
 	o, err := h.Observe(h.stop)

@@ -22,7 +22,7 @@ import (
 
 // connect tries each candidate set of TLS files against the cluster, and keeps the first one that allows this host to
 // change the membership. Trying is the only way to find out: a server certificate may not be valid for client
-// authentication, and with auth enabled, its common name decides what it is allowed to do.
+// authentication, and with auth enabled, the certificate's common name determines the permissions.
 func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 	var failed error
 	for _, files := range a.candidates() {
@@ -36,7 +36,7 @@ func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 			a.setDefault("key", files.Key)
 			return status, nil
 		}
-		if failed == nil || errors.Is(err, errLogin) { // a rejected login says more than a TLS failure, because it got further
+		if failed == nil || errors.Is(err, errLogin) { // prefer a rejected login to a TLS failure, because that attempt got further
 			failed = err
 		}
 	}

@@ -33,8 +33,8 @@ type Proposal struct {
 	Warnings []string
 }
 
-// adoption holds a proposal while it is being built. flags and options contain the same settings, as text and as
-// parsed values.
+// adoption holds a proposal while it is being built. The fields flags and options contain the same settings, as text
+// and as parsed values.
 type adoption struct {
 	unit     *etcdunit.Target
 	env      environ.Vars
@@ -44,8 +44,8 @@ type adoption struct {
 	open     func(settings.Settings) (observer, error)
 }
 
-// Propose returns a configuration for the etcd that a unit runs. given holds the flags that Keep returned, and o holds
-// their parsed values.
+// Propose returns a configuration for the etcd that a unit runs. The parameter given holds the flags that Keep
+// returned, and o holds their parsed values.
 func Propose(ctx context.Context, t *etcdunit.Target, given Flags, o settings.Options, env environ.Vars) (Proposal, error) {
 	a := &adoption{unit: t, env: env, options: o, open: openHost}
 	return a.propose(ctx, given)
@@ -116,8 +116,8 @@ func (a *adoption) deriveMembers(c joiner.Cluster) {
 	}
 }
 
-// endpointOf returns a client URL of a member, or "" if it has none. It avoids loopback URLs, which many members
-// advertise too, because other hosts cannot reach the member there.
+// endpointOf returns a client URL of a member, or "" if it has none. Many members also advertise a loopback URL. Such a
+// URL is avoided, because other hosts cannot reach the member there.
 func endpointOf(m joiner.Member) string {
 	for _, url := range nonEmpty(append([]string{m.Health.Reached}, m.ClientURLs...)...) {
 		if !joiner.Loopback(url) {
@@ -127,9 +127,9 @@ func endpointOf(m joiner.Member) string {
 	return m.Health.Reached
 }
 
-// deriveIdentity sets the name and the peer URLs that the cluster lists for the member, if etcd's settings differ.
-// Once etcd has data, it ignores the peer URLs in its settings, so they may be outdated. If they were kept, the next
-// start would move the member to the outdated URLs.
+// deriveIdentity sets the name and the peer URLs that the cluster lists for the member, if etcd's settings differ. Once
+// etcd has data, it ignores the peer URLs in its settings, so those URLs may be outdated. If the configuration kept
+// them, elastic-etcd would move the member to the outdated URLs at the next start.
 func (a *adoption) deriveIdentity(self joiner.Member) error {
 	o := &a.options
 	if o.Name != self.Name {
@@ -164,7 +164,7 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 		return
 	}
 	for _, p := range etcdProcesses(ctx, a.unit.Manager) {
-		if p.unit == a.unit.Name && p.program != "" && boundedfile.OnlyRoot("/", p.program) == nil { // root will run it
+		if p.unit == a.unit.Name && p.program != "" && boundedfile.OnlyRoot("/", p.program) == nil { // only root may be able to modify the binary, because root will run it
 			a.flags["etcd-binary"], o.EtcdBinary = p.program, p.program
 			return
 		}

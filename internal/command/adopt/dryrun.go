@@ -47,8 +47,8 @@ func readableByAll(file string) bool {
 	return err == nil && info.Mode().Perm()&0o004 != 0
 }
 
-// warnOfCluster warns about unreachable members, which may make the size too large, about a learner on this host, and
-// about a cluster without fault tolerance.
+// warnOfCluster warns about unreachable members, which may make the derived cluster size too large, about a learner on
+// this host, and about a cluster without fault tolerance.
 func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 	for _, m := range s.Cluster.Members {
 		if m.Health.Reached == "" {

@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Again handles a host that already has a configuration. It returns a report if adopt wrote that configuration and it
-// matches the given flags. Otherwise it returns an error, because a configuration is never overwritten.
+// Again handles a host that already has a configuration. It returns a report if that configuration was written by adopt
+// and matches the given flags. Otherwise it returns an error, because a configuration is never overwritten.
 func Again(conf *conffile.Config, given Flags) (Report, error) {
 	text, _ := boundedfile.Read(filepath.Join(conf.Root, confwrite.Path))
 	if !confwrite.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {

@@ -28,13 +28,14 @@ func etcdctlAccess(s settings.Settings, endpoint string, authEnabled bool) etcdc
 	return a
 }
 
-// warnOfRestoredAlarms logs what to do about each alarm that was active in the restored snapshot.
-// revision is the snapshot's revision, and bump is how far the restore raised it.
+// warnOfRestoredAlarms logs what to do about each alarm that was active in the restored snapshot. The parameter
+// revision is the snapshot's revision, and bump is how far the restore raised it. The advice for NOSPACE names a
+// revision to compact to, unless that revision is zero.
 func warnOfRestoredAlarms(h *host.Host, done datadir.Finished, bump, revision int64) {
 	if bump > 0 { // a bump has already compacted the history
 		revision = 0
 	} else {
-		revision++ // the revision of the recovery marker, because the snapshot may already be compacted up to its own
+		revision++ // the snapshot may already be compacted up to its own revision, so use the next one, which holds the recovery marker
 	}
 	access := etcdctlAccess(h.Settings, h.Settings.Policy.ClientURLHere(h.Last), done.Auth)
 	for _, kind := range done.Alarms {

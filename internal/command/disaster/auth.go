@@ -163,8 +163,8 @@ func (r Restore) newestAuth(dataDir string) *datadir.Auth {
 	return &a
 }
 
-// warnOfAuth warns that the lost members may have had newer users and rights. It logs only on the chosen host, and
-// only if acknowledged writes may be lost.
+// warnOfAuth warns that the lost members may have had newer users and rights. It logs only on the host that the plan
+// recovers from, and only if acknowledged writes may be lost.
 func (r *Recovery) warnOfAuth() {
 	if r.seen.Member != r.plan.Chosen.Member || !r.plan.MayLoseWrites() {
 		return

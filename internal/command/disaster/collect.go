@@ -20,7 +20,8 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// Collect reads this host's data directory, and describes it as a survivor for a recovery plan.
+// Collect reads this host's data directory, and returns the description of it (a recovery.Survivor) from which recover
+// plan chooses the newest data.
 func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *logrus.Logger) (s recovery.Survivor, err error) {
 	if o, err = confload.Options(ctx, o, t); err != nil {
 		return s, err
@@ -43,8 +44,8 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *l
 	return s.Sealed(), nil
 }
 
-// WhyNoSurvivor turns an error from reading this host's data into a refusal that says what to do.
-// unit is the unit of etcd, or "" if that is unknown.
+// WhyNoSurvivor turns an error from reading this host's data into a refusal that says what to do. The parameter unit
+// names etcd's systemd unit, and is "" if that is unknown.
 func WhyNoSurvivor(err error, unit string) recovery.Refusal {
 	r := recovery.Refusal{Text: err.Error()}
 	switch {

@@ -36,7 +36,7 @@ func NewRecovery(h *host.Host, t *etcdunit.Target, config *conffile.Config, plan
 	return &Recovery{Host: h, target: t, config: config, plan: plan, logged: map[string]bool{}}
 }
 
-// Consequences describes what the plan would do on this host, as it was last seen.
+// Consequences describes what the plan would do on this host, based on the latest observation.
 func (r *Recovery) Consequences() string { return r.plan.Consequences(r.seen) }
 
 // Close closes the host and the target.
@@ -46,16 +46,16 @@ func (r *Recovery) Close() {
 }
 
 // Run observes, decides and executes one step at a time until the plan is done. Every step can be repeated, so a run
-// that was killed can be continued by another. confirmed is the value of --confirm.
+// that was killed can be continued by another. confirmedID is the value of --confirm.
 //
-// --timeout is meant for waiting, so it starts once the data has been read, and starts again once the data has been
-// copied.
-func (r *Recovery) Run(unlimited context.Context, confirmed string) error {
+// --timeout limits only the waiting, not the reading and copying of the data, which can take long. Its clock therefore
+// starts once the data has been read, and starts again once the data has been copied.
+func (r *Recovery) Run(unlimited context.Context, confirmedID string) error {
 	r.ReadAhead(unlimited)
 	ctx, cancel := context.WithTimeout(unlimited, r.Settings.Timeout)
 	defer cancel()
 	for {
-		step, err := r.next(ctx, confirmed)
+		step, err := r.next(ctx, confirmedID)
 		if err == nil {
 			err = r.do(ctx, step)
 		}
@@ -66,7 +66,7 @@ func (r *Recovery) Run(unlimited context.Context, confirmed string) error {
 		case err != nil || step == recovery.Done:
 			return err
 		case step == recovery.Prepare:
-			return r.Run(unlimited, confirmed)
+			return r.Run(unlimited, confirmedID)
 		case step != recovery.Wait && step != recovery.Start:
 			continue
 		}
@@ -82,17 +82,16 @@ func (r *Recovery) Run(unlimited context.Context, confirmed string) error {
 	}
 }
 
-// notServingError is the error of a request to a cluster that has only just started. Run retries
-// after it.
+// notServingError is the error of a request to a cluster that has only just started. Run retries after such an error.
 type notServingError struct{ error }
 
 // next observes, and returns the step that the plan calls for.
-func (r *Recovery) next(ctx context.Context, confirmed string) (recovery.Step, error) {
+func (r *Recovery) next(ctx context.Context, confirmedID string) (recovery.Step, error) {
 	var err error
 	if r.seen, err = r.observe(ctx); err != nil {
 		return "", err
 	}
-	step, err := r.plan.Next(r.seen, confirmed)
+	step, err := r.plan.Next(r.seen, confirmedID)
 	var refused *recovery.Refusal
 	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
 	if asksConsent || step == recovery.Prepare {

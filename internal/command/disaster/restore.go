@@ -42,7 +42,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
 		return plan, notRestored(err)
 	}
-	former := formerClusters(h, snap) // before the data is archived
+	former := formerClusters(h, snap) // this reads the old data, so it must run before that is archived
 	warnOfLostV2(h, snap)
 	if text := h.Settings.Next.Quota().Warning("the snapshot", snap.Size); text != "" {
 		h.Reporter.Log.Warn(text)
@@ -91,8 +91,8 @@ func restorePolicy(snap backup.Snapshot) *joiner.Restoring {
 	return r
 }
 
-// formerClusters returns the clusters that this restore leaves behind. If the directory is empty, it
-// reads the latest archive instead, because a failed restore has archived the data already.
+// formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the
+// latest archive instead, because an earlier, failed restore may have archived the data already.
 func formerClusters(h *host.Host, snap backup.Snapshot) []joiner.ID {
 	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	if d.State == joiner.DiskFresh {
@@ -114,8 +114,8 @@ func notRestored(err error) *exit.Error {
 	return exit.With(code, fmt.Errorf("the snapshot was not restored: %w", err))
 }
 
-// warnOfLostV2 warns that a restore does not bring back v2 data. If this host still has its old
-// data, that shows whether there was any.
+// warnOfLostV2 warns that a restore does not bring back v2 data. If this host still has its old data directory, that
+// directory shows whether the cluster had v2 keys.
 func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
 	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	if text := d.V2.NotInSnapshot(); text != "" {

@@ -54,8 +54,9 @@ func (r *Recovery) checkWiring() error {
 	return nil
 }
 
-// prepare copies the data, and then writes the recovery record. The copy comes first, because once
-// the record exists, any start of etcd through elastic-etcd rewrites the data.
+// prepare makes a backup copy of the data, and then writes the recovery record, a file that tells the next start of
+// etcd to apply the plan. The copy comes first, because once the record exists, any start of etcd through elastic-etcd
+// rewrites the data.
 func (r *Recovery) prepare() error {
 	p := r.Settings.Policy
 	copies, err := datadir.Copy(p.DataDir, p.WALDir, r.plan.Chosen.Taken)
@@ -93,12 +94,13 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 	return nil
 }
 
-// writeMarker writes the recovery marker into the cluster, and then removes the recovery record from the data
-// directory. With this order, if a run is killed in between, the next one simply writes the marker again.
+// writeMarker writes the recovery marker, the key that names the members that were left behind, into the cluster. It
+// then removes the recovery record from the data directory. With this order, if a run is killed in between, the next
+// one simply writes the marker again.
 func (r *Recovery) writeMarker(ctx context.Context) error {
 	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barred(), Time: time.Now()}
 	if err := r.API.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
-		r.warnOfAlarms() // an earlier release may have applied the plan, after which an alarm made etcd reject the marker
+		r.warnOfAlarms() // an alarm can be why etcd rejects the write, if an earlier release of elastic-etcd applied the plan
 		return notServingError{err}
 	}
 	return r.diskError(datadir.EndRecovery(r.Settings.Policy.DataDir, r.plan.ID))

@@ -16,8 +16,9 @@ import (
 // doctor promises to finish within five seconds. One observation of the cluster takes two seconds if a member is
 // unreachable.
 const (
-	// observeBudget limits both observations together, and readBudget the observations and the reads that follow them.
-	// Both are measured from the start of Gather.
+	// The cluster is observed once or twice (see observe), and then the history and the risks are read. observeBudget
+	// limits the observations, and readBudget limits the observations and the reads together. Both are measured from
+	// the start of Gather.
 	observeBudget = 3500 * time.Millisecond
 	readBudget    = 4400 * time.Millisecond
 	// minReadTime is granted to the reads even after a slow observation. Otherwise they would time out immediately, and

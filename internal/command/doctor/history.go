@@ -86,8 +86,8 @@ func (h History) covers(t time.Time) bool {
 	return h.Shared && beginsBefore && endsAfter
 }
 
-// needsOwnDir reports that --history-dir has its default, where only root records a history, and that this user is not
-// root.
+// needsOwnDir reports whether this user has to pass a --history-dir. That is so if the user is not root and the flag
+// has its default, because only root records a history in the default directory.
 func (h Host) needsOwnDir() bool { return !h.Root && h.HistoryDir == statedir.DefaultHistoryDir }
 
 func (h Host) remedy() string {

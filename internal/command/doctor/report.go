@@ -100,7 +100,8 @@ func assemble(f Facts, a incident.Analysis) Report {
 // uploadDelay is how long it takes until all hosts have uploaded their samples of an event.
 const uploadDelay = 2 * time.Minute
 
-// awaitsSamples reports whether an outage has just ended, or a member has started since this host's last sample.
+// awaitsSamples reports whether the health samples of a recent event may not have been uploaded yet. That is so if an
+// outage has just ended, or if a member has started since this host's last sample.
 func (r Report) awaitsSamples(f risk.Facts) bool {
 	if !r.Quorum || !r.History.Recording || r.Until.Before(r.Now) {
 		return false

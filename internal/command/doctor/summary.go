@@ -133,7 +133,8 @@ func (o Outage) when(now time.Time) string {
 	return fmt.Sprintf("between %s and %s (for %s)", from, to, lasted)
 }
 
-// weight decides which outages are shown. One that affected Patroni ranks above one that was merely long.
+// weight ranks the outages if there are too many to show. An outage that affected Patroni ranks above an outage that
+// was merely long.
 func (o Outage) weight() time.Duration { return o.AtLeast + time.Duration(len(o.Patroni))*time.Hour }
 
 // when formats the time of an entry, and marks it as approximate unless it is exact.
@@ -163,8 +164,8 @@ func (e Entry) what() string {
 	return line
 }
 
-// weight decides which incidents are shown. One that is ongoing or affected Patroni ranks above one that was merely
-// long.
+// weight ranks the incidents if there are too many to show. An incident that is ongoing or affected Patroni ranks above
+// an incident that was merely long.
 func (e Entry) weight() time.Duration {
 	if e.Ongoing {
 		return e.Lasted + 24*time.Hour

@@ -20,7 +20,7 @@ type Decision struct {
 	decisionlog.Record
 	Replay ReplayResult  `json:"replay"`
 	Now    []joiner.Plan `json:"now,omitempty"` // what this version decides
-	// Otherwise lists the changes of a single fact that would have led to a different decision.
+	// Otherwise lists the alternatives: each is a change of a single fact that would have led to a different decision.
 	Otherwise []joiner.Alternative `json:"otherwise,omitempty"`
 
 	replayedBy string // the version of elastic-etcd that replayed the decision

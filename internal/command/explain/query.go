@@ -28,9 +28,9 @@ func (q Query) detailed() bool { return q.Member != "" || len(q.Files) > 0 }
 // matches reports whether a decision concerns the member of the query.
 func (q Query) matches(d Decision) bool { return q.Member == "" || d.Decision().Concerns(q.Member) }
 
-// Find reads the selected decisions, oldest first. If one decision concerns the member, it returns all decisions of
-// that run. If a file in Dir cannot be read, it passes the error to skipped and continues.
-func (q Query) Find(skipped func(error)) ([]Decision, error) {
+// Find reads the selected decisions, oldest first. If any decision of a run concerns the member, the result includes
+// all decisions of that run. If a file in Dir cannot be read, Find calls onSkipped with the error, and continues.
+func (q Query) Find(onSkipped func(error)) ([]Decision, error) {
 	paths := q.Files
 	if len(paths) == 0 {
 		var err error
@@ -45,7 +45,7 @@ func (q Query) Find(skipped func(error)) ([]Decision, error) {
 		case err != nil && len(q.Files) > 0:
 			return nil, exit.Usagef("%w", err)
 		case err != nil:
-			skipped(err)
+			onSkipped(err)
 		case !r.Time.Before(q.Since):
 			found = append(found, Decision{File: path, Record: r})
 		}

@@ -18,7 +18,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Question decides on one request of a FleetLock client. If the answer is no, the plan says why.
+// Question is a function that grants or denies one request of a FleetLock client. If the answer is no, the plan says
+// why.
 type Question func(ctx context.Context) (yes bool, plan joiner.Plan, err error)
 
 // Listen listens on a loopback address. It refuses other addresses, because any client that takes
@@ -88,8 +89,8 @@ func handler(log *logrus.Logger, mayReboot, isBack Question) http.Handler {
 // maxRequest bounds the body of a request, in bytes.
 const maxRequest = 4 << 10
 
-// checkRequest checks the header and the body that the protocol requires. The header also keeps out
-// web pages, because a browser does not let them send it.
+// checkRequest checks the header and the body that the protocol requires. The header also keeps out web pages, because
+// a browser does not let a page send that header.
 func checkRequest(r *http.Request) error {
 	if r.Header.Get("fleet-lock-protocol") != "true" {
 		return errors.New("the header fleet-lock-protocol is not true")

@@ -27,8 +27,8 @@ func returnToAddress(ctx context.Context, r *Run) error {
 	}
 	if !r.DryRun {
 		status, _ := joiner.StatusOf(s.Policy, o)
-		unneeded := !returnNeedsLock(o.Disk, status, s.Policy.PeerURLs)
-		if _, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{WithoutHold: unneeded}); err != nil {
+		skipLock := !returnNeedsLock(o.Disk, status, s.Policy.PeerURLs)
+		if _, err := restart.Run(ctx, r.Host, r.Unit, restart.Options{WithoutHold: skipLock}); err != nil {
 			return err
 		}
 	}
@@ -37,8 +37,8 @@ func returnToAddress(ctx context.Context, r *Run) error {
 }
 
 // returnNeedsLock reports whether the restart must take the restart lock. A cluster of one or two voters never grants
-// the lock. A member that has never reached a quorum from its current address does not need the lock either, because
-// the other members do not depend on it.
+// the lock. The lock is also skipped if the member has never reached a quorum from its current address, because the
+// other members then do not depend on it.
 func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 	voters, entryUpdated := 0, false
 	for _, m := range d.Members {

@@ -6,9 +6,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 )
 
-// switchAuthOn enables authentication if that is still pending. It contacts the cluster only on an initial member
-// that has not yet seen the final state of authentication. Without a quorum, it cannot find out whether anything is
-// due, and only warns.
+// switchAuthOn enables authentication if that is still pending. Only the host of an initial member contacts the cluster
+// for this, and only until it has seen that nothing is left to do. Without a quorum, it cannot find out whether
+// anything is due, and only warns.
 func switchAuthOn(ctx context.Context, r *Run) error {
 	h := r.Host
 	if !h.AuthPending() {

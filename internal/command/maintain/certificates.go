@@ -26,7 +26,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	due := certs.Due(clock.Now())
 	if len(due) > 0 && !r.DryRun {
 		if due, err = certs.Renew(clock.Now()); err != nil {
-			return exit.Refused(err) // even for a full disk, because the unit must fail before the certificates expire
+			return exit.Refused(err) // not a temporary error, even for a full disk: the unit must fail, so that the operator notices before the certificates expire
 		}
 	}
 	for _, renewal := range due {

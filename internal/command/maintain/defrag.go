@@ -22,7 +22,7 @@ import (
 
 // QuotaOf returns the database quota from etcd's settings, or zero if they have none.
 func QuotaOf(etcd etcdconf.Config) int64 {
-	quota, _ := strconv.ParseInt(etcd.Get("quota-backend-bytes"), 0, 64) // if it is zero, the member is asked later
+	quota, _ := strconv.ParseInt(etcd.Get("quota-backend-bytes"), 0, 64) // if the result is zero, defragPolicy asks the member when necessary
 	return quota
 }
 
@@ -111,8 +111,9 @@ func (r *Run) reportPlanned(plans []joiner.Plan) error {
 	return r.notDefragmented(plans[len(plans)-1])
 }
 
-// notDefragmented returns the error for a plan that ends without a defragmentation. In a routine run, missing consent
-// is only a warning, because the operator may be withholding it on purpose.
+// notDefragmented returns the error for a plan that ends without a defragmentation. Some risks need the operator's
+// consent (--defrag-despite). Without --defrag=now, missing consent is only a warning, because the operator may be
+// withholding it on purpose.
 func (r *Run) notDefragmented(plan joiner.Plan) error {
 	reason := cmp.Or(plan.Detail, plan.Reason)
 	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, reason), plan.Hint)

@@ -46,7 +46,7 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}
 	joiner.EndDefrag(ctx, p, m, h)
-	h.RecordHealthSample(ctx, h.Last) // the others may have seen a leader election, and doctor needs its cause
+	h.RecordHealthSample(ctx, h.Last) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
 	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {
@@ -64,20 +64,20 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	return nil
 }
 
-// defragmentLocked defragments the member. Whatever the result of that request, it then waits until the member
-// answers requests again, has exited, or hangs. alone is true for the only voter, which has no other member to lead
-// the cluster or to process renewals of the lock.
-func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, alone bool) error {
+// defragmentLocked defragments the member. Whatever the result of that request, it then waits until the member answers
+// requests again, has exited, or hangs. isOnlyVoter means that there is no other member to lead the cluster, or to
+// process renewals of the lock.
+func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
 	h := r.Host
 	call := r.api.DefragmentFollower
-	if alone {
+	if isOnlyVoter {
 		call = r.api.Defragment
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)
-	watcher.Go(func() { cancel(r.keepLock(ctx, plan, alone)) })
+	watcher.Go(func() { cancel(r.keepLock(ctx, plan, isOnlyVoter)) })
 
 	err := call(ctx, plan.Cluster, *plan.Member)
 	if errors.Is(err, etcdapi.ErrNotBegun) {
@@ -95,11 +95,11 @@ func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, al
 	return err
 }
 
-// keepLock renews the defragmentation lock while the member is alive. It returns the reason why further waiting is
-// useless. While it runs, other goroutines may use only the API and the log of r.
-func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, alone bool) error {
+// keepLock renews the defragmentation lock while the member is alive. It returns when waiting for the member has become
+// pointless, with an error that says why. While it runs, other goroutines may use only the API and the log of r.
+func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
 	h, lock := r.Host, *plan.Intent
-	lastUrgentRun, failing, was := time.Now(), false, joiner.TurnGoesOn
+	lastUrgentRun, failing, previous := time.Now(), false, joiner.TurnGoesOn
 	for {
 		sleep.For(ctx, renewEvery)
 		if ctx.Err() != nil {
@@ -109,22 +109,22 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, alone bool
 		if ctx.Err() != nil {
 			break
 		}
-		turn := joiner.DecideTurn(o, plan.Cluster, plan.Member.ID)
+		progress := joiner.DecideTurn(o, plan.Cluster, plan.Member.ID)
 		switch {
 		case err == nil && !o.Disk.Running:
 			return errors.New("etcd has exited during the defragmentation: its log says why")
-		case turn == joiner.TurnIsLost:
+		case progress == joiner.TurnIsLost:
 			return errHangs
-		case turn == joiner.TurnStalls && was != turn:
+		case progress == joiner.TurnStalls && previous != progress:
 			h.Reporter.Log.Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes", nameOf(*plan.Member), joiner.IntentTime)
-		case turn == joiner.TurnGoesOn && err == nil && !alone: // an error means that the data directory is unreadable, so the disk is bad
+		case progress == joiner.TurnGoesOn && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
 			failed := r.api.KeepIntent(ctx, plan.Cluster, &lock)
 			if failed != nil && !failing && ctx.Err() == nil {
 				h.Reporter.Log.Warnf("%v: trying again", failed)
 			}
 			failing = failed != nil
 		}
-		was = turn
+		previous = progress
 		if time.Since(lastUrgentRun) >= timerPeriod {
 			r.runUrgentTasks(ctx, o, err)
 			lastUrgentRun = time.Now()
@@ -138,11 +138,12 @@ var errHangs = errors.New("etcd hangs in its defragmentation, or its member was 
 // timerPeriod is how often the timer starts maintain.
 const timerPeriod = time.Minute
 
-// runUrgentTasks runs the tasks that cannot wait until a long task has finished. The timer does not start another run
-// in the meantime. A failure is only a warning here. If it persists, the next run fails.
+// runUrgentTasks runs the tasks that cannot wait until a long task has finished. They must run here, because the timer
+// does not start maintain again while this run lasts. A failure is only a warning here. If it persists, the next run
+// fails.
 func (r *Run) runUrgentTasks(ctx context.Context, o joiner.Observation, observeErr error) {
-	long := r.task
-	defer func() { r.task = long }()
+	longTask := r.task
+	defer func() { r.task = longTask }()
 	r.observation = func() (joiner.Observation, error) { return o, observeErr }
 	for _, c := range []task{{"certificates", renewCertificates}, {"vitals", recordSample}, {"silence", recordUnreachable}} {
 		r.task = c.name

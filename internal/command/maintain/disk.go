@@ -7,8 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// checkData fails on a cloned machine, so that the unit shows up in systemctl --failed. On a member, it records the
-// mount points of the data, because that record is missing if an older elastic-etcd has started etcd.
+// checkData returns an error if this host's data is a copy of another host's, as on a cloned machine, so that the unit
+// shows up in systemctl --failed. Otherwise it records which disks hold the data. The start of etcd normally does that,
+// but older versions of elastic-etcd did not.
 func checkData(_ context.Context, r *Run) error {
 	o, err := r.observation()
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// recordDropped updates the record of dropped secrets, in the cluster and on this host's disk.
+// recordDropped updates the record of the secrets that rotations have dropped, in the cluster and on this host's disk.
 func recordDropped(ctx context.Context, r *Run) error {
 	certs := r.Host.Settings.Certs
 	if certs == nil {

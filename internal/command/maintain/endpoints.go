@@ -23,7 +23,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if file.Program, err = backup.TrustedProgram("--endpoints-run", file.Program); err != nil {
 		return err
 	}
-	memory, err := file.ReadState()
+	state, err := file.ReadState()
 	if err != nil {
 		return err
 	}
@@ -31,8 +31,8 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if listErr == nil {
 		changed := file.Outdated(list)
 		if r.DryRun {
-			memory.Pending = memory.Pending || changed
-		} else if _, err := file.Write(list, &memory); err != nil {
+			state.Pending = state.Pending || changed
+		} else if _, err := file.Write(list, &state); err != nil {
 			return err
 		}
 		if changed {
@@ -42,9 +42,9 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 			}
 		}
 	}
-	ran := memory.Pending && file.Program != ""
+	ran := state.Pending && file.Program != ""
 	if !r.DryRun {
-		ran, err = file.Notify(ctx, memory)
+		ran, err = file.Notify(ctx, state)
 	}
 	if ran {
 		r.Did("run %s", file.Program)

@@ -19,9 +19,9 @@ const serviceTimeout = 5 * time.Second
 // maxDeletions keeps a run within the rate limit of the discovery service. The next run deletes more.
 const maxDeletions = 5
 
-// observeWithToken returns an observation that includes the entries of the discovery token. An observation does not
-// wait for a slow discovery service, but it keeps what an earlier one has read (see Discovery.After). If the entries
-// are missing, this function therefore reads them first, and then observes again.
+// observeWithToken returns an observation that includes the entries of the discovery token. Host.Observe does not wait
+// for a slow discovery service, but reuses the entries of the previous observation (see Discovery.After). So if the
+// entries are missing, this function reads them itself, stores them in the previous observation, and observes again.
 func (r *Run) observeWithToken(ctx context.Context) (joiner.Observation, error) {
 	o, err := r.observation()
 	if err != nil || o.Discovery.Error == "" || !o.IsMember() {
@@ -37,8 +37,8 @@ func (r *Run) observeWithToken(ctx context.Context) (joiner.Observation, error) 
 	return r.Host.Observe(ctx)
 }
 
-// maintainGroup does the work that no operator does in a group: it keeps the discovery token up to date, and evicts
-// the members whose hosts were destroyed and not replaced.
+// maintainGroup does for an auto-scaling group what an operator would otherwise have to do: it keeps the discovery
+// token up to date, and evicts the members whose hosts were destroyed and not replaced.
 func maintainGroup(ctx context.Context, r *Run) error {
 	if !r.Host.Settings.Policy.Group {
 		return nil
@@ -115,7 +115,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 			r.Did("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
 		}
 	}
-	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight { // for example, another host is already evicting it
+	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight { // JoinInFlight: another host is changing the membership, and may be evicting the same member
 		return err
 	}
 	return exit.With(plan.Exit, fmt.Errorf("a dead member is not evicted: %s", plan.Text))

@@ -80,7 +80,8 @@ func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Co
 	return withRecord(ctx, h.API, s.Cluster, own)
 }
 
-// withRecord merges the cluster's record into this host's own result. An unreadable record is ignored.
+// withRecord reads the last comparison that any host has recorded in the cluster, and merges it into this host's own
+// result. An unreadable record is ignored.
 func withRecord(ctx context.Context, api hashAPI, c joiner.Cluster, own Comparison) Comparison {
 	var record Comparison
 	if b, err := api.LastComparison(ctx, c.ID); err == nil && json.Unmarshal(b, &record) == nil {
@@ -103,15 +104,15 @@ func compareHashes(ctx context.Context, r *Run) error {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	known := KnownComparison(ctx, h, o)
-	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // without a history directory, a host cannot know when it is due
-	unreached := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
+	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // without a history directory, a host cannot record the last comparison, and so cannot know when the next is due
+	noQuorumErr := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 	var failed error
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
 	why := whyNotCompare(s, forced)
 	switch {
-	case unreached != nil && forced:
-		failed = unreached
-	case unreached != nil, nothingToCompare, !forced && !scheduled:
+	case noQuorumErr != nil && forced:
+		failed = noQuorumErr
+	case noQuorumErr != nil, nothingToCompare, !forced && !scheduled:
 	case why != "" && forced:
 		failed = exit.NotNow(errors.New("the hashes are not compared now, because " + why))
 	case why != "":
@@ -132,23 +133,23 @@ func compareHashes(ctx context.Context, r *Run) error {
 func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
 	h, c, forced := r.Host, s.Cluster, r.Hashes == HashesNow
 	p := h.Settings.Policy
-	intent := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
-	if c.Intent != nil { // that lock's change is complete or abandoned
-		intent.Revision = c.Intent.Revision
+	lock := joiner.Intent{Name: cmp.Or(p.OwnName, p.Name), PeerURLs: p.PeerURLs, Purpose: joiner.ToCompare, Run: rand.Text()}
+	if c.Intent != nil { // a leftover lock, whose membership change is complete or abandoned: replace it
+		lock.Revision = c.Intent.Revision
 	}
-	err := r.api.Claim(ctx, c.ID, &intent)
+	err := r.api.Claim(ctx, c.ID, &lock)
 	switch {
 	case err != nil && forced:
 		return known, exit.NotNow(err)
-	case intent.Lease == 0 && !forced: // another host was first, or the cluster is full
+	case lock.Lease == 0 && !forced: // the lock was not taken: another host was first, or the database has reached its quota
 		return known, nil
-	case intent.Lease == 0:
+	case lock.Lease == 0:
 		return r.compare(ctx, s, known)
 	}
-	stop := r.renewLock(ctx, c.ID, intent)
+	stop := r.renewLock(ctx, c.ID, lock)
 	defer func() {
 		stop()
-		if err := r.api.Release(context.WithoutCancel(ctx), c.ID, intent); err != nil {
+		if err := r.api.Release(context.WithoutCancel(ctx), c.ID, lock); err != nil {
 			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
 		}
 	}()
@@ -169,9 +170,10 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 	return next, failed
 }
 
-// renewLock renews the membership lock in the background, until stop is called. Unlike keepLock, it probes no member,
-// because an unanswered probe closes the connection on which that member will send its hash.
-func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, intent joiner.Intent) (stop func()) {
+// renewLock renews the membership lock in the background, until stop is called. Unlike keepLock, it probes no member. A
+// member that is computing its hash may not answer a probe, and an unanswered probe closes the connection on which that
+// member would send the hash.
+func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.Intent) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var renewer sync.WaitGroup
 	renewer.Go(func() {
@@ -180,7 +182,7 @@ func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, intent joine
 			if ctx.Err() != nil {
 				break
 			}
-			if err := r.api.Claim(ctx, cluster, &intent); err != nil && ctx.Err() == nil {
+			if err := r.api.Claim(ctx, cluster, &lock); err != nil && ctx.Err() == nil {
 				r.Host.Reporter.Log.Warnf("%v: trying again", err)
 			}
 		}
@@ -188,7 +190,7 @@ func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, intent joine
 	return func() { cancel(); renewer.Wait() }
 }
 
-// compare returns the comparison to store. It also returns an error unless all voters were compared.
+// compare returns the comparison to store. If not all voters could be compared, it also returns an error.
 func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
 	copies, err := r.confirmedHashes(ctx, s)
 	next := known.after(copies, time.Now().UTC())
@@ -213,7 +215,7 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 // compaction can briefly have a different hash. It does not ask again if a member has failed to answer.
 func (r comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
 	ask := r.api.CopiesOfFollowers
-	if len(s.Alarms()) > 0 { // the next leader may be the one with wrong data
+	if len(s.Alarms()) > 0 { // do not transfer the leadership, because the next leader may be the member with the wrong data
 		ask = r.api.Copies
 	}
 	var compacted, differed bool // in an earlier round

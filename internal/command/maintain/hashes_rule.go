@@ -22,8 +22,9 @@ type Comparison struct {
 	Differing []Suspect `json:"differing,omitempty"`
 	// Tied is true if no hash has a majority. Differing then lists all members.
 	Tied bool `json:"tied,omitempty"`
-	// Recorded is the value of Tried in the cluster's record when this host last read it. Adopted is when this host
-	// copied the result from another host, or zero. Both are stored only on the host.
+	// The cluster's record is the Comparison that is stored in the cluster. Recorded is the value of Tried in that
+	// record when this host last read it. Adopted is when this host copied another host's result from the record, or
+	// zero. Both are stored only on the host.
 	Recorded time.Time `json:"recorded,omitzero"`
 	Adopted  time.Time `json:"adopted,omitzero"`
 }
@@ -43,7 +44,8 @@ func (c Comparison) Suspects() (members []joiner.Member) {
 }
 
 // due reports whether it is time to compare again. That is after a day, or after an hour if the last attempt found a
-// difference or had no result. A last attempt in the future is due to a wrong clock, and is ignored.
+// difference or had no result. If the last attempt seems to be in the future, the clock was wrong, and a comparison is
+// due too.
 func (c Comparison) due(now time.Time) bool {
 	every := 24 * time.Hour
 	if len(c.Differing) > 0 || !c.Compared.Equal(c.Tried) {
@@ -59,8 +61,8 @@ func (c Comparison) shared() Comparison {
 	return c
 }
 
-// adopt returns the cluster's record in place of c, if this host has not seen that record before. The record's times
-// come from another host's clock, so they serve only to identify it.
+// adopt returns the record from the cluster if this host has not seen that record before, and otherwise c. The times in
+// the record come from another host's clock, so they are used only to recognize the record.
 func (c Comparison) adopt(record Comparison, now time.Time) Comparison {
 	if record.Tried.IsZero() || record.Tried.Equal(c.Recorded) {
 		return c
@@ -86,8 +88,8 @@ func votersOf(members []joiner.Member) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool { return m.Learner })
 }
 
-// whyNotCompare returns why it is unsafe for a member to pause and compute a hash now, or "" if it is safe. The
-// cluster must have a quorum. If forced, the hashes are compared even in a cluster that has two voters, or that
+// whyNotCompare returns why it is unsafe for a member to pause and compute a hash now, or "" if it is safe. The cluster
+// must have a quorum. If forced (--hashes=now), the hashes are compared even in a cluster that has two voters, or that
 // cannot store the membership lock.
 func whyNotCompare(s joiner.Status, forced bool) string {
 	c := s.Cluster
@@ -113,16 +115,17 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 	return c.NoIntent
 }
 
-// judge compares the hashes that are comparable, and returns the IDs of their members. Fewer than two hashes give no
-// result. Members that have not reached the revision are treated as sharing one special hash.
+// judge compares the hashes that are comparable, and returns the result and the IDs of the members that were compared.
+// Fewer than two hashes give no result. Members that have not reached the revision of the comparison have no hash for
+// it, and are treated as if they all had the same special hash.
 func judge(copies etcdapi.Copies, now time.Time) (c Comparison, compared []joiner.ID) {
 	c = Comparison{Tried: now, Compared: now, Revision: copies.Revision}
-	var hashed, short []etcdapi.Copy
+	var hashed, behind []etcdapi.Copy
 	for _, one := range copies.Of {
 		switch {
 		case one.Err != nil:
 		case one.Short:
-			short = append(short, one)
+			behind = append(behind, one)
 		default:
 			hashed = append(hashed, one)
 		}
@@ -135,10 +138,10 @@ func judge(copies etcdapi.Copies, now time.Time) (c Comparison, compared []joine
 	}
 	// A hash covers the history since the last compaction, so only hashes with the same compaction revision are
 	// comparable.
-	alike := append(largestGroup(hashed, func(c etcdapi.Copy) int64 { return c.Compacted }), short...)
-	most := largestGroup(alike, content)
-	c.Tied = len(most) < len(alike) && 2*len(most) <= len(alike)
-	for _, one := range alike {
+	candidates := append(largestGroup(hashed, func(c etcdapi.Copy) int64 { return c.Compacted }), behind...)
+	most := largestGroup(candidates, content)
+	c.Tied = len(most) < len(candidates) && 2*len(most) <= len(candidates)
+	for _, one := range candidates {
 		compared = append(compared, one.Member)
 		if c.Tied || content(one) != content(most[0]) {
 			i := slices.IndexFunc(copies.Members, func(m joiner.Member) bool { return m.ID == one.Member })
@@ -174,8 +177,8 @@ func notCompared(copies etcdapi.Copies) error {
 }
 
 // after returns the comparison to store after a new attempt. An attempt has a result if it compared all voters, or
-// found a difference. A suspect is cleared when its hash is equal or it is removed from the cluster, but not because
-// it is down.
+// found a difference. A member stops being a suspect once its hash matches the others, or once it is removed from the
+// cluster. A suspect that is merely down stays a suspect.
 func (c Comparison) after(copies etcdapi.Copies, now time.Time) Comparison {
 	next, compared := judge(copies, now)
 	complete := len(compared) > 0 && notCompared(copies) == nil

@@ -9,8 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// publishHostInfo tells the other hosts about this one. Host info is only displayed, and this host's etcd user may
-// not be allowed to write it, so the task reports neither a write nor a failure.
+// publishHostInfo updates this host's host info, the key in which a host publishes its version and its state for the
+// other hosts. The key is only informational, and this host's etcd user might lack permission to write it, so the task
+// reports neither a write nor a failure.
 func publishHostInfo(ctx context.Context, r *Run) error {
 	o, _ := r.observation() // without a quorum there is nowhere to write
 	h := r.Host

@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// promoteLearner promotes this host's learner if promote has failed, or was never run.
+// promoteLearner promotes this host's learner if elastic-etcd promote has failed, or was never run.
 func promoteLearner(ctx context.Context, r *Run) error {
 	o, err := r.observation()
 	if err != nil {
@@ -47,7 +47,8 @@ func isBlocked(plan joiner.Plan) bool {
 	return plan.Step == joiner.StepWait || plan.Step == joiner.StepRefuse
 }
 
-// promoteRuns reports whether the unit of promote is running. Two runs on one host would share the membership lock.
+// promoteRuns reports whether the unit that runs elastic-etcd promote is active. If so, maintain must not promote too,
+// because two runs on one host would both count as the owner of the membership lock.
 func (r *Run) promoteRuns(ctx context.Context) bool {
 	if r.Unit.Manager == nil {
 		return false

@@ -21,7 +21,8 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	if !orphaned {
 		return nil
 	}
-	// The process may have asked systemd for the restart before it died, so the unit is read afterwards.
+	// The process may have asked systemd for the restart before it died, so read the state of the unit only now that
+	// the process is known to be gone.
 	unit, err := r.Unit.Manager.State(ctx, r.Unit.Name)
 	if err != nil || !keepsRunning(unit) {
 		return err
@@ -36,8 +37,8 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	return nil
 }
 
-// orphanedLock returns the restart lock if it was taken by a process on this host that has since exited. A lock from
-// the command hold names no process, so it is never orphaned.
+// orphanedLock returns the restart lock if it was taken by a process on this host that has since exited. A lock that
+// was taken with elastic-etcd hold names no process, so it is never orphaned.
 func orphanedLock(s joiner.Status, exists func(pid int) bool) (lock joiner.Intent, orphaned bool) {
 	if !s.Quorum || s.Cluster.Hold == nil || s.Cluster.NoIntent != "" {
 		return lock, false

@@ -1,8 +1,9 @@
 // Package maintain implements the command maintain, which a systemd timer runs once a minute on each host. It goes
 // through a fixed list of maintenance tasks for this host's member, such as renewing certificates, defragmenting, and
-// taking part in a rolling operation. Each task first checks whether it has anything to do, and usually it has not.
+// taking part in a rolling operation. Each task first checks whether it has anything to do, and usually finds nothing.
 //
-// The package also implements maintain --nospace, with which an operator frees a cluster that has reached its quota.
+// The package also implements maintain --nospace, with which an operator frees up space in a cluster that has reached
+// its quota.
 package maintain
 
 import (
@@ -63,7 +64,8 @@ type Run struct {
 	Unit *etcdunit.Target
 	// Version is the version of elastic-etcd.
 	Version string
-	// Open is passed on as rolloutexec.Participant.Open. If it is nil, the run takes no part in rolling operations.
+	// Open connects to the cluster afresh for a rolling operation: see rolloutexec.Participant.Open. If it is nil, the
+	// run takes no part in rolling operations.
 	Open func(context.Context) (rolloutexec.HostState, error)
 
 	report  Report

@@ -43,10 +43,10 @@ type rescuer struct {
 	observe observer
 }
 
-// NoSpace makes a full cluster accept writes again: it compacts, defragments each member, and clears the alarm
-// NOSPACE. The timer never does this, because compaction discards history that watchers may need, and because the
-// defragmentation lock cannot be taken during the alarm. assumeRoom says that the operator has checked the free space
-// on the other hosts.
+// NoSpace makes a full cluster accept writes again: it compacts, defragments each member, and clears the alarm NOSPACE.
+// The timer never does this, because compaction discards history that watchers may need, and because the
+// defragmentation lock cannot be taken during the alarm. assumeRoom (--assume-room) means that the operator has checked
+// the free space on the other hosts.
 func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
 	r.report, r.task = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
 	err := rescuer{r, r.Host.API, r.Host.Observe}.freeSpace(ctx, assumeRoom)

@@ -21,14 +21,14 @@ type disks struct {
 	assumed bool      // the operator has checked the disks of the other hosts
 }
 
-// mayDefragment reports whether it is safe for this host to defragment m. It is if this host can check m's disk, if
-// the operator has checked it, or if m runs a release of etcd that survives a full disk.
+// mayDefragment reports whether it is safe for this host to defragment m. That is the case if this host can check m's
+// disk, if the operator has checked it, or if m runs a release of etcd that survives a full disk.
 func (d disks) mayDefragment(m joiner.Member) bool {
 	return m.ID == d.own || d.assumed || m.SurvivesFailedDefrag()
 }
 
-// requireRoom returns a refusal if this host's disk has no room for that many more bytes. what names the action that
-// needs them.
+// requireRoom returns a refusal if this host's disk has no room for the given number of additional bytes. The parameter
+// what names the action that needs them, for the message.
 func (d disks) requireRoom(bytes int64, what string) error {
 	if needed := bytes + spareRoom; d.own != 0 && d.free < needed {
 		return exit.Refused(fmt.Errorf("the disk of this host's member has %s free, and %s needs %s: %s", format.Bytes(d.free), what, format.Bytes(needed), freeDiskHint))
@@ -44,10 +44,10 @@ func (d disks) requireRoomForCopy(c joiner.Cluster) error {
 	return d.requireRoom(memberIn(c, d.own).Details.CopySize(), "a defragmentation")
 }
 
-// leftToTheirHosts returns an error if some members still need a defragmentation that this host cannot safely start.
-// shrunk is the size of a database that this run has defragmented, or zero. If a member's quota is unknown, its size
-// is compared with shrunk instead.
-func (d disks) leftToTheirHosts(c joiner.Cluster, shrunk int64) error {
+// leftToTheirHosts returns an error if some members still need a defragmentation that this host cannot safely start. A
+// member needs it if its database is near its quota. If the quota is unknown, the database is compared with
+// defragmentedSize instead, which is the size of a database that this run has defragmented, or zero.
+func (d disks) leftToTheirHosts(c joiner.Cluster, defragmentedSize int64) error {
 	left := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
 		if m.Learner || !answers(m) || d.mayDefragment(m) {
 			return true
@@ -55,7 +55,7 @@ func (d disks) leftToTheirHosts(c joiner.Cluster, shrunk int64) error {
 		if percent, known := m.Details.QuotaPercent(); known {
 			return percent < fullPercent
 		}
-		return m.Details.DBSize < shrunk+shrunk/4
+		return m.Details.DBSize < defragmentedSize+defragmentedSize/4
 	})
 	if len(left) == 0 {
 		return nil

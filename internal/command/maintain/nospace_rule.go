@@ -67,9 +67,9 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 func mayRescue(s joiner.Status, alarmed bool) error {
 	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || isCaughtUp(s, m) })
 	defect := defragRisk(s.Cluster)
-	_, held := s.Cluster.Holder()
-	hasIntent := s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0
-	busy := held || hasIntent
+	_, hasRestartLock := s.Cluster.Holder()
+	hasMembershipLock := s.Cluster.Intent != nil && s.Cluster.Intent.Left > 0
+	busy := hasRestartLock || hasMembershipLock
 	switch {
 	case len(behind) > 0 && defect != "":
 		return exit.NotNow(fmt.Errorf("%s; not all members are caught up: start or remove %s, and run this command again", defect, namesOf(behind)))

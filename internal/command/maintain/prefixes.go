@@ -46,7 +46,7 @@ func (p *Prefix) below(prefix string) *Prefix {
 	return &p.Below[len(p.Below)-1]
 }
 
-// largest drops all but the largest prefixes below p, and returns those, the largest first.
+// largest drops all but the largest prefixes below p, and returns the remaining ones, the largest first.
 func (p *Prefix) largest() []Prefix {
 	slices.SortStableFunc(p.Below, func(a, b Prefix) int { return cmp.Compare(b.Bytes, a.Bytes) })
 	p.Below = p.Below[:min(len(p.Below), prefixesKept)]
@@ -56,8 +56,8 @@ func (p *Prefix) largest() []Prefix {
 	return p.Below
 }
 
-// longerPrefix extends a prefix of n bytes to the next separator. The last part of a key ends before
-// its first digit, so that job-1 and job-2 count together.
+// longerPrefix extends the first n bytes of key up to and including the next "/" or ":". If there is no further
+// separator, the prefix ends before the next digit, so that job-1 and job-2 count together.
 func longerPrefix(key string, n int) string {
 	if n == len(key) {
 		return key

@@ -8,8 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// publishReadiness publishes whether this member's data is ready for the next minor version, so that hosts with a
-// newer image can upgrade the cluster of a group. As with the host info, the write itself is not reported.
+// publishReadiness publishes whether this member's data is ready for the next minor version, so that the hosts of an
+// auto-scaling group can upgrade the cluster when they boot from a newer image. The write is routine, and is not
+// reported as an action.
 func publishReadiness(ctx context.Context, r *Run) error {
 	o, err := r.observation()
 	if err != nil || r.DryRun || !o.Disk.Running { // other tasks report the error

@@ -16,7 +16,7 @@ type Report struct {
 	Largest []Prefix `json:"largest_prefixes,omitempty"`
 }
 
-// Action is one thing that a maintenance task has done. Chore is the name of that task.
+// Action is one thing that a maintenance task has done. Task is the name of that task.
 type Action struct {
 	Task string `json:"chore"`
 	Text string `json:"text"`

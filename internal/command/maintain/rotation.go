@@ -8,19 +8,19 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// chooseSecret chooses the secret that renewCertificates signs with. That task reports any renewal that results.
-// chooseSecret also records which secrets have been dropped.
+// chooseSecret chooses the secret that renewCertificates signs with. If the choice changes, renewCertificates renews
+// the certificates and reports that. chooseSecret also records which secrets a rotation has dropped.
 func chooseSecret(ctx context.Context, r *Run) error {
 	choice := r.Host.ChooseSecret(ctx, func() joiner.Observation {
 		o, _ := r.observation() // if no members are known, nothing changes
 		return o
 	})
-	unrecorded := recordDropped(ctx, r)
+	recordErr := recordDropped(ctx, r)
 	switch {
 	case choice.Early != "" && r.Host.Settings.CAs.ByID(choice.Signs) == nil:
 		return exit.Refused(errors.New(choice.Early))
 	case choice.Waits != "":
 		return exit.NotNow(errors.New(choice.Waits))
 	}
-	return unrecorded
+	return recordErr
 }

@@ -2,8 +2,8 @@ package maintain
 
 import "context"
 
-// recordSample adds a health sample to the history that doctor analyzes. As with the host info, this is not reported
-// as an action.
+// recordSample adds a health sample to the history that doctor analyzes. That happens in every run, so it is not
+// reported as an action.
 func recordSample(ctx context.Context, r *Run) error {
 	if o, err := r.observation(); err == nil && !r.DryRun {
 		r.Host.RecordHealthSample(ctx, o)

@@ -13,17 +13,17 @@ import (
 
 const (
 	snapshotService = "elastic-etcd-snapshot.service"
-	// groupSnapshotAge is the age at which a group needs a new snapshot.
+	// groupSnapshotAge is how old the last snapshot of an auto-scaling group may get before maintain starts a new one.
 	groupSnapshotAge = 24 * time.Hour
 	// snapshotRetry is the minimum time between two runs of the service, so that a failing upload is not retried
 	// every minute.
 	snapshotRetry = 10 * time.Minute
 )
 
-// startSnapshot starts the snapshots for which the daily timer would be too late: the first snapshot of a cluster,
-// and the snapshots of a group whose hosts do not live until midnight. Only the leader's host does this, so no lock
-// is needed. The daily timer's service does the work, because it has the right sandbox, and enough time for an
-// upload.
+// startSnapshot starts the snapshots for which the daily timer would be too late: the first snapshot of a cluster, and
+// the snapshots of an auto-scaling group, whose hosts may be destroyed before their timer fires at midnight. Only the
+// leader's host does this, so no lock is needed. The daily timer's service does the work, because it has the right
+// sandbox, and enough time for an upload.
 func startSnapshot(ctx context.Context, r *Run) error {
 	h := r.Host
 	if h.Settings.Snapshots.TimerEnabled.IsZero() || r.Unit == nil || r.Unit.Manager == nil {
@@ -44,7 +44,7 @@ func startSnapshot(ctx context.Context, r *Run) error {
 		return err
 	}
 	if !r.DryRun {
-		if err := r.Unit.Manager.Restart(ctx, snapshotService); err != nil { // unlike Start, it does not wait
+		if err := r.Unit.Manager.Restart(ctx, snapshotService); err != nil { // unlike Start, Restart does not wait for the service
 			return err
 		}
 	}

@@ -6,7 +6,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// signSuccession does the same as signSize for the record by which the hosts of a group find their restored cluster.
+// signSuccession adds the signature of a new secret to the succession record, so that the record stays valid after the
+// old secret is dropped. In that record, a restored cluster declares itself the successor of the lost cluster, which is
+// how the hosts of an auto-scaling group know that they may join it.
 func signSuccession(ctx context.Context, r *Run) error {
 	if !r.Host.Settings.Policy.Group {
 		return nil

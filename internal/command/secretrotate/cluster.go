@@ -14,14 +14,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Cluster implements World on a member's host. It signs with the secrets that the file contained when the command
-// started, even after this host has dropped one of them.
+// Cluster implements World on a member's host. Whatever it signs, it signs with the secrets that the secret file
+// contained when the command started, even after this host has dropped one of them.
 type Cluster struct {
 	Host *host.Host
 	File string
-	// Begin starts a session. It is called with the first task.
+	// Begin starts a session, in which this host coordinates one or more rolling operations. It is called with the
+	// first task of the session.
 	Begin func(context.Context, rollout.Task) (*rolloutexec.Session, error)
-	// Result starts as the result of a command that has run no task. End adds the outcomes of the tasks.
+	// Result is initialized by the caller, without any outcomes. End adds the outcome of each task.
 	Result rolloutexec.Result
 
 	session *rolloutexec.Session
@@ -58,8 +59,9 @@ func (c *Cluster) Observe(ctx context.Context) ([]string, rotation.Members, erro
 	return all.IDs(), s.members, nil
 }
 
-// RecordDropped stores the dropped secret in the cluster's record at the end of a rotation, so that a host which
-// joins immediately afterwards finds it. If that fails, the next run of maintain on any host stores it.
+// RecordDropped records in the cluster that the old secret has been dropped. It is called at the end of a rotation, so
+// that a host which joins immediately afterwards finds the record. If the write fails, the next run of maintain on any
+// host repeats it.
 func (c *Cluster) RecordDropped(ctx context.Context) {
 	if c.Host.Settings.Certs == nil {
 		return
@@ -69,7 +71,8 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 	}
 }
 
-// Resign signs two stored values again: the cluster size that resize has set, and the record of a restore in a group.
+// Resign signs two stored values again: the cluster size that resize has set, and the record in which a restored
+// cluster of an auto-scaling group declares itself the successor of the lost cluster.
 func (c *Cluster) Resign(ctx context.Context) error {
 	cluster := c.Host.Last.Disk.ClusterID
 	if err := c.Host.ResignSize(ctx, cluster); err != nil {
@@ -81,8 +84,8 @@ func (c *Cluster) Resign(ctx context.Context) error {
 	return nil
 }
 
-// RunTask runs a task on all hosts. The session stays open, so that the next task does not have to wait for the
-// hosts' timers.
+// RunTask runs a task on all hosts. The session stays open, which keeps maintain running on the other hosts, so the
+// next task does not have to wait until their timers start it again.
 func (c *Cluster) RunTask(ctx context.Context, t rollout.Task) error {
 	if c.session == nil {
 		session, err := c.Begin(ctx, t)
@@ -94,8 +97,8 @@ func (c *Cluster) RunTask(ctx context.Context, t rollout.Task) error {
 	return c.session.Run(ctx, t)
 }
 
-// End closes the session if there is one, and returns the outcomes of the tasks of all sessions. failed is the
-// command's error, if any.
+// End closes the session if there is one, and returns the outcomes of the tasks of all sessions. The parameter failed
+// is the command's error, if any.
 func (c *Cluster) End(ctx context.Context, failed error) rolloutexec.Result {
 	if c.session != nil {
 		last := c.session.End(ctx, failed)

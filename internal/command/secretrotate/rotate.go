@@ -1,6 +1,6 @@
 // Package secretrotate implements the command secret rotate, which replaces the cluster's secret in three rolling
-// operations. Walk runs on the coordinating host, and Part on every host. Package rotation decides which step comes
-// next, and package rolloutexec runs it on the hosts.
+// operations. Rotator runs on the coordinating host, and Handler on every host. Package rotation decides which step
+// comes next, and package rolloutexec runs it on the hosts.
 package secretrotate
 
 import (
@@ -21,7 +21,8 @@ import (
 type World interface {
 	// Observe returns the IDs of the secrets in this host's file, and the result of probing the members.
 	Observe(ctx context.Context) (secrets []string, members rotation.Members, err error)
-	// Resign signs the values that the cluster stores permanently with both secrets.
+	// Resign renews the signatures on the long-lived values in the cluster, such as its size, so that both secrets
+	// have signed them.
 	Resign(ctx context.Context) error
 	// RunTask runs a task on all hosts.
 	RunTask(ctx context.Context, t rollout.Task) error
@@ -35,7 +36,7 @@ type Rotator struct {
 	File         string // this host's secret file
 	Command      string // the command line that resumes the rotation, without --clients-have
 	DryRun       bool
-	// Confirmed is what the operator has stated on the command line.
+	// Confirmed is what the operator has confirmed with --clients-have, or on the terminal.
 	Confirmed rotation.Confirmation
 	// Ask asks the operator for a confirmation. It is nil if there is no terminal.
 	Ask func(context.Context, Question) bool
@@ -45,8 +46,8 @@ type Rotator struct {
 	result Result
 }
 
-// attempts is how often one run tries a step. A host keeps the old CA if some member does not answer while the host
-// restarts, so a step may need a second round.
+// attempts is how many times one run tries a step. A host keeps the old CA if some member does not answer while the
+// host restarts, so a step may need a second round.
 const attempts = 2
 
 // Run executes the remaining steps. It stops before a step whose confirmation the operator does not give.
@@ -100,7 +101,7 @@ func (w *Rotator) refusal(err error, secrets []string) error {
 	return exit.Refused(err)
 }
 
-// confirm returns nil if the next step needs no confirmation, or has it.
+// confirm returns nil if the next step needs no confirmation, or if the operator gives it.
 func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 	needs := route.Stages[0].Needs
 	if needs == "" || needs == w.Confirmed {
@@ -120,7 +121,8 @@ func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 func (w *Rotator) runStep(ctx context.Context, route rotation.Route) error {
 	step := route.Stages[0].Step
 	w.Announce(route.Title(step))
-	// This is repeated at every step, because the operator may do a later step manually.
+	// Sign before every step, not only before the old secret is dropped, because the operator may do the later steps
+	// manually.
 	if err := w.World.Resign(ctx); err != nil {
 		return err
 	}

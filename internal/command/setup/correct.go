@@ -34,20 +34,20 @@ func listedURLs(ctx context.Context, s settings.Settings) []string {
 }
 
 // bootstrapDiffers reports whether an initial member's data was created with a different token, different initial
-// members or a different address of this host than the settings now specify. token and listed are empty if the
-// settings do not specify them.
+// members or a different address of this host than the settings now specify. listed holds the peer URLs of the initial
+// members, and own those of this host. The parameters token and listed are empty if the settings do not specify them.
 func bootstrapDiffers(d joiner.Disk, token string, listed, own []string) bool {
 	if token != "" { // a token's initial members never change, so comparing the tokens is enough
 		return d.Record != nil && d.Record.Token != token
 	}
-	var founders []string
+	var initialURLs []string
 	for _, m := range d.Members {
 		if m.ID == d.MemberID && !sameSet(m.PeerURLs, own) {
 			return true
 		}
-		founders = append(founders, m.PeerURLs...)
+		initialURLs = append(initialURLs, m.PeerURLs...)
 	}
-	return len(listed) > 0 && !sameSet(founders, listed)
+	return len(listed) > 0 && !sameSet(initialURLs, listed)
 }
 
 func sameSet(a, b []string) bool {
@@ -74,13 +74,13 @@ func (r *run) checkReplaceable(d data, p joiner.Policy) error {
 		SecretPath, r.abandonCommand(p)))
 }
 
-// correct stops etcd, and moves aside the data and the secret that this run replaces. If the cluster has elected a
-// leader in the meantime, correct leaves both in place.
+// correct stops etcd, and moves aside the data and the secret of an earlier run, if this run replaces them. If the
+// cluster has elected a leader in the meantime, both are left in place.
 func (r *run) correct(ctx context.Context, d data) error {
 	if !d.outdated && r.otherSecret == nil {
 		return nil
 	}
-	if !r.DryRun && !d.packaged { // run.archive stops the etcd that the distribution's package started
+	if !r.DryRun && !d.packaged { // an etcd that the distribution's package started is stopped later, by archivePackagedCluster
 		if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
 			return exit.Unexpected(err)
 		}

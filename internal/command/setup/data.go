@@ -29,7 +29,7 @@ type data struct {
 	packaged    bool            // the unused single-member cluster that the distribution's package started
 	member      bool            // the data of a member of the cluster that this host was set up for
 	unformed    bool            // the data of an initial member that has never seen a leader
-	outdated    bool            // unformed, and created for a different cluster than this run asks for
+	outdated    bool            // the data is unformed, and this run asks for a different cluster, or has --no-start
 	// missedRotation reports that the cluster has rotated from the installed secret to the given one without this
 	// host.
 	missedRotation bool
@@ -38,17 +38,17 @@ type data struct {
 // findData inspects etcd's data. It returns an error if the data comes neither from the distribution's package nor
 // from an earlier run of setup.
 func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Target) (data, error) {
-	ours := r.file.Earlier != "" || signedHere(s)
-	if before := unitDataDirs(t); !ours && before.DataDir != s.Policy.DataDir { // etcd would abandon the cluster in the old directory
+	setupRanBefore := r.file.Earlier != "" || signedHere(s)
+	if before := unitDataDirs(t); !setupRanBefore && before.DataDir != s.Policy.DataDir { // etcd would abandon the cluster in the old directory
 		if _, err := r.readData(before, false); err != nil {
 			return data{}, err
 		}
 	}
-	d, err := r.readData(s.Policy, ours)
+	d, err := r.readData(s.Policy, setupRanBefore)
 	if s.Certs != nil {
 		d.certs = s.Certs.Dir
 	}
-	if err != nil || !ours || d.packaged {
+	if err != nil || !setupRanBefore || d.packaged {
 		return d, err
 	}
 	state, err := r.systemd.State(ctx, r.unit)
@@ -60,7 +60,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	d.unformed = d.member && datadir.Unformed(d.dir, d.walDir) == nil
 	unwanted := differs || r.NoStart
 	d.outdated = d.unformed && unwanted
-	serves := state.Active == "active" // even if the flags name a different data directory
+	serves := state.Active == "active" // a serving etcd counts as a member even if the flags name a different data directory
 	inCluster := d.member || serves
 	d.member = inCluster && !d.outdated
 	asksForOtherCluster := r.New && differs && r.listChanged()
@@ -83,8 +83,8 @@ func unitDataDirs(t *etcdunit.Target) joiner.Policy {
 	return joiner.Policy{DataDir: cmp.Or(t.Etcd.Path("data-dir"), byDefault), WALDir: t.Etcd.Path("wal-dir")}
 }
 
-// readData reads the data and WAL directories of p. ours reports whether setup has run on this host before.
-func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
+// readData reads the data and WAL directories of p. setupRanBefore reports whether an earlier run has set up this host.
+func (r *run) readData(p joiner.Policy, setupRanBefore bool) (data, error) {
 	d := data{dir: p.DataDir, walDir: p.WALDir}
 	disk, err := datadir.Read(d.dir, d.walDir)
 	if err != nil {
@@ -98,7 +98,7 @@ func (r *run) readData(p joiner.Policy, ours bool) (data, error) {
 	switch {
 	case looksPackaged(disk):
 		why = datadir.Untouched(d.dir, d.walDir)
-	case ours:
+	case setupRanBefore:
 		d.member = statedir.SpendsBootstrapPermit(disk)
 		return d, nil
 	}
@@ -118,8 +118,8 @@ func looksPackaged(d joiner.Disk) bool {
 	})
 }
 
-// signedHere reports whether this host has a member certificate from this secret. If so, it has run with the secret
-// before, and has only lost its configuration file.
+// signedHere reports whether this host has a member certificate from this secret. If so, the host has been set up with
+// the secret before, even if its configuration file is gone.
 func signedHere(s settings.Settings) bool {
 	return s.Certs != nil && s.Certs.Dir.Certificate(membercerts.MemberFile) != nil && s.Certs.CheckSecret() == nil
 }

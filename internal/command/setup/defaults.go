@@ -32,7 +32,7 @@ func (r *run) addUnlessSet(draft *conffile.Config, flag, value string) {
 func (r *run) chooseDefaults(ctx context.Context, s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	r.DailySnapshot = cmp.Or(r.DailySnapshot, "yes")
 	r.addUnlessSet(draft, "priority", "yes")
-	// Pre-vote is the default from 3.5 on, so the line does no harm after an upgrade.
+	// Pre-vote is the default from 3.5 on, so the setting does no harm after an upgrade.
 	etcd := etcdbin.Program{Source: s.Etcd}
 	release, _ := etcd.Release(ctx) // if etcd cannot be run, the validation of the draft reports that
 	if release.Version == (joiner.Version{Major: 3, Minor: 4}) && t.Etcd.Explicit("pre-vote") == "" {

@@ -24,8 +24,8 @@ func probePorts(ctx context.Context, cas secret.CAs, members []joiner.Member) ro
 	return trustprobe.Members(ctx, etcdconn.Dialer{}, cas, members)
 }
 
-// excludeDropped removes from the given secrets any that, according to this host's record, the cluster has dropped in
-// a rotation.
+// excludeDropped removes a secret from r.Secret if this host's record says that the cluster has dropped it in a
+// rotation.
 func (r *run) excludeDropped() error {
 	dir := membercerts.Dir(statedir.CertsDir(r.root, r.unit))
 	dropped := dir.Dropped()

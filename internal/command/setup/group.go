@@ -11,8 +11,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// HealthPath is the URL path that a group's health check should request. The request fails on a learner. It excludes
-// the two checks that can fail on all members simultaneously.
+// HealthPath is the URL path that the health check of an auto-scaling group should request. The request fails on a
+// learner. The path excludes the two checks that can fail on all members simultaneously, which would make the group
+// destroy all its hosts.
 const HealthPath = "/readyz?exclude=linearizable_read&exclude=data_corruption"
 
 // checkGroup rejects --new in a group. All hosts of a group run the same command line, so every later host would be

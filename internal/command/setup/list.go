@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// listWarnings returns warnings about a list of hosts that is valid, but probably not what the operator meant. hosts
-// is the value of --hosts, and listed holds the peer URLs derived from it.
+// listWarnings returns warnings about a list of hosts that is valid, but probably not what the operator meant. The
+// parameter hosts is the value of --hosts, and the parameter listed holds the peer URLs derived from it.
 func listWarnings(hosts string, listed []string, p joiner.Policy, bootstraps bool) (warnings []string) {
 	if addresses := pastedAddresses(hosts); addresses != nil {
 		return []string{fmt.Sprintf("--hosts looks like lines of ADDRESS NAME, but each word is read as a separate host, which makes %d hosts: run setup again with --hosts %s",

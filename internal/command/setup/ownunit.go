@@ -21,10 +21,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The user, the directories and the unit that setup creates on a host that runs our etcd packages. The user and the
-// directories are the same as on Debian, so that one manual covers both cases. The unit is in /etc and belongs to no
-// package, so it survives the removal of elastic-etcd, and overrides the unit of a distribution's etcd that is
-// installed later.
+// The user, the directories and the unit that setup creates on a host that runs our etcd packages
+// (elastic-etcd-etcd-MINOR). The user and the directories are the same as on Debian, so that one manual covers both
+// cases. The unit is in /etc and belongs to no package, so it survives the removal of elastic-etcd, and overrides the
+// unit of a distribution's etcd that is installed later.
 const (
 	ownUser     = "etcd"
 	ownHome     = "/var/lib/etcd"
@@ -58,7 +58,7 @@ WantedBy=multi-user.target
 
 func (r *run) packages() etcdbin.Host { return etcdbin.Of(r.root, r.unit) }
 
-// extractMinorVersion moves an --etcd-version such as 3.6 from the flags to r.minor, if the host has our etcd
+// extractMinorVersion moves an --etcd-version such as 3.6 from the flags to r.minorVersion, if the host has our etcd
 // packages. A minor version matters only when a cluster is bootstrapped, and the configuration file accepts only full
 // release numbers.
 func (r *run) extractMinorVersion() {
@@ -101,18 +101,18 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 	if len(running) > 0 {
 		return "", exit.Refused(fmt.Errorf("there is no unit %s, and setup will not create one while %s runs an etcd: stop that unit, or pass --unit=%s", r.unit, running[0], format.ShellWord(running[0])))
 	}
-	named, err := r.requestedMinorVersion()
+	requested, err := r.requestedMinorVersion()
 	if err != nil {
 		return "", err
 	}
-	chosen, err := etcdbin.Choose(etcdbin.Facts{Record: etcdbin.Record{InUse: true}, Installed: installed, Named: named})
+	chosen, err := etcdbin.Choose(etcdbin.Facts{Record: etcdbin.Record{InUse: true}, Installed: installed, Named: requested})
 	if missing, is := errors.AsType[*etcdbin.Missing](err); is {
 		return "", exit.Refused(fmt.Errorf("%w: %s", err, missing.Hint()))
 	}
 	return chosen.Etcd, err
 }
 
-// withOwnUnit creates a unit for etcd on a host that has none, and then runs the steps. If they fail before the
+// withOwnUnit creates a unit for etcd on a host that has none, and then runs the steps. If the steps fail before the
 // configuration is written, it removes the unit again.
 func (r *run) withOwnUnit(ctx context.Context) error {
 	program, err := r.programForUnit(ctx)
@@ -176,11 +176,11 @@ func (r *run) removeOwnUnit(ctx context.Context) error {
 }
 
 func (r *run) usePackages() error {
-	named, err := r.requestedMinorVersion()
+	requested, err := r.requestedMinorVersion()
 	if err != nil {
 		return err
 	}
-	if err := r.packages().Use(named); err != nil {
+	if err := r.packages().Use(requested); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil
@@ -188,16 +188,17 @@ func (r *run) usePackages() error {
 
 // offerPackages records that an existing unit is allowed to run our etcd packages.
 //
-// A unit that an earlier run created always runs them. It needs the record again if the host has lost its state
-// directory, because its ExecStart= only names the binary that was the newest when the unit was written. Any other
-// unit uses the packages only if its own etcd is too old for the cluster that it joins.
+// A unit that an earlier run of setup created always runs them. If the host has lost its state directory, the record
+// must be written again. Otherwise the unit would run the binary in its ExecStart=, which is merely the one that was
+// the newest when the unit was written. Any other unit uses the packages only if its own etcd is too old for the
+// cluster that it joins.
 func (r *run) offerPackages(d data) error {
 	text, _ := boundedfile.Read(r.path(ownUnitFile)) // most hosts have none
 	isOwn := r.unit == generator.DefaultUnit && strings.HasPrefix(string(text), ownUnitHeader)
 	record, recorded := r.packages().Read()
-	named, _ := etcdbin.ParseMinor(r.minorVersion) // zero for none
-	namesAnother := named.Known() && named != record.BootstrapWith && !d.member
-	upToDate := recorded && !namesAnother
+	requested, _ := etcdbin.ParseMinor(r.minorVersion) // zero for none
+	requestsAnother := requested.Known() && requested != record.BootstrapWith && !d.member
+	upToDate := recorded && !requestsAnother
 	switch {
 	case upToDate || r.plannedUnit != nil:
 	case isOwn || record.InUse:
@@ -210,7 +211,7 @@ func (r *run) offerPackages(d data) error {
 		if r.DryRun {
 			return nil
 		}
-		if err := r.packages().Allow(named); err != nil {
+		if err := r.packages().Allow(requested); err != nil {
 			return exit.WriteFailed(err)
 		}
 	}

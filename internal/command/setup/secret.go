@@ -18,8 +18,8 @@ import (
 const SecretPath = "/etc/elastic-etcd/secret"
 
 // checkSecret compares the given secret with the installed one. During a rotation, the installed file contains two
-// secrets, and either of them identifies the same cluster. Whether a different secret is allowed to replace them
-// depends on etcd's data, and is decided later by checkReplaceable.
+// secrets, and either of them identifies the same cluster. Whether a different secret is allowed to replace the
+// installed file depends on etcd's data, and is decided later by checkReplaceable.
 func (r *run) checkSecret() error {
 	if err := r.excludeDropped(); err != nil {
 		return err

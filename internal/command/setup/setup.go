@@ -234,7 +234,7 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 	return err
 }
 
-// record adds a change to the report. The caller makes it, unless this is a dry run.
+// record adds a change to the report. The caller makes the change, unless this is a dry run.
 func (r *run) record(action Action, what string) {
 	r.report.Changes = append(r.report.Changes, Change{action, what})
 }

@@ -35,7 +35,7 @@ type Watch struct {
 	DeadAfter, Timeout time.Duration // from the host's configuration
 	Out                io.Writer
 	Terminal           bool // Out is a terminal, so a line can be updated in place
-	LacksNew           bool // as in Report
+	LacksNew           bool // see Report.LacksNew
 	// Obstacles explains why a running etcd has no quorum, or returns "". It may take several seconds.
 	Obstacles func(context.Context) string
 	// IsVoter reports whether this host's member is known to be a voter.
@@ -89,9 +89,9 @@ type unitReader interface {
 	State(ctx context.Context, unit string) (generator.State, error)
 }
 
-// staysDown reports whether nothing is going to start etcd again. If a mount fails, systemd cancels the start, and the
-// disk unit starts etcd again once the disk is mounted. The disk unit exits after it has requested that start, so its
-// state must be read before etcd's.
+// staysDown reports whether nothing is going to start etcd again. If a mount fails, systemd cancels the start, and a
+// helper, the disk unit (generator.DiskUnit), starts etcd again once the disk is mounted. The disk unit exits after it
+// has requested that start, so the state of the disk unit must be read before the state of etcd's unit.
 func staysDown(ctx context.Context, m unitReader, unit string) bool {
 	disk, diskErr := m.State(ctx, generator.DiskUnit(unit))
 	etcd, err := m.State(ctx, unit)
@@ -121,8 +121,9 @@ func (w *Watch) survey(ctx context.Context, s generator.State) {
 	}
 }
 
-// waiting matches the status text of the unit while the start decision is waiting. The remaining time is not captured,
-// because it applies to a single attempt, and systemd retries.
+// waiting matches the status text of etcd's unit while elastic-etcd is waiting before it lets etcd start. The groups
+// are the reason code, the text and the hint. The remaining time is not captured, because it applies to a single
+// attempt, and systemd retries.
 var waiting = regexp.MustCompile(`^waiting \(([a-z0-9-]+)\): (.*?)(?:, [0-9hms]+ left)?(; what to do: .*)?$`)
 
 // describe returns a line that says what the start is waiting for, and a topic that stays the same for the whole of

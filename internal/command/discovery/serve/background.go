@@ -37,8 +37,8 @@ func startWatchdog(store server.Store) (stop func()) {
 // expiryInterval is the time between two searches for expired tokens.
 const expiryInterval = time.Hour
 
-// startExpiry deletes expired tokens in the background until stop is called. After each search it
-// passes the number of deleted tokens to count.
+// startExpiry deletes expired tokens in the background until stop is called. After each search it calls the function
+// count with the number of deleted tokens.
 func startExpiry(ages server.Ages, store server.Store, count func(int), log *logrus.Logger) (stop func()) {
 	if ages == (server.Ages{}) {
 		return func() {}

@@ -38,8 +38,8 @@ func newHandler(o Options, env environ.Vars, log *logrus.Logger) (*server.Server
 	return handler, store, err
 }
 
-// secretChecker returns a function that compares a bearer token with the secret in file, or nil if
-// no file is given. flag is the name of the flag that errors mention.
+// secretChecker returns a function that compares a bearer token with the secret in file, or nil if no file is given.
+// The parameter flag is the flag name to use in error messages.
 func secretChecker(flag, file string) (func(sent string) bool, error) {
 	if file == "" {
 		return nil, nil

@@ -39,8 +39,8 @@ type Options struct {
 	CertFile, KeyFile, TrustedCAFile string
 	ClientCertAuth                   bool
 
-	// Given records which flags were set explicitly, for those where that matters even if the value
-	// is the default.
+	// Given records whether these flags were set explicitly. For them, setting the default value is not the same as
+	// omitting the flag.
 	Given struct{ Data, Endpoints, AddressTokens, AddressLimit bool }
 	// Version is the version of elastic-etcd, which the service reports.
 	Version string
@@ -81,9 +81,9 @@ func checkMegabytes(flag string, limit int) error {
 // possibly weeks apart.
 const minIdle = 30 * 24 * time.Hour
 
-// checkStore rejects --data together with --endpoints, and an empty --endpoints. It tolerates both
-// if they come from the environment, because the unit always sets the variable for --data, and
-// systemd may pass an empty one for --endpoints.
+// checkStore rejects --data together with --endpoints, and an empty --endpoints. It tolerates both cases if the value
+// comes from the environment, because the service's unit always sets the variable for --data, and systemd may pass an
+// empty variable for --endpoints.
 func (o Options) checkStore(env environ.Vars) error {
 	endpoints := o.Endpoints
 	if len(settings.SplitList(endpoints)) > 0 {

@@ -22,7 +22,7 @@ func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, 
 	switch {
 	case err != nil:
 		return nil, err
-	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // only a quorum knows which of the later hosts have left
+	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // hosts have registered after the initial members, and only a quorum knows which of them have left
 		return nil, exit.With(t.noCluster.Code, fmt.Errorf("nothing deleted: %w", t.noCluster.Err))
 	}
 	return deleteAll(ctx, t.collectable(), f, dryRun)

@@ -19,7 +19,7 @@ import (
 // bootstrapped.
 type Token struct {
 	discovery joiner.Discovery
-	cluster   *joiner.Cluster // nil if no quorum of it answers
+	cluster   *joiner.Cluster // nil if no quorum of the cluster answers
 	noCluster *exit.Error     // why cluster is nil
 	entries   []registration
 }
@@ -58,7 +58,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 	return t, nil
 }
 
-// setCluster picks the token's cluster from the result of a probe, or records why it is not there.
+// setCluster picks the token's cluster from the result of a probe, or records why the cluster was not found.
 func (t *Token) setCluster(s etcdapi.Snapshot) {
 	if t.cluster = bootstrappedCluster(t.discovery, s.Clusters); t.cluster != nil {
 		t.noCluster = nil
@@ -90,9 +90,8 @@ type unreadableError string
 
 func (e unreadableError) Error() string { return string(e) }
 
-// bootstrappedCluster returns the cluster that the initial members of the token bootstrapped, or
-// nil. clusters can contain others, because a registered address may belong to another cluster by
-// now.
+// bootstrappedCluster returns the cluster that the initial members of the token bootstrapped, or nil. The list can
+// contain unrelated clusters, because a registered address may belong to another cluster by now.
 func bootstrappedCluster(d joiner.Discovery, clusters []joiner.Cluster) *joiner.Cluster {
 	i := slices.IndexFunc(clusters, func(c joiner.Cluster) bool { return d.Founded(c.ID) })
 	if i < 0 {

@@ -11,11 +11,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Machine is the access that a Part needs to its host.
+// Machine is the access that a Handler needs to its host.
 type Machine interface {
 	// Own probes the ports of this host's member.
 	Own(ctx context.Context) (rotation.Member, error)
-	// Edit has the secret file changed by a service that has write access to it.
+	// Edit changes the secret file. It delegates that to elastic-etcd-secret@.service, which has write access to the
+	// file.
 	Edit(ctx context.Context, e Edit) error
 	// Sign renews the certificates with the first of the secrets, if all members accept that secret.
 	Sign(ctx context.Context, all secret.CAs) error
@@ -23,11 +24,12 @@ type Machine interface {
 	Restart(ctx context.Context, outage bool) error
 }
 
-// Handler executes the tasks prefer and drop on one host.
+// Handler executes two tasks of a rotation on one host: rollout.Prefer, which makes the host sign with the new secret,
+// and rollout.Drop, which removes the old secret.
 type Handler struct {
 	Machine Machine
 	File    string
-	// Dropped are the secrets that this host ignores.
+	// Dropped are the secrets that this host ignores, because it knows that the cluster has dropped them.
 	Dropped secret.Dropped
 }
 
@@ -45,7 +47,7 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 	}
 	w.after, err = Edit{t.Verb, t.Secret}.result(before)
 	if ignoredFirst := t.Verb == rollout.Drop && before[0].ID == t.Secret && p.Dropped.Has(before[0]); ignoredFirst {
-		w.after, err = before, nil // the service never removes the first secret, and a restart is enough to stop trusting it
+		w.after, err = before, nil // an edit cannot remove the first secret, but this host already ignores it, so a restart is enough
 	}
 	if err != nil {
 		return w, exit.Refused(fmt.Errorf("%s: %w", p.File, err))
@@ -57,7 +59,7 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 	w.edit = w.after.String() != before.String()
 	if t.Verb == rollout.Drop {
 		w.member = slices.Contains(own.Trusts, t.Secret)
-	} else { // a certificate that the operator has configured for the client port stays
+	} else { // a certificate from the operator's own CA on the client port is not replaced
 		w.member = slices.ContainsFunc(own.Signs, func(id string) bool { return id != t.Secret && id != rotation.OwnCA })
 	}
 	return w, nil
@@ -101,7 +103,7 @@ func (p Handler) edit(ctx context.Context, e Edit, want secret.CAs) error {
 	return err
 }
 
-// withManualSteps adds to the error of a failed edit how the operator can make the change manually.
+// withManualSteps extends the error of a failed edit with instructions for making the change manually.
 func (p Handler) withManualSteps(t rollout.Task, err error) error {
 	if err == nil {
 		return nil
