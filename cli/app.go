@@ -48,15 +48,15 @@ type app struct {
 	options    settings.Options
 	logOptions logging.Options
 	common     commonOptions
-	// inherited is the environment that this process started with. Unlike env, it never has variables
+	// inheritedEnv is the environment that this process started with. Unlike env, it never has variables
 	// added or dropped.
-	inherited environ.Vars
+	inheritedEnv environ.Vars
 	// wrapperPassesEnv is not in options, because it describes etcd's unit and not the cluster. See
 	// etcdconf.Config.WrapperPassesEnv.
 	wrapperPassesEnv bool
 
-	// host is the host's configuration. It is nil until useConfig has applied it to env and the flags.
-	host *conffile.Config
+	// hostConfig is the host's configuration. It is nil until useConfig has applied it to env and the flags.
+	hostConfig *conffile.Config
 	// ignoresConfig is set by a command that gets all its settings from elsewhere, and so must not
 	// read the host's configuration.
 	ignoresConfig bool
@@ -75,7 +75,7 @@ func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int 
 }
 
 func (a *app) run(ctx context.Context) int {
-	a.inherited = a.env
+	a.inheritedEnv = a.env
 	a.env = conffile.CompleteEnv(ctx, a.hostRoot, a.env)
 	err := a.root().Run(ctx, multiCall(a.args))
 	if a.helpErr != nil {

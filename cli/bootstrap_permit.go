@@ -18,6 +18,6 @@ func (a *app) revokeBootstrapPermit(s settings.Settings) {
 		return
 	}
 	if err := permit.Remove(); err != nil {
-		a.complain("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
+		a.printMessage("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
 	}
 }

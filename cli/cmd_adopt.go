@@ -54,7 +54,7 @@ EXIT STATUS:
 }
 
 func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
-	given, err := adopt.Keep(givenFlags(c))
+	given, err := adopt.FlagsToStore(givenFlags(c))
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	}
 	do := cmd.adoptNew
 	if conf, _ := conffile.Read(""); conf != nil {
-		do = cmd.recheck
+		do = cmd.checkAdopted
 	}
 	report, err := do(ctx, given)
 	if err != nil {
@@ -91,7 +91,7 @@ func givenFlags(c *cli.Command) confwrite.Flags {
 
 // adoptNew adopts a host that has no configuration yet.
 func (cmd *adoptCmd) adoptNew(ctx context.Context, given adopt.Flags) (none adopt.Report, err error) {
-	t, err := adopt.Unit(ctx, cmd.common.unit)
+	t, err := adopt.RunningUnit(ctx, cmd.common.unit)
 	if err != nil {
 		return none, err
 	}
@@ -118,11 +118,11 @@ func (cmd *adoptCmd) adoptNew(ctx context.Context, given adopt.Flags) (none adop
 	})
 }
 
-// recheck checks a host that already has a configuration. If an earlier run of adopt was killed after
+// checkAdopted checks a host that already has a configuration. If an earlier run of adopt was killed after
 // it wrote the file but before it reloaded systemd, recheck performs the reload.
-func (cmd *adoptCmd) recheck(ctx context.Context, given adopt.Flags) (adopt.Report, error) {
+func (cmd *adoptCmd) checkAdopted(ctx context.Context, given adopt.Flags) (adopt.Report, error) {
 	conf, _ := conffile.Read("") // checkHost reports any error
-	report, err := adopt.Again(conf, given)
+	report, err := adopt.ReportExisting(conf, given)
 	if err != nil {
 		return report, err
 	}
@@ -146,7 +146,7 @@ func checkHost(ctx context.Context) (warnings []string, err error) {
 	if conf == nil {
 		return nil, exit.Refused(errors.New("elastic-etcd is disabled on the kernel command line: remove elastic_etcd=no from it"))
 	}
-	return splitFindings(findings(ctx, conf, err))
+	return splitFindings(configFindings(ctx, conf, err))
 }
 
 // splitFindings separates the warnings from the mistakes, and combines the mistakes into one error.

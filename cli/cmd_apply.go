@@ -25,7 +25,7 @@ type applyCmd struct {
 	standby, promotes, retry bool
 	awaitMounts              bool
 	metricsDir               string
-	loaded                   bool // Target.CheckLoaded has passed. It is not repeated, because during --retry the files may change after systemd has read them.
+	loadChecked              bool // Target.CheckLoaded has passed. It is not repeated, because during --retry the files may change after systemd has read them.
 }
 
 func applyCommand(a *app) *cli.Command {
@@ -131,11 +131,11 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 		return none, err
 	}
 	t.Gates, t.HostRoot = cmd.isGate(), cmd.hostRoot
-	if !cmd.loaded {
-		if err := t.CheckLoaded(ctx, cmd.inherited); err != nil {
+	if !cmd.loadChecked {
+		if err := t.CheckLoaded(ctx, cmd.inheritedEnv); err != nil {
 			return none, err
 		}
-		cmd.loaded = true
+		cmd.loadChecked = true
 	}
 	if t.Gates {
 		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // clearRefusal would reload systemd, which is unsafe with an invalid configuration
@@ -204,6 +204,6 @@ func (cmd *applyCmd) writeMetrics(plan joiner.Plan, runErr error) {
 		err = writeMetrics(dir, decisionMetricsFile, text)
 	}
 	if err != nil {
-		cmd.complain(err.Error())
+		cmd.printMessage(err.Error())
 	}
 }

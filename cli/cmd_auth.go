@@ -81,7 +81,7 @@ func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.H
 	if h.Settings.CAs == nil {
 		return errNoSecret()
 	}
-	if err := a.confineHost(h, rightsToWatch().AlsoWriting(writableDir)); err != nil {
+	if err := a.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
 		return err
 	}
 	cluster, err := h.DialAdmin(ctx)

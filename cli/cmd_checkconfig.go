@@ -51,7 +51,7 @@ func (a *app) checkConfig(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	if conf == nil {
 		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
-	all := slices.Concat(findings(ctx, conf, err), maintenanceFindings(conf), firewallFindings(ctx, conf))
+	all := slices.Concat(configFindings(ctx, conf, err), maintenanceFindings(conf), firewallFindings(ctx, conf))
 	write := conf.WriteFindings
 	if asJSON {
 		write = conf.WriteFindingsJSON
@@ -65,8 +65,8 @@ func (a *app) checkConfig(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	return nil
 }
 
-// findings returns the problems of a configuration. err is the error from reading it.
-func findings(ctx context.Context, conf *conffile.Config, err error) []conffile.Finding {
+// configFindings returns the problems of a configuration. err is the error from reading it.
+func configFindings(ctx context.Context, conf *conffile.Config, err error) []conffile.Finding {
 	all := conf.Mistakes(err, knownNames())
 	if slices.ContainsFunc(all, conffile.IsMistake) {
 		return all

@@ -24,7 +24,7 @@ func maintenanceFindings(conf *conffile.Config) []conffile.Finding {
 		}
 	}
 
-	_, err := defragOptions{when: value("defrag"), hours: value("defrag-hours"), despite: value("defrag-despite")}.read(env)
+	_, err := defragOptions{when: value("defrag"), hours: value("defrag-hours"), despite: value("defrag-despite")}.parse(env)
 	add(err)
 	add(maintain.CheckHashes(cmp.Or(value("hashes"), maintain.HashesDaily)))
 	if value("endpoints-file") != "" {

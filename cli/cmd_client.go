@@ -89,11 +89,11 @@ EXAMPLE:
 }
 
 func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
-	name, err := cmd.name(c)
+	name, err := cmd.nameArgument(c)
 	if err != nil {
 		return err
 	}
-	client, err := cmd.requested(name)
+	client, err := cmd.requestedClient(name)
 	if err != nil {
 		return err
 	}
@@ -103,8 +103,8 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 	})
 }
 
-// requested returns the client that the flags of add describe.
-func (cmd *clientCmd) requested(name string) (etcdauth.Client, error) {
+// requestedClient returns the client that the flags of add describe.
+func (cmd *clientCmd) requestedClient(name string) (etcdauth.Client, error) {
 	forLogin := len(cmd.prefixes) > 0 || cmd.readOnly || cmd.noPassword || cmd.replace
 	switch {
 	case cmd.metricsOnly && forLogin:
@@ -138,7 +138,7 @@ EXAMPLE:
 }
 
 func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
-	name, err := cmd.name(c)
+	name, err := cmd.nameArgument(c)
 	if err != nil {
 		return err
 	}
@@ -147,8 +147,8 @@ func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
 	})
 }
 
-// name returns the argument NAME. It also rejects an invalid -o, before anything is changed.
-func (cmd *clientCmd) name(c *cli.Command) (string, error) {
+// nameArgument returns the argument NAME. It also rejects an invalid -o, before anything is changed.
+func (cmd *clientCmd) nameArgument(c *cli.Command) (string, error) {
 	name, err := argument(c, "NAME")
 	if err == nil {
 		_, err = cmd.wantsJSON()
@@ -253,7 +253,7 @@ EXAMPLE:
 }
 
 func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
-	name, err := cmd.name(c)
+	name, err := cmd.nameArgument(c)
 	if err != nil {
 		return err
 	}

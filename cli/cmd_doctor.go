@@ -81,7 +81,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	defer disconnect()
 	ownHost := cmd.describeHost(ctx, c, t)
 	proxy := risk.ReadProxy(h.Settings, t)
-	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
+	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
 	facts, o, err := doctor.Gather(ctx, h, t)
@@ -161,12 +161,12 @@ func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Ti
 // describeHost collects what the report needs in order to explain how to record a history on this
 // host.
 func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *etcdunit.Target) doctor.Host {
-	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, Root: os.Geteuid() == 0, Configured: cmd.host != nil, Maintain: cmd.maintainLine(c)}
-	if h.Configured && t.Manager != nil {
+	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, IsRoot: os.Geteuid() == 0, IsConfigured: cmd.hostConfig != nil, MaintainCommand: cmd.maintainLine(c)}
+	if h.IsConfigured && t.Manager != nil {
 		ctx, cancel := context.WithTimeout(ctx, time.Second/2)
 		defer cancel()
 		timer, _ := t.Manager.State(ctx, doctor.Timer)
-		h.Timer, h.TimerRuns = timer.Load == "loaded", timer.Active == "active"
+		h.HasTimer, h.TimerRuns = timer.Load == "loaded", timer.Active == "active"
 	}
 	return h
 }
@@ -177,7 +177,7 @@ func (cmd *doctorCmd) maintainLine(c *cli.Command) string {
 	line := "elastic-etcd maintain"
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
 		name := f.Names()[0]
-		notFromFile := cmd.host == nil || slices.Contains(cmd.host.Overridden, name)
+		notFromFile := cmd.hostConfig == nil || slices.Contains(cmd.hostConfig.Overridden, name)
 		given := f.IsSet() && notFromFile
 		if given && !strings.HasPrefix(name, "discovery") && !slices.Contains([]string{"o", "v", "since", "until"}, name) {
 			line += " --" + name + "=" + format.ShellWord(fmt.Sprint(c.Value(name)))

@@ -126,7 +126,7 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	if err := cmd.confineWithFile(h, rightsToWatch(), cmd.file); err != nil {
+	if err := cmd.confineWithFile(h, rightsToReadAll(), cmd.file); err != nil {
 		return err
 	}
 	observe := func(ctx context.Context) (joiner.Status, joiner.Observation, error) {

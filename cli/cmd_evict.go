@@ -71,7 +71,7 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 		if err != nil {
 			return err
 		}
-		return cmd.finish(h, plan)
+		return cmd.reportResult(h, plan)
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
 	defer cancel()

@@ -60,9 +60,9 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Usagef("--since=%q: %v", cmd.since, err)
 	}
 	found, err := exit.OnSignal(ctx, func() ([]explain.Decision, error) {
-		found, err := q.Find(func(err error) { cmd.complain("skipped: " + err.Error()) })
+		found, err := q.Find(func(err error) { cmd.printMessage("skipped: " + err.Error()) })
 		for i := range found {
-			found[i].Reconsider(cmd.options.Sources.DiscoveryURL, version())
+			found[i].RunReplay(cmd.options.Sources.DiscoveryURL, version())
 		}
 		return found, err
 	})

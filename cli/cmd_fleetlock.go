@@ -46,17 +46,17 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.confine(log, rightsToWatch().AlsoWriting(statedir.HistoryDir(cmd.options.HistoryDir))); err != nil {
+	if err := cmd.confine(log, rightsToReadAll().AlsoWriting(statedir.HistoryDir(cmd.options.HistoryDir))); err != nil {
 		return err
 	}
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())
 	logging.Notify(daemon.SdNotifyReady)
-	return fleetlock.Serve(ctx, l, log, cmd.reconnecting((*host.Host).MayReboot), cmd.reconnecting((*host.Host).IsBack))
+	return fleetlock.Serve(ctx, l, log, cmd.withNewConnection((*host.Host).MayReboot), cmd.withNewConnection((*host.Host).IsBack))
 }
 
-// reconnecting returns a fleetlock.Question that reconnects to the cluster for every request, because
+// withNewConnection returns a fleetlock.Question that reconnects to the cluster for every request, because
 // the settings and the members can change while the service is running.
-func (cmd *fleetLockCmd) reconnecting(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
+func (cmd *fleetLockCmd) withNewConnection(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
 		h, _, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options.WithoutDeadAfter()))
 		if err != nil {

@@ -47,7 +47,7 @@ func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 		}
 		return err
 	}
-	if !cmd.release && cmd.leavesInstead(ctx) {
+	if !cmd.release && cmd.isLeavingAtPowerOff(ctx) {
 		return nil
 	}
 	return cmd.changeOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {

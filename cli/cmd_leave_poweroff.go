@@ -28,7 +28,7 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 		log.Info("this host stays a member, because --group is not set")
 		return nil
 	}
-	off, err := powersOff(ctx)
+	off, err := isPoweringOff(ctx)
 	if err != nil {
 		return exit.NotNow(err)
 	}
@@ -45,7 +45,7 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 		if plan, err = h.LeaveAtPowerOff(ctx); err != nil {
 			return err
 		}
-		return a.finish(h, plan)
+		return a.reportResult(h, plan)
 	})
 	left, etcdWasStopped := plan.Reason == joiner.LeaveDone, plan.Reason == joiner.HoldDone
 	if left || etcdWasStopped || save == nil {
@@ -54,9 +54,9 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 	return errors.Join(a.withTextOrJSON(save.run)(ctx, c), err)
 }
 
-// powersOff reports whether the host is powering off. Without systemd it assumes so, because there
+// isPoweringOff reports whether the host is powering off. Without systemd it assumes so, because there
 // only a shutdown script passes --at-poweroff.
-func powersOff(ctx context.Context) (bool, error) {
+func isPoweringOff(ctx context.Context) (bool, error) {
 	// This is the same test as in sd_booted(3). A host without systemd may still have other files in
 	// /run/systemd, such as those of elogind.
 	if _, err := os.Stat(sysroot.Path(generator.RuntimeDir)); errors.Is(err, fs.ErrNotExist) {
@@ -80,10 +80,10 @@ func (a *app) configuredSnapshot() (*snapshotSaveCmd, error) {
 	return save, nil
 }
 
-// leavesInstead reports whether this run is a unit's ExecStop= on a host with --group that is powering
+// isLeavingAtPowerOff reports whether this run is a unit's ExecStop= on a host with --group that is powering
 // off. Such a host leaves the cluster, so a restart lock would only delay it and the other hosts that
 // are leaving at the same time.
-func (cmd *holdCmd) leavesInstead(ctx context.Context) bool {
+func (cmd *holdCmd) isLeavingAtPowerOff(ctx context.Context) bool {
 	if !cmd.options.Fleet.Group || cmd.env.Get("SERVICE_RESULT") == "" {
 		return false
 	}

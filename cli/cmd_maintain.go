@@ -100,7 +100,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	if cmd.assumeRoom {
 		return exit.Usagef("--assume-room needs --nospace")
 	}
-	defrag, err := cmd.defrag.read(cmd.env)
+	defrag, err := cmd.defrag.parse(cmd.env)
 	if err = cmp.Or(maintain.CheckHashes(cmd.hashes), err); err != nil {
 		cmd.renewAnyway(ctx)
 		return err
@@ -121,7 +121,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	}
 	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
 	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes, Open: cmd.openForRollout, Unit: t, Version: version()}
-	report, failed := run.All(ctx)
+	report, failed := run.RunTasks(ctx)
 	omitEmptyReport := failed != nil || logging.UnderJournal() // the timer must not log a line every minute
 	if len(report.Done) == 0 && !asJSON && omitEmptyReport {
 		return failed
@@ -141,7 +141,7 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 		return
 	}
 	defer t.Close()
-	if s, err := confload.Resolve(ctx, cmd.input(t, cmd.options), confload.Member); err == nil && s.Certs != nil && !cmd.dryRun {
+	if s, err := confload.Resolve(ctx, cmd.settingsInput(t, cmd.options), confload.Member); err == nil && s.Certs != nil && !cmd.dryRun {
 		_, _ = s.Certs.Renew(time.Now())
 	}
 }

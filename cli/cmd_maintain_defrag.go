@@ -11,8 +11,8 @@ import (
 // defragOptions are the flags of maintain that control defragmentation.
 type defragOptions struct{ when, hours, despite string }
 
-// read returns the defragmentation settings, or nil if defragmentation is disabled.
-func (o defragOptions) read(env environ.Vars) (*joiner.Defrag, error) {
+// parse returns the defragmentation settings, or nil if defragmentation is disabled.
+func (o defragOptions) parse(env environ.Vars) (*joiner.Defrag, error) {
 	hours, err := joiner.ParseHours(o.hours)
 	if err != nil {
 		return nil, exit.Usagef("--defrag-hours: %w", err).About("defrag-hours")

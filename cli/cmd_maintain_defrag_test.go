@@ -18,7 +18,7 @@ func TestWrongDefragOptions(t *testing.T) {
 		`--defrag-despite: "all"`: {options: defragOptions{despite: "defect,all"}},
 		"every minute":            {defragOptions{when: "now"}, environ.Vars{"ELASTIC_ETCD_DEFRAG=now"}},
 	} {
-		if _, err := c.options.read(c.env); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), want) {
+		if _, err := c.options.parse(c.env); exit.Code(err) != exit.CodeUsage || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %s", c.options, err, want)
 		}
 	}

@@ -16,11 +16,11 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
 		return err
 	}
 	defer h.Close()
-	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
+	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
 	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
-	report, failed := run.NoSpace(ctx, cmd.assumeRoom)
+	report, failed := run.FreeSpace(ctx, cmd.assumeRoom)
 	if len(report.Done) == 0 && !asJSON && failed != nil {
 		return failed
 	}

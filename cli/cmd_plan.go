@@ -61,7 +61,7 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	last := &r.Plans[len(r.Plans)-1]
-	if cmd.host != nil && cmd.common.format == "text" {
+	if cmd.hostConfig != nil && cmd.common.format == "text" {
 		last.Hint = environ.InFile(last.Hint, last.HintFlags())
 	}
 	var b bytes.Buffer
@@ -102,7 +102,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 		return decisionlog.Report{}, err
 	}
 	defer h.Close()
-	if err := cmd.confineHost(h, rightsToWatch()); err != nil {
+	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
 		return decisionlog.Report{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)

@@ -118,7 +118,7 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	if err != nil {
 		return err
 	}
-	return cmd.finish(h, plan)
+	return cmd.reportResult(h, plan)
 }
 
 // startTransientUnit runs the same command line in a transient unit.

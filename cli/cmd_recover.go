@@ -247,7 +247,7 @@ func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recov
 	if err != nil {
 		return nil, err
 	}
-	return disaster.NewRecovery(h, t, a.host, plan), nil // its Close closes h and t
+	return disaster.NewRecovery(h, t, a.hostConfig, plan), nil // its Close closes h and t
 }
 
 func recoverVerifyCommand(a *app) *cli.Command {

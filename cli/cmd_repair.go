@@ -59,7 +59,7 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	if plan.Reason != joiner.RepairUnasked {
-		return cmd.finish(h, plan)
+		return cmd.reportResult(h, plan)
 	}
 	if err := show(cmd.stdout, joiner.RepairSteps(h.Settings.Policy, h.Last)); err != nil {
 		return exit.Unexpected(err)

@@ -85,7 +85,7 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.finish(h, plan)
+	return cmd.reportResult(h, plan)
 }
 
 // prepare checks the arguments, etcdutl and the snapshot.

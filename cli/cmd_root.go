@@ -39,7 +39,7 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	s, err := confload.Resolve(ctx, cmd.input(out.etcd, cmd.options), confload.Start)
+	s, err := confload.Resolve(ctx, cmd.settingsInput(out.etcd, cmd.options), confload.Start)
 	if err != nil {
 		return err
 	}

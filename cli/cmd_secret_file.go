@@ -78,8 +78,8 @@ func (a *app) withoutDropped(cas secret.CAs) secret.CAs {
 	dir := a.options.Fleet.TLSDir
 	switch {
 	case dir != "":
-	case a.host != nil:
-		dir = statedir.CertsDir(a.host.Root, a.host.Unit)
+	case a.hostConfig != nil:
+		dir = statedir.CertsDir(a.hostConfig.Root, a.hostConfig.Unit)
 	case a.options.Given.DataDir:
 		dir = filepath.Clean(a.options.DataDir) + ".tls"
 	}
@@ -88,7 +88,7 @@ func (a *app) withoutDropped(cas secret.CAs) secret.CAs {
 	if warning == "" {
 		return cas
 	}
-	a.complain("warning: " + warning)
+	a.printMessage("warning: " + warning)
 	return cas.Except(dropped)
 }
 

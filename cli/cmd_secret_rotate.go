@@ -99,7 +99,7 @@ func (cmd *rotateCmd) rotate(ctx context.Context, h *host.Host, t *etcdunit.Targ
 			// The user may take hours to answer. Finish the rolling operation first, so that the hosts
 			// can do their maintenance and take part in other rolling operations in the meantime.
 			cluster.End(ctx, nil)
-			return cmd.confirms(ctx, q.String()+"Does every application have these files? [y/N] ")
+			return cmd.askYesNo(ctx, q.String()+"Does every application have these files? [y/N] ")
 		}
 	}
 	result, failed := w.Run(ctx)
@@ -149,9 +149,9 @@ func (a *app) isOnTerminal() bool {
 	return isFile && isTerminal(stderr) && isTerminal(os.Stdin)
 }
 
-// confirms asks a yes-or-no question on the terminal. A signal, or any answer other than yes, means
+// askYesNo asks a yes-or-no question on the terminal. A signal, or any answer other than yes, means
 // no.
-func (a *app) confirms(ctx context.Context, question string) bool {
+func (a *app) askYesNo(ctx context.Context, question string) bool {
 	fmt.Fprint(a.stderr, question)
 	line, _ := exit.OnSignal(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
 	answer := strings.ToLower(strings.TrimSpace(line))

@@ -163,7 +163,7 @@ func (cmd *setupCmd) readSecret() (secret.CAs, error) {
 		return nil, exit.Usagef("--secret-file: %w", err)
 	}
 	if err := secret.CheckPrivate(path); err != nil {
-		cmd.complain(fmt.Sprintf("warning: %v. The copy that setup installs is readable only by root", err))
+		cmd.printMessage(fmt.Sprintf("warning: %v. The copy that setup installs is readable only by root", err))
 	}
 	return cas, nil
 }
@@ -195,7 +195,7 @@ func readSecretOnce(path string) (secret.CAs, error) {
 func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s settings.Settings, asJSON bool) error {
 	if asJSON { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
 		for _, warning := range report.Firewall {
-			cmd.complain("warning: " + warning)
+			cmd.printMessage("warning: " + warning)
 		}
 	}
 	if err := cmd.wait(ctx, *report, s); err != nil {
@@ -203,11 +203,11 @@ func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s s
 	}
 	s = withoutPlaceholders(ctx, s)
 	report.Serves = true
-	if warning := setup.IgnoredSecret(s); warning != "" && !slices.Contains(report.Warnings, warning) {
+	if warning := setup.DroppedSecretWarning(s); warning != "" && !slices.Contains(report.Warnings, warning) {
 		report.Warnings = append(report.Warnings, warning)
-		cmd.complain("warning: " + warning)
+		cmd.printMessage("warning: " + warning)
 	}
-	switch cause := setup.Unreachable(ctx, s); {
+	switch cause := setup.WhyUnreachable(ctx, s); {
 	case asJSON && cause != "" && !slices.Contains(report.Warnings, cause):
 		report.Warnings = append(report.Warnings, cause)
 	case asJSON:
@@ -240,17 +240,17 @@ func (c *setupChecker) Settings(ctx context.Context, draft *conffile.Config) (se
 	return c.settings, err
 }
 
-func (*setupChecker) Draft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) ([]string, error) {
+func (*setupChecker) CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) ([]string, error) {
 	return checkDraft(ctx, draft, t)
 }
 
-func (*setupChecker) Host(ctx context.Context) ([]string, error) {
+func (*setupChecker) CheckHost(ctx context.Context) ([]string, error) {
 	conf, err := conffile.Read("")
 	if conf == nil {
 		return checkHost(ctx) // it explains why there is no configuration
 	}
 	conf.Provisional = true
-	return splitFindings(findings(ctx, conf, err))
+	return splitFindings(configFindings(ctx, conf, err))
 }
 
 // withoutPlaceholders returns s, or reads the settings again if s contains placeholders. It does if it
@@ -271,5 +271,5 @@ func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Sett
 // once the configuration exists, so the findings about that missing call are dropped.
 func checkDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error) {
 	unwired := t.CheckWiring(draft)
-	return splitFindings(slices.DeleteFunc(findings(ctx, draft, nil), func(f conffile.Finding) bool { return slices.Contains(unwired, f) }))
+	return splitFindings(slices.DeleteFunc(configFindings(ctx, draft, nil), func(f conffile.Finding) bool { return slices.Contains(unwired, f) }))
 }

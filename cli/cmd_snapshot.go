@@ -90,7 +90,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	if err != nil {
 		return err
 	}
-	cmd.expectUpload(log)
+	cmd.initUploadMetric(log)
 	to := backup.Store{Dir: cmd.dir, Keep: cmd.keep, Recipients: cmd.recipients}
 	if to.Keep < 1 {
 		return exit.Usagef("--keep=%d must be at least 1", to.Keep)
@@ -108,11 +108,11 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	}
 	defer h.Close()
 	if program == "" { // the program of --run may need any access, so it gets no sandbox
-		if err := cmd.confineHost(h, rightsToWatch().AlsoWriting(to.Dir)); err != nil {
+		if err := cmd.confineHost(h, rightsToReadAll().AlsoWriting(to.Dir)); err != nil {
 			return err
 		}
 	}
-	to.Meter = cmd.meter(h.Reporter.Log)
+	to.Meter = cmd.progressMeter(h.Reporter.Log)
 	saved, err := h.SaveSnapshot(ctx, to)
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
 		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
@@ -136,9 +136,9 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 // uploadMetricsFile is the file in --metrics-dir that snapshot save writes.
 const uploadMetricsFile = "elastic-etcd-upload.prom"
 
-// expectUpload creates the metric before the first upload, so that an alert fires even if no upload
+// initUploadMetric creates the metric before the first upload, so that an alert fires even if no upload
 // ever succeeds.
-func (cmd *snapshotSaveCmd) expectUpload(log *logrus.Logger) {
+func (cmd *snapshotSaveCmd) initUploadMetric(log *logrus.Logger) {
 	if _, err := os.Stat(filepath.Join(cmd.metricsDir, uploadMetricsFile)); err != nil {
 		cmd.recordUpload(log, time.Time{})
 	}
@@ -203,7 +203,7 @@ func (a *app) snapshotSource(c *cli.Command) (s backup.Source, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.Stdin, s.TempDir, s.Meter = os.Stdin, a.env.Get("TMPDIR"), a.meter(log)
+	s.Stdin, s.TempDir, s.Meter = os.Stdin, a.env.Get("TMPDIR"), a.progressMeter(log)
 	s.Identities, err = backup.ReadIdentities(c.StringSlice("identity"))
 	return s, err
 }

@@ -26,7 +26,7 @@ import (
 type statusCmd struct {
 	*app
 	watching, canStop, defects bool
-	ownRestart                 []string // the reasons why this host's etcd needs a restart
+	ownRestartReasons          []string // the reasons why this host's etcd needs a restart
 }
 
 func statusCommand(a *app) *cli.Command {
@@ -84,14 +84,14 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	defer h.Close()
 	if !cmd.watching && !cmd.canStop {
-		cmd.ownRestart = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
+		cmd.ownRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 	}
 	needs := rightsToInspect(cmd.options, h.Settings, cmd.env)
 	if h.AuthPending() {
 		needs.Reads = append(needs.Reads, string(h.AuthDueFile()))
 	}
 	if cmd.watching {
-		needs = rightsToWatch()
+		needs = rightsToReadAll()
 	}
 	if err := cmd.confineHost(h, needs); err != nil {
 		return err
@@ -103,10 +103,10 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.watching {
 		return cmd.watch(ctx, h, show, exitFor)
 	}
-	return cmd.once(ctx, h, show, exitFor)
+	return cmd.printOnce(ctx, h, show, exitFor)
 }
 
-func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat, exitFor func(joiner.Status) error) error {
+func (cmd *statusCmd) printOnce(ctx context.Context, h *host.Host, show statusFormat, exitFor func(joiner.Status) error) error {
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return exit.Refused(err)
@@ -122,9 +122,9 @@ func (cmd *statusCmd) once(ctx context.Context, h *host.Host, show statusFormat,
 			for _, dead := range risk.OfGateways(s, h.DeadGateways(ctx, s)) {
 				h.Reporter.Log.Warn(logging.WithHint(format.Printable(dead.Text), dead.Remedy))
 			}
-			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestart)
+			s.Restarts = restart.Waiting(ctx, h, s, cmd.ownRestartReasons)
 		}
-		secrets := cmd.secrets(ctx, h, s)
+		secrets := cmd.querySecrets(ctx, h, s)
 		secrets.Rollout = rolloutexec.InProgress(ctx, h, s)
 		if err := cmd.print(s, cmd.withSecrets(show, secrets)); err != nil {
 			return exit.Unexpected(err)

@@ -13,9 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// secrets asks the members which secrets they trust and which one they sign with. If this host has no
+// querySecrets asks the members which secrets they trust and which one they sign with. If this host has no
 // secret, it sends no requests.
-func (cmd *statusCmd) secrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.Secrets) {
+func (cmd *statusCmd) querySecrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.Secrets) {
 	if h.Settings.CAs == nil {
 		return found
 	}
@@ -27,7 +27,7 @@ func (cmd *statusCmd) secrets(ctx context.Context, h *host.Host, status joiner.S
 		return found
 	}
 	var at rotation.HostSetup
-	if cmd.host == nil {
+	if cmd.hostConfig == nil {
 		at.Flags = " --secret-file=" + format.ShellWord(cmd.options.Fleet.SecretFile)
 	} else if s.Policy.Unit != "" {
 		at.Unit = format.ShellWord(s.Policy.Unit)

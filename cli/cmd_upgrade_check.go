@@ -77,7 +77,7 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 // openToCheck connects to this host's cluster. The etcd version to check is that of --to, or by
 // default the installed one.
 func (cmd *upgradeCheckCmd) openToCheck(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-	s, err := confload.Resolve(ctx, cmd.input(t, cmd.options.WithoutDeadAfter()), confload.Observer)
+	s, err := confload.Resolve(ctx, cmd.settingsInput(t, cmd.options.WithoutDeadAfter()), confload.Observer)
 	if err != nil {
 		return nil, err
 	}

@@ -82,7 +82,7 @@ func (a *app) readConfig(mayChange bool) (*conffile.Config, error) {
 	case err != nil && !tolerable:
 		return nil, exit.Refused(fmt.Errorf("this host's configuration has mistakes, which elastic-etcd check-config lists: %s", format.OneLine(err)))
 	case err != nil:
-		a.complain("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
+		a.printMessage("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
 	}
 	conf.UnitGiven, conf.ForChange = a.common.unitGiven, mayChange
 	return conf, nil
@@ -111,7 +111,7 @@ func (a *app) useConfig(conf *conffile.Config, flags []cli.Flag) error {
 			return slices.Contains(sources, name)
 		})
 	}
-	a.host, a.env = conf, slices.Concat(a.env, configured)
+	a.hostConfig, a.env = conf, slices.Concat(a.env, configured)
 	return readVariables(flags)
 }
 
@@ -120,24 +120,24 @@ func (a *app) useConfig(conf *conffile.Config, flags []cli.Flag) error {
 func (a *app) showMistakes(conf *conffile.Config) {
 	for _, f := range conf.Mistakes(nil, knownNames()) {
 		if conffile.IsMistakeOrTypo(f) {
-			a.complain(f.String())
+			a.printMessage(f.String())
 		}
 	}
 }
 
 func (a *app) showTypos(conf *conffile.Config) {
-	for _, message := range conffile.Typos(a.env, conf, variables) {
-		a.complain(message)
+	for _, message := range conffile.Typos(a.env, conf, knownVariables) {
+		a.printMessage(message)
 	}
 }
 
-// variables returns the names of all variables of elastic-etcd.
-func variables() []string {
+// knownVariables returns the names of all variables of elastic-etcd.
+func knownVariables() []string {
 	return append([]string{environ.Password, environ.DiscoverySecret}, help.Variables(new(app).root())...)
 }
 
 // knownNames returns the names that the configuration of a host may use.
 func knownNames() conffile.Names {
 	a := new(app)
-	return conffile.Names{Variables: variables(), KernelFlags: help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
+	return conffile.Names{Variables: knownVariables(), KernelFlags: help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
 }

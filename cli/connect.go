@@ -29,7 +29,7 @@ func (a *app) connect(ctx context.Context, open opener) (h *host.Host, t *etcdun
 // needsData is set, the command continues if the user is not allowed to read the data directory.
 func (a *app) asObserver(needsData bool) opener {
 	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		s, err := confload.Resolve(ctx, a.input(t, a.options.WithoutDeadAfter()), confload.Observer)
+		s, err := confload.Resolve(ctx, a.settingsInput(t, a.options.WithoutDeadAfter()), confload.Observer)
 		if err != nil {
 			return nil, err
 		}
@@ -42,7 +42,7 @@ func (a *app) asObserver(needsData bool) opener {
 // asMember returns the opener for a command that acts for this host's member while its etcd is running.
 func (a *app) asMember(o settings.Options) opener {
 	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		s, err := confload.Resolve(ctx, a.input(t, o), confload.Member)
+		s, err := confload.Resolve(ctx, a.settingsInput(t, o), confload.Member)
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +95,7 @@ func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide ho
 		if err != nil {
 			return err
 		}
-		return a.finish(h, plan)
+		return a.reportResult(h, plan)
 	})
 }
 

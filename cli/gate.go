@@ -42,7 +42,7 @@ func (a *app) reportFailure(f *exit.Error) {
 		return
 	}
 	if logging.UnderJournal() {
-		plan := a.refusal(f)
+		plan := a.refusalPlan(f)
 		if a.isGate() { // an ExecStartPost= must not change the status of a running etcd
 			logging.NotifyEnd(plan)
 		}
@@ -50,13 +50,13 @@ func (a *app) reportFailure(f *exit.Error) {
 			return
 		}
 	}
-	a.complain(strings.TrimSuffix(f.Error(), "\n"))
+	a.printMessage(strings.TrimSuffix(f.Error(), "\n"))
 }
 
-// refusal turns an error into a joiner.Plan, which is the form in which results are written to the
+// refusalPlan turns an error into a joiner.Plan, which is the form in which results are written to the
 // journal. In the gate (see isGate), an error that did not come from a decision is a mistake in the
 // configuration, and the hint says so.
-func (a *app) refusal(f *exit.Error) joiner.Plan {
+func (a *app) refusalPlan(f *exit.Error) joiner.Plan {
 	plan := joiner.Plan{Step: joiner.StepRefuse, Text: strings.TrimSpace(f.Error()), Exit: f.Code}
 	switch {
 	case f.Code == exit.CodeGate:
@@ -106,7 +106,7 @@ func refuseCommand(a *app) *cli.Command {
 	})
 }
 
-// complain prints a message that is not part of the log.
-func (a *app) complain(message string) {
+// printMessage prints a message that is not part of the log.
+func (a *app) printMessage(message string) {
 	fmt.Fprintf(a.stderr, "elastic-etcd: %s\n", format.Printable(message))
 }

@@ -25,7 +25,7 @@ func TestRefusal(t *testing.T) {
 		{"elastic-etcd", exit.CodeUsage, exit.CodeUsage, false},
 	} {
 		a := &app{args: strings.Fields(c.line)}
-		if got := a.refusal(exit.With(c.code, errors.New("no\n"))); got.Exit != c.exit || (got.Hint != "") != c.hint || got.Text != "no" {
+		if got := a.refusalPlan(exit.With(c.code, errors.New("no\n"))); got.Exit != c.exit || (got.Hint != "") != c.hint || got.Text != "no" {
 			t.Errorf("%s ends with %d: %+v, want exit code %d and a hint %t", c.line, c.code, got, c.exit, c.hint)
 		}
 	}

@@ -30,7 +30,7 @@ func TestHintFlagsExist(t *testing.T) {
 	if len(flags) == 0 {
 		t.Fatalf("no flags are found: %v", err)
 	}
-	known := variables()
+	known := knownVariables()
 	for _, flag := range flags {
 		if name := environ.OfFlag(string(flag[1])); !slices.Contains(known, name) {
 			t.Errorf("a hint names -%s, but there is no variable %s", flag[1], name)

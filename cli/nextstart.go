@@ -23,8 +23,8 @@ import (
 func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
 	conf, err := conffile.Read(a.hostRoot)
 	switch {
-	case a.host == nil || conf == nil:
-		return a.startSettings(ctx, a.input(t.AtNextStart(nil), a.options.WithoutDeadAfter()), confload.DryRun)
+	case a.hostConfig == nil || conf == nil:
+		return a.startSettings(ctx, a.settingsInput(t.AtNextStart(nil), a.options.WithoutDeadAfter()), confload.DryRun)
 	case err != nil:
 		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
 	}
@@ -53,7 +53,7 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 // because the caller has already closed its connection to systemd. It returns nothing for users other
 // than root, who cannot read the record of the last start.
 func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
-	if a.host == nil || os.Geteuid() != 0 {
+	if a.hostConfig == nil || os.Geteuid() != 0 {
 		return nil
 	}
 	t, err := a.etcdUnit(ctx)

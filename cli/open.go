@@ -57,8 +57,8 @@ func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, 
 // configuration names a unit. Without a unit, etcd's settings come from its configuration file.
 func (a *app) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
 	switch {
-	case a.host != nil:
-		t, err = etcdunit.Configured(ctx, a.host)
+	case a.hostConfig != nil:
+		t, err = etcdunit.Configured(ctx, a.hostConfig)
 	case a.common.unit == "":
 		return a.etcdWithoutUnit(), nil
 	default:
@@ -84,9 +84,9 @@ func (a *app) etcdWithoutUnit() *etcdunit.Target {
 	return t
 }
 
-// input collects the flags, the environment and the unit, from which confload resolves the settings.
-func (a *app) input(t *etcdunit.Target, o settings.Options) confload.Input {
-	return confload.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.host != nil && a.host.Provisional}
+// settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
+func (a *app) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
+	return confload.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.hostConfig != nil && a.hostConfig.Provisional}
 }
 
 // warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
@@ -100,12 +100,12 @@ func (a *app) warnf(format string, args ...any) {
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
 // does not start etcd.
 func (a *app) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	return a.startSettings(ctx, a.input(t, a.options), confload.DryRun)
+	return a.startSettings(ctx, a.settingsInput(t, a.options), confload.DryRun)
 }
 
 // settingsWithBootstrapPermit returns the settings of a start, including the --new that setup has recorded for it.
 func (a *app) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
-	in := a.input(t, a.options)
+	in := a.settingsInput(t, a.options)
 	in.UseBootstrapPermit = true
 	return a.startSettings(ctx, in, purpose)
 }
@@ -117,7 +117,7 @@ func (a *app) startSettings(ctx context.Context, in confload.Input, purpose conf
 	t := in.Unit
 	t.Etcd.WrapperPassesEnv = a.wrapperPassesEnv
 	s, err := confload.Resolve(ctx, in, purpose)
-	s.Policy.Promotes = a.host != nil
+	s.Policy.Promotes = a.hostConfig != nil
 	conf, _ := conffile.Read(a.hostRoot)
 	s.SyntaxErrors, s.StartWarnings = t.SyntaxErrors(conf)
 	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
@@ -139,5 +139,5 @@ func (a *app) observerSettings(ctx context.Context, o settings.Options) (setting
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	return confload.Resolve(ctx, a.input(t, o), confload.Observer)
+	return confload.Resolve(ctx, a.settingsInput(t, o), confload.Observer)
 }

@@ -16,16 +16,16 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// rightsToWatch returns the rights for a command that changes nothing on this host, and may run for
+// rightsToReadAll returns the rights for a command that changes nothing on this host, and may run for
 // hours. It can read all files, because resolv.conf, certificates and etcd can be replaced in the
 // meantime, and a Landlock rule for a file does not cover its replacement.
-func rightsToWatch() sandbox.Rights {
+func rightsToReadAll() sandbox.Rights {
 	return sandbox.Rights{Reads: []string{sandbox.Everywhere}, Connects: true}
 }
 
 // rightsOfMember returns the rights for a command that changes the membership.
 func rightsOfMember(s settings.Settings) sandbox.Rights {
-	return rightsToWatch().AlsoWriting(s.Snapshots.Dir, statedir.HistoryDir(s.HistoryDir))
+	return rightsToReadAll().AlsoWriting(s.Snapshots.Dir, statedir.HistoryDir(s.HistoryDir))
 }
 
 // rightsToMaintain returns the rights for a command that also renews the certificates and records an
@@ -82,7 +82,7 @@ func rightsForMetrics(o settings.Options, s settings.Settings, env environ.Vars,
 // it can read all files.
 func rightsToServe(o serve.Options) sandbox.Rights {
 	if o.Endpoints != "" {
-		return rightsToWatch()
+		return rightsToReadAll()
 	}
 	reads := []string{"/proc", "/usr", "/etc/localtime"}
 	for _, file := range []string{o.CertFile, o.KeyFile} {

@@ -27,7 +27,7 @@ func TestRights(t *testing.T) {
 		got    sandbox.Rights
 		writes string
 	}{
-		"a look":             {rightsToWatch(), ""},
+		"a look":             {rightsToReadAll(), ""},
 		"a change":           {rightsOfMember(plain), ""},
 		"with snapshots":     {rightsOfMember(separate), "/backup /history"},
 		"a start":            {rightsToStart(plain), data + " /srv/etcd/member/wal"},

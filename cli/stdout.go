@@ -95,9 +95,9 @@ func (a *app) deliver(what string, b []byte) error {
 	return exit.WriteFailed(fmt.Errorf("write %s: %w", what, err))
 }
 
-// finish reports the result of a command that takes steps, by calling Host.Finish. With -o json it
+// reportResult reports the result of a command that takes steps, by calling Host.Finish. With -o json it
 // also prints the steps, the last of which is the result.
-func (a *app) finish(h *host.Host, plan joiner.Plan) error {
+func (a *app) reportResult(h *host.Host, plan joiner.Plan) error {
 	result := h.Finish(plan)
 	if a.common.format != "json" {
 		return result
@@ -132,9 +132,9 @@ func (a *app) writeJSON(file, what string, v any) error {
 	return nil
 }
 
-// meter shows the progress of long transfers: in a single line on a terminal, and otherwise in the
+// progressMeter shows the progress of long transfers: in a single line on a terminal, and otherwise in the
 // log.
-func (a *app) meter(log *logrus.Logger) *backup.Meter {
+func (a *app) progressMeter(log *logrus.Logger) *backup.Meter {
 	if _, terminal := render.TerminalSize(a.stderr); terminal {
 		return backup.OnTerminal(a.stderr)
 	}

@@ -25,7 +25,7 @@ import (
 // authentication, and with auth enabled, the certificate's common name determines the permissions.
 func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 	var failed error
-	for _, files := range a.candidates() {
+	for _, files := range a.tlsCandidates() {
 		o := a.options
 		o.Client = files
 		status, err := a.queryCluster(ctx, o)
@@ -43,9 +43,9 @@ func (a *adoption) connect(ctx context.Context) (joiner.Status, error) {
 	return joiner.Status{}, failed
 }
 
-// candidates returns the sets of TLS files that the client ports might accept, the most likely first. Any file that
+// tlsCandidates returns the sets of TLS files that the client ports might accept, the most likely first. Any file that
 // was given as a flag is part of every set.
-func (a *adoption) candidates() (all []etcdapi.TLSFiles) {
+func (a *adoption) tlsCandidates() (all []etcdapi.TLSFiles) {
 	given, path := a.options.Client, a.unit.Etcd.Path
 	if !strings.Contains(a.options.Sources.Endpoints, "https://") {
 		return []etcdapi.TLSFiles{given}
@@ -55,7 +55,7 @@ func (a *adoption) candidates() (all []etcdapi.TLSFiles) {
 		cas = union(nonEmpty(path("trusted-ca-file"), path("peer-trusted-ca-file")), []string{""}) // "" stands for the system's CAs
 	}
 	for _, ca := range cas {
-		for _, pair := range a.pairs() {
+		for _, pair := range a.keyPairs() {
 			pair.CA = ca
 			if !slices.Contains(all, pair) {
 				all = append(all, pair)
@@ -65,8 +65,8 @@ func (a *adoption) candidates() (all []etcdapi.TLSFiles) {
 	return all
 }
 
-// pairs returns the certificate and key pairs to try. The zero value means no client certificate.
-func (a *adoption) pairs() (all []etcdapi.TLSFiles) {
+// keyPairs returns the certificate and key pairs to try. The zero value means no client certificate.
+func (a *adoption) keyPairs() (all []etcdapi.TLSFiles) {
 	if given := a.options.Client; given.Cert != "" || given.Key != "" {
 		return []etcdapi.TLSFiles{given}
 	}
@@ -111,7 +111,7 @@ func (a *adoption) queryCluster(ctx context.Context, o settings.Options) (joiner
 	if denial, denied := joiner.NotRoot(s.Policy, seen, "change its membership"); denied {
 		return status, deniedError(denial)
 	}
-	return status, host.StatusExit(s.Policy, seen, status, isMember)
+	return status, host.StatusExit(s.Policy, seen, status, requireMember)
 }
 
 // checkData verifies that the running etcd uses this data directory. If the directory were wrong, the next start would
@@ -127,7 +127,7 @@ func (a *adoption) checkData(h observer, dataDir string) error {
 	return nil
 }
 
-func isMember(s joiner.Status) error {
+func requireMember(s joiner.Status) error {
 	if s.Data != joiner.OwnMember {
 		return exit.Refused(fmt.Errorf("the data on this host does not belong to a member of cluster %s: for details, run elastic-etcd plan", s.Cluster.ID))
 	}

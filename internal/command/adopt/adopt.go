@@ -44,7 +44,7 @@ type adoption struct {
 	open     func(settings.Settings) (observer, error)
 }
 
-// Propose returns a configuration for the etcd that a unit runs. The parameter given holds the flags that Keep
+// Propose returns a configuration for the etcd that a unit runs. The parameter given holds the flags that FlagsToStore
 // returned, and o holds their parsed values.
 func Propose(ctx context.Context, t *etcdunit.Target, given Flags, o settings.Options, env environ.Vars) (Proposal, error) {
 	a := &adoption{unit: t, env: env, options: o, open: openHost}
@@ -54,7 +54,7 @@ func Propose(ctx context.Context, t *etcdunit.Target, given Flags, o settings.Op
 func (a *adoption) propose(ctx context.Context, given Flags) (Proposal, error) {
 	a.flags = Flags{"unit": a.unit.Name}
 	maps.Copy(a.flags, given)
-	if err := a.locate(ctx); err != nil {
+	if err := a.locateEtcd(ctx); err != nil {
 		return Proposal{}, err
 	}
 	status, err := a.connect(ctx)
@@ -86,9 +86,9 @@ func (a *adoption) warnf(format string, args ...any) {
 	a.warnings = append(a.warnings, fmt.Sprintf(format, args...))
 }
 
-// locate finds the data directory and the client URLs of the running etcd. Where etcd's settings do not specify them,
+// locateEtcd finds the data directory and the client URLs of the running etcd. Where etcd's settings do not specify them,
 // it uses etcd's defaults.
-func (a *adoption) locate(ctx context.Context) (err error) {
+func (a *adoption) locateEtcd(ctx context.Context) (err error) {
 	if a.options, err = confload.Options(ctx, a.options, a.unit); err != nil {
 		return err
 	}

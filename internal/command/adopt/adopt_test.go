@@ -22,7 +22,7 @@ func TestKeepRefuses(t *testing.T) {
 		{Flags{"user": "root"}, "--user=root --password-file=FILE"},
 		{Flags{"user": "root", "password-file": "/dev/null"}, "regular file"},
 	} {
-		if _, err := Keep(c.given); err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hunter2") {
+		if _, err := FlagsToStore(c.given); err == nil || !strings.Contains(err.Error(), c.says) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%v: %v, want %q", c.given, err, c.says)
 		}
 	}
@@ -31,7 +31,7 @@ func TestKeepRefuses(t *testing.T) {
 func TestKeepMakesPathsAbsolute(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
-	kept, err := Keep(Flags{"cert": "root.pem", "history-dir": "no", "dead-after": "3s"})
+	kept, err := FlagsToStore(Flags{"cert": "root.pem", "history-dir": "no", "dead-after": "3s"})
 	if err != nil || kept["cert"] != filepath.Join(dir, "root.pem") || kept["history-dir"] != "no" || kept["dead-after"] != "3s" {
 		t.Errorf("%v, %v", kept, err)
 	}

@@ -14,9 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Again handles a host that already has a configuration. It returns a report if that configuration was written by adopt
+// ReportExisting handles a host that already has a configuration. It returns a report if that configuration was written by adopt
 // and matches the given flags. Otherwise it returns an error, because a configuration is never overwritten.
-func Again(conf *conffile.Config, given Flags) (Report, error) {
+func ReportExisting(conf *conffile.Config, given Flags) (Report, error) {
 	text, _ := boundedfile.Read(filepath.Join(conf.Root, confwrite.Path))
 	if !confwrite.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {
 		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: check it with elastic-etcd check-config, or move it away", sourceOf(conf)))

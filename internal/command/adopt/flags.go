@@ -9,9 +9,9 @@ import (
 // Flags holds the values of global flags, by their names.
 type Flags = confwrite.Flags
 
-// Keep returns the flags that were given to adopt in the form in which the configuration stores them. It returns an
+// FlagsToStore returns the flags that were given to adopt in the form in which the configuration stores them. It returns an
 // error if one of them must not be stored.
-func Keep(given Flags) (Flags, error) {
+func FlagsToStore(given Flags) (Flags, error) {
 	if err := checkNoBootstrap(given); err != nil {
 		return nil, err
 	}

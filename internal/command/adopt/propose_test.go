@@ -186,7 +186,7 @@ func TestAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		conf, _ := conffile.Read(root)
-		report, err := Again(conf, Flags{"dead-after": c.deadAfter})
+		report, err := ReportExisting(conf, Flags{"dead-after": c.deadAfter})
 		accepted := err == nil && report.State == Unchanged && report.Text == c.text
 		if accepted != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%q with %s: %+v, %v", c.text, c.deadAfter, report, err)

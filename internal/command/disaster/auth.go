@@ -16,10 +16,10 @@ import (
 
 // authAdvice explains what happens to auth and to the users when a cluster continues from older data.
 type authAdvice struct {
-	source   string // where the older data comes from, such as "the snapshot"
-	secret   bool   // the cluster has a secret, so elastic-etcd's commands can manage the users
-	declined bool   // --auth=no
-	etcdctl  etcdctl.Access
+	source       string // where the older data comes from, such as "the snapshot"
+	hasSecret    bool   // the cluster has a secret, so elastic-etcd's commands can manage the users
+	declinesAuth bool   // --auth=no
+	etcdctl      etcdctl.Access
 }
 
 func newAuthAdvice(h *host.Host, source string, authOn bool) authAdvice {
@@ -32,25 +32,25 @@ func (a authAdvice) warnings(older datadir.Auth, newest *datadir.Auth) (all []st
 	if newest != nil && newest.Revision < older.Revision {
 		newest = nil // this host's data is even older, so it shows no later changes
 	}
-	wasOn, shouldBeOn := newest != nil && newest.On, a.secret && !a.declined
+	wasOn, shouldBeOn := newest != nil && newest.On, a.hasSecret && !a.declinesAuth
 	expectedOn := wasOn || shouldBeOn
 	switch {
 	case !older.On && expectedOn:
-		all = append(all, fmt.Sprintf("auth is off in %s, so every client that can connect may read and write all keys; once etcd runs and each application has its login, %s", a.source, a.enable(older)))
+		all = append(all, fmt.Sprintf("auth is off in %s, so every client that can connect may read and write all keys; once etcd runs and each application has its login, %s", a.source, a.enableHint(older)))
 	case older.On && newest != nil && !newest.On:
 		all = append(all, fmt.Sprintf("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
 	}
 	if newest != nil {
-		return append(all, a.changes(older.Users, newest.Users)...)
+		return append(all, a.userChanges(older.Users, newest.Users)...)
 	}
 	if names := clientsOf(older.Users); older.On || len(names) > 0 {
 		all = append(all, fmt.Sprintf("users, passwords and rights come from %s (users besides root: %s), so any later removal or change is undone; once etcd runs, check them: %s",
-			a.source, listed(names), a.command("client list", "user list")))
+			a.source, quoteNames(names), a.command("client list", "user list")))
 	}
 	return all
 }
 
-func (a authAdvice) changes(older, newest map[string]datadir.User) (all []string) {
+func (a authAdvice) userChanges(older, newest map[string]datadir.User) (all []string) {
 	var back, gone, passwords, rights []string
 	for _, name := range slices.Sorted(maps.Keys(older)) {
 		now, kept := newest[name]
@@ -71,28 +71,28 @@ func (a authAdvice) changes(older, newest map[string]datadir.User) (all []string
 	}
 	say := func(names []string, what, remedy string) {
 		if len(names) > 0 {
-			all = append(all, fmt.Sprintf("%s %s: %s; once etcd runs, %s", a.source, what, listed(names), remedy))
+			all = append(all, fmt.Sprintf("%s %s: %s; once etcd runs, %s", a.source, what, quoteNames(names), remedy))
 		}
 	}
 	add, replace := "add them again", "set them again"
-	if a.secret {
+	if a.hasSecret {
 		add, replace = "repeat elastic-etcd client add for each", "repeat elastic-etcd client add for each, with --replace"
 	}
-	say(back, "brings back users that were removed, with their passwords", "remove them again: "+a.remove(back))
+	say(back, "brings back users that were removed, with their passwords", "remove them again: "+a.removeCommands(back))
 	say(gone, "lacks users that were added later", add)
 	say(passwords, "brings back the former passwords of users", replace)
 	say(rights, "brings back the former rights of users", replace)
 	return all
 }
 
-func (a authAdvice) enable(older datadir.Auth) string {
-	if _, hasRoot := older.Users[secret.AdminName]; !hasRoot && !a.secret {
+func (a authAdvice) enableHint(older datadir.Auth) string {
+	if _, hasRoot := older.Users[secret.AdminName]; !hasRoot && !a.hasSecret {
 		return "run: " + a.etcdctl.Command("user add root") + " && " + a.etcdctl.Command("auth enable")
 	}
 	return "run: " + a.command("auth enable", "auth enable")
 }
 
-func (a authAdvice) remove(names []string) string {
+func (a authAdvice) removeCommands(names []string) string {
 	var commands []string
 	for _, name := range names[:min(len(names), maxNames)] {
 		word := format.ShellWord(name)
@@ -106,7 +106,7 @@ func (a authAdvice) remove(names []string) string {
 
 // command returns the elastic-etcd command, or the etcdctl command if the cluster has no secret.
 func (a authAdvice) command(own, ofEtcdctl string) string {
-	if a.secret {
+	if a.hasSecret {
 		return "elastic-etcd " + own
 	}
 	return a.etcdctl.Command(ofEtcdctl)
@@ -119,12 +119,12 @@ func clientsOf(users map[string]datadir.User) []string {
 // maxNames limits the names in a message, to keep the log line readable.
 const maxNames = 50
 
-func listed(names []string) string {
+func quoteNames(names []string) string {
 	switch {
 	case len(names) == 0:
 		return "none"
 	case len(names) > maxNames:
-		return fmt.Sprintf("%s and %d more", listed(names[:maxNames]), len(names)-maxNames)
+		return fmt.Sprintf("%s and %d more", quoteNames(names[:maxNames]), len(names)-maxNames)
 	}
 	quoted := make([]string, len(names))
 	for i, name := range names {

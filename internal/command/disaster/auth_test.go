@@ -15,8 +15,8 @@ func TestAuthWarnings(t *testing.T) {
 	}
 	type users = map[string]datadir.User
 	off, other := &datadir.Auth{}, [32]byte{1}
-	own := authAdvice{source: "the snapshot", secret: true}
-	declined := authAdvice{source: "the snapshot", secret: true, declined: true}
+	own := authAdvice{source: "the snapshot", hasSecret: true}
+	declined := authAdvice{source: "the snapshot", hasSecret: true, declinesAuth: true}
 	plain := authAdvice{source: "the snapshot", etcdctl: etcdctl.Access{Endpoint: "http://a:2379"}}
 	for _, c := range []struct {
 		name          string

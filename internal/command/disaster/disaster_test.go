@@ -18,7 +18,7 @@ func TestApplyUnwired(t *testing.T) {
 	unit := generator.Unit{Name: "etcd.service", Loaded: true}
 	for _, step := range []recovery.Step{recovery.Prepare, recovery.Start} {
 		r := &Recovery{config: h, target: &etcdunit.Target{Name: unit.Name, Unit: unit, Manager: &generator.Manager{}}}
-		if err := r.do(t.Context(), step); err == nil || !strings.Contains(err.Error(), "etcd.service does not call elastic-etcd yet: run systemctl daemon-reload; then run the same command again") {
+		if err := r.runStep(t.Context(), step); err == nil || !strings.Contains(err.Error(), "etcd.service does not call elastic-etcd yet: run systemctl daemon-reload; then run the same command again") {
 			t.Errorf("%s: %v", step, err)
 		}
 	}

@@ -55,9 +55,9 @@ func (r *Recovery) Run(unlimited context.Context, confirmedID string) error {
 	ctx, cancel := context.WithTimeout(unlimited, r.Settings.Timeout)
 	defer cancel()
 	for {
-		step, err := r.next(ctx, confirmedID)
+		step, err := r.nextStep(ctx, confirmedID)
 		if err == nil {
-			err = r.do(ctx, step)
+			err = r.runStep(ctx, step)
 		}
 		var noAnswer notServingError
 		switch {
@@ -85,8 +85,8 @@ func (r *Recovery) Run(unlimited context.Context, confirmedID string) error {
 // notServingError is the error of a request to a cluster that has only just started. Run retries after such an error.
 type notServingError struct{ error }
 
-// next observes, and returns the step that the plan calls for.
-func (r *Recovery) next(ctx context.Context, confirmedID string) (recovery.Step, error) {
+// nextStep observes, and returns the step that the plan calls for.
+func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.Step, error) {
 	var err error
 	if r.seen, err = r.observe(ctx); err != nil {
 		return "", err

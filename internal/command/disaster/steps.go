@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-func (r *Recovery) do(ctx context.Context, step recovery.Step) error {
+func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	leadsToStart := step == recovery.Prepare || step == recovery.Start
 	if err := r.checkWiring(); err != nil && leadsToStart {
 		return err
@@ -67,7 +67,7 @@ func (r *Recovery) prepare() error {
 		r.Reporter.Log.Infof("copied the data to %s", path)
 	}
 	return r.diskError(datadir.BeginRecovery(p.DataDir, p.WALDir, joiner.RecoveryRecord{
-		Plan: r.plan.ID, Cluster: r.plan.Cluster, Member: r.plan.Chosen.Member, Barred: r.barred()}))
+		Plan: r.plan.ID, Cluster: r.plan.Cluster, Member: r.plan.Chosen.Member, Barred: r.barredIDs()}))
 }
 
 // copyHint says what helps if the data cannot be copied.
@@ -98,7 +98,7 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 // then removes the recovery record from the data directory. With this order, if a run is killed in between, the next
 // one simply writes the marker again.
 func (r *Recovery) writeMarker(ctx context.Context) error {
-	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barred(), Time: time.Now()}
+	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barredIDs(), Time: time.Now()}
 	if err := r.API.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
 		r.warnOfAlarms() // an alarm can be why etcd rejects the write, if an earlier release of elastic-etcd applied the plan
 		return notServingError{err}
@@ -106,8 +106,8 @@ func (r *Recovery) writeMarker(ctx context.Context) error {
 	return r.diskError(datadir.EndRecovery(r.Settings.Policy.DataDir, r.plan.ID))
 }
 
-// barred returns the IDs of the members that the plan bars from returning.
-func (r *Recovery) barred() []joiner.ID {
+// barredIDs returns the IDs of the members that the plan bars from returning.
+func (r *Recovery) barredIDs() []joiner.ID {
 	ids := make([]joiner.ID, len(r.plan.Barred))
 	for i, m := range r.plan.Barred {
 		ids[i] = m.ID

@@ -38,7 +38,7 @@ func healthy() Facts {
 	}
 	return Facts{
 		Since: now.Add(-24 * time.Hour), Now: now, Disk: joiner.Disk{ClusterID: c.ID, MemberID: 1, Members: c.Members},
-		Host:    Host{HistoryDir: statedir.DefaultHistoryDir, Root: true, Timer: true, Maintain: "elastic-etcd maintain --name=n1"},
+		Host:    Host{HistoryDir: statedir.DefaultHistoryDir, IsRoot: true, HasTimer: true, MaintainCommand: "elastic-etcd maintain --name=n1"},
 		Past:    healthlog.History{Since: now.AddDate(0, 0, -7), Last: now.Add(-time.Minute)},
 		Present: risk.Facts{Now: now, Status: joiner.Status{Cluster: c, Quorum: true, Self: 1, Voters: 3, Healthy: 3, Tolerance: 1}},
 	}
@@ -179,9 +179,9 @@ func TestHistory(t *testing.T) {
 	for want, change := range map[string]func(*Facts){
 		"systemctl enable --now elastic-etcd-maintain.timer\n": forget,
 		"journalctl -u elastic-etcd-maintain.service\n":        func(f *Facts) { forget(f); f.Host.TimerRuns = true },
-		"from cron: elastic-etcd maintain --name=n1\n":         func(f *Facts) { forget(f); f.Host.Timer = false },
-		"--name=n1 --history-dir ~/":                           func(f *Facts) { forget(f); f.Host.Timer, f.Host.Root = false, false },
-		"Run this as root":                                     func(f *Facts) { forget(f); f.Host.Root, f.Host.Configured = false, true },
+		"from cron: elastic-etcd maintain --name=n1\n":         func(f *Facts) { forget(f); f.Host.HasTimer = false },
+		"--name=n1 --history-dir ~/":                           func(f *Facts) { forget(f); f.Host.HasTimer, f.Host.IsRoot = false, false },
+		"Run this as root":                                     func(f *Facts) { forget(f); f.Host.IsRoot, f.Host.IsConfigured = false, true },
 		"Pass the same --data-dir":                             func(f *Facts) { forget(f); f.Disk = joiner.Disk{Unread: "no path"} },
 		"remove --history-dir":                                 func(f *Facts) { forget(f); f.Host.HistoryDir = statedir.NoHistory },
 		"No member is known on this machine":                   func(f *Facts) { forget(f); f.Disk, f.Present.Status.Self = joiner.Disk{}, 0 },

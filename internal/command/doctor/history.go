@@ -13,14 +13,14 @@ const Timer = "elastic-etcd-maintain.timer"
 
 // Host has what the report needs in order to explain how to record a history on this host.
 type Host struct {
-	HistoryDir string // the value of --history-dir
-	Root       bool
-	Configured bool // the host has a configuration file, which only root can use
-	// Timer reports that the timer of maintain is installed and would use the same settings as this command. TimerRuns
+	HistoryDir   string // the value of --history-dir
+	IsRoot       bool
+	IsConfigured bool // the host has a configuration file, which only root can use
+	// HasTimer reports that the timer of maintain is installed and would use the same settings as this command. TimerRuns
 	// reports that it is active.
-	Timer, TimerRuns bool
-	// Maintain is the command line of maintain with these settings.
-	Maintain string
+	HasTimer, TimerRuns bool
+	// MaintainCommand is the command line of maintain with these settings.
+	MaintainCommand string
 }
 
 // History describes how much of the past a report covers.
@@ -54,13 +54,13 @@ func historyOf(f Facts) History {
 	}
 
 	isMember := f.Disk.MemberID != 0 || s.Self != 0
-	historyNeedsRoot := f.Host.Configured && f.Host.needsOwnDir()
+	historyNeedsRoot := f.Host.IsConfigured && f.Host.needsOwnDir()
 	switch {
 	case !isMember:
 		gap("No member is known on this machine, so it has no local history. A member's history is recorded only while elastic-etcd maintain runs regularly on its host.")
 	case f.Past.OwnErr != nil:
 		gap("The history of this host could not be read: %s.", format.OneLine(f.Past.OwnErr))
-	case f.Disk.Unread != "" && f.Host.Root:
+	case f.Disk.Unread != "" && f.Host.IsRoot:
 		gap("The history of this host is not shown, because its data directory is unknown.")
 		m.Remedy = "Pass the same --data-dir as to elastic-etcd maintain."
 	case f.Disk.Unread != "" || historyNeedsRoot:
@@ -88,7 +88,7 @@ func (h History) covers(t time.Time) bool {
 
 // needsOwnDir reports whether this user has to pass a --history-dir. That is so if the user is not root and the flag
 // has its default, because only root records a history in the default directory.
-func (h Host) needsOwnDir() bool { return !h.Root && h.HistoryDir == statedir.DefaultHistoryDir }
+func (h Host) needsOwnDir() bool { return !h.IsRoot && h.HistoryDir == statedir.DefaultHistoryDir }
 
 func (h Host) remedy() string {
 	switch {
@@ -96,10 +96,10 @@ func (h Host) remedy() string {
 		return "To record a history, remove --history-dir or ELASTIC_ETCD_HISTORY_DIR from the settings."
 	case h.TimerRuns:
 		return "The timer should take a sample every minute. If this message persists, check its log: journalctl -u elastic-etcd-maintain.service"
-	case h.Timer:
+	case h.HasTimer:
 		return "To record a history, run this on each host: systemctl enable --now " + Timer
 	case h.needsOwnDir():
-		return "To record a history, run this command every minute on each host, and pass the same --history-dir to doctor: " + h.Maintain + " --history-dir ~/.local/state/elastic-etcd"
+		return "To record a history, run this command every minute on each host, and pass the same --history-dir to doctor: " + h.MaintainCommand + " --history-dir ~/.local/state/elastic-etcd"
 	}
-	return "To record a history, run this every minute on each host, for example from cron: " + h.Maintain
+	return "To record a history, run this every minute on each host, for example from cron: " + h.MaintainCommand
 }

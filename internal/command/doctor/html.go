@@ -23,20 +23,20 @@ func WriteHTML(w io.Writer, r Report) error {
 		State, RiskHeading string
 		Sections           []section
 		Picture            *timeline.Picture
-	}{r, r.summary(), r.state(), r.riskHeading(), r.sections(), r.draw()})
+	}{r, r.summary(), r.stateText(), r.riskHeading(), r.sections(), r.draw()})
 }
 
 // draw returns the timeline. An outage is a band across all rows, and any other event is a bar in its member's row.
 func (r Report) draw() *timeline.Picture {
 	entries := slices.Concat(r.Planned, r.Incidents) // incidents are drawn last, on top of planned events
-	from, layout := r.firstKnown(entries), "Jan 2 15:04"
+	from, layout := r.timelineStart(entries), "Jan 2 15:04"
 	if r.Until.Sub(from) < 10*time.Minute { // without seconds, the labels of the axis would repeat
 		layout = time.TimeOnly
 	}
 	pic := timeline.New(from, r.Until.In(r.Now.Location()), layout, 4)
 	rows := r.addRows(pic, entries)
 	for _, e := range entries {
-		class, end := "stalled", r.end(e.Time.Add(e.Lasted), e.Ongoing)
+		class, end := "stalled", r.barEnd(e.Time.Add(e.Lasted), e.Ongoing)
 		if e.Harmless() {
 			class = "new"
 		}
@@ -48,7 +48,7 @@ func (r Report) draw() *timeline.Picture {
 		}
 	}
 	for _, o := range r.Outages {
-		pic.Bands.AddEvent("silent", o.From, r.end(o.To, o.Ongoing))
+		pic.Bands.AddEvent("silent", o.From, r.barEnd(o.To, o.Ongoing))
 	}
 	for _, o := range selectForDisplay(r.Outages, Outage.weight) {
 		pic.AddMark(o.From)
@@ -62,8 +62,8 @@ func (r Report) draw() *timeline.Picture {
 	return pic
 }
 
-// firstKnown returns the time at which the timeline begins. It skips the part of the period for which there is no data.
-func (r Report) firstKnown(entries []Entry) time.Time {
+// timelineStart returns the time at which the timeline begins. It skips the part of the period for which there is no data.
+func (r Report) timelineStart(entries []Entry) time.Time {
 	known := []time.Time{cmp.Or(r.History.Since, r.Since)}
 	for _, e := range entries {
 		known = append(known, e.Window.From)
@@ -94,14 +94,14 @@ func (r Report) addRows(pic *timeline.Picture, entries []Entry) map[joiner.ID]*t
 	}
 	for _, m := range r.Members {
 		if !r.History.Since.IsZero() {
-			rows[m.ID].AddBar("up", timeline.Thin, r.History.Since, r.end(r.History.Last, r.History.Recording))
+			rows[m.ID].AddBar("up", timeline.Thin, r.History.Since, r.barEnd(r.History.Last, r.History.Recording))
 		}
 	}
 	return rows
 }
 
-// end returns the time at which a bar ends, which is now if the event is ongoing.
-func (r Report) end(last time.Time, ongoing bool) time.Time {
+// barEnd returns the time at which a bar ends, which is now if the event is ongoing.
+func (r Report) barEnd(last time.Time, ongoing bool) time.Time {
 	if ongoing {
 		return r.Now
 	}

@@ -92,7 +92,7 @@ func WriteJSON(w io.Writer, r Report) error {
 		out.Outages = append(out.Outages, o.json())
 	}
 	for _, f := range r.Failovers {
-		out.Failovers = append(out.Failovers, failoverJSON{utcSecond(f.Time), f.Cluster, f.Node, f.Explained()})
+		out.Failovers = append(out.Failovers, failoverJSON{utcSecond(f.Time), f.Cluster, f.Node, f.IsExplained()})
 	}
 	for _, found := range r.Risks {
 		out.Risks = append(out.Risks, riskJSON{found.Code, found.Urgency, names(found.Members), found.Text, found.Remedy})

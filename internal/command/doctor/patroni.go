@@ -17,8 +17,8 @@ import (
 // same way.
 type Failover struct {
 	patroni.Promotion
-	Cluster string  // the key prefix of the Patroni cluster in etcd
-	after   eventID // the outage or incident that preceded the promotion, if any
+	Cluster    string  // the key prefix of the Patroni cluster in etcd
+	precededBy eventID // the outage or incident that preceded the promotion, if any
 }
 
 // eventID identifies an incident or an outage. For an outage, only time is set.
@@ -30,8 +30,8 @@ type eventID struct {
 
 func idOf(i incident.Incident) eventID { return eventID{i.Time.UnixNano(), i.Member.ID, i.Cause} }
 
-// Explained reports whether the failover followed an outage, or an incident that may have caused it.
-func (f Failover) Explained() bool { return f.after != eventID{} }
+// IsExplained reports whether the failover followed an outage, or an incident that may have caused it.
+func (f Failover) IsExplained() bool { return f.precededBy != eventID{} }
 
 func (f Failover) text(now time.Time) string {
 	return fmt.Sprintf("%.100s: Patroni promoted %.80s at %s", f.Cluster, cmp.Or(f.Node, "a node"), formatTime(f.Time, now))
@@ -95,7 +95,7 @@ type patroniImpact struct {
 func newPatroniImpact(f risk.Facts, all []Failover) patroniImpact {
 	p := patroniImpact{f, patroni.GroupBy(f.Patroni, func(c patroni.Cluster) string { return c.Timeouts.Retry.String() + failsafeText(c) }), map[eventID][]string{}}
 	for _, failover := range all {
-		p.promoted[failover.after] = append(p.promoted[failover.after], failover.text(f.Now))
+		p.promoted[failover.precededBy] = append(p.promoted[failover.precededBy], failover.text(f.Now))
 	}
 	return p
 }

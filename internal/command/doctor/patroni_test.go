@@ -85,7 +85,7 @@ func TestFailovers(t *testing.T) {
 	} {
 		r := assemble(withPatroni(-3*86400, c.promoted), c.Analysis)
 		text := printed(t, WriteText, r)
-		if len(r.Failovers) != 1 || r.Failovers[0].Explained() != c.explained || strings.Contains(text, "no fault of an etcd member explains it") == c.explained {
+		if len(r.Failovers) != 1 || r.Failovers[0].IsExplained() != c.explained || strings.Contains(text, "no fault of an etcd member explains it") == c.explained {
 			t.Errorf("%s: want one failover, explained: %v\n%s", name, c.explained, text)
 		}
 		if strings.Count(text, "/service/pg1: Patroni promoted node2 at "+at(c.promoted).Format(time.DateTime)) != 1 {

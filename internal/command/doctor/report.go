@@ -61,9 +61,9 @@ type Outage struct {
 type Entry struct {
 	incident.Incident
 	Patroni []string
-	// isCause is set if the event caused an outage in this report. failedOver is set if it explains a failover that no
+	// isCause is set if the event caused an outage in this report. explainsFailover is set if it explains a failover that no
 	// outage explains.
-	isCause, failedOver bool
+	isCause, explainsFailover bool
 }
 
 // leadTime extends the analysis to before the start of the report, because the cause of a failover in the report may
@@ -136,7 +136,7 @@ func (r *Report) addEvents(a incident.Analysis, p patroniImpact) {
 		e := Entry{i, append(lines, promoted...), isCause, len(promoted) > 0}
 		wasOver := !i.Ongoing && i.Window.To.Before(r.Since)
 		switch {
-		case wasOver && !e.isCause && !e.failedOver:
+		case wasOver && !e.isCause && !e.explainsFailover:
 		case i.Harmless():
 			r.Planned = append(r.Planned, e)
 		default:

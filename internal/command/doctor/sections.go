@@ -76,7 +76,7 @@ func selectForDisplay[T any](all []T, weight func(T) time.Duration) []T {
 
 // sections returns the outages, the unexplained failovers, the other incidents, and the planned events.
 func (r Report) sections() []section {
-	unexplained := slices.DeleteFunc(slices.Clone(r.Failovers), Failover.Explained)
+	unexplained := slices.DeleteFunc(slices.Clone(r.Failovers), Failover.IsExplained)
 	planned := func(e Entry) block { return block{e.headline(r.Now), []field{newField("Patroni", e.Patroni...)}} }
 	return []section{
 		newSection("Outages", r.Outages, Outage.weight, r.outageBlock),
@@ -92,14 +92,14 @@ func (r Report) outageBlock(o Outage) block {
 		e := Entry{Incident: cause}
 		title := e.headline(r.Now)
 		if !e.Exact && e.Time.Sub(o.From).Abs() <= time.Minute { // an approximate time would seem to contradict the time of the outage
-			title = e.what()
+			title = e.description()
 		}
 		evidence = append(evidence, title)
 		for _, line := range cause.Evidence[:min(len(cause.Evidence), max(maxLines/2/len(o.Causes), 1))] {
 			evidence = append(evidence, "  "+line)
 		}
 	}
-	return block{o.when(r.Now) + ": etcd accepted no writes", []field{
+	return block{o.timeText(r.Now) + ": etcd accepted no writes", []field{
 		newField("cause", o.Summary), newField("evidence", evidence...), newField("Patroni", o.Patroni...), newField("to do", o.Remedies...),
 	}}
 }
@@ -122,7 +122,7 @@ func (r Report) incidentsByKind() (groups [][]Entry) {
 	index := map[eventID]int{}
 	for _, e := range r.Incidents {
 		kind := eventID{member: e.Member.ID, cause: e.Cause}
-		if e.failedOver {
+		if e.explainsFailover {
 			kind = idOf(e.Incident)
 		} else if e.isCause {
 			continue
@@ -139,7 +139,7 @@ func (r Report) incidentsByKind() (groups [][]Entry) {
 func (r Report) incidentBlock(same []Entry) block {
 	e, repeated := worst(same), ""
 	if len(same) > 1 {
-		repeated = fmt.Sprintf("%d times from %s to %s, of which this was the worst", len(same), same[0].when(r.Now), same[len(same)-1].when(r.Now))
+		repeated = fmt.Sprintf("%d times from %s to %s, of which this was the worst", len(same), same[0].timeText(r.Now), same[len(same)-1].timeText(r.Now))
 	}
 	return block{e.headline(r.Now), []field{
 		newField("repeated", repeated), newField("evidence", e.Evidence...), newField("Patroni", e.Patroni...), newField("to do", e.Remedy),

@@ -22,7 +22,7 @@ func (r Report) summary() []string {
 	}
 	lines = append(lines, r.outageSummary(), r.failoverSummary())
 	if !r.Quorum {
-		lines = append(lines, r.state())
+		lines = append(lines, r.stateText())
 	}
 	if r.SamplesPending {
 		lines = append(lines, "Hosts upload their samples once a minute, and only while there is a quorum. To see the latest events, run doctor again in a minute or two.")
@@ -38,10 +38,10 @@ func (r Report) outageSummary() string {
 	}
 	switch n := len(r.Outages); {
 	case n == 1:
-		return fmt.Sprintf("1 etcd outage %s: %s.", period, r.Outages[0].when(r.Now))
+		return fmt.Sprintf("1 etcd outage %s: %s.", period, r.Outages[0].timeText(r.Now))
 	case n > 1:
 		longest := slices.MaxFunc(r.Outages, func(a, b Outage) int { return cmp.Compare(a.AtLeast, b.AtLeast) })
-		return fmt.Sprintf("%d etcd outages %s. The longest: %s.", n, period, longest.when(r.Now))
+		return fmt.Sprintf("%d etcd outages %s. The longest: %s.", n, period, longest.timeText(r.Now))
 	case r.QuorumLost && !r.Until.Before(r.Now):
 		return "The history of this host does not show when this outage began, and shows no earlier outage " + period + "."
 	case r.QuorumLost:
@@ -62,7 +62,7 @@ func (r Report) outageSummary() string {
 
 func (r Report) failoverSummary() string {
 	verb := "failed over"
-	if slices.ContainsFunc(r.Failovers, func(f Failover) bool { return !f.Explained() }) {
+	if slices.ContainsFunc(r.Failovers, func(f Failover) bool { return !f.IsExplained() }) {
 		verb = "failed over or was switched over"
 	}
 	switch n := len(r.Failovers); {
@@ -80,7 +80,7 @@ func (r Report) failoverSummary() string {
 	return ""
 }
 
-func (r Report) state() string {
+func (r Report) stateText() string {
 	switch {
 	case r.Voters == 0:
 		return fmt.Sprintf("Cluster %s: no member answers this host now.", r.Cluster)
@@ -115,8 +115,8 @@ func (r Report) riskHeading() (text string) {
 
 const noEnd = "with no end recorded yet"
 
-// when formats the time and the duration of an outage. If they are not known exactly, it gives their bounds.
-func (o Outage) when(now time.Time) string {
+// timeText formats the time and the duration of an outage. If they are not known exactly, it gives their bounds.
+func (o Outage) timeText(now time.Time) string {
 	from, to := formatTime(o.From, now), formatTime(o.To, now)
 	to = strings.TrimPrefix(to, from[:len(time.DateOnly)+1])
 	length, known := o.Length()
@@ -137,18 +137,18 @@ func (o Outage) when(now time.Time) string {
 // was merely long.
 func (o Outage) weight() time.Duration { return o.AtLeast + time.Duration(len(o.Patroni))*time.Hour }
 
-// when formats the time of an entry, and marks it as approximate unless it is exact.
-func (e Entry) when(now time.Time) string {
+// timeText formats the time of an entry, and marks it as approximate unless it is exact.
+func (e Entry) timeText(now time.Time) string {
 	if e.Exact {
 		return formatTime(e.Time, now)
 	}
 	return e.Time.In(now.Location()).Format("2006-01-02 about 15:04")
 }
 
-func (e Entry) headline(now time.Time) string { return e.when(now) + "  " + e.what() }
+func (e Entry) headline(now time.Time) string { return e.timeText(now) + "  " + e.description() }
 
-// what describes an entry without its time. For a fault, it adds the name under which the manual lists the cause.
-func (e Entry) what() string {
+// description describes an entry without its time. For a fault, it adds the name under which the manual lists the cause.
+func (e Entry) description() string {
 	line := e.Summary
 	if !e.Cause.Planned() {
 		line += fmt.Sprintf(" (cause: %s)", e.Cause)

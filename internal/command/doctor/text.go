@@ -16,7 +16,7 @@ func WriteText(w io.Writer, r Report) error {
 	}
 	lines = append(lines, "")
 	if r.Quorum { // without a quorum, the summary already includes the state
-		lines = append(lines, r.state())
+		lines = append(lines, r.stateText())
 	}
 	lines = append(lines, r.riskHeading())
 	for _, found := range r.Risks {

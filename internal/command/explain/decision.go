@@ -14,7 +14,7 @@ import (
 )
 
 // Decision is a recorded decision, together with what this version of elastic-etcd decides given the same facts. It is
-// the output of -o json. Reconsider fills in Replay and the fields after it.
+// the output of -o json. RunReplay fills in Replay and the fields after it.
 type Decision struct {
 	File string `json:"file"`
 	decisionlog.Record
@@ -37,10 +37,10 @@ const (
 	replayNone    ReplayResult = "none"        // the record is of a failed step, not of a decision
 )
 
-// Reconsider replays the decision: it applies the rules of this version to the recorded facts. The record has only a
+// RunReplay replays the decision: it applies the rules of this version to the recorded facts. The record has only a
 // prefix of the discovery token, so the caller passes the full token if it is known. The token is truncated again in
 // the result.
-func (d *Decision) Reconsider(token, version string) {
+func (d *Decision) RunReplay(token, version string) {
 	d.replayedBy = version
 	recorded := d.Decision().WithToken(token)
 	d.Now = []joiner.Plan{recorded.Replay()}
@@ -80,23 +80,23 @@ func compare(then, now []joiner.Plan, tokenMissing bool) ReplayResult {
 	return replayDiffers
 }
 
-// when formats the time in this host's time zone, as the journal does.
-func (d Decision) when() string {
+// timeText formats the time in this host's time zone, as the journal does.
+func (d Decision) timeText() string {
 	if d.Time.IsZero() {
 		return "plan"
 	}
 	return d.Time.Local().Format("2006-01-02 15:04:05 MST")
 }
 
-// what summarizes what the host decided, and whether the step failed.
-func (d Decision) what() string {
+// summary summarizes what the host decided, and whether the step failed.
+func (d Decision) summary() string {
 	if d.Result != nil && d.Result.Error != "" {
-		return d.decided() + ": failed"
+		return d.actionText() + ": failed"
 	}
-	return d.decided()
+	return d.actionText()
 }
 
-func (d Decision) decided() string {
+func (d Decision) actionText() string {
 	plan, host := d.Plans[0], "host "+d.Policy.Name+" "
 	if d.Rules == "" {
 		return host + "would " + steps(d.Plans)

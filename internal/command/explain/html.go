@@ -40,7 +40,7 @@ func WriteHTML(w io.Writer, q Query, found []Decision) error {
 	if len(found) == 0 {
 		p.Nothing = q.notFoundText()
 	}
-	for _, run := range runs(found) {
+	for _, run := range groupByRun(found) {
 		p.Runs = append(p.Runs, newTimelineRun(run))
 	}
 	return timeline.WritePage(w, title, pageBody, p)
@@ -51,7 +51,7 @@ func newTimelineRun(run []Decision) timelineRun {
 	for _, d := range run {
 		plan := d.Plans[0]
 		r.Decisions = append(r.Decisions, shownDecision{
-			Host: d.Policy.Name, Version: d.Version, When: d.when(), What: d.what(),
+			Host: d.Policy.Name, Version: d.Version, When: d.timeText(), What: d.summary(),
 			Why: plan.Text, Hint: plan.Hint, Reason: string(plan.Reason), Evidence: d.evidence(),
 		})
 	}

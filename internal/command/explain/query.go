@@ -22,8 +22,8 @@ type Query struct {
 	Dir    string
 }
 
-// detailed reports whether the output should include the evidence.
-func (q Query) detailed() bool { return q.Member != "" || len(q.Files) > 0 }
+// wantsEvidence reports whether the output should include the evidence.
+func (q Query) wantsEvidence() bool { return q.Member != "" || len(q.Files) > 0 }
 
 // matches reports whether a decision concerns the member of the query.
 func (q Query) matches(d Decision) bool { return q.Member == "" || d.Decision().Concerns(q.Member) }
@@ -51,11 +51,11 @@ func (q Query) Find(onSkipped func(error)) ([]Decision, error) {
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Decision) int { return a.Time.Compare(b.Time) })
-	return slices.Concat(slices.DeleteFunc(runs(found), func(run []Decision) bool { return !slices.ContainsFunc(run, q.matches) })...), nil
+	return slices.Concat(slices.DeleteFunc(groupByRun(found), func(run []Decision) bool { return !slices.ContainsFunc(run, q.matches) })...), nil
 }
 
-// runs groups decisions by the run that made them.
-func runs(found []Decision) [][]Decision {
+// groupByRun groups decisions by the run that made them.
+func groupByRun(found []Decision) [][]Decision {
 	var groups [][]Decision
 	for i, d := range found {
 		if i == 0 || !d.Run.Equal(found[i-1].Run) || d.Policy.Name != found[i-1].Policy.Name {

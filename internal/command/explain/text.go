@@ -15,9 +15,9 @@ func WriteText(w io.Writer, q Query, found []Decision) error {
 	switch {
 	case len(found) == 0:
 		b.WriteString(format.Printable(q.notFoundText()) + "\n")
-	case q.detailed():
+	case q.wantsEvidence():
 		for _, d := range found {
-			fmt.Fprintf(&b, "%s  %s\n", d.when(), format.Printable(d.what()))
+			fmt.Fprintf(&b, "%s  %s\n", d.timeText(), format.Printable(d.summary()))
 			if q.matches(d) {
 				writeDetails(&b, d)
 			}
@@ -41,7 +41,7 @@ func (q Query) notFoundText() string {
 func writeList(b *strings.Builder, found []Decision) {
 	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	for _, d := range found {
-		fmt.Fprintf(t, "%s\t%s\t%s\n", d.when(), format.Printable(d.what()), format.Printable(string(d.Plans[0].Reason)))
+		fmt.Fprintf(t, "%s\t%s\t%s\n", d.timeText(), format.Printable(d.summary()), format.Printable(string(d.Plans[0].Reason)))
 	}
 	t.Flush()
 	b.WriteString("to see the evidence for a decision, run: elastic-etcd explain --member=NAME\n")

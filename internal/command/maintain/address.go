@@ -32,7 +32,7 @@ func returnToAddress(ctx context.Context, r *Run) error {
 			return err
 		}
 	}
-	r.Did("restart etcd, so that it goes back to its address %s", s.ReturnsTo)
+	r.RecordAction("restart etcd, so that it goes back to its address %s", s.ReturnsTo)
 	return nil
 }
 

@@ -31,7 +31,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 		auth, err = h.SettleAuth(ctx, cluster)
 	}
 	if auth.Switched {
-		r.Did("switch auth on in cluster %s", cluster.Status.Cluster.ID)
+		r.RecordAction("switch auth on in cluster %s", cluster.Status.Cluster.ID)
 	}
 	return err
 }

@@ -30,7 +30,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 		}
 	}
 	for _, renewal := range due {
-		r.Did("renew %s: %s", certs.Dir.Path(renewal.File), renewal.Why)
+		r.RecordAction("renew %s: %s", certs.Dir.Path(renewal.File), renewal.Why)
 	}
 	return clock.Err()
 }

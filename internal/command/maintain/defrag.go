@@ -53,7 +53,7 @@ func defragment(ctx context.Context, r *Run) error {
 	case err != nil:
 		return err
 	case plan.Step != joiner.StepDefragment:
-		return r.notDefragmented(plan)
+		return r.explainNoDefrag(plan)
 	}
 	return defragmenter{r, r.Host.API, r.Host.Observe}.defragmentAndUnlock(ctx, p, plan)
 }
@@ -102,19 +102,19 @@ func (r *Run) reportPlanned(plans []joiner.Plan) error {
 		m := plan.Member
 		switch plan.Step {
 		case joiner.StepMoveLeader:
-			r.Did("move the leadership to member %s (%q)", m.ID, m.Name)
+			r.RecordAction("move the leadership to member %s (%q)", m.ID, m.Name)
 		case joiner.StepDefragment:
-			r.Did("defragment member %s (%q): %s of %s are in use", m.ID, m.Name, format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
+			r.RecordAction("defragment member %s (%q): %s of %s are in use", m.ID, m.Name, format.Bytes(m.Details.DBInUse), format.Bytes(m.Details.DBSize))
 			return nil
 		}
 	}
-	return r.notDefragmented(plans[len(plans)-1])
+	return r.explainNoDefrag(plans[len(plans)-1])
 }
 
-// notDefragmented returns the error for a plan that ends without a defragmentation. Some risks need the operator's
+// explainNoDefrag returns the error for a plan that ends without a defragmentation. Some risks need the operator's
 // consent (--defrag-despite). Without --defrag=now, missing consent is only a warning, because the operator may be
 // withholding it on purpose.
-func (r *Run) notDefragmented(plan joiner.Plan) error {
+func (r *Run) explainNoDefrag(plan joiner.Plan) error {
 	reason := cmp.Or(plan.Detail, plan.Reason)
 	text := logging.WithHint(fmt.Sprintf("%s (%s)", plan.Text, reason), plan.Hint)
 	switch {

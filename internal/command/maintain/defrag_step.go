@@ -57,9 +57,9 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	case err != nil && !shrunk: // if the database has shrunk, only the response was lost
 		return err
 	case after == 0:
-		r.Did("defragment member %s (%q) in %s", m.ID, m.Name, took)
+		r.RecordAction("defragment member %s (%q) in %s", m.ID, m.Name, took)
 	default:
-		r.Did("defragment member %s (%q) from %s to %s in %s", m.ID, m.Name, format.Bytes(before), format.Bytes(after), took)
+		r.RecordAction("defragment member %s (%q) from %s to %s in %s", m.ID, m.Name, format.Bytes(before), format.Bytes(after), took)
 	}
 	return nil
 }

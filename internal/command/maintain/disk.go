@@ -16,7 +16,7 @@ func checkData(_ context.Context, r *Run) error {
 		return nil
 	}
 	if copied := joiner.CopiedData(r.Host.Settings.Policy, o); copied != nil {
-		r.hasCopy = true
+		r.hasCopiedData = true
 		return host.DeniedExit(*copied)
 	}
 	if o.Disk.Running && !r.DryRun {

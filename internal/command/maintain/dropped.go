@@ -21,7 +21,7 @@ func recordDropped(ctx context.Context, r *Run) error {
 		if failed != nil { // the next run tries again, and the other hosts do the same
 			r.Host.Reporter.Log.Debugf("share the record of dropped secrets: %v", failed)
 		} else if len(written) > 0 {
-			r.Did("record in the cluster that it has dropped the secret %s", strings.Join(written, " and "))
+			r.RecordAction("record in the cluster that it has dropped the secret %s", strings.Join(written, " and "))
 		}
 	}
 	if r.DryRun {

@@ -27,7 +27,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	list, listErr := r.voters()
+	list, listErr := r.voterEndpoints()
 	if listErr == nil {
 		changed := file.Outdated(list)
 		if r.DryRun {
@@ -36,7 +36,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 			return err
 		}
 		if changed {
-			r.Did("write %s to %s", strings.Join(list.URLs, ","), file.Path)
+			r.RecordAction("write %s to %s", strings.Join(list.URLs, ","), file.Path)
 			for _, why := range list.Omitted {
 				r.Host.Reporter.Log.Warn("left out: " + why)
 			}
@@ -47,12 +47,12 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 		ran, err = file.Notify(ctx, state)
 	}
 	if ran {
-		r.Did("run %s", file.Program)
+		r.RecordAction("run %s", file.Program)
 	}
 	return cmp.Or(err, listErr)
 }
 
-func (r *Run) voters() (endpoints.List, error) {
+func (r *Run) voterEndpoints() (endpoints.List, error) {
 	o, err := r.observation()
 	if err != nil {
 		return endpoints.List{}, err

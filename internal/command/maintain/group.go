@@ -70,7 +70,7 @@ func (r *Run) register(ctx context.Context, e *joiner.Entry) error {
 			return err
 		}
 	}
-	r.Did("register %s with the discovery service", e.Value)
+	r.RecordAction("register %s with the discovery service", e.Value)
 	return nil
 }
 
@@ -86,7 +86,7 @@ func (r *Run) deregister(ctx context.Context, stale []joiner.Entry) error {
 				return err
 			}
 		}
-		r.Did("delete the stale registration %s", joiner.ShownURL(e.Value))
+		r.RecordAction("delete the stale registration %s", joiner.ShownURL(e.Value))
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	due := joiner.DueForEviction(h.Settings.Policy, o)
 	if r.DryRun {
 		for _, m := range due {
-			r.Did("evict member %s (%q), unless it proves to be alive", m.ID, m.Name)
+			r.RecordAction("evict member %s (%q), unless it proves to be alive", m.ID, m.Name)
 		}
 	}
 	if r.DryRun || len(due) == 0 {
@@ -112,7 +112,7 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	})
 	for _, step := range h.Taken[before:] {
 		if step.Step == joiner.StepRemove {
-			r.Did("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
+			r.RecordAction("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
 		}
 	}
 	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight { // JoinInFlight: another host is changing the membership, and may be evicting the same member

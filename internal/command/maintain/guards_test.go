@@ -96,7 +96,7 @@ func TestHostWithACopyRunsNoTask(t *testing.T) {
 	simulate(t, "a clone", 3, func(s *simulation) {
 		s.Disk.Running, s.Disk.MemberRemote = false, true
 		s.run.Hashes, s.run.Defrag = HashesNow, &joiner.Defrag{Now: true}
-		_, err := s.run.All(s.Context())
+		_, err := s.run.RunTasks(s.Context())
 		s.want(effect{"", 0, 78, "is a copy"}, err)
 		if strings.Contains(fmt.Sprint(err), "\n") {
 			s.Errorf("a later task has run: %v", err)

@@ -77,17 +77,17 @@ func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Co
 	if !s.Quorum || s.Data == joiner.OwnForeign || s.Cluster.API == "v2" {
 		return own
 	}
-	return withRecord(ctx, h.API, s.Cluster, own)
+	return mergeClusterRecord(ctx, h.API, s.Cluster, own)
 }
 
-// withRecord reads the last comparison that any host has recorded in the cluster, and merges it into this host's own
+// mergeClusterRecord reads the last comparison that any host has recorded in the cluster, and merges it into this host's own
 // result. An unreadable record is ignored.
-func withRecord(ctx context.Context, api hashAPI, c joiner.Cluster, own Comparison) Comparison {
+func mergeClusterRecord(ctx context.Context, api hashAPI, c joiner.Cluster, own Comparison) Comparison {
 	var record Comparison
 	if b, err := api.LastComparison(ctx, c.ID); err == nil && json.Unmarshal(b, &record) == nil {
 		own = own.adopt(record, time.Now().UTC())
 	}
-	return own.among(c.Members)
+	return own.limitedToVoters(c.Members)
 }
 
 // compareHashes compares the hashes of the members' data, if that is due. While a known difference remains, it fails
@@ -104,7 +104,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	known := KnownComparison(ctx, h, o)
-	scheduled := dir != "" && s.Self != 0 && known.due(time.Now()) // without a history directory, a host cannot record the last comparison, and so cannot know when the next is due
+	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now()) // without a history directory, a host cannot record the last comparison, and so cannot know when the next is due
 	noQuorumErr := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 	var failed error
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
@@ -117,14 +117,14 @@ func compareHashes(ctx context.Context, r *Run) error {
 		failed = exit.NotNow(errors.New("the hashes are not compared now, because " + why))
 	case why != "":
 	case r.DryRun:
-		r.Did("compare the hashes of the members")
+		r.RecordAction("compare the hashes of the members")
 	default:
 		known, failed = comparer{r, h.API}.compareLocked(ctx, s, known)
 	}
 	if !r.DryRun && !known.Tried.IsZero() {
 		failed = cmp.Or(known.save(dir, cluster), failed)
 	}
-	return cmp.Or(known.failure(), failed)
+	return cmp.Or(known.differenceError(), failed)
 }
 
 // compareLocked compares the hashes while it holds the membership lock, so that no other host compares, defragments,
@@ -153,12 +153,12 @@ func (r comparer) compareLocked(ctx context.Context, s joiner.Status, known Comp
 			h.Reporter.Log.Warnf("%v: it expires within %s", err, joiner.IntentTime)
 		}
 	}()
-	known = withRecord(ctx, r.api, c, known) // another host may have finished a comparison in the meantime
-	if !forced && !known.due(time.Now()) {
+	known = mergeClusterRecord(ctx, r.api, c, known) // another host may have finished a comparison in the meantime
+	if !forced && !known.isDue(time.Now()) {
 		return known, nil
 	}
 	next, failed := r.compare(ctx, s, known)
-	record, err := json.Marshal(next.shared())
+	record, err := json.Marshal(next.forCluster())
 	if err == nil {
 		err = r.api.RecordComparison(ctx, c.ID, record)
 	}
@@ -193,11 +193,11 @@ func (r comparer) renewLock(ctx context.Context, cluster joiner.ID, lock joiner.
 // compare returns the comparison to store. If not all voters could be compared, it also returns an error.
 func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison) (Comparison, error) {
 	copies, err := r.confirmedHashes(ctx, s)
-	next := known.after(copies, time.Now().UTC())
+	next := known.afterAttempt(copies, time.Now().UTC())
 	if err != nil {
 		return next, exit.NotNow(err)
 	}
-	if err := notCompared(copies); err != nil {
+	if err := missingVotersError(copies); err != nil {
 		return next, exit.NotNow(fmt.Errorf("the comparison of the hashes is incomplete: %w", err))
 	}
 	if len(next.Differing) == 0 {
@@ -205,7 +205,7 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 		if voters < len(copies.Members) {
 			result = "no voter differs, and a learner has no hash"
 		}
-		r.Did("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
+		r.RecordAction("compare the hashes of %d of %d members at revision %d: %s", voters, len(copies.Members), copies.Revision, result)
 	}
 	return next, nil
 }
@@ -221,8 +221,8 @@ func (r comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi
 	var compacted, differed bool // in an earlier round
 	for {
 		copies, err := ask(ctx, s.Cluster.ID)
-		result, _ := judge(copies, time.Time{})
-		incomplete := notCompared(copies)
+		result, _ := compareCopies(copies, time.Time{})
+		incomplete := missingVotersError(copies)
 		switch {
 		case err != nil:
 			return etcdapi.Copies{}, err
@@ -242,8 +242,8 @@ func (r comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi
 	}
 }
 
-// failure returns an error that describes the known difference, or nil if there is none.
-func (c Comparison) failure() error {
+// differenceError returns an error that describes the known difference, or nil if there is none.
+func (c Comparison) differenceError() error {
 	if len(c.Differing) == 0 {
 		return nil
 	}

@@ -43,10 +43,10 @@ func (c Comparison) Suspects() (members []joiner.Member) {
 	return members
 }
 
-// due reports whether it is time to compare again. That is after a day, or after an hour if the last attempt found a
+// isDue reports whether it is time to compare again. That is after a day, or after an hour if the last attempt found a
 // difference or had no result. If the last attempt seems to be in the future, the clock was wrong, and a comparison is
 // due too.
-func (c Comparison) due(now time.Time) bool {
+func (c Comparison) isDue(now time.Time) bool {
 	every := 24 * time.Hour
 	if len(c.Differing) > 0 || !c.Compared.Equal(c.Tried) {
 		every = time.Hour
@@ -55,8 +55,8 @@ func (c Comparison) due(now time.Time) bool {
 	return now.Sub(since) >= every || now.Before(since)
 }
 
-// shared returns the form that is stored in the cluster.
-func (c Comparison) shared() Comparison {
+// forCluster returns the form that is stored in the cluster.
+func (c Comparison) forCluster() Comparison {
 	c.Recorded, c.Adopted = time.Time{}, time.Time{}
 	return c
 }
@@ -71,9 +71,9 @@ func (c Comparison) adopt(record Comparison, now time.Time) Comparison {
 	return record
 }
 
-// among keeps only the suspects that are still voters, and updates their names from the member list. If there is only
+// limitedToVoters keeps only the suspects that are still voters, and updates their names from the member list. If there is only
 // one voter, it is not a suspect, because there is no member that it could differ from.
-func (c Comparison) among(members []joiner.Member) Comparison {
+func (c Comparison) limitedToVoters(members []joiner.Member) Comparison {
 	suspects, voters := c.Differing, votersOf(members)
 	c.Differing = nil
 	for _, m := range voters {
@@ -115,10 +115,10 @@ func whyNotCompare(s joiner.Status, forced bool) string {
 	return c.NoIntent
 }
 
-// judge compares the hashes that are comparable, and returns the result and the IDs of the members that were compared.
+// compareCopies compares the hashes that are comparable, and returns the result and the IDs of the members that were compared.
 // Fewer than two hashes give no result. Members that have not reached the revision of the comparison have no hash for
 // it, and are treated as if they all had the same special hash.
-func judge(copies etcdapi.Copies, now time.Time) (c Comparison, compared []joiner.ID) {
+func compareCopies(copies etcdapi.Copies, now time.Time) (c Comparison, compared []joiner.ID) {
 	c = Comparison{Tried: now, Compared: now, Revision: copies.Revision}
 	var hashed, behind []etcdapi.Copy
 	for _, one := range copies.Of {
@@ -163,9 +163,9 @@ func largestGroup(copies []etcdapi.Copy, key func(etcdapi.Copy) int64) (largest 
 	return largest
 }
 
-// notCompared returns why voters are missing from the comparison, or nil.
-func notCompared(copies etcdapi.Copies) error {
-	_, compared := judge(copies, time.Time{})
+// missingVotersError returns why voters are missing from the comparison, or nil.
+func missingVotersError(copies etcdapi.Copies) error {
+	_, compared := compareCopies(copies, time.Time{})
 	var reasons []error
 	for _, m := range votersOf(copies.Members) {
 		i := slices.IndexFunc(copies.Of, func(c etcdapi.Copy) bool { return c.Member == m.ID })
@@ -176,12 +176,12 @@ func notCompared(copies etcdapi.Copies) error {
 	return errors.Join(reasons...)
 }
 
-// after returns the comparison to store after a new attempt. An attempt has a result if it compared all voters, or
+// afterAttempt returns the comparison to store after a new attempt. An attempt has a result if it compared all voters, or
 // found a difference. A member stops being a suspect once its hash matches the others, or once it is removed from the
 // cluster. A suspect that is merely down stays a suspect.
-func (c Comparison) after(copies etcdapi.Copies, now time.Time) Comparison {
-	next, compared := judge(copies, now)
-	complete := len(compared) > 0 && notCompared(copies) == nil
+func (c Comparison) afterAttempt(copies etcdapi.Copies, now time.Time) Comparison {
+	next, compared := compareCopies(copies, now)
+	complete := len(compared) > 0 && missingVotersError(copies) == nil
 	if !complete && len(next.Differing) == 0 {
 		c.Tried, c.Adopted = now, time.Time{}
 		return c
@@ -192,5 +192,5 @@ func (c Comparison) after(copies etcdapi.Copies, now time.Time) Comparison {
 		}
 	}
 	next.Recorded = c.Recorded
-	return next.among(copies.Members)
+	return next.limitedToVoters(copies.Members)
 }

@@ -44,13 +44,13 @@ func TestComparisons(t *testing.T) {
 		now := time.Now()
 		for hashes := range strings.FieldsSeq(attempts) {
 			now = now.Add(time.Hour)
-			c = c.after(copiesOf(hashes), now)
+			c = c.afterAttempt(copiesOf(hashes), now)
 		}
 		got := ""
 		for _, s := range c.Differing {
 			got += s.ID.String()
 		}
-		if got != want.differing || c.due(now.Add(want.again-time.Second)) || !c.due(now.Add(want.again)) || !c.due(now.Add(-time.Second)) {
+		if got != want.differing || c.isDue(now.Add(want.again-time.Second)) || !c.isDue(now.Add(want.again)) || !c.isDue(now.Add(-time.Second)) {
 			t.Errorf("%s: got %+v, want %+v", attempts, c, want)
 		}
 	}
@@ -58,7 +58,7 @@ func TestComparisons(t *testing.T) {
 
 func TestStoredComparison(t *testing.T) {
 	const want = `member a1 ("n1"), member b2 ("n2") differs at revision 42 (2026-12-26T10:00:00Z), and there is no majority`
-	if got := fmt.Sprint(LastComparison("testdata/hashes", 0xc1).failure()); !strings.Contains(got, want) {
+	if got := fmt.Sprint(LastComparison("testdata/hashes", 0xc1).differenceError()); !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -67,12 +67,12 @@ func TestStoredComparison(t *testing.T) {
 func TestAdoptedComparison(t *testing.T) {
 	now := time.Now()
 	for _, skew := range []time.Duration{0, 100 * time.Hour, -100 * time.Hour} {
-		record := Comparison{}.after(copiesOf("aaa"), now.Add(skew)).shared()
-		c := Comparison{}.after(copiesOf("aab"), now).adopt(record, now).adopt(record, now.Add(time.Hour))
-		if c.failure() != nil || c.due(now.Add(23*time.Hour)) || !c.due(now.Add(24*time.Hour)) {
+		record := Comparison{}.afterAttempt(copiesOf("aaa"), now.Add(skew)).forCluster()
+		c := Comparison{}.afterAttempt(copiesOf("aab"), now).adopt(record, now).adopt(record, now.Add(time.Hour))
+		if c.differenceError() != nil || c.isDue(now.Add(23*time.Hour)) || !c.isDue(now.Add(24*time.Hour)) {
 			t.Errorf("skew %s: %+v", skew, c)
 		}
-		if c = c.after(copiesOf("aab"), now).adopt(record, now); c.failure() == nil {
+		if c = c.afterAttempt(copiesOf("aab"), now).adopt(record, now); c.differenceError() == nil {
 			t.Errorf("skew %s: the old record clears a difference that could not be recorded", skew)
 		}
 	}

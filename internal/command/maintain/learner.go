@@ -17,7 +17,7 @@ func promoteLearner(ctx context.Context, r *Run) error {
 		return nil
 	}
 	m, caughtUp := joiner.CaughtUpLearner(o)
-	if !caughtUp || r.promoteRuns(ctx) {
+	if !caughtUp || r.isPromoteRunning(ctx) {
 		return nil
 	}
 	plan := joiner.DecidePromotion(r.Host.Settings.Policy, o)
@@ -30,7 +30,7 @@ func promoteLearner(ctx context.Context, r *Run) error {
 	case plan.Reason == joiner.PromoteFull: // in a full cluster, a learner may be meant to stay a learner
 		return nil
 	case plan.Step == joiner.StepDone, r.DryRun && plan.Step.Changes():
-		r.Did("promote the learner %q to a voter", m.Name)
+		r.RecordAction("promote the learner %q to a voter", m.Name)
 		return nil
 	}
 	text := fmt.Sprintf("%q is still a learner: %s", m.Name, plan.Text)
@@ -47,9 +47,9 @@ func isBlocked(plan joiner.Plan) bool {
 	return plan.Step == joiner.StepWait || plan.Step == joiner.StepRefuse
 }
 
-// promoteRuns reports whether the unit that runs elastic-etcd promote is active. If so, maintain must not promote too,
+// isPromoteRunning reports whether the unit that runs elastic-etcd promote is active. If so, maintain must not promote too,
 // because two runs on one host would both count as the owner of the membership lock.
-func (r *Run) promoteRuns(ctx context.Context) bool {
+func (r *Run) isPromoteRunning(ctx context.Context) bool {
 	if r.Unit.Manager == nil {
 		return false
 	}

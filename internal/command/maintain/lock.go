@@ -33,7 +33,7 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 			return exit.NotNow(err)
 		}
 	}
-	r.Did("release the restart lock of process %d, which has exited", lock.PID)
+	r.RecordAction("release the restart lock of process %d, which has exited", lock.PID)
 	return nil
 }
 

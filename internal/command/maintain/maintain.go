@@ -20,7 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// task is one kind of maintenance. It reports each action with Run.Did, and changes nothing in a dry run.
+// task is one kind of maintenance. It reports each action with Run.RecordAction, and changes nothing in a dry run.
 type task struct {
 	name string
 	do   func(context.Context, *Run) error
@@ -68,21 +68,21 @@ type Run struct {
 	// run takes no part in rolling operations.
 	Open func(context.Context) (rolloutexec.HostState, error)
 
-	report  Report
-	task    string // the name of the task that is running
-	hasCopy bool   // this host has a copy of another member's data; see checkData
+	report        Report
+	task          string // the name of the task that is running
+	hasCopiedData bool   // this host has a copy of another member's data; see checkData
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
 }
 
-// All runs all tasks. If several fail, the error has the exit status of the first failure that is not temporary.
-func (r *Run) All(ctx context.Context) (Report, error) {
+// RunTasks runs all tasks. If several fail, the error has the exit status of the first failure that is not temporary.
+func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.observation = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
 	var failures []error
 	code := joiner.ExitNotNow
 	for _, c := range tasks {
-		if r.hasCopy { // the other tasks would act in the name of the original member
+		if r.hasCopiedData { // the other tasks would act in the name of the original member
 			break
 		}
 		r.task = c.name
@@ -104,8 +104,8 @@ func (r *Run) All(ctx context.Context) (Report, error) {
 	return r.report, nil
 }
 
-// Did records an action that a task has taken, or would take in a dry run. The text begins with a verb, as in "renew
+// RecordAction records an action that a task has taken, or would take in a dry run. The text begins with a verb, as in "renew
 // member.pem".
-func (r *Run) Did(format string, args ...any) {
+func (r *Run) RecordAction(format string, args ...any) {
 	r.report.Done = append(r.report.Done, Action{r.task, fmt.Sprintf(format, args...)})
 }

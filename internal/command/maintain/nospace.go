@@ -24,8 +24,8 @@ const (
 	prefixScanTimeout = 2 * time.Minute
 )
 
-// rescueAPI is the part of etcdapi.API that is needed to free the space of a cluster.
-type rescueAPI interface {
+// noSpaceAPI is the part of etcdapi.API that is needed to free the space of a cluster.
+type noSpaceAPI interface {
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
 	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
 	Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error
@@ -36,20 +36,20 @@ type rescueAPI interface {
 	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
 }
 
-// rescuer executes the plan from planRescue.
-type rescuer struct {
+// spaceFreer executes the plan from planNoSpace.
+type spaceFreer struct {
 	*Run
-	api     rescueAPI
+	api     noSpaceAPI
 	observe observer
 }
 
-// NoSpace makes a full cluster accept writes again: it compacts, defragments each member, and clears the alarm NOSPACE.
+// FreeSpace makes a full cluster accept writes again: it compacts, defragments each member, and clears the alarm NOSPACE.
 // The timer never does this, because compaction discards history that watchers may need, and because the
 // defragmentation lock cannot be taken during the alarm. assumeRoom (--assume-room) means that the operator has checked
 // the free space on the other hosts.
-func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
+func (r *Run) FreeSpace(ctx context.Context, assumeRoom bool) (Report, error) {
 	r.report, r.task = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
-	err := rescuer{r, r.Host.API, r.Host.Observe}.freeSpace(ctx, assumeRoom)
+	err := spaceFreer{r, r.Host.API, r.Host.Observe}.freeSpace(ctx, assumeRoom)
 	_, classified := errors.AsType[*exit.Error](err)
 	switch {
 	case err == nil || classified:
@@ -61,13 +61,13 @@ func (r *Run) NoSpace(ctx context.Context, assumeRoom bool) (Report, error) {
 	return r.report, err
 }
 
-func (r rescuer) freeSpace(ctx context.Context, assumeRoom bool) error {
+func (r spaceFreer) freeSpace(ctx context.Context, assumeRoom bool) error {
 	s, err := r.statusWithQuotas(ctx)
 	if err != nil {
 		return err
 	}
 	log := r.Host.Reporter.Log
-	plan, err := planRescue(s)
+	plan, err := planNoSpace(s)
 	if err != nil {
 		return err
 	}
@@ -103,27 +103,27 @@ func (r rescuer) freeSpace(ctx context.Context, assumeRoom bool) error {
 		last = memberIn(s.Cluster, m.ID)
 	}
 	if percent, _ := last.Details.QuotaPercent(); percent >= fullPercent && !r.DryRun { // defragmenting other members would not help
-		return exit.Refused(r.stillFull(ctx, s.Cluster.ID, []joiner.Member{last}))
+		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, []joiner.Member{last}))
 	}
-	if err := room.leftToTheirHosts(s.Cluster, last.Details.DBSize); err != nil {
+	if err := room.checkNoneLeft(s.Cluster, last.Details.DBSize); err != nil {
 		return err
 	}
 	return r.clearAlarm(ctx, s)
 }
 
 // readDisks measures the free disk space of this host's member, if this host runs one.
-func (r rescuer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
+func (r spaceFreer) readDisks(s joiner.Status, assumeRoom bool) (disks, error) {
 	o := r.Host.Last
 	if s.Data != joiner.OwnMember || !o.Disk.Running {
-		return disks{assumed: assumeRoom}, nil
+		return disks{othersHaveRoom: assumeRoom}, nil
 	}
 	o, err := hostWithFreeSpace{r.Host}.withFreeSpace(o)
-	return disks{own: s.Self, free: o.Disk.Free, assumed: assumeRoom}, err
+	return disks{own: s.Self, free: o.Disk.Free, othersHaveRoom: assumeRoom}, err
 }
 
 // checkRoom refuses to defragment this host's member if its disk is too full. A dry run has not compacted, so it
 // cannot know the size of the new database file, and only warns.
-func (r rescuer) checkRoom(s joiner.Status, m joiner.Member) error {
+func (r spaceFreer) checkRoom(s joiner.Status, m joiner.Member) error {
 	room, err := r.readDisks(s, false)
 	if err != nil || m.ID != room.own {
 		return err
@@ -137,7 +137,7 @@ func (r rescuer) checkRoom(s joiner.Status, m joiner.Member) error {
 }
 
 // statusWithQuotas observes the cluster, and adds each member's quota. It fails if there is no quorum.
-func (r rescuer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
+func (r spaceFreer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
 	h := r.Host
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, r.observe)
 	if err != nil {
@@ -152,7 +152,7 @@ func (r rescuer) statusWithQuotas(ctx context.Context) (joiner.Status, error) {
 
 // compactAll waits until each member has finished the compaction, because a defragmentation frees only
 // what the member has already deleted.
-func (r rescuer) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
+func (r spaceFreer) compactAll(ctx context.Context, cluster joiner.ID, members []joiner.Member) error {
 	revision, err := r.api.Revision(ctx, cluster)
 	if err != nil {
 		return err
@@ -168,13 +168,13 @@ func (r rescuer) compactAll(ctx context.Context, cluster joiner.ID, members []jo
 			}
 		}
 	}
-	r.Did("compact to revision %d", revision)
+	r.RecordAction("compact to revision %d", revision)
 	return nil
 }
 
 // defragmentMember defragments one member, and returns the status of the cluster afterwards.
-func (r rescuer) defragmentMember(ctx context.Context, s joiner.Status, m joiner.Member, position string) (joiner.Status, error) {
-	if err := mayRescue(s, slices.Contains(s.Alarms(), joiner.AlarmNoSpace)); err != nil {
+func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joiner.Member, position string) (joiner.Status, error) {
+	if err := checkSafeToDefragment(s, slices.Contains(s.Alarms(), joiner.AlarmNoSpace)); err != nil {
 		return s, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
@@ -185,31 +185,31 @@ func (r rescuer) defragmentMember(ctx context.Context, s joiner.Status, m joiner
 				return s, err
 			}
 		}
-		r.Did("move the leadership to %s", nameOf(next))
+		r.RecordAction("move the leadership to %s", nameOf(next))
 	}
 	if r.DryRun {
-		r.Did("defragment %s: %s", nameOf(m), describeSize(m))
+		r.RecordAction("defragment %s: %s", nameOf(m), describeSize(m))
 		return s, nil
 	}
 	r.Host.Reporter.Log.Infof("defragmenting %s, %s: %s", nameOf(m), position, describeSize(m))
 	err := r.api.Defragment(ctx, s.Cluster.ID, m)
 	switch {
 	case err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()): // etcd sends only the text
-		return s, exit.Refused(diskFull(m, err))
+		return s, exit.Refused(diskFullError(m, err))
 	case err != nil:
 		return s, err
 	}
 	after, err := r.awaitServing(ctx, s.Cluster.ID, m)
 	for _, now := range after.Cluster.Members {
 		if now.ID == m.ID {
-			r.Did("defragment %s: from %s to %s", nameOf(m), format.Bytes(m.Details.DBSize), describeSize(now))
+			r.RecordAction("defragment %s: from %s to %s", nameOf(m), format.Bytes(m.Details.DBSize), describeSize(now))
 		}
 	}
 	return after, err
 }
 
 // awaitServing returns the status once m has caught up.
-func (r rescuer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
+func (r spaceFreer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.Member) (joiner.Status, error) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
@@ -226,7 +226,7 @@ func (r rescuer) awaitServing(ctx context.Context, cluster joiner.ID, m joiner.M
 }
 
 // statusOf is like statusWithQuotas, but refuses to continue if a different cluster answers.
-func (r rescuer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
+func (r spaceFreer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status, error) {
 	s, err := r.statusWithQuotas(ctx)
 	if err == nil && s.Cluster.ID != cluster {
 		return joiner.Status{}, exit.Refused(fmt.Errorf("cluster %s answers in place of %s", s.Cluster.ID, cluster))
@@ -234,16 +234,16 @@ func (r rescuer) statusOf(ctx context.Context, cluster joiner.ID) (joiner.Status
 	return s, err
 }
 
-func (r rescuer) clearAlarm(ctx context.Context, s joiner.Status) error {
+func (r spaceFreer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	if r.DryRun {
-		r.Did("clear the alarm NOSPACE, if all members are then below %d%% of their quota", fullPercent)
+		r.RecordAction("clear the alarm NOSPACE, if all members are then below %d%% of their quota", fullPercent)
 		return nil
 	}
 	if full := fullMembers(s.Cluster); len(full) > 0 {
-		return exit.Refused(r.stillFull(ctx, s.Cluster.ID, full))
+		return exit.Refused(r.stillFullError(ctx, s.Cluster.ID, full))
 	}
 	for _, m := range s.Cluster.Members {
-		if answers(m) && m.Details.DBQuota == 0 {
+		if hasAnswered(m) && m.Details.DBQuota == 0 {
 			r.Host.Reporter.Log.Warnf("%s does not report its quota: if %s is above it, the alarm returns", nameOf(m), describeSize(m))
 		}
 	}
@@ -253,13 +253,13 @@ func (r rescuer) clearAlarm(ctx context.Context, s joiner.Status) error {
 	if err := r.api.ClearNoSpace(ctx, s.Cluster.ID); err != nil {
 		return err
 	}
-	r.Did("clear the alarm NOSPACE")
+	r.RecordAction("clear the alarm NOSPACE")
 	return nil
 }
 
-// stillFull explains why some members are still full after their defragmentation, and adds the largest prefixes to
+// stillFullError explains why some members are still full after their defragmentation, and adds the largest prefixes to
 // the report.
-func (r rescuer) stillFull(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
+func (r spaceFreer) stillFullError(ctx context.Context, cluster joiner.ID, full []joiner.Member) error {
 	i := slices.IndexFunc(full, func(m joiner.Member) bool { return !m.Learner })
 	if i < 0 {
 		return fmt.Errorf("learner %s has %s, and would raise the alarm NOSPACE again: "+

@@ -65,7 +65,7 @@ func TestRescueEndsAtTheFirstFailure(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := faultyCluster{newFullCluster(), request}
-			wantError(t, rescuer{newRun(), c, c.Observe}.freeSpace(t.Context(), false), "injected")
+			wantError(t, spaceFreer{newRun(), c, c.Observe}.freeSpace(t.Context(), false), "injected")
 			c.wantCalls(t, calls)
 		})
 	}
@@ -114,7 +114,7 @@ func TestWhenARescueHoldsBack(t *testing.T) {
 				if err := os.MkdirAll(filepath.Join(r.Host.Settings.Policy.DataDir, "member", "snap"), 0o700); err != nil {
 					t.Fatal(err)
 				}
-				wantError(t, rescuer{r, c, c.Observe}.freeSpace(t.Context(), false), want.err)
+				wantError(t, spaceFreer{r, c, c.Observe}.freeSpace(t.Context(), false), want.err)
 				c.wantCalls(t, want.calls)
 			})
 		})

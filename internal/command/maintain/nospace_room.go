@@ -16,15 +16,15 @@ const spareRoom = 4 << 20
 // disks is what a host knows about the free space on the members' disks. etcd does not report free space, so the host
 // knows only about its own disk.
 type disks struct {
-	own     joiner.ID // the member that runs on this host, or zero
-	free    int64     // free bytes on the file system of that member's database
-	assumed bool      // the operator has checked the disks of the other hosts
+	own            joiner.ID // the member that runs on this host, or zero
+	free           int64     // free bytes on the file system of that member's database
+	othersHaveRoom bool      // the operator has checked the disks of the other hosts
 }
 
 // mayDefragment reports whether it is safe for this host to defragment m. That is the case if this host can check m's
 // disk, if the operator has checked it, or if m runs a release of etcd that survives a full disk.
 func (d disks) mayDefragment(m joiner.Member) bool {
-	return m.ID == d.own || d.assumed || m.SurvivesFailedDefrag()
+	return m.ID == d.own || d.othersHaveRoom || m.SurvivesFailedDefrag()
 }
 
 // requireRoom returns a refusal if this host's disk has no room for the given number of additional bytes. The parameter
@@ -44,12 +44,12 @@ func (d disks) requireRoomForCopy(c joiner.Cluster) error {
 	return d.requireRoom(memberIn(c, d.own).Details.CopySize(), "a defragmentation")
 }
 
-// leftToTheirHosts returns an error if some members still need a defragmentation that this host cannot safely start. A
+// checkNoneLeft returns an error if some members still need a defragmentation that this host cannot safely start. A
 // member needs it if its database is near its quota. If the quota is unknown, the database is compared with
 // defragmentedSize instead, which is the size of a database that this run has defragmented, or zero.
-func (d disks) leftToTheirHosts(c joiner.Cluster, defragmentedSize int64) error {
+func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
 	left := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
-		if m.Learner || !answers(m) || d.mayDefragment(m) {
+		if m.Learner || !hasAnswered(m) || d.mayDefragment(m) {
 			return true
 		}
 		if percent, known := m.Details.QuotaPercent(); known {
@@ -65,8 +65,8 @@ func (d disks) leftToTheirHosts(c joiner.Cluster, defragmentedSize int64) error 
 		namesOf(left), left[0].Details.Version, format.Bytes(left[0].Details.CopySize()+spareRoom)))
 }
 
-// diskFull explains a defragmentation that has failed because the disk is full.
-func diskFull(m joiner.Member, err error) error {
+// diskFullError explains a defragmentation that has failed because the disk is full.
+func diskFullError(m joiner.Member, err error) error {
 	if !m.SurvivesFailedDefrag() {
 		return fmt.Errorf("%w: restart the etcd of %s, which crashes at its next write; %s", err, nameOf(m), freeDiskHint)
 	}

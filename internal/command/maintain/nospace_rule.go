@@ -15,14 +15,14 @@ import (
 // alarm again.
 const fullPercent = 90
 
-// rescue is the plan of maintain --nospace. It has no members if there is nothing to do.
-type rescue struct {
+// noSpacePlan is the plan of maintain --nospace. It has no members if there is nothing to do.
+type noSpacePlan struct {
 	members  []joiner.Member // the members to defragment, the leader last
 	warnings []string
 }
 
-// planRescue decides how to free the space of a cluster with a quorum.
-func planRescue(s joiner.Status) (p rescue, err error) {
+// planNoSpace decides how to free the space of a cluster with a quorum.
+func planNoSpace(s joiner.Status) (p noSpacePlan, err error) {
 	alarms := s.Alarms()
 	alarmed := slices.Contains(alarms, joiner.AlarmNoSpace)
 	switch {
@@ -34,14 +34,14 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 	case !alarmed && len(fullMembers(s.Cluster)) == 0:
 		return p, nil
 	}
-	if err := mayRescue(s, alarmed); err != nil {
+	if err := checkSafeToDefragment(s, alarmed); err != nil {
 		return p, err
 	}
 	var leader []joiner.Member
 	for _, m := range s.Cluster.Members {
 		switch {
 		case !m.Started():
-		case !answers(m):
+		case !hasAnswered(m):
 			p.warnings = append(p.warnings, nameOf(m)+" does not answer, and is left out: if it raises the alarm again when it is back, run this command again")
 		case m.Learner:
 			p.warnings = append(p.warnings, nameOf(m)+" is a learner, which etcd does not defragment")
@@ -61,10 +61,10 @@ func planRescue(s joiner.Status) (p rescue, err error) {
 	return p, nil
 }
 
-// mayRescue returns an error if it is unsafe to defragment any member now. It is checked again before each member.
+// checkSafeToDefragment returns an error if it is unsafe to defragment any member now. It is checked again before each member.
 // During the alarm, a member that is down is no obstacle, because the cluster accepts no writes anyway, and that
 // member may never return.
-func mayRescue(s joiner.Status, alarmed bool) error {
+func checkSafeToDefragment(s joiner.Status, alarmed bool) error {
 	behind := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m joiner.Member) bool { return !m.Started() || isCaughtUp(s, m) })
 	defect := defragRisk(s.Cluster)
 	_, hasRestartLock := s.Cluster.Holder()
@@ -99,7 +99,7 @@ func nextLeader(s joiner.Status, m joiner.Member) (joiner.Member, bool) {
 	if m.ID != s.Cluster.Leader {
 		return joiner.Member{}, false
 	}
-	return s.Cluster.Successor(answers)
+	return s.Cluster.Successor(hasAnswered)
 }
 
 // fullMembers returns the members that are known to be near their quota.
@@ -111,10 +111,10 @@ func fullMembers(c joiner.Cluster) []joiner.Member {
 }
 
 // isCaughtUp reports whether a member answers this host and is healthy.
-func isCaughtUp(s joiner.Status, m joiner.Member) bool { return answers(m) && s.Takes(m) }
+func isCaughtUp(s joiner.Status, m joiner.Member) bool { return hasAnswered(m) && s.Takes(m) }
 
-// answers reports whether a member has returned its status on its client port.
-func answers(m joiner.Member) bool { return m.Details.DBSize > 0 }
+// hasAnswered reports whether a member has returned its status on its client port.
+func hasAnswered(m joiner.Member) bool { return m.Details.DBSize > 0 }
 
 func nameOf(m joiner.Member) string { return fmt.Sprintf("member %s (%q)", m.ID, m.Name) }
 

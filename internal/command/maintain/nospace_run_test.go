@@ -100,7 +100,7 @@ func TestFreeSpace(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newFullCluster()
 				want.change(c)
-				r := rescuer{Run: newRun(), api: c, observe: c.Observe}
+				r := spaceFreer{Run: newRun(), api: c, observe: c.Observe}
 				wantError(t, r.freeSpace(t.Context(), want.assumeRoom), want.err)
 				c.wantCalls(t, want.calls)
 			})
@@ -110,7 +110,7 @@ func TestFreeSpace(t *testing.T) {
 
 func TestFreeSpaceInDryRun(t *testing.T) {
 	c := newFullCluster()
-	r := rescuer{Run: newRun(), api: c, observe: c.Observe}
+	r := spaceFreer{Run: newRun(), api: c, observe: c.Observe}
 	r.DryRun = true
 	wantError(t, r.freeSpace(t.Context(), false), "")
 	c.wantCalls(t, "")

@@ -32,7 +32,7 @@ func TestPlanRescue(t *testing.T) {
 		}
 		s.Cluster.Members[0].Alarms = []string{joiner.AlarmNoSpace}
 		c.change(s.Cluster.Members)
-		plan, err := planRescue(s)
+		plan, err := planNoSpace(s)
 		got := "turns "
 		for _, m := range plan.members {
 			got += m.ID.String()

@@ -34,11 +34,11 @@ func (p *Prefix) add(key string, bytes int64) {
 		if depth == prefixDepth || next == p.Prefix {
 			return
 		}
-		p = p.below(next)
+		p = p.child(next)
 	}
 }
 
-func (p *Prefix) below(prefix string) *Prefix {
+func (p *Prefix) child(prefix string) *Prefix {
 	if i := slices.IndexFunc(p.Below, func(b Prefix) bool { return b.Prefix == prefix }); i >= 0 {
 		return &p.Below[i]
 	}

@@ -26,7 +26,7 @@ func publishReadiness(ctx context.Context, r *Run) error {
 		return exit.NotNow(err)
 	}
 	if forced {
-		r.Did("make etcd save a raft snapshot, so that hosts with etcd %s can join", s.Cluster.Version.Next())
+		r.RecordAction("make etcd save a raft snapshot, so that hosts with etcd %s can join", s.Cluster.Version.Next())
 	}
 	return nil
 }

@@ -23,6 +23,6 @@ func signSize(ctx context.Context, r *Run) error {
 			return exit.NotNow(err)
 		}
 	}
-	r.Did("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings.CAs)
+	r.RecordAction("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings.CAs)
 	return nil
 }

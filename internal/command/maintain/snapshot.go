@@ -48,7 +48,7 @@ func startSnapshot(ctx context.Context, r *Run) error {
 			return err
 		}
 	}
-	r.Did("start %s, because the cluster has no recent snapshot", snapshotService)
+	r.RecordAction("start %s, because the cluster has no recent snapshot", snapshotService)
 	return nil
 }
 

@@ -25,7 +25,7 @@ func signSuccession(ctx context.Context, r *Run) error {
 		return exit.NotNow(err)
 	}
 	if key.Name != "" {
-		r.Did("sign the record of the restore with the secrets %s", r.Host.Settings.CAs)
+		r.RecordAction("sign the record of the restore with the secrets %s", r.Host.Settings.CAs)
 	}
 	return nil
 }

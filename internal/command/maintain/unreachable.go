@@ -23,7 +23,7 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 		}
 		errs = append(errs, err)
 		if err == nil {
-			r.Did("delete the outdated record %s", f.StoredAt)
+			r.RecordAction("delete the outdated record %s", f.StoredAt)
 		}
 	}
 	if len(u.Write) > 0 && !api.KeepsSilences(ctx, u.Cluster) {
@@ -36,7 +36,7 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 		}
 		errs = append(errs, err)
 		if written {
-			r.Did("record that member %s is unreachable", s.Member)
+			r.RecordAction("record that member %s is unreachable", s.Member)
 		}
 	}
 	if err := errors.Join(errs...); err != nil {

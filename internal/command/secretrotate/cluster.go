@@ -71,9 +71,9 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 	}
 }
 
-// Resign signs two stored values again: the cluster size that resize has set, and the record in which a restored
+// RenewSignatures signs two stored values again: the cluster size that resize has set, and the record in which a restored
 // cluster of an auto-scaling group declares itself the successor of the lost cluster.
-func (c *Cluster) Resign(ctx context.Context) error {
+func (c *Cluster) RenewSignatures(ctx context.Context) error {
 	cluster := c.Host.Last.Disk.ClusterID
 	if err := c.Host.ResignSize(ctx, cluster); err != nil {
 		return exit.NotNow(err)

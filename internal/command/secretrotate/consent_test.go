@@ -65,7 +65,7 @@ type failingCluster struct {
 	resign, carry error
 }
 
-func (c failingCluster) Resign(context.Context) error { return c.resign }
+func (c failingCluster) RenewSignatures(context.Context) error { return c.resign }
 
 func (c failingCluster) RunTask(_ context.Context, t rollout.Task) error {
 	c.log = append(c.log, string(t.Verb))
@@ -77,8 +77,8 @@ func TestNoStepFollowsAFailure(t *testing.T) {
 	for want, c := range map[string]failingCluster{"[]": {resign: failed}, "[restart]": {carry: failed}} {
 		c.testCluster = newTestCluster(t)
 		w := Rotator{World: c, Announce: func(string) {}}
-		if r, err := w.Run(t.Context()); !errors.Is(err, failed) || fmt.Sprint(c.log) != want || len(r.Taken) > 0 {
-			t.Errorf("it has ordered %v and taken %v, want %s and nothing: %v", c.log, r.Taken, want, err)
+		if r, err := w.Run(t.Context()); !errors.Is(err, failed) || fmt.Sprint(c.log) != want || len(r.Completed) > 0 {
+			t.Errorf("it has ordered %v and taken %v, want %s and nothing: %v", c.log, r.Completed, want, err)
 		}
 	}
 }

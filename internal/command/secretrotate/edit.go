@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// check is the verb of an edit that only tests whether the file can be changed.
-const check rollout.Verb = "check"
+// verbCheck is the verb of an edit that only tests whether the file can be changed.
+const verbCheck rollout.Verb = "check"
 
 // Edit is a change to the secret file. Its String form is the only input that elastic-etcd-secret@.service receives.
 type Edit struct {
@@ -28,7 +28,7 @@ func (e Edit) String() string { return string(e.Verb) + "-" + e.Secret }
 func ParseEdit(text string) (Edit, error) {
 	verb, id, _ := strings.Cut(text, "-")
 	e := Edit{rollout.Verb(verb), id}
-	known := e.Verb == check || e.Verb == rollout.Prefer || e.Verb == rollout.Drop
+	known := e.Verb == verbCheck || e.Verb == rollout.Prefer || e.Verb == rollout.Drop
 	if !known || !secret.IsID(id) {
 		return Edit{}, errors.New("give check-ID, prefer-ID or drop-ID, with the ID of a secret")
 	}
@@ -57,7 +57,7 @@ func (e Edit) Apply(file string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %w", file, err)
-	case e.Verb == check:
+	case e.Verb == verbCheck:
 		return checkWritable(file)
 	case after.String() == before.String():
 		return nil

@@ -15,7 +15,7 @@ import (
 // unreachableHost is a testHost whose member stops answering. It returns the member's earlier probe result.
 type unreachableHost struct{ *testHost }
 
-func (h unreachableHost) Own(context.Context) (rotation.Member, error) {
+func (h unreachableHost) OwnMember(context.Context) (rotation.Member, error) {
 	return h.member, errors.New("does not answer")
 }
 

@@ -13,8 +13,8 @@ import (
 
 // Machine is the access that a Handler needs to its host.
 type Machine interface {
-	// Own probes the ports of this host's member.
-	Own(ctx context.Context) (rotation.Member, error)
+	// OwnMember probes the ports of this host's member.
+	OwnMember(ctx context.Context) (rotation.Member, error)
 	// Edit changes the secret file. It delegates that to elastic-etcd-secret@.service, which has write access to the
 	// file.
 	Edit(ctx context.Context, e Edit) error
@@ -35,9 +35,9 @@ type Handler struct {
 
 // work is what this host still has to do for a task.
 type work struct {
-	edit   bool       // the file must change
-	after  secret.CAs // the content of the file after the change
-	member bool       // the member needs a new certificate, or a restart
+	needsEdit         bool       // the file must change
+	newContent        secret.CAs // the content of the file after the change
+	needsMemberUpdate bool       // the member needs a new certificate, or a restart
 }
 
 func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error) {
@@ -45,22 +45,22 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 	if err != nil {
 		return w, exit.Refused(err)
 	}
-	w.after, err = Edit{t.Verb, t.Secret}.result(before)
+	w.newContent, err = Edit{t.Verb, t.Secret}.result(before)
 	if ignoredFirst := t.Verb == rollout.Drop && before[0].ID == t.Secret && p.Dropped.Has(before[0]); ignoredFirst {
-		w.after, err = before, nil // an edit cannot remove the first secret, but this host already ignores it, so a restart is enough
+		w.newContent, err = before, nil // an edit cannot remove the first secret, but this host already ignores it, so a restart is enough
 	}
 	if err != nil {
 		return w, exit.Refused(fmt.Errorf("%s: %w", p.File, err))
 	}
-	own, err := p.Machine.Own(ctx)
+	own, err := p.Machine.OwnMember(ctx)
 	if err != nil {
 		return w, err
 	}
-	w.edit = w.after.String() != before.String()
+	w.needsEdit = w.newContent.String() != before.String()
 	if t.Verb == rollout.Drop {
-		w.member = slices.Contains(own.Trusts, t.Secret)
+		w.needsMemberUpdate = slices.Contains(own.Trusts, t.Secret)
 	} else { // a certificate from the operator's own CA on the client port is not replaced
-		w.member = slices.ContainsFunc(own.Signs, func(id string) bool { return id != t.Secret && id != rotation.OwnCA })
+		w.needsMemberUpdate = slices.ContainsFunc(own.Signs, func(id string) bool { return id != t.Secret && id != rotation.OwnCA })
 	}
 	return w, nil
 }
@@ -68,28 +68,28 @@ func (p Handler) workOf(ctx context.Context, t rollout.Task) (w work, err error)
 // Check reports whether this host has something to do for the task, and returns an error if it cannot do it.
 func (p Handler) Check(ctx context.Context, t rollout.Task) (due bool, err error) {
 	w, err := p.workOf(ctx, t)
-	if err == nil && w.edit {
-		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{check, t.Secret}))
+	if err == nil && w.needsEdit {
+		err = p.withManualSteps(t, p.Machine.Edit(ctx, Edit{verbCheck, t.Secret}))
 	}
-	if err == nil && w.member && t.Verb == rollout.Drop {
+	if err == nil && w.needsMemberUpdate && t.Verb == rollout.Drop {
 		err = p.Machine.CheckRestart(ctx)
 	}
-	return w.edit || w.member, err
+	return w.needsEdit || w.needsMemberUpdate, err
 }
 
 // Do changes the secret file, and then restarts the member or renews its certificates.
 func (p Handler) Do(ctx context.Context, t rollout.Task) error {
 	w, err := p.workOf(ctx, t)
-	if err == nil && w.edit {
-		err = p.withManualSteps(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.after))
+	if err == nil && w.needsEdit {
+		err = p.withManualSteps(t, p.edit(ctx, Edit{t.Verb, t.Secret}, w.newContent))
 	}
 	switch {
-	case err != nil || !w.member:
+	case err != nil || !w.needsMemberUpdate:
 		return err
 	case t.Verb == rollout.Drop:
 		return p.Machine.Restart(ctx, t.Outage)
 	}
-	return p.Machine.Sign(ctx, w.after)
+	return p.Machine.Sign(ctx, w.newContent)
 }
 
 func (p Handler) edit(ctx context.Context, e Edit, want secret.CAs) error {

@@ -65,7 +65,7 @@ func (h *testHost) start() { h.member.Trusts, h.member.Accepts = h.secrets(), h.
 
 func (h *testHost) part() Handler { return Handler{Machine: h, File: h.file} }
 
-func (h *testHost) Own(context.Context) (rotation.Member, error) { return h.member, nil }
+func (h *testHost) OwnMember(context.Context) (rotation.Member, error) { return h.member, nil }
 
 func (h *testHost) CheckRestart(context.Context) error { return h.broken }
 

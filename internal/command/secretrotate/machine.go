@@ -64,7 +64,7 @@ type machine struct {
 	file string
 }
 
-func (m machine) Own(ctx context.Context) (rotation.Member, error) {
+func (m machine) OwnMember(ctx context.Context) (rotation.Member, error) {
 	s, err := probeMembers(ctx, m.h)
 	if i := slices.IndexFunc(s.members, func(m rotation.Member) bool { return m.ID == s.status.Self && m.Answers }); i >= 0 {
 		return s.members[i], nil

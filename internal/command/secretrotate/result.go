@@ -12,15 +12,15 @@ import (
 
 // Result is the value of "rotation" in the output of secret rotate -o json. docs/json.md documents it.
 type Result struct {
-	New      string          `json:"new"`
-	Old      string          `json:"old"`
-	Finished bool            `json:"finished"`
-	Taken    []rotation.Step `json:"taken"` // the steps that this run has completed
-	Left     []Stage         `json:"left"`
-	// Waits is the confirmation for which the run has stopped, if any.
-	Waits *Question `json:"waits"`
-	// Afterwards is what the applications need after the last step.
-	Afterwards *Question `json:"afterwards"`
+	New       string          `json:"new"`
+	Old       string          `json:"old"`
+	Finished  bool            `json:"finished"`
+	Completed []rotation.Step `json:"taken"` // the steps that this run has completed
+	Remaining []Stage         `json:"left"`
+	// PendingQuestion is the confirmation for which the run has stopped, if any.
+	PendingQuestion *Question `json:"waits"`
+	// FinalAdvice is what the applications need after the last step.
+	FinalAdvice *Question `json:"afterwards"`
 }
 
 // Stage is a remaining step.
@@ -40,22 +40,22 @@ type Question struct {
 }
 
 func (r *Result) setRoute(route rotation.Route, apps etcdauth.Applications) {
-	r.New, r.Old, r.Left = route.New, route.Old, nil
+	r.New, r.Old, r.Remaining = route.New, route.Old, nil
 	var asked rotation.Confirmation
 	for _, s := range route.Stages {
 		stage := Stage{Step: s.Step, title: route.Title(s.Step)}
 		if s.Needs != "" && s.Needs != asked {
 			stage.Needs, stage.question, asked = s.Needs, questionOf(s.Needs, route, apps), s.Needs
 		}
-		r.Left = append(r.Left, stage)
+		r.Remaining = append(r.Remaining, stage)
 	}
 }
 
 func (r *Result) finish(apps etcdauth.Applications) {
-	r.Finished, r.Left = true, []Stage{}
+	r.Finished, r.Remaining = true, []Stage{}
 	if apps.Exist {
 		text := fmt.Sprintf("finally, remove the CA of %s from the applications, because anyone who knows that secret can impersonate a member to them.\nTo write their new ca.pem, run:", r.Old)
-		r.Afterwards = &Question{Text: text, Commands: []string{writeCAs}}
+		r.FinalAdvice = &Question{Text: text, Commands: []string{writeCAs}}
 	}
 }
 
@@ -76,14 +76,14 @@ func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth
 	}
 	q.Text += "Run the commands below. Then install " + files + " for each application, and reload the application.\nFor an application on this host, --out can be its own directory:"
 	for _, name := range apps.Clients {
-		q.Commands = append(q.Commands, renewal(name))
+		q.Commands = append(q.Commands, renewCommand(name))
 	}
 	return q
 }
 
-// renewal returns the command that renews a client's certificate. The name can be any text if the user was added with
+// renewCommand returns the command that renews a client's certificate. The name can be any text if the user was added with
 // etcdctl.
-func renewal(name string) string {
+func renewCommand(name string) string {
 	word, out := format.ShellWord(name), "--out "+format.ShellWord("etcd-"+url.PathEscape(name))
 	if strings.HasPrefix(name, "-") {
 		return "elastic-etcd client renew " + out + " -- " + word
@@ -106,14 +106,14 @@ func (r Result) Text(dryRun bool) string {
 	switch {
 	case r.Finished:
 		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\nremove %s from your own copy, and from wherever new hosts get the secret\n", r.New, r.Old)
-		if r.Afterwards != nil {
-			b.WriteString(r.Afterwards.String())
+		if r.FinalAdvice != nil {
+			b.WriteString(r.FinalAdvice.String())
 		}
-	case r.Waits != nil:
-		b.WriteString(r.Waits.String())
-	case dryRun && len(r.Left) > 0:
+	case r.PendingQuestion != nil:
+		b.WriteString(r.PendingQuestion.String())
+	case dryRun && len(r.Remaining) > 0:
 		fmt.Fprintf(&b, "would rotate from the secret %s to %s\n", r.Old, r.New)
-		for _, s := range r.Left {
+		for _, s := range r.Remaining {
 			if s.question != nil {
 				fmt.Fprintf(&b, "would stop for a confirmation, or --clients-have=%s: %s", s.Needs, s.question)
 			}

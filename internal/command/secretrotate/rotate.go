@@ -21,9 +21,9 @@ import (
 type World interface {
 	// Observe returns the IDs of the secrets in this host's file, and the result of probing the members.
 	Observe(ctx context.Context) (secrets []string, members rotation.Members, err error)
-	// Resign renews the signatures on the long-lived values in the cluster, such as its size, so that both secrets
+	// RenewSignatures renews the signatures on the long-lived values in the cluster, such as its size, so that both secrets
 	// have signed them.
-	Resign(ctx context.Context) error
+	RenewSignatures(ctx context.Context) error
 	// RunTask runs a task on all hosts.
 	RunTask(ctx context.Context, t rollout.Task) error
 }
@@ -46,13 +46,13 @@ type Rotator struct {
 	result Result
 }
 
-// attempts is how many times one run tries a step. A host keeps the old CA if some member does not answer while the
+// maxAttempts is how many times one run tries a step. A host keeps the old CA if some member does not answer while the
 // host restarts, so a step may need a second round.
-const attempts = 2
+const maxAttempts = 2
 
 // Run executes the remaining steps. It stops before a step whose confirmation the operator does not give.
 func (w *Rotator) Run(ctx context.Context) (Result, error) {
-	w.result = Result{Taken: []rotation.Step{}, Left: []Stage{}}
+	w.result = Result{Completed: []rotation.Step{}, Remaining: []Stage{}}
 	err := w.run(ctx)
 	return w.result, err
 }
@@ -74,7 +74,7 @@ func (w *Rotator) run(ctx context.Context) error {
 		}
 		w.result.setRoute(route, w.Applications)
 		next := route.Stages[0]
-		if tries[next.Step] == attempts {
+		if tries[next.Step] == maxAttempts {
 			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: elastic-etcd status has the details; to retry, run the same command again", route.Title(next.Step), strings.Join(route.Left.Names(), ", ")))
 		}
 		if w.DryRun {
@@ -109,7 +109,7 @@ func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 	}
 	q := questionOf(needs, route, w.Applications)
 	if w.Ask == nil {
-		w.result.Waits = q
+		w.result.PendingQuestion = q
 	} else if w.Ask(ctx, *q) {
 		w.Confirmed = needs
 		return nil
@@ -123,14 +123,14 @@ func (w *Rotator) runStep(ctx context.Context, route rotation.Route) error {
 	w.Announce(route.Title(step))
 	// Sign before every step, not only before the old secret is dropped, because the operator may do the later steps
 	// manually.
-	if err := w.World.Resign(ctx); err != nil {
+	if err := w.World.RenewSignatures(ctx); err != nil {
 		return err
 	}
 	if err := w.World.RunTask(ctx, taskOf(route)); err != nil {
 		return err
 	}
-	if !slices.Contains(w.result.Taken, step) {
-		w.result.Taken = append(w.result.Taken, step)
+	if !slices.Contains(w.result.Completed, step) {
+		w.result.Completed = append(w.result.Completed, step)
 	}
 	return nil
 }

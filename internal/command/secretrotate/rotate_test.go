@@ -44,7 +44,7 @@ func (c *testCluster) Observe(context.Context) (secrets []string, members rotati
 	return c.hosts[c.typedOn].secrets(), members, nil
 }
 
-func (c *testCluster) Resign(context.Context) error {
+func (c *testCluster) RenewSignatures(context.Context) error {
 	c.log = append(c.log, "resign")
 	return nil
 }
@@ -90,7 +90,7 @@ func TestWithoutApplications(t *testing.T) {
 	c := newTestCluster(t)
 	r, err := c.run(Rotator{})
 	c.wantFinished(t, r, err)
-	if got := fmt.Sprint(c.log, r.Taken, r.Afterwards); got != "[resign restart resign prefer resign drop] [trust sign drop] <nil>" {
+	if got := fmt.Sprint(c.log, r.Completed, r.FinalAdvice); got != "[resign restart resign prefer resign drop] [trust sign drop] <nil>" {
 		t.Error(got)
 	}
 	_, err = c.run(Rotator{})
@@ -111,8 +111,8 @@ func TestConfirmationIsValidForOneStep(t *testing.T) {
 		{rotation.BothCAs, rotation.NewCertificates, "[]"},
 	} {
 		r, err := c.run(Rotator{Applications: patroni, Confirmed: run.confirmed})
-		if exit.Code(err) != joiner.ExitNeedsHuman || !strings.HasSuffix(err.Error(), "--clients-have="+string(run.waits)) || fmt.Sprint(r.Taken) != run.taken {
-			t.Fatalf("%+v: took %v: %v", run, r.Taken, err)
+		if exit.Code(err) != joiner.ExitNeedsHuman || !strings.HasSuffix(err.Error(), "--clients-have="+string(run.waits)) || fmt.Sprint(r.Completed) != run.taken {
+			t.Fatalf("%+v: took %v: %v", run, r.Completed, err)
 		}
 		const commands = "  elastic-etcd client renew patroni --out etcd-patroni\n  elastic-etcd client renew --out 'etcd--a%20b%2Fc' -- '-a b/c'\n"
 		if !strings.HasSuffix(r.Text(false), commands) {
@@ -135,8 +135,8 @@ func TestPrompt(t *testing.T) {
 		asked = append(asked, q.Needs)
 		return len(asked) > 1
 	}}
-	if r, err := c.run(w); err == nil || fmt.Sprint(r.Taken) != "[trust]" {
-		t.Fatalf("after a no it took %v: %v", r.Taken, err)
+	if r, err := c.run(w); err == nil || fmt.Sprint(r.Completed) != "[trust]" {
+		t.Fatalf("after a no it took %v: %v", r.Completed, err)
 	}
 	r, err := c.run(w)
 	c.wantFinished(t, r, err)

@@ -67,24 +67,24 @@ func stamp() string { return time.Now().UTC().Format("20060102T150405Z") }
 
 // checkReplaceable refuses to replace the secret on a host whose data a cluster may still need.
 func (r *run) checkReplaceable(d data, p joiner.Policy) error {
-	if r.otherSecret == nil || !d.member || d.unformed || d.missedRotation {
+	if r.otherSecret == nil || !d.isMember || d.isUnformed || d.missedRotation {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret (the one in %s), and would lose contact with that cluster if the secret were replaced: give the installed secret to the other hosts, or see "Rotate the secret" in the manual. If the installed secret is the wrong one, and you want to abandon the data of this host, run: %s`,
 		SecretPath, r.abandonCommand(p)))
 }
 
-// correct stops etcd, and moves aside the data and the secret of an earlier run, if this run replaces them. If the
+// replaceEarlierSetup stops etcd, and moves aside the data and the secret of an earlier run, if this run replaces them. If the
 // cluster has elected a leader in the meantime, both are left in place.
-func (r *run) correct(ctx context.Context, d data) error {
-	if !d.outdated && r.otherSecret == nil {
+func (r *run) replaceEarlierSetup(ctx context.Context, d data) error {
+	if !d.isOutdated && r.otherSecret == nil {
 		return nil
 	}
-	if !r.DryRun && !d.packaged { // an etcd that the distribution's package started is stopped later, by archivePackagedCluster
+	if !r.DryRun && !d.isFromPackage { // an etcd that the distribution's package started is stopped later, by archivePackagedCluster
 		if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
 			return exit.Unexpected(err)
 		}
-		if err := stillUnformed(d); err != nil && !d.missedRotation {
+		if err := checkStillUnformed(d); err != nil && !d.missedRotation {
 			return exit.Refused(fmt.Errorf("the data in %q was left in place, because %w; %s is stopped now. To start it again, run: systemctl start %[3]s", d.dir, err, format.ShellWord(r.unit)))
 		}
 	}
@@ -94,7 +94,7 @@ func (r *run) correct(ctx context.Context, d data) error {
 	return r.archiveSecret(d.certs)
 }
 
-func stillUnformed(d data) error {
+func checkStillUnformed(d data) error {
 	disk, err := datadir.Read(d.dir, d.walDir)
 	if err != nil || !statedir.SpendsBootstrapPermit(disk) {
 		return err
@@ -103,7 +103,7 @@ func stillUnformed(d data) error {
 }
 
 func (r *run) archiveUnformed(d data) error {
-	if !d.outdated {
+	if !d.isOutdated {
 		return nil
 	}
 	archives := []string{d.dir}
@@ -114,7 +114,7 @@ func (r *run) archiveUnformed(d data) error {
 		}
 	}
 	for _, path := range archives {
-		r.record(ArchiveUnformed, path)
+		r.recordChange(ArchiveUnformed, path)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (r *run) archiveSecret(certs membercerts.Dir) error {
 	}
 	archive := SecretPath + ".replaced-" + stamp()
 	r.Secret = r.otherSecret
-	r.record(ArchiveSecret, archive)
+	r.recordChange(ArchiveSecret, archive)
 	if r.DryRun {
 		return nil
 	}

@@ -23,13 +23,13 @@ import (
 
 // data describes what setup found in etcd's data and WAL directories.
 type data struct {
-	dir, walDir string
-	disk        joiner.Disk
-	certs       membercerts.Dir // "" if this host does not issue its own certificates
-	packaged    bool            // the unused single-member cluster that the distribution's package started
-	member      bool            // the data of a member of the cluster that this host was set up for
-	unformed    bool            // the data of an initial member that has never seen a leader
-	outdated    bool            // the data is unformed, and this run asks for a different cluster, or has --no-start
+	dir, walDir   string
+	disk          joiner.Disk
+	certs         membercerts.Dir // "" if this host does not issue its own certificates
+	isFromPackage bool            // the unused single-member cluster that the distribution's package started
+	isMember      bool            // the data of a member of the cluster that this host was set up for
+	isUnformed    bool            // the data of an initial member that has never seen a leader
+	isOutdated    bool            // the data is unformed, and this run asks for a different cluster, or has --no-start
 	// missedRotation reports that the cluster has rotated from the installed secret to the given one without this
 	// host.
 	missedRotation bool
@@ -38,7 +38,7 @@ type data struct {
 // findData inspects etcd's data. It returns an error if the data comes neither from the distribution's package nor
 // from an earlier run of setup.
 func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Target) (data, error) {
-	setupRanBefore := r.file.Earlier != "" || signedHere(s)
+	setupRanBefore := r.file.Earlier != "" || hasCertificateFromSecret(s)
 	if before := unitDataDirs(t); !setupRanBefore && before.DataDir != s.Policy.DataDir { // etcd would abandon the cluster in the old directory
 		if _, err := r.readData(before, false); err != nil {
 			return data{}, err
@@ -48,7 +48,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	if s.Certs != nil {
 		d.certs = s.Certs.Dir
 	}
-	if err != nil || !setupRanBefore || d.packaged {
+	if err != nil || !setupRanBefore || d.isFromPackage {
 		return d, err
 	}
 	state, err := r.systemd.State(ctx, r.unit)
@@ -57,14 +57,14 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	}
 	isKnown := s.Awaited == "" // otherwise the settings hold placeholders, which match no data
 	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Bootstrap.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
-	d.unformed = d.member && datadir.Unformed(d.dir, d.walDir) == nil
+	d.isUnformed = d.isMember && datadir.Unformed(d.dir, d.walDir) == nil
 	unwanted := differs || r.NoStart
-	d.outdated = d.unformed && unwanted
+	d.isOutdated = d.isUnformed && unwanted
 	serves := state.Active == "active" // a serving etcd counts as a member even if the flags name a different data directory
-	inCluster := d.member || serves
-	d.member = inCluster && !d.outdated
+	inCluster := d.isMember || serves
+	d.isMember = inCluster && !d.isOutdated
 	asksForOtherCluster := r.New && differs && r.listChanged()
-	if d.member && asksForOtherCluster {
+	if d.isMember && asksForOtherCluster {
 		r.warnf("this host is already a member of cluster %s, and stays in it despite --new and the new list of hosts. If that cluster was bootstrapped by mistake, abandon its data with this command, and then run setup again: %s", d.disk.ClusterID, r.abandonCommand(s.Policy))
 	}
 	d.missedRotation = r.missedRotation(ctx, d, s.CAs)
@@ -99,14 +99,14 @@ func (r *run) readData(p joiner.Policy, setupRanBefore bool) (data, error) {
 	case looksPackaged(disk):
 		why = datadir.Untouched(d.dir, d.walDir)
 	case setupRanBefore:
-		d.member = statedir.SpendsBootstrapPermit(disk)
+		d.isMember = statedir.SpendsBootstrapPermit(disk)
 		return d, nil
 	}
 	if why != nil {
 		return d, exit.Refused(fmt.Errorf("%q contains etcd data that setup will not touch, because %w: to keep that cluster, run elastic-etcd adopt; to abandon it, run: systemctl stop %s && %s",
 			d.dir, why, format.ShellWord(r.unit), p.MoveAway("old")))
 	}
-	d.packaged = true
+	d.isFromPackage = true
 	return d, nil
 }
 
@@ -118,20 +118,20 @@ func looksPackaged(d joiner.Disk) bool {
 	})
 }
 
-// signedHere reports whether this host has a member certificate from this secret. If so, the host has been set up with
+// hasCertificateFromSecret reports whether this host has a member certificate from this secret. If so, the host has been set up with
 // the secret before, even if its configuration file is gone.
-func signedHere(s settings.Settings) bool {
+func hasCertificateFromSecret(s settings.Settings) bool {
 	return s.Certs != nil && s.Certs.Dir.Certificate(membercerts.MemberFile) != nil && s.Certs.CheckSecret() == nil
 }
 
-// archive stops the cluster that the distribution's package started, and renames its data. If a client has written to
+// archivePackagedCluster stops the cluster that the distribution's package started, and renames its data. If a client has written to
 // that cluster in the meantime, the data is left in place.
-func (r *run) archive(ctx context.Context, d data) error {
-	if !d.packaged {
+func (r *run) archivePackagedCluster(ctx context.Context, d data) error {
+	if !d.isFromPackage {
 		return nil
 	}
 	if r.DryRun {
-		r.record(Archive, d.dir)
+		r.recordChange(Archive, d.dir)
 		return nil
 	}
 	if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
@@ -142,7 +142,7 @@ func (r *run) archive(ctx context.Context, d data) error {
 		return exit.Refused(fmt.Errorf("%w; %s is stopped now. To start it again, run: systemctl start %[2]s", err, format.ShellWord(r.unit)))
 	}
 	for _, path := range archives {
-		r.record(Archive, path)
+		r.recordChange(Archive, path)
 	}
 	return nil
 }
@@ -151,17 +151,17 @@ func (r *run) archive(ctx context.Context, d data) error {
 // this host has data. A run without --new removes the permit.
 func (r *run) updateBootstrapPermit(d data) (err error) {
 	permit := statedir.BootstrapPermitOf(r.root, r.unit)
-	wanted := r.New && !d.member
-	awaitsInitialMembers := r.New && d.member && d.unformed
+	wanted := r.New && !d.isMember
+	awaitsInitialMembers := r.New && d.isMember && d.isUnformed
 	switch {
 	case awaitsInitialMembers:
 	case wanted && !permit.Allows(r.initialMembers):
-		r.record(AllowBootstrap, string(permit))
+		r.recordChange(AllowBootstrap, string(permit))
 		if !r.DryRun {
 			err = permit.Set(r.initialMembers)
 		}
 	case !wanted && permit.Exists():
-		r.record(ForbidBootstrap, string(permit))
+		r.recordChange(ForbidBootstrap, string(permit))
 		if !r.DryRun {
 			err = permit.Remove()
 		}

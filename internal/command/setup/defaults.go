@@ -56,10 +56,10 @@ func (r *run) scheduleSnapshots(ctx context.Context) error {
 	case wanted && state.Load != "loaded":
 		r.warnf("%s is %s, so this host saves no snapshots: install the elastic-etcd package, or run elastic-etcd snapshot save every day", snapshotTimer, state.Load)
 	case wanted && !fullyOn:
-		r.record(ScheduleSnapshots, r.snapshotDir)
+		r.recordChange(ScheduleSnapshots, r.snapshotDir)
 		err = r.switchSnapshots(ctx, r.systemd.Enable, r.systemd.Restart)
 	case !wanted && !fullyOff:
-		r.record(Disable, snapshotTimer)
+		r.recordChange(Disable, snapshotTimer)
 		err = r.switchSnapshots(ctx, r.systemd.Disable, r.systemd.StopAndWait)
 	}
 	if err != nil {

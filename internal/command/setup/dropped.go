@@ -43,16 +43,16 @@ func (r *run) excludeDropped() error {
 // happens, for example, if this machine was reverted to a VM snapshot. With its old secret the host cannot read the
 // cluster's record of dropped secrets, so it probes the members' ports instead.
 func (r *run) missedRotation(ctx context.Context, d data, installed secret.CAs) bool {
-	if r.otherSecret == nil || !d.member || d.unformed || r.otherSecret.ByID(d.certs.Former()) != nil {
+	if r.otherSecret == nil || !d.isMember || d.isUnformed || r.otherSecret.ByID(d.certs.Former()) != nil {
 		return false
 	}
 	others := slices.DeleteFunc(slices.Clone(d.disk.Members), func(m joiner.Member) bool { return m.ID == d.disk.MemberID })
-	return r.ports(ctx, r.otherSecret, others).Replacement(r.otherSecret.IDs(), installed.IDs()) != ""
+	return r.probePorts(ctx, r.otherSecret, others).Replacement(r.otherSecret.IDs(), installed.IDs()) != ""
 }
 
-// IgnoredSecret returns a warning if the installed secret file contains a secret that the start of etcd found to be
+// DroppedSecretWarning returns a warning if the installed secret file contains a secret that the start of etcd found to be
 // dropped. Otherwise it returns "".
-func IgnoredSecret(s settings.Settings) string {
+func DroppedSecretWarning(s settings.Settings) string {
 	installed, err := secret.ReadFile(SecretPath)
 	if err != nil || s.Certs == nil {
 		return ""

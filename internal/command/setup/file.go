@@ -26,8 +26,8 @@ import (
 // run.
 var sourceFlags = []string{"hosts", "discovery", "discovery-token", "endpoints", "initial-cluster", "discovery-srv", "discovery-command"}
 
-// compose builds the configuration file from the flags and from the file that an earlier run wrote.
-func (r *run) compose() (err error) {
+// composeFile builds the configuration file from the flags and from the file that an earlier run wrote.
+func (r *run) composeFile() (err error) {
 	earlier, err := r.earlierText()
 	if err != nil {
 		return err
@@ -154,8 +154,8 @@ func initialMembersIn(vars environ.Vars) string {
 // quota.
 const retention = "1h"
 
-// complete adds the cluster size and automatic compaction to the file, unless the operator has set them.
-func (r *run) complete(s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
+// addSizeAndCompaction adds the cluster size and automatic compaction to the file, unless the operator has set them.
+func (r *run) addSizeAndCompaction(s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	// If the list of hosts may grow, its length is not stored as the size, because each start counts the hosts again.
 	if s.Policy.Size > 0 && !s.Sources.HostsMayGrow {
 		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(s.Policy.Size))

@@ -47,7 +47,7 @@ func (r *run) checkFirewall(ctx context.Context) error {
 func (r *run) openFirewall(ctx context.Context, findings []firewall.Finding) error {
 	for _, f := range findings {
 		if len(f.Commands) > 0 {
-			r.record(OpenFirewall, f.CommandLine())
+			r.recordChange(OpenFirewall, f.CommandLine())
 		}
 		if r.DryRun {
 			continue
@@ -59,9 +59,9 @@ func (r *run) openFirewall(ctx context.Context, findings []firewall.Finding) err
 	return nil
 }
 
-// Unreachable explains why other hosts cannot connect to this host's running etcd, or returns "" if it finds no
+// WhyUnreachable explains why other hosts cannot connect to this host's running etcd, or returns "" if it finds no
 // obstacle. It inspects the firewall again, because the user may have opened it while setup was waiting.
-func Unreachable(ctx context.Context, s settings.Settings) string {
+func WhyUnreachable(ctx context.Context, s settings.Settings) string {
 	disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	var causes []string
 	for _, f := range host.InspectFirewall(ctx, s, disk.Members) {

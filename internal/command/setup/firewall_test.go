@@ -49,10 +49,10 @@ func TestFirewallChangesOnlyOnRequest(t *testing.T) {
 			req.OpenFirewall, req.DryRun = c.open, c.dryRun
 			report, err := h.run(req)
 			warns := len(report.Firewall) == 1 && slices.Contains(report.Warnings, report.Firewall[0])
-			if exit.Code(err) != c.code || h.firewall.closed != c.staysClosed || warns != c.warns || report.did(OpenFirewall) != c.open {
+			if exit.Code(err) != c.code || h.firewall.closed != c.staysClosed || warns != c.warns || report.hasAction(OpenFirewall) != c.open {
 				t.Errorf("closed: %t, error: %v, report: %+v", h.firewall.closed, err, report)
 			}
-			if report.did(Start) != (err == nil) {
+			if report.hasAction(Start) != (err == nil) {
 				t.Errorf("with the error %v, the changes are %v", err, report.Changes)
 			}
 		})

@@ -25,7 +25,7 @@ func TestGroupRejectsNew(t *testing.T) {
 
 	report, err := h.run(inGroup.with("discovery", "https://discovery.example.org/token"))
 	h.must(err)
-	if report.did(AllowBootstrap) {
+	if report.hasAction(AllowBootstrap) {
 		t.Error("a host with a token has kept --new")
 	}
 	_, err = h.leavesNoTrace(h.request().with("hosts", "127.89.0.1"))

@@ -139,7 +139,7 @@ func (h *testHost) request() Request {
 
 func (h *testHost) run(req Request) (Report, error) {
 	h.calls = nil
-	r := &run{ports: h.ports, Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
+	r := &run{probePorts: h.ports, Request: req, check: checker{h}, systemd: h, firewall: &h.firewall, root: h.root}
 	return r.setUp(h.Context())
 }
 
@@ -316,11 +316,11 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 	return s, err
 }
 
-func (c checker) Draft(context.Context, *conffile.Config, *etcdunit.Target) ([]string, error) {
+func (c checker) CheckDraft(context.Context, *conffile.Config, *etcdunit.Target) ([]string, error) {
 	return nil, c.host.draftErr
 }
 
-func (c checker) Host(context.Context) ([]string, error) { return nil, c.host.hostErr }
+func (c checker) CheckHost(context.Context) ([]string, error) { return nil, c.host.hostErr }
 
 // with returns the request with another value for a flag.
 func (req Request) with(flag, value string) Request {

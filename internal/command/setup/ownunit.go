@@ -121,19 +121,19 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 	}
 	lacksUser := !r.systemd.HasUser(ownUser)
 	if lacksUser {
-		r.record(CreateUser, ownUser)
+		r.recordChange(CreateUser, ownUser)
 	}
 	_, err = os.Lstat(r.path(ownHome))
 	lacksHome := errors.Is(err, fs.ErrNotExist)
 	if lacksHome {
-		r.record(CreateDir, ownHome)
+		r.recordChange(CreateDir, ownHome)
 	}
-	r.record(CreateUnit, ownUnitFile)
-	r.record(UsePackages, etcdbin.Dir)
+	r.recordChange(CreateUnit, ownUnitFile)
+	r.recordChange(UsePackages, etcdbin.Dir)
 
 	// Creating a user cannot be undone, so do a dry run first.
 	trial := r.dryRunWith(program)
-	if err := trial.steps(ctx); err != nil || r.DryRun {
+	if err := trial.runSteps(ctx); err != nil || r.DryRun {
 		r.report = trial.report
 		return err
 	}
@@ -148,9 +148,9 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 		}
 	}
 	if err = r.writeOwnUnit(ctx, program); err == nil {
-		err = r.steps(ctx)
+		err = r.runSteps(ctx)
 	}
-	if err != nil && !r.report.did(Write) {
+	if err != nil && !r.report.hasAction(Write) {
 		if undoErr := r.removeOwnUnit(context.WithoutCancel(ctx)); undoErr != nil {
 			return exit.With(exit.Code(err), fmt.Errorf("%w; also, the removal of %s did not complete: %w", err, ownUnitFile, undoErr))
 		}
@@ -197,17 +197,17 @@ func (r *run) offerPackages(d data) error {
 	isOwn := r.unit == generator.DefaultUnit && strings.HasPrefix(string(text), ownUnitHeader)
 	record, recorded := r.packages().Read()
 	requested, _ := etcdbin.ParseMinor(r.minorVersion) // zero for none
-	requestsAnother := requested.Known() && requested != record.BootstrapWith && !d.member
+	requestsAnother := requested.Known() && requested != record.BootstrapWith && !d.isMember
 	upToDate := recorded && !requestsAnother
 	switch {
 	case upToDate || r.plannedUnit != nil:
 	case isOwn || record.InUse:
-		r.record(UsePackages, etcdbin.Dir)
+		r.recordChange(UsePackages, etcdbin.Dir)
 		if !r.DryRun {
 			return r.usePackages()
 		}
-	case !d.member && len(r.packages().Installed()) > 0:
-		r.record(AllowPackages, etcdbin.Dir)
+	case !d.isMember && len(r.packages().Installed()) > 0:
+		r.recordChange(AllowPackages, etcdbin.Dir)
 		if r.DryRun {
 			return nil
 		}

@@ -81,7 +81,7 @@ type Report struct {
 	LacksNew bool     `json:"-"` // this host is in the list, and --new would make it an initial member
 }
 
-func (r Report) did(action Action) bool {
+func (r Report) hasAction(action Action) bool {
 	return slices.ContainsFunc(r.Changes, func(c Change) bool { return c.Action == action })
 }
 

@@ -80,7 +80,7 @@ func (r *run) installSecret() (rollBack func(), err error) {
 	if r.Secret == nil && isPrivate(path) {
 		return rollBack, nil
 	}
-	r.record(InstallSecret, SecretPath)
+	r.recordChange(InstallSecret, SecretPath)
 	if r.DryRun {
 		return rollBack, nil
 	}

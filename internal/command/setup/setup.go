@@ -53,9 +53,10 @@ type Request struct {
 type Checker interface {
 	// Settings returns the settings that etcd's unit would get from a draft configuration.
 	Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error)
-	// Draft validates a configuration that has not been written yet. Host validates the installed configuration.
-	Draft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error)
-	Host(ctx context.Context) (warnings []string, err error)
+	// CheckDraft validates a configuration that has not been written yet. CheckHost validates the installed
+	// configuration.
+	CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error)
+	CheckHost(ctx context.Context) (warnings []string, err error)
 }
 
 // run holds the state of one invocation of setup. Each step adds to the report what it does, or what it would do in a
@@ -65,7 +66,7 @@ type run struct {
 	check          Checker
 	systemd        systemd
 	firewall       hostFirewall
-	ports          portsFunc
+	probePorts     portsFunc
 	root           string // the directory that contains /etc and /var; empty for /
 	unit           string
 	file           confwrite.File
@@ -97,7 +98,7 @@ func Run(ctx context.Context, req Request, check Checker) (Report, error) {
 		return Report{}, exit.Unexpected(err)
 	}
 	defer m.Close()
-	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, ports: probePorts}
+	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, probePorts: probePorts}
 	return r.setUp(ctx)
 }
 
@@ -108,7 +109,7 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 		err := r.withAnyUnit(ctx)
 		return r.report, err
 	}
-	if err := r.compose(); err != nil {
+	if err := r.composeFile(); err != nil {
 		return Report{}, err
 	}
 	r.report.Unit, r.report.File, r.report.DryRun = r.unit, confwrite.Path, r.DryRun
@@ -116,7 +117,7 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 	return r.report, err
 }
 
-func (r *run) steps(ctx context.Context) error {
+func (r *run) runSteps(ctx context.Context) error {
 	if r.UnitOnly {
 		return r.offerPackages(data{})
 	}
@@ -129,7 +130,7 @@ func (r *run) steps(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.correct(ctx, data); err != nil {
+	if err := r.replaceEarlierSetup(ctx, data); err != nil {
 		return err
 	}
 	if err := r.configure(ctx, host, data); err != nil {
@@ -159,12 +160,12 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	if err != nil {
 		return d, err
 	}
-	r.complete(s, t, draft)
+	r.addSizeAndCompaction(s, t, draft)
 	d, err = r.findData(ctx, s, t)
 	if err := cmp.Or(r.checkNoRotation(d), err); err != nil {
 		return d, err
 	}
-	if r.file.Earlier == "" && !d.member {
+	if r.file.Earlier == "" && !d.isMember {
 		r.chooseDefaults(ctx, s, t, draft)
 	}
 	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
@@ -172,13 +173,13 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	r.warnOfHealthCheck(s)
 	r.warn(uploadWarnings(s.Policy.Group, draft.Variables())...)
 	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
-	if listedInDNS && r.New && !d.member {
+	if listedInDNS && r.New && !d.isMember {
 		r.warn(joiner.DNSBootstrapWarning(s.Policy))
 	}
 	if draft, err = r.draft(given); err != nil {
 		return d, err
 	}
-	warnings, err := r.check.Draft(ctx, draft, t)
+	warnings, err := r.check.CheckDraft(ctx, draft, t)
 	r.warn(warnings...)
 	return d, err
 }
@@ -196,7 +197,7 @@ func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffi
 	if u := s.Unmounted; u != nil {
 		r.warnf("%s. etcd will not start until the disk is mounted, and setup could not check the data on it", u.Text())
 	}
-	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, isKnown && r.New && !d.member)...)
+	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, isKnown && r.New && !d.isMember)...)
 }
 
 // configure installs the secret and the configuration file, and archives the empty cluster that the distribution's
@@ -214,18 +215,18 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 	}
 	upToDate := change.Text == r.file.Earlier && host.Target.Unit.Wired
 	if !upToDate {
-		r.record(Write, confwrite.Path)
+		r.recordChange(Write, confwrite.Path)
 	}
 	if upToDate || r.DryRun {
-		return r.archive(ctx, data)
+		return r.archivePackagedCluster(ctx, data)
 	}
 	err = change.Install(ctx, func(ctx context.Context) error {
-		warnings, err := r.check.Host(ctx)
+		warnings, err := r.check.CheckHost(ctx)
 		r.warn(warnings...)
 		if err != nil {
 			return err
 		}
-		return r.archive(ctx, data)
+		return r.archivePackagedCluster(ctx, data)
 	})
 	if err != nil {
 		rollBack()
@@ -234,8 +235,8 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 	return err
 }
 
-// record adds a change to the report. The caller makes the change, unless this is a dry run.
-func (r *run) record(action Action, what string) {
+// recordChange adds a change to the report. The caller makes the change, unless this is a dry run.
+func (r *run) recordChange(action Action, what string) {
 	r.report.Changes = append(r.report.Changes, Change{action, what})
 }
 

@@ -23,7 +23,7 @@ func (r *run) withUnitUnmasked(ctx context.Context) error {
 	case !state.Masked():
 		return r.withAnyUnit(ctx)
 	}
-	r.record(Unmask, r.unit)
+	r.recordChange(Unmask, r.unit)
 	if r.DryRun {
 		r.report.Text, err = r.file.Text()
 		r.warnf("systemd does not report the settings of a masked unit, so neither the data nor the configuration was checked, and a real run would make more changes than are shown")
@@ -33,7 +33,7 @@ func (r *run) withUnitUnmasked(ctx context.Context) error {
 	if err = r.setMasked(ctx, false, runtime); err == nil {
 		err = r.withAnyUnit(ctx)
 	}
-	if err != nil && !r.report.did(Write) {
+	if err != nil && !r.report.hasAction(Write) {
 		if undoErr := r.setMasked(context.WithoutCancel(ctx), true, runtime); undoErr != nil {
 			return exit.With(exit.Code(err), fmt.Errorf("%w; also, %s could not be masked again: %w", err, r.unit, undoErr))
 		}
@@ -57,7 +57,7 @@ func (r *run) withAnyUnit(ctx context.Context) error {
 	if state.Load == "not-found" {
 		return r.withOwnUnit(ctx)
 	}
-	return r.steps(ctx)
+	return r.runSteps(ctx)
 }
 
 // start enables etcd and the timers, and asks systemd to start them. It never restarts the etcd of a serving member.
@@ -85,12 +85,12 @@ func (r *run) start(ctx context.Context, d data) error {
 		err = r.restart(ctx, timer)
 	}
 	switch {
-	case d.member && etcd.Active == "active":
-		if r.report.did(Write) {
+	case d.isMember && etcd.Active == "active":
+		if r.report.hasAction(Write) {
 			r.warnf("etcd was not restarted, and gets the new settings at its next start. To restart it now, run: elastic-etcd restart --if-changed")
 		}
 	case r.NoStart:
-		r.report.Stopped = !d.member
+		r.report.Stopped = !d.isMember
 		err = errors.Join(err, r.stop(ctx, etcd))
 	case etcd.Active == "activating" && !changed:
 	default:
@@ -103,7 +103,7 @@ func (r *run) start(ctx context.Context, d data) error {
 }
 
 func (r *run) restart(ctx context.Context, unit string) error {
-	r.record(Start, unit)
+	r.recordChange(Start, unit)
 	if r.DryRun {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (r *run) stop(ctx context.Context, etcd generator.State) error {
 	if etcd.Active != "activating" && !etcd.Queued {
 		return nil
 	}
-	r.record(Stop, r.unit)
+	r.recordChange(Stop, r.unit)
 	if r.DryRun {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (r *run) enable(ctx context.Context, etcd, maintain generator.State) error 
 	for i, state := range []generator.State{etcd, maintain} {
 		unit := []string{r.unit, timer}[i]
 		if state.File == "disabled" || state.File == "enabled-runtime" {
-			r.record(Enable, unit)
+			r.recordChange(Enable, unit)
 			units = append(units, unit)
 		}
 	}

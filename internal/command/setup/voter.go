@@ -47,7 +47,7 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 			w.awaitUnit(ctx, m, unit)
 			return nil
 		}
-		if found := waiting.FindStringSubmatch(state.Status); found != nil {
+		if found := waitingStatus.FindStringSubmatch(state.Status); found != nil {
 			why = found[2] + found[3]
 		}
 		switch {
@@ -56,7 +56,7 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 		case err != nil: // systemd drops requests while it reloads
 		case state.Masked():
 			why = unit + " is masked"
-			w.say("masked", "etcd is running, but its member is not a voter yet: "+why)
+			w.printProgress("masked", "etcd is running, but its member is not a voter yet: "+why)
 		case !started && !host.IsActiveOrStarting(state):
 			started = true
 			if err := m.StartPromotion(ctx, w.Unit); err != nil {
@@ -65,7 +65,7 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 		case state.Active == "failed":
 			return exit.Refused(fmt.Errorf("etcd is running, but its member is not a voter: %s; for the log, run: journalctl -u %s", cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))
 		case time.Since(began) > time.Second:
-			w.say("promote", "etcd is running, but its member is not a voter yet: "+why)
+			w.printProgress("promote", "etcd is running, but its member is not a voter yet: "+why)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func (w *Watch) awaitUnit(ctx context.Context, m promoter, unit string) {
 			return
 		}
 	}
-	w.say("later", "The member is a voter, and "+unit+" finishes the remaining steps in the background.")
+	w.printProgress("later", "The member is a voter, and "+unit+" finishes the remaining steps in the background.")
 }
 
 // IsVoter reports whether this host's member is known to be a voter. It reads the data directory first, because that

@@ -49,7 +49,7 @@ type Watch struct {
 
 // Wait returns nil once etcd serves, and its member is a voter.
 func (w *Watch) Wait(ctx context.Context) error {
-	defer w.say("", "")
+	defer w.printProgress("", "")
 	m, err := generator.Connect(ctx)
 	if err != nil {
 		return exit.Unexpected(err)
@@ -66,13 +66,13 @@ func (w *Watch) Wait(ctx context.Context) error {
 		case state.Active == "active" && !state.Queued:
 			return w.awaitVoter(ctx, manager{m}, end)
 		case isDown(state) && !staysDown(ctx, m, w.Unit):
-			w.say("dead", waitsForHost)
+			w.printProgress("dead", waitsForHost)
 		case isDown(state):
 			why := cmp.Or(state.Status, "it is "+state.Active)
 			return exit.Refused(errors.New("this host is set up, but etcd did not start: " + why + "; for the log, run: journalctl -u " + format.ShellWord(w.Unit)))
 		default:
-			w.survey(ctx, state)
-			w.say(w.describe(state, time.Now()))
+			w.refreshObstacles(ctx, state)
+			w.printProgress(w.describe(state, time.Now()))
 		}
 	}
 }
@@ -98,8 +98,8 @@ func staysDown(ctx context.Context, m unitReader, unit string) bool {
 	return diskErr == nil && err == nil && !host.IsActiveOrStarting(disk) && isDown(etcd)
 }
 
-// survey keeps w.obstacles up to date while etcd is running but not yet serving. It never blocks.
-func (w *Watch) survey(ctx context.Context, s generator.State) {
+// refreshObstacles keeps w.obstacles up to date while etcd is running but not yet serving. It never blocks.
+func (w *Watch) refreshObstacles(ctx context.Context, s generator.State) {
 	if s.Sub != "start" || w.Obstacles == nil {
 		w.obstacles, w.pending = "", nil
 		return
@@ -121,15 +121,15 @@ func (w *Watch) survey(ctx context.Context, s generator.State) {
 	}
 }
 
-// waiting matches the status text of etcd's unit while elastic-etcd is waiting before it lets etcd start. The groups
+// waitingStatus matches the status text of etcd's unit while elastic-etcd is waiting before it lets etcd start. The groups
 // are the reason code, the text and the hint. The remaining time is not captured, because it applies to a single
 // attempt, and systemd retries.
-var waiting = regexp.MustCompile(`^waiting \(([a-z0-9-]+)\): (.*?)(?:, [0-9hms]+ left)?(; what to do: .*)?$`)
+var waitingStatus = regexp.MustCompile(`^waiting \(([a-z0-9-]+)\): (.*?)(?:, [0-9hms]+ left)?(; what to do: .*)?$`)
 
 // describe returns a line that says what the start is waiting for, and a topic that stays the same for the whole of
 // that wait.
 func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) {
-	found := waiting.FindStringSubmatch(s.Status)
+	found := waitingStatus.FindStringSubmatch(s.Status)
 	switch {
 	case s.Sub == "condition" && found != nil && joiner.Reason(found[1]) == joiner.FounderWatch:
 		left := max(w.DeadAfter-now.Sub(s.Since), 0).Round(time.Second)
@@ -154,9 +154,9 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 // in place.
 const terminalWidth = 79
 
-// say prints a new line if the topic has changed. Otherwise it updates the current line in place, or repeats it from
+// printProgress prints a new line if the topic has changed. Otherwise it updates the current line in place, or repeats it from
 // time to time if that is not possible.
-func (w *Watch) say(topic, line string) {
+func (w *Watch) printProgress(topic, line string) {
 	line = format.Printable(line)
 	open := w.Terminal && w.line != "" && len(w.line) <= terminalWidth
 	switch same := topic == w.topic; {

@@ -19,9 +19,9 @@ func TestCountdown(t *testing.T) {
 		var out strings.Builder
 		w := Watch{DeadAfter: time.Minute, Out: &out, Terminal: terminal}
 		for _, after := range []time.Duration{0, poll, time.Second} {
-			w.say(w.describe(state, state.Since.Add(after)))
+			w.printProgress(w.describe(state, state.Since.Add(after)))
 		}
-		if w.say("", ""); out.String() != want {
+		if w.printProgress("", ""); out.String() != want {
 			t.Errorf("terminal %v: got %q, want %q", terminal, out.String(), want)
 		}
 	}

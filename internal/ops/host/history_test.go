@@ -59,7 +59,7 @@ func explained(t *testing.T, q explain.Query) string {
 	t.Helper()
 	found, err := q.Find(func(err error) { t.Error(err) })
 	for i := range found {
-		found[i].Reconsider("", "test")
+		found[i].RunReplay("", "test")
 	}
 	var text strings.Builder
 	if err := errors.Join(err, explain.WriteText(&text, q, found)); err != nil {

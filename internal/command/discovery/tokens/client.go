@@ -27,8 +27,8 @@ func serviceClient(files etcdapi.TLSFiles) (*http.Client, error) {
 	}, nil
 }
 
-// classify attaches an exit code to the error of a request that creates or deletes a token.
-func classify(err error) error {
+// withExitCode attaches an exit code to the error of a request that creates or deletes a token.
+func withExitCode(err error) error {
 	var refusal *joiner.Refusal
 	var unavailable *discovery.Unavailable
 	switch {

@@ -82,7 +82,7 @@ func createV2(ctx context.Context, r Request) (string, error) {
 	}
 	token, err := discovery.NewV2Token(ctx, client, base, r.Size)
 	if err != nil {
-		return "", classify(err)
+		return "", withExitCode(err)
 	}
 	return token, nil
 }
@@ -95,7 +95,7 @@ func createWithSecretFile(path string, create func() (discovery.Token, error)) (
 	if path == "" {
 		token, err := create()
 		if err != nil {
-			return "", classify(err)
+			return "", withExitCode(err)
 		}
 		return token.URL, nil
 	}
@@ -107,7 +107,7 @@ func createWithSecretFile(path string, create func() (discovery.Token, error)) (
 	switch {
 	case err != nil:
 		file.discard()
-		return "", classify(err)
+		return "", withExitCode(err)
 	case token.Secret == "":
 		file.discard()
 		return "", exit.Refused(fmt.Errorf("the service created %s without an admin secret: use the token as it is, or run again without --secret-file", token.URL))
@@ -137,7 +137,7 @@ func createV3(ctx context.Context, r Request, env environ.Vars) (string, error) 
 	}
 	token, err := discovery.NewV3Token(ctx, discovery.V3Etcd{Endpoints: endpoints, TLS: config, User: login.User, Password: login.Password}, r.Size)
 	if err != nil {
-		return "", classify(err)
+		return "", withExitCode(err)
 	}
 	return token, nil
 }

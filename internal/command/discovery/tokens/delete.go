@@ -28,7 +28,7 @@ func Delete(ctx context.Context, url, secretFile string, files etcdapi.TLSFiles,
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := discovery.DeleteToken(ctx, client, token, secret); err != nil {
-		return classify(err)
+		return withExitCode(err)
 	}
 	return nil
 }

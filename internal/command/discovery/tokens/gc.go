@@ -23,9 +23,9 @@ func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, 
 	case err != nil:
 		return nil, err
 	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // hosts have registered after the initial members, and only a quorum knows which of them have left
-		return nil, exit.With(t.noCluster.Code, fmt.Errorf("nothing deleted: %w", t.noCluster.Err))
+		return nil, exit.With(t.clusterErr.Code, fmt.Errorf("nothing deleted: %w", t.clusterErr.Err))
 	}
-	return deleteAll(ctx, t.collectable(), f, dryRun)
+	return deleteAll(ctx, t.staleRegistrations(), f, dryRun)
 }
 
 // deleteAll deletes the registrations in list. A dry run only checks that each could be deleted.

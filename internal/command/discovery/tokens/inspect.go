@@ -18,10 +18,10 @@ import (
 // Token is the content of a discovery token, matched against the cluster that its initial members
 // bootstrapped.
 type Token struct {
-	discovery joiner.Discovery
-	cluster   *joiner.Cluster // nil if no quorum of the cluster answers
-	noCluster *exit.Error     // why cluster is nil
-	entries   []registration
+	discovery  joiner.Discovery
+	cluster    *joiner.Cluster // nil if no quorum of the cluster answers
+	clusterErr *exit.Error     // why cluster is nil
+	entries    []registration
 }
 
 // registration is an entry of a token, with the member that it currently belongs to.
@@ -46,7 +46,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 	t := Token{discovery: d}
 	for end, round := time.Now().Add(searchTimeout), 0; ; round++ {
 		t.setCluster(h.API.Look(ctx, host.Where(d, hints, round)))
-		if t.cluster != nil || t.noCluster.Code == joiner.ExitNeedsHuman || time.Now().After(end) {
+		if t.cluster != nil || t.clusterErr.Code == joiner.ExitNeedsHuman || time.Now().After(end) {
 			break
 		}
 		sleep.For(ctx, host.RetryPause)
@@ -61,16 +61,16 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 // setCluster picks the token's cluster from the result of a probe, or records why the cluster was not found.
 func (t *Token) setCluster(s etcdapi.Snapshot) {
 	if t.cluster = bootstrappedCluster(t.discovery, s.Clusters); t.cluster != nil {
-		t.noCluster = nil
+		t.clusterErr = nil
 		return
 	}
-	t.noCluster = exit.NotNow(errors.New("no quorum of the cluster of " + render.SourceName(t.discovery) + " answers"))
+	t.clusterErr = exit.NotNow(errors.New("no quorum of the cluster of " + render.SourceName(t.discovery) + " answers"))
 	o := joiner.Observation{Discovery: t.discovery, Clusters: s.Clusters, Views: s.Views, Failures: s.Failures}
 	if f, hint, denied := o.AccessDenied(); denied {
-		t.noCluster = exit.Refused(fmt.Errorf("%w: %s: %s (%s)", t.noCluster.Err, f.URL, f.Error, hint))
+		t.clusterErr = exit.Refused(fmt.Errorf("%w: %s: %s (%s)", t.clusterErr.Err, f.URL, f.Error, hint))
 	} else if len(s.Failures) > 0 {
 		f := s.Failures[max(0, slices.IndexFunc(s.Failures, func(f joiner.Failure) bool { return f.Denied != "" }))]
-		t.noCluster.Err = fmt.Errorf("%w: %s: %s", t.noCluster.Err, f.URL, f.Error)
+		t.clusterErr.Err = fmt.Errorf("%w: %s: %s", t.clusterErr.Err, f.URL, f.Error)
 	}
 }
 
@@ -139,8 +139,8 @@ func (t Token) state(r registration) string {
 	return "gone"
 }
 
-// unregistered returns the members without a registration.
-func (t Token) unregistered() []joiner.Member {
+// unregisteredMembers returns the members without a registration.
+func (t Token) unregisteredMembers() []joiner.Member {
 	if t.cluster == nil {
 		return nil
 	}
@@ -149,9 +149,9 @@ func (t Token) unregistered() []joiner.Member {
 	})
 }
 
-// collectable returns the registrations that can be deleted: those that belong to neither an
+// staleRegistrations returns the registrations that can be deleted: those that belong to neither an
 // initial member nor a current member. Without a quorum it returns none.
-func (t Token) collectable() []joiner.Entry {
+func (t Token) staleRegistrations() []joiner.Entry {
 	var gone []joiner.Entry
 	for _, e := range t.entries {
 		if t.cluster != nil && !e.initial && e.member == nil {

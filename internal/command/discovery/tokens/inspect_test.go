@@ -27,8 +27,8 @@ func TestWhyNoCluster(t *testing.T) {
 	} {
 		r := Token{discovery: joiner.Discovery{Kind: joiner.KindV2, Token: "http://d/tokens", Size: 3}}
 		r.setCluster(etcdapi.Snapshot{Failures: c.failures})
-		if r.cluster != nil || r.noCluster.Code != c.code || !strings.Contains(r.noCluster.Error(), says) {
-			t.Errorf("got %v (%d), want %s (%d)", r.noCluster, r.noCluster.Code, says, c.code)
+		if r.cluster != nil || r.clusterErr.Code != c.code || !strings.Contains(r.clusterErr.Error(), says) {
+			t.Errorf("got %v (%d), want %s (%d)", r.clusterErr, r.clusterErr.Code, says, c.code)
 		}
 	}
 }

@@ -17,7 +17,7 @@ func WriteText(w io.Writer, t Token) error {
 	var b strings.Builder
 	fmt.Fprintln(&b, format.Printable(render.DiscoveryWithToken(t.discovery)))
 	if t.cluster == nil {
-		fmt.Fprintln(&b, format.Printable(t.noCluster.Error()))
+		fmt.Fprintln(&b, format.Printable(t.clusterErr.Error()))
 	} else {
 		fmt.Fprintf(&b, "cluster %s, reported by %s\n", t.cluster.ID, format.Printable(t.cluster.From))
 	}
@@ -31,7 +31,7 @@ func WriteText(w io.Writer, t Token) error {
 		}
 		format.Row(table, position(i, e), fmt.Sprintf("%.40s", e.Key), name, urls, stateText(t, e))
 	}
-	for _, m := range t.unregistered() {
+	for _, m := range t.unregisteredMembers() {
 		format.Row(table, "none", "", fmt.Sprintf("%q", m.Name), strings.Join(m.PeerURLs, " "), "member "+m.ID.String())
 	}
 	table.Flush()
@@ -90,8 +90,8 @@ func WriteJSON(w io.Writer, t Token) error {
 	if t.cluster != nil {
 		doc.Cluster = &t.cluster.ID
 	}
-	if t.noCluster != nil {
-		why := t.noCluster.Error()
+	if t.clusterErr != nil {
+		why := t.clusterErr.Error()
 		doc.ClusterError = &why
 	}
 	for _, e := range t.entries {
@@ -101,7 +101,7 @@ func WriteJSON(w io.Writer, t Token) error {
 		}
 		doc.Entries = append(doc.Entries, s)
 	}
-	for _, m := range t.unregistered() {
+	for _, m := range t.unregisteredMembers() {
 		doc.Unregistered = append(doc.Unregistered, m.ID)
 	}
 	return format.WriteJSON(w, doc)
