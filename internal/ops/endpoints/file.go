@@ -22,7 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// programTimeout stops the program before systemd would kill the unit that runs it.
+// programTimeout limits File.Program, so that it is stopped before systemd would kill the unit that runs it.
 const programTimeout = 5 * time.Minute
 
 // File is a file that lists the endpoints, and is updated when the membership changes.
@@ -74,8 +74,8 @@ func (f File) Outdated(l List) bool {
 	return err != nil || !bytes.Equal(old, f.Format.Render(l))
 }
 
-// Write updates the file and its saved state. The state is written first, so that the program still runs if this
-// process crashes in between.
+// Write updates the file and its saved state. The state, which records that File.Program is due, is written first. So
+// if this process crashes in between, the next run still runs the program.
 func (f File) Write(l List, m *State) (changed bool, err error) {
 	programIsDue := f.Program != "" && f.Outdated(l)
 	*m = State{Cluster: l.Cluster, Members: l.members, Seeds: l.URLs, Pending: programIsDue || m.Pending}

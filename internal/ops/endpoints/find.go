@@ -47,8 +47,8 @@ func (s Search) Find(ctx context.Context) (List, error) {
 	}
 }
 
-// unchanged asks a single member whether the last list is still current. Asking only one is cheaper, because each
-// query may need a login, which adds a raft entry and a token that all members keep in memory.
+// unchanged asks a single member whether the last list is still current. It does not ask all members, because each
+// query may need a login, and each login adds a raft entry and a token that all members keep in memory.
 func (s Search) unchanged(ctx context.Context) (l List, same bool) {
 	changesCluster := s.Accept != 0 && s.Accept != s.Last.Cluster
 	if len(s.Last.Seeds) == 0 || changesCluster {
@@ -92,8 +92,8 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 }
 
 // Among chooses the cluster to track from several that have a quorum, and returns its list. An unrelated cluster may
-// reuse an address, so after the first run, Among accepts only the last cluster, one that was restored from it, or the
-// one that --accept names.
+// reuse an address, so after the first run, Among accepts only the cluster of the last run, a cluster that was restored
+// from its snapshot, or the cluster that --accept names.
 func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, error) {
 	for _, ours := range []func(joiner.Cluster) bool{
 		func(c joiner.Cluster) bool { return c.ID == s.Accept },
@@ -116,8 +116,9 @@ func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, err
 		s.Last.Cluster, strings.Join(found, ", and "), clusters[0].ID))
 }
 
-// restored reports whether a cluster is known to have been restored from a snapshot of the last one. While auth is on,
-// an application is not allowed to read the recovery markers that show this.
+// restored reports whether a cluster is known to have been restored from a snapshot of the cluster that the last run
+// found. The evidence is in keys that a restore writes (recovery markers). While auth is on, an application is not
+// allowed to read them, and the result is false.
 func (s Search) restored(ctx context.Context, c joiner.Cluster) bool {
 	marks, _ := s.API.RestoreMarks(ctx, c.From)
 	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
@@ -137,11 +138,11 @@ func unanswered(failures []joiner.Failure) error {
 }
 
 // OfMember returns the list for the cluster that this host's data belongs to. The data identifies that cluster
-// reliably, so it is accepted even if it differs from the last one.
+// reliably, so the cluster is accepted even if the last run found a different one.
 func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	s, _ := joiner.StatusOf(p, o)
-	own := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID }) // a cluster of one has no other witness
-	trusted := s.Backed || own
+	confirmedByOwnMember := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID }) // in a cluster of one, no other member can confirm the list
+	trusted := s.Backed || confirmedByOwnMember
 	confirmed := s.Quorum && trusted
 	if !confirmed || s.Cluster.ID != o.Disk.ClusterID {
 		return List{}, unanswered(o.Failures)

@@ -44,8 +44,8 @@ func ListOf(c joiner.Cluster, tls bool) (List, error) {
 			}
 		}
 		otherScheme := func(url string) bool { return strings.HasPrefix(url, "https:") != tls }
-		if spoken := slices.DeleteFunc(slices.Clone(usable), otherScheme); len(spoken) > 0 {
-			usable = spoken
+		if withScheme := slices.DeleteFunc(slices.Clone(usable), otherScheme); len(withScheme) > 0 {
+			usable = withScheme
 		}
 		l.URLs, l.members = append(l.URLs, usable...), append(l.members, m.ID)
 	}

@@ -85,8 +85,8 @@ func (h *Host) moveLeader(ctx context.Context, plan joiner.Plan) error {
 	return nil
 }
 
-// add adds this host as a member. It rechecks the etcd version first, because an unsuitable one
-// would crash the other members.
+// add adds this host as a member. It rechecks the etcd version first, because joining with an unsuitable version would
+// crash the other members.
 func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
 	if err := h.recheckEtcdVersion(ctx); err != nil {
 		return err
@@ -98,8 +98,8 @@ func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
 }
 
 // recheckEtcdVersion returns an error if this host's etcd version has changed since the decision.
-// It bypasses the cache and runs the binary, because a wrapper script stays the same when the etcd
-// behind it is replaced.
+// It bypasses the cache and runs the binary, because a wrapper script stays the same when the etcd that it starts is
+// replaced.
 func (h *Host) recheckEtcdVersion(ctx context.Context) error {
 	if v, _ := h.Etcd.Run(ctx); v != h.Last.EtcdRelease {
 		return fmt.Errorf("the etcd version of this host changed since the decision, from %s to %s", h.Last.EtcdRelease, v)

@@ -36,7 +36,7 @@ func (h *Host) AuthRequest(t etcdauth.Trigger) etcdauth.AuthRequest {
 // declined. It contacts no member.
 func (h *Host) AuthPending() bool { return h.AuthDueFile().Pending() }
 
-// AwaitAuth enables auth if this host still has to do so. Afterwards, further calls contact no member.
+// AwaitAuth enables auth if this host still has to do so. Once that is done, further calls contact no member.
 func (h *Host) AwaitAuth(ctx context.Context) error {
 	if !h.AuthPending() {
 		return nil

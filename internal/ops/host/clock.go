@@ -45,8 +45,8 @@ func (c Clock) Err() error {
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// judgeClock finds the time on which a majority of the clocks agree. behind has one element for each other member that
-// answered, and says how far this host's clock is behind that member's.
+// judgeClock finds the time on which a majority of the clocks agree. The slice has one element for each other member
+// that answered, which says how far this host's clock is behind that member's.
 func judgeClock(behind []time.Duration) Clock {
 	all := append([]time.Duration{0}, behind...)
 	for _, candidate := range all {
@@ -68,10 +68,10 @@ func (h *Host) AskClocks(ctx context.Context, members []joiner.Member) Clock {
 			continue
 		}
 		all.Go(func() {
-			if there, err := timeAt(ctx, h.Settings.CAs, m.PeerURLs[0]); err == nil {
+			if memberTime, err := timeAt(ctx, h.Settings.CAs, m.PeerURLs[0]); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				behind = append(behind, time.Until(there))
+				behind = append(behind, time.Until(memberTime))
 			}
 		})
 	}
@@ -100,12 +100,12 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 	if req.URL.Scheme != "https" {
 		return time.Time{}, errors.New("the peer URL has no TLS, so its answer cannot be trusted")
 	}
-	answer, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(req)
+	response, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
 		return time.Time{}, err
 	}
-	defer answer.Body.Close()
-	return http.ParseTime(answer.Header.Get("Date"))
+	defer response.Body.Close()
+	return http.ParseTime(response.Header.Get("Date"))
 }
 
 // blameClocks marks each rejection of this host's certificate that happened because the certificate is not valid at
@@ -117,13 +117,13 @@ func (h *Host) blameClocks(ctx context.Context, answers []joiner.PeerAnswer) []j
 		if !a.Rejects || certs == nil || a.Certificate != certs.Dir.Path(membercerts.MemberFile) {
 			continue
 		}
-		own := certs.Dir.Certificate(membercerts.MemberFile)
-		there, err := timeAt(ctx, certs.CAs, a.URL)
-		if own == nil || err != nil || certfile.InDate(own, there) == nil {
+		ownCert := certs.Dir.Certificate(membercerts.MemberFile)
+		memberTime, err := timeAt(ctx, certs.CAs, a.URL)
+		if ownCert == nil || err != nil || certfile.InDate(ownCert, memberTime) == nil {
 			continue
 		}
 		answers[i].Dated = true
-		answers[i].Error = fmt.Sprintf("it is valid from %s to %s, but that member's clock shows %s (this host's clock: %s)", stamp(own.NotBefore), stamp(own.NotAfter), stamp(there), stamp(time.Now()))
+		answers[i].Error = fmt.Sprintf("it is valid from %s to %s, but that member's clock shows %s (this host's clock: %s)", stamp(ownCert.NotBefore), stamp(ownCert.NotAfter), stamp(memberTime), stamp(time.Now()))
 	}
 	return answers
 }

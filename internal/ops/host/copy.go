@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// checkForCopy handles an observation in which the member that this host's data belongs to answers, although no etcd
-// was running on that data before the probe. It records whether the member is on another machine, from which
+// checkForCopy handles a suspicious observation: no etcd was running on this host's data before the probe, and yet the
+// member to which the data belongs has answered. It records whether that answer came from another machine. If so,
 // joiner.CopiedData concludes that the data is a copy.
 //
 // If etcd started during the probe, the whole observation is outdated. The start may have changed the data, as it does

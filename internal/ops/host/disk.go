@@ -50,7 +50,7 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 	}
 	r := joiner.Record{
 		Token: h.Last.Discovery.Token, MemberID: id,
-		WALMarker: h.Last.EtcdVersion.Major >= 3, // etcd 2 would read the marker as a WAL
+		WALMarker: h.Last.EtcdVersion.Major >= 3, // etcd 2 would mistake a marker file in the WAL directory for a WAL
 	}
 	if h.Last.Disk.Unused {
 		if err := datadir.SetAsideEmptyWAL(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir); err != nil {
@@ -114,7 +114,7 @@ func (h *Host) markRecordUsed(plan joiner.Plan) error {
 }
 
 // refuseUnlessTemporary turns an error from the data directory into a refusal, unless it may go away by
-// itself, as a full disk may. flags are the flags that hint mentions.
+// itself, as a full disk may. The last arguments name the flags that the hint mentions.
 func refuseUnlessTemporary(err error, hint string, flags ...string) error {
 	if err == nil || datadir.Passing(err) {
 		return err

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// trustedRecords returns which of the down-since timestamps in the cluster this host trusts. With a secret, it trusts
-// only signed ones.
+// trustedRecords returns which down-since timestamps this host trusts. These are keys in etcd that record since when a
+// member has been unreachable. With a secret, the host trusts only those that are signed.
 func trustedRecords(s settings.Settings) etcdapi.Records {
 	if s.Secret || s.CAs != nil {
 		return etcdapi.Records{SilenceTrust: joiner.SilenceTrust{Keys: s.CAs.DownSinceKeys()}}
@@ -24,7 +24,8 @@ func trustedRecords(s settings.Settings) etcdapi.Records {
 const downSinceRetry = 30 * time.Second
 
 // KeepSilences writes and deletes the down-since timestamps of unreachable members. It implements
-// joiner.SilenceKeeper. If it fails, the only effect is that a later command has to watch the member for itself.
+// joiner.SilenceKeeper. If it fails, the only effect is that a later command has to watch the member for the whole of
+// --dead-after.
 func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 	if time.Since(h.downSinceFailedAt) < downSinceRetry {
 		return

@@ -18,9 +18,9 @@ func (h *Host) AskSecrets(ctx context.Context, s joiner.Status) (rotation.Member
 	return h.askSecrets(ctx, s, s.Cluster.Members, len(s.Cluster.Members))
 }
 
-// askSecrets is like AskSecrets, but probes only the members in asked. size is the number of members in the whole
+// askSecrets is like AskSecrets, but probes only the given members. memberCount is the number of members in the whole
 // cluster.
-func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.Member, size int) (rotation.Members, secret.Dropped) {
+func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.Member, memberCount int) (rotation.Members, secret.Dropped) {
 	cas := h.Settings.CAs
 	members := trustprobe.Members(ctx, etcdconn.For(s), cas, asked)
 	var dropped secret.Dropped
@@ -28,7 +28,7 @@ func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.M
 		dropped = certs.Dropped
 	}
 	dropped = dropped.With(h.recordedDropped(ctx, s)...)
-	for _, id := range members.SeenDropped(cas.Except(dropped).IDs(), size) {
+	for _, id := range members.SeenDropped(cas.Except(dropped).IDs(), memberCount) {
 		dropped = dropped.With(h.revocation(id))
 	}
 	return members.WithDropped(dropped.IDs()), dropped

@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MayReboot handles FleetLock's pre-reboot request: it tries to take the restart lock for this host's member, and
-// reports whether it succeeded.
+// MayReboot handles the pre-reboot request of FleetLock, the protocol by which an update agent asks for permission to
+// reboot: it tries to take the restart lock for this host's member, and reports whether it succeeded.
 func (h *Host) MayReboot(ctx context.Context) (bool, joiner.Plan, error) {
 	plan, err := joiner.RunHold(ctx, h.Settings.Policy, h)
 	return plan.Exit == joiner.ExitDone, plan, err

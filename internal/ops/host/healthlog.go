@@ -23,22 +23,22 @@ func (h *Host) RecordHealthSample(ctx context.Context, o joiner.Observation) {
 	if h.healthLog() == "" {
 		return
 	}
-	unshared, err := h.healthLog().Record(ctx, h.sampleSource(o))
+	uploadErr, err := h.healthLog().Record(ctx, h.sampleSource(o))
 	if err != nil {
 		h.Reporter.Log.Warnf("doctor will have a gap in its history: %v", err)
 	}
-	if unshared != nil { // this host's etcd user may not be allowed to write the list
-		h.Reporter.Log.Debugf("the list of incidents in the cluster is not current: %v", unshared)
+	if uploadErr != nil { // this host's etcd user may not be allowed to write the list
+		h.Reporter.Log.Debugf("the list of incidents in the cluster is not current: %v", uploadErr)
 	}
 }
 
-// AnnotateHistory annotates the history, so that doctor knows that the following restart or leader change is planned.
-func (h *Host) AnnotateHistory(did incident.Cause) {
+// AnnotateHistory annotates the history, so that doctor knows that the coming restart or leader change is planned.
+func (h *Host) AnnotateHistory(action incident.Cause) {
 	if h.healthLog() == "" {
 		return
 	}
-	if err := h.healthLog().Annotate(h.sampleSource(h.Last), did); err != nil {
-		h.Reporter.Log.Debugf("doctor may mistake this %s for an incident: %v", did, err)
+	if err := h.healthLog().Annotate(h.sampleSource(h.Last), action); err != nil {
+		h.Reporter.Log.Debugf("doctor may mistake this %s for an incident: %v", action, err)
 	}
 }
 

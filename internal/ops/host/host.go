@@ -2,8 +2,8 @@
 // joiner's behalf (it implements joiner.World): it reads the data directory, queries the discovery sources, probes the
 // members, and executes the steps that joiner decides on.
 //
-// Most commands begin by creating a Host. It also has the checks that several of them share, such as those of clocks,
-// secrets, the firewall and Patroni.
+// Most commands begin by creating a Host. This package also has the checks that several commands share, such as those
+// of clocks, secrets, the firewall and Patroni.
 package host
 
 import (
@@ -45,12 +45,12 @@ type Host struct {
 	lastWarning       map[string]string   // the latest warning by topic, so that it is not repeated
 	missingSince      time.Time           // when the discovery service was first seen to lack an acknowledged registration
 	registered        chan struct{}       // signals new registrations; see watchRegistrations
-	logFile           string              // etcd's; see FindLogFile
+	logFile           string              // the file to which etcd logs; see FindLogFile
 	probes            int                 // the number of observations so far
 	resumes           bool                // this run only decides whether etcd may start; see Start
 	peerProbe         peerProbe           // see probePeerPorts
-	quotas            map[joiner.ID]int64 // see addQuotas
-	chosenAt          time.Time           // see signToJoin
+	quotas            map[joiner.ID]int64 // the database quota of each member; see addQuotas
+	chosenAt          time.Time           // when signToJoin last chose a secret
 	nextVersion       nextVersion         // see addUpgradeFacts
 	startCheck        startCheck          // see checkStartable
 	snapshotAt        time.Time           // when a snapshot before a removal was last attempted

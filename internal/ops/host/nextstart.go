@@ -11,9 +11,9 @@ import (
 // ErrMistakes is wrapped by the error of Host.NextStart if the generator would reject the configuration.
 var ErrMistakes = errors.New("the configuration of this host has mistakes")
 
-// DryRunRestart is a dry run of a restart with the settings of h. It returns the refusal, if any, that the start
-// would run into once the running etcd has stopped, and the members that would reject the certificate of the restarted
-// etcd.
+// DryRunRestart is a dry run of a restart with the settings of h. If elastic-etcd would refuse the start once the
+// running etcd has stopped, it returns that refusal. Otherwise it returns the members that would reject the certificate
+// of the restarted etcd.
 func (h *Host) DryRunRestart(ctx context.Context) (refusal *joiner.Plan, rejecting []joiner.PeerAnswer, err error) {
 	o, err := h.Observe(ctx)
 	if err != nil {

@@ -15,15 +15,15 @@ import (
 type nextVersion struct {
 	hasNext   bool
 	fault     string // why that etcd cannot start on this host
-	patroni   string // the result of the last search for an old Patroni
+	patroni   string // the obstacle that the last search for an old Patroni found, if any
 	patroniAt time.Time
 }
 
 // patroniSearchInterval is the minimum time between searches for an old Patroni, because a search reads many keys.
 const patroniSearchInterval = 30 * time.Second
 
-// addUpgradeFacts finds out whether an upgrade is safe, for each cluster that this host could join with the next minor
-// version, and adds the result to the observation.
+// addUpgradeFacts finds out whether an upgrade is safe, for each cluster that this host could join with an etcd that is
+// one minor version ahead of the cluster. It adds the result to the observation.
 func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
 	if !h.Settings.Policy.Group || o.Disk.State != joiner.DiskFresh {
 		return

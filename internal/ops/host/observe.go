@@ -28,29 +28,29 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.Discovery = o.Discovery.After(h.Last.Discovery)
 	h.warnOfHints(o.Hints)
 	selfCheck := h.startPreflight(ctx, o)
-	at := Where(o.Discovery, o.Hints, h.probes)
+	targets := Where(o.Discovery, o.Hints, h.probes)
 	h.probes++
-	at.Data, at.Self, at.Known, at.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
-	at.Restore, at.Running, at.Plain = o.Disk.Restore, o.Disk.Running, h.migratesFromHTTP(o.Disk)
+	targets.Data, targets.Self, targets.Known, targets.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
+	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, h.migratesFromHTTP(o.Disk)
 	if o.Disk.Unread != "" { // the data is unreadable, so ask the running etcd for the members
-		at.OwnClients = h.Settings.OwnClientURLs
+		targets.OwnClients = h.Settings.OwnClientURLs
 	}
-	// The data lists all current members. The token also lists initial members whose hosts are gone, and each
-	// observation would wait for those while the cloud's shutdown grace period runs out.
+	// The data lists all current members. The discovery token also lists initial members whose hosts are gone. Skip
+	// those during a power-off, because each observation would wait for them while the cloud's grace period runs out.
 	if h.Settings.Policy.PowersOff && o.Disk.State == joiner.DiskData {
-		at.Registered = nil
+		targets.Registered = nil
 	}
 	if r := h.Settings.Policy.Restore; r != nil { // this host's data may come from an earlier restore
-		at.Data, at.Self = cmp.Or(r.Cluster, at.Data), cmp.Or(r.Member, at.Self)
-		at.Known, at.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
-		o.Sightings = h.Survey(ctx, at.Known, o)
+		targets.Data, targets.Self = cmp.Or(r.Cluster, targets.Data), cmp.Or(r.Member, targets.Self)
+		targets.Known, targets.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
+		o.Sightings = h.Survey(ctx, targets.Known, o)
 		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
 	if h.Settings.Policy.Group {
-		at.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
+		targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 	}
-	probed := h.API.Look(ctx, at)
+	probed := h.API.Look(ctx, targets)
 	o.Discovery.Checked, o.Discovery.Successors = probed.Checked, probed.Successors
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
@@ -100,7 +100,8 @@ func (h *Host) etcdVersion(ctx context.Context) joiner.Release {
 // EtcdUnknown begins the warning that the version of this host's etcd could not be determined.
 const EtcdUnknown = "the etcd version of this host is unknown"
 
-// warnOfHints logs the errors of hint sources, unless they are the same as last time.
+// warnOfHints logs the errors of the sources that only supply addresses to try (hints), unless they are the same as
+// last time.
 func (h *Host) warnOfHints(hints []joiner.Hint) {
 	for _, hint := range hints {
 		if hint.Error != "" && hint.Error != h.lastWarning[hint.Source] {

@@ -31,18 +31,18 @@ func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 	}
 	name := format.ShellWord(u.Hostname())
 	cause, _, _ := strings.Cut(strings.TrimPrefix(f.Error, "GET "), "; and by gRPC")
-	// Denied and Dated are not set for a failure at this host's own client port, because that port is only a guess. So
-	// the error text is checked as well.
+	// f.Denied and f.Dated are not set for a failure at this host's own client port, because the address of that port
+	// is only a guess. So the error text is checked as well.
 	isTLS := f.Denied == joiner.TLSFailed || strings.Contains(cause, "TLS failure")
-	isDated := f.Dated || strings.Contains(cause, "expired") || strings.Contains(cause, "this host's certificate")
+	hasValidityError := f.Dated || strings.Contains(cause, "expired") || strings.Contains(cause, "this host's certificate")
 	showCertificate := "openssl s_client -connect " + format.ShellWord(u.Host) + " </dev/null 2>/dev/null | openssl x509 -noout -issuer -dates -ext subjectAltName"
 	listeners := "ss -ltnp sport = :" + u.Port()
 	o := Obstacle{MayBeDown: true, Hangs: f.Hangs}
 	switch {
-	case isTLS && isDated && hasSecret:
+	case isTLS && hasValidityError && hasSecret:
 		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
 			Check: "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain"}
-	case isTLS && isDated:
+	case isTLS && hasValidityError:
 		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
 			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name + ". To see the dates of that member's certificate, run: " + showCertificate}
 	case isTLS:

@@ -12,14 +12,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// CheckPatroni finds the Patroni clusters that a restart of all members would harm. goal is the target minor version
-// of an upgrade, or zero. It assumes that the other hosts will start the same etcd as this one.
+// CheckPatroni finds the Patroni clusters that a restart of all members would harm. The parameter goal is the target
+// minor version of an upgrade, or zero. CheckPatroni assumes that the other hosts will start the same etcd as this one.
 func (h *Host) CheckPatroni(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error) {
 	return h.judgePatroni(ctx, c.ID, h.restartOf(c.Members, c, goal))
 }
 
-// GuardPatroni refuses to restart this host's member if that would harm a Patroni cluster, unless ignore is set. goal
-// is the target minor version of an upgrade, or zero. It logs its warnings, and also returns them.
+// GuardPatroni refuses to restart this host's member if that would harm a Patroni cluster, unless ignore is set. The
+// parameter goal is the target minor version of an upgrade, or zero. GuardPatroni logs its warnings, and also returns
+// them.
 //
 // A restart may be the very thing that repairs etcd. So GuardPatroni warns instead of refusing if the member is
 // unhealthy, or if an alarm could prevent patronictl from pausing the cluster.
@@ -71,8 +72,8 @@ func (h *Host) GuardPatroniFromAuth(ctx context.Context, c joiner.Cluster) (afte
 	return v.Reminders(), nil
 }
 
-// judgeOwnRestart assesses how a restart of this host's member affects Patroni. Without a quorum it returns an empty
-// verdict, because the restart reports that problem itself. It retries a failed read, because other hosts may be
+// judgeOwnRestart assesses how a restart of this host's member affects Patroni. Without a quorum it finds nothing
+// wrong, because the restart reports that problem itself. It retries a failed read, because other hosts may be
 // restarting their members.
 func (h *Host) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s joiner.Status, v patroni.Verdict, err error) {
 	for attempt := 1; ; attempt++ {

@@ -35,17 +35,17 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 		return nil
 	}
 	last := h.peerProbe
-	same := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
-	answered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
-	if !same || !answered || time.Since(last.at) > peerProbeInterval {
+	sameMembers := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
+	anyAnswered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
+	if !sameMembers || !anyAnswered || time.Since(last.at) > peerProbeInterval {
 		h.peerProbe = peerProbe{time.Now(), members, h.blameClocks(ctx, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members))}
 	}
 	return h.peerProbe.answers
 }
 
-// CheckPeers returns the running members whose peer ports would not answer this host's etcd. tolerated reports whether
-// this host could join despite the members that reject it. CheckPeers returns no members if it finds no cluster with a
-// quorum.
+// CheckPeers returns the running members whose peer ports would not answer this host's etcd. The second result reports
+// whether this host could join despite the members that reject it. CheckPeers returns no members if it finds no cluster
+// with a quorum.
 func (h *Host) CheckPeers(ctx context.Context) (failed []joiner.PeerAnswer, tolerated bool) {
 	o, err := h.Observe(ctx)
 	if err != nil {

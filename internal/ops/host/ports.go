@@ -19,20 +19,20 @@ import (
 const ownPortTimeout = 2 * time.Second
 
 // WarnOfOpenPorts checks that this host's running etcd enforces the certificate checks that are configured with a
-// secret, because etcd silently ignores settings that it does not know. A correctly configured peer port logs the
-// rejected connection, so a timer must not call this.
+// secret, because etcd silently ignores settings that it does not know. The check presents a certificate that a
+// correctly configured peer port rejects, and etcd logs each rejection. So this must not be called from a timer.
 func (h *Host) WarnOfOpenPorts(ctx context.Context, o joiner.Observation) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	own := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self })
-	if own < 0 || h.Settings.CAs == nil {
+	ownIndex := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self })
+	if ownIndex < 0 || h.Settings.CAs == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownPortTimeout)
 	defer cancel()
-	m, etcd, dialer := s.Cluster.Members[own], h.Settings.EtcdConf, etcdconn.For(s)
+	m, etcd, dialer := s.Cluster.Members[ownIndex], h.Settings.EtcdConf, etcdconn.For(s)
 	// During a migration to a secret, the settings omit these checks on purpose.
 	if etcd.Get("trusted-ca-file") != "" {
-		if url, answers, asked := tryPort(ctx, dialer, m.ClientURLs, h.Settings.CAs.ClientTLS(secret.Admin())); answers && !asked {
+		if url, answers, askedForCertificate := tryPort(ctx, dialer, m.ClientURLs, h.Settings.CAs.ClientTLS(secret.Admin())); answers && !askedForCertificate {
 			h.Reporter.Log.Warnf("the client port %s asks for no certificate: the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, restartHint)
 		}
 	}
@@ -47,16 +47,16 @@ const restartHint = "run elastic-etcd check-config, and restart etcd with the se
 
 // tryPort sends a request to the first https URL. It reports whether the server answered, and whether it asked for a
 // client certificate.
-func tryPort(ctx context.Context, dialer etcdconn.Dialer, urls []string, config *tls.Config) (url string, answers, asked bool) {
+func tryPort(ctx context.Context, dialer etcdconn.Dialer, urls []string, config *tls.Config) (url string, answers, askedForCertificate bool) {
 	i := slices.IndexFunc(urls, func(u string) bool { return strings.HasPrefix(u, "https://") })
 	if i < 0 {
 		return "", false, false
 	}
 	var wanted atomic.Bool
-	sign := config.GetClientCertificate
+	getCertificate := config.GetClientCertificate
 	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		wanted.Store(true)
-		return sign(request)
+		return getCertificate(request)
 	}
 	transport := &http.Transport{
 		TLSClientConfig: config, DisableKeepAlives: true,

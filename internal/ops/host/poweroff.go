@@ -9,7 +9,7 @@ import (
 )
 
 // LeaveAtPowerOff removes this host's member from the cluster if possible, and records the departure next to the data.
-// It does not stop etcd's unit, because systemd does not restart a unit that it is about to stop anyway.
+// It does not stop etcd's unit, because systemd is about to stop it anyway, and will not restart it.
 func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
 	h.Settings.Policy.Standby = false // --standby would wait without a time limit
 	h.Settings.Policy.PowersOff = true

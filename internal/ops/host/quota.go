@@ -10,7 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// WithQuotas fills in the members' quotas that a status lacks. Only etcd before 3.6 needs extra requests for that.
+// WithQuotas returns the status with the database quota of each member filled in. Only etcd before 3.6 needs extra
+// requests for that.
 func (h *Host) WithQuotas(ctx context.Context, s joiner.Status) joiner.Status {
 	s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
 	return s

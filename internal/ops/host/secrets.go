@@ -46,25 +46,25 @@ func stateOf(certs *membercerts.Host) rotation.Host {
 	return rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.Signs(time.Now()), After: certs.Dir.Former()}
 }
 
-// whoMustAccept returns the members that have to accept this host's certificate. This host's own member is included
-// unless it is about to start, because a start reads the CA file anew. size counts that member in either case, and is
-// 0 if no member list is known.
-func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, size int) {
+// whoMustAccept returns the members that have to accept this host's certificate. This host's own member is left out if
+// it is about to start, because it will then read the updated CA file. memberCount includes that member in either case,
+// and is 0 if no member list is known.
+func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, memberCount int) {
 	s, found := joiner.StatusOf(h.Settings.Policy, o)
 	members, self := s.Cluster.Members, s.Self
 	ownClusterAnswers := found && s.Quorum && s.Cluster.ID == o.Disk.ClusterID
 	if o.Disk.State == joiner.DiskData && !ownClusterAnswers {
 		members, self = o.Disk.Members, o.Disk.MemberID
 	}
-	starts := func(m joiner.Member) bool {
+	isAboutToStart := func(m joiner.Member) bool {
 		isOwn := m.ID == self || slices.Equal(m.PeerURLs, h.Settings.Policy.PeerURLs)
 		return h.resumes && isOwn
 	}
-	return slices.DeleteFunc(slices.Clone(members), starts), len(members)
+	return slices.DeleteFunc(slices.Clone(members), isAboutToStart), len(members)
 }
 
-// signToJoin issues a certificate that the members accept to a host without data, before the peer-port probe presents
-// it to them.
+// signToJoin makes sure that a host without data has a certificate that the members accept. It runs before the probe of
+// their peer ports, which presents that certificate.
 func (h *Host) signToJoin(ctx context.Context, o joiner.Observation) {
 	mayJoin := h.resumes && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
 	if !mayJoin || h.Settings.Certs == nil || time.Since(h.chosenAt) < peerProbeInterval {
@@ -116,7 +116,7 @@ func (h *Host) withHTTPS(s joiner.Status) joiner.Status {
 func (h *Host) migratesFromHTTP(d joiner.Disk) bool {
 	plain := func(raw string) bool {
 		u, err := url.Parse(raw)
-		return err == nil && u.Scheme == "http" && !strings.EqualFold(u.Hostname(), "localhost") // localhost is the default cluster of a distribution's package
+		return err == nil && u.Scheme == "http" && !strings.EqualFold(u.Hostname(), "localhost") // ignore the single member at localhost that a distribution's package starts by default
 	}
 	uses := func(m joiner.Member) bool { return slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ClientURLs), plain) }
 	anyPlain := slices.ContainsFunc(h.Settings.Policy.PeerURLs, plain) || slices.ContainsFunc(d.Members, uses)

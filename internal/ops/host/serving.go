@@ -31,22 +31,22 @@ func (h *Host) prober() serving.Prober {
 		return simulated
 	}
 	s := h.Settings
-	own := s.ClientTLS.Clone()
-	if own == nil {
-		own, _ = s.Client.Load() // New has already reported any error, and nil means the system's CAs
+	ownTLS := s.ClientTLS.Clone()
+	if ownTLS == nil {
+		ownTLS, _ = s.Client.Load() // New has already reported any error, and nil means the system's CAs
 	}
-	if own != nil && len(s.CipherSuites) > 0 {
-		own.CipherSuites = slices.Clone(s.CipherSuites)
+	if ownTLS != nil && len(s.CipherSuites) > 0 {
+		ownTLS.CipherSuites = slices.Clone(s.CipherSuites)
 		for _, suite := range tls.CipherSuites() {
-			own.CipherSuites = append(own.CipherSuites, suite.ID)
+			ownTLS.CipherSuites = append(ownTLS.CipherSuites, suite.ID)
 		}
 	}
-	if own == nil || s.CAs == nil {
-		return serving.Client{Identities: []*tls.Config{own}}
+	if ownTLS == nil || s.CAs == nil {
+		return serving.Client{Identities: []*tls.Config{ownTLS}}
 	}
-	application := own.Clone()
+	application := ownTLS.Clone()
 	application.GetClientCertificate = s.CAs.ClientTLS(secret.Client("elastic-etcd")).GetClientCertificate
-	return serving.Client{Identities: []*tls.Config{application, own}}
+	return serving.Client{Identities: []*tls.Config{application, ownTLS}}
 }
 
 // DeadGateways returns the members whose JSON gateway Patroni cannot use, each with the reason. It returns nothing if

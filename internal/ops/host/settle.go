@@ -9,8 +9,8 @@ import (
 )
 
 // Settle does the follow-up work of a decision: it logs warnings, marks the bootstrap record as used once etcd may
-// have run, records the start, registers a member that has joined, and helps it start. A failure here does not change
-// the decision.
+// have run, records the start, registers a member that has joined, and forces the raft entries that such a member needs
+// in order to start. A failure here does not change the decision.
 func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	for _, warning := range joiner.Warnings(h.Settings.Policy, h.Last) {
 		h.Reporter.Log.Warn(warning)

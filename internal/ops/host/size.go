@@ -37,8 +37,9 @@ func (h *Host) Resize(ctx context.Context, c joiner.Cluster, size int, dryRun bo
 	return nil
 }
 
-// ResignSize signs the cluster's size again with all of this host's secrets, so that it stays valid when one of them
-// is dropped. It writes nothing if there is no size, if the size is invalid, or if it already has all the signatures.
+// ResignSize signs the cluster's size again with all of this host's secrets, so that the size stays valid when a
+// rotation drops one of them. It writes nothing if there is no size, if the size is invalid, or if it already has all
+// the signatures.
 func (h *Host) ResignSize(ctx context.Context, cluster joiner.ID) error {
 	store, keys := h.API.Store(cluster), h.Settings.CAs.RolloutKeys()
 	const tries = 3 // the other hosts sign it, too
@@ -70,7 +71,8 @@ func (h *Host) warnOfSize(o joiner.Observation) {
 	}
 }
 
-// FileSizes returns the value of joiner.Status.FileSizes. It sends no request unless the cluster has a size.
+// FileSizes returns the cluster size in each host's configuration file, for joiner.Status.FileSizes. It sends no
+// request unless resize has set a cluster-wide size.
 func (h *Host) FileSizes(ctx context.Context, c joiner.Cluster) map[joiner.ID]int {
 	if c.Size == 0 {
 		return nil

@@ -19,8 +19,8 @@ const (
 	// snapshotTimeout bounds a snapshot before a removal. It must stay below 15 s: after a longer gap between probes,
 	// a dead member has to be watched again for the whole of --dead-after (see joiner.Ledger).
 	snapshotTimeout = 10 * time.Second
-	// recentSnapshot is the age up to which an existing snapshot is good enough. Without it, a
-	// removal that keeps failing would replace all older snapshots.
+	// recentSnapshot is the age up to which an existing snapshot is good enough. Without this rule, a removal that
+	// keeps failing would replace all older snapshots.
 	recentSnapshot = time.Hour
 )
 

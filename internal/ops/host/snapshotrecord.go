@@ -9,8 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// RecordSnapshot writes the backup.Record after SaveSnapshot and the upload, if this host is a member of a group. A
-// failure is only a warning, because at worst another member saves one more snapshot.
+// RecordSnapshot records in the cluster that a snapshot has been saved and uploaded (see backup.Record). It does so
+// only on a member that belongs to a group (setup --group). A failure is only a warning, because at worst another
+// member saves one more snapshot.
 func (h *Host) RecordSnapshot(ctx context.Context) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	if !h.Settings.Policy.Group || s.Data != joiner.OwnMember {

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// KnownStatus returns s, or a status without members if this host is denied access, because the
-// members that it cannot query would be shown as down.
+// KnownStatus normally returns s. If this host is denied access, it returns a status without members, because otherwise
+// the members that this host cannot query would be shown as down.
 func KnownStatus(p joiner.Policy, o joiner.Observation, s joiner.Status) joiner.Status {
 	if _, denied := joiner.ShutOut(p, o); denied {
 		return joiner.Status{CertificateEnds: s.CertificateEnds}

@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// addV2Data asks for the v2 data of each cluster in o whose v2 data this host's etcd would not
-// support.
+// addV2Data adds each cluster's data of the v2 API to the observation, if this host's etcd is too new to support that
+// data.
 func (h *Host) addV2Data(ctx context.Context, o *joiner.Observation) {
 	for i, c := range o.Clusters {
 		if o.LeavesV2(c) {

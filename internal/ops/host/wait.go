@@ -23,9 +23,9 @@ func (h *Host) Wait(ctx context.Context, d time.Duration) bool {
 	return true
 }
 
-// watchRegistrations returns a channel that signals new registrations. It starts the watch on the first call at which
-// initial members are missing, and returns nil until then. The channel signals at most once per missing member,
-// however many events the service sends.
+// watchRegistrations returns a channel that signals new registrations. It starts the watch once some initial members
+// are known to be missing, and returns nil until then. The channel signals at most once per missing member, however
+// many events the service sends.
 func (h *Host) watchRegistrations(ctx context.Context) <-chan struct{} {
 	source, ok := h.Sources.Founding.(registrationWatcher)
 	d := h.Last.Discovery

@@ -11,9 +11,9 @@ import (
 // token can write as many registrations as the service accepts.
 const maxProbed = 64
 
-// Where returns the addresses at which members may be found. round counts the caller's earlier
-// probes, and selects among the registrations if there are too many. Addresses that the
-// administrator wrote, in a list or a hint, are probed even over plain HTTP.
+// Where returns the addresses at which members may be found. The parameter round counts the caller's earlier probes. If
+// there are too many registrations, it determines which of them are probed. Addresses that the administrator wrote, in
+// a list or a hint, are probed even over plain HTTP.
 func Where(d joiner.Discovery, hints []joiner.Hint, round int) (at etcdapi.Where) {
 	at.Discovery = d
 	at.Peers, at.Clients = hintURLs(hints)

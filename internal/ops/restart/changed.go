@@ -45,8 +45,9 @@ func Changed(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, er
 	return differences(running, nextInputs(ctx, h, s)), nil
 }
 
-// Reasons returns why this host's etcd needs a restart, in the form that the host info publishes. It returns nil if
-// that is unknown. That is always so on a host without a configuration, whose next start could have any flags.
+// Reasons returns why this host's etcd needs a restart, as the strings that this host publishes in its key in etcd (see
+// package hostinfo). It returns nil if the reasons are unknown. They are always unknown on a host without a
+// configuration file, because its next start could have any flags.
 func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
 	if t.Manager == nil || !t.Unit.Up || !h.Config().Reporter.Configured {
 		return nil

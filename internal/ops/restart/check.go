@@ -60,8 +60,8 @@ func wouldFail(err error) error {
 	return exit.Refused(err)
 }
 
-// checkStart checks the next start more strictly than the start itself does, which lets a member with data try to
-// start whatever is wrong. It reports only failures that are certain.
+// checkStart returns an error if the next start is certain to fail. It is stricter than a real start, at which a member
+// that has data is allowed to try despite any problem.
 func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Target) error {
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
@@ -70,7 +70,7 @@ func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Ta
 		return err
 	}
 	defer next.Close()
-	refusal, rejecting, err := next.DryRunRestart(ctx) // first, because it chooses the package of etcd
+	refusal, rejecting, err := next.DryRunRestart(ctx) // before faultsOf, which needs the etcd package that this call chooses
 	faults := faultsOf(ctx, next, t.Unit.Execution)
 	switch {
 	case ctx.Err() != nil:
@@ -93,11 +93,11 @@ func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Ta
 func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (faults []string) {
 	s := next.Settings
 	release, err := next.Etcd.Release(ctx) // if the release is unknown, only the rules common to all versions apply
-	if lack := next.Etcd.Lack(release.Version); lack != nil {
-		return []string{lack.Text + ": " + lack.Hint}
+	if missingPackage := next.Etcd.Lack(release.Version); missingPackage != nil {
+		return []string{missingPackage.Text + ": " + missingPackage.Hint}
 	}
-	ownFiles := unit.OwnRoot || len(unit.Before) > 0 // the program may exist only once the unit runs
-	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !ownFiles {
+	unitMayProvideProgram := unit.OwnRoot || len(unit.Before) > 0 // in its own root directory, or by an ExecStartPre= command
+	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !unitMayProvideProgram {
 		faults = append(faults, "the program "+program+" does not exist")
 	}
 	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.EtcdPath(), Package: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
@@ -105,10 +105,10 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
 		}
 	}
-	ofCertificate, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
-	for _, f := range ofCertificate {
-		signedAnew := f.Dated && s.Certs != nil
-		if !f.Doubtful && !signedAnew {
+	certificateFaults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
+	for _, f := range certificateFaults {
+		renewedAtStart := f.Dated && s.Certs != nil // only the validity period is wrong, and the start issues a new certificate
+		if !f.Doubtful && !renewedAtStart {
 			faults = append(faults, f.String())
 		}
 	}

@@ -16,7 +16,8 @@ import (
 )
 
 // warnOfDependents names the units on this host that keep running during the restart, but that systemd would stop if
-// etcd failed to start. If the restart itself would stop them, Check refuses it.
+// etcd failed to start. If the restart itself would stop them, there is no warning, because Check refuses such a
+// restart.
 func warnOfDependents(ctx context.Context, h host.View, t *etcdunit.Target) {
 	if t.CanRestartAlone(ctx) != nil {
 		return
@@ -42,15 +43,16 @@ func WarnOfAllDependents(ctx context.Context, h host.View, t *etcdunit.Target, s
 }
 
 // stopRetries stops the unit after the new etcd has exited, if other units depend on it. Otherwise systemd would
-// restart those units with each retry, regardless of the mode of our own job. It lets systemd keep retrying if the
-// cluster needs this member, or if etcd has not run yet, because the start may then only be waiting.
+// restart those units with each retry, even though our own restart request told systemd to leave them alone.
+// stopRetries lets systemd keep retrying if the cluster needs this member. It also does so if etcd has not run yet,
+// because elastic-etcd may then only be waiting for the cluster before it lets etcd start.
 func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 	const fewestVoters = 3 // the smallest cluster that has a quorum without this member
 	status, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Latest())
-	ran := now.MainStarted != s.before.MainStarted && now.MainStarted != 0
-	pausing := strings.HasPrefix(now.Sub, "auto-restart")
-	dispensable := r.hasLock && status.Voters >= fewestVoters
-	if !ran || !pausing || !dispensable {
+	etcdHasRun := now.MainStarted != s.before.MainStarted && now.MainStarted != 0
+	awaitsRetry := strings.HasPrefix(now.Sub, "auto-restart")
+	clusterCanSpareMember := r.hasLock && status.Voters >= fewestVoters
+	if !etcdHasRun || !awaitsRetry || !clusterCanSpareMember {
 		return
 	}
 	ctx = context.WithoutCancel(ctx)

@@ -42,29 +42,29 @@ type failedStart struct {
 // reason goes through the phases of a start, and describes the first one that failed.
 func (f failedStart) reason() string {
 	o := f.now.Outcome
-	hasBegun := f.now.Invocation != "" && f.now.Invocation != f.before.Invocation
-	ran := f.now.MainStarted != f.before.MainStarted && f.now.MainStarted != 0
+	startHasBegun := f.now.Invocation != "" && f.now.Invocation != f.before.Invocation
+	etcdHasRun := f.now.MainStarted != f.before.MainStarted && f.now.MainStarted != 0
 	commandFailed := o.Control.Started.After(f.began)
 	switch {
 	case o.UnmetAt.After(f.began) && !commandFailed: // systemd counts an ExecCondition= as a condition, too
 		return "systemd has not started it, because " + o.Unmet + " of the unit is not met"
 	case o.Result == "start-limit-hit":
 		return "it has been started too often (StartLimitBurst=), which systemctl reset-failed clears"
-	case !hasBegun:
+	case !startHasBegun:
 		return cmp.Or(f.failedDependency(), f.systemdMessage(), "systemd has not started it")
 	case o.Result == "resources":
 		return cmp.Or(f.systemdMessage(), "systemd could not prepare its process, as when an EnvironmentFile= is missing")
 	case o.Result == "oom-kill":
 		return "the kernel's OOM killer has killed it: it needs more memory, or a higher MemoryMax="
 	case o.Result == "timeout":
-		return f.timeout(ran, commandFailed)
+		return f.timeout(etcdHasRun, commandFailed)
 	case o.Result == "watchdog":
 		return "systemd has killed it, because etcd does not support WatchdogSec="
 	case commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has put its reason into the unit's status text
 		return f.now.Status
 	case commandFailed:
 		return o.Control.Directive + "=" + shortened(o.Control.Command) + " " + f.describeExit(o.Control)
-	case ran:
+	case etcdHasRun:
 		return f.whyEtcdExited()
 	}
 	return cmp.Or(f.systemdMessage(), f.now.Status, "it has exited")
@@ -85,14 +85,14 @@ func (f failedStart) failedDependency() (why string) {
 	return why
 }
 
-func (f failedStart) timeout(ran, commandFailed bool) string {
+func (f failedStart) timeout(etcdHasRun, commandFailed bool) string {
 	const limit = "the start timed out (TimeoutStartSec=)"
 	switch c := f.now.Outcome.Control; {
 	case commandFailed && c.Own && f.now.Status != "":
 		return limit + ": " + f.now.Status
 	case commandFailed:
 		return limit + " in " + c.Directive + "=" + shortened(c.Command)
-	case ran:
+	case etcdHasRun:
 		return limit + " before etcd reported that it was ready"
 	}
 	return limit

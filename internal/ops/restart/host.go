@@ -26,9 +26,9 @@ type Host interface {
 	GuardPatroni(ctx context.Context, goal joiner.Version, ignore bool) (warnings []string, err error)
 	WarnOfPatroni(ctx context.Context)
 
-	// The history by which doctor distinguishes a planned restart from an outage.
+	// These methods add to the health history, by which doctor distinguishes a planned restart from an outage.
 	RecordHealthSample(ctx context.Context, o joiner.Observation)
-	AnnotateHistory(did incident.Cause)
+	AnnotateHistory(action incident.Cause)
 }
 
 // configured is a Host with the settings and the reporter of one run.

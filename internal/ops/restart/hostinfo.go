@@ -10,11 +10,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// hostInfoTimeout limits the requests for host info, which is only displayed.
+// hostInfoTimeout limits the requests for host info, which is the key in etcd in which each host publishes its state.
+// The timeout can be short, because that information is only displayed.
 const hostInfoTimeout = 3 * time.Second
 
-// RefreshHostInfo removes the reasons for a restart from this host's host info once etcd has started, so that the other
-// hosts see the change before the next run of maintain. If it fails, that run makes the change.
+// RefreshHostInfo updates the "needs a restart" reasons that this host has published. It is called once etcd has
+// started, so that the other hosts do not see outdated reasons until the next run of maintain. If the update fails,
+// maintain makes it later.
 func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
 	s, _ := joiner.StatusOf(h.Config().Settings.Policy, h.Latest())
 	if t.Manager == nil || !s.Quorum || s.Self == 0 {
@@ -22,12 +24,12 @@ func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(n *hostinfo.Info) {
-		if current := n.Restart != nil && len(n.Restart) == 0; current {
+	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) {
+		if isUpToDate := info.Restart != nil && len(info.Restart) == 0; isUpToDate {
 			return
 		}
 		if now, err := t.Reread(ctx); err == nil {
-			n.Restart = Reasons(ctx, h, now)
+			info.Restart = Reasons(ctx, h, now)
 		}
 	})
 	if err != nil {
@@ -35,9 +37,9 @@ func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
 	}
 }
 
-// Waiting returns why each member needs a restart, for joiner.Status.Restarts. own is the result of Reasons. Unless
-// it is nil, it takes precedence over this host's host info.
-func Waiting(ctx context.Context, h host.View, s joiner.Status, own []string) map[joiner.ID][]string {
+// Waiting returns why each member needs a restart, for joiner.Status.Restarts. ownReasons is the result of Reasons.
+// Unless it is nil, it replaces the reasons that this host has published.
+func Waiting(ctx context.Context, h host.View, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
 	all := map[joiner.ID][]string{}
 	if s.Quorum {
 		ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
@@ -47,8 +49,8 @@ func Waiting(ctx context.Context, h host.View, s joiner.Status, own []string) ma
 			all[member] = info.Restart
 		}
 	}
-	if own != nil {
-		all[s.Self] = own
+	if ownReasons != nil {
+		all[s.Self] = ownReasons
 	}
 	return all
 }

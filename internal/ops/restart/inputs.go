@@ -122,7 +122,7 @@ func RecordStart(h host.View, t *etcdunit.Target) error {
 	s := h.Config().Settings
 	s.Etcd = h.Config().Etcd.Source // includes the package that this start has chosen
 	in := inputsOf(s)
-	if t.Gates {
+	if t.Gates { // this process runs in etcd's unit, as its ExecCondition=
 		in.Invocation = t.Unit.Invocation
 	}
 	text, err := json.Marshal(in)

@@ -26,16 +26,18 @@ type Options struct {
 	IfChanged bool // leave a running etcd alone unless Changed finds something
 	// IgnoreLostEndpoints accepts that this or another member serves fewer endpoints than before its restart.
 	IgnoreLostEndpoints bool
-	// WithoutHold skips the restart lock. The caller must know that no other member depends on this one.
+	// WithoutHold restarts etcd without taking the restart lock (the lock of `elastic-etcd hold`). The caller must know
+	// that no other member depends on this one.
 	WithoutHold bool
 	// ProtectPatroni refuses a restart that would harm an old version of Patroni. Without it, Run only warns.
 	ProtectPatroni bool
-	// Before prepares the next start, for example by switching the binary. It is called while this host has the
-	// restart lock. The next start is checked after it, so a dry run, which does not call it, skips that check.
+	// Before is a hook that prepares the next start, for example by switching the binary. It is called while this host
+	// has the restart lock. The check of the next start depends on the hook's changes. A dry run does not call the
+	// hook, and therefore skips that check if a hook is set.
 	Before func(context.Context) error
-	// Undo is called if the restart fails after Before has succeeded. stopped is false if the old etcd is still
-	// running, and true if the new one has failed to start. In the second case, etcd is started once more if Undo
-	// reports that it has reverted the work of Before. Undo is not called if etcd is merely slow to start.
+	// Undo is called if the restart fails after Before has succeeded. The argument stopped is false if the old etcd is
+	// still running, and true if the new etcd has failed to start. In the second case, etcd is started once more if
+	// Undo reports that it has reverted the work of Before. Undo is not called if etcd is merely slow to start.
 	Undo func(ctx context.Context, stopped bool) (undone bool, err error)
 }
 
@@ -68,14 +70,14 @@ type run struct {
 	result  Result
 	hasLock bool // this host may be holding the restart lock
 
-	stoppedFor []string // the dependent units because of which etcd was stopped after a failed start
+	stoppedFor []string // set by stopRetries: the dependent units that systemd's retries would have kept restarting
 
 	served []serving.Endpoint // the endpoints that the member must serve again after the restart
 }
 
 // Run restarts the etcd of a unit, or starts it if it is down, and returns once its member has caught up with the
-// leader. It is safe to call on all hosts at the same time. h must be set up for this host's member, in the same way
-// as for the command hold. Errors carry an exit status.
+// leader. It is safe to call on all hosts at the same time. The settings of h must identify this host's member, by its
+// data directory and peer URLs. Errors carry an exit status.
 func Run(ctx context.Context, h Host, t *etcdunit.Target, o Options) (Result, error) {
 	r := &run{Options: o, h: configure(h), result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
 	if t.Manager == nil {
@@ -83,12 +85,12 @@ func Run(ctx context.Context, h Host, t *etcdunit.Target, o Options) (Result, er
 	}
 	// The connection of t to systemd closes when ctx is canceled. It would then be unknown whether systemd has
 	// received a request, so use a connection that stays open.
-	own, err := t.Reconnect(context.WithoutCancel(ctx))
+	reconnected, err := t.Reconnect(context.WithoutCancel(ctx))
 	if err != nil {
 		return r.result, exit.Unexpected(err)
 	}
-	defer own.Close()
-	r.t = own
+	defer reconnected.Close()
+	r.t = reconnected
 	err = r.withStoppedRetries(r.run(ctx))
 	if err != nil && ctx.Err() != nil && r.result.Action == None {
 		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))
@@ -141,8 +143,9 @@ func (r *run) run(ctx context.Context) error {
 	return err
 }
 
-// clearForStop does the last steps before etcd stops. It first records the member's endpoints, which may have to wait
-// for another host. Only then does it confirm that the coordinator of a rolling operation is still running.
+// clearForStop does the last steps before etcd stops. It first records in the cluster which endpoints the member
+// serves. That step may have to wait for another host, so only afterwards does it confirm that the coordinator of a
+// rolling operation is still running (see WithGate).
 func (r *run) clearForStop(ctx context.Context) error {
 	wasDown := !r.h.Latest().Disk.Running
 	err := r.recordServed(ctx)
@@ -153,13 +156,16 @@ func (r *run) clearForStop(ctx context.Context) error {
 		err = r.confirmStillDown(ctx)
 	}
 	if err != nil {
-		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx)) // deletes the record, because other hosts would wait for it
+		// The restart is off. Other hosts would wait for this member to confirm its record of endpoints, so confirm it
+		// now, which deletes it.
+		_ = r.h.Serving().Recheck(context.WithoutCancel(ctx))
 	}
 	return err
 }
 
-// confirmStillDown protects an etcd that systemd or an operator has started while this run waited at the gate.
-// The run has no restart lock for it, and the cluster may depend on it by now.
+// confirmStillDown protects an etcd that systemd or an operator has started while this run waited for the coordinator's
+// confirmation (see WithGate). The run took no restart lock, because etcd was down, and the cluster may depend on the
+// member by now.
 func (r *run) confirmStillDown(ctx context.Context) error {
 	if o, err := r.h.Observe(ctx); err == nil && o.Disk.Running {
 		return exit.NotNow(errors.New("etcd was down, and has started meanwhile, so it was not restarted: run this command again"))
@@ -167,7 +173,8 @@ func (r *run) confirmStillDown(ctx context.Context) error {
 	return nil
 }
 
-// releaseLock releases the restart lock. If etcd was not stopped, it keeps a lock that the command hold has taken.
+// releaseLock releases the restart lock. If etcd was not stopped, it keeps a lock that the operator has taken with
+// `elastic-etcd hold`.
 func (r *run) releaseLock(ctx context.Context) {
 	p := r.h.Settings.Policy
 	if r.result.Action == None {

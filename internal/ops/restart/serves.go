@@ -10,21 +10,21 @@ import (
 )
 
 // CheckServing is a host's check before a rolling operation stops any member. It fails if the next start is certain
-// to lose an endpoint, or if the last start has lost one. restarts says whether this host would restart etcd.
-func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, restarts bool) error {
+// to lose an endpoint, or if the last start has lost one. willRestart says whether this host would restart etcd.
+func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, willRestart bool) error {
 	if t.Manager == nil || !t.Unit.Up {
 		return nil
 	}
 	if _, err := h.Observe(ctx); err != nil {
 		return nil // the operation does not begin without this member
 	}
-	lost := h.Serving().Recheck(ctx)
-	if !restarts {
-		return lost
+	lostErr := h.Serving().Recheck(ctx)
+	if !willRestart {
+		return lostErr
 	}
-	if lost != nil { // only a restart with different settings can bring the endpoint back
+	if lostErr != nil { // only a restart with different settings can bring the endpoint back
 		if changes, _ := Changed(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknown) {
-			return lost
+			return lostErr
 		}
 	}
 	_, err := servedUntilStop(ctx, h, t)
@@ -61,8 +61,8 @@ func (r *run) readServed(ctx context.Context) (err error) {
 	return err
 }
 
-// recordServed stores the endpoints that etcd serves in the cluster. The caller must have the restart lock, because
-// only then is it certain that the host which restarted before this one has written its record.
+// recordServed writes the list of this member's endpoints to a key in etcd. The caller must have the restart lock,
+// because only then is it certain that the host which restarted before this one has written its record.
 func (r *run) recordServed(ctx context.Context) error {
 	if !r.t.Unit.Up || r.IgnoreLostEndpoints {
 		return nil

@@ -19,8 +19,8 @@ import (
 
 const (
 	poll = 100 * time.Millisecond
-	// etcdStartTimeout is the time that etcd itself gets to start. It is added to --timeout, because the decision
-	// that precedes the start may use all of that.
+	// etcdStartTimeout is the time that etcd itself gets to start. It is added to --timeout, because elastic-etcd runs
+	// first in the unit, and may use all of --timeout to decide whether etcd is allowed to start.
 	etcdStartTimeout = time.Minute
 	// logInterval is how often a wait is logged.
 	logInterval = 10 * time.Second
@@ -62,28 +62,28 @@ func (r *run) restart(ctx context.Context) error {
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return exit.Unexpected(err)
 	}
-	answered, began := r.ownMember().Health.QuorumConfirmed, time.Now()
+	answeredBefore, began := r.ownMember().Health.QuorumConfirmed, time.Now()
 	r.h.AnnotateHistory(incident.Restart)
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}
 	r.result.Action, r.stoppedFor = r.action(), nil
 	r.h.Reporter.Log.Infof("%sing %s", r.result.Action, r.t.Name)
-	if err := r.awaitReturn(ctx, &start{before: before}, began, answered); err != nil {
+	if err := r.awaitReturn(ctx, &start{before: before}, began, answeredBefore); err != nil {
 		return err
 	}
 	r.result.Down = joiner.Duration(time.Since(began)).Round()
 	return nil
 }
 
-// awaitReturn waits until the start has failed, the member is healthy again, or the time is up. answered says whether
-// the member answered this host before the restart. If so, it must answer again, because in an idle cluster the raft
-// log does not show whether it is back.
-func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answered bool) error {
+// awaitReturn waits until the start has failed, the member is healthy again, or the time is up. A member normally
+// counts as back once it has caught up with the leader. In an idle cluster that proves nothing, because the raft index
+// does not move. So if the member answered this host before the restart (answeredBefore), it must also answer again.
+func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answeredBefore bool) error {
 	unit := format.ShellWord(r.t.Name)
 	limited, cancel := context.WithTimeout(ctx, r.h.Settings.Timeout+etcdStartTimeout)
 	defer cancel()
-	why, logged, unreachableSince := "systemd has not started it yet", began, began
+	why, loggedAt, unreachableSince := "systemd has not started it yet", began, began
 	for limited.Err() == nil {
 		now, err := r.t.Manager.State(limited, r.t.Name)
 		s.update(now)
@@ -96,19 +96,19 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			r.stopRetries(ctx, s, now)
 			return r.failure(ctx, s, now, began)
 		case s.runs(now):
-			missing := r.whyNotBack(limited, answered)
-			if missing != noAnswer || r.ownMember().Health.Reached == "" {
+			whyNotBack := r.whyNotBack(limited, answeredBefore)
+			if whyNotBack != noAnswer || r.ownMember().Health.Reached == "" {
 				unreachableSince = time.Now()
 			}
 			graceOver := time.Since(unreachableSince) > serving.Grace
-			if missing == "" {
+			if whyNotBack == "" {
 				return nil
 			}
 			if graceOver && r.hasLostClientPort(limited) { // confirmServed reports that loss
 				return nil
 			}
 			if limited.Err() == nil {
-				why = missing
+				why = whyNotBack
 			}
 		case now.Sub == "condition" && now.Status != "":
 			why = now.Status
@@ -121,9 +121,9 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 		case now.Sub == "start":
 			why = "etcd is running, but is not ready: it may be waiting for a quorum"
 		}
-		if time.Since(logged) > logInterval {
+		if time.Since(loggedAt) > logInterval {
 			r.h.Reporter.Log.Info("waiting for etcd: " + why)
-			logged = time.Now()
+			loggedAt = time.Now()
 		}
 		sleep.For(limited, poll)
 	}

@@ -41,12 +41,12 @@ type Facts struct {
 	Unit            string        // etcd's systemd unit
 	Units           map[string]generator.State
 	Firewall        []firewall.Finding
-	Own             *hostinfo.Host // just read, and so newer than this host's entry in HostInfo
+	Own             *hostinfo.Host // this host's current state, which is newer than its entry in HostInfo
 	LeftArchives    []string       // the paths of the data that this host archived after power-offs
 	Proxy           proxyenv.Facts // the proxy settings of the running etcd: see ReadProxy
 
-	// These maps have an entry for each member that answered. ClockAhead is a lower bound on how far the member's clock
-	// is ahead of this host's.
+	// These maps have an entry for each member that answered. Vitals are the values from its /metrics endpoint.
+	// ClockAhead is a lower bound on how far the member's clock is ahead of this host's.
 	ClockAhead map[joiner.ID]time.Duration
 	Vitals     map[joiner.ID]etcdapi.Vitals
 	AnswerTime map[joiner.ID]time.Duration
@@ -98,11 +98,11 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	if certs := h.Settings.Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
 	}
-	hasKeys := s.Quorum && s.Cluster.API == "v3"
+	canReadKeys := s.Quorum && s.Cluster.API == "v3"
 	g.readMembers(ctx, h, s)
-	g.readHosts(ctx, h, t, s, hasKeys)
+	g.readHosts(ctx, h, t, s, canReadKeys)
 	g.reads.Go(func() { g.readPatroni(ctx, h, s) })
-	if hasKeys {
+	if canReadKeys {
 		g.readKeys(ctx, h, o, s)
 	}
 	return g.await(ctx)
@@ -131,10 +131,10 @@ func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Stat
 	})
 }
 
-func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, hasKeys bool) {
+func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, canReadKeys bool) {
 	g.reads.Go(func() {
 		var infos map[joiner.ID]hostinfo.Info
-		if hasKeys {
+		if canReadKeys {
 			infos, _ = hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID))
 			g.add(func(f *Facts) { f.HostInfo = infos })
 		}

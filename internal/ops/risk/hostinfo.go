@@ -34,43 +34,43 @@ const (
 )
 
 // OfHost collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
-// read is copied from before.
-func OfHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, before hostinfo.Host) hostinfo.Host {
+// read is copied from previous, which is what the host published last.
+func OfHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	read := make(chan hostinfo.Host, 1)
-	go func() { read <- readHost(ctx, h, t, s, before) }()
+	go func() { read <- readHost(ctx, h, t, s, previous) }()
 	select {
-	case now := <-read:
-		return now
+	case current := <-read:
+		return current
 	case <-ctx.Done():
-		return before
+		return previous
 	}
 }
 
-func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, before hostinfo.Host) hostinfo.Host {
-	p, now := h.Settings.Policy, before
-	now.DeclinesAuth = h.Settings.DeclinesAuth
+func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
+	p, current := h.Settings.Policy, previous
+	current.DeclinesAuth = h.Settings.DeclinesAuth
 	secretUnread := h.Settings.Secret && h.Settings.CAs == nil
 	if !secretUnread {
-		now.DroppedSecret = h.Settings.IgnoredSecret.ID
+		current.DroppedSecret = h.Settings.IgnoredSecret.ID
 	}
-	now.HeartbeatMillis, now.ElectionMillis = readTimeouts(h, t)
-	now.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
+	current.HeartbeatMillis, current.ElectionMillis = readTimeouts(h, t)
+	current.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
 	if d, err := t.Dependents(ctx); err == nil {
-		now.Dependents = strings.Join(d.Running, ", ")
+		current.Dependents = strings.Join(d.Running, ", ")
 	}
 	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
-		now.DiskNearlyFull = nearlyFull(free, s.Own().Details, before.DiskNearlyFull)
+		current.DiskNearlyFull = nearlyFull(free, s.Own().Details, previous.DiskNearlyFull)
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
-		now.LeftArchives, now.ArchivesFillDisk = archives.Count, archives.Size > free
+		current.LeftArchives, current.ArchivesFillDisk = archives.Count, archives.Size > free
 	}
 	dir := cmp.Or(h.Settings.Snapshots.Dir, backup.DefaultDir)
 	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && readable(dir) {
 		last, _ := snapshot.Latest(dir, s.Cluster.ID)
-		now.Snapshots, now.LastSnapshot = snapshotState(time.Now(), last.At, h.Settings.Snapshots.TimerEnabled, member.ModTime())
+		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.At, h.Settings.Snapshots.TimerEnabled, member.ModTime())
 	}
-	return now
+	return current
 }
 
 // readTimeouts returns etcd's heartbeat interval and election timeout in milliseconds, or 0 for a value that is
@@ -99,27 +99,27 @@ func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32)
 
 // nearlyFull reports whether the disk is running out of space for a defragmentation and for the WAL. The threshold is
 // higher if the disk was nearly full before, so that a disk near the limit does not change the host info every minute.
-func nearlyFull(free int64, db joiner.Details, was bool) bool {
+func nearlyFull(free int64, db joiner.Details, wasNearlyFull bool) bool {
 	needed := db.CopySize() + spareSpace
-	if was {
+	if wasNearlyFull {
 		needed += spareSpace / 2
 	}
 	return free < needed
 }
 
-// snapshotState classifies this host's snapshots, and returns the time of the last one unless it is recent. last is
-// zero if there is no snapshot, and timerEnabled is zero if the timer is not enabled.
-func snapshotState(now, last, timerEnabled, joined time.Time) (state hostinfo.Snapshots, old time.Time) {
-	recent := func(t time.Time) bool { return now.Sub(t) < recentSnapshot }
+// snapshotState classifies this host's snapshots, and returns the time of the last one unless it is recent. lastAt is
+// zero if there is no snapshot, and timerEnabledAt is zero if the timer is not enabled.
+func snapshotState(now, lastAt, timerEnabledAt, joinedAt time.Time) (state hostinfo.Snapshots, old time.Time) {
+	isRecent := func(t time.Time) bool { return now.Sub(t) < recentSnapshot }
 	switch {
-	case recent(last):
+	case isRecent(lastAt):
 		return hostinfo.SnapshotRecent, time.Time{}
-	case timerEnabled.IsZero():
-		return hostinfo.SnapshotsOff, last
-	case recent(timerEnabled), recent(joined):
-		return hostinfo.SnapshotAwaited, last
+	case timerEnabledAt.IsZero():
+		return hostinfo.SnapshotsOff, lastAt
+	case isRecent(timerEnabledAt), isRecent(joinedAt):
+		return hostinfo.SnapshotAwaited, lastAt
 	}
-	return hostinfo.SnapshotOverdue, last
+	return hostinfo.SnapshotOverdue, lastAt
 }
 
 // readable reports whether the contents of dir can be determined. That includes a directory that does not exist,

@@ -37,9 +37,9 @@ func sharedDisk(f Facts) []Risk {
 }
 
 // timers checks that maintain and the snapshots run regularly. On this host it inspects the systemd units. For another
-// host it can only check whether maintain has ever published the host info.
+// host it can only check whether maintain has ever published that host's state in etcd (its host info).
 func timers(f Facts) []Risk {
-	own := f.ownTimers()
+	ownRisks := f.ownTimers()
 	const firstRun = 5 * time.Minute // after the start of etcd, with a margin
 	writable := f.HostInfo != nil && f.Status.Cluster.NoIntent == "" && len(f.Status.Alarms()) == 0
 	hasOwnTimer := f.Units[maintainTimer].Load == "loaded"
@@ -54,7 +54,7 @@ func timers(f Facts) []Risk {
 	if hasOwnTimer {
 		remedy = "On that host, run: systemctl enable --now " + maintainTimer
 	}
-	return append(own, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(), "elastic-etcd maintain has never published the host info of "+names(unreported), remedy)...)
+	return append(ownRisks, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(), "elastic-etcd maintain has never published the host info of "+names(unreported), remedy)...)
 }
 
 // urgencyWithoutMaintain returns how urgent it is that maintain does not run on a host. With a secret, the host's
@@ -88,8 +88,8 @@ func (f Facts) ownTimers() (all []Risk) {
 	return all
 }
 
-// snapshots reports a risk if no host has a recent snapshot. An enabled timer that produces none is reported even if
-// some hosts have not published their state, and so might have a snapshot.
+// snapshots reports a risk if no host has a recent snapshot. A host that has not published its state might have one, so
+// it normally prevents the report. An enabled timer that produces no snapshots is reported even then.
 func snapshots(f Facts) []Risk {
 	var states []hostinfo.Snapshots
 	var last time.Time
@@ -164,8 +164,8 @@ func closedPorts(f Facts) (all []Risk) {
 	return all
 }
 
-// droppedSecrets reports the hosts whose secret file still contains a secret that a rotation has dropped. They ignore
-// that secret, but a host that restores an older snapshot with the same file would trust it again.
+// droppedSecrets reports the hosts whose secret file still contains a secret that a rotation has dropped. Those hosts
+// ignore the secret, but a host that restores an older snapshot with the same file would trust it again.
 func droppedSecrets(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if id := f.host(m.ID).DroppedSecret; secret.IsID(id) {
@@ -177,8 +177,9 @@ func droppedSecrets(f Facts) (all []Risk) {
 	return all
 }
 
-// leftArchives reports the data that hosts of a group have archived after a power-off. It is never deleted
-// automatically, and is not needed once the cluster has several healthy copies again.
+// leftArchives reports old etcd data that a host has set aside. A host of a group (setup --group) leaves the cluster
+// when it powers off, and archives its data at the next start. The archive is never deleted automatically, and is not
+// needed once the cluster has several healthy copies again.
 func leftArchives(f Facts) (all []Risk) {
 	hasCopies := f.Status.Quorum && f.Status.Healthy > 1 && len(f.Status.Alarms()) == 0 && len(f.Hashes.Differing) == 0
 	for _, m := range f.Status.Cluster.Members {

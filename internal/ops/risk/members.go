@@ -1,6 +1,6 @@
 package risk
 
-// The rules in this file check the members and their data. status shows most of the same facts.
+// The rules in this file check the members and their data. The status command shows most of the same facts.
 
 import (
 	"cmp"
@@ -30,7 +30,7 @@ func size(f Facts) []Risk {
 		if f.HasSecret {
 			how = "To grow to %[1]d members, run this, and then the command that it prints: elastic-etcd resize %[1]d"
 		}
-		if s.Self == 0 { // this machine is not a member, so its settings may differ from theirs
+		if s.Self == 0 { // this machine is not a member, so its settings may differ from those of the members
 			how = "If the members run with --group, set the group's number of hosts to %[1]d. Otherwise: " + how
 		}
 		return fmt.Sprintf(how, to)
@@ -221,10 +221,10 @@ func oldRestartLock(f Facts) []Risk {
 	if !held || !f.Status.Quorum {
 		return nil
 	}
-	leased := c.Intent != nil && c.Intent.Purpose == joiner.ToStop && c.Intent.Left > 0
+	leaseIsLive := c.Intent != nil && c.Intent.Purpose == joiner.ToStop && c.Intent.Left > 0
 	age := f.Now.Sub(c.Hold.Since)
 	isOld := !c.Hold.Since.IsZero() && age > joiner.IntentTime
-	if leased && !isOld {
+	if leaseIsLive && !isOld {
 		return nil
 	}
 	text := fmt.Sprintf("the host of %s holds the restart lock, but its etcd has not stopped", named(holder))

@@ -24,8 +24,9 @@ const (
 	PatroniFailsafeOff  Code = "patroni-failsafe-off"
 )
 
-// readPatroni reads Patroni's keys. It reports an incomplete search only if etcd denied access, or if this host or the
-// keys show that Patroni is in use. That way, a large or slow etcd without Patroni causes no risk.
+// readPatroni reads Patroni's keys. The search for them may be incomplete on a large or slow etcd. That is reported
+// only if etcd denied access, or if this host or the keys show that Patroni is in use, so that a cluster without
+// Patroni gets no finding.
 func (g *gathering) readPatroni(ctx context.Context, h *host.Host, s joiner.Status) {
 	local := patroni.LocalDirs(h.Root)
 	if len(local) > 0 { // this reason remains if there is no quorum, or if Gather times out

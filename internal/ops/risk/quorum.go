@@ -23,7 +23,7 @@ type liveness struct {
 	host.Obstacle      // why its client port cannot be used; zero if it can
 	answers       bool // it answers at its client port
 	stopped       bool // all its ports refuse connections, or it is this host's member and etcd is not running
-	lost          bool // the leader has lost contact with it or, if that is unknown, every member that answers has
+	lost          bool // the leader (or, if its view is unknown, every member that answers) has lost contact with it
 	down          bool // it does not count for the quorum, for a reason other than this host's connection to it
 }
 
@@ -69,8 +69,8 @@ func (f Facts) obstacleAt(urls []string) host.Obstacle {
 }
 
 // HasLeader reports whether the cluster has a leader. If this host reaches too few members to confirm a quorum, it
-// trusts a member that says it has a leader. If a majority answers and still cannot confirm a quorum, it does not,
-// because members whose disks have stalled keep reporting their last leader.
+// trusts a member that says it has a leader. If a majority answers and still cannot confirm a quorum, such a claim is
+// not trusted, because members whose disks have stalled keep reporting their last leader.
 func (f Facts) HasLeader() bool {
 	for _, v := range f.Vitals {
 		if v.HasLeader && len(f.Vitals) <= f.Status.Voters/2 {
@@ -84,15 +84,15 @@ func (f Facts) HasLeader() bool {
 // quorum. A voter that is merely unreachable is not counted, because it may be part of a quorum on the other side of a
 // network partition.
 func (f Facts) QuorumLost() bool {
-	voters, out := f.voters(), 0
+	voters, unavailable := f.voters(), 0
 	for _, c := range voters {
 		v, answered := f.Vitals[c.ID]
 		reportsNoLeader := answered && !v.HasLeader
 		if c.stopped || reportsNoLeader {
-			out++
+			unavailable++
 		}
 	}
-	return !f.HasLeader() && out > 0 && 2*out >= len(voters)
+	return !f.HasLeader() && unavailable > 0 && 2*unavailable >= len(voters)
 }
 
 func (f Facts) voters() (all []liveness) {
@@ -211,8 +211,8 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 		urgency = Now
 	}
 	for _, c := range failing {
-		isClosed := c.MayBeDown && slices.ContainsFunc(f.Status.Closed(), func(m joiner.Member) bool { return m.ID == c.ID })
-		if !c.down && !isClosed {
+		peerPortIsClosed := c.MayBeDown && slices.ContainsFunc(f.Status.Closed(), func(m joiner.Member) bool { return m.ID == c.ID })
+		if !c.down && !peerPortIsClosed {
 			text := fmt.Sprintf("this host cannot reach %s, which is not known to be down: %s", named(c.Member), c.Reason)
 			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Check)))
 		}

@@ -29,19 +29,19 @@ func slowSyncs(f Facts) (all []Risk) {
 	return all
 }
 
-// tooSlow returns a description if more than percent of the durations in h exceed seconds, and "" otherwise. seconds
-// should be the bound of a bucket.
-func tooSlow(h etcdapi.Histogram, what string, seconds float64, percent int) string {
+// tooSlow returns a description if more than maxPercent of the durations in h exceed limitSeconds, and "" otherwise.
+// limitSeconds should be the upper bound of a bucket.
+func tooSlow(h etcdapi.Histogram, what string, limitSeconds float64, maxPercent int) string {
 	const fewest = 20 // a smaller number comes from single stalls, which are reported as incidents
-	i := slices.IndexFunc(h.Buckets, func(b etcdapi.Bucket) bool { return b.UpTo >= seconds })
+	i := slices.IndexFunc(h.Buckets, func(b etcdapi.Bucket) bool { return b.UpTo >= limitSeconds })
 	if i < 0 {
 		return ""
 	}
 	slow := h.Count - h.Buckets[i].Count
-	if slow < fewest || slow <= h.Count/100*percent {
+	if slow < fewest || slow <= h.Count/100*maxPercent {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d %s took more than %.0f ms", slow, h.Count, what, 1000*seconds)
+	return fmt.Sprintf("%d of %d %s took more than %.0f ms", slow, h.Count, what, 1000*limitSeconds)
 }
 
 func clocksApart(f Facts) []Risk {
@@ -51,8 +51,8 @@ func clocksApart(f Facts) []Risk {
 	}
 	least, most := ahead[0], ahead[len(ahead)-1]
 	apart := most - least
-	// If all clocks are off in the same direction, the measurement error of the nearest one adds to the difference.
-	// That error is one second plus the duration of the request.
+	// If all clocks are off in the same direction, the measurement error of the clock that is closest to this host's
+	// adds to the difference. That error is one second plus the duration of the request.
 	if least > 0 || most < 0 {
 		apart -= time.Second + slices.Max(append(slices.Collect(maps.Values(f.AnswerTime)), 0))
 	}
@@ -60,21 +60,22 @@ func clocksApart(f Facts) []Risk {
 		return nil
 	}
 	median := ahead[len(ahead)/2]
-	odd := f.members(func(m joiner.Member) bool {
-		own, known := f.ClockAhead[m.ID]
-		deviates := len(ahead) == 2 || (own-median).Abs() >= apart/2
+	outliers := f.members(func(m joiner.Member) bool {
+		offset, known := f.ClockAhead[m.ID]
+		deviates := len(ahead) == 2 || (offset-median).Abs() >= apart/2
 		return known && deviates
 	})
-	text := fmt.Sprintf("the clocks of the members are at least %s apart, and the clock of %s deviates most", apart.Truncate(time.Second), names(odd))
+	text := fmt.Sprintf("the clocks of the members are at least %s apart, and the clock of %s deviates most", apart.Truncate(time.Second), names(outliers))
 	if len(ahead) == 2 {
-		text = fmt.Sprintf("the clocks of %s are at least %s apart", names(odd), apart.Truncate(time.Second))
+		text = fmt.Sprintf("the clocks of %s are at least %s apart", names(outliers), apart.Truncate(time.Second))
 	}
-	return aboutMembers(odd, ClocksApart, Soon, text, "Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
+	return aboutMembers(outliers, ClocksApart, Soon, text, "Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
 }
 
-// roundTrip returns the usual round-trip time between two members, or 0 if it is unknown. A single pause or a period of
-// packet loss raises etcd's mean for as long as etcd runs. So it returns the smallest of several estimates: the mean
-// and the median on both members, and the sum of the round trips from this host to each, which were just measured.
+// roundTrip returns the usual round-trip time between two members, or 0 if it is unknown. etcd's mean is cumulative, so
+// a single pause or a period of packet loss raises it for as long as etcd runs. roundTrip therefore returns the
+// smallest of several estimates: the mean and the median on both members, and the sum of the round trips from this host
+// to each, which were just measured.
 func (f Facts) roundTrip(a, b joiner.ID) time.Duration {
 	usual := func(p etcdapi.PeerVitals) time.Duration {
 		const fewest = 4 // etcd takes a minute for that many probes

@@ -30,7 +30,7 @@ type operation struct {
 	reports          map[joiner.ID]rollout.Report // from the last poll
 	polled, observed time.Time
 	logged           map[joiner.ID]rollout.State
-	began, ended     map[joiner.ID]time.Time // of each host's step
+	began, ended     map[joiner.ID]time.Time // when each host began and finished its step
 }
 
 // runTask runs a task on all hosts. With checkOnly, it only waits until all hosts are ready for it.
@@ -63,8 +63,8 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	return err
 }
 
-// joinSeries makes the operation resume an unfinished one with the same task. If there is none, it begins a new
-// series.
+// joinSeries makes the operation resume an unfinished one with the same task. If there is none, it begins a new series.
+// A series is an operation together with all later runs that resume it.
 func (c *operation) joinSeries(ctx context.Context) error {
 	k, err := c.store.Get(ctx, rollout.UnfinishedKey)
 	o := &c.rule.Order
@@ -114,16 +114,16 @@ func (c *operation) run(ctx context.Context) error {
 func (c *operation) poll(ctx context.Context) rollout.Poll {
 	values, err := readValues(ctx, c.store)
 	seen := rollout.Poll{Status: c.status, Reports: rollout.VerifyReports(c.require, c.rule.Order, values)}
-	acts := seen.Reports[c.rule.Order.Permit.Member].State == rollout.Acting
+	hostIsActing := seen.Reports[c.rule.Order.Permit.Member].State == rollout.Acting
 	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observed) > maxStatusAge
-	if outdated && !acts {
-		var failed error
-		seen.Status, failed = c.observe(ctx)
-		err = errors.Join(err, failed)
+	if outdated && !hostIsActing {
+		var observeErr error
+		seen.Status, observeErr = c.observe(ctx)
+		err = errors.Join(err, observeErr)
 		c.observed = time.Now()
 	}
-	answers := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.baseOrder.Cluster
-	if answers {
+	hasQuorum := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.baseOrder.Cluster
+	if hasQuorum {
 		c.status, c.reports = seen.Status, seen.Reports
 	} else {
 		seen.Status, seen.Own, c.reports = joiner.Status{}, c.disk.Read(), nil
@@ -143,7 +143,7 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 	}
 	c.rule, c.polled = c.rule.Grant(permit), time.Now()
 	c.ownership.announce(ctx, c.rule.Order)
-	if _, again := c.began[permit.Member]; !again {
+	if _, hadPermit := c.began[permit.Member]; !hadPermit {
 		m, _ := c.rule.ActiveMember()
 		c.began[permit.Member] = time.Now()
 		c.log.Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
@@ -154,8 +154,8 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 // finish deletes the record of the unfinished operation. Otherwise the next command with the same task would skip all
 // hosts.
 func (c *operation) finish(ctx context.Context) error {
-	leftBehind := c.rule.Order.Permit.Member != 0 || c.rule.Order.Series != c.rule.Order.Serial
-	if c.rule.CheckOnly || !leftBehind {
+	hasRecord := c.rule.Order.Permit.Member != 0 || c.rule.Order.Series != c.rule.Order.Serial
+	if c.rule.CheckOnly || !hasRecord {
 		return nil
 	}
 	err := c.store.Delete(ctx, rollout.UnfinishedKey)
@@ -171,7 +171,7 @@ func (c *operation) finish(ctx context.Context) error {
 
 func (c *operation) interrupted() error {
 	text := "no host is in the middle of its step, and no further host will begin"
-	if m, open := c.rule.ActiveMember(); open {
+	if m, isActive := c.rule.ActiveMember(); isActive {
 		text = rollout.Name(m) + " finishes its step only if it has already stopped its etcd, and no further host will begin"
 	}
 	return exit.NotNow(errors.New("interrupted: " + text + "; what to do: to resume, run this command again"))

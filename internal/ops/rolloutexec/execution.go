@@ -39,13 +39,13 @@ func (f *participation) execute(ctx context.Context, handler Handler, reporter *
 	} else {
 		f.recordResult(record, decision, err)
 	}
-	if unsaved := f.disk.Save(f.rule.Record); unsaved != nil {
-		f.log.Warnf("record the result of this host's step: %v", unsaved)
+	if saveErr := f.disk.Save(f.rule.Record); saveErr != nil {
+		f.log.Warnf("record the result of this host's step: %v", saveErr)
 	}
 	if ctx.Err() != nil { // the unit is stopping, so send the report now, or the coordinator would wait in vain
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollout.HeartbeatInterval)
+		sendCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollout.HeartbeatInterval)
 		defer cancel()
-		f.send(last)
+		f.send(sendCtx)
 	}
 }
 
@@ -87,7 +87,7 @@ func (t *execution) run(ctx context.Context, work func(context.Context) error) e
 // heartbeat reads the Order, which may have a new lease, and renews the report.
 func (t *execution) heartbeat(ctx context.Context) {
 	current, err := t.store.Get(ctx, rollout.CurrentKey)
-	if err != nil { // the coordinator could not write a heartbeat either
+	if err != nil { // without a quorum, the coordinator cannot write a heartbeat either
 		return
 	}
 	t.mu.Lock()
@@ -130,8 +130,8 @@ func (t *execution) reportWait(plan joiner.Plan) {
 	}
 }
 
-// confirmStop is the function for restart.WithGate. It returns nil if the coordinator is still running, so that etcd
-// may stop.
+// confirmStop is the last check before etcd stops (see restart.WithGate). It returns nil if the coordinator is still
+// running, so that etcd may stop.
 func (t *execution) confirmStop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rollout.ConfirmTimeout)
 	defer cancel()

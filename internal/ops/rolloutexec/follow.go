@@ -21,7 +21,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Handler is the handler that executes the tasks of one verb on a host.
+// Handler executes one kind of task (one rollout.Verb) on a host.
 type Handler interface {
 	// Check reports whether the host has something to do for the task, or returns an error if it cannot do the task.
 	// It changes nothing. It is called when the Order arrives, and again immediately before Do.
@@ -47,7 +47,7 @@ type Participant struct {
 	DryRun bool
 	// Open reloads the settings. It is called before each check and each step.
 	Open func(context.Context) (HostState, error)
-	// Did records an action, as maintain.Run.Did does.
+	// Did adds an action to the list of what this run of maintain has done.
 	Did func(format string, args ...any)
 }
 
@@ -63,7 +63,7 @@ func (f Participant) Run(ctx context.Context, seen joiner.Observation) error {
 	return r.participate(ctx)
 }
 
-// participation is the state of a Follower while an operation is running.
+// participation is the state of a Participant while an operation is running.
 type participation struct {
 	Participant
 	store etcdapi.Store
@@ -155,8 +155,8 @@ func (f *participation) await(ctx context.Context) bool {
 	return false
 }
 
-// send writes the report. It attaches the Order's lease, so that both expire together. If the write fails, await
-// repeats it.
+// send writes the report. It attaches the Order's lease, so that both expire together. If the write fails, the method
+// await repeats it.
 func (f *participation) send(ctx context.Context) {
 	if f.rule.Report.Serial != "" && f.current.Lease != 0 {
 		_ = f.store.Put(ctx, etcdapi.Key{Name: rollout.ReportKey(f.rule.Member), Value: f.rule.Report.Sign(f.keys.Sign), Lease: f.current.Lease})

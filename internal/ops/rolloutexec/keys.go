@@ -1,7 +1,9 @@
 // Package rolloutexec runs rolling operations against a real cluster. Package rollout defines the protocol and makes
-// the decisions. This package reads and writes the keys in etcd, sends the heartbeats, and waits.
+// the decisions. This package reads and writes the keys in etcd, sends the heartbeats, and waits. The keys hold the
+// Order, which is the coordinator's signed request to all hosts, and each host's report in reply to it. A permit in the
+// Order allows one host to proceed.
 //
-// A Session is the coordinator's side, which restart --all, upgrade and secret rotate use. A Follower is the side of
+// A Session is the coordinator's side, which restart --all, upgrade and secret rotate use. A Participant is the side of
 // each host, which maintain runs.
 package rolloutexec
 
@@ -14,12 +16,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
-// Keys are the keys with which a host signs, and the keys whose signatures it requires from other hosts.
+// Keys holds the cryptographic keys with which a host signs, and those for which it requires a signature from other
+// hosts.
 type Keys struct{ Sign, Require rollout.Keys }
 
-// KeysOf returns the keys of all secrets in the secret file. All are required, except for the secret that this host's
-// certificate names as its previous one. Other hosts may have dropped that secret already, and someone who has stolen
-// it gains nothing, because the new secret is still required.
+// KeysOf returns the keys of all secrets in the secret file. A signature is required for each of them, with one
+// exception during a rotation: the old secret, once this host's certificate shows that the host has switched away from
+// it. Other hosts may have dropped the old secret already. Someone who has stolen it gains nothing, because a signature
+// for the new secret is still required.
 func KeysOf(s settings.Settings) Keys {
 	k := Keys{Sign: s.CAs.RolloutKeys()}
 	k.Require = maps.Clone(k.Sign)

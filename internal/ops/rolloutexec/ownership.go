@@ -31,7 +31,7 @@ type ownership struct {
 // acquire writes the Order, unless another command that is still running owns the key. Only a heartbeat proves that
 // the owner is running, because leader elections extend the lease of a dead command, and a restore from a snapshot
 // brings the lease back.
-func (c *ownership) acquire(ctx context.Context, waits func(string)) error {
+func (c *ownership) acquire(ctx context.Context, logWait func(string)) error {
 	first, err := c.store.Get(ctx, rollout.CurrentKey)
 	for k, since := first, time.Now(); err == nil; k, err = c.store.Get(ctx, rollout.CurrentKey) {
 		if k.Lease != 0 && k.Revision != first.Revision {
@@ -42,7 +42,7 @@ func (c *ownership) acquire(ctx context.Context, waits func(string)) error {
 			return c.publish(ctx)
 		}
 		if time.Since(since) > 2*rollout.HeartbeatInterval {
-			waits("the rolling operation of an earlier command to expire")
+			logWait("the rolling operation of an earlier command to expire")
 		}
 		sleep.For(ctx, pollInterval)
 	}
@@ -59,7 +59,7 @@ func (c *ownership) conflictError(k etcdapi.Key) error {
 	return exit.NotNow(errors.New(text + "; what to do: wait until that command has finished, then run this one again"))
 }
 
-// announce replaces the Order. If the write fails, the next heartbeat repeats it.
+// announce replaces the Order in the cluster. If the write fails, the next heartbeat repeats it.
 func (c *ownership) announce(ctx context.Context, o rollout.Order) {
 	c.mu.Lock()
 	o.Heartbeat = c.order.Heartbeat

@@ -21,8 +21,8 @@ type PatroniSteps struct {
 }
 
 // Guard refuses a task that could make a Patroni cluster lose its primary, or prevent it from starting. The session
-// calls it before each permit, and in a dry run. Unless the task has IfChanged, the session also calls it before it
-// waits for the hosts.
+// calls it before each permit, and in a dry run. The session also calls it before it waits for the hosts, so that a
+// refusal comes early, except for a task with IfChanged, which may not restart any member.
 func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	if s.IgnorePatroni || t.Verb == rollout.Prefer {
 		return nil

@@ -29,7 +29,7 @@ type Options struct {
 	DryRun bool
 	// Yes accepts the outage of a cluster with one or two voters.
 	Yes bool
-	// IgnorePatroni disables Guard.
+	// IgnorePatroni disables the check for an old Patroni (see Session.Guard).
 	IgnorePatroni bool
 	// Own is the handler of this host, with which a dry run checks the task. It may be nil.
 	Own Handler
@@ -74,9 +74,9 @@ type Host interface {
 
 // Begin starts a session on the host of a member. Unless it fails, the caller must call End.
 func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
-	own := h.Config()
-	p := own.Settings.Policy
-	if own.Settings.Certs == nil {
+	config := h.Config()
+	p := config.Settings.Policy
+	if config.Settings.Certs == nil {
 		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed; what to do: run elastic-etcd restart on each host, which is safe to do on all hosts at the same time", o.Title))
 	}
 	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
@@ -87,10 +87,10 @@ func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
 		return nil, err
 	}
 	return begin(ctx, o, cluster{
-		status: status, store: h.Store(status.Cluster.ID), log: own.Reporter.Log, timeout: own.Settings.Timeout,
+		status: status, store: h.Store(status.Cluster.ID), log: config.Reporter.Log, timeout: config.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Config().Settings) },
 		checkPatroni: h.CheckPatroni,
-		disk:         statedir.LastRolloutIn(string(own.Settings.Certs.Dir)),
+		disk:         statedir.LastRolloutIn(string(config.Settings.Certs.Dir)),
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)
@@ -159,8 +159,8 @@ func (s *Session) release(ctx context.Context) {
 	s.ownership.release(ctx)
 }
 
-// supportingHosts returns the members whose host info says that they support rolling operations. If the host info
-// cannot be read, it assumes that they do.
+// supportingHosts returns the members whose hosts have published that they support rolling operations (see package
+// hostinfo). If a host's key cannot be read, the host is assumed to support them.
 func (s *Session) supportingHosts(ctx context.Context) map[joiner.ID]bool {
 	supporting := map[joiner.ID]bool{}
 	for _, m := range s.status.Cluster.Members {

@@ -16,19 +16,19 @@ import (
 
 // Named returns the etcd that the flag --to of upgrade-check names. If an installed package or the host's own etcd
 // has that version, the result is that binary, so that the settings can be checked against it.
-func Named(ctx context.Context, version string, own etcdbin.Source, installed []etcdbin.Package) (etcdbin.Source, error) {
-	release, notRelease := etcdapi.ParseRelease(version)
+func Named(ctx context.Context, version string, ownEtcd etcdbin.Source, installed []etcdbin.Package) (etcdbin.Source, error) {
+	release, releaseErr := etcdapi.ParseRelease(version)
 	minor, _ := etcdbin.ParseMinor(version)
 	p, found := etcdbin.Find(installed, minor)
-	if notRelease != nil && found {
+	if releaseErr != nil && found {
 		return etcdbin.Source{Binary: p.Etcd}, nil
 	}
-	if notRelease != nil {
-		return own, notRelease
+	if releaseErr != nil {
+		return ownEtcd, releaseErr
 	}
-	for _, candidate := range []etcdbin.Source{{Binary: p.Etcd, Given: !found}, {Binary: own.Binary, Unit: own.Unit, Given: own.Given}} {
+	for _, candidate := range []etcdbin.Source{{Binary: p.Etcd, Given: !found}, {Binary: ownEtcd.Binary, Unit: ownEtcd.Unit, Given: ownEtcd.Given}} {
 		program := etcdbin.Program{Source: candidate}
-		if has, _ := program.Release(ctx); has == release {
+		if reported, _ := program.Release(ctx); reported == release {
 			return candidate, nil
 		}
 	}
@@ -43,14 +43,14 @@ func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []stri
 	if err != nil {
 		return joiner.Plan{}, err
 	}
-	own := h.Config()
-	conf, f := own.Settings.EtcdConf, Facts{Policy: own.Settings.Policy, Observation: o}
+	config := h.Config()
+	conf, f := config.Settings.EtcdConf, Facts{Policy: config.Settings.Policy, Observation: o}
 	if t.Name == "" && len(conf.Flags()) == 0 {
 		conf = etcdconf.OfEnviron(environ)
 	}
 	s, _ := joiner.StatusOf(f.Policy, o)
 	from := f.running(s)
-	next := startcheck.Program{Path: own.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
+	next := startcheck.Program{Path: config.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
 		if p.IsFatal() {
@@ -70,9 +70,9 @@ func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []stri
 	if crashesOnLog(f.Policy, o.EtcdVersion) {
 		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries(o.EtcdVersion), Hint: snapshotOnce(o.EtcdVersion)}
 	}
-	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && own.Settings.CheckPackages() == nil {
+	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && config.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)
-		if own.Settings.CAs == nil {
+		if config.Settings.CAs == nil {
 			command = fmt.Sprintf("on each host, and run there: elastic-etcd upgrade --this-host --to=%s", to)
 		}
 		plan.Hint = fmt.Sprintf("install the package %s %s; or by hand: %s", etcdbin.PackageName(to), command, plan.Hint)

@@ -73,10 +73,10 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 	if err := m.Unit.CanRestartAlone(ctx); err != nil && len(r.Steps) > 0 {
 		return r, err
 	}
-	present := startcheck.Program{Version: r.From.Version, Release: r.From}
+	currentEtcd := startcheck.Program{Version: r.From.Version, Release: r.From}
 	if next.Etcd.Binary != "" {
 		if installed, _ := etcdapi.LocalVersion(ctx, next.Etcd.Binary); installed == r.From {
-			present.Path = next.Etcd.Binary
+			currentEtcd.Path = next.Etcd.Binary
 		}
 	}
 	var programs []startcheck.Program
@@ -84,8 +84,8 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 		p, _ := etcdbin.Find(m.Packages.Installed(), step.Version)
 		programs = append(programs, startcheck.Program{Path: p.Etcd, Package: p.Etcd, Version: step.Version, Release: step})
 	}
-	problems := next.Next.CheckRoute(ctx, present, programs...)
-	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.IsFatal) { // also find faults that the current etcd shares
+	problems := next.Next.CheckRoute(ctx, currentEtcd, programs...)
+	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.IsFatal) { // CheckRoute omits the faults that the current etcd has too
 		problems = append(problems, slices.DeleteFunc(next.Next.Check(ctx, programs[0]), func(p startcheck.Problem) bool { return !p.IsFatal() })...)
 	}
 	var faults []string
@@ -102,7 +102,8 @@ func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal G
 	return r, checkRoom(f.Policy.DataDir)
 }
 
-// nextStart returns the settings that etcd's files contain now, so that it sees any fixes that the operator has made.
+// nextStart returns the settings that etcd's files contain now, so that the upgrade sees any fixes that the operator
+// has made.
 func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) {
 	if m.Unit.Manager == nil {
 		return s, restart.ErrNoUnit
@@ -127,8 +128,8 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	return m.Host.Config().NextStart(ctx, t)
 }
 
-// walFile is the size of one file of etcd's write-ahead log, in bytes. Each start allocates such a file. In addition,
-// a new minor version writes a raft snapshot and converts the database.
+// walFile is the size of one file of etcd's write-ahead log, in bytes, and the free space that an upgrade requires.
+// Each start allocates such a file. In addition, a new minor version writes a raft snapshot and converts the database.
 const walFile = 64 << 20
 
 func checkRoom(dataDir string) error {
@@ -156,7 +157,7 @@ func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 }
 
 // step replaces this host's etcd by the first package on its route.
-func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
+func (m Member) step(ctx context.Context, f Facts, r Route, acceptOutage bool) error {
 	from, to := r.From.Version, r.Steps[0]
 	record, _ := m.Packages.Read()
 	if u := record.Upgrade; u != nil && u.To == to.Version && u.Tried && r.From == to { // an earlier run was interrupted just before it finished
@@ -173,7 +174,7 @@ func (m Member) step(ctx context.Context, f Facts, r Route, yes bool) error {
 		return err
 	}
 	result, err := restart.Run(ctx, m.Host, m.Unit, restart.Options{
-		Yes: yes, DryRun: m.DryRun,
+		Yes: acceptOutage, DryRun: m.DryRun,
 		Before: func(context.Context) error {
 			if err := m.Packages.BeginUpgrade(from, to.Version); err != nil {
 				return exit.WriteFailed(fmt.Errorf("record the upgrade: %w", err))
@@ -231,10 +232,10 @@ func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
 	return etcdbin.CheckRollback(failed)
 }
 
-// await polls the cluster until rule returns nil or a permanent error, or until --timeout expires. In a rolling
-// operation, the coordinator displays this wait, and limits it by its own --timeout.
-func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) error {
-	end, logged := time.Now().Add(m.settings().Timeout), ""
+// await polls the cluster until the function condition returns nil or a permanent error, or until --timeout expires. In
+// a rolling operation, the coordinator displays this wait, and limits it by its own --timeout.
+func (m Member) await(ctx context.Context, condition func(joiner.Observation) error) error {
+	end, loggedReason := time.Now().Add(m.settings().Timeout), ""
 	reporter := m.Host.Config().Reporter
 	defer reporter.Waiting("")
 	for {
@@ -242,13 +243,13 @@ func (m Member) await(ctx context.Context, rule func(joiner.Observation) error) 
 		if err != nil {
 			return exit.Refused(err)
 		}
-		err = rule(o)
+		err = condition(o)
 		if err == nil || exit.Code(err) != joiner.ExitNotNow || m.DryRun || time.Now().After(end) {
 			return err
 		}
-		if why, _, _ := strings.Cut(err.Error(), ";"); why != logged { // the rest of the message may contain a countdown
+		if why, _, _ := strings.Cut(err.Error(), ";"); why != loggedReason { // the rest of the message may contain a countdown
 			reporter.Waiting(why)
-			logged = why
+			loggedReason = why
 		}
 		sleep.For(ctx, host.RetryPause)
 		if ctx.Err() != nil {

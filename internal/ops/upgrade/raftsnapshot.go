@@ -26,12 +26,12 @@ import (
 //
 // etcd saves a raft snapshot only every --snapshot-count entries, which can take weeks in a quiet cluster.
 
-// crashesOn reports whether etcd of the version to would crash when it replays these entries.
-func crashesOn(r datadir.V2Replay, to joiner.Version) bool {
-	if to.Minor == 6 {
+// crashesOn reports whether the target version of etcd would crash when it replays these entries.
+func crashesOn(r datadir.V2Replay, target joiner.Version) bool {
+	if target.Minor == 6 {
 		return r.Requests
 	}
-	return to.Minor >= 7 && r.Entries
+	return target.Minor >= 7 && r.Entries
 }
 
 // crashesOnLog applies crashesOn to this host's write-ahead log. It returns false if the log cannot be read.
@@ -44,13 +44,13 @@ func crashesOnLog(p joiner.Policy, to joiner.Version) bool {
 	return false
 }
 
-// oldEntries explains why etcd of the version to would crash on this host's write-ahead log.
-func oldEntries(to joiner.Version) string {
+// oldEntries explains why the target version of etcd would crash on this host's write-ahead log.
+func oldEntries(target joiner.Version) string {
 	what := "entries of etcd 3.5 or older"
-	if to.Minor == 6 {
+	if target.Minor == 6 {
 		what = "quorum reads of the v2 API"
 	}
-	return fmt.Sprintf("the write-ahead log of this host contains %s after its last raft snapshot, and etcd %s would crash at startup when it replays them", what, to)
+	return fmt.Sprintf("the write-ahead log of this host contains %s after its last raft snapshot, and etcd %s would crash at startup when it replays them", what, target)
 }
 
 func snapshotOnce(to joiner.Version) string {
@@ -75,23 +75,23 @@ func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) 
 	return addEntries(ctx, p, store, m.settings().Timeout, to)
 }
 
-// addEntries writes until this host's log contains nothing on which etcd of the version to would crash.
-func addEntries(ctx context.Context, p joiner.Policy, store etcdapi.Store, timeout time.Duration, to joiner.Version) error {
-	due := func() bool { // a read may fail while etcd writes, and then no snapshot is proven
+// addEntries writes until this host's log contains nothing on which the target version of etcd would crash.
+func addEntries(ctx context.Context, p joiner.Policy, store etcdapi.Store, timeout time.Duration, target joiner.Version) error {
+	needsMore := func() bool { // a read may fail while etcd writes, and then no snapshot is proven
 		r, err := datadir.ReadV2Replay(p.DataDir, p.WALDir)
-		return err != nil || crashesOn(r, to)
+		return err != nil || crashesOn(r, target)
 	}
-	return fillLog(ctx, timeout, to, due, func(ctx context.Context) error {
+	return fillLog(ctx, timeout, target, needsMore, func(ctx context.Context) error {
 		return store.Delete(ctx, rollout.Prefix+"none")
 	})
 }
 
-// fillLog calls write in rounds, for as long as due returns true. A failed write ends only the current round, because
-// another member may just be restarting.
-func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, due func() bool, write func(context.Context) error) error {
+// fillLog calls write in rounds, for as long as needsMore returns true. A failed write ends only the current round,
+// because another member may just be restarting.
+func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, needsMore func() bool, write func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for due() {
+	for needsMore() {
 		failures := make([]error, writers)
 		var round sync.WaitGroup
 		for i := range writers {

@@ -16,8 +16,9 @@ import (
 // prepareTimeout limits the load on the cluster if etcd saves no raft snapshot, as with a huge --snapshot-count.
 const prepareTimeout = 2 * time.Minute
 
-// Readiness publishes whether the next minor version of etcd could run on this member's data. New hosts of a group
-// read that before they join with that version.
+// Readiness publishes whether the next minor version of etcd could run on this member's data. The published result is
+// called a statement (see rollout.Statement). In a group of hosts that a cloud creates and destroys, a new host reads
+// the statements before it joins with the next version.
 type Readiness struct {
 	Host   *host.Host
 	Status joiner.Status
@@ -41,8 +42,8 @@ func (r Readiness) IsDue(ctx context.Context) bool {
 }
 
 // Publish checks this member's data, and stores the result in the cluster. If the member only lacks a raft snapshot,
-// Publish first makes etcd save one. forced reports that it has tried to.
-func (r Readiness) Publish(ctx context.Context) (forced bool, err error) {
+// Publish first makes etcd save one. The result forcedSnapshot reports that it has tried to do so.
+func (r Readiness) Publish(ctx context.Context) (forcedSnapshot bool, err error) {
 	found, err := r.read(ctx)
 	if err != nil {
 		return false, err
@@ -50,16 +51,16 @@ func (r Readiness) Publish(ctx context.Context) (forced bool, err error) {
 	if found != joiner.HasOldEntries {
 		return false, r.write(ctx, found)
 	}
-	failed := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTimeout, r.next())
+	snapshotErr := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTimeout, r.next())
 	if found, err = r.read(ctx); err == nil {
 		err = r.write(ctx, found)
 	}
-	return true, errors.Join(failed, err)
+	return true, errors.Join(snapshotErr, err)
 }
 
 // PublishIfReady publishes the statement of a member that has just joined, because the next new host may arrive
-// before maintain first runs here. It does so only if the member is ready. maintain handles all other cases, and
-// reports failures.
+// before maintain first runs here. It does so only if the member is ready. The next run of maintain handles all other
+// cases, and reports failures.
 func PublishIfReady(ctx context.Context, h *host.Host) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	r := Readiness{h, s}

@@ -2,8 +2,8 @@
 // each minor version, which are installed side by side.
 //
 // The pure functions in route.go plan the route, which is the list of releases to go through. Member executes one
-// step on this host, using package restart. Run is the command upgrade, which uses package rolloutexec to run each
-// step on all hosts.
+// step on this host, using package restart. Run implements `elastic-etcd upgrade`, and uses package rolloutexec to run
+// each step on all hosts.
 package upgrade
 
 import (
@@ -109,8 +109,8 @@ func (g Goal) isBelow(r joiner.Release) bool {
 }
 
 // patchesFirst reports whether the members must install a newer patch release of their current minor version before
-// they move to the next. They must if their release has a defect that harms the upgrade. If etcd's maintainers only
-// recommend a newer patch release, the members use it if it is installed.
+// they move to the next. The patch is required if their release has a defect that harms the upgrade. If etcd's
+// maintainers only recommend a newer patch release, the members use it if it is installed.
 func (f Facts) patchesFirst(c joiner.Cluster) bool {
 	installed, _ := f.installed(c.Version)
 	return slices.ContainsFunc(c.Members, func(m joiner.Member) bool {
@@ -133,15 +133,15 @@ type Route struct {
 	Warnings []string
 }
 
-// Route returns this host's route from the minor version first to the goal. It returns an error for the first
-// obstacle that waiting would not remove.
-func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
+// Route returns this host's route to the goal, beginning with the minor version firstStep. It returns an error for the
+// first obstacle that waiting would not remove.
+func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 	s, err := f.status()
 	if err != nil {
 		return r, err
 	}
 	r.From = f.running(s)
-	if r.Steps, err = f.packages(r.From, first, goal, s.Cluster.Downgrading); err != nil {
+	if r.Steps, err = f.packages(r.From, firstStep, goal, s.Cluster.Downgrading); err != nil {
 		return r, err
 	}
 	o := f.Observation
@@ -156,8 +156,8 @@ func (f Facts) Route(first joiner.Version, goal Goal) (r Route, err error) {
 		if plan := joiner.DecideUpgrade(f.Policy, o); plan.Step == joiner.StepRefuse {
 			return r, host.ExitUnlessDone(plan)
 		}
-		then, _ := joiner.StatusOf(f.Policy, o)
-		r.Warnings = append(r.Warnings, then.Cluster.UnmetConditions(step.Version)...)
+		statusAtStep, _ := joiner.StatusOf(f.Policy, o)
+		r.Warnings = append(r.Warnings, statusAtStep.Cluster.UnmetConditions(step.Version)...)
 		o = withMembersAt(o, step)
 	}
 	return r, nil
@@ -227,14 +227,14 @@ func withMembersAt(o joiner.Observation, r joiner.Release) joiner.Observation {
 	return o
 }
 
-// MayGo returns nil if it is safe to replace this host's etcd by the release to now. If exit.Retryable accepts the
-// error, the caller should wait and try again.
-func (f Facts) MayGo(to joiner.Release) error {
+// MayGo returns nil if it is safe right now to replace this host's etcd by the target release. If exit.Retryable
+// accepts the error, the caller should wait and try again.
+func (f Facts) MayGo(target joiner.Release) error {
 	s, err := f.status()
 	if err != nil {
 		return err
 	}
-	if from := f.running(s); to.Version == nextMinor(from.Version) {
+	if from := f.running(s); target.Version == nextMinor(from.Version) {
 		if err := Settled(s, from.Version); err != nil && from.Minor > s.Cluster.Version.Minor {
 			return err
 		}
@@ -243,7 +243,7 @@ func (f Facts) MayGo(to joiner.Release) error {
 		}
 	}
 	o := f.Observation
-	o.EtcdRelease, o.EtcdVersion = to, to.Version
+	o.EtcdRelease, o.EtcdVersion = target, target.Version
 	return host.ExitUnlessDone(joiner.DecideUpgrade(f.Policy, o))
 }
 

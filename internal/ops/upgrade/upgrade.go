@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Run is one run of the command upgrade.
+// Run is one run of `elastic-etcd upgrade`.
 type Run struct {
 	Member
 	Goal          Goal
@@ -66,8 +66,8 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 		return fmt.Errorf("this host cannot upgrade to %s, and nothing was changed: %w", r.Goal, err)
 	}
 	status, _ := f.status()
-	arrived := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
-	if !arrived {
+	seemsAtGoal := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
+	if !seemsAtGoal {
 		r.announce(f, status.Cluster.Members, first, route)
 		restart.WarnOfAllDependents(ctx, r.Host, r.Unit, status)
 	}
@@ -75,7 +75,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if arrived { // only each host knows whether it runs its package, and the newest build of it
+	if seemsAtGoal { // ask the hosts anyway: only they know whether etcd runs from the newest build of its package
 		err = r.confirm(ctx, session, first)
 	} else {
 		err = r.procedureOf(session).run(ctx, status.Cluster.Version, first, r.Goal)
@@ -95,7 +95,8 @@ func task(step joiner.Version, goal Goal) rollout.Task {
 	return rollout.Task{Verb: rollout.Upgrade, Version: step.String(), Goal: goal.String()}
 }
 
-// confirm runs the last step on a cluster that appears to be at the goal already. Only hosts that have changed act.
+// confirm runs the last step on a cluster that appears to be at the goal already. A host acts only if its etcd is not
+// yet the binary of the installed package.
 func (r *Run) confirm(ctx context.Context, s *rolloutexec.Session, step joiner.Version) error {
 	if r.DryRun {
 		return nil
@@ -120,10 +121,10 @@ func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
 	return c
 }
 
-// run has all hosts check the whole route, saves a snapshot, and then upgrades to each minor version. present is the
-// current cluster version. The Patroni guard comes first, so that the operator sees a refusal without waiting for the
-// hosts.
-func (c procedure) run(ctx context.Context, present, first joiner.Version, goal Goal) error {
+// run has all hosts check the whole route, saves a snapshot, and then upgrades to each minor version. clusterVersion is
+// the version before the upgrade. The check for an old Patroni comes first, so that the operator sees a refusal without
+// waiting for the hosts.
+func (c procedure) run(ctx context.Context, clusterVersion, first joiner.Version, goal Goal) error {
 	if err := c.guard(ctx, task(first, goal)); err != nil {
 		return err
 	}
@@ -133,8 +134,8 @@ func (c procedure) run(ctx context.Context, present, first joiner.Version, goal 
 	if err := c.save(ctx); err != nil {
 		return err
 	}
-	if first.Minor > present.Minor { // an interrupted run may have exited just before it waited for this version
-		if err := c.awaitVersion(ctx, present); err != nil {
+	if first.Minor > clusterVersion.Minor { // an interrupted run may have exited just before it waited for this version
+		if err := c.awaitVersion(ctx, clusterVersion); err != nil {
 			return err
 		}
 	}
@@ -149,8 +150,8 @@ func (c procedure) run(ctx context.Context, present, first joiner.Version, goal 
 	return nil
 }
 
-// awaitVersion waits until etcd has completed the step to a minor version. Until then, members would crash if they
-// were started with the next one.
+// awaitVersion waits until etcd has completed the step to a minor version. Until then, members would crash if they were
+// started with the following minor version.
 func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
 	if r.DryRun {
 		return nil
@@ -187,9 +188,9 @@ func (r *Run) thisHost(ctx context.Context) error {
 		return err
 	}
 	to := route.Steps[0]
-	begun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
+	upgradeHasBegun := slices.ContainsFunc(status.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) == to })
 	restartAllowed := r.Yes || status.Voters >= 3
-	if !begun && restartAllowed {
+	if !upgradeHasBegun && restartAllowed {
 		if err := r.saveSnapshot(ctx); err != nil {
 			return err
 		}
@@ -211,8 +212,8 @@ const (
 )
 
 func (r *Run) end(err error) (Result, error) {
-	_, absent := os.Stat(filepath.Join(r.Root, debianPackage))
-	if err == nil && r.result.Changed && !r.DryRun && absent == nil {
+	_, statErr := os.Stat(filepath.Join(r.Root, debianPackage))
+	if err == nil && r.result.Changed && !r.DryRun && statErr == nil {
 		r.result.Warnings = append(r.result.Warnings, keepDebianPackage)
 	}
 	r.result.Complete = err == nil
@@ -224,7 +225,7 @@ func (r *Run) end(err error) (Result, error) {
 }
 
 // announce prints the route from the releases of these members to the releases that are installed on this host.
-func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, own Route) {
+func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, ownRoute Route) {
 	for _, m := range members {
 		if release := releaseOf(m).String(); !slices.Contains(r.result.From, release) {
 			r.result.From = append(r.result.From, release)
@@ -239,8 +240,8 @@ func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, o
 		r.result.Route = append(r.result.Route, text)
 	}
 	fmt.Fprintf(r.Out, "route: etcd %s -> %s\n", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
-	r.result.Warnings = append(r.result.Warnings, own.Warnings...)
-	for _, warning := range own.Warnings {
+	r.result.Warnings = append(r.result.Warnings, ownRoute.Warnings...)
+	for _, warning := range ownRoute.Warnings {
 		r.log().Warn(format.Printable(warning))
 	}
 }

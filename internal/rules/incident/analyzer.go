@@ -26,11 +26,11 @@ type analyzer struct {
 type finding struct {
 	Incident
 	about joiner.ID // the affected member, or 0 if the finding is not about a single member
-	// scope is the period in which this finding explains other symptoms of that member.
+	// scope is the period in which other symptoms of that member are attributed to this finding.
 	scope Period
-	// absent reports that the member was not running. Its lost connections are then no evidence against its peers.
+	// absent is set if the member was not running. Connections to it that were lost then say nothing about its peers.
 	absent bool
-	// exited is set if etcd exited. started is the time at which it started again, if it has.
+	// exited is set if etcd exited. If etcd has started again, the next field has the time of that start.
 	exited  bool
 	started time.Time
 	// disarmed is the period in which the NOSPACE alarm was cleared.
@@ -114,18 +114,18 @@ func (a *analyzer) spansIn(id joiner.ID, p Period) (found []Span) {
 	return found
 }
 
-// during merges the spans of a member that overlap a period. reported is false if there are none.
+// during merges the spans of a member that overlap a period. The second result is false if there are none.
 func (a *analyzer) during(id joiner.ID, p Period) (_ Span, reported bool) {
 	spans := a.spansIn(id, p)
 	return merge(spans), len(spans) > 0
 }
 
-// plannedAt returns when elastic-etcd last performed an action within a period, on the host of the member by. If by is
-// 0, any host counts.
-func (a *analyzer) plannedAt(action Cause, by joiner.ID, p Period) (at time.Time, found bool) {
+// plannedAt returns when elastic-etcd last performed an action within a period, on the host of the given member. If
+// that ID is 0, any host counts.
+func (a *analyzer) plannedAt(action Cause, member joiner.ID, p Period) (at time.Time, found bool) {
 	for i := sort.Search(len(a.annotations), func(i int) bool { return a.annotations[i].From.After(p.To) }) - 1; i >= 0 && a.annotations[i].Touches(p); i-- {
 		m := a.annotations[i]
-		hostMatches := by == 0 || m.Member == by
+		hostMatches := member == 0 || m.Member == member
 		if m.Action == action && hostMatches {
 			return m.From, true
 		}
@@ -133,7 +133,7 @@ func (a *analyzer) plannedAt(action Cause, by joiner.ID, p Period) (at time.Time
 	return at, false
 }
 
-// addFinding adds a finding about a member. The incident began at some time within onset.
+// addFinding adds a finding about a member. The incident began at some time within the given period.
 func (a *analyzer) addFinding(id joiner.ID, onset Period) *finding {
 	f := &finding{about: id, scope: onset, Incident: Incident{Member: a.member(id), Window: onset, Time: onset.middle()}}
 	a.findings = append(a.findings, f)
@@ -208,11 +208,11 @@ func (f *finding) narrow(p Period) {
 }
 
 // quoteLog adds the span's log lines on the given topics to the evidence, and takes the exact time from them.
-func (f *finding) quoteLog(of Span, topics ...Topic) {
+func (f *finding) quoteLog(span Span, topics ...Topic) {
 	for _, topic := range topics {
-		if l, found := of.logged(topic); found && f.Window.widened(longStall, 0).Touches(l.period()) {
+		if l, found := span.logged(topic); found && f.Window.widened(longStall, 0).Touches(l.period()) {
 			f.setTime(l.Time)
-			f.addEvidence("the log of %s says: %s", Member{of.Member, of.Name}, l.Text)
+			f.addEvidence("the log of %s says: %s", Member{span.Member, span.Name}, l.Text)
 		}
 	}
 }

@@ -16,8 +16,8 @@ func (a *analyzer) explainOutage(o *Outage) {
 	voters := a.votersAt(o.middle())
 	causes := a.candidateCauses(*o, voters)
 	slices.SortStableFunc(causes, func(a, b *finding) int { return cmp.Compare(a.Member.String(), b.Member.String()) })
-	affectsAll := func(f *finding) bool { return f.about == 0 || f.Cause == LostLink || f.Cause == FullDatabase }
-	if !slices.ContainsFunc(causes, affectsAll) && !faultsBreakQuorum(causes, voters) {
+	affectsAllMembers := func(f *finding) bool { return f.about == 0 || f.Cause == LostLink || f.Cause == FullDatabase }
+	if !slices.ContainsFunc(causes, affectsAllMembers) && !faultsBreakQuorum(causes, voters) {
 		f := a.addFinding(0, o.Period)
 		f.conclude(Unknown, "etcd had no working leader, and the history does not show why")
 		if len(causes) > 0 {
@@ -47,8 +47,8 @@ func (a *analyzer) explainOutage(o *Outage) {
 // all faults without an exact time.
 func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 	causes := a.findingsIn(o.Period, func(f *finding) bool {
-		own, _ := a.during(f.about, f.scope)
-		ranWithoutLeader := own.leaderlessIn(o.Period) >= o.AtLeast/2
+		memberSpan, _ := a.during(f.about, f.scope)
+		ranWithoutLeader := memberSpan.leaderlessIn(o.Period) >= o.AtLeast/2
 		switch {
 		case f.Cause == LostLink && f.Exact:
 			return f.explains(o) && ranWithoutLeader
@@ -93,7 +93,7 @@ func (f *finding) explains(o Outage) bool {
 		return false
 	case f.about == 0:
 		return f.Cause == Unknown && !f.Election
-	case !f.Exact && !f.Ongoing && f.Lasted > 2*o.AtMost: // much longer than the outage: check that it overlaps the outage whenever it began
+	case !f.Exact && !f.Ongoing && f.Lasted > 2*o.AtMost: // it lasted much longer, so it must overlap the outage no matter when it began
 		return Period{f.scope.To.Add(-f.Lasted), f.scope.From.Add(f.Lasted)}.Touches(o.Period)
 	case f.absent:
 		return f.Lasted == 0 || f.Ongoing || f.Lasted >= o.AtLeast/2

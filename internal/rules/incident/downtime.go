@@ -20,8 +20,8 @@ const (
 type interval struct {
 	member joiner.ID
 	state  state
-	// The exact times are often unknown. The interval lies within possible, and includes all of certain. certain is
-	// empty if no moment is known to belong to the interval.
+	// The exact times are often unknown, so two periods bound the interval: "possible" contains it, and "certain" is
+	// contained in it. The second is empty if no moment is known to belong to the interval.
 	possible, certain Period
 	// length is set if the duration was measured. The start time may still be unknown.
 	length time.Duration

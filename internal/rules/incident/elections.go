@@ -8,9 +8,9 @@ import (
 // findElections explains the leader changes that no earlier step has explained. It looks at the former leader's own
 // spans first, because they contain the best evidence.
 func (a *analyzer) findElections() {
-	for _, ofLeader := range []bool{true, false} {
+	for _, leadersOnly := range []bool{true, false} {
 		for _, span := range a.all {
-			if span.sawElection() && span.wasLeader() == ofLeader && !a.stillLeaderless(span) {
+			if span.sawElection() && span.wasLeader() == leadersOnly && !a.stillLeaderless(span) {
 				a.explainElection(span)
 			}
 		}
@@ -23,32 +23,32 @@ func (a *analyzer) stillLeaderless(s Span) bool {
 }
 
 func (a *analyzer) explainElection(seen Span) {
-	former := seen.Leader
+	formerLeader := seen.Leader
 	canCostQuorum := func(f *finding) bool {
 		isFault := !f.Cause.Planned() && f.Cause != FullDatabase
 		isDisruptive := f.absent || f.Election || isFault
 		return isDisruptive && f.Window.Touches(seen.Period)
 	}
-	f := cmp.Or(a.findingOf(former, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }), cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...))
+	f := cmp.Or(a.findingOf(formerLeader, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }), cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...))
 	if f != nil {
 		f.Election = true
-		if l, found := seen.logged(LoggedElection); found && f.about == former && !f.Cause.Planned() && !f.exited && f.Window.Touches(moment(l.Time)) {
+		if l, found := seen.logged(LoggedElection); found && f.about == formerLeader && !f.Cause.Planned() && !f.exited && f.Window.Touches(moment(l.Time)) {
 			f.setTime(l.Time)
 		}
 		return
 	}
-	own, reported := a.during(former, seen.Period)
-	f = a.addFinding(former, seen.Period)
+	leaderSpan, reported := a.during(formerLeader, seen.Period)
+	f = a.addFinding(formerLeader, seen.Period)
 	f.Election = true
-	asked, planned := a.plannedAt(Handover, 0, seen.widened(longStall, 0))
+	requestedAt, planned := a.plannedAt(Handover, 0, seen.widened(longStall, 0))
 	switch {
 	case planned:
 		f.conclude(Handover, "elastic-etcd transferred etcd's leadership away from %s", f.Member)
-		f.setTime(asked)
-	case a.removed(former):
+		f.setTime(requestedAt)
+	case a.removed(formerLeader):
 		f.conclude(Removal, "%s gave up etcd's leadership, and has been removed", f.Member)
-	case reported && own.LateHeartbeats > 0:
-		f.explainLateLeader(own, a.heardByPeers(own))
+	case reported && leaderSpan.LateHeartbeats > 0:
+		f.explainLateLeader(leaderSpan, a.heardByPeers(leaderSpan))
 	default:
 		f.conclude(Unknown, "%s lost etcd's leadership", f.Member)
 		f.Member, f.Peers = Member{}, []Member{f.Member}
@@ -63,17 +63,17 @@ func (a *analyzer) explainElection(seen Span) {
 	}
 }
 
-// explainLateLeader determines why a leader sent its heartbeats late, although its peers stayed connected to it. heard
-// reports that a peer received all keepalives.
-func (f *finding) explainLateLeader(own Span, heard bool) {
-	late, _ := own.logged(LoggedHeartbeat)
+// explainLateLeader determines why a leader sent its heartbeats late, although its peers stayed connected to it.
+// keepalivesArrived reports that a peer received all keepalives.
+func (f *finding) explainLateLeader(leaderSpan Span, keepalivesArrived bool) {
+	late, _ := leaderSpan.logged(LoggedHeartbeat)
 	f.addEvidence("it was etcd's leader, and its heartbeats were late")
-	f.quoteLog(own, LoggedHeartbeat)
+	f.quoteLog(leaderSpan, LoggedHeartbeat)
 	f.setLength(time.Duration(late.Took))
 	switch {
-	case len(own.directPauseEvidence(max(f.Lasted/2, own.timeout()))) > 0:
-		f.concludePause(own)
-	case f.Lasted > longStall+2*time.Second && heard: // etcd before 3.5.16 does not measure its writes
+	case len(leaderSpan.directPauseEvidence(max(f.Lasted/2, leaderSpan.timeout()))) > 0:
+		f.concludePause(leaderSpan)
+	case f.Lasted > longStall+2*time.Second && keepalivesArrived: // etcd before 3.5.16 does not measure its writes
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)
 		f.addEvidence("its peers kept receiving its keepalives, so the process was running, and was waiting for a disk write")
 	default:
@@ -81,8 +81,8 @@ func (f *finding) explainLateLeader(own Span, heard bool) {
 		if f.Lasted == 0 { // the length of the delay is unknown
 			f.Member, f.Peers = Member{}, []Member{f.Member}
 		}
-		if own.Syncs.Count > 0 {
-			f.addEvidence("%s", own.Syncs)
+		if leaderSpan.Syncs.Count > 0 {
+			f.addEvidence("%s", leaderSpan.Syncs)
 		}
 		f.addEvidence("the cause may be a pause of under five seconds, or a disk that blocked a write")
 	}

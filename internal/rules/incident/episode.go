@@ -12,7 +12,8 @@ import (
 type episode struct {
 	Period
 	members []joiner.ID
-	// views has the merged spans of each member for which there are any.
+	// views has each member's view of the episode, which is its spans merged into one. A member without spans has no
+	// entry.
 	views map[joiner.ID]Span
 	// affected has, for each member, the period covered by its spans that show the fault.
 	affected map[joiner.ID]Period
@@ -98,7 +99,8 @@ func (a *analyzer) fillViews(e *episode) {
 	}
 }
 
-// others returns the members whose views match a condition, except for one member. To exclude none, pass 0.
+// others returns the members whose views match a condition, without the member given in except. To exclude none, pass
+// 0.
 func (e *episode) others(except joiner.ID, matches func(Span) bool) []joiner.ID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.views)), func(id joiner.ID) bool { return id == except || !matches(e.views[id]) })
 }
@@ -132,8 +134,8 @@ func (e *episode) isolated() joiner.ID {
 	return 0
 }
 
-// frozen returns the member whose whole machine appears to have been frozen: all other members sent packets that were
-// not acknowledged, and it sent none. It returns 0 unless there is exactly one.
+// frozen returns the member whose whole machine appears to have been frozen: all other members had unacknowledged
+// packets, and only this member had none. It returns 0 unless there is exactly one.
 func (e *episode) frozen() joiner.ID {
 	quiet := e.others(0, func(s Span) bool { return !s.unanswered() })
 	if len(quiet) == 1 && len(e.views) > 2 && len(e.views) == len(e.members) {
@@ -168,7 +170,7 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 		total = all / time.Duration(len(missed)-1)
 	}
 	// If a view is missing, or the counts are inconsistent, assume as few faults as possible.
-	solved := len(missed) == len(e.members) && total >= most-keepaliveError/2
+	countsAreConsistent := len(missed) == len(e.members) && total >= most-keepaliveError/2
 	total = max(total, most)
 	silent, rest := map[joiner.ID]time.Duration{}, total
 	for id, d := range missed {
@@ -178,7 +180,7 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 		mayBeIncomplete := d > 0 || len(missed) < len(e.members)
 		if missedLess && mayBeIncomplete {
 			noise += max(e.To.Sub(e.views[id].To), 0) + most/20
-			if !solved {
+			if !countsAreConsistent {
 				noise += keepaliveError
 			}
 		}

@@ -49,9 +49,9 @@ func (s Span) exitBounds() Period {
 	return Period{bounds.From, later(bounds.From, bounds.To)}
 }
 
-// explainExit determines why etcd exited. A restart that elastic-etcd requested within requestedIn counts as the cause.
-// That period begins after the previous exit, because one restart can explain only one exit.
-func (a *analyzer) explainExit(f *finding, span Span, requestedIn Period) {
+// explainExit determines why etcd exited. If elastic-etcd requested a restart within restartWindow, that request counts
+// as the cause. That period begins after the previous exit, because one restart can explain only one exit.
+func (a *analyzer) explainExit(f *finding, span Span, restartWindow Period) {
 	exit := *span.Exit
 	stop, stopping := span.logged(LoggedStop)
 	failedFirst := func(topic Topic) bool {
@@ -68,7 +68,7 @@ func (a *analyzer) explainExit(f *finding, span Span, requestedIn Period) {
 	likelyFullDisk := span.DiskFull && !signalled && !exit.Rebooted
 	_, loggedOOM := span.logged(LoggedOOM)
 	_, loggedFull := span.logged(LoggedDiskFull)
-	asked, planned := a.plannedAt(Restart, span.Member, requestedIn)
+	requestedAt, planned := a.plannedAt(Restart, span.Member, restartWindow)
 
 	switch {
 	case loggedOOM || likelyOOM:
@@ -79,7 +79,7 @@ func (a *analyzer) explainExit(f *finding, span Span, requestedIn Period) {
 		f.quoteLog(span, LoggedOOM, LoggedSignal)
 	case planned && !failed && mayBeOrderly:
 		f.conclude(Restart, "elastic-etcd restarted etcd on %s", f.Member)
-		f.setTime(asked)
+		f.setTime(requestedAt)
 	case orderly && exit.Rebooted:
 		f.conclude(Stop, "the host of %s was rebooted", f.Member)
 		f.quoteLog(span, LoggedStop)

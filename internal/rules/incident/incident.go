@@ -30,7 +30,7 @@ const (
 	Defragmentation Cause = "defragmentation"
 	Stop            Cause = "stop"    // by systemctl, or for a reboot
 	Removal         Cause = "removal" // of a member that left a group, or that stopped answering and sent no samples
-	Join            Cause = "join"    // of a voter in a group
+	Join            Cause = "join"    // of a voter in a group of hosts (setup --group)
 )
 
 // Planned reports whether c is the cause of a planned event rather than of a fault.
@@ -99,8 +99,8 @@ type Outage struct {
 	Remedies []string
 }
 
-// Length returns the midpoint of AtLeast and AtMost. known reports whether the two are close enough to be shown as one
-// number.
+// Length returns the midpoint of AtLeast and AtMost. The second result reports whether the two are close enough to be
+// shown as one number.
 func (o Outage) Length() (_ time.Duration, known bool) {
 	return (o.AtLeast + o.AtMost) / 2, o.AtMost-o.AtLeast <= max(o.AtLeast/3, 3*time.Second)
 }

@@ -39,8 +39,8 @@ func (a *analyzer) findOutages() (found []Outage) {
 	return found
 }
 
-// closedPortsOutage returns the period in which the client ports of all voters were closed. first is the finding for
-// one of those ports.
+// closedPortsOutage returns the period in which the client ports of all voters were closed. The argument is the finding
+// for one of those ports.
 func (a *analyzer) closedPortsOutage(first *finding) (_ Outage, known bool) {
 	possible, certain := first.Window, first.closed
 	for _, id := range a.votersAt(certain.From) {
@@ -59,8 +59,8 @@ type candidate struct {
 	voters []joiner.ID
 	// intervals are the member states that overlap the period.
 	intervals map[*interval]bool
-	// certain is the latest continuous part of the period in which there certainly was no quorum. longest is the
-	// longest such part so far.
+	// These are continuous parts of the period in which there certainly was no quorum: the latest such part, and the
+	// longest so far.
 	certain, longest Period
 }
 
@@ -163,7 +163,8 @@ func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
 	return voters
 }
 
-// outageOf returns a candidate as an outage with bounds on its duration. proven reports whether it certainly was one.
+// outageOf returns a candidate as an outage with bounds on its duration. The second result reports whether the
+// candidate certainly was an outage.
 func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
 	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now) && !a.hasQuorumNow()}
 	lengths, election := map[joiner.ID]time.Duration{}, false
@@ -177,7 +178,8 @@ func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
 	failedMembers := slices.Collect(maps.Keys(lengths))
 	faultsSuffice := breaksQuorum(failedMembers, c.voters)
 	// If all members were paused or stalled and no election followed, the leader cannot have been down while the others
-	// ran. So the faults overlapped, and their durations are bounds for the outage.
+	// ran, or they would have elected a new one. So the faults overlapped, and their durations are bounds for the
+	// outage.
 	if !election && len(lengths) >= max(len(c.voters), 2) {
 		shortest, longest := slices.Min(slices.Collect(maps.Values(lengths))), slices.Max(slices.Collect(maps.Values(lengths)))
 		if !o.Exact() && longest < c.Length() {

@@ -11,23 +11,23 @@ import (
 // findPartitions adds findings for the members that were running but could not reach others. It reports whether there
 // were any.
 func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration) (found bool) {
-	// Both sides of a partition lose contact. Start with the member that is most likely the one that was cut off: one
-	// that lost all peers, and then the former leader.
+	// Both sides of a partition lose contact. Start with the member that was most likely cut off. That is a member that
+	// lost all peers, or otherwise the former leader.
 	rank := func(id joiner.ID) int {
 		lostLeader := e.lostLeaderBehindPartition(e.views[id])
 		return slices.Index([]bool{id == e.isolated(), lostLeader && e.views[id].wasLeader(), lostLeader, true}, true)
 	}
 	running := e.others(0, func(s Span) bool { return e.absent[s.Member] == nil })
 	slices.SortStableFunc(running, func(x, y joiner.ID) int { return cmp.Compare(rank(x), rank(y)) })
-	var named []joiner.ID
+	var explained []joiner.ID
 	for _, id := range running {
 		peers, evidence := e.lostLinks(e.views[id])
-		if len(peers) == 0 || slices.Contains(named, id) {
+		if len(peers) == 0 || slices.Contains(explained, id) {
 			continue
 		}
 		own, f := e.views[id], a.addFinding(id, cmp.Or(e.affected[id], e.Period))
 		a.extend(f, e.Period)
-		f.Peers, named = a.named(peers), append(append(named, id), peers...)
+		f.Peers, explained = a.named(peers), append(append(explained, id), peers...)
 		f.conclude(LostLink, "%s was cut off from %s", f.Member, joinNames(f.Peers))
 		if len(peers) == 1 {
 			f.Summary = "the link between " + joinNames(a.named([]joiner.ID{id, peers[0]})) + " was lost"
@@ -49,7 +49,7 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 			f.setLength(silent[id])
 		}
 	}
-	return len(named) > 0
+	return len(explained) > 0
 }
 
 // lostLinks returns the running peers that a member could not reach, and the evidence for that.
@@ -87,8 +87,8 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 }
 
 // lostLeaderBehindPartition reports whether a partition made a member lose its leader or its leadership. Unacknowledged
-// packets alone do not prove that. The peers of a machine that is paused or powered off see them too, and also lose
-// their leader during the election or if the quorum is gone.
+// packets alone do not prove that. If a machine is paused or powered off, its peers have unacknowledged packets too,
+// and they are also without a leader during the election or if the quorum is gone.
 func (e *episode) lostLeaderBehindPartition(own Span) bool {
 	if !own.unanswered() || !own.missedLeader() || own.Leader == 0 {
 		return false

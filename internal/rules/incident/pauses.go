@@ -62,12 +62,12 @@ func (e *episode) fitsPause(id joiner.ID, silent map[joiner.ID]time.Duration) bo
 func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	own, reported := e.views[id]
 	lostSome := len(own.Lost) > 0 && !own.lostAllPeers()
-	ran := own.unanswered() || lostSome || own.Leaderless || own.leaderlessFor() > silent/2
+	wasRunning := own.unanswered() || lostSome || own.Leaderless || own.leaderlessFor() > silent/2
 	kernelAnswered := len(e.others(id, Span.unanswered)) == 0
 	stayedConnected := len(e.others(id, func(s Span) bool { return s.lost(id) })) == 0
 	reportedOrFollower := func() bool { return reported || e.views[e.witnesses(id)[0]].Leader != id }
 	switch {
-	case ran:
+	case wasRunning:
 	case kernelAnswered && stayedConnected && reportedOrFollower():
 		return "its kernel kept acknowledging the peers' packets, so the network worked and the process was not running"
 	case !reported:
@@ -81,14 +81,14 @@ func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	return ""
 }
 
-// directPauseEvidence returns the kernel's evidence that etcd was stopped, or was kept from running for least or
-// longer.
-func (s Span) directPauseEvidence(least time.Duration) (evidence []string) {
+// directPauseEvidence returns the kernel's evidence that etcd was stopped, or was kept from running for at least
+// minDuration.
+func (s Span) directPauseEvidence(minDuration time.Duration) (evidence []string) {
 	if s.Stopped {
 		evidence = append(evidence, "its host found the process stopped by a signal")
 	}
 	add := func(d joiner.Duration, text string) {
-		if d > 0 && time.Duration(d) >= least {
+		if d > 0 && time.Duration(d) >= minDuration {
 			evidence = append(evidence, fmt.Sprintf(text, roundDuration(time.Duration(d))))
 		}
 	}
@@ -102,10 +102,10 @@ func (s Span) directPauseEvidence(least time.Duration) (evidence []string) {
 // concludePause sets the cause to Paused. It blames a lack of processor time or memory only if that accounts for the
 // duration.
 func (f *finding) concludePause(own Span) {
-	least := max(f.Lasted/2, own.timeout())
+	minDuration := max(f.Lasted/2, own.timeout())
 	f.conclude(Paused, "etcd on %s, or its whole machine, was paused", f.Member)
-	if !own.Stopped && own.Starved.longest() >= least {
+	if !own.Stopped && own.Starved.longest() >= minDuration {
 		f.Summary, f.Remedy = fmt.Sprintf("etcd on %s was starved of processor time or memory", f.Member), starvedRemedy
 	}
-	f.Evidence = append(f.Evidence, own.directPauseEvidence(least)...)
+	f.Evidence = append(f.Evidence, own.directPauseEvidence(minDuration)...)
 }

@@ -25,8 +25,8 @@ type Span struct {
 	// LockHolder is the member whose host held the restart lock at the end of the span.
 	LockHolder joiner.ID   `json:"held,omitempty"`
 	Peers      []joiner.ID `json:"peers,omitempty"` // the peers that were connected at the start
-	// Voters are the voters at the end of the span. The first releases did not record them, and set Leaderless only in
-	// the first of several consecutive spans.
+	// Voters are the voters at the end of the span. The first releases of elastic-etcd did not record them, and set
+	// Leaderless only in the first of several consecutive spans.
 	Voters []joiner.ID `json:"voters,omitempty"`
 	Counts
 	Lost []Disconnect `json:"lost,omitempty"`
@@ -42,9 +42,9 @@ type Span struct {
 	// Open reports that etcd was still hung at the end. A later span with the same start time replaces this one.
 	Open    bool      `json:"open,omitempty"`
 	Exit    *Exit     `json:"end,omitempty"`
-	Started time.Time `json:"started,omitzero"` // the start time of an etcd that is new, or that answers for the first time
+	Started time.Time `json:"started,omitzero"` // etcd's start time, if it has restarted or answers for the first time
 
-	// Left and Joined list the changes of the voters. Only the hosts of a group record them.
+	// Left and Joined list the changes of the voters. Only the hosts of a group (setup --group) record them.
 	Left   []Member `json:"left,omitempty"`
 	Joined []Member `json:"joined,omitempty"`
 
@@ -76,7 +76,8 @@ type Counts struct {
 	// Syncs describes the slow WAL writes, WAL fsyncs or database commits, whichever kind took the most time.
 	Syncs  Syncs           `json:"syncs,omitzero"`
 	Defrag joiner.Duration `json:"defrag,omitempty"`
-	// SlowApplies counts the requests that took over 100 ms, and Failed the writes that timed out or were dropped.
+	// SlowApplies counts the requests that took over 100 ms, and Failed counts the writes that timed out or were
+	// dropped.
 	SlowApplies int `json:"slow_applies,omitempty"`
 	Failed      int `json:"failed,omitempty"`
 
@@ -121,7 +122,8 @@ type Disconnect struct {
 
 // Exit describes how an etcd process exited.
 type Exit struct {
-	// Orderly reports that etcd closed its WAL, and Abrupt that it did not. If neither is set, that is unknown.
+	// Orderly reports that etcd closed its WAL, and Abrupt reports that it did not. If neither is set, it is unknown
+	// how etcd exited.
 	Orderly bool `json:"orderly,omitempty"`
 	Abrupt  bool `json:"abrupt,omitempty"`
 	// OOMKills counts the processes that the OOM killer killed in etcd's cgroup. If that count is not available, it is
@@ -135,7 +137,7 @@ type Exit struct {
 // Line is a line of etcd's log.
 type Line struct {
 	Topic Topic `json:"topic"`
-	// Time is when the logged event began, which is Took before the line was written.
+	// Time is when the logged event began: the time of the line, minus the duration in Took.
 	Time time.Time       `json:"time"`
 	Took joiner.Duration `json:"took,omitempty"`
 	Text string          `json:"text,omitempty"`

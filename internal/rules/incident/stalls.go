@@ -35,10 +35,10 @@ func explainsStall(f *finding) bool {
 }
 
 // unexplainedRuns returns the series of consecutive spans in which a member shows a symptom that no finding explains.
-func (a *analyzer) unexplainedRuns(id joiner.ID, has func(Span) bool, explains func(*finding) bool) (runs [][]Span) {
+func (a *analyzer) unexplainedRuns(id joiner.ID, hasSymptom func(Span) bool, explains func(*finding) bool) (runs [][]Span) {
 	var last Span
 	for _, span := range a.byMember[id] {
-		if !has(span) || a.findingOf(id, span.Period, explains) != nil {
+		if !hasSymptom(span) || a.findingOf(id, span.Period, explains) != nil {
 			continue
 		}
 		if len(runs) == 0 || !span.Touches(last.Period) {

@@ -48,8 +48,8 @@ func (a *analyzer) findStorageEvents() {
 	}
 }
 
-// alarmOutage returns the period in which the cluster refused writes because a database was full. known is false if the
-// alarm has been cleared, but no host recorded when.
+// alarmOutage returns the period in which the cluster refused writes because a database was full. The second result is
+// false if the alarm has been cleared, but no host recorded when.
 func (a *analyzer) alarmOutage(f *finding) (_ Outage, known bool) {
 	raised, ended := f.Window, f.disarmed
 	if f.Exact {

@@ -49,7 +49,7 @@ func (s Span) IsEvidenceFor(other Span) bool {
 const longStall = 5 * time.Second
 
 // stalls reports whether the disk was slow compared with the election timeout. It caps the timeout at two seconds,
-// because a longer one does not make clients wait any longer.
+// because clients do not become more patient when the election timeout is raised.
 func (s Span) stalls() bool {
 	limit := min(s.timeout(), 2*time.Second)
 	return time.Duration(s.Syncs.Longest) >= limit || time.Duration(s.Syncs.Total) >= 5*limit

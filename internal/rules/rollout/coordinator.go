@@ -23,8 +23,8 @@ type Coordinator struct {
 	CheckOnly bool
 	// Timeout bounds each wait: for a quorum, for the restart lock, and for a host to answer or to stop its etcd.
 	Timeout time.Duration
-	// HasHostInfo lists the members whose host info says that they support rolling operations. It affects only the
-	// wording of messages.
+	// HasHostInfo lists the members whose hosts have published that they support rolling operations (see package
+	// hostinfo). It affects only the wording of messages.
 	HasHostInfo map[joiner.ID]bool
 
 	status      joiner.Status
@@ -45,8 +45,8 @@ type memberState struct {
 // Poll is the result of one poll of the cluster by the coordinator.
 type Poll struct {
 	Elapsed time.Duration // since the previous poll
-	// Status shows no quorum if the reports could not be read. Unless a host is acting, the caller must observe it
-	// after the last change of the reports, so that no decision pairs new reports with an old status.
+	// Status must show no quorum if the reports could not be read. Unless a host is acting, the caller must observe the
+	// status after the last change of the reports, so that no decision pairs new reports with an old status.
 	Status  joiner.Status
 	Reports map[joiner.ID]Report // from VerifyReports
 	// Own is the record on the disk of the coordinating host. Without a quorum, it replaces that host's report.
@@ -73,21 +73,21 @@ func (c Coordinator) Update(s Poll) Coordinator {
 	}
 	c.noQuorumFor, c.status, c.members = 0, s.Status, c.cloneMembers()
 	for _, m := range s.Status.Cluster.Members {
-		t, known := c.members[m.ID]
+		state, known := c.members[m.ID]
 		if known {
-			t.noReportFor, t.downFor = t.noReportFor+s.Elapsed, t.downFor+s.Elapsed
+			state.noReportFor, state.downFor = state.noReportFor+s.Elapsed, state.downFor+s.Elapsed
 		}
-		if t.report.IsBlocked() {
-			t.blockedFor += s.Elapsed
+		if state.report.IsBlocked() {
+			state.blockedFor += s.Elapsed
 		}
-		t.Member = m
+		state.Member = m
 		if s.Status.Takes(m) {
-			t.downFor = 0
+			state.downFor = 0
 		}
-		if r, there := s.Reports[m.ID]; there && r != t.report && !t.report.State.Finished() {
-			t.report, t.noReportFor = r, 0
+		if r, hasReport := s.Reports[m.ID]; hasReport && r != state.report && !state.report.State.Finished() {
+			state.report, state.noReportFor = r, 0
 		}
-		c.members[m.ID] = t
+		c.members[m.ID] = state
 	}
 	return c
 }
@@ -95,9 +95,9 @@ func (c Coordinator) Update(s Poll) Coordinator {
 // Grant returns the coordinator's state after it has granted a permit.
 func (c Coordinator) Grant(permit Permit) Coordinator {
 	c.Order.Permit, c.members = permit, c.cloneMembers()
-	t := c.members[permit.Member]
-	t.noReportFor, t.permits = 0, t.permits+1
-	c.members[permit.Member] = t
+	state := c.members[permit.Member]
+	state.noReportFor, state.permits = 0, state.permits+1
+	c.members[permit.Member] = state
 	return c
 }
 
@@ -112,9 +112,9 @@ func (c Coordinator) Report(member joiner.ID) Report { return c.members[member].
 
 // ActiveMember returns the member whose host has the permit and has not finished its step.
 func (c Coordinator) ActiveMember() (joiner.Member, bool) {
-	t, given := c.members[c.Order.Permit.Member]
-	unfinished := t.report.State == Ready || t.report.State == Acting
-	return t.Member, given && unfinished
+	state, hasPermit := c.members[c.Order.Permit.Member]
+	unfinished := state.report.State == Ready || state.report.State == Acting
+	return state.Member, hasPermit && unfinished
 }
 
 // Step is what the coordinator does next. The zero value means that it waits.
@@ -198,7 +198,7 @@ func (c Coordinator) withoutQuorum() Step {
 		return Step{WaitingFor: "a quorum"}
 	}
 	text := fmt.Sprintf("cluster %s has had no quorum for %s", c.Order.Cluster, c.Timeout)
-	if m, open := c.ActiveMember(); open {
+	if m, isActive := c.ActiveMember(); isActive {
 		return Step{Stop: notNow(text+", which began when "+Name(m)+" was asked to proceed", "journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, "+thenRetry)}
 	}
 	return Step{Stop: notNow(text, "start the members that elastic-etcd status shows as down, "+thenRetry)}
@@ -240,23 +240,22 @@ func (c Coordinator) memberGone() *Stop {
 	return nil
 }
 
-// CheckCluster returns the reason why a cluster with a quorum cannot run a rolling operation, or nil. outage is the
-// operator's consent to a loss of the quorum.
-func CheckCluster(s joiner.Status, outage bool) *Stop {
+// CheckCluster returns the reason why a cluster with a quorum cannot run a rolling operation, or nil. acceptOutage is
+// the operator's consent to a loss of the quorum.
+func CheckCluster(s joiner.Status, acceptOutage bool) *Stop {
 	switch alarms := s.Alarms(); {
 	case slices.Contains(alarms, "NOSPACE"):
 		return refused("the cluster has the alarm NOSPACE, so it cannot store the state of a rolling operation",
 			"run elastic-etcd maintain --nospace; or raise the quota, and run elastic-etcd restart on one host after the other")
 	case len(alarms) > 0:
 		return refused(fmt.Sprintf("the cluster has the alarm %s, so it cannot store the state of a rolling operation", alarms[0]), "elastic-etcd status shows what to do")
-	case s.Voters < 3 && !outage:
+	case s.Voters < 3 && !acceptOutage:
 		return refused(fmt.Sprintf("a cluster of %d has no quorum while a voter restarts", s.Voters), "to accept that outage, pass --yes")
 	}
 	return nil
 }
 
-// CheckMembers returns nil if all members are healthy. Otherwise it names those that keep the operation from
-// continuing.
+// CheckMembers returns nil if all members are healthy. Otherwise it returns a Stop that names the unhealthy members.
 func CheckMembers(s joiner.Status) *Stop {
 	var all []string
 	for _, m := range Sequence(s) {

@@ -11,8 +11,9 @@ const (
 	// nonceTTL is how long a host's nonce stays valid if the host does not read the Order. After a longer gap, a
 	// permit with that nonce could come from a coordinator that has exited, or from recovered data.
 	nonceTTL = 10 * time.Second
-	// maxRunTime is how long one run of maintain takes part in an operation. The next run does the other maintenance
-	// tasks, and then takes over. The value leaves enough time for a step before the time limit of the systemd unit.
+	// maxRunTime is how long one run of maintain takes part in an operation. The run then exits. The next run does the
+	// other maintenance tasks, and then rejoins the operation. The value leaves enough time to finish a step before the
+	// time limit of the systemd unit.
 	maxRunTime = 20 * time.Minute
 )
 
@@ -69,47 +70,47 @@ func (h Host) Next(keys Keys, stored []byte) Decision {
 		return Decision{Action: Leave}
 	}
 	o, err := VerifyOrder(keys, stored)
-	m := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
-	_, unsigned := err.(*SignatureError)
-	claimsThisCluster, justBegun := unsigned && o.Cluster == h.Cluster, h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL
+	decision := Decision{Action: Wait, Order: o, Task: h.taskOf(o)}
+	_, badSignature := err.(*SignatureError)
+	claimsThisCluster, justBegun := badSignature && o.Cluster == h.Cluster, h.UnchangedFor <= OrderTTL && h.RunningFor <= OrderTTL
 	switch {
 	case claimsThisCluster && o.Serial == "" && justBegun:
-		// The coordinator has different secrets, or the value is forged. Wait, because a report that says so needs
-		// the serial of a task.
+		// The coordinator has different secrets, or the value is forged. This host should report that, but a report
+		// must refer to a task, and the Order has none yet. So wait for the first task.
 	case err != nil:
-		m.Action, m.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because %v", CurrentKey, err)
+		decision.Action, decision.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because %v", CurrentKey, err)
 		if claimsThisCluster && o.Serial != "" && len(o.Serial) <= maxSerial {
-			m.Report = Report{Member: h.Member, Serial: o.Serial, State: Unable, Why: fmt.Sprintf("that host ignores the request, because %v: %s", err, sameSecrets)}
+			decision.Report = Report{Member: h.Member, Serial: o.Serial, State: Unable, Why: fmt.Sprintf("that host ignores the request, because %v: %s", err, sameSecrets)}
 		}
 	case o.Cluster != h.Cluster:
-		m.Action, m.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
+		decision.Action, decision.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
 	case h.UnchangedFor > OrderTTL || h.RunningFor > maxRunTime:
-		m.Action = Leave
+		decision.Action = Leave
 	case o.Serial == "":
 	case h.Report.Serial != o.Serial:
-		return h.firstAnswer(m)
+		return h.firstAnswer(decision)
 	case h.Report.State == Ready && h.SinceLastRead > nonceTTL:
-		m.Action = Check
+		decision.Action = Check
 	case h.Report.State == Ready && o.Permit == Permit{h.Member, h.Report.Nonce}:
-		m.Action = Act
+		decision.Action = Act
 	}
-	return m
+	return decision
 }
 
 const maxSerial = 64 // bytes
 
 // firstAnswer decides what to do about a task that this run has not answered yet.
-func (h Host) firstAnswer(m Decision) Decision {
-	invalid := m.Order.Task.Validate()
+func (h Host) firstAnswer(decision Decision) Decision {
+	invalid := decision.Order.Task.Validate()
 	switch {
-	case h.Record.Cluster == h.Cluster && h.Record.Serial == m.Order.Serial: // a task is never executed twice
-		m.Action, m.Report = SendReport, h.RecordedReport()
+	case h.Record.Cluster == h.Cluster && h.Record.Serial == decision.Order.Serial: // a task is never executed twice
+		decision.Action, decision.Report = SendReport, h.RecordedReport()
 	case invalid != nil:
-		m.Action, m.Report = SendReport, h.ReportOfCheck(m.Order, "", false, invalid)
+		decision.Action, decision.Report = SendReport, h.ReportOfCheck(decision.Order, "", false, invalid)
 	default:
-		m.Action = Check
+		decision.Action = Check
 	}
-	return m
+	return decision
 }
 
 // taskOf returns the task for this host. If the Order resumes an unfinished operation in which this host was already

@@ -42,12 +42,12 @@ const (
 	ReportTimeout = 90 * time.Second
 )
 
-// Order is the coordinator's request to all hosts, and the value of CurrentKey. Its name is that of the key and of
-// the JSON output. The manual calls it a rolling operation.
+// Order is the coordinator's request to all hosts, and the value of CurrentKey. An Order requests one rolling
+// operation. The key in etcd and the JSON output also call it "order".
 type Order struct {
 	Cluster joiner.ID `json:"cluster"`
-	// Session is a random ID of one run of a command. By is the name of the coordinating host, and Title the command
-	// line. Both are only displayed.
+	// Session is a random ID of one run of a command. By is the name of the coordinating host, and Title is the command
+	// line. By and Title are only displayed.
 	Session   string `json:"session"`
 	By        string `json:"by"`
 	Title     string `json:"title"`
@@ -117,8 +117,8 @@ func (r Report) Sign(keys Keys) []byte {
 	return signJSON(keys, KindReport, r)
 }
 
-// VerifyReports returns the reports that answer o. values maps etcd keys to their values. If a report is not signed
-// with all of keys, its host is treated as unable.
+// VerifyReports returns the reports that answer o. The last argument maps etcd keys to their values. If a report is not
+// signed with all of the signing keys, its host is treated as unable.
 func VerifyReports(keys Keys, o Order, values map[string][]byte) map[joiner.ID]Report {
 	reports := map[joiner.ID]Report{}
 	for key, stored := range values {

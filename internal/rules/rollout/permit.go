@@ -27,8 +27,8 @@ func (u PermitCheck) Revoked(keys Keys, stored []byte) bool {
 	return !samePermit || u.Unchanged > OrderTTL
 }
 
-// Confirmed reports whether the host is allowed to stop etcd. first is the value of CurrentKey that the host read
-// when it was ready to stop, and second is a value that it read at most ConfirmTimeout later.
+// Confirmed reports whether the host is allowed to stop etcd. It compares two values of CurrentKey. The host read the
+// first when it was ready to stop, and the second at most ConfirmTimeout later.
 func (u PermitCheck) Confirmed(keys Keys, first, second []byte) bool {
 	if u.Revoked(keys, first) || u.Revoked(keys, second) {
 		return false
@@ -38,8 +38,8 @@ func (u PermitCheck) Confirmed(keys Keys, first, second []byte) bool {
 	return after.Heartbeat > before.Heartbeat
 }
 
-// OwesHeartbeat reports whether the acting host has renewed its report, and so may be waiting for a heartbeat. before
-// is that host's report at the previous poll.
+// OwesHeartbeat reports whether the acting host has renewed its report, and so may be waiting for a heartbeat. The
+// argument is that host's report at the previous poll.
 func (c Coordinator) OwesHeartbeat(before Report) bool {
 	now := c.Report(c.Order.Permit.Member)
 	return now.State == Acting && now != before

@@ -16,8 +16,8 @@ const KindReadiness Kind = "readiness"
 // StatementTTL is how long a Statement is valid. Its host renews it long before it expires.
 const StatementTTL = 3 * time.Hour
 
-// Statement says whether the next minor version of etcd could run on a member's data. The hosts of a group publish it
-// for new hosts, which may come with that version.
+// Statement says whether the next minor version of etcd could run on a member's data. The hosts of a group (setup
+// --group) publish it, because a new host may arrive with that version installed.
 type Statement struct {
 	Cluster   joiner.ID        `json:"cluster"`
 	Member    joiner.ID        `json:"member"`

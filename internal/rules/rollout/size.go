@@ -32,23 +32,23 @@ func SignSize(keys Keys, cluster joiner.ID, members int) []byte {
 // members.
 func VerifySize(keys Keys, cluster joiner.ID, stored []byte) joiner.Resized {
 	var payload []byte
-	var unsigned error
+	var signatureErr error
 	for _, id := range keys.IDs() {
-		if opened, err := Verify(Keys{id: keys[id]}, KindSize, stored); err == nil {
-			payload = opened
+		if verified, err := Verify(Keys{id: keys[id]}, KindSize, stored); err == nil {
+			payload = verified
 		} else {
-			unsigned = err
+			signatureErr = err
 		}
 	}
 	var s size
 	malformed := json.Unmarshal(payload, &s)
 	switch {
-	case payload == nil && unsigned != nil:
-		return joiner.Resized{SizeIgnored: unsigned.Error()}
+	case payload == nil && signatureErr != nil:
+		return joiner.Resized{SizeIgnored: signatureErr.Error()}
 	case malformed != nil || s.Size < 1 || s.Size > MaxSize:
 		return joiner.Resized{SizeIgnored: "this elastic-etcd cannot read it"}
 	case s.Cluster != cluster:
 		return joiner.Resized{SizeIgnored: fmt.Sprintf("the size %d was set for cluster %s, probably before a restore", s.Size, s.Cluster)}
 	}
-	return joiner.Resized{Size: s.Size, SizeLacksSignature: unsigned != nil}
+	return joiner.Resized{Size: s.Size, SizeLacksSignature: signatureErr != nil}
 }

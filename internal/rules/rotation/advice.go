@@ -47,9 +47,9 @@ func (p Progress) Advise(at HostSetup) Advice {
 }
 
 // rolling returns the advice for a step that ends with a restart of each remaining member.
-func (p Progress) rolling(at HostSetup, text []string, commands ...string) Advice {
+func (p Progress) rolling(setup HostSetup, text []string, commands ...string) Advice {
 	each := "on " + list(p.Left) + ", one host after the other"
-	if at.Unit != "" {
+	if setup.Unit != "" {
 		restart := "elastic-etcd restart"
 		if len(p.Members) < 3 {
 			restart += " --yes"

@@ -24,9 +24,10 @@ func (h Host) Settled() bool {
 	return !slices.ContainsFunc(slices.Concat(h.Secrets, h.Trusts, []string{h.Signs}), other)
 }
 
-// Choice says which secret a host signs with, and which secrets it trusts in addition to those in its file.
+// Choice says which secret a host signs with, and which secrets it trusts in addition to those in its secret file.
 type Choice struct {
-	// Signs may be a secret that was removed from the file. The host then keeps its certificate, but cannot renew it.
+	// Signs is the secret to sign with. It may be a secret that was removed from the file. The host then keeps its
+	// certificate, but cannot renew it.
 	Signs string
 	// After is the previous signing secret, if this host is switching to Signs.
 	After string
@@ -42,8 +43,9 @@ type Choice struct {
 // off from the members.
 func Choose(h Host, members Members) Choice {
 	c := Choice{Signs: signer(h, members)}
-	// If an old copy of the file comes back, it only undoes the second step, and After must stay empty. Otherwise the
-	// old secret would look like the new one, and the third step would drop the wrong secret.
+	// If an old copy of the secret file is deployed again, the host returns to the old secret. That only undoes the
+	// second step of the rotation, so it must not be recorded as a switch. Otherwise the old secret would look like the
+	// new one, and the third step would drop the wrong secret.
 	goesBack := c.Signs == h.After && slices.Contains(h.Secrets, h.Signs)
 	if c.Signs != h.Signs && !goesBack {
 		c.After = h.Signs
@@ -67,8 +69,8 @@ func Choose(h Host, members Members) Choice {
 }
 
 // signer returns the secret to sign with. That is the first secret in the file, once all members accept it. Until
-// then it is the secret that the most members accept. On a member, that is nearly always the secret that it already
-// uses, and a new host chooses the same as the members.
+// then it is the secret that the most members accept. So a member nearly always keeps the secret that it already uses,
+// and a new host chooses the same secret as the members.
 func signer(h Host, members Members) string {
 	if !h.Alone && len(members.rejecting(h.Secrets[0])) == 0 {
 		return h.Secrets[0]

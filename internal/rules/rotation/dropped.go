@@ -26,8 +26,8 @@ type record struct {
 // VerifyDropped verifies and decodes the value of DroppedKey. It returns nil if the value is forged or damaged.
 //
 // An entry needs two signatures. The entry itself is signed with the dropped secret, so someone who has stolen the
-// old secret cannot drop the new one. The whole record is signed with a secret that remains, so they cannot drop the
-// old one early either, and a host that reads the record always has a secret left.
+// old secret cannot drop the new one. The whole record is signed with a secret that remains, so the thief cannot drop
+// the old secret early either. This also ensures that a host that reads the record always has a secret left.
 func VerifyDropped(cas secret.CAs, stored []byte) secret.Dropped {
 	keys := cas.RolloutKeys()
 	for _, ca := range cas {
@@ -61,22 +61,22 @@ func Unrecorded(known, recorded secret.Dropped) secret.Dropped {
 	return slices.DeleteFunc(known[max(0, len(known)-maxRecorded):], func(r secret.Revocation) bool { return recorded.HasID(r.ID) })
 }
 
-// leaving returns the members that have switched from the secret former to one of secrets, and do not trust former
+// leaving returns the members that have switched from formerID to one of the given secrets, and do not trust formerID
 // any more.
-func (all Members) leaving(former string, secrets []string) Members {
+func (all Members) leaving(formerID string, secrets []string) Members {
 	return all.where(func(m Member) bool {
-		signsWithOne := len(m.Signs) > 0 && m.Signs[0] != former && slices.Contains(secrets, m.Signs[0])
-		return signsWithOne && m.After == former && !slices.Contains(m.Trusts, former)
+		signsWithOne := len(m.Signs) > 0 && m.Signs[0] != formerID && slices.Contains(secrets, m.Signs[0])
+		return signsWithOne && m.After == formerID && !slices.Contains(m.Trusts, formerID)
 	})
 }
 
 // SeenDropped returns the secrets that a majority of the members have replaced by a secret in this host's file. It
-// does not depend on the cluster's record, so it also detects a manual rotation. size is the number of members,
+// does not depend on the cluster's record, so it also detects a manual rotation. memberCount is the number of members,
 // including those that were not probed. A single member is not enough evidence, because someone who has stolen an old
 // secret could have added that member.
-func (all Members) SeenDropped(secrets []string, size int) (ids []string) {
+func (all Members) SeenDropped(secrets []string, memberCount int) (ids []string) {
 	for _, m := range all {
-		if m.After != "" && !slices.Contains(ids, m.After) && len(all.leaving(m.After, secrets)) > size/2 {
+		if m.After != "" && !slices.Contains(ids, m.After) && len(all.leaving(m.After, secrets)) > memberCount/2 {
 			ids = append(ids, m.After)
 		}
 	}
@@ -89,16 +89,17 @@ func (all Members) MostDistrust(id string) bool {
 	return len(all.where(func(m Member) bool { return m.Answers && !slices.Contains(m.Trusts, id) })) > len(all)/2
 }
 
-// Replacement returns the secret in given that the other members use instead of all the secrets in has, or "" if
-// there is none. That happens, for example, if this host was reverted to a disk snapshot from before a rotation.
-func (all Members) Replacement(given, has []string) string {
+// Replacement returns the candidate secret by which the other members have replaced this host's current secrets, or ""
+// if there is none. There is such a secret, for example, if this host was reverted to a disk snapshot from before a
+// rotation.
+func (all Members) Replacement(candidates, current []string) string {
 	trustsOld := func(m Member) bool {
-		return slices.ContainsFunc(has, func(id string) bool { return slices.Contains(m.Trusts, id) })
+		return slices.ContainsFunc(current, func(id string) bool { return slices.Contains(m.Trusts, id) })
 	}
-	for _, id := range given {
+	for _, id := range candidates {
 		moved := all.where(func(m Member) bool { return slices.Contains(m.Accepts, id) && !trustsOld(m) })
-		certificateSaysSo := slices.ContainsFunc(has, func(old string) bool { return moved.switched(id, old) })
-		isEarlier := slices.ContainsFunc(has, func(old string) bool { return all.switched(old, id) })
+		certificateSaysSo := slices.ContainsFunc(current, func(old string) bool { return moved.switched(id, old) })
+		isEarlier := slices.ContainsFunc(current, func(old string) bool { return all.switched(old, id) })
 		isReplacement := certificateSaysSo || len(moved) > len(all.where(trustsOld))
 		if isReplacement && !isEarlier {
 			return id

@@ -49,7 +49,7 @@ func (s Settings) only(flags []string) Settings {
 }
 
 // RetainedSettings returns the removed settings that etcd must keep for now, because other members or the
-// applications need them. If the operator took a step too early, why explains that.
+// applications need them. If the operator took a step too early, the second result is a message that explains it.
 func RetainedSettings(m Migration, others Members) (retained Settings, why string) {
 	lagging, needing := others.rejecting(m.Secrets[0]), others.needing(OwnCA)
 	allAccept := len(lagging) == 0 && !m.First

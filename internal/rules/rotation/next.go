@@ -76,13 +76,13 @@ func missingFromFile(secrets []string, members Members) *Progress {
 	return nil
 }
 
-// switched reports whether some member has switched from the secret former to the secret next.
-func (all Members) switched(next, former string) bool {
-	return slices.ContainsFunc(all.signing(next), func(m Member) bool { return m.After == former })
+// switched reports whether some member has switched its signing secret from formerID to newID.
+func (all Members) switched(newID, formerID string) bool {
+	return slices.ContainsFunc(all.signing(newID), func(m Member) bool { return m.After == formerID })
 }
 
-// direction finds out which of two secrets is the new one. The file does not show that, because the new secret is
-// last in it before the second step, and first afterwards.
+// direction finds out which of two secrets is the new one. The file does not show that, because the new secret is on
+// the last line until the second step of the rotation, and on the first line afterwards.
 func direction(first, second string, members Members) (next, former string) {
 	switch {
 	case members.switched(first, second):

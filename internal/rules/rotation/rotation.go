@@ -26,7 +26,8 @@ type Member struct {
 	PlainPeers, PlainClients bool
 	// Trusts are the CAs that it lists when it asks for a client certificate.
 	Trusts []string
-	// Accepts are the secrets of this host whose certificates it has accepted, by answering a request.
+	// Accepts are those of this host's secrets that the member has proven to accept: it has answered a request that was
+	// made with a certificate from that secret.
 	Accepts []string
 	// Signs are the issuers of its server certificates, starting with the peer port's.
 	Signs []string

@@ -36,9 +36,9 @@ var (
 	ErrUnreachable = errors.New("a rotation needs every member")
 )
 
-// RouteOf returns the remaining steps of a rotation, for a coordinating host whose file contains these secrets. used
-// says whether any application uses the cluster.
-func RouteOf(secrets []string, members Members, used bool) (Route, error) {
+// RouteOf returns the remaining steps of a rotation, for a coordinating host whose file contains these secrets.
+// hasApplications says whether any application uses the cluster.
+func RouteOf(secrets []string, members Members, hasApplications bool) (Route, error) {
 	if unreachable := members.where(func(m Member) bool { return !m.Answers }); len(unreachable) > 0 {
 		return Route{}, fmt.Errorf("%w: first start or evict %s", ErrUnreachable, list(unreachable))
 	}
@@ -57,13 +57,13 @@ func RouteOf(secrets []string, members Members, used bool) (Route, error) {
 	}
 	stages := []Stage{{Step: Trust}, {Step: Sign}, {Step: Drop}}
 	trust, sign, drop := &stages[0], &stages[1], &stages[2]
-	if used && len(members.signing(p.Old)) > 0 {
+	if hasApplications && len(members.signing(p.Old)) > 0 {
 		sign.Needs = BothCAs
 	}
-	if secrets[0] == p.New { // hosts then sign with it by themselves, as soon as all members trust it
+	if secrets[0] == p.New { // the new secret is first in the file, so hosts switch to it by themselves once all members trust it
 		trust.Needs = sign.Needs
 	}
-	if used && len(members.trusting(p.Old)) > 0 {
+	if hasApplications && len(members.trusting(p.Old)) > 0 {
 		drop.Needs = NewCertificates
 	}
 	next := slices.IndexFunc(stages, func(s Stage) bool { return s.Step == p.Next })

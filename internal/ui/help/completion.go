@@ -24,44 +24,43 @@ func Complete(root *cli.Command, words []string) []string {
 	if len(words) == 0 {
 		return nil
 	}
-	at, last := root, words[len(words)-1]
-	flag := "" // the flag whose value comes next
+	cmd, last := root, words[len(words)-1]
+	pendingFlag := "" // the flag whose value comes next
 	for _, word := range words[:len(words)-1] {
-		sub := at.Command(word)
+		sub := cmd.Command(word)
 		switch {
-		case flag != "":
-			flag = ""
+		case pendingFlag != "":
+			pendingFlag = ""
 		case strings.HasPrefix(word, "-"):
-			if valueOf(root, at, word) != "" {
-				flag = word
+			if valueOf(root, cmd, word) != "" {
+				pendingFlag = word
 			}
 		case sub != nil:
-			at = sub
+			cmd = sub
 		}
 	}
-	return slices.DeleteFunc(candidates(root, at, flag, last), func(line string) bool {
+	return slices.DeleteFunc(candidates(root, cmd, pendingFlag, last), func(line string) bool {
 		return line != anyFile && !strings.HasPrefix(line, last)
 	})
 }
 
-// candidates returns every word that can come next in the command at, not yet filtered by what the
-// user has typed. flag is the flag whose value comes next, if any.
-func candidates(root, at *cli.Command, flag, last string) []string {
-	name, _, valued := strings.Cut(last, "=")
+// candidates returns every word that can come next in a command, not yet filtered by what the user has typed.
+// pendingFlag is the flag whose value comes next, if any.
+func candidates(root, cmd *cli.Command, pendingFlag, last string) []string {
+	name, _, hasValue := strings.Cut(last, "=")
 	switch {
-	case flag != "":
-		return choices(valueOf(root, at, flag), "")
+	case pendingFlag != "":
+		return choices(valueOf(root, cmd, pendingFlag), "")
 	case !strings.HasPrefix(last, "-"):
-		return append(commandLines(at), choices(argumentOf(at), "")...)
-	case valued:
-		return choices(valueOf(root, at, name), name+"=")
+		return append(commandLines(cmd), choices(argumentOf(cmd), "")...)
+	case hasValue:
+		return choices(valueOf(root, cmd, name), name+"=")
 	}
-	return flagLines(root, at, len(last) > 1 && last[1] != '-')
+	return flagLines(root, cmd, len(last) > 1 && last[1] != '-')
 }
 
-// choices returns the completions for a placeholder such as text|json or FILE, each prefixed with
-// before.
-func choices(word, before string) []string {
+// choices returns the completions for a placeholder such as text|json or FILE, each with the given prefix.
+func choices(word, prefix string) []string {
 	if word == "FILE" || word == "DIRECTORY" {
 		return []string{anyFile}
 	}
@@ -70,14 +69,14 @@ func choices(word, before string) []string {
 	}
 	var lines []string
 	for value := range strings.SplitSeq(word, "|") {
-		lines = append(lines, before+value+"\t\n")
+		lines = append(lines, prefix+value+"\t\n")
 	}
 	return lines
 }
 
-func commandLines(at *cli.Command) []string {
+func commandLines(cmd *cli.Command) []string {
 	var lines []string
-	for _, c := range Documented(at) {
+	for _, c := range Documented(cmd) {
 		lines = append(lines, c.Name+"\t"+c.Usage+"\n")
 	}
 	return lines
@@ -94,9 +93,9 @@ func argumentOf(c *cli.Command) string {
 }
 
 // flagLines returns the flags with two dashes, or with one if the user typed one.
-func flagLines(root, at *cli.Command, oneDash bool) []string {
+func flagLines(root, cmd *cli.Command, oneDash bool) []string {
 	var lines []string
-	for _, f := range flagsOf(root, at) {
+	for _, f := range flagsOf(root, cmd) {
 		if f.(cli.VisibleFlag).IsVisible() {
 			flag, usage := flagHelp(f)
 			name, _, _ := strings.Cut(flag, " ")
@@ -110,17 +109,17 @@ func flagLines(root, at *cli.Command, oneDash bool) []string {
 }
 
 // flagsOf returns the flags that a command takes.
-func flagsOf(root, at *cli.Command) []cli.Flag {
-	if at == root || !TakesGlobalOptions(at) {
-		return at.Flags
+func flagsOf(root, cmd *cli.Command) []cli.Flag {
+	if cmd == root || !TakesGlobalOptions(cmd) {
+		return cmd.Flags
 	}
 	global := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return f.(cli.LocalFlag).IsLocal() })
-	return append(slices.Clone(at.Flags), global...)
+	return append(slices.Clone(cmd.Flags), global...)
 }
 
 // valueOf returns the placeholder for the value of a flag, or "" if the flag takes none.
-func valueOf(root, at *cli.Command, dashed string) string {
-	for _, f := range flagsOf(root, at) {
+func valueOf(root, cmd *cli.Command, dashed string) string {
+	for _, f := range flagsOf(root, cmd) {
 		if slices.Contains(f.Names(), strings.TrimLeft(dashed, "-")) {
 			flag, _ := flagHelp(f)
 			_, value, _ := strings.Cut(flag, " ")

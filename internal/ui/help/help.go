@@ -31,7 +31,7 @@ const (
 // has visible subcommands, so install hides them.
 func install(parent string, c *cli.Command, global []cli.Flag) {
 	name := parent + " " + c.Name
-	c.CustomHelpTemplate = lazyPage(c, func(as *cli.Command) string { return page(name, as, global) })
+	c.CustomHelpTemplate = lazyPage(c, func(original *cli.Command) string { return page(name, original, global) })
 	for _, sub := range c.Commands {
 		install(name, sub, global)
 		sub.Hidden = true
@@ -41,14 +41,14 @@ func install(parent string, c *cli.Command, global []cli.Flag) {
 // lazyPage returns a help template that lays out the page only when it is printed, because most runs
 // print no help. The page shows a copy of the command, because the flag library later adds flags and
 // commands of its own.
-func lazyPage(c *cli.Command, layOut func(as *cli.Command) string) string {
-	as := *c
-	c.Metadata = map[string]any{"page": func() string { return layOut(&as) }}
+func lazyPage(c *cli.Command, layOut func(original *cli.Command) string) string {
+	original := *c
+	c.Metadata = map[string]any{"page": func() string { return layOut(&original) }}
 	return "{{call .Metadata.page}}"
 }
 
 // Documented returns the subcommands that are meant for people, which are those with a usage text.
-// Hidden cannot be used for that, because install sets it on all subcommands.
+// The field Hidden cannot be used for that, because install sets it on all subcommands.
 func Documented(c *cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
 }

@@ -12,18 +12,18 @@ import (
 // optionsTopic is the page with all global flags: elastic-etcd help options.
 const optionsTopic = "options"
 
-// InstallAll gives every command its help page. To keep the main page short, it shows only the global
-// flags named in main. The topic "options" lists all of them.
-func InstallAll(root *cli.Command, main []string) {
+// InstallAll gives every command its help page. To keep the main page short, that page shows only the global flags
+// named in mainFlags. The topic "options" lists all of them.
+func InstallAll(root *cli.Command, mainFlags []string) {
 	for _, c := range root.Commands {
 		install(root.Name, c, root.Flags)
 	}
-	root.CustomRootCommandHelpTemplate = lazyPage(root, func(as *cli.Command) string { return mainPage(as, main) })
+	root.CustomRootCommandHelpTemplate = lazyPage(root, func(original *cli.Command) string { return mainPage(original, mainFlags) })
 	root.Commands = append(root.Commands, topic(root))
 }
 
-func mainPage(root *cli.Command, main []string) string {
-	flags := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return !slices.Contains(main, f.Names()[0]) })
+func mainPage(root *cli.Command, mainFlags []string) string {
+	flags := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return !slices.Contains(mainFlags, f.Names()[0]) })
 	commands := append(Documented(root), &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"})
 
 	var b strings.Builder

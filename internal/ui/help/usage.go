@@ -17,8 +17,8 @@ import (
 // oneDash matches a long flag in an error of the flag library, which prints one dash whatever was typed.
 var oneDash = regexp.MustCompile(`(^there is no flag |" for flag )(-\w[\w-])`)
 
-// UsageError rewords an error of the flag library, and points to the help page. commands are the
-// names to suggest for an unknown command.
+// UsageError rewords an error of the flag library, and points to the help page. For an unknown command, it suggests one
+// of the given names.
 func UsageError(err error, commands []string) *exit.Error {
 	if topic, unknown := strings.CutPrefix(err.Error(), "No help topic for "); unknown {
 		topic = strings.Trim(topic, "'")

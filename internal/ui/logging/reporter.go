@@ -14,21 +14,21 @@ import (
 // heartbeat is how often a continuing wait is logged again.
 const heartbeat = 10 * time.Second
 
-// Reporter logs the decisions of a run. It logs each decision once, and repeats a long wait at every
-// heartbeat.
+// Reporter logs the decisions of a run. It logs each decision once, and logs a long wait again after each
+// repeatInterval.
 type Reporter struct {
 	Log     *logrus.Logger
 	History *decisionlog.Recorder
 	Until   time.Time // the deadline of the run; zero if it has none
-	// Configured is true if this host has a configuration file. Hints then also name the variables to
-	// set in that file for the flags that they mention.
+	// Configured is true if this host has a configuration file. A hint that mentions a flag then also names the
+	// corresponding variable in that file.
 	Configured bool
 	// OnStep, if not nil, is called for each step and each wait, but not for the final result.
 	OnStep func(joiner.Plan)
 
-	reason joiner.Reason // of the last line
+	reason joiner.Reason // the reason in the last logged line
 	at     time.Time     // time of the last line
-	cause  joiner.Cause  // of the last failure
+	cause  joiner.Cause  // the cause of the last failure
 	hinted bool          // the hint for this reason has been logged
 }
 
@@ -58,7 +58,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 		entry.Trace(plan.Text)
 		return
 	}
-	long := plan.Reason == r.reason
+	isLongWait := plan.Reason == r.reason
 	r.reason, r.at = plan.Reason, time.Now()
 	if plan.Step.Lasting() {
 		if journaled := JournalDecision(plan, file); journaled && UnderJournal() {
@@ -66,7 +66,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 		}
 	}
 	entry.Info(plan.Text)
-	r.advise(plan, long)
+	r.advise(plan, isLongWait)
 }
 
 // Waiting reports a wait that no plan describes, in the log and to OnStep. An empty reason means that
@@ -80,13 +80,12 @@ func (r *Reporter) Waiting(why string) {
 	}
 }
 
-// advise logs the hint of a wait once, when the wait has lasted for a heartbeat. A shorter wait
-// needs no advice.
-func (r *Reporter) advise(plan joiner.Plan, long bool) {
-	if long && !r.hinted && plan.Hint != "" {
+// advise logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
+func (r *Reporter) advise(plan joiner.Plan, isLongWait bool) {
+	if isLongWait && !r.hinted && plan.Hint != "" {
 		r.Log.Info("what to do: " + r.hint(plan))
 	}
-	r.hinted = long
+	r.hinted = isLongWait
 }
 
 // timeLeft returns the time until the deadline of a wait, or "" if there is none.

@@ -21,7 +21,8 @@ func AuthMetrics(state joiner.AuthState, declined bool) []prometheus.Collector {
 	return []prometheus.Collector{hostGauge("auth_enabled", "1 if clients have to log in, 0 if every certificate from the secret may use all keys.", enabled)}
 }
 
-// LoginsWarning returns a warning if the tokens of logins use a lot of memory, and "" otherwise.
+// LoginsWarning returns a warning if the auth tokens that etcd keeps for past logins use a lot of memory, and ""
+// otherwise.
 func LoginsWarning(l joiner.KeptLogins) string {
 	if l.Bytes == 0 {
 		return ""

@@ -43,7 +43,7 @@ type removal struct {
 }
 
 // NewResize describes the effect of a new size on a cluster with the given status. A size of zero deletes the
-// cluster-wide size. unit is the unit of this host's etcd.
+// cluster-wide size. The last argument is the systemd unit of this host's etcd.
 func NewResize(s joiner.Status, infos map[joiner.ID]hostinfo.Info, size int, unit string) Resize {
 	c := s.Cluster
 	r := Resize{Cluster: c.ID, Size: format.OrNull(size), Before: format.OrNull(c.Size), Remove: []removal{}}
@@ -84,12 +84,12 @@ func (r Resize) warnings(size int) (all []string) {
 // removals suggests the members whose removal costs least: first those that are down, then learners, then followers.
 // This host and the leader come last.
 func removals(s joiner.Status, count int, unit string) (all []removal) {
-	worth := func(m joiner.Member) int {
+	costOfRemoval := func(m joiner.Member) int {
 		return slices.Index([]bool{!s.Takes(m), m.Learner, m.ID != s.Self && m.ID != s.Cluster.Leader, m.ID != s.Cluster.Leader, true}, true)
 	}
 	members := rollout.ByName(s.Cluster.Members)
 	slices.Reverse(members)
-	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(worth(a), worth(b)) })
+	slices.SortStableFunc(members, func(a, b joiner.Member) int { return cmp.Compare(costOfRemoval(a), costOfRemoval(b)) })
 	leave := "elastic-etcd leave && systemctl disable --now " + format.ShellWord(cmp.Or(unit, "etcd.service"))
 	for _, m := range members[:count] {
 		if s.Takes(m) {

@@ -75,10 +75,9 @@ func TerminalSize(w io.Writer) (dimensions, bool) {
 	return dimensions{int(now.Col), int(now.Row)}, true
 }
 
-// fit returns the lines above the verdict. It leaves out members if the terminal is not high
-// enough.
+// fit returns the lines above the summary line. It leaves out members if the terminal is not high enough.
 func (f Frame) fit(height int) []string {
-	room := height - len(f.head) - len(f.foot) - 3 // the verdict, the line for members left out, and the cursor
+	room := height - len(f.head) - len(f.foot) - 3 // the summary, the line for members left out, and the cursor
 	members := f.members
 	if height > 0 && len(members) > max(room, 0)+1 {
 		members = append(slices.Clone(members[:max(room, 0)]), fmt.Sprintf("  ... %d more", len(members)-max(room, 0)))
@@ -109,7 +108,7 @@ func cells(r rune) int {
 	return 1
 }
 
-// colorOf returns the color of a verdict: green, yellow or red.
+// colorOf returns the color of the summary line for an exit status: green, yellow or red.
 func colorOf(code int) string {
 	switch code {
 	case 0:

@@ -44,8 +44,8 @@ func StaleHostsText(s joiner.Status) string {
 	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one of those is running", s.StaleHosts.Members, len(s.Cluster.Members))
 }
 
-// NewHostLine returns the setup command for a new host. setup needs a secret, so without one it returns
-// only the options.
+// NewHostLine returns the setup command for a new host. That command needs a secret, so for a cluster without a secret
+// NewHostLine returns only the options.
 func NewHostLine(s joiner.Status) string {
 	entries := hostEntries(s.Cluster)
 	line := "--hosts " + format.ShellWord(strings.Join(entries, ","))

@@ -18,12 +18,12 @@ type Frame struct {
 	exit                int // the exit code that status would have
 }
 
-// FrameOf returns the Frame for a status. result is the error that a single run of status would return now.
-func FrameOf(p joiner.Policy, s joiner.Status, result error, now time.Time) Frame {
-	f := Frame{exit: exit.Code(result)}
+// FrameOf returns the Frame for a status. statusErr is the error that a single run of status would return now.
+func FrameOf(p joiner.Policy, s joiner.Status, statusErr error, now time.Time) Frame {
+	f := Frame{exit: exit.Code(statusErr)}
 	clock := now.Format(time.TimeOnly)
 	if s.Voters == 0 {
-		f.head, f.verdict = []string{clock}, format.Printable(fmt.Sprint(result))
+		f.head, f.verdict = []string{clock}, format.Printable(fmt.Sprint(statusErr))
 		return f
 	}
 	f.head = []string{clock + "  " + format.Printable(clusterLine(s)), ""}

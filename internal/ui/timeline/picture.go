@@ -34,8 +34,8 @@ type Bar struct {
 	X, Y, Width, Height int
 }
 
-// Mark is a numbered vertical line. NumberX is to the right of X if the number would otherwise overlap the previous
-// one.
+// Mark is a numbered vertical line. X is the position of the line, and NumberX that of its number. The number is moved
+// to the right if it would otherwise overlap the previous number.
 type Mark struct{ Number, X, NumberX int }
 
 // Label is a time below the rows.
@@ -67,7 +67,7 @@ const (
 )
 
 // New returns an empty picture. Its labels divide the period into the given number of parts. They format the times with
-// layout, in the time zone of to.
+// the given layout, in the time zone of the period's end.
 func New(from, to time.Time, layout string, parts int) *Picture {
 	p := &Picture{from: from.In(to.Location()), to: to, layout: layout, parts: parts}
 	p.Bands.of = p
