@@ -31,7 +31,7 @@ type Search struct {
 
 // Find queries the seeds, and the members that the last run found.
 func (s Search) Find(ctx context.Context) (List, error) {
-	if l, same := s.unchanged(ctx); same {
+	if l, same := s.lastListIfCurrent(ctx); same {
 		return l, nil
 	}
 	for end := time.Now().Add(settleTimeout); ; {
@@ -47,9 +47,9 @@ func (s Search) Find(ctx context.Context) (List, error) {
 	}
 }
 
-// unchanged asks a single member whether the last list is still current. It does not ask all members, because each
-// query may need a login, and each login adds a raft entry and a token that all members keep in memory.
-func (s Search) unchanged(ctx context.Context) (l List, same bool) {
+// lastListIfCurrent asks a single member whether the last list is still current. It does not ask all members, because
+// each query may need a login, and each login adds a raft entry and a token that all members keep in memory.
+func (s Search) lastListIfCurrent(ctx context.Context) (l List, same bool) {
 	changesCluster := s.Accept != 0 && s.Accept != s.Last.Cluster
 	if len(s.Last.Seeds) == 0 || changesCluster {
 		return l, false
@@ -82,24 +82,24 @@ func (s Search) askAll(ctx context.Context) (List, error) {
 		return List{}, exit.NotNow(fmt.Errorf("%s and %s report different member lists", disputes[0].One, disputes[0].Other))
 	}
 	if len(beliefs) == 0 {
-		return List{}, unanswered(append(failures, moreFailures...))
+		return List{}, noQuorumError(append(failures, moreFailures...))
 	}
 	var clusters []joiner.Cluster
 	for _, b := range beliefs {
 		clusters = append(clusters, joiner.Cluster{ID: b.Cluster, Members: b.Members, From: b.Word[0].URL})
 	}
-	return s.Among(ctx, clusters)
+	return s.ChooseCluster(ctx, clusters)
 }
 
-// Among chooses the cluster to track from several that have a quorum, and returns its list. An unrelated cluster may
-// reuse an address, so after the first run, Among accepts only the cluster of the last run, a cluster that was restored
-// from its snapshot, or the cluster that --accept names.
-func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, error) {
+// ChooseCluster chooses the cluster to track from several that have a quorum, and returns its list. An unrelated
+// cluster may reuse an address, so after the first run, Among accepts only the cluster of the last run, a cluster that
+// was restored from its snapshot, or the cluster that --accept names.
+func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (List, error) {
 	for _, ours := range []func(joiner.Cluster) bool{
 		func(c joiner.Cluster) bool { return c.ID == s.Accept },
 		func(c joiner.Cluster) bool { return c.ID == s.Last.Cluster },
 		func(joiner.Cluster) bool { return s.Last.Cluster == 0 && s.Accept == 0 && len(clusters) == 1 },
-		func(c joiner.Cluster) bool { return s.Last.Cluster != 0 && s.restored(ctx, c) },
+		func(c joiner.Cluster) bool { return s.Last.Cluster != 0 && s.isRestoredFromLast(ctx, c) },
 	} {
 		if i := slices.IndexFunc(clusters, ours); i >= 0 {
 			return ListOf(clusters[i], s.TLS)
@@ -116,17 +116,17 @@ func (s Search) Among(ctx context.Context, clusters []joiner.Cluster) (List, err
 		s.Last.Cluster, strings.Join(found, ", and "), clusters[0].ID))
 }
 
-// restored reports whether a cluster is known to have been restored from a snapshot of the cluster that the last run
-// found. The evidence is in keys that a restore writes (recovery markers). While auth is on, an application is not
-// allowed to read them, and the result is false.
-func (s Search) restored(ctx context.Context, c joiner.Cluster) bool {
+// isRestoredFromLast reports whether a cluster is known to have been restored from a snapshot of the cluster that the
+// last run found. The evidence is in keys that a restore writes (recovery markers). While auth is on, an application is
+// not allowed to read them, and the result is false.
+func (s Search) isRestoredFromLast(ctx context.Context, c joiner.Cluster) bool {
 	marks, _ := s.API.RestoreMarks(ctx, c.From)
 	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
 		return slices.ContainsFunc(s.Last.Members, func(m joiner.ID) bool { return mark.LeftByRestore(m, s.Last.Cluster) })
 	})
 }
 
-func unanswered(failures []joiner.Failure) error {
+func noQuorumError(failures []joiner.Failure) error {
 	if i := slices.IndexFunc(failures, func(f joiner.Failure) bool { return f.Denied != "" }); i >= 0 {
 		return exit.Refused(fmt.Errorf("%s denies access: %s: check --cacert, --cert, --key, --user and --password-file", failures[i].URL, failures[i].Error))
 	}
@@ -145,7 +145,7 @@ func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	trusted := s.Backed || confirmedByOwnMember
 	confirmed := s.Quorum && trusted
 	if !confirmed || s.Cluster.ID != o.Disk.ClusterID {
-		return List{}, unanswered(o.Failures)
+		return List{}, noQuorumError(o.Failures)
 	}
 	return ListOf(s.Cluster, tls)
 }

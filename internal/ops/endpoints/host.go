@@ -40,9 +40,9 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last State
 	case o.Disk.State == joiner.DiskData:
 		return OfMember(s.Policy, o, search.TLS)
 	case status.Quorum:
-		return search.Among(ctx, []joiner.Cluster{status.Cluster})
+		return search.ChooseCluster(ctx, []joiner.Cluster{status.Cluster})
 	case seeded && s.Policy.DataDir != "":
 		return search.Find(ctx)
 	}
-	return List{}, unanswered(o.Failures)
+	return List{}, noQuorumError(o.Failures)
 }

@@ -65,7 +65,7 @@ func whyUnusable(url string, m joiner.Member) string {
 	if !plainURL.MatchString(url) {
 		return "is not http://HOST:PORT or https://HOST:PORT"
 	}
-	if onEveryHost(url) && !slices.ContainsFunc(m.PeerURLs, onEveryHost) {
+	if isOnEveryHost(url) && !slices.ContainsFunc(m.PeerURLs, isOnEveryHost) {
 		return "would point each application at its own host"
 	}
 	return ""
@@ -74,8 +74,8 @@ func whyUnusable(url string, m joiner.Member) string {
 // defaultBridges are the addresses that Docker, Podman and libvirt give to each host.
 var defaultBridges = regexp.MustCompile(`//(172\.17\.0\.1|10\.88\.0\.1|192\.168\.122\.1):`)
 
-// onEveryHost reports whether every host has the address in a URL, so that it always refers to the local machine.
-func onEveryHost(url string) bool { return joiner.Loopback(url) || defaultBridges.MatchString(url) }
+// isOnEveryHost reports whether every host has the address in a URL, so that it always refers to the local machine.
+func isOnEveryHost(url string) bool { return joiner.Loopback(url) || defaultBridges.MatchString(url) }
 
 // DefaultVariable is the variable that etcdctl reads.
 const DefaultVariable = "ETCDCTL_ENDPOINTS"

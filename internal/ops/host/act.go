@@ -145,5 +145,5 @@ func (h *Host) register(ctx context.Context, e joiner.Entry) error {
 		return err
 	}
 	err := datadir.MarkRegistered(h.Settings.Policy.DataDir)
-	return recordFailed(err)
+	return recordWriteError(err)
 }

@@ -96,7 +96,7 @@ func (h *Host) AdminOf(o joiner.Observation) (*etcdauth.Cluster, error) {
 	if err := StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return nil, err
 	}
-	return etcdauth.Dial(h.withHTTPS(s), h.withoutDropped(s))
+	return etcdauth.Dial(h.withHTTPS(s), h.validSecrets(s))
 }
 
 // AuthState returns whether auth is on, off or about to be enabled. It returns "" if the host has no secret, or if the

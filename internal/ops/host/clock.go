@@ -40,10 +40,10 @@ func (c Clock) Err() error {
 	if c.Behind == 0 {
 		return nil
 	}
-	return exit.NotNow(fmt.Errorf("this host's clock shows %s, but the clocks of the other members show %s: correct the clock", stamp(time.Now()), stamp(c.Now())))
+	return exit.NotNow(fmt.Errorf("this host's clock shows %s, but the clocks of the other members show %s: correct the clock", formatTime(time.Now()), formatTime(c.Now())))
 }
 
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // judgeClock finds the time on which a majority of the clocks agree. The slice has one element for each other member
 // that answered, which says how far this host's clock is behind that member's.
@@ -108,10 +108,10 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 	return http.ParseTime(response.Header.Get("Date"))
 }
 
-// blameClocks marks each rejection of this host's certificate that happened because the certificate is not valid at
-// the time on the rejecting member's clock. The TLS alert is not enough to find these: it may be lost, and an etcd
-// built with Go before 1.21 does not name the cause.
-func (h *Host) blameClocks(ctx context.Context, answers []joiner.PeerAnswer) []joiner.PeerAnswer {
+// markClockRejections marks each rejection of this host's certificate that happened because the certificate is not
+// valid at the time on the rejecting member's clock. The TLS alert is not enough to find these: it may be lost, and an
+// etcd built with Go before 1.21 does not name the cause.
+func (h *Host) markClockRejections(ctx context.Context, answers []joiner.PeerAnswer) []joiner.PeerAnswer {
 	certs := h.Settings.Certs
 	for i, a := range answers {
 		if !a.Rejects || certs == nil || a.Certificate != certs.Dir.Path(membercerts.MemberFile) {
@@ -123,7 +123,7 @@ func (h *Host) blameClocks(ctx context.Context, answers []joiner.PeerAnswer) []j
 			continue
 		}
 		answers[i].Dated = true
-		answers[i].Error = fmt.Sprintf("it is valid from %s to %s, but that member's clock shows %s (this host's clock: %s)", stamp(ownCert.NotBefore), stamp(ownCert.NotAfter), stamp(memberTime), stamp(time.Now()))
+		answers[i].Error = fmt.Sprintf("it is valid from %s to %s, but that member's clock shows %s (this host's clock: %s)", formatTime(ownCert.NotBefore), formatTime(ownCert.NotAfter), formatTime(memberTime), formatTime(time.Now()))
 	}
 	return answers
 }

@@ -64,7 +64,7 @@ func TestBlameClocks(t *testing.T) {
 		member.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, Time: now, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: secret.CAs{ours}.Pool()}
 		member.StartTLS()
 		rejected := joiner.PeerAnswer{URL: member.URL, Rejects: true, Certificate: h.Settings.Certs.Dir.Path(membercerts.MemberFile)}
-		if got := h.blameClocks(t.Context(), []joiner.PeerAnswer{rejected})[0]; got.Dated != c.dated {
+		if got := h.markClockRejections(t.Context(), []joiner.PeerAnswer{rejected})[0]; got.Dated != c.dated {
 			t.Errorf("a member with the secret %s and a clock shifted by %s: %+v", c.ca.ID, c.shift, got)
 		}
 		member.Close()

@@ -28,7 +28,7 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 	if h.Settings.Policy.DataDir == "" {
 		return joiner.Disk{State: joiner.DiskFresh, Unread: h.Settings.NoDataDir}, nil
 	}
-	if u := h.unmounted(); u != nil {
+	if u := h.unmountedDisk(); u != nil {
 		return joiner.Disk{State: joiner.DiskFresh, Unmounted: u}, nil
 	}
 	d, err := h.Disk.Read(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
@@ -54,11 +54,11 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 	}
 	if h.Last.Disk.Unused {
 		if err := datadir.SetAsideEmptyWAL(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir); err != nil {
-			return recordFailed(err)
+			return recordWriteError(err)
 		}
 	}
 	if err := h.Settings.Next.Owner().WriteRecord(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, r); err != nil {
-		return recordFailed(err)
+		return recordWriteError(err)
 	}
 	if h.Last.Discovery.Listed() {
 		h.markInitialMember(r)
@@ -82,7 +82,7 @@ func (h *Host) Archive(plan joiner.Plan) error {
 	}
 	if plan.RecordRun {
 		if err := h.recordRun(); err != nil {
-			return recordFailed(err)
+			return recordWriteError(err)
 		}
 	}
 	archive := datadir.Archive
@@ -108,7 +108,7 @@ func (h *Host) markRecordUsed(plan joiner.Plan) error {
 		return nil
 	}
 	if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
-		return recordFailed(err)
+		return recordWriteError(err)
 	}
 	return nil
 }
@@ -122,17 +122,17 @@ func refuseUnlessTemporary(err error, hint string, flags ...string) error {
 	return &joiner.Refusal{Err: err, Hint: hint, HintFlags: strings.Join(flags, " ")}
 }
 
-// readFailed returns the refusal for a data directory that cannot be read.
-func readFailed(err error) *joiner.Refusal {
+// readRefusal returns the refusal for a data directory that cannot be read.
+func readRefusal(err error) *joiner.Refusal {
 	if errors.Is(err, datadir.ErrLink) {
 		return &joiner.Refusal{Err: err, Hint: "remove the link, or make root its owner: chown -h root LINK"}
 	}
 	return &joiner.Refusal{Err: err, Hint: "make the path readable and a directory, or pass a different --data-dir", HintFlags: "data-dir"}
 }
 
-// recordFailed is refuseUnlessTemporary with the hint for a record that could not be written to the data directory. It
-// returns nil if err is nil.
-func recordFailed(err error) error {
+// recordWriteError is refuseUnlessTemporary with the hint for a record that could not be written to the data directory.
+// It returns nil if err is nil.
+func recordWriteError(err error) error {
 	if errors.Is(err, datadir.ErrLink) {
 		return refuseUnlessTemporary(err, "put the whole data directory on that disk (with --data-dir, or with a link in place of the data directory), or only the WAL (with --wal-dir)", "data-dir", "wal-dir")
 	}

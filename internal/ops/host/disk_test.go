@@ -166,7 +166,7 @@ func TestRecordOverLink(t *testing.T) {
 	if !errors.Is(err, datadir.ErrLink) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, "-wal-dir") || refusal.HintFlags != "data-dir wal-dir" {
 		t.Errorf("got %v", err)
 	}
-	if hint := readFailed(err).Hint; !strings.Contains(hint, "chown -h root LINK") {
+	if hint := readRefusal(err).Hint; !strings.Contains(hint, "chown -h root LINK") {
 		t.Errorf("hint %q", hint)
 	}
 }

@@ -69,9 +69,9 @@ func (h *Host) Ignore(dropped secret.Dropped) {
 	}
 }
 
-// withoutDropped returns the secrets from which credentials for applications may be issued. It probes the members,
+// validSecrets returns the secrets from which credentials for applications may be issued. It probes the members,
 // because a machine that is not a member has no record of dropped secrets on its disk.
-func (h *Host) withoutDropped(s joiner.Status) secret.CAs {
+func (h *Host) validSecrets(s joiner.Status) secret.CAs {
 	if len(h.Settings.CAs) < 2 {
 		return h.Settings.CAs
 	}

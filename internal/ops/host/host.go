@@ -44,13 +44,13 @@ type Host struct {
 
 	lastWarning       map[string]string   // the latest warning by topic, so that it is not repeated
 	missingSince      time.Time           // when the discovery service was first seen to lack an acknowledged registration
-	registered        chan struct{}       // signals new registrations; see watchRegistrations
+	newRegistrations  chan struct{}       // signals new registrations; see watchRegistrations
 	logFile           string              // the file to which etcd logs; see FindLogFile
-	probes            int                 // the number of observations so far
-	resumes           bool                // this run only decides whether etcd may start; see Start
+	observationCount  int                 // the number of observations so far
+	decidesStart      bool                // this run only decides whether etcd may start; see Start
 	peerProbe         peerProbe           // see probePeerPorts
 	quotas            map[joiner.ID]int64 // the database quota of each member; see addQuotas
-	chosenAt          time.Time           // when signToJoin last chose a secret
+	secretChosenAt    time.Time           // when issueCertificateToJoin last chose a secret
 	nextVersion       nextVersion         // see addUpgradeFacts
 	startCheck        startCheck          // see checkStartable
 	snapshotAt        time.Time           // when a snapshot before a removal was last attempted
@@ -145,11 +145,11 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 // Start decides whether etcd may start, and how. If this host has data, the only question is
 // whether etcd may resume with it, so probes need not wait for every member.
 func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
-	h.resumes = true
+	h.decidesStart = true
 	plan, err := h.Run(ctx, joiner.Run)
 	if err == nil && plan.Step == joiner.StepEmit {
 		plan.Config.More = h.Settings.Derived
-		h.chooseToStart(ctx)
+		h.chooseSecretForStart(ctx)
 		h.RecordMounts()
 	}
 	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {

@@ -18,7 +18,7 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 		return plan, err
 	}
 	if plan.Step == joiner.StepDone {
-		h.announce(ctx, plan)
+		h.registerMember(ctx, plan)
 	}
 	if plan.Reason == joiner.LeaveDone && t.Name != "" {
 		h.stopRemoved(ctx, t)

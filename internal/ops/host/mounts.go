@@ -8,12 +8,12 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unmounted returns the disk that should hold the data but is not mounted, or nil. During a start of etcd, the disk
+// unmountedDisk returns the disk that should hold the data but is not mounted, or nil. During a start of etcd, the disk
 // counts as unmounted even if it appears later, because the settings were already derived without the data. Other
 // commands, such as status --watch, notice when the disk appears.
-func (h *Host) unmounted() *joiner.Unmounted {
+func (h *Host) unmountedDisk() *joiner.Unmounted {
 	u := h.Settings.Unmounted
-	if u == nil || h.resumes || u.Outdated || !datadir.HasData(u.Dir, u.Dir) {
+	if u == nil || h.decidesStart || u.Outdated || !datadir.HasData(u.Dir, u.Dir) {
 		return u
 	}
 	return nil

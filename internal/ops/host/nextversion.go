@@ -13,10 +13,10 @@ import (
 
 // nextVersion caches what a new host in a group has found out about joining with the next minor version of etcd.
 type nextVersion struct {
-	hasNext   bool
-	fault     string // why that etcd cannot start on this host
-	patroni   string // the obstacle that the last search for an old Patroni found, if any
-	patroniAt time.Time
+	isInstalled     bool
+	fault           string // why that etcd cannot start on this host
+	patroniObstacle string // the obstacle that the last search for an old Patroni found, if any
+	patroniAt       time.Time
 }
 
 // patroniSearchInterval is the minimum time between searches for an old Patroni, because a search reads many keys.
@@ -30,8 +30,8 @@ func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
 	}
 	for i := range o.Clusters {
 		c := &o.Clusters[i]
-		h.nextVersion.hasNext = o.EtcdVersion == c.Version.Next() || h.Etcd.Offers(ctx, c.Version.Next())
-		if !h.nextVersion.hasNext {
+		h.nextVersion.isInstalled = o.EtcdVersion == c.Version.Next() || h.Etcd.Offers(ctx, c.Version.Next())
+		if !h.nextVersion.isInstalled {
 			continue
 		}
 		if c.MayHaveV2() && !o.LeavesV2(*c) { // otherwise addV2Data has already fetched it
@@ -65,17 +65,17 @@ func (h *Host) addReadiness(ctx context.Context, c *joiner.Cluster) error {
 // Otherwise it returns "".
 func (h *Host) patroniObstacle(ctx context.Context, c joiner.Cluster) string {
 	if time.Since(h.nextVersion.patroniAt) < patroniSearchInterval {
-		return h.nextVersion.patroni
+		return h.nextVersion.patroniObstacle
 	}
 	v, err := h.CheckPatroni(ctx, c, c.Version.Next())
 	if err != nil {
 		return err.Error()
 	}
-	h.nextVersion.patroni, h.nextVersion.patroniAt = "", time.Now()
+	h.nextVersion.patroniObstacle, h.nextVersion.patroniAt = "", time.Now()
 	if v.Refusal(nil) != "" {
-		h.nextVersion.patroni = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
+		h.nextVersion.patroniObstacle = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
 	}
-	return h.nextVersion.patroni
+	return h.nextVersion.patroniObstacle
 }
 
 // versions returns o.Versions, amended by what this run has learned about the next minor version on this host.
@@ -109,7 +109,7 @@ func (h *Host) recordFaultOfNext(o joiner.Observation, v joiner.Versions) bool {
 // warnOfOldVersion logs why a host that has both minor versions joins with the older one.
 func (h *Host) warnOfOldVersion() {
 	v := h.versions(h.Last)
-	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.nextVersion.hasNext {
+	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.nextVersion.isInstalled {
 		h.Reporter.Log.Warnf("this host joins with etcd %s, although it has %s: %s", v.Cluster, v.Cluster.Next(), v.NoUpgrade)
 	}
 }

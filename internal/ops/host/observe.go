@@ -22,15 +22,15 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.EtcdVersion = o.EtcdRelease.Version
 	h.Disk.Etcd, h.Disk.Lenient = o.EtcdVersion, h.Settings.Policy.LenientData
 	if o.Disk, err = h.ReadDisk(); err != nil {
-		return o, readFailed(err)
+		return o, readRefusal(err)
 	}
 	o.Discovery, o.Hints = h.querySources(ctx, o.Disk)
 	o.Discovery = o.Discovery.After(h.Last.Discovery)
 	h.warnOfHints(o.Hints)
 	selfCheck := h.startPreflight(ctx, o)
-	targets := Where(o.Discovery, o.Hints, h.probes)
-	h.probes++
-	targets.Data, targets.Self, targets.Known, targets.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.resumes
+	targets := Where(o.Discovery, o.Hints, h.observationCount)
+	h.observationCount++
+	targets.Data, targets.Self, targets.Known, targets.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.decidesStart
 	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, h.migratesFromHTTP(o.Disk)
 	if o.Disk.Unread != "" { // the data is unreadable, so ask the running etcd for the members
 		targets.OwnClients = h.Settings.OwnClientURLs
@@ -61,7 +61,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	}
 	h.warnOfSize(o)
 	h.addQuotas(ctx, &o)
-	h.signToJoin(ctx, o)
+	h.issueCertificateToJoin(ctx, o)
 	o.Preflight.Peers = h.probePeerPortsToJoin(ctx, o)
 	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
@@ -123,14 +123,14 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
 		faults, cautions := h.checkStartable(ctx, o)
 		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.StartWarnings, cautions)
-		f.Undeliverable, f.UndeliverableForGood = h.undeliverable()
+		f.Undeliverable, f.UndeliverableForGood = h.whyConfigUnwritable()
 		found <- f
 	}()
 	return found
 }
 
-// undeliverable returns the reason why etcd's configuration could not be written, or "" if it can be.
-func (h *Host) undeliverable() (why string, permanent bool) {
+// whyConfigUnwritable returns the reason why etcd's configuration could not be written, or "" if it can be.
+func (h *Host) whyConfigUnwritable() (why string, permanent bool) {
 	if h.Deliverable == nil {
 		return "", false
 	}
@@ -144,7 +144,7 @@ func (h *Host) undeliverable() (why string, permanent bool) {
 // Survey finds out whether members of a lost cluster still run. It probes the addresses of the
 // given members, and those that the sources in o supply.
 func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	seen := h.API.Survey(ctx, members, Where(o.Discovery, o.Hints, h.probes))
+	seen := h.API.Survey(ctx, members, Where(o.Discovery, o.Hints, h.observationCount))
 	const topic = "unreached members"
 	if warning := joiner.Unreached(seen); warning != "" && warning != h.lastWarning[topic] {
 		h.Reporter.Log.Warn(warning)

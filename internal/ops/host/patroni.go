@@ -15,7 +15,7 @@ import (
 // CheckPatroni finds the Patroni clusters that a restart of all members would harm. The parameter goal is the target
 // minor version of an upgrade, or zero. CheckPatroni assumes that the other hosts will start the same etcd as this one.
 func (h *Host) CheckPatroni(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error) {
-	return h.judgePatroni(ctx, c.ID, h.restartOf(c.Members, c, goal))
+	return h.judgePatroni(ctx, c.ID, h.patroniChangeOf(c.Members, c, goal))
 }
 
 // GuardPatroni refuses to restart this host's member if that would harm a Patroni cluster, unless ignore is set. The
@@ -81,7 +81,7 @@ func (h *Host) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s join
 		if s, _ = joiner.StatusOf(h.Settings.Policy, o); observeErr != nil || !s.Quorum {
 			return s, patroni.Verdict{}, nil
 		}
-		v, err = h.judgePatroni(ctx, s.Cluster.ID, h.restartOf([]joiner.Member{s.Own()}, s.Cluster, goal))
+		v, err = h.judgePatroni(ctx, s.Cluster.ID, h.patroniChangeOf([]joiner.Member{s.Own()}, s.Cluster, goal))
 		if err == nil || attempt == patroni.Attempts {
 			return s, v, err
 		}
@@ -89,7 +89,7 @@ func (h *Host) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s join
 	}
 }
 
-func (h *Host) restartOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) patroni.Change {
+func (h *Host) patroniChangeOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) patroni.Change {
 	ch := patroni.Change{Running: patroni.Releases(c.Members), Replaced: patroni.Releases(members), Next: h.Last.EtcdRelease}
 	if goal.Known() {
 		ch.Next = patroni.Latest(goal)

@@ -38,7 +38,7 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	sameMembers := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
 	anyAnswered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
 	if !sameMembers || !anyAnswered || time.Since(last.at) > peerProbeInterval {
-		h.peerProbe = peerProbe{time.Now(), members, h.blameClocks(ctx, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members))}
+		h.peerProbe = peerProbe{time.Now(), members, h.markClockRejections(ctx, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members))}
 	}
 	return h.peerProbe.answers
 }

@@ -13,7 +13,7 @@ import (
 func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
 	h.Settings.Policy.Standby = false // --standby would wait without a time limit
 	h.Settings.Policy.PowersOff = true
-	d := &departing{Host: h}
+	d := &departingHost{Host: h}
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		return joiner.RunPowerOff(ctx, p, &leaveTimeout{World: d, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
 	})
@@ -23,21 +23,21 @@ func (h *Host) LeaveAtPowerOff(ctx context.Context) (joiner.Plan, error) {
 	return plan, err
 }
 
-// departing is a Host that records its departure as soon as the removal is confirmed, because the power
+// departingHost is a Host that records its departure as soon as the removal is confirmed, because the power
 // may be cut at any moment.
-type departing struct {
+type departingHost struct {
 	*Host
 	unrecorded *joiner.Decision // the last decision to remove this host's member; nil once it is recorded
 }
 
-func (d *departing) Decided(decision joiner.Decision) {
+func (d *departingHost) Decided(decision joiner.Decision) {
 	if decision.Plan.Reason == joiner.LeaveMember {
 		d.unrecorded = &decision
 	}
 	d.Host.Decided(decision)
 }
 
-func (d *departing) Do(ctx context.Context, plan joiner.Plan) error {
+func (d *departingHost) Do(ctx context.Context, plan joiner.Plan) error {
 	err := d.Host.Do(ctx, plan)
 	if err == nil && plan.Reason == joiner.LeaveMember {
 		d.recordDeparture()
@@ -45,7 +45,7 @@ func (d *departing) Do(ctx context.Context, plan joiner.Plan) error {
 	return err
 }
 
-func (d *departing) recordDeparture() {
+func (d *departingHost) recordDeparture() {
 	if d.unrecorded == nil {
 		return
 	}

@@ -26,7 +26,7 @@ func TestDepartureIsRecordedOnlyAfterTheOwnRemoval(t *testing.T) {
 			t.Fatal(err)
 		}
 		plan := joiner.Plan{Step: joiner.StepRemove, Reason: c.reason, Cluster: disk.ClusterID, Member: &joiner.Member{ID: disk.MemberID}}
-		d := &departing{Host: h}
+		d := &departingHost{Host: h}
 		d.Decided(joiner.Decision{Plan: plan, Observation: joiner.Observation{Clusters: []joiner.Cluster{{ID: disk.ClusterID, Members: disk.Members}}}})
 		if err := d.Do(t.Context(), plan); !errors.Is(err, c.answer) {
 			t.Errorf("%s: %v", name, err)

@@ -20,7 +20,7 @@ func (h *Host) WithQuotas(ctx context.Context, s joiner.Status) joiner.Status {
 // addQuotas adds the members' quotas to the observation of a host that might join. It asks each member only once per
 // run. A host with data skips this, so that its start is not delayed.
 func (h *Host) addQuotas(ctx context.Context, o *joiner.Observation) {
-	resumes := h.resumes && o.Disk.State == joiner.DiskData
+	resumes := h.decidesStart && o.Disk.State == joiner.DiskData
 	if o.Preflight.Quota.Bytes == 0 || o.Disk.Running || resumes {
 		return
 	}

@@ -58,19 +58,19 @@ func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, mem
 	}
 	isAboutToStart := func(m joiner.Member) bool {
 		isOwn := m.ID == self || slices.Equal(m.PeerURLs, h.Settings.Policy.PeerURLs)
-		return h.resumes && isOwn
+		return h.decidesStart && isOwn
 	}
 	return slices.DeleteFunc(slices.Clone(members), isAboutToStart), len(members)
 }
 
-// signToJoin makes sure that a host without data has a certificate that the members accept. It runs before the probe of
-// their peer ports, which presents that certificate.
-func (h *Host) signToJoin(ctx context.Context, o joiner.Observation) {
-	mayJoin := h.resumes && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
-	if !mayJoin || h.Settings.Certs == nil || time.Since(h.chosenAt) < peerProbeInterval {
+// issueCertificateToJoin makes sure that a host without data has a certificate that the members accept. It runs before
+// the probe of their peer ports, which presents that certificate.
+func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation) {
+	mayJoin := h.decidesStart && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
+	if !mayJoin || h.Settings.Certs == nil || time.Since(h.secretChosenAt) < peerProbeInterval {
 		return
 	}
-	h.chosenAt = time.Now()
+	h.secretChosenAt = time.Now()
 	h.ChooseSecret(ctx, func() joiner.Observation { return o })
 	if renewed, err := h.Settings.Certs.Renew(time.Now()); err != nil {
 		h.Reporter.Log.Warnf("sign this host's certificates: %v", err)
@@ -79,8 +79,8 @@ func (h *Host) signToJoin(ctx context.Context, o joiner.Observation) {
 	}
 }
 
-// chooseToStart calls ChooseSecret for the etcd that is about to start, and records the choice.
-func (h *Host) chooseToStart(ctx context.Context) {
+// chooseSecretForStart calls ChooseSecret for the etcd that is about to start, and records the choice.
+func (h *Host) chooseSecretForStart(ctx context.Context) {
 	if h.Settings.Certs == nil {
 		return
 	}

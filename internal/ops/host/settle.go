@@ -25,7 +25,7 @@ func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	if err := h.Settings.LastStart.Save(h.Last.Disk.State == joiner.DiskData); err != nil {
 		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
 	}
-	h.announce(ctx, plan)
+	h.registerMember(ctx, plan)
 	h.forceRaftEntries(ctx, plan)
 }
 
@@ -43,8 +43,8 @@ func (h *Host) forceRaftEntries(ctx context.Context, plan joiner.Plan) {
 	}
 }
 
-// announce registers this host's member with the discovery service, and warns if that fails.
-func (h *Host) announce(ctx context.Context, plan joiner.Plan) {
+// registerMember registers this host's member with the discovery service, and warns if that fails.
+func (h *Host) registerMember(ctx context.Context, plan joiner.Plan) {
 	if plan.Entry == nil || h.Sources.Founding == nil {
 		return
 	}

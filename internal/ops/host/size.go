@@ -64,7 +64,7 @@ func (h *Host) ResignSize(ctx context.Context, cluster joiner.ID) error {
 // commands do not warn, because status has a line for that.
 func (h *Host) warnOfSize(o joiner.Observation) {
 	for _, c := range o.Clusters {
-		if warning := c.SizeWarning(); h.resumes && warning != "" && warning != h.lastWarning[joiner.SizeKey] {
+		if warning := c.SizeWarning(); h.decidesStart && warning != "" && warning != h.lastWarning[joiner.SizeKey] {
 			h.Reporter.Log.Warn(warning)
 			h.lastWarning[joiner.SizeKey] = warning
 		}

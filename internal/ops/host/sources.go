@@ -45,6 +45,6 @@ func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discover
 // isConfirmedMember reports whether the cluster recorded in the data lists this host as a
 // member.
 func (h *Host) isConfirmedMember(ctx context.Context, d joiner.Disk) bool {
-	seen := h.API.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.resumes})
+	seen := h.API.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.decidesStart})
 	return joiner.Observation{Disk: d, Clusters: seen.Clusters}.IsMember()
 }

@@ -122,11 +122,11 @@ func TestWaitEndsWithARegistration(t *testing.T) {
 	if !h.Wait(t.Context(), time.Hour) {
 		t.Error("no time is left")
 	}
-	if h.Wait(t.Context(), time.Millisecond); len(h.registered) > 0 {
+	if h.Wait(t.Context(), time.Millisecond); len(h.newRegistrations) > 0 {
 		t.Error("notify twice")
 	}
 	complete := &Host{Sources: discovery.Several{Founding: flooding{}}}
-	if complete.Wait(t.Context(), time.Millisecond); complete.registered != nil {
+	if complete.Wait(t.Context(), time.Millisecond); complete.newRegistrations != nil {
 		t.Error("follows the registrations although no founder is missing")
 	}
 	ended, cancel := context.WithCancel(t.Context())

@@ -53,5 +53,5 @@ func (h *Host) checkStartable(ctx context.Context, o joiner.Observation) (faults
 // makeDirs creates the data and WAL directories, because etcd's user may not have permission to create them.
 func (h *Host) makeDirs() error {
 	p := h.Settings.Policy
-	return recordFailed(h.Settings.Next.Owner().MakeDirs(p.DataDir, p.WALDir))
+	return recordWriteError(h.Settings.Next.Owner().MakeDirs(p.DataDir, p.WALDir))
 }

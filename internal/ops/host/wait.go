@@ -29,11 +29,11 @@ func (h *Host) Wait(ctx context.Context, d time.Duration) bool {
 func (h *Host) watchRegistrations(ctx context.Context) <-chan struct{} {
 	source, ok := h.Sources.Founding.(registrationWatcher)
 	d := h.Last.Discovery
-	if missing := min(d.Size, maxProbed) - len(d.Entries); h.registered == nil && ok && missing > 0 {
-		h.registered = make(chan struct{}, missing)
-		go forwardRegistrations(ctx, source, h.registered)
+	if missing := min(d.Size, maxProbed) - len(d.Entries); h.newRegistrations == nil && ok && missing > 0 {
+		h.newRegistrations = make(chan struct{}, missing)
+		go forwardRegistrations(ctx, source, h.newRegistrations)
 	}
-	return h.registered
+	return h.newRegistrations
 }
 
 // forwardRegistrations sends on events for each new registration, at most cap(events) times.

@@ -30,13 +30,13 @@ const (
 	Unknown    Kind = "unknown" // anything may have changed
 )
 
-var unknown = Change{Unknown, "it is not known which binary and settings etcd is running with, because it was started by an older elastic-etcd or without elastic-etcd"}
+var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, because it was started by an older elastic-etcd or without elastic-etcd"}
 
 // Changed returns what a restart of the unit would change, compared with the etcd that is running.
 func Changed(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, error) {
 	running, known := runningInputs(t)
 	if !known {
-		return []Change{unknown}, nil
+		return []Change{unknownChange}, nil
 	}
 	s, err := h.Config().NextStart(ctx, t)
 	if err != nil {
@@ -53,7 +53,7 @@ func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
 		return nil
 	}
 	changes, err := Changed(ctx, h, t)
-	if err != nil || slices.Contains(changes, unknown) {
+	if err != nil || slices.Contains(changes, unknownChange) {
 		return nil
 	}
 	reasons := []string{}

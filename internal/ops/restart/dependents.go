@@ -64,14 +64,14 @@ func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 		r.h.Reporter.Log.Warn(err)
 		return
 	}
-	r.stoppedFor = d.Running
+	r.protectedUnits = d.Running
 }
 
-// withStoppedRetries adds to an error that etcd stays stopped, if stopRetries has stopped it.
-func (r *run) withStoppedRetries(err error) error {
-	if err == nil || r.stoppedFor == nil {
+// noteEtcdStaysStopped adds to an error that etcd stays stopped, if stopRetries has stopped it.
+func (r *run) noteEtcdStaysStopped(err error) error {
+	if err == nil || r.protectedUnits == nil {
 		return err
 	}
 	return exit.With(exit.Code(err), fmt.Errorf("%w; etcd stays stopped, because each further attempt to start it would restart %s: correct the cause, and run on that host: elastic-etcd restart",
-		err, strings.Join(r.stoppedFor, ", ")))
+		err, strings.Join(r.protectedUnits, ", ")))
 }

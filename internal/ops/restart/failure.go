@@ -17,8 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// failure returns the error for a start that has finished without a running etcd.
-func (r *run) failure(ctx context.Context, s *start, now generator.State, began time.Time) error {
+// startError returns the error for a start that has finished without a running etcd.
+func (r *run) startError(ctx context.Context, s *start, now generator.State, began time.Time) error {
 	f := failedStart{
 		before: s.before, now: now, began: began,
 		stateOf: func(unit string) (generator.State, error) { return r.t.Manager.State(ctx, unit) },
@@ -57,7 +57,7 @@ func (f failedStart) reason() string {
 	case o.Result == "oom-kill":
 		return "the kernel's OOM killer has killed it: it needs more memory, or a higher MemoryMax="
 	case o.Result == "timeout":
-		return f.timeout(etcdHasRun, commandFailed)
+		return f.timeoutReason(etcdHasRun, commandFailed)
 	case o.Result == "watchdog":
 		return "systemd has killed it, because etcd does not support WatchdogSec="
 	case commandFailed && o.Control.Own && f.now.Status != "": // elastic-etcd has put its reason into the unit's status text
@@ -85,7 +85,7 @@ func (f failedStart) failedDependency() (why string) {
 	return why
 }
 
-func (f failedStart) timeout(etcdHasRun, commandFailed bool) string {
+func (f failedStart) timeoutReason(etcdHasRun, commandFailed bool) string {
 	const limit = "the start timed out (TimeoutStartSec=)"
 	switch c := f.now.Outcome.Control; {
 	case commandFailed && c.Own && f.now.Status != "":
@@ -175,14 +175,14 @@ func logSince(ctx context.Context, unit string, since time.Time, matches ...stri
 	return strings.Split(strings.TrimSpace(string(out)), "\n")
 }
 
-// fatal matches the last message of an etcd that fails, whether it comes from zap, from the logger of etcd 3.4, or
-// from Go.
-var fatal = regexp.MustCompile(`"level":"(fatal|panic)"| C \| |^panic: |^flag provided but not defined|^invalid .*value `)
+// fatalPattern matches the last message of an etcd that fails, whether it comes from zap, from the logger of etcd 3.4,
+// or from Go.
+var fatalPattern = regexp.MustCompile(`"level":"(fatal|panic)"| C \| |^panic: |^flag provided but not defined|^invalid .*value `)
 
 // exitMessage returns the line of a program's log that says why it exited.
 func exitMessage(lines []string) string {
 	line := lines[len(lines)-1]
-	if i := slices.IndexFunc(lines, fatal.MatchString); i >= 0 {
+	if i := slices.IndexFunc(lines, fatalPattern.MatchString); i >= 0 {
 		line = lines[i]
 	}
 	var entry struct{ Msg, Error, Panic string }

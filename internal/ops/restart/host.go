@@ -31,14 +31,14 @@ type Host interface {
 	AnnotateHistory(action incident.Cause)
 }
 
-// configured is a Host with the settings and the reporter of one run.
-type configured struct {
+// configuredHost is a Host with the settings and the reporter of one run.
+type configuredHost struct {
 	Host
 	Settings settings.Settings
 	Reporter *logging.Reporter
 }
 
-func configure(h Host) configured {
+func configure(h Host) configuredHost {
 	c := h.Config()
-	return configured{h, c.Settings, c.Reporter}
+	return configuredHost{h, c.Settings, c.Reporter}
 }

@@ -65,14 +65,14 @@ type Result struct {
 // run is one restart.
 type run struct {
 	Options
-	h       configured
+	h       configuredHost
 	t       *etcdunit.Target
 	result  Result
 	hasLock bool // this host may be holding the restart lock
 
-	stoppedFor []string // set by stopRetries: the dependent units that systemd's retries would have kept restarting
+	protectedUnits []string // set by stopRetries: the dependent units that systemd's retries would have kept restarting
 
-	served []serving.Endpoint // the endpoints that the member must serve again after the restart
+	servedEndpoints []serving.Endpoint // the endpoints that the member must serve again after the restart
 }
 
 // Run restarts the etcd of a unit, or starts it if it is down, and returns once its member has caught up with the
@@ -91,7 +91,7 @@ func Run(ctx context.Context, h Host, t *etcdunit.Target, o Options) (Result, er
 	}
 	defer reconnected.Close()
 	r.t = reconnected
-	err = r.withStoppedRetries(r.run(ctx))
+	err = r.noteEtcdStaysStopped(r.run(ctx))
 	if err != nil && ctx.Err() != nil && r.result.Action == None {
 		err = exit.NotNow(errors.New("interrupted: etcd was not restarted"))
 	}
@@ -120,7 +120,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	prepared, err := r.prepare(ctx)
 	if err == nil {
-		err = r.clearForStop(ctx)
+		err = r.finalChecksBeforeStop(ctx)
 	}
 	if err == nil {
 		err = r.restart(ctx)
@@ -143,10 +143,10 @@ func (r *run) run(ctx context.Context) error {
 	return err
 }
 
-// clearForStop does the last steps before etcd stops. It first records in the cluster which endpoints the member
-// serves. That step may have to wait for another host, so only afterwards does it confirm that the coordinator of a
-// rolling operation is still running (see WithGate).
-func (r *run) clearForStop(ctx context.Context) error {
+// finalChecksBeforeStop does the last steps before etcd stops. It first records in the cluster which endpoints the
+// member serves. That step may have to wait for another host, so only afterwards does it confirm that the coordinator
+// of a rolling operation is still running (see WithGate).
+func (r *run) finalChecksBeforeStop(ctx context.Context) error {
 	wasDown := !r.h.Latest().Disk.Running
 	err := r.recordServed(ctx)
 	if err == nil {

@@ -107,8 +107,8 @@ func TestFollowStart(t *testing.T) {
 		s, failed := &start{before: c.states[0]}, false
 		ends := slices.IndexFunc(c.states[1:], func(now generator.State) bool {
 			s.update(now)
-			failed = s.failed(now)
-			return failed || s.runs(now)
+			failed = s.hasFailed(now)
+			return failed || s.isComplete(now)
 		})
 		if ends != len(c.states)-2 || failed != c.fails {
 			t.Errorf("%s: ends at state %d, failed %t", name, ends+1, failed)

@@ -23,17 +23,17 @@ func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, willRestart b
 		return lostErr
 	}
 	if lostErr != nil { // only a restart with different settings can bring the endpoint back
-		if changes, _ := Changed(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknown) {
+		if changes, _ := Changed(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknownChange) {
 			return lostErr
 		}
 	}
-	_, err := servedUntilStop(ctx, h, t)
+	_, err := endpointsToKeep(ctx, h, t)
 	return err
 }
 
-// servedUntilStop returns the endpoints that the running etcd serves. It also returns an error if the next start
+// endpointsToKeep returns the endpoints that the running etcd serves. It also returns an error if the next start
 // cannot serve all of them.
-func servedUntilStop(ctx context.Context, h Host, t *etcdunit.Target) ([]serving.Endpoint, error) {
+func endpointsToKeep(ctx context.Context, h Host, t *etcdunit.Target) ([]serving.Endpoint, error) {
 	next, err := h.Config().NextStart(ctx, t)
 	if err != nil {
 		return nil, wouldFail(err)
@@ -57,7 +57,7 @@ func (r *run) readServed(ctx context.Context) (err error) {
 	if err := r.h.Serving().CheckOthers(ctx); err != nil {
 		return err
 	}
-	r.served, err = servedUntilStop(ctx, r.h, r.t)
+	r.servedEndpoints, err = endpointsToKeep(ctx, r.h, r.t)
 	return err
 }
 
@@ -71,7 +71,7 @@ func (r *run) recordServed(ctx context.Context) error {
 	if err := guard.AwaitOthers(ctx); err != nil {
 		return err
 	}
-	r.served = guard.Record(ctx, r.served)
+	r.servedEndpoints = guard.Record(ctx, r.servedEndpoints)
 	if time.Since(began) < time.Second {
 		return nil
 	}
@@ -87,7 +87,7 @@ func (r *run) confirmServed(ctx context.Context) error {
 	case r.IgnoreLostEndpoints:
 		return guard.Forget(ctx)
 	default:
-		return guard.Confirm(ctx, r.served)
+		return guard.Confirm(ctx, r.servedEndpoints)
 	}
 }
 
@@ -95,5 +95,5 @@ func (r *run) confirmServed(ctx context.Context) error {
 // at none of them.
 func (r *run) hasLostClientPort(ctx context.Context) bool {
 	isGRPC := func(e serving.Endpoint) bool { return e.API == serving.GRPC && e.Advertised }
-	return slices.ContainsFunc(r.served, isGRPC) && !slices.ContainsFunc(r.h.Serving().Served(ctx, nil), isGRPC)
+	return slices.ContainsFunc(r.servedEndpoints, isGRPC) && !slices.ContainsFunc(r.h.Serving().Served(ctx, nil), isGRPC)
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	poll = 100 * time.Millisecond
+	pollInterval = 100 * time.Millisecond
 	// etcdStartTimeout is the time that etcd itself gets to start. It is added to --timeout, because elastic-etcd runs
 	// first in the unit, and may use all of --timeout to decide whether etcd is allowed to start.
 	etcdStartTimeout = time.Minute
@@ -42,8 +42,8 @@ func (s *start) update(now generator.State) {
 	}
 }
 
-// failed reports whether the start has finished without a running etcd. systemd may already be retrying.
-func (s *start) failed(now generator.State) bool {
+// hasFailed reports whether the start has finished without a running etcd. systemd may already be retrying.
+func (s *start) hasFailed(now generator.State) bool {
 	stopped := now.Active == "failed" || now.Active == "inactive"
 	down := stopped && !now.Queued
 	pastThisStart := strings.HasPrefix(now.Sub, "auto-restart") || now.Invocation != s.invocation
@@ -51,8 +51,8 @@ func (s *start) failed(now generator.State) bool {
 	return down || triesAgain
 }
 
-// runs reports whether systemd counts the start as complete.
-func (s *start) runs(now generator.State) bool {
+// isComplete reports whether systemd counts the start as complete.
+func (s *start) isComplete(now generator.State) bool {
 	return now.Active == "active" && !now.Queued && now.Invocation != s.before.Invocation
 }
 
@@ -67,7 +67,7 @@ func (r *run) restart(ctx context.Context) error {
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}
-	r.result.Action, r.stoppedFor = r.action(), nil
+	r.result.Action, r.protectedUnits = r.action(), nil
 	r.h.Reporter.Log.Infof("%sing %s", r.result.Action, r.t.Name)
 	if err := r.awaitReturn(ctx, &start{before: before}, began, answeredBefore); err != nil {
 		return err
@@ -87,15 +87,15 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	for limited.Err() == nil {
 		now, err := r.t.Manager.State(limited, r.t.Name)
 		s.update(now)
-		if !s.runs(now) {
+		if !s.isComplete(now) {
 			unreachableSince = time.Now()
 		}
 		switch {
 		case err != nil: // systemd drops requests while it reloads
-		case s.failed(now):
+		case s.hasFailed(now):
 			r.stopRetries(ctx, s, now)
-			return r.failure(ctx, s, now, began)
-		case s.runs(now):
+			return r.startError(ctx, s, now, began)
+		case s.isComplete(now):
 			whyNotBack := r.whyNotBack(limited, answeredBefore)
 			if whyNotBack != noAnswer || r.ownMember().Health.Reached == "" {
 				unreachableSince = time.Now()
@@ -125,7 +125,7 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 			r.h.Reporter.Log.Info("waiting for etcd: " + why)
 			loggedAt = time.Now()
 		}
-		sleep.For(limited, poll)
+		sleep.For(limited, pollInterval)
 	}
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: systemd continues with the restart, as systemctl status %s shows", unit))

@@ -70,8 +70,8 @@ type Hashes struct {
 	Tied      bool              `json:"tied"`
 }
 
-// host returns the information about a member's host.
-func (f Facts) host(member joiner.ID) hostinfo.Host {
+// hostInfoOf returns the information about a member's host.
+func (f Facts) hostInfoOf(member joiner.ID) hostinfo.Host {
 	if member == f.Status.Self && f.Own != nil {
 		return *f.Own
 	}

@@ -61,12 +61,12 @@ func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.St
 		current.Dependents = strings.Join(d.Running, ", ")
 	}
 	if free, err := datadir.LeastFree(p.DataDir, p.WALDir); err == nil {
-		current.DiskNearlyFull = nearlyFull(free, s.Own().Details, previous.DiskNearlyFull)
+		current.DiskNearlyFull = isNearlyFull(free, s.Own().Details, previous.DiskNearlyFull)
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
 		current.LeftArchives, current.ArchivesFillDisk = archives.Count, archives.Size > free
 	}
 	dir := cmp.Or(h.Settings.Snapshots.Dir, backup.DefaultDir)
-	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && readable(dir) {
+	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && isListable(dir) {
 		last, _ := snapshot.Latest(dir, s.Cluster.ID)
 		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.At, h.Settings.Snapshots.TimerEnabled, member.ModTime())
 	}
@@ -97,9 +97,9 @@ func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32)
 	return millis("heartbeat-interval", defaultHeartbeat), millis("election-timeout", incident.DefaultTimeout)
 }
 
-// nearlyFull reports whether the disk is running out of space for a defragmentation and for the WAL. The threshold is
+// isNearlyFull reports whether the disk is running out of space for a defragmentation and for the WAL. The threshold is
 // higher if the disk was nearly full before, so that a disk near the limit does not change the host info every minute.
-func nearlyFull(free int64, db joiner.Details, wasNearlyFull bool) bool {
+func isNearlyFull(free int64, db joiner.Details, wasNearlyFull bool) bool {
 	needed := db.CopySize() + spareSpace
 	if wasNearlyFull {
 		needed += spareSpace / 2
@@ -122,9 +122,9 @@ func snapshotState(now, lastAt, timerEnabledAt, joinedAt time.Time) (state hosti
 	return hostinfo.SnapshotOverdue, lastAt
 }
 
-// readable reports whether the contents of dir can be determined. That includes a directory that does not exist,
+// isListable reports whether the contents of dir can be determined. That includes a directory that does not exist,
 // because it certainly contains no snapshot.
-func readable(dir string) bool {
+func isListable(dir string) bool {
 	f, err := os.Open(dir)
 	if err == nil {
 		f.Close()

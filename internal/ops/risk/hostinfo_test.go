@@ -40,7 +40,7 @@ func TestNearlyFullDoesNotFlap(t *testing.T) {
 		freeMB int64
 		want   bool
 	}{{400, false}, {380, true}, {400, true}, {600, false}, {400, false}} {
-		if full = nearlyFull(step.freeMB*1e6, joiner.Details{DBInUse: 100e6}, full); full != step.want {
+		if full = isNearlyFull(step.freeMB*1e6, joiner.Details{DBInUse: 100e6}, full); full != step.want {
 			t.Errorf("with %d MB: %t", step.freeMB, full)
 		}
 	}

@@ -25,14 +25,14 @@ const (
 )
 
 func diskNearlyFull(f Facts) []Risk {
-	members := f.members(func(m joiner.Member) bool { return f.host(m.ID).DiskNearlyFull })
-	return aboutMembers(members, DiskNearlyFull, Now, "the disk of "+names(members)+" is nearly full, and etcd exits when it cannot write",
+	members := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).DiskNearlyFull })
+	return aboutMembers(members, DiskNearlyFull, Now, "the disk of "+joinNames(members)+" is nearly full, and etcd exits when it cannot write",
 		"Free up space on that disk, or enlarge it. Do not delete anything under member/ in etcd's data directory. To see the free space, run on that host: df -h")
 }
 
 func sharedDisk(f Facts) []Risk {
-	members := f.members(func(m joiner.Member) bool { return f.host(m.ID).SharesDisk })
-	return aboutMembers(members, SharedDisk, Advice, "etcd shares a disk with PostgreSQL on "+names(members)+", so a checkpoint or a backup can stall it",
+	members := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).SharesDisk })
+	return aboutMembers(members, SharedDisk, Advice, "etcd shares a disk with PostgreSQL on "+joinNames(members)+", so a checkpoint or a backup can stall it",
 		"Give etcd a dedicated disk. To list the disks, run on that host: lsblk")
 }
 
@@ -43,7 +43,7 @@ func timers(f Facts) []Risk {
 	const firstRun = 5 * time.Minute // after the start of etcd, with a margin
 	writable := f.HostInfo != nil && f.Status.Cluster.NoIntent == "" && len(f.Status.Alarms()) == 0
 	hasOwnTimer := f.Units[maintainTimer].Load == "loaded"
-	unreported := f.members(func(m joiner.Member) bool {
+	unreported := f.membersWhere(func(m joiner.Member) bool {
 		_, hasInfo := f.HostInfo[m.ID]
 		started := f.Vitals[m.ID].Started.Add(-f.ClockAhead[m.ID])
 		hadTime := !f.Vitals[m.ID].Started.IsZero() && f.Now.Sub(started) > firstRun
@@ -54,7 +54,7 @@ func timers(f Facts) []Risk {
 	if hasOwnTimer {
 		remedy = "On that host, run: systemctl enable --now " + maintainTimer
 	}
-	return append(ownRisks, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(), "elastic-etcd maintain has never published the host info of "+names(unreported), remedy)...)
+	return append(ownRisks, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(), "elastic-etcd maintain has never published the host info of "+joinNames(unreported), remedy)...)
 }
 
 // urgencyWithoutMaintain returns how urgent it is that maintain does not run on a host. With a secret, the host's
@@ -70,7 +70,7 @@ func (f Facts) ownTimers() (all []Risk) {
 	own := f.Status.Own()
 	for _, timer := range []string{maintainTimer, snapshotTimer} {
 		state := f.Units[timer]
-		text, remedy := fmt.Sprintf("%s is not active on %s", timer, named(own)), "Run: systemctl enable --now "+timer
+		text, remedy := fmt.Sprintf("%s is not active on %s", timer, incidentMember(own)), "Run: systemctl enable --now "+timer
 		switch {
 		case state.Load != "loaded", state.Active == "active", state.Queued:
 		case strings.HasPrefix(state.File, "enabled"):
@@ -81,7 +81,7 @@ func (f Facts) ownTimers() (all []Risk) {
 	}
 	for _, service := range []string{maintainService, snapshotService} {
 		if f.Units[service].Active == "failed" {
-			all = append(all, aboutMember(own, TimerFails, Soon, fmt.Sprintf("the last run of %s on %s failed", service, named(own)),
+			all = append(all, aboutMember(own, TimerFails, Soon, fmt.Sprintf("the last run of %s on %s failed", service, incidentMember(own)),
 				"To see why, run: journalctl --lines=20 --unit="+service))
 		}
 	}
@@ -94,7 +94,7 @@ func snapshots(f Facts) []Risk {
 	var states []hostinfo.Snapshots
 	var last time.Time
 	for _, m := range f.Status.Cluster.Members {
-		h := f.host(m.ID)
+		h := f.hostInfoOf(m.ID)
 		states = append(states, h.Snapshots)
 		if h.LastSnapshot.After(last) {
 			last = h.LastSnapshot
@@ -104,13 +104,13 @@ func snapshots(f Facts) []Risk {
 	if !last.IsZero() {
 		text = fmt.Sprintf("the last snapshot is %d days old", f.Now.Sub(last)/(24*time.Hour))
 	}
-	overdue := f.members(func(m joiner.Member) bool { return f.host(m.ID).Snapshots == hostinfo.SnapshotOverdue })
+	overdue := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).Snapshots == hostinfo.SnapshotOverdue })
 	notOff := func(s hostinfo.Snapshots) bool { return s != hostinfo.SnapshotsOff }
 	switch {
 	case len(states) == 0, f.HostInfo == nil, slices.Contains(states, hostinfo.SnapshotRecent):
 		return nil
 	case len(overdue) > 0:
-		return aboutMembers(overdue, SnapshotOld, Soon, text+", although the timer is enabled on "+names(overdue),
+		return aboutMembers(overdue, SnapshotOld, Soon, text+", although the timer is enabled on "+joinNames(overdue),
 			"To see why, run on that host: systemctl status "+snapshotTimer+" "+snapshotService)
 	case slices.ContainsFunc(states, notOff):
 		return nil
@@ -123,15 +123,15 @@ func snapshots(f Facts) []Risk {
 func restartDue(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if reasons := f.HostInfo[m.ID].Restart; len(reasons) > 0 {
-			all = append(all, aboutMember(m, RestartDue, Soon, fmt.Sprintf("%s waits for a restart: %s", named(m), strings.Join(reasons, "; ")),
+			all = append(all, aboutMember(m, RestartDue, Soon, fmt.Sprintf("%s waits for a restart: %s", incidentMember(m), strings.Join(reasons, "; ")),
 				"On its host, run: "+render.RestartCommand(f.Status)))
 		}
 	}
 	return all
 }
 
-// restartEach returns the advice on how to apply changed settings on all hosts.
-func (f Facts) restartEach() string {
+// restartEachAdvice returns the advice on how to apply changed settings on all hosts.
+func (f Facts) restartEachAdvice() string {
 	if f.Unit == "" {
 		return "Then restart the members one at a time. Before each restart, run on that host: elastic-etcd hold"
 	}
@@ -142,9 +142,9 @@ func (f Facts) restartEach() string {
 // command, because the unit names come from the host info, which any etcd client may have written.
 func stopsWithEtcd(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
-		if units := f.host(m.ID).Dependents; units != "" {
+		if units := f.hostInfoOf(m.ID).Dependents; units != "" {
 			all = append(all, aboutMember(m, StopsWithEtcd, Soon,
-				fmt.Sprintf("on the host of %s, systemd stops %s when the local etcd crashes, even though the other members are still available", named(m), units),
+				fmt.Sprintf("on the host of %s, systemd stops %s when the local etcd crashes, even though the other members are still available", incidentMember(m), units),
 				"Change the dependency on etcd to Wants=. To get the command for that, run on that host: elastic-etcd check-config"))
 		}
 	}
@@ -153,7 +153,7 @@ func stopsWithEtcd(f Facts) (all []Risk) {
 
 // closedPorts checks only this host, because the firewall of another host cannot be read from here.
 func closedPorts(f Facts) (all []Risk) {
-	self := f.members(func(m joiner.Member) bool { return m.ID == f.Status.Self })
+	self := f.membersWhere(func(m joiner.Member) bool { return m.ID == f.Status.Self })
 	for _, finding := range f.Firewall {
 		if finding.Unread == nil {
 			all = append(all, aboutMembers(self, FirewallClosed, Soon, finding.Problem(), finding.Remedy())...)
@@ -168,9 +168,9 @@ func closedPorts(f Facts) (all []Risk) {
 // ignore the secret, but a host that restores an older snapshot with the same file would trust it again.
 func droppedSecrets(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
-		if id := f.host(m.ID).DroppedSecret; secret.IsID(id) {
+		if id := f.hostInfoOf(m.ID).DroppedSecret; secret.IsID(id) {
 			all = append(all, aboutMember(m, DroppedSecret, Soon,
-				fmt.Sprintf("the secret file of %s still contains the dropped secret %s. A cluster that is restored with that file may trust the secret again", named(m), id),
+				fmt.Sprintf("the secret file of %s still contains the dropped secret %s. A cluster that is restored with that file may trust the secret again", incidentMember(m), id),
 				"Remove it from that file, and from wherever the file comes from. To see which line it is, run on that host: elastic-etcd check-config"))
 		}
 	}
@@ -183,12 +183,12 @@ func droppedSecrets(f Facts) (all []Risk) {
 func leftArchives(f Facts) (all []Risk) {
 	hasCopies := f.Status.Quorum && f.Status.Healthy > 1 && len(f.Status.Alarms()) == 0 && len(f.Hashes.Differing) == 0
 	for _, m := range f.Status.Cluster.Members {
-		h := f.host(m.ID)
+		h := f.hostInfoOf(m.ID)
 		if h.LeftArchives == 0 {
 			continue
 		}
 		urgency := Advice
-		text := fmt.Sprintf("the host of %s still has archived data from %s", named(m), format.Count(h.LeftArchives, "power-off", "power-offs"))
+		text := fmt.Sprintf("the host of %s still has archived data from %s", incidentMember(m), format.Count(h.LeftArchives, "power-off", "power-offs"))
 		if h.ArchivesFillDisk {
 			urgency, text = Soon, text+", which takes more space than is free on its disk"
 		}

@@ -55,7 +55,7 @@ func alarms(f Facts) (all []Risk) {
 		joiner.AlarmRecovery: "Run the same elastic-etcd recover apply again.",
 	}
 	for _, alarm := range f.Status.Alarms() {
-		raisers := f.members(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
+		raisers := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })
 		remedy := cmp.Or(remedies[alarm], "Replace the member whose data is wrong. To find it, run: elastic-etcd maintain --hashes=now")
 		all = append(all, Risk{Alarm, Now, raisers, "the cluster has the alarm " + alarm + ", and accepts no writes", remedy})
 	}
@@ -65,14 +65,14 @@ func alarms(f Facts) (all []Risk) {
 // hashesDiffer reports the result of the last hash comparison. It omits the members that have been removed since.
 func hashesDiffer(f Facts) []Risk {
 	const again = " Then run: elastic-etcd maintain --hashes=now"
-	suspects := f.members(func(m joiner.Member) bool {
+	suspects := f.membersWhere(func(m joiner.Member) bool {
 		return f.Status.Voters > 1 && slices.ContainsFunc(f.Hashes.Differing, func(d incident.Member) bool { return d.ID == m.ID })
 	})
 	if f.Hashes.Tied {
-		return aboutMembers(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs, and there is no majority to show which is correct",
+		return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs, and there is no majority to show which is correct",
 			"Compare their keys, and replace the member whose data is wrong."+again)
 	}
-	return aboutMembers(suspects, HashesDiffer, Now, "the data of "+names(suspects)+" differs from the data of the other members",
+	return aboutMembers(suspects, HashesDiffer, Now, "the data of "+joinNames(suspects)+" differs from the data of the other members",
 		"Replace that member, starting with elastic-etcd leave on its host."+again)
 }
 
@@ -93,7 +93,7 @@ func nearQuota(f Facts) (all []Risk) {
 		if db := m.Details; db.DBInUse > 0 && db.DBInUse <= db.DBSize/5*4 {
 			remedy = "Much of the database file is unused. On its host, run: elastic-etcd maintain --defrag=now"
 		}
-		text := fmt.Sprintf("the database of %s uses %s. At 100%% of this quota, the cluster stops accepting writes", named(m), render.QuotaText(m.Details))
+		text := fmt.Sprintf("the database of %s uses %s. At 100%% of this quota, the cluster stops accepting writes", incidentMember(m), render.QuotaText(m.Details))
 		all = append(all, aboutMember(m, NearQuota, urgency, text, remedy))
 	}
 	return all
@@ -117,13 +117,13 @@ func certificates(f Facts) (all []Risk) {
 		if left < notice/7 {
 			urgency = Now
 		}
-		all = append(all, aboutMember(m, CertificateEnds, urgency, fmt.Sprintf("the certificate of %s: %s", named(m), render.Validity(expiry, f.Now)), remedy))
+		all = append(all, aboutMember(m, CertificateEnds, urgency, fmt.Sprintf("the certificate of %s: %s", incidentMember(m), render.Validity(expiry, f.Now)), remedy))
 	}
 	return all
 }
 
 func authOff(f Facts) []Risk {
-	decliners := f.members(func(m joiner.Member) bool { return f.host(m.ID).DeclinesAuth })
+	decliners := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).DeclinesAuth })
 	switch auth := f.Status.Auth; {
 	case auth == joiner.AuthDue:
 		return aboutCluster(AuthOff, Soon, "auth should be on, but is still off", "Run: elastic-etcd maintain")
@@ -162,8 +162,8 @@ func defects(f Facts) []Risk {
 			affected[m.ID] = true
 		}
 	}
-	members := f.members(func(m joiner.Member) bool { return affected[m.ID] })
-	text := fmt.Sprintf("the etcd version on %s has %s: %s", names(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
+	members := f.membersWhere(func(m joiner.Member) bool { return affected[m.ID] })
+	text := fmt.Sprintf("the etcd version on %s has %s: %s", joinNames(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
 	return aboutMembers(members, Defects, Advice, text, "To see their effects and how to fix them, run: elastic-etcd status --defects")
 }
 
@@ -179,7 +179,7 @@ func learners(f Facts) (all []Risk) {
 		if !s.Quorum || !m.Learner || f.isJoining(m) {
 			continue
 		}
-		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", named(m), render.SummaryLine(s))
+		text := fmt.Sprintf("%s is a learner, so it does not count for the quorum and serves no writes; %s", incidentMember(m), render.SummaryLine(s))
 		urgency, remedy := Soon, "To promote it to a voter, or to see why that fails, run on its host: elastic-etcd promote"
 		switch {
 		case !m.Health.Following && m.Health.Reached == "":
@@ -206,7 +206,7 @@ func deadGateways(f Facts) []Risk { return OfGateways(f.Status, f.DeadGateways) 
 func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
 	for _, m := range s.Cluster.Members {
 		if why, isDead := dead[m.ID]; isDead {
-			risks = append(risks, aboutMember(m, GatewayDead, Now, fmt.Sprintf("the JSON gateway of %s does not work, so Patroni cannot use that member: %s", named(m), why),
+			risks = append(risks, aboutMember(m, GatewayDead, Now, fmt.Sprintf("the JSON gateway of %s does not work, so Patroni cannot use that member: %s", incidentMember(m), why),
 				"on its host, correct enable-grpc-gateway, the proxy variables or the certificate of etcd, and run: elastic-etcd restart"))
 		}
 	}
@@ -227,7 +227,7 @@ func oldRestartLock(f Facts) []Risk {
 	if leaseIsLive && !isOld {
 		return nil
 	}
-	text := fmt.Sprintf("the host of %s holds the restart lock, but its etcd has not stopped", named(holder))
+	text := fmt.Sprintf("the host of %s holds the restart lock, but its etcd has not stopped", incidentMember(holder))
 	if isOld {
 		text += " (locked since " + c.Hold.Since.UTC().Format(time.DateTime) + " UTC)"
 	}

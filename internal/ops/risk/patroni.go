@@ -98,7 +98,9 @@ func perPatroni(clusters []patroni.Cluster, code Code, urgency Urgency, text fun
 	return risks
 }
 
-func setting(name string, d time.Duration) string { return fmt.Sprintf("%s=%d", name, d/time.Second) }
+func formatSetting(name string, d time.Duration) string {
+	return fmt.Sprintf("%s=%d", name, d/time.Second)
+}
 
 // patroniTooOld reports Patroni versions that do not work reliably with this etcd. It includes paused clusters, because
 // they will be resumed.
@@ -124,7 +126,7 @@ func patroniTooOld(f Facts) (risks []Risk) {
 func patroniRetryTimeout(f Facts) []Risk {
 	var timeout time.Duration
 	for _, m := range f.Status.Cluster.Members {
-		timeout = max(timeout, f.host(m.ID).ElectionTimeout())
+		timeout = max(timeout, f.hostInfoOf(m.ID).ElectionTimeout())
 	}
 	retry := (3*timeout + time.Second - 1).Truncate(time.Second)
 	return perPatroni(f.Patroni, PatroniRetryTimeout, Soon, func(c patroni.Cluster) string {
@@ -138,7 +140,7 @@ func patroniRetryTimeout(f Facts) []Risk {
 			c.Timeouts.Retry = retry
 			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.MinTTL())
 		}
-		return "lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " + g.HowToSet(setting("retry_timeout", retry), setting("ttl", ttl))
+		return "lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " + g.HowToSet(formatSetting("retry_timeout", retry), formatSetting("ttl", ttl))
 	})
 }
 
@@ -151,7 +153,7 @@ func patroniTTL(f Facts) []Risk {
 			return ""
 		}
 		return fmt.Sprintf("the ttl of %s is less than loop_wait plus twice retry_timeout (%s), so the leader key may expire while the primary still accepts writes", t.TTL, t.MinTTL())
-	}, func(g patroni.Group) string { return g.HowToSet(setting("ttl", g.Clusters[0].Timeouts.MinTTL())) })
+	}, func(g patroni.Group) string { return g.HowToSet(formatSetting("ttl", g.Clusters[0].Timeouts.MinTTL())) })
 }
 
 func patroniFailsafeOff(f Facts) []Risk {

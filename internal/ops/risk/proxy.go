@@ -52,10 +52,10 @@ func proxied(f Facts) []Risk {
 	switch {
 	case f.Status.Self == 0:
 	case len(gateway) > 0:
-		text := fmt.Sprintf("the JSON gateway of %s, which Patroni uses, dials its own member through %s", named(own), vars.Describe(gateway[0]))
+		text := fmt.Sprintf("the JSON gateway of %s, which Patroni uses, dials its own member through %s", incidentMember(own), vars.Describe(gateway[0]))
 		return []Risk{aboutMember(own, Proxied, Soon, text, remedy)}
 	case len(peers) > 0 && f.Proxy.Mode != proxyenv.Yes:
-		return []Risk{aboutMember(own, Proxied, Advice, fmt.Sprintf("%s dials its peers through %s", named(own), vars.Describe(peers[0])), remedy)}
+		return []Risk{aboutMember(own, Proxied, Advice, fmt.Sprintf("%s dials its peers through %s", incidentMember(own), vars.Describe(peers[0])), remedy)}
 	}
 	return nil
 }

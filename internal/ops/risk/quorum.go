@@ -20,18 +20,18 @@ import (
 // liveness is the evidence on whether a member is running.
 type liveness struct {
 	joiner.Member
-	host.Obstacle      // why its client port cannot be used; zero if it can
-	answers       bool // it answers at its client port
-	stopped       bool // all its ports refuse connections, or it is this host's member and etcd is not running
-	lost          bool // the leader (or, if its view is unknown, every member that answers) has lost contact with it
-	down          bool // it does not count for the quorum, for a reason other than this host's connection to it
+	host.Obstacle       // why its client port cannot be used; zero if it can
+	answersClients bool // it answers at its client port
+	isStopped      bool // all its ports refuse connections, or it is this host's member and etcd is not running
+	isLostToPeers  bool // the leader (or, if its view is unknown, every member that answers) has lost contact with it
+	isDown         bool // it does not count for the quorum, for a reason other than this host's connection to it
 }
 
 func (f Facts) liveness(m joiner.Member) liveness {
 	s := f.Status
-	c := liveness{Member: m, answers: m.Health.Reached != "" && !slices.Contains(m.PeerURLs, m.Health.Reached)}
+	c := liveness{Member: m, answersClients: m.Health.Reached != "" && !slices.Contains(m.PeerURLs, m.Health.Reached)}
 	atPeerPort := f.obstacleAt(m.PeerURLs)
-	if !c.answers {
+	if !c.answersClients {
 		c.Obstacle = f.obstacleAt(m.ClientURLs)
 	}
 	// A starting etcd serves only its peer port until it has a quorum.
@@ -49,13 +49,13 @@ func (f Facts) liveness(m joiner.Member) liveness {
 	hasNoProcess := m.ID == f.Disk.MemberID && !f.Disk.Running && c.MayBeDown
 	bothPortsRefuse := c.Refused && atPeerPort.Refused
 	looksStopped := m.Health.Refused || bothPortsRefuse || hasNoProcess
-	c.stopped = mayBeDown && looksStopped
+	c.isStopped = mayBeDown && looksStopped
 	lostByPeers := mayBeDown && len(f.Vitals) > 0
-	c.lost = leaderKnows || lostByPeers
+	c.isLostToPeers = leaderKnows || lostByPeers
 	takesPart := connected && f.HasLeader() // a connection to a paused etcd stays open
 	unresponsive := c.Hangs || atPeerPort.MayBeDown
 	looksDown := !takesPart && unresponsive
-	c.down = c.answers || c.stopped || c.lost || looksDown
+	c.isDown = c.answersClients || c.isStopped || c.isLostToPeers || looksDown
 	return c
 }
 
@@ -88,7 +88,7 @@ func (f Facts) QuorumLost() bool {
 	for _, c := range voters {
 		v, answered := f.Vitals[c.ID]
 		reportsNoLeader := answered && !v.HasLeader
-		if c.stopped || reportsNoLeader {
+		if c.isStopped || reportsNoLeader {
 			unavailable++
 		}
 	}
@@ -106,8 +106,8 @@ func (f Facts) voters() (all []liveness) {
 
 func quorum(f Facts) (all []Risk) {
 	s, voters := f.Status, f.voters()
-	down := slices.DeleteFunc(slices.Clone(voters), func(c liveness) bool { return !c.down })
-	oneAnswers := slices.ContainsFunc(voters, func(c liveness) bool { return c.answers })
+	down := slices.DeleteFunc(slices.Clone(voters), func(c liveness) bool { return !c.isDown })
+	oneAnswers := slices.ContainsFunc(voters, func(c liveness) bool { return c.answersClients })
 	tooManyDown := len(down) > 0 && 2*len(down) >= len(voters)
 	isUnexplained := f.NoMemberAnswers && !slices.ContainsFunc(voters, func(c liveness) bool { return c.Reason != "" })
 	suggestsNoQuorum := oneAnswers || tooManyDown || isUnexplained
@@ -119,15 +119,15 @@ func quorum(f Facts) (all []Risk) {
 		urgency = Now
 	}
 	for _, c := range down {
-		text := fmt.Sprintf("%s does not count for the quorum: %s", named(c.Member), c.Reason)
+		text := fmt.Sprintf("%s does not count for the quorum: %s", incidentMember(c.Member), c.Reason)
 		if s.Quorum {
-			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", named(c.Member), render.Condition(s, c.Member), render.SummaryLine(s))
+			text = fmt.Sprintf("%s does not count for the quorum (%s); %s", incidentMember(c.Member), render.Condition(s, c.Member), render.SummaryLine(s))
 		}
 		all = append(all, aboutMember(c.Member, MemberDown, urgency, text, f.downRemedy(c)))
 	}
 	selfReported := slices.ContainsFunc(down, func(c liveness) bool { return c.ID == s.Self })
 	if s.Unmounted != nil && !selfReported {
-		all = append(all, aboutCluster(MemberDown, Soon, "etcd cannot start on this host", mountFirst(*s.Unmounted))...)
+		all = append(all, aboutCluster(MemberDown, Soon, "etcd cannot start on this host", mountAdvice(*s.Unmounted))...)
 	}
 	return append(all, f.unreachable(voters)...)
 }
@@ -136,15 +136,15 @@ func quorum(f Facts) (all []Risk) {
 func (f Facts) downRemedy(c liveness) string {
 	evict := ""
 	mayBeGone := c.Health.Reached == "" && c.Health.Unclear == "" && c.ID != f.Disk.MemberID
-	if c.lost && mayBeGone {
+	if c.isLostToPeers && mayBeGone {
 		evict = "If the host is gone for good, replace it, or run: elastic-etcd evict " + c.ID.String()
 	}
 	switch {
 	case c.ID == f.Status.Self && f.Status.Unmounted != nil:
-		return mountFirst(*f.Status.Unmounted)
-	case c.stopped && f.Unit != "":
+		return mountAdvice(*f.Status.Unmounted)
+	case c.isStopped && f.Unit != "":
 		return joinSteps(f.startAdvice(c), "If it does not start, find out why with: elastic-etcd plan", evict)
-	case c.stopped:
+	case c.isStopped:
 		return joinSteps(f.startAdvice(c), evict)
 	}
 	return joinSteps(cmp.Or(c.Check, "to see why, run on its host: elastic-etcd status"), evict)
@@ -172,33 +172,33 @@ func (f Facts) startAdvice(stopped ...liveness) string {
 func nameAndAddress(m joiner.Member) string {
 	for _, peerURL := range m.PeerURLs {
 		if u, err := url.Parse(peerURL); err == nil && u.Hostname() != m.Name {
-			return fmt.Sprintf("%s (%s)", named(m), u.Hostname())
+			return fmt.Sprintf("%s (%s)", incidentMember(m), u.Hostname())
 		}
 	}
-	return named(m).String()
+	return incidentMember(m).String()
 }
 
 func (f Facts) noQuorum(down []liveness) []Risk {
 	r := Risk{Code: NoQuorum, Urgency: Now, Text: "no member answers this host"}
 	if f.Status.Voters > 0 {
-		r.Text, r.Members = render.SummaryLine(f.Status), f.members(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
+		r.Text, r.Members = render.SummaryLine(f.Status), f.membersWhere(func(m joiner.Member) bool { return !m.Learner && !f.Status.Takes(m) })
 	}
 	var todo []string
-	if stopped := slices.DeleteFunc(slices.Clone(down), func(c liveness) bool { return !c.stopped }); len(stopped) > 0 {
+	if stopped := slices.DeleteFunc(slices.Clone(down), func(c liveness) bool { return !c.isStopped }); len(stopped) > 0 {
 		todo = append(todo, f.startAdvice(stopped...))
 	}
 	for _, c := range down {
-		if !c.stopped && c.Check != "" {
-			r.Text += fmt.Sprintf("; %s: %s", named(c.Member), c.Reason)
+		if !c.isStopped && c.Check != "" {
+			r.Text += fmt.Sprintf("; %s: %s", incidentMember(c.Member), c.Reason)
 			todo = append(todo, c.Check)
 		}
 	}
-	if slices.ContainsFunc(down, func(c liveness) bool { return c.lost && c.MayBeDown }) {
+	if slices.ContainsFunc(down, func(c liveness) bool { return c.isLostToPeers && c.MayBeDown }) {
 		todo = append(todo, "If most hosts are gone for good, see: elastic-etcd recover --help")
 	}
 	r.Remedy = cmp.Or(joinSteps(todo...), "Check the network between the members, and run on each host: elastic-etcd status")
 	if u := f.Status.Unmounted; u != nil { // the data on that disk may restore the quorum
-		r.Remedy = mountFirst(*u)
+		r.Remedy = mountAdvice(*u)
 	}
 	return []Risk{r}
 }
@@ -212,8 +212,8 @@ func (f Facts) unreachable(voters []liveness) (all []Risk) {
 	}
 	for _, c := range failing {
 		peerPortIsClosed := c.MayBeDown && slices.ContainsFunc(f.Status.Closed(), func(m joiner.Member) bool { return m.ID == c.ID })
-		if !c.down && !peerPortIsClosed {
-			text := fmt.Sprintf("this host cannot reach %s, which is not known to be down: %s", named(c.Member), c.Reason)
+		if !c.isDown && !peerPortIsClosed {
+			text := fmt.Sprintf("this host cannot reach %s, which is not known to be down: %s", incidentMember(c.Member), c.Reason)
 			all = append(all, aboutMember(c.Member, Unreachable, urgency, text, joinSteps(c.Check)))
 		}
 	}
@@ -240,7 +240,7 @@ func (r Risk) Steps() []string {
 	return strings.Split(r.Remedy, " - ")
 }
 
-func mountFirst(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }
+func mountAdvice(u joiner.Unmounted) string { return "On this host, " + u.Text() + ": " + u.Hint() }
 
 // peersUnreachable reports the members that are caught up with the leader, but accept no new peer connections or cannot
 // reach each other.
@@ -253,7 +253,7 @@ func peersUnreachable(f Facts) []Risk {
 			urgency = Now
 		}
 	}
-	members := f.members(func(m joiner.Member) bool {
+	members := f.membersWhere(func(m joiner.Member) bool {
 		return slices.ContainsFunc(affected, func(a joiner.Member) bool { return a.ID == m.ID })
 	})
 	text := strings.Join(append(s.PeerWarnings(), render.SummaryLine(s)), "; ")

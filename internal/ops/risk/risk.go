@@ -130,17 +130,17 @@ func (f Facts) knownMembers() []joiner.Member {
 	return f.Status.Cluster.Members
 }
 
-// members returns the members that match a condition, in the order of the member list.
-func (f Facts) members(matches func(joiner.Member) bool) (found []incident.Member) {
+// membersWhere returns the members that match a condition, in the order of the member list.
+func (f Facts) membersWhere(matches func(joiner.Member) bool) (found []incident.Member) {
 	for _, m := range f.Status.Cluster.Members {
 		if matches(m) {
-			found = append(found, named(m))
+			found = append(found, incidentMember(m))
 		}
 	}
 	return found
 }
 
-func named(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
+func incidentMember(m joiner.Member) incident.Member { return incident.Member{ID: m.ID, Name: m.Name} }
 
 // aboutMembers returns one risk that concerns the given members, or nil if there are none.
 func aboutMembers(members []incident.Member, code Code, urgency Urgency, text, remedy string) []Risk {
@@ -152,7 +152,7 @@ func aboutMembers(members []incident.Member, code Code, urgency Urgency, text, r
 
 // aboutMember returns a risk that concerns one member.
 func aboutMember(m joiner.Member, code Code, urgency Urgency, text, remedy string) Risk {
-	return Risk{code, urgency, []incident.Member{named(m)}, text, remedy}
+	return Risk{code, urgency, []incident.Member{incidentMember(m)}, text, remedy}
 }
 
 // aboutCluster returns a risk that concerns the cluster as a whole.
@@ -160,7 +160,7 @@ func aboutCluster(code Code, urgency Urgency, text, remedy string) []Risk {
 	return []Risk{{code, urgency, nil, text, remedy}}
 }
 
-func names(members []incident.Member) string {
+func joinNames(members []incident.Member) string {
 	all := make([]string, len(members))
 	for i, m := range members {
 		all[i] = m.String()

@@ -20,18 +20,18 @@ import (
 func slowSyncs(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		v := f.Vitals[m.ID]
-		slow := cmp.Or(tooSlow(v.WALSyncs, "WAL fsyncs", 0.512, 1), tooSlow(v.WALSyncs, "WAL fsyncs", 0.128, 50), tooSlow(v.Commits, "database commits", 0.512, 1))
+		slow := cmp.Or(describeSlowness(v.WALSyncs, "WAL fsyncs", 0.512, 1), describeSlowness(v.WALSyncs, "WAL fsyncs", 0.128, 50), describeSlowness(v.Commits, "database commits", 0.512, 1))
 		if slow != "" {
-			all = append(all, aboutMember(m, SlowSyncs, Soon, fmt.Sprintf("the disk of %s is slow: since etcd started, %s", named(m), slow),
+			all = append(all, aboutMember(m, SlowSyncs, Soon, fmt.Sprintf("the disk of %s is slow: since etcd started, %s", incidentMember(m), slow),
 				"Give etcd a faster or a dedicated disk. To list the disks, run on that host: lsblk"))
 		}
 	}
 	return all
 }
 
-// tooSlow returns a description if more than maxPercent of the durations in h exceed limitSeconds, and "" otherwise.
-// limitSeconds should be the upper bound of a bucket.
-func tooSlow(h etcdapi.Histogram, what string, limitSeconds float64, maxPercent int) string {
+// describeSlowness returns a description if more than maxPercent of the durations in h exceed limitSeconds, and ""
+// otherwise. limitSeconds should be the upper bound of a bucket.
+func describeSlowness(h etcdapi.Histogram, what string, limitSeconds float64, maxPercent int) string {
 	const fewest = 20 // a smaller number comes from single stalls, which are reported as incidents
 	i := slices.IndexFunc(h.Buckets, func(b etcdapi.Bucket) bool { return b.UpTo >= limitSeconds })
 	if i < 0 {
@@ -60,14 +60,14 @@ func clocksApart(f Facts) []Risk {
 		return nil
 	}
 	median := ahead[len(ahead)/2]
-	outliers := f.members(func(m joiner.Member) bool {
+	outliers := f.membersWhere(func(m joiner.Member) bool {
 		offset, known := f.ClockAhead[m.ID]
 		deviates := len(ahead) == 2 || (offset-median).Abs() >= apart/2
 		return known && deviates
 	})
-	text := fmt.Sprintf("the clocks of the members are at least %s apart, and the clock of %s deviates most", apart.Truncate(time.Second), names(outliers))
+	text := fmt.Sprintf("the clocks of the members are at least %s apart, and the clock of %s deviates most", apart.Truncate(time.Second), joinNames(outliers))
 	if len(ahead) == 2 {
-		text = fmt.Sprintf("the clocks of %s are at least %s apart", names(outliers), apart.Truncate(time.Second))
+		text = fmt.Sprintf("the clocks of %s are at least %s apart", joinNames(outliers), apart.Truncate(time.Second))
 	}
 	return aboutMembers(outliers, ClocksApart, Soon, text, "Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
 }
@@ -104,19 +104,19 @@ func timeoutsTooShort(f Facts) []Risk {
 		for peer := range f.Vitals {
 			trip = max(trip, f.roundTrip(m.ID, peer))
 		}
-		switch h := f.host(m.ID); {
+		switch h := f.hostInfoOf(m.ID); {
 		case h.ElectionTimeout() > 0 && h.ElectionTimeout() < 10*trip:
 			urgency = Soon
 		case h.Heartbeat() > 0 && h.Heartbeat() < trip/2:
 		default:
 			continue
 		}
-		members, longest = append(members, named(m)), max(longest, trip)
+		members, longest = append(members, incidentMember(m)), max(longest, trip)
 	}
 	const step, longestHeartbeat = 50, 5000 // etcd accepts no election timeout above 50 s
 	heartbeat := min(max((longest.Milliseconds()/step+1)*step, defaultHeartbeat.Milliseconds()), longestHeartbeat)
-	return aboutMembers(members, TimeoutsTooShort, urgency, fmt.Sprintf("the timeouts of %s are too short for a round trip of %s between members", names(members), longest),
-		f.setTimeouts(heartbeat, 10*heartbeat))
+	return aboutMembers(members, TimeoutsTooShort, urgency, fmt.Sprintf("the timeouts of %s are too short for a round trip of %s between members", joinNames(members), longest),
+		f.timeoutsAdvice(heartbeat, 10*heartbeat))
 }
 
 func timeoutsDiffer(f Facts) []Risk {
@@ -130,25 +130,25 @@ func timeoutsDiffer(f Facts) []Risk {
 		return d.String()
 	}
 	for _, m := range f.Status.Cluster.Members {
-		if h := f.host(m.ID); h.HeartbeatMillis > 0 || h.ElectionMillis > 0 {
-			members, heartbeats, elections = append(members, named(m)), append(heartbeats, h.HeartbeatMillis), append(elections, h.ElectionMillis)
-			texts = append(texts, fmt.Sprintf("%s has %s and %s", named(m), orUnknown(h.Heartbeat()), orUnknown(h.ElectionTimeout())))
+		if h := f.hostInfoOf(m.ID); h.HeartbeatMillis > 0 || h.ElectionMillis > 0 {
+			members, heartbeats, elections = append(members, incidentMember(m)), append(heartbeats, h.HeartbeatMillis), append(elections, h.ElectionMillis)
+			texts = append(texts, fmt.Sprintf("%s has %s and %s", incidentMember(m), orUnknown(h.Heartbeat()), orUnknown(h.ElectionTimeout())))
 		}
 	}
-	if !knownDiffer(heartbeats) && !knownDiffer(elections) {
+	if !knownValuesDiffer(heartbeats) && !knownValuesDiffer(elections) {
 		return nil
 	}
 	heartbeat, election := int64(slices.Max(heartbeats)), int64(slices.Max(elections))
 	heartbeat = cmp.Or(heartbeat, election/10)
 	return aboutMembers(members, TimeoutsDiffer, Soon, "the members have different heartbeat intervals or election timeouts, which causes unnecessary elections: "+strings.Join(texts, ", "),
-		f.setTimeouts(heartbeat, max(election, 5*heartbeat))) // etcd requires at least five heartbeat intervals
+		f.timeoutsAdvice(heartbeat, max(election, 5*heartbeat))) // etcd requires at least five heartbeat intervals
 }
 
-func knownDiffer(values []uint32) bool {
+func knownValuesDiffer(values []uint32) bool {
 	return slices.ContainsFunc(values, func(v uint32) bool { return v != 0 && v != slices.Max(values) })
 }
 
-func (f Facts) setTimeouts(heartbeat, election int64) string {
+func (f Facts) timeoutsAdvice(heartbeat, election int64) string {
 	set := fmt.Sprintf("Use the same values on all hosts, such as ETCD_HEARTBEAT_INTERVAL=%d and ETCD_ELECTION_TIMEOUT=%d. ", heartbeat, election)
-	return set + f.restartEach()
+	return set + f.restartEachAdvice()
 }

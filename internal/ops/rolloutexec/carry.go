@@ -23,14 +23,14 @@ const maxStatusAge = time.Second
 // operation is one task of a session, while the coordinator runs it on all hosts.
 type operation struct {
 	*Session
-	rule       rollout.Coordinator
-	require    rollout.Keys
-	unfinished rollout.Unfinished // stored in the cluster before the first permit
+	rule         rollout.Coordinator
+	requiredKeys rollout.Keys
+	unfinished   rollout.Unfinished // stored in the cluster before the first permit
 
-	reports          map[joiner.ID]rollout.Report // from the last poll
-	polled, observed time.Time
-	logged           map[joiner.ID]rollout.State
-	began, ended     map[joiner.ID]time.Time // when each host began and finished its step
+	reports              map[joiner.ID]rollout.Report // from the last poll
+	polledAt, observedAt time.Time
+	loggedStates         map[joiner.ID]rollout.State
+	stepBegan, stepEnded map[joiner.ID]time.Time // when each host began and finished its step
 }
 
 // runTask runs a task on all hosts. With checkOnly, it only waits until all hosts are ready for it.
@@ -39,12 +39,12 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 	if err := t.Validate(); err != nil {
 		return exit.Usagef("%w", err)
 	}
-	c := &operation{Session: s, require: s.keys().Require, polled: time.Now(),
-		logged: map[joiner.ID]rollout.State{}, began: map[joiner.ID]time.Time{}, ended: map[joiner.ID]time.Time{}}
+	c := &operation{Session: s, requiredKeys: s.keys().Require, polledAt: time.Now(),
+		loggedStates: map[joiner.ID]rollout.State{}, stepBegan: map[joiner.ID]time.Time{}, stepEnded: map[joiner.ID]time.Time{}}
 	c.rule = rollout.Coordinator{Order: s.baseOrder, CheckOnly: checkOnly, Timeout: s.timeout, HasHostInfo: s.supportingHosts(ctx)}
 	c.rule.Order.Task, c.rule.Order.Serial = t, rand.Text()
 	if err := c.joinSeries(ctx); err != nil {
-		return classified(err)
+		return temporaryByDefault(err)
 	}
 	if s.DryRun {
 		return c.dryRun(ctx)
@@ -55,7 +55,7 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 		}
 	}
 	s.loggedWait = ""
-	s.ownership.announce(ctx, c.rule.Order)
+	s.ownership.replaceOrder(ctx, c.rule.Order)
 	err := c.run(ctx)
 	if !checkOnly || err != nil {
 		s.result.Orders = append(s.result.Orders, c.outcome())
@@ -68,7 +68,7 @@ func (s *Session) runTask(ctx context.Context, t rollout.Task, checkOnly bool) e
 func (c *operation) joinSeries(ctx context.Context) error {
 	k, err := c.store.Get(ctx, rollout.UnfinishedKey)
 	o := &c.rule.Order
-	c.unfinished = rollout.VerifyUnfinished(c.require, k.Value)
+	c.unfinished = rollout.VerifyUnfinished(c.requiredKeys, k.Value)
 	if !c.unfinished.ContinuedBy(o.Task, c.status.Cluster, time.Now()) {
 		c.unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: time.Now().UTC().Truncate(time.Second)}
 		for _, m := range c.status.Cluster.Members {
@@ -88,14 +88,14 @@ func (c *operation) run(ctx context.Context) error {
 		c.logProgress()
 		step := c.rule.Next()
 		c.warnOfLock(step.Locked)
-		lost := c.ownership.check()
+		lost := c.ownership.lostError()
 		switch {
 		case ctx.Err() != nil:
 			return c.interrupted()
 		case lost != nil:
 			return lost
 		case step.Stop != nil:
-			return stopped(step.Stop)
+			return stopError(step.Stop)
 		case step.Done:
 			return c.finish(ctx)
 		case step.Permit.Member != 0:
@@ -103,9 +103,9 @@ func (c *operation) run(ctx context.Context) error {
 				return err
 			}
 		case c.rule.OwesHeartbeat(before):
-			c.ownership.announce(ctx, c.rule.Order)
+			c.ownership.replaceOrder(ctx, c.rule.Order)
 		}
-		c.waitFor(step.WaitingFor)
+		c.logWait(step.WaitingFor)
 		sleep.For(ctx, pollInterval)
 	}
 }
@@ -113,14 +113,14 @@ func (c *operation) run(ctx context.Context) error {
 // poll reads the reports, and then the cluster status if a decision may depend on it.
 func (c *operation) poll(ctx context.Context) rollout.Poll {
 	values, err := readValues(ctx, c.store)
-	seen := rollout.Poll{Status: c.status, Reports: rollout.VerifyReports(c.require, c.rule.Order, values)}
+	seen := rollout.Poll{Status: c.status, Reports: rollout.VerifyReports(c.requiredKeys, c.rule.Order, values)}
 	hostIsActing := seen.Reports[c.rule.Order.Permit.Member].State == rollout.Acting
-	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observed) > maxStatusAge
+	outdated := !maps.Equal(seen.Reports, c.reports) || time.Since(c.observedAt) > maxStatusAge
 	if outdated && !hostIsActing {
 		var observeErr error
 		seen.Status, observeErr = c.observe(ctx)
 		err = errors.Join(err, observeErr)
-		c.observed = time.Now()
+		c.observedAt = time.Now()
 	}
 	hasQuorum := err == nil && seen.Status.Quorum && seen.Status.Cluster.ID == c.baseOrder.Cluster
 	if hasQuorum {
@@ -128,7 +128,7 @@ func (c *operation) poll(ctx context.Context) rollout.Poll {
 	} else {
 		seen.Status, seen.Own, c.reports = joiner.Status{}, c.disk.Read(), nil
 	}
-	seen.Elapsed, c.polled = time.Since(c.polled), time.Now()
+	seen.Elapsed, c.polledAt = time.Since(c.polledAt), time.Now()
 	return seen
 }
 
@@ -138,14 +138,14 @@ func (c *operation) grantPermit(ctx context.Context, permit rollout.Permit) erro
 	}
 	if c.rule.Order.Permit.Member == 0 {
 		if err := c.store.Put(ctx, etcdapi.Key{Name: rollout.UnfinishedKey, Value: c.unfinished.Sign(c.ownership.keys.Sign)}); err != nil {
-			return classified(err)
+			return temporaryByDefault(err)
 		}
 	}
-	c.rule, c.polled = c.rule.Grant(permit), time.Now()
-	c.ownership.announce(ctx, c.rule.Order)
-	if _, hadPermit := c.began[permit.Member]; !hadPermit {
+	c.rule, c.polledAt = c.rule.Grant(permit), time.Now()
+	c.ownership.replaceOrder(ctx, c.rule.Order)
+	if _, hadPermit := c.stepBegan[permit.Member]; !hadPermit {
 		m, _ := c.rule.ActiveMember()
-		c.began[permit.Member] = time.Now()
+		c.stepBegan[permit.Member] = time.Now()
 		c.log.Infof("asking %s to %s", rollout.Name(m), c.rule.Order.Task)
 	}
 	return nil
@@ -181,10 +181,10 @@ func (c *operation) interrupted() error {
 func (c *operation) logProgress() {
 	for _, m := range rollout.Sequence(c.status) {
 		r := c.rule.Report(m.ID)
-		if r.State == c.logged[m.ID] {
+		if r.State == c.loggedStates[m.ID] {
 			continue
 		}
-		c.logged[m.ID] = r.State
+		c.loggedStates[m.ID] = r.State
 		switch r.State {
 		case rollout.Ready:
 			c.log.Infof("%s is ready to %s", rollout.Name(m), c.rule.Order.Task)
@@ -193,7 +193,7 @@ func (c *operation) logProgress() {
 		case rollout.Unable:
 			c.log.Warnf("%s cannot %s: %s", rollout.Name(m), c.rule.Order.Task, format.Printable(r.Why))
 		case rollout.Done:
-			c.ended[m.ID] = time.Now()
+			c.stepEnded[m.ID] = time.Now()
 			c.log.Infof("%s is done", rollout.Name(m))
 		}
 	}
@@ -203,7 +203,7 @@ func (c *operation) logProgress() {
 func (c *operation) dryRun(ctx context.Context) error {
 	t := c.rule.Order.Task
 	if stop := rollout.CheckMembers(c.status); stop != nil {
-		return stopped(stop)
+		return stopError(stop)
 	}
 	due := true
 	if c.Own != nil {
@@ -237,5 +237,5 @@ func (c *operation) dryRun(ctx context.Context) error {
 		c.warnOfLock(lock)
 		return nil
 	}
-	return stopped(lock)
+	return stopError(lock)
 }

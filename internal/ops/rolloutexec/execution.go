@@ -53,7 +53,7 @@ func (f *participation) recordResult(record rollout.Record, decision rollout.Dec
 	f.rule.Record = record.WithResult(err)
 	f.rule.Report = f.rule.RecordedReport()
 	if err != nil {
-		f.failed = classified(fmt.Errorf("%s: %w", decision.Task, err))
+		f.stepErr = temporaryByDefault(fmt.Errorf("%s: %w", decision.Task, err))
 	} else {
 		f.Did("%s, as requested by host %.80q", decision.Task, decision.Order.By)
 	}

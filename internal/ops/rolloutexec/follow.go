@@ -74,7 +74,7 @@ type participation struct {
 
 	current etcdapi.Key // the Order, from the last read
 	readAt  time.Time   // the time of that read
-	failed  error       // the error of a step that has failed in this run
+	stepErr error       // the error of a step that has failed in this run
 }
 
 func (f *participation) participate(ctx context.Context) (err error) {
@@ -95,7 +95,7 @@ func (f *participation) participate(ctx context.Context) (err error) {
 	for began := time.Now(); ; f.rule.RunningFor = time.Since(began) {
 		switch move := f.rule.Next(f.keys.Require, f.current.Value); move.Action {
 		case rollout.Leave:
-			return f.failed
+			return f.stepErr
 		case rollout.Reject:
 			f.rule.Report = move.Report
 			f.send(ctx)
@@ -108,7 +108,7 @@ func (f *participation) participate(ctx context.Context) (err error) {
 		}
 		continues := f.await(ctx)
 		if !continues {
-			return f.failed
+			return f.stepErr
 		}
 	}
 }

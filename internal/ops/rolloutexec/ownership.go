@@ -59,8 +59,8 @@ func (c *ownership) conflictError(k etcdapi.Key) error {
 	return exit.NotNow(errors.New(text + "; what to do: wait until that command has finished, then run this one again"))
 }
 
-// announce replaces the Order in the cluster. If the write fails, the next heartbeat repeats it.
-func (c *ownership) announce(ctx context.Context, o rollout.Order) {
+// replaceOrder replaces the Order in the cluster. If the write fails, the next heartbeat repeats it.
+func (c *ownership) replaceOrder(ctx context.Context, o rollout.Order) {
 	c.mu.Lock()
 	o.Heartbeat = c.order.Heartbeat
 	c.order = o
@@ -129,7 +129,7 @@ func (c *ownership) renewLease(ctx context.Context) error {
 	return err
 }
 
-func (c *ownership) check() error {
+func (c *ownership) lostError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.lost

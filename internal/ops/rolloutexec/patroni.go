@@ -46,7 +46,7 @@ func (s *Session) Guard(ctx context.Context, t rollout.Task) error {
 	if len(s.oldPatronis) > 0 {
 		s.result.Patroni = &PatroniSteps{Pause: append([]string{}, patroni.Pause(v.Exposed)...), Resume: patroni.Resume(s.oldPatronis)}
 	}
-	s.exposed = len(v.Exposed) > 0
+	s.hasUnpausedPatroni = len(v.Exposed) > 0
 	if refusal := v.Refusal(s.oldPatronis); refusal != "" {
 		return exit.Refused(errors.New(refusal))
 	}
@@ -67,7 +67,7 @@ func (s *Session) judgePatroni(ctx context.Context, t rollout.Task) (patroni.Ver
 
 // remindOfPatroni tells the operator how to resume the Patroni clusters that were paused for this session.
 func (s *Session) remindOfPatroni() {
-	if s.exposed || s.DryRun {
+	if s.hasUnpausedPatroni || s.DryRun {
 		return
 	}
 	for _, reminder := range (patroni.Verdict{Paused: s.oldPatronis}).Reminders() {

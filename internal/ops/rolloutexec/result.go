@@ -47,14 +47,14 @@ const Planned rollout.State = "planned"
 
 func (c *operation) outcome() Outcome {
 	members := rollout.Sequence(c.status)
-	startOf := func(m joiner.Member) time.Time { return cmp.Or(c.began[m.ID], c.polled.Add(time.Hour)) }
+	startOf := func(m joiner.Member) time.Time { return cmp.Or(c.stepBegan[m.ID], c.polledAt.Add(time.Hour)) }
 	slices.SortStableFunc(members, func(a, b joiner.Member) int { return startOf(a).Compare(startOf(b)) })
 	out := Outcome{Task: c.rule.Order.Task}
 	for _, m := range members {
 		r := c.rule.Report(m.ID)
 		h := HostOutcome{ID: m.ID, Name: m.Name, State: cmp.Or(r.State, rollout.NoReport), Text: r.Why}
-		if began, had := c.began[m.ID]; had && r.State == rollout.Done {
-			h.Took = new(joiner.Duration(c.ended[m.ID].Sub(began)).Round())
+		if began, had := c.stepBegan[m.ID]; had && r.State == rollout.Done {
+			h.Took = new(joiner.Duration(c.stepEnded[m.ID].Sub(began)).Round())
 		}
 		out.Hosts = append(out.Hosts, h)
 	}

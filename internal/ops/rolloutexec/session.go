@@ -46,8 +46,8 @@ type Session struct {
 	loggedWait string // the last logged reason for waiting
 	loggedLock string // the last logged warning about the restart lock
 
-	oldPatronis []patroni.Cluster // the Patroni clusters that must be paused
-	exposed     bool              // one of them is not paused, which has stopped the session
+	oldPatronis        []patroni.Cluster // the Patroni clusters that must be paused
+	hasUnpausedPatroni bool              // one of them is not paused, which has stopped the session
 
 	stopHeartbeats context.CancelFunc
 	heartbeats     sync.WaitGroup
@@ -105,7 +105,7 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 		return nil, exit.Refused(fmt.Errorf("this host is not a member of cluster %s; what to do: run this command on a member", c.status.Cluster.ID))
 	}
 	if stop := rollout.CheckCluster(c.status, o.Yes); stop != nil {
-		return nil, stopped(stop)
+		return nil, stopError(stop)
 	}
 	s := &Session{Options: o, cluster: c, result: Result{Command: o.Title, DryRun: o.DryRun, Orders: []Outcome{}}}
 	s.baseOrder = rollout.Order{Cluster: c.status.Cluster.ID, Session: rand.Text(), By: self.Name, Title: o.Title}
@@ -115,11 +115,11 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 		if err == nil && k.Lease != 0 {
 			err = s.ownership.conflictError(k)
 		}
-		return s, classified(err)
+		return s, temporaryByDefault(err)
 	}
-	if err := s.ownership.acquire(ctx, s.waitFor); err != nil {
+	if err := s.ownership.acquire(ctx, s.logWait); err != nil {
 		s.release(ctx)
-		return nil, classified(err)
+		return nil, temporaryByDefault(err)
 	}
 	heartbeatCtx, stop := context.WithCancel(ctx)
 	s.stopHeartbeats = stop
@@ -171,8 +171,8 @@ func (s *Session) supportingHosts(ctx context.Context) map[joiner.ID]bool {
 	return supporting
 }
 
-// waitFor logs what the session is waiting for, unless the last such message was the same.
-func (s *Session) waitFor(what string) {
+// logWait logs what the session is waiting for, unless the last such message was the same.
+func (s *Session) logWait(what string) {
 	if what != "" && what != s.loggedWait {
 		s.loggedWait = what
 		s.log.Info("waiting for " + format.Printable(what))
@@ -187,15 +187,15 @@ func (s *Session) warnOfLock(lock *rollout.Stop) {
 	}
 }
 
-func stopped(stop *rollout.Stop) error {
+func stopError(stop *rollout.Stop) error {
 	if stop == nil {
 		return nil
 	}
 	return exit.With(stop.Exit, errors.New(format.Printable(logging.WithHint(stop.Text, stop.Hint))))
 }
 
-// classified marks an error from the cluster as temporary, unless it already has an exit status.
-func classified(err error) error {
+// temporaryByDefault marks an error from the cluster as temporary, unless it already has an exit status.
+func temporaryByDefault(err error) error {
 	if _, has := errors.AsType[*exit.Error](err); has || err == nil {
 		return err
 	}

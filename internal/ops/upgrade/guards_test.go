@@ -152,7 +152,7 @@ func TestNoStepWithoutAQuorum(t *testing.T) {
 	o.Clusters, o.Views = nil, []joiner.View{{ClusterID: o.Disk.ClusterID, Members: o.Clusters[0].Members}}
 	_, noFirst := f.FirstStep(goal)
 	_, noRoute := f.Route(goal.Minor, goal)
-	for _, err := range []error{noFirst, noRoute, f.MayGo(f.Installed[2])} {
+	for _, err := range []error{noFirst, noRoute, f.CheckReplacement(f.Installed[2])} {
 		if exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "quorum") {
 			t.Errorf("got %v", err)
 		}

@@ -24,7 +24,7 @@ func (m Member) Do(ctx context.Context, t rollout.Task) error {
 	for _, warning := range route.Warnings {
 		m.log().Warn(format.Printable(warning))
 	}
-	return m.step(ctx, f, route, t.Outage)
+	return m.upgradeOneStep(ctx, f, route, t.Outage)
 }
 
 func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, step joiner.Version, err error) {
@@ -33,10 +33,10 @@ func (m Member) plan(ctx context.Context, t rollout.Task) (f Facts, r Route, ste
 		step, err = etcdbin.ParseMinor(t.Version)
 	}
 	if err == nil {
-		f, err = m.settledFacts(ctx)
+		f, err = m.awaitFacts(ctx)
 	}
 	if err == nil {
-		r, err = m.check(ctx, f, step, goal)
+		r, err = m.checkRoute(ctx, f, step, goal)
 	}
 	return f, r, step, err
 }

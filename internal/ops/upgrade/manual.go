@@ -49,7 +49,7 @@ func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []stri
 		conf = etcdconf.OfEnviron(environ)
 	}
 	s, _ := joiner.StatusOf(f.Policy, o)
-	from := f.running(s)
+	from := f.runningRelease(s)
 	next := startcheck.Program{Path: config.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
@@ -68,7 +68,7 @@ func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []stri
 	}
 	plan.Text += strings.Join(warnings, "")
 	if crashesOnLog(f.Policy, o.EtcdVersion) {
-		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntries(o.EtcdVersion), Hint: snapshotOnce(o.EtcdVersion)}
+		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntriesText(o.EtcdVersion), Hint: manualSnapshotHint(o.EtcdVersion)}
 	}
 	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && config.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)

@@ -31,8 +31,8 @@ type Member struct {
 	DryRun   bool
 }
 
-// facts observes the cluster, and runs the etcd of each package to find out its release.
-func (m Member) facts(ctx context.Context) (f Facts, err error) {
+// gatherFacts observes the cluster, and runs the etcd of each package to find out its release.
+func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
 	f.Policy = m.settings().Policy
 	f.Policy.DropsV2 = f.Policy.DropsV2 || m.settings().EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
 	if f.Observation, err = m.Host.ObserveWithV2(ctx); err != nil {
@@ -56,9 +56,9 @@ func (m Member) facts(ctx context.Context) (f Facts, err error) {
 	return f, nil
 }
 
-// check returns this host's route, or an error if the host could not complete it. It also checks etcd's settings
+// checkRoute returns this host's route, or an error if the host could not complete it. It also checks etcd's settings
 // against each release on the route, and adds the warnings to the route.
-func (m Member) check(ctx context.Context, f Facts, first joiner.Version, goal Goal) (Route, error) {
+func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, goal Goal) (Route, error) {
 	next, err := m.nextStart(ctx)
 	if err == nil {
 		err = next.CheckPackages()
@@ -156,8 +156,8 @@ func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 	return slices.ContainsFunc(changes, func(c restart.Change) bool { return c.Kind == restart.Binary })
 }
 
-// step replaces this host's etcd by the first package on its route.
-func (m Member) step(ctx context.Context, f Facts, r Route, acceptOutage bool) error {
+// upgradeOneStep replaces this host's etcd by the first package on its route.
+func (m Member) upgradeOneStep(ctx context.Context, f Facts, r Route, acceptOutage bool) error {
 	from, to := r.From.Version, r.Steps[0]
 	record, _ := m.Packages.Read()
 	if u := record.Upgrade; u != nil && u.To == to.Version && u.Tried && r.From == to { // an earlier run was interrupted just before it finished
@@ -165,7 +165,7 @@ func (m Member) step(ctx context.Context, f Facts, r Route, acceptOutage bool) e
 	}
 	err := m.await(ctx, func(o joiner.Observation) error {
 		f.Observation = o
-		return f.MayGo(to)
+		return f.CheckReplacement(to)
 	})
 	if err == nil {
 		err = m.forceRaftSnapshot(ctx, from, to.Version)
@@ -258,9 +258,9 @@ func (m Member) await(ctx context.Context, condition func(joiner.Observation) er
 	}
 }
 
-// settledFacts waits until the cluster has a quorum and a version, and then calls facts. The wait is needed because
+// awaitFacts waits until the cluster has a quorum and a version, and then calls gatherFacts. The wait is needed because
 // other hosts may be restarting.
-func (m Member) settledFacts(ctx context.Context) (Facts, error) {
+func (m Member) awaitFacts(ctx context.Context) (Facts, error) {
 	err := m.await(ctx, func(o joiner.Observation) error {
 		s, err := Facts{Policy: m.settings().Policy, Observation: o}.status()
 		if err == nil && o.Disk.Running && !releaseOf(s.Own()).Known() {
@@ -271,5 +271,5 @@ func (m Member) settledFacts(ctx context.Context) (Facts, error) {
 	if err != nil {
 		return Facts{}, err
 	}
-	return m.facts(ctx)
+	return m.gatherFacts(ctx)
 }

@@ -108,19 +108,19 @@ func TestUpgradeChecksAChangedUnit(t *testing.T) {
 func TestFactsRestOnEvidence(t *testing.T) {
 	onHost(t, "a package with another etcd", 3, func(u *upgrading) {
 		u.install("3.6", "3.7.1")
-		if f, err := u.run.facts(u.Context()); err != nil || len(f.Installed) != 1 {
+		if f, err := u.run.gatherFacts(u.Context()); err != nil || len(f.Installed) != 1 {
 			u.Errorf("%v count as installed: %v", f.Installed, err)
 		}
 	})
 	onHost(t, "a log that cannot be read", 3, func(u *upgrading) {
 		u.Disk.V2.Logged = true
-		if f, err := u.run.facts(u.Context()); err != nil || f.OnlyV2Reads {
+		if f, err := u.run.gatherFacts(u.Context()); err != nil || f.OnlyV2Reads {
 			u.Errorf("it has only reads of the API v2: %t, %v", f.OnlyV2Reads, err)
 		}
 	})
 	onHost(t, "no observation", 3, func(u *upgrading) {
 		u.Fail(hosttest.Observe, errInjected)
-		_, err := u.run.facts(u.Context())
+		_, err := u.run.gatherFacts(u.Context())
 		_, byHand := CheckByHand(u.Context(), u.Host, u.Unit, nil)
 		if !errors.Is(err, errInjected) || !errors.Is(byHand, errInjected) {
 			u.Errorf("got %v and %v", err, byHand)
@@ -161,7 +161,7 @@ func TestUselessWaitFailsImmediately(t *testing.T) {
 func TestStepFailsOnASettingThatTheNewEtcdLacks(t *testing.T) {
 	onHost(t, "set after the check", 3, func(u *upgrading) {
 		u.Next.Next = startcheck.Of(u.Loaded, etcdconf.OfEnviron([]string{"ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true"}))
-		task := task(minor(7), u.run.Goal)
+		task := upgradeTask(minor(7), u.run.Goal)
 		if due, err := u.run.Check(u.Context(), task); due || err == nil {
 			u.Errorf("due is %t: %v", due, err)
 		}

@@ -44,8 +44,8 @@ func crashesOnLog(p joiner.Policy, to joiner.Version) bool {
 	return false
 }
 
-// oldEntries explains why the target version of etcd would crash on this host's write-ahead log.
-func oldEntries(target joiner.Version) string {
+// oldEntriesText explains why the target version of etcd would crash on this host's write-ahead log.
+func oldEntriesText(target joiner.Version) string {
 	what := "entries of etcd 3.5 or older"
 	if target.Minor == 6 {
 		what = "quorum reads of the v2 API"
@@ -53,7 +53,7 @@ func oldEntries(target joiner.Version) string {
 	return fmt.Sprintf("the write-ahead log of this host contains %s after its last raft snapshot, and etcd %s would crash at startup when it replays them", what, target)
 }
 
-func snapshotOnce(to joiner.Version) string {
+func manualSnapshotHint(to joiner.Version) string {
 	return fmt.Sprintf("restart this host's etcd 3.%d once with ETCD_SNAPSHOT_COUNT=1, and once more without it", to.Minor-1)
 }
 
@@ -69,9 +69,9 @@ func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) 
 		return nil
 	}
 	if !m.Host.Latest().Disk.Running {
-		return exit.Refused(fmt.Errorf("%s; what to do: start its etcd %s, and run this command again", oldEntries(to), from))
+		return exit.Refused(fmt.Errorf("%s; what to do: start its etcd %s, and run this command again", oldEntriesText(to), from))
 	}
-	m.log().Info(oldEntries(to) + ": adding empty entries until etcd makes a snapshot")
+	m.log().Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
 	return addEntries(ctx, p, store, m.settings().Timeout, to)
 }
 
@@ -106,7 +106,7 @@ func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, need
 			sleep.For(ctx, time.Second)
 		}
 		if ctx.Err() != nil {
-			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%v); what to do: run this command again, or %s", oldEntries(to), cmp.Or(failures[0], ctx.Err()), snapshotOnce(to)))
+			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%v); what to do: run this command again, or %s", oldEntriesText(to), cmp.Or(failures[0], ctx.Err()), manualSnapshotHint(to)))
 		}
 	}
 	return nil

@@ -24,14 +24,14 @@ type Readiness struct {
 	Status joiner.Status
 }
 
-func (r Readiness) next() joiner.Version { return nextMinor(r.Status.Cluster.Version) }
+func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.Status.Cluster.Version) }
 
 func (r Readiness) store() etcdapi.Store { return r.Host.Store(r.Status.Cluster.ID) }
 
 // IsDue reports whether the cluster lacks a recent statement for this member. It makes at most one read request.
 func (r Readiness) IsDue(ctx context.Context) bool {
 	s, own := r.Status, r.Status.Own()
-	isNeeded := r.Host.Settings.Policy.Group && r.next().NeedsReadiness() && releaseOf(own).Version == s.Cluster.Version
+	isNeeded := r.Host.Settings.Policy.Group && r.nextVersion().NeedsReadiness() && releaseOf(own).Version == s.Cluster.Version
 	isWritable := s.Quorum && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
 	if !isNeeded || !isWritable || s.Data != joiner.OwnMember || s.Cluster.Downgrading {
 		return false
@@ -51,7 +51,7 @@ func (r Readiness) Publish(ctx context.Context) (forcedSnapshot bool, err error)
 	if found != joiner.HasOldEntries {
 		return false, r.write(ctx, found)
 	}
-	snapshotErr := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTimeout, r.next())
+	snapshotErr := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTimeout, r.nextVersion())
 	if found, err = r.read(ctx); err == nil {
 		err = r.write(ctx, found)
 	}
@@ -72,7 +72,7 @@ func PublishIfReady(ctx context.Context, h *host.Host) {
 		err = r.write(ctx, found)
 	}
 	if err != nil {
-		h.Reporter.Log.Debugf("publish the readiness for etcd %s: %v", r.next(), err)
+		h.Reporter.Log.Debugf("publish the readiness for etcd %s: %v", r.nextVersion(), err)
 	}
 }
 
@@ -89,7 +89,7 @@ func (r Readiness) read(ctx context.Context) (joiner.Readiness, error) {
 		}
 		v2.At = r.Host.API.V2Data(ctx, r.Status.Cluster.ID).At
 	}
-	return readinessOf(log, v2, r.next()), nil
+	return readinessOf(log, v2, r.nextVersion()), nil
 }
 
 // readinessOf evaluates a member's data. As in snapshotRemovesV2Reads, a raft snapshot gets rid of v2 quorum reads

@@ -95,7 +95,7 @@ func (f Facts) FirstStep(goal Goal) (first joiner.Version, err error) {
 	switch {
 	case goal.Minor.Minor < c.Version.Minor:
 		return first, exit.Refused(fmt.Errorf("cluster %s has version %s, which is newer than %s: %s", c.ID, c.Version, goal, downgradeHint))
-	case goal.Minor == c.Version, f.patchesFirst(c):
+	case goal.Minor == c.Version, f.needsPatchFirst(c):
 		return c.Version, nil
 	}
 	return nextMinor(c.Version), nil
@@ -108,11 +108,11 @@ func (g Goal) isBelow(r joiner.Release) bool {
 	return r.Minor > g.Minor.Minor || hasNewerPatch
 }
 
-// patchesFirst reports whether the members must install a newer patch release of their current minor version before
+// needsPatchFirst reports whether the members must install a newer patch release of their current minor version before
 // they move to the next. The patch is required if their release has a defect that harms the upgrade. If etcd's
 // maintainers only recommend a newer patch release, the members use it if it is installed.
-func (f Facts) patchesFirst(c joiner.Cluster) bool {
-	installed, _ := f.installed(c.Version)
+func (f Facts) needsPatchFirst(c joiner.Cluster) bool {
+	installed, _ := f.installedRelease(c.Version)
 	return slices.ContainsFunc(c.Members, func(m joiner.Member) bool {
 		r := releaseOf(m)
 		recommended := r.Patch < joiner.LeastBefore(nextMinor(c.Version)).Patch && r.Patch < installed.Patch
@@ -140,8 +140,8 @@ func (f Facts) Route(firstStep joiner.Version, goal Goal) (r Route, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.From = f.running(s)
-	if r.Steps, err = f.packages(r.From, firstStep, goal, s.Cluster.Downgrading); err != nil {
+	r.From = f.runningRelease(s)
+	if r.Steps, err = f.remainingSteps(r.From, firstStep, goal, s.Cluster.Downgrading); err != nil {
 		return r, err
 	}
 	o := f.Observation
@@ -170,19 +170,19 @@ func (f Facts) snapshotRemovesV2Reads(c joiner.Cluster) bool {
 	return f.OnlyV2Reads && own.Running && !own.V2.Saved && c.V2.At == ""
 }
 
-// running returns the release of this host's member.
-func (f Facts) running(s joiner.Status) joiner.Release {
+// runningRelease returns the release of this host's member.
+func (f Facts) runningRelease(s joiner.Status) joiner.Release {
 	if r := releaseOf(s.Own()); r.Known() {
 		return r
 	}
 	return joiner.Release{Version: cmp.Or(f.Observation.Disk.StorageVersion, s.Cluster.Version)}
 }
 
-// packages returns the installed release for each step that this host has not yet passed.
-func (f Facts) packages(running joiner.Release, first joiner.Version, goal Goal, downgrading bool) (steps []joiner.Release, err error) {
+// remainingSteps returns the installed release for each step that this host has not yet passed.
+func (f Facts) remainingSteps(running joiner.Release, first joiner.Version, goal Goal, downgrading bool) (steps []joiner.Release, err error) {
 	var missing []string
 	for minor := first; minor.Minor <= goal.Minor.Minor; minor = nextMinor(minor) {
-		installed, found := f.installed(minor)
+		installed, found := f.installedRelease(minor)
 		isGoal := minor == goal.Minor
 		isOlder := found && installed.Version == running.Version && installed.Patch < running.Patch
 		isPassed := minor.Minor < running.Minor || isOlder
@@ -227,18 +227,18 @@ func withMembersAt(o joiner.Observation, r joiner.Release) joiner.Observation {
 	return o
 }
 
-// MayGo returns nil if it is safe right now to replace this host's etcd by the target release. If exit.Retryable
-// accepts the error, the caller should wait and try again.
-func (f Facts) MayGo(target joiner.Release) error {
+// CheckReplacement returns nil if it is safe right now to replace this host's etcd by the target release. If
+// exit.Retryable accepts the error, the caller should wait and try again.
+func (f Facts) CheckReplacement(target joiner.Release) error {
 	s, err := f.status()
 	if err != nil {
 		return err
 	}
-	if from := f.running(s); target.Version == nextMinor(from.Version) {
-		if err := Settled(s, from.Version); err != nil && from.Minor > s.Cluster.Version.Minor {
+	if from := f.runningRelease(s); target.Version == nextMinor(from.Version) {
+		if err := CheckStepComplete(s, from.Version); err != nil && from.Minor > s.Cluster.Version.Minor {
 			return err
 		}
-		if err := converted(s.Own(), from.Version); err != nil {
+		if err := checkConverted(s.Own(), from.Version); err != nil {
 			return err
 		}
 	}
@@ -247,14 +247,14 @@ func (f Facts) MayGo(target joiner.Release) error {
 	return host.ExitUnlessDone(joiner.DecideUpgrade(f.Policy, o))
 }
 
-// Settled returns nil once the cluster has completed the step to a minor version. Otherwise the error says what is
-// missing.
-func Settled(s joiner.Status, minor joiner.Version) error {
+// CheckStepComplete returns nil once the cluster has completed the step to a minor version. Otherwise the error says
+// what is missing.
+func CheckStepComplete(s joiner.Status, minor joiner.Version) error {
 	for _, m := range s.Cluster.Members {
 		if !m.Version.Known() || m.Version.Minor < minor.Minor {
 			return exit.NotNow(fmt.Errorf("member %q is not known to run etcd %s yet", m.Name, minor))
 		}
-		if err := converted(m, minor); err != nil {
+		if err := checkConverted(m, minor); err != nil {
 			return err
 		}
 	}
@@ -264,15 +264,15 @@ func Settled(s joiner.Status, minor joiner.Version) error {
 	return nil
 }
 
-// converted returns an error while a member's data is in the format of an older minor version.
-func converted(m joiner.Member, minor joiner.Version) error {
+// checkConverted returns an error while a member's data is in the format of an older minor version.
+func checkConverted(m joiner.Member, minor joiner.Version) error {
 	if format := m.Details.StorageVersion; format.Known() && format.Minor < minor.Minor {
 		return exit.NotNow(fmt.Errorf("etcd has not converted the data of member %q to %s yet", m.Name, minor))
 	}
 	return nil
 }
 
-func (f Facts) installed(minor joiner.Version) (joiner.Release, bool) {
+func (f Facts) installedRelease(minor joiner.Version) (joiner.Release, bool) {
 	if i := slices.IndexFunc(f.Installed, func(r joiner.Release) bool { return r.Version == minor }); i >= 0 {
 		return f.Installed[i], true
 	}

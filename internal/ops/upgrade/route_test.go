@@ -128,7 +128,7 @@ func TestOneStep(t *testing.T) {
 		goal, _ := ParseGoal(c.to)
 		route, err := f.Route(goal.Minor, goal)
 		if err == nil {
-			err = f.MayGo(route.Steps[0])
+			err = f.CheckReplacement(route.Steps[0])
 		}
 		if exit.Code(err) != c.want {
 			t.Errorf("%s: got %v, want exit code %d", name, err, c.want)

@@ -53,7 +53,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	if r.settings().CAs == nil {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed; what to do: for each minor version in sequence, run this on each host, which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR"))
 	}
-	f, err := r.facts(ctx)
+	f, err := r.gatherFacts(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,14 +61,14 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	route, err := r.check(ctx, f, first, r.Goal)
+	route, err := r.checkRoute(ctx, f, first, r.Goal)
 	if err != nil {
 		return fmt.Errorf("this host cannot upgrade to %s, and nothing was changed: %w", r.Goal, err)
 	}
 	status, _ := f.status()
 	seemsAtGoal := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
 	if !seemsAtGoal {
-		r.announce(f, status.Cluster.Members, first, route)
+		r.printRoute(f, status.Cluster.Members, first, route)
 		restart.WarnOfAllDependents(ctx, r.Host, r.Unit, status)
 	}
 	session, err := rolloutexec.Begin(ctx, r.Host, rolloutexec.Options{Title: r.result.Command, DryRun: r.DryRun, Yes: r.Yes, IgnorePatroni: r.IgnorePatroni})
@@ -76,7 +76,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 		return err
 	}
 	if seemsAtGoal { // ask the hosts anyway: only they know whether etcd runs from the newest build of its package
-		err = r.confirm(ctx, session, first)
+		err = r.upgradeChangedHosts(ctx, session, first)
 	} else {
 		err = r.procedureOf(session).run(ctx, status.Cluster.Version, first, r.Goal)
 	}
@@ -91,17 +91,17 @@ func allRun(s joiner.Status, r joiner.Release) bool {
 	return !slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return releaseOf(m) != r })
 }
 
-func task(step joiner.Version, goal Goal) rollout.Task {
+func upgradeTask(step joiner.Version, goal Goal) rollout.Task {
 	return rollout.Task{Verb: rollout.Upgrade, Version: step.String(), Goal: goal.String()}
 }
 
-// confirm runs the last step on a cluster that appears to be at the goal already. A host acts only if its etcd is not
-// yet the binary of the installed package.
-func (r *Run) confirm(ctx context.Context, s *rolloutexec.Session, step joiner.Version) error {
+// upgradeChangedHosts runs the last step on a cluster that appears to be at the goal already. A host acts only if its
+// etcd is not yet the binary of the installed package.
+func (r *Run) upgradeChangedHosts(ctx context.Context, s *rolloutexec.Session, step joiner.Version) error {
 	if r.DryRun {
 		return nil
 	}
-	t := task(step, r.Goal)
+	t := upgradeTask(step, r.Goal)
 	t.IfChanged = true
 	return s.Run(ctx, t)
 }
@@ -125,10 +125,10 @@ func (r *Run) procedureOf(s *rolloutexec.Session) procedure {
 // the version before the upgrade. The check for an old Patroni comes first, so that the operator sees a refusal without
 // waiting for the hosts.
 func (c procedure) run(ctx context.Context, clusterVersion, first joiner.Version, goal Goal) error {
-	if err := c.guard(ctx, task(first, goal)); err != nil {
+	if err := c.guard(ctx, upgradeTask(first, goal)); err != nil {
 		return err
 	}
-	if err := c.checkAll(ctx, task(first, goal)); err != nil {
+	if err := c.checkAll(ctx, upgradeTask(first, goal)); err != nil {
 		return err
 	}
 	if err := c.save(ctx); err != nil {
@@ -140,7 +140,7 @@ func (c procedure) run(ctx context.Context, clusterVersion, first joiner.Version
 		}
 	}
 	for step := first; step.Minor <= goal.Minor.Minor; step = nextMinor(step) {
-		if err := c.runTask(ctx, task(step, goal)); err != nil {
+		if err := c.runTask(ctx, upgradeTask(step, goal)); err != nil {
 			return err
 		}
 		if err := c.awaitVersion(ctx, step); err != nil {
@@ -158,7 +158,7 @@ func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
 	}
 	return r.await(ctx, func(o joiner.Observation) error {
 		s, _ := joiner.StatusOf(r.settings().Policy, o)
-		return Settled(s, minor)
+		return CheckStepComplete(s, minor)
 	})
 }
 
@@ -170,11 +170,11 @@ func (r *Run) ThisHost(ctx context.Context) (Result, error) {
 }
 
 func (r *Run) thisHost(ctx context.Context) error {
-	f, err := r.settledFacts(ctx)
+	f, err := r.awaitFacts(ctx)
 	if err != nil {
 		return err
 	}
-	route, err := r.check(ctx, f, r.Goal.Minor, r.Goal)
+	route, err := r.checkRoute(ctx, f, r.Goal.Minor, r.Goal)
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 		return err
 	}
 	status, _ := f.status()
-	r.announce(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
+	r.printRoute(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
 	if r.result.PatroniWarnings, err = r.Host.GuardPatroni(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 			return err
 		}
 	}
-	err = r.step(ctx, f, route, r.Yes)
+	err = r.upgradeOneStep(ctx, f, route, r.Yes)
 	r.result.Changed = err == nil
 	return err
 }
@@ -224,8 +224,8 @@ func (r *Run) end(err error) (Result, error) {
 	return r.result, err
 }
 
-// announce prints the route from the releases of these members to the releases that are installed on this host.
-func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, ownRoute Route) {
+// printRoute prints the route from the releases of these members to the releases that are installed on this host.
+func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version, ownRoute Route) {
 	for _, m := range members {
 		if release := releaseOf(m).String(); !slices.Contains(r.result.From, release) {
 			r.result.From = append(r.result.From, release)
@@ -234,7 +234,7 @@ func (r *Run) announce(f Facts, members []joiner.Member, first joiner.Version, o
 	slices.Sort(r.result.From)
 	for step := first; step.Minor <= r.Goal.Minor.Minor; step = nextMinor(step) {
 		text := step.String()
-		if release, found := f.installed(step); found {
+		if release, found := f.installedRelease(step); found {
 			text = release.String()
 		}
 		r.result.Route = append(r.result.Route, text)

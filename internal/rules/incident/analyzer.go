@@ -13,7 +13,7 @@ import (
 // analyzer holds the indexed spans, and the findings so far.
 type analyzer struct {
 	Input
-	all         []Span // sorted by time, without the annotations
+	sortedSpans []Span // sorted by time, without the annotations
 	byMember    map[joiner.ID][]Span
 	annotations []Span
 	names       map[joiner.ID]string
@@ -25,18 +25,19 @@ type analyzer struct {
 // finding is an incident, together with the state that the analysis needs in order to attribute symptoms to it.
 type finding struct {
 	Incident
-	about joiner.ID // the affected member, or 0 if the finding is not about a single member
+	memberID joiner.ID // the affected member, or 0 if the finding is not about a single member
 	// scope is the period in which other symptoms of that member are attributed to this finding.
 	scope Period
-	// absent is set if the member was not running. Connections to it that were lost then say nothing about its peers.
-	absent bool
+	// wasNotRunning is set if the member was not running. Connections to it that were lost then say nothing about its
+	// peers.
+	wasNotRunning bool
 	// exited is set if etcd exited. If etcd has started again, the next field has the time of that start.
-	exited  bool
-	started time.Time
-	// disarmed is the period in which the NOSPACE alarm was cleared.
-	disarmed Period
-	// closed is the period in which a client port was certainly closed.
-	closed Period
+	exited      bool
+	restartedAt time.Time
+	// alarmCleared is the period in which the NOSPACE alarm was cleared.
+	alarmCleared Period
+	// portClosed is the period in which a client port was certainly closed.
+	portClosed Period
 }
 
 const (
@@ -55,7 +56,7 @@ func newAnalyzer(in Input) *analyzer {
 		case s.Action != "":
 			a.annotations = append(a.annotations, s)
 		case len(own) == 0 || !own[len(own)-1].From.Equal(s.From):
-			a.byMember[s.Member], a.all = append(own, s), append(a.all, s)
+			a.byMember[s.Member], a.sortedSpans = append(own, s), append(a.sortedSpans, s)
 		}
 		a.names[s.Member] = cmp.Or(s.Name, a.names[s.Member])
 		for _, l := range s.Lost {
@@ -68,12 +69,12 @@ func newAnalyzer(in Input) *analyzer {
 	return a
 }
 
-// reporters returns the members for which there are spans.
-func (a *analyzer) reporters() []joiner.ID { return slices.Sorted(maps.Keys(a.byMember)) }
+// membersWithSpans returns the members for which there are spans.
+func (a *analyzer) membersWithSpans() []joiner.ID { return slices.Sorted(maps.Keys(a.byMember)) }
 
 func (a *analyzer) member(id joiner.ID) Member { return Member{id, a.names[id]} }
 
-func (a *analyzer) named(ids []joiner.ID) (members []Member) {
+func (a *analyzer) membersByName(ids []joiner.ID) (members []Member) {
 	for _, id := range ids {
 		members = append(members, a.member(id))
 	}
@@ -81,22 +82,24 @@ func (a *analyzer) named(ids []joiner.ID) (members []Member) {
 	return members
 }
 
-// current returns the current state of a member, or the zero value if it is not in the member list.
-func (a *analyzer) current(id joiner.ID) joiner.Member {
+// currentMember returns the current state of a member, or the zero value if it is not in the member list.
+func (a *analyzer) currentMember(id joiner.ID) joiner.Member {
 	if i := slices.IndexFunc(a.Members, func(m joiner.Member) bool { return m.ID == id }); i >= 0 {
 		return a.Members[i]
 	}
 	return joiner.Member{}
 }
 
-func (a *analyzer) removed(id joiner.ID) bool { return len(a.Members) > 0 && a.current(id).ID == 0 }
+func (a *analyzer) isRemoved(id joiner.ID) bool {
+	return len(a.Members) > 0 && a.currentMember(id).ID == 0
+}
 
 // isDownNow reports whether a member is still in the member list, but is not healthy now.
 func (a *analyzer) isDownNow(id joiner.ID) bool {
-	h := a.current(id).Health
+	h := a.currentMember(id).Health
 	caughtUp := h.Following && h.Reached != ""
 	serves := h.QuorumConfirmed || caughtUp
-	return !serves && !a.removed(id)
+	return !serves && !a.isRemoved(id)
 }
 
 func (a *analyzer) hasQuorumNow() bool {
@@ -114,8 +117,8 @@ func (a *analyzer) spansIn(id joiner.ID, p Period) (found []Span) {
 	return found
 }
 
-// during merges the spans of a member that overlap a period. The second result is false if there are none.
-func (a *analyzer) during(id joiner.ID, p Period) (_ Span, reported bool) {
+// mergedSpan merges the spans of a member that overlap a period. The second result is false if there are none.
+func (a *analyzer) mergedSpan(id joiner.ID, p Period) (_ Span, reported bool) {
 	spans := a.spansIn(id, p)
 	return merge(spans), len(spans) > 0
 }
@@ -135,14 +138,14 @@ func (a *analyzer) plannedAt(action Cause, member joiner.ID, p Period) (at time.
 
 // addFinding adds a finding about a member. The incident began at some time within the given period.
 func (a *analyzer) addFinding(id joiner.ID, onset Period) *finding {
-	f := &finding{about: id, scope: onset, Incident: Incident{Member: a.member(id), Window: onset, Time: onset.middle()}}
+	f := &finding{memberID: id, scope: onset, Incident: Incident{Member: a.member(id), Window: onset, Time: onset.middle()}}
 	a.findings = append(a.findings, f)
-	a.extend(f, onset)
+	a.extendScope(f, onset)
 	return f
 }
 
-// extend adds a period to the scope of a finding.
-func (a *analyzer) extend(f *finding, p Period) {
+// extendScope adds a period to the scope of a finding.
+func (a *analyzer) extendScope(f *finding, p Period) {
 	f.scope = f.scope.union(p)
 	for hour := range f.scope.hours() {
 		if !slices.Contains(a.byHour[hour], f) {
@@ -156,7 +159,7 @@ func (a *analyzer) extend(f *finding, p Period) {
 func (a *analyzer) setOngoing(f *finding, ongoing bool) {
 	f.Ongoing = ongoing
 	if ongoing && a.Now.After(f.scope.To) {
-		a.extend(f, moment(a.Now))
+		a.extendScope(f, moment(a.Now))
 	}
 }
 
@@ -174,10 +177,10 @@ func (a *analyzer) findingsIn(p Period, matches func(*finding) bool) (found []*f
 
 // findingOf returns the first finding about a member that matches and whose scope overlaps a period, or nil.
 func (a *analyzer) findingOf(id joiner.ID, p Period, matches func(*finding) bool) *finding {
-	return cmp.Or(a.findingsIn(p, func(f *finding) bool { return f.about == id && matches(f) })...)
+	return cmp.Or(a.findingsIn(p, func(f *finding) bool { return f.memberID == id && matches(f) })...)
 }
 
-func isAbsence(f *finding) bool { return f.absent }
+func isAbsence(f *finding) bool { return f.wasNotRunning }
 
 func hasCause(c Cause) func(*finding) bool { return func(f *finding) bool { return f.Cause == c } }
 
@@ -197,8 +200,8 @@ func (f *finding) setTime(exact time.Time) {
 	}
 }
 
-// narrow intersects the finding's window with a period in which another host observed the same event.
-func (f *finding) narrow(p Period) {
+// narrowWindow intersects the finding's window with a period in which another host observed the same event.
+func (f *finding) narrowWindow(p Period) {
 	if f.Window.Touches(p) {
 		f.Window = f.Window.overlap(p)
 	}
@@ -210,7 +213,7 @@ func (f *finding) narrow(p Period) {
 // quoteLog adds the span's log lines on the given topics to the evidence, and takes the exact time from them.
 func (f *finding) quoteLog(span Span, topics ...Topic) {
 	for _, topic := range topics {
-		if l, found := span.logged(topic); found && f.Window.widened(longStall, 0).Touches(l.period()) {
+		if l, found := span.firstLogLine(topic); found && f.Window.widened(longStall, 0).Touches(l.period()) {
 			f.setTime(l.Time)
 			f.addEvidence("the log of %s says: %s", Member{span.Member, span.Name}, l.Text)
 		}

@@ -16,14 +16,14 @@ func (a *analyzer) explainOutage(o *Outage) {
 	voters := a.votersAt(o.middle())
 	causes := a.candidateCauses(*o, voters)
 	slices.SortStableFunc(causes, func(a, b *finding) int { return cmp.Compare(a.Member.String(), b.Member.String()) })
-	affectsAllMembers := func(f *finding) bool { return f.about == 0 || f.Cause == LostLink || f.Cause == FullDatabase }
+	affectsAllMembers := func(f *finding) bool { return f.memberID == 0 || f.Cause == LostLink || f.Cause == FullDatabase }
 	if !slices.ContainsFunc(causes, affectsAllMembers) && !faultsBreakQuorum(causes, voters) {
 		f := a.addFinding(0, o.Period)
 		f.conclude(Unknown, "etcd had no working leader, and the history does not show why")
 		if len(causes) > 0 {
 			f.Summary = "another member failed in a way that the history does not show"
 		}
-		f.Peers, f.Ongoing, f.Election = a.named(voters), o.Ongoing, true
+		f.Peers, f.Ongoing, f.Election = a.membersByName(voters), o.Ongoing, true
 		f.Time, f.Exact = o.From, o.Exact()
 		causes = append(causes, f)
 	}
@@ -47,7 +47,7 @@ func (a *analyzer) explainOutage(o *Outage) {
 // all faults without an exact time.
 func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 	causes := a.findingsIn(o.Period, func(f *finding) bool {
-		memberSpan, _ := a.during(f.about, f.scope)
+		memberSpan, _ := a.mergedSpan(f.memberID, f.scope)
 		ranWithoutLeader := memberSpan.leaderlessIn(o.Period) >= o.AtLeast/2
 		switch {
 		case f.Cause == LostLink && f.Exact:
@@ -58,7 +58,7 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 		return f.explains(o)
 	})
 	isUntimed := func(f *finding) bool { return !f.Exact && !f.exited }
-	isOfNetwork := func(f *finding) bool { return f.Cause == LostLink || f.about == 0 }
+	isOfNetwork := func(f *finding) bool { return f.Cause == LostLink || f.memberID == 0 }
 	ofMembers := slices.DeleteFunc(slices.Clone(causes), isOfNetwork)
 	for _, fewer := range [][]*finding{slices.DeleteFunc(slices.Clone(ofMembers), isUntimed), ofMembers} {
 		if faultsBreakQuorum(fewer, voters) {
@@ -71,7 +71,7 @@ func (a *analyzer) candidateCauses(o Outage, voters []joiner.ID) []*finding {
 func faultsBreakQuorum(causes []*finding, voters []joiner.ID) bool {
 	var down []joiner.ID
 	for _, f := range causes {
-		down = append(down, f.about)
+		down = append(down, f.memberID)
 	}
 	return breaksQuorum(down, voters)
 }
@@ -86,16 +86,16 @@ func (f *finding) explains(o Outage) bool {
 	case f.Exact && f.Time.After(o.To):
 		return false
 	case f.exited:
-		return f.started.IsZero() || f.started.After(o.From.Add(-time.Second))
+		return f.restartedAt.IsZero() || f.restartedAt.After(o.From.Add(-time.Second))
 	case f.Cause == LostLink || f.Cause == Overload:
 		return true
 	case f.Exact && f.Lasted > 0 && !f.Ongoing && f.Time.Add(f.Lasted+keepaliveError).Before(o.middle()):
 		return false
-	case f.about == 0:
+	case f.memberID == 0:
 		return f.Cause == Unknown && !f.Election
 	case !f.Exact && !f.Ongoing && f.Lasted > 2*o.AtMost: // it lasted much longer, so it must overlap the outage no matter when it began
 		return Period{f.scope.To.Add(-f.Lasted), f.scope.From.Add(f.Lasted)}.Touches(o.Period)
-	case f.absent:
+	case f.wasNotRunning:
 		return f.Lasted == 0 || f.Ongoing || f.Lasted >= o.AtLeast/2
 	}
 	return f.Lasted >= max(o.AtLeast/2, time.Second)

@@ -38,10 +38,10 @@ const MinStall = 3 * time.Second
 
 // intervals returns what is known about the states of all members.
 func (a *analyzer) intervals() (all []interval) {
-	for _, id := range a.reporters() {
+	for _, id := range a.membersWithSpans() {
 		all = append(all, a.downtimes(id)...)
 	}
-	for _, span := range a.all {
+	for _, span := range a.sortedSpans {
 		ranThroughout := span.Exit == nil && span.Started.IsZero()
 		stateIsKnown := len(span.Events) > 0 || ranThroughout
 		if !span.Open && stateIsKnown {
@@ -68,13 +68,13 @@ func (a *analyzer) intervals() (all []interval) {
 // stalledWithLeader returns a copy of a leader's stall for each peer that did not notice it. A running follower would
 // have noticed the missing heartbeats, so such a peer must have stalled too.
 func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []interval) {
-	noticedIn := stall.certain.widened(0, -leader.timeout()/2)
+	noticedIn := stall.certain.widened(0, -leader.electionTimeout()/2)
 	for _, id := range leader.Peers {
-		peer, reported := a.during(id, stall.certain)
+		peer, reported := a.mergedSpan(id, stall.certain)
 		elected := slices.DeleteFunc(slices.Clone(peer.Events), func(l Line) bool { return l.Topic != LoggedLeader })
 		noticed := slices.ContainsFunc(peer.Events, func(l Line) bool { return l.Took == 0 && noticedIn.Touches(moment(l.Time)) })
 		covered := reported && !peer.Open && peer.overlap(noticedIn).Length() == noticedIn.Length() && len(elected) >= peer.LeaderChanges
-		if covered && !noticed && stall.length > 3*leader.timeout() {
+		if covered && !noticed && stall.length > 3*leader.electionTimeout() {
 			stall.member, stall.state = id, failed
 			found = append(found, stall)
 		}
@@ -87,12 +87,12 @@ func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []inter
 func (a *analyzer) unloggedDowntimes(f *finding) []interval {
 	mayStall := f.Cause == SlowDisk || f.Cause == Paused || f.Cause == Unknown
 	stalled := mayStall && f.Longest >= MinStall
-	wasDown := f.absent || stalled
-	if f.about == 0 || f.exited || !wasDown {
+	wasDown := f.wasNotRunning || stalled
+	if f.memberID == 0 || f.exited || !wasDown {
 		return nil
 	}
 	logged := map[Topic]time.Duration{}
-	own, _ := a.during(f.about, f.scope)
+	own, _ := a.mergedSpan(f.memberID, f.scope)
 	for _, l := range own.Events {
 		logged[l.Topic] += time.Duration(l.Took)
 		if l.Took > 0 && logged[l.Topic] >= f.Longest-keepaliveError {
@@ -100,10 +100,10 @@ func (a *analyzer) unloggedDowntimes(f *finding) []interval {
 		}
 	}
 	certain := own.Closed // between the first and the last sample that got no answer
-	if f.Ongoing || a.removed(f.about) {
-		return []interval{{member: f.about, state: failed, possible: Period{f.scope.From, later(a.Now, f.scope.To)}, certain: certain}}
+	if f.Ongoing || a.isRemoved(f.memberID) {
+		return []interval{{member: f.memberID, state: failed, possible: Period{f.scope.From, later(a.Now, f.scope.To)}, certain: certain}}
 	}
-	return []interval{{f.about, failed, f.scope, certain, f.Longest}}
+	return []interval{{f.memberID, failed, f.scope, certain, f.Longest}}
 }
 
 // downtimes returns the intervals in which a member was not serving, derived from its exits, starts and elections.
@@ -124,7 +124,7 @@ func (a *analyzer) downtimes(id joiner.ID) (found []interval) {
 	}
 	// The last sample confirms the state up to its time.
 	end := spans[len(spans)-1].To
-	if a.isDownNow(id) || a.removed(id) {
+	if a.isDownNow(id) || a.isRemoved(id) {
 		changeTo(change{Period: Period{end, later(end, a.Now)}})
 	} else {
 		changeTo(change{Period: Period{end, later(end, earlier(end.Add(time.Minute), a.Now))}})
@@ -147,7 +147,7 @@ func (s Span) changes(before state) (all []change) {
 		case l.Topic == LoggedLeader:
 			all, elected = append(all, change{moment(l.Time), serving}), elected+1
 		case l.Topic == LoggedNoLeader: // a member notices this only after one to two election timeouts
-			all = append(all, change{moment(l.Time).widened(2*s.timeout(), 0), leaderless})
+			all = append(all, change{moment(l.Time).widened(2*s.electionTimeout(), 0), leaderless})
 		case l.Topic.IsExit():
 			all, exited = append(all, change{moment(l.Time), failed}), true
 		}

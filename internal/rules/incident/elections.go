@@ -9,16 +9,16 @@ import (
 // spans first, because they contain the best evidence.
 func (a *analyzer) findElections() {
 	for _, leadersOnly := range []bool{true, false} {
-		for _, span := range a.all {
-			if span.sawElection() && span.wasLeader() == leadersOnly && !a.stillLeaderless(span) {
+		for _, span := range a.sortedSpans {
+			if span.sawElection() && span.wasLeader() == leadersOnly && !a.wasAlreadyLeaderless(span) {
 				a.explainElection(span)
 			}
 		}
 	}
 }
 
-func (a *analyzer) stillLeaderless(s Span) bool {
-	before, _ := a.during(s.Member, moment(s.From.Add(-time.Millisecond)))
+func (a *analyzer) wasAlreadyLeaderless(s Span) bool {
+	before, _ := a.mergedSpan(s.Member, moment(s.From.Add(-time.Millisecond)))
 	return before.Leaderless
 }
 
@@ -26,18 +26,18 @@ func (a *analyzer) explainElection(seen Span) {
 	formerLeader := seen.Leader
 	canCostQuorum := func(f *finding) bool {
 		isFault := !f.Cause.Planned() && f.Cause != FullDatabase
-		isDisruptive := f.absent || f.Election || isFault
+		isDisruptive := f.wasNotRunning || f.Election || isFault
 		return isDisruptive && f.Window.Touches(seen.Period)
 	}
 	f := cmp.Or(a.findingOf(formerLeader, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }), cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...))
 	if f != nil {
 		f.Election = true
-		if l, found := seen.logged(LoggedElection); found && f.about == formerLeader && !f.Cause.Planned() && !f.exited && f.Window.Touches(moment(l.Time)) {
+		if l, found := seen.firstLogLine(LoggedElection); found && f.memberID == formerLeader && !f.Cause.Planned() && !f.exited && f.Window.Touches(moment(l.Time)) {
 			f.setTime(l.Time)
 		}
 		return
 	}
-	leaderSpan, reported := a.during(formerLeader, seen.Period)
+	leaderSpan, reported := a.mergedSpan(formerLeader, seen.Period)
 	f = a.addFinding(formerLeader, seen.Period)
 	f.Election = true
 	requestedAt, planned := a.plannedAt(Handover, 0, seen.widened(longStall, 0))
@@ -45,7 +45,7 @@ func (a *analyzer) explainElection(seen Span) {
 	case planned:
 		f.conclude(Handover, "elastic-etcd transferred etcd's leadership away from %s", f.Member)
 		f.setTime(requestedAt)
-	case a.removed(formerLeader):
+	case a.isRemoved(formerLeader):
 		f.conclude(Removal, "%s gave up etcd's leadership, and has been removed", f.Member)
 	case reported && leaderSpan.LateHeartbeats > 0:
 		f.explainLateLeader(leaderSpan, a.heardByPeers(leaderSpan))
@@ -66,12 +66,12 @@ func (a *analyzer) explainElection(seen Span) {
 // explainLateLeader determines why a leader sent its heartbeats late, although its peers stayed connected to it.
 // keepalivesArrived reports that a peer received all keepalives.
 func (f *finding) explainLateLeader(leaderSpan Span, keepalivesArrived bool) {
-	late, _ := leaderSpan.logged(LoggedHeartbeat)
+	late, _ := leaderSpan.firstLogLine(LoggedHeartbeat)
 	f.addEvidence("it was etcd's leader, and its heartbeats were late")
 	f.quoteLog(leaderSpan, LoggedHeartbeat)
 	f.setLength(time.Duration(late.Took))
 	switch {
-	case len(leaderSpan.directPauseEvidence(max(f.Lasted/2, leaderSpan.timeout()))) > 0:
+	case len(leaderSpan.directPauseEvidence(max(f.Lasted/2, leaderSpan.electionTimeout()))) > 0:
 		f.concludePause(leaderSpan)
 	case f.Lasted > longStall+2*time.Second && keepalivesArrived: // etcd before 3.5.16 does not measure its writes
 		f.conclude(SlowDisk, "the disk of %s was slow", f.Member)

@@ -15,8 +15,8 @@ type episode struct {
 	// views has each member's view of the episode, which is its spans merged into one. A member without spans has no
 	// entry.
 	views map[joiner.ID]Span
-	// affected has, for each member, the period covered by its spans that show the fault.
-	affected map[joiner.ID]Period
+	// faultPeriods has, for each member, the period covered by its spans that show the fault.
+	faultPeriods map[joiner.ID]Period
 	// absent has the members that are known not to have been running.
 	absent map[joiner.ID]*finding
 }
@@ -34,7 +34,7 @@ func (a *analyzer) findSilences() {
 	}
 	// A peer that is down for days appears in only two spans: when the connection is lost, and when it is back. Extend
 	// the finding from the first to the second.
-	for _, span := range a.all {
+	for _, span := range a.sortedSpans {
 		for _, l := range span.Lost {
 			if l.Since.IsZero() {
 				continue
@@ -42,14 +42,14 @@ func (a *analyzer) findSilences() {
 			if f := a.findingOf(l.Peer, Period{l.Since, l.Since.Add(time.Minute)}, isAbsence); f != nil && !f.exited && span.From.After(f.scope.To) {
 				f.Ongoing, f.Window.To = false, span.To
 				f.setLength(span.middle().Sub(f.Time))
-				a.extend(f, span.Period)
+				a.extendScope(f, span.Period)
 			}
 		}
 	}
 }
 
 func (a *analyzer) episodes() (all []*episode) {
-	for _, span := range a.all {
+	for _, span := range a.sortedSpans {
 		continues := len(all) > 0 && span.Touches(all[len(all)-1].Period)
 		onlyReconnects := len(span.Lost) > 0 && !slices.ContainsFunc(span.Lost, func(l Disconnect) bool { return l.Since.IsZero() })
 		faultIsOver := onlyReconnects && !continues
@@ -57,7 +57,7 @@ func (a *analyzer) episodes() (all []*episode) {
 			continue
 		}
 		if !continues {
-			all = append(all, &episode{Period: span.Period, affected: map[joiner.ID]Period{}})
+			all = append(all, &episode{Period: span.Period, faultPeriods: map[joiner.ID]Period{}})
 		}
 		e := all[len(all)-1]
 		e.Period, e.members = e.union(span.Period), slices.Concat(e.members, span.Peers, []joiner.ID{span.Member})
@@ -65,10 +65,10 @@ func (a *analyzer) episodes() (all []*episode) {
 			e.members = append(e.members, l.Peer)
 		}
 		e.members = slices.Compact(slices.Sorted(slices.Values(e.members)))
-		if before, found := e.affected[span.Member]; found {
+		if before, found := e.faultPeriods[span.Member]; found {
 			span.From = before.From
 		}
-		e.affected[span.Member] = span.Period
+		e.faultPeriods[span.Member] = span.Period
 	}
 	return all
 }
@@ -83,7 +83,7 @@ func (a *analyzer) fillViews(e *episode) {
 		}
 	}
 	for _, id := range e.members {
-		view, reported := a.during(id, e.Period)
+		view, reported := a.mergedSpan(id, e.Period)
 		view.Lost = slices.DeleteFunc(slices.Clone(view.Lost), func(l Disconnect) bool {
 			if e.absent[l.Peer] != nil {
 				return true
@@ -99,45 +99,45 @@ func (a *analyzer) fillViews(e *episode) {
 	}
 }
 
-// others returns the members whose views match a condition, without the member given in except. To exclude none, pass
-// 0.
-func (e *episode) others(except joiner.ID, matches func(Span) bool) []joiner.ID {
+// membersWhere returns the members whose views match a condition, without the member given in except. To exclude none,
+// pass 0.
+func (e *episode) membersWhere(except joiner.ID, matches func(Span) bool) []joiner.ID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.views)), func(id joiner.ID) bool { return id == except || !matches(e.views[id]) })
 }
 
 func (s Span) hasCounters() bool { return !s.Open }
 
-func (s Span) lost(peer joiner.ID) bool {
+func (s Span) lostConnectionTo(peer joiner.ID) bool {
 	return slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Peer == peer })
 }
 
 func (s Span) lostAllPeers() bool {
-	return len(s.Peers) > 1 && !slices.ContainsFunc(s.Peers, func(id joiner.ID) bool { return !s.lost(id) })
+	return len(s.Peers) > 1 && !slices.ContainsFunc(s.Peers, func(id joiner.ID) bool { return !s.lostConnectionTo(id) })
 }
 
 // witnesses returns the members that lost contact with the member id. It returns nil if any member stayed in contact
 // with it. Keepalives are not counted per sender, so a member that missed some without losing a connection counts as a
 // witness for every peer.
 func (e *episode) witnesses(id joiner.ID) []joiner.ID {
-	missed := e.others(id, func(s Span) bool { return s.lost(id) || s.missedKeepalivesOnly() })
-	if len(missed) < len(e.others(id, Span.hasCounters)) {
+	missed := e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) || s.missedKeepalivesOnly() })
+	if len(missed) < len(e.membersWhere(id, Span.hasCounters)) {
 		return nil
 	}
 	return missed
 }
 
-// isolated returns the member that lost its connections to all peers. It returns 0 unless there is exactly one.
-func (e *episode) isolated() joiner.ID {
-	if found := e.others(0, Span.lostAllPeers); len(found) == 1 {
+// isolatedMember returns the member that lost its connections to all peers. It returns 0 unless there is exactly one.
+func (e *episode) isolatedMember() joiner.ID {
+	if found := e.membersWhere(0, Span.lostAllPeers); len(found) == 1 {
 		return found[0]
 	}
 	return 0
 }
 
-// frozen returns the member whose whole machine appears to have been frozen: all other members had unacknowledged
+// frozenMember returns the member whose whole machine appears to have been frozen: all other members had unacknowledged
 // packets, and only this member had none. It returns 0 unless there is exactly one.
-func (e *episode) frozen() joiner.ID {
-	quiet := e.others(0, func(s Span) bool { return !s.unanswered() })
+func (e *episode) frozenMember() joiner.ID {
+	quiet := e.membersWhere(0, func(s Span) bool { return !s.hasUnackedPackets() })
 	if len(quiet) == 1 && len(e.views) > 2 && len(e.views) == len(e.members) {
 		return quiet[0]
 	}
@@ -158,9 +158,9 @@ const keepaliveError = 4 * time.Second
 func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 	missed := map[joiner.ID]time.Duration{}
 	var all, most time.Duration
-	for _, id := range e.others(0, Span.hasCounters) {
+	for _, id := range e.membersWhere(0, Span.hasCounters) {
 		missed[id] = time.Duration(e.views[id].MissedKeepalives)
-		if id == e.isolated() || id == e.frozen() { // their kernels did not buffer anything
+		if id == e.isolatedMember() || id == e.frozenMember() { // their kernels did not buffer anything
 			missed[id] = 0
 		}
 		all, most = all+missed[id], max(most, missed[id])
@@ -198,17 +198,17 @@ func (e *episode) silentTimes() map[joiner.ID]time.Duration {
 // estimateExitTime estimates the time of an exit that is not in any log, from when the member's keepalives stopped.
 func (a *analyzer) estimateExitTime(e *episode, silent map[joiner.ID]time.Duration) {
 	exits := a.findingsIn(e.Period, func(f *finding) bool { return f.exited })
-	if len(exits) != 1 || exits[0].Exact || silent[exits[0].about] == 0 {
+	if len(exits) != 1 || exits[0].Exact || silent[exits[0].memberID] == 0 {
 		return
 	}
-	f, witnesses := exits[0], e.others(0, func(s Span) bool { return s.MissedKeepalives > 0 })
-	silentUntil := e.affected[slices.MaxFunc(witnesses, func(x, y joiner.ID) int { return int(e.views[x].MissedKeepalives - e.views[y].MissedKeepalives) })].To
-	if !f.started.IsZero() {
-		silentUntil = earlier(silentUntil, f.started)
+	f, witnesses := exits[0], e.membersWhere(0, func(s Span) bool { return s.MissedKeepalives > 0 })
+	silentUntil := e.faultPeriods[slices.MaxFunc(witnesses, func(x, y joiner.ID) int { return int(e.views[x].MissedKeepalives - e.views[y].MissedKeepalives) })].To
+	if !f.restartedAt.IsZero() {
+		silentUntil = earlier(silentUntil, f.restartedAt)
 	}
-	f.Time = later(silentUntil.Add(-silent[f.about]), f.Window.From)
-	if !f.started.IsZero() {
-		f.setLength(max(f.started.Sub(f.Time), 0))
+	f.Time = later(silentUntil.Add(-silent[f.memberID]), f.Window.From)
+	if !f.restartedAt.IsZero() {
+		f.setLength(max(f.restartedAt.Sub(f.Time), 0))
 	}
 }
 
@@ -217,7 +217,7 @@ func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *f
 	witnesses := e.witnesses(id)
 	f := a.addFinding(id, e.Period)
 	for _, witness := range witnesses {
-		f.narrow(e.affected[witness])
+		f.narrowWindow(e.faultPeriods[witness])
 	}
 	own, reported := e.views[id]
 	spans := a.byMember[id]
@@ -225,13 +225,13 @@ func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *f
 	stoppedReporting := !reported && noneSince
 	notBackYet := own.Open || stoppedReporting
 	a.setOngoing(f, a.isDownNow(id) && notBackYet)
-	f.absent, e.absent[id] = true, f
+	f.wasNotRunning, e.absent[id] = true, f
 	f.setLength(min(silent, e.Length()))
 	switch {
 	case len(witnesses) > 0 && silent > 0:
-		f.addEvidence("%s received no keepalives from it for %s", joinNames(a.named(witnesses)), roundDuration(f.Lasted))
+		f.addEvidence("%s received no keepalives from it for %s", joinNames(a.membersByName(witnesses)), roundDuration(f.Lasted))
 	case len(witnesses) > 0:
-		f.addEvidence("%s lost the connection to it", joinNames(a.named(witnesses)))
+		f.addEvidence("%s lost the connection to it", joinNames(a.membersByName(witnesses)))
 	}
 	return f
 }

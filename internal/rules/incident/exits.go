@@ -11,19 +11,19 @@ const stopTime = 2 * time.Minute
 
 // findExits adds a finding for each exit of etcd. The finding lasts until etcd has started again.
 func (a *analyzer) findExits() {
-	for _, id := range a.reporters() {
+	for _, id := range a.membersWithSpans() {
 		var lastExit time.Time
 		var down *finding
 		for _, span := range a.byMember[id] {
 			if span.Exit != nil && !a.hasLeft(span) {
 				down = a.addFinding(id, span.Period)
-				down.Time, down.absent, down.exited = span.exitBounds().middle(), true, true
+				down.Time, down.wasNotRunning, down.exited = span.exitBounds().middle(), true, true
 				a.explainExit(down, span, Period{later(lastExit, span.From.Add(-stopTime)), span.To})
 				lastExit = span.To
 			}
 			if down != nil && !span.Started.IsZero() {
-				a.extend(down, span.Period)
-				down.started = span.Started
+				a.extendScope(down, span.Period)
+				down.restartedAt = span.Started
 				if down.Exact {
 					down.setLength(max(span.Started.Sub(down.Time), 0))
 				}
@@ -31,7 +31,7 @@ func (a *analyzer) findExits() {
 			}
 		}
 		if down != nil {
-			a.extend(down, down.scope.widened(0, time.Minute))
+			a.extendScope(down, down.scope.widened(0, time.Minute))
 			a.setOngoing(down, a.isDownNow(id))
 		}
 	}
@@ -53,9 +53,9 @@ func (s Span) exitBounds() Period {
 // as the cause. That period begins after the previous exit, because one restart can explain only one exit.
 func (a *analyzer) explainExit(f *finding, span Span, restartWindow Period) {
 	exit := *span.Exit
-	stop, stopping := span.logged(LoggedStop)
+	stop, stopping := span.firstLogLine(LoggedStop)
 	failedFirst := func(topic Topic) bool {
-		l, found := span.logged(topic)
+		l, found := span.firstLogLine(topic)
 		beforeStop := !stopping || l.Time.Before(stop.Time)
 		return found && beforeStop
 	}
@@ -66,8 +66,8 @@ func (a *analyzer) explainExit(f *finding, span Span, restartWindow Period) {
 	mayBeOrderly := orderly || !exit.Abrupt
 	likelyOOM := exit.OOMKills > 0 && !orderly
 	likelyFullDisk := span.DiskFull && !signalled && !exit.Rebooted
-	_, loggedOOM := span.logged(LoggedOOM)
-	_, loggedFull := span.logged(LoggedDiskFull)
+	_, loggedOOM := span.firstLogLine(LoggedOOM)
+	_, loggedFull := span.firstLogLine(LoggedDiskFull)
 	requestedAt, planned := a.plannedAt(Restart, span.Member, restartWindow)
 
 	switch {

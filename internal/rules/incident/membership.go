@@ -9,11 +9,11 @@ import (
 // findMembershipChanges adds a finding for each voter that has left or joined a group. Every host records the change,
 // but it is reported only once.
 func (a *analyzer) findMembershipChanges() {
-	for _, span := range a.all {
+	for _, span := range a.sortedSpans {
 		for _, m := range span.Left {
 			if f := a.addFindingOnce(m, Removal, span.Period); f != nil {
 				f.conclude(Removal, "%s left the cluster", f.Member)
-				f.absent = true
+				f.wasNotRunning = true
 			}
 		}
 		for _, m := range span.Joined {
@@ -33,7 +33,7 @@ func (a *analyzer) addFindingOnce(m Member, cause Cause, p Period) *finding {
 		f.Member = m
 		return f
 	}
-	f.narrow(p)
+	f.narrowWindow(p)
 	return nil
 }
 

@@ -30,7 +30,7 @@ func (a *analyzer) findOutages() (found []Outage) {
 			o, known = a.closedPortsOutage(f)
 		}
 		if known && !slices.ContainsFunc(found, func(other Outage) bool { return other.Touches(o.Period) }) {
-			a.extend(f, o.Period)
+			a.extendScope(f, o.Period)
 			o.Causes = []Incident{f.Incident}
 			found = append(found, o)
 		}
@@ -42,13 +42,13 @@ func (a *analyzer) findOutages() (found []Outage) {
 // closedPortsOutage returns the period in which the client ports of all voters were closed. The argument is the finding
 // for one of those ports.
 func (a *analyzer) closedPortsOutage(first *finding) (_ Outage, known bool) {
-	possible, certain := first.Window, first.closed
+	possible, certain := first.Window, first.portClosed
 	for _, id := range a.votersAt(certain.From) {
 		f := a.findingOf(id, first.Window, hasCause(Unreachable))
 		if f == nil {
 			return Outage{}, false
 		}
-		possible, certain = possible.overlap(f.Window), certain.overlap(f.closed)
+		possible, certain = possible.overlap(f.Window), certain.overlap(f.portClosed)
 	}
 	return Outage{Period: possible, AtLeast: certain.Length(), AtMost: possible.Length(), Ongoing: first.Ongoing}, certain.Length() >= MinStall
 }
@@ -152,8 +152,8 @@ func breaksQuorum(down, voters []joiner.ID) bool {
 // votersAt returns the voters according to the last span that began before t. If that span lists none, it returns the
 // current voters.
 func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
-	if i := sort.Search(len(a.all), func(i int) bool { return a.all[i].From.After(t) }) - 1; i >= 0 && len(a.all[i].Voters) > 0 {
-		return a.all[i].Voters
+	if i := sort.Search(len(a.sortedSpans), func(i int) bool { return a.sortedSpans[i].From.After(t) }) - 1; i >= 0 && len(a.sortedSpans[i].Voters) > 0 {
+		return a.sortedSpans[i].Voters
 	}
 	for _, m := range a.Members {
 		if !m.Learner {

@@ -15,9 +15,9 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 	// lost all peers, or otherwise the former leader.
 	rank := func(id joiner.ID) int {
 		lostLeader := e.lostLeaderBehindPartition(e.views[id])
-		return slices.Index([]bool{id == e.isolated(), lostLeader && e.views[id].wasLeader(), lostLeader, true}, true)
+		return slices.Index([]bool{id == e.isolatedMember(), lostLeader && e.views[id].wasLeader(), lostLeader, true}, true)
 	}
-	running := e.others(0, func(s Span) bool { return e.absent[s.Member] == nil })
+	running := e.membersWhere(0, func(s Span) bool { return e.absent[s.Member] == nil })
 	slices.SortStableFunc(running, func(x, y joiner.ID) int { return cmp.Compare(rank(x), rank(y)) })
 	var explained []joiner.ID
 	for _, id := range running {
@@ -25,19 +25,19 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 		if len(peers) == 0 || slices.Contains(explained, id) {
 			continue
 		}
-		own, f := e.views[id], a.addFinding(id, cmp.Or(e.affected[id], e.Period))
-		a.extend(f, e.Period)
-		f.Peers, explained = a.named(peers), append(append(explained, id), peers...)
+		own, f := e.views[id], a.addFinding(id, cmp.Or(e.faultPeriods[id], e.Period))
+		a.extendScope(f, e.Period)
+		f.Peers, explained = a.membersByName(peers), append(append(explained, id), peers...)
 		f.conclude(LostLink, "%s was cut off from %s", f.Member, joinNames(f.Peers))
 		if len(peers) == 1 {
-			f.Summary = "the link between " + joinNames(a.named([]joiner.ID{id, peers[0]})) + " was lost"
+			f.Summary = "the link between " + joinNames(a.membersByName([]joiner.ID{id, peers[0]})) + " was lost"
 		}
 		if !slices.ContainsFunc(e.members, func(m joiner.ID) bool { return e.views[m].leaderlessFor() < MinStall }) {
-			f.Member, f.Peers = Member{}, a.named(e.members)
+			f.Member, f.Peers = Member{}, a.membersByName(e.members)
 			f.Summary = joinNames(f.Peers) + " could not reach each other"
 		}
 		f.addEvidence("%s", evidence)
-		if own.unanswered() {
+		if own.hasUnackedPackets() {
 			f.addEvidence("the host of %s sent %d packets that got no answer", a.member(id), own.Unanswered)
 		}
 		f.quoteLog(own, LoggedElection)
@@ -45,7 +45,7 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 		f.Ongoing = spans[len(spans)-1].Leaderless && spans[len(spans)-1].Touches(e.Period) && a.isDownNow(id)
 		if d := own.leaderlessFor(); d > 0 && !f.Ongoing {
 			f.setLength(d)
-		} else if id == e.isolated() && !f.Ongoing {
+		} else if id == e.isolatedMember() && !f.Ongoing {
 			f.setLength(silent[id])
 		}
 	}
@@ -62,23 +62,23 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 	}
 	// A host whose network interface is down sends no packets, just like a paused machine. The difference is that its
 	// etcd is running, and drops its connections to all peers before they drop theirs.
-	waiting := e.others(own.Member, func(s Span) bool { return s.unanswered() && s.MissedKeepalives > 0 && len(s.Lost) == 0 })
+	waiting := e.membersWhere(own.Member, func(s Span) bool { return s.hasUnackedPackets() && s.MissedKeepalives > 0 && len(s.Lost) == 0 })
 	switch {
 	case own.lostAllPeers() && len(waiting) > 0 && len(waiting) == len(e.views)-1:
 		return own.Peers, "its etcd was running but could not connect to any peer, and the peers' packets to it got no answer"
 	case e.lostLeaderBehindPartition(own):
 		return peersWhere(func(peer Span, reported bool, id joiner.ID) bool {
 			unreportedFollower := !reported && own.wasLeader()
-			return id == own.Leader || own.lost(id) || peer.lost(own.Member) || peer.unanswered() || unreportedFollower
+			return id == own.Leader || own.lostConnectionTo(id) || peer.lostConnectionTo(own.Member) || peer.hasUnackedPackets() || unreportedFollower
 		}), "etcd was running, but lost contact with the quorum"
 	case len(e.absent) > 0:
 		return nil, ""
 	}
 	// Followers send each other almost no data, so a partition between two of them shows only in their connections and
 	// in their round-trip probes.
-	thirdHeardBoth := len(e.others(own.Member, Span.heardAll)) > 0
+	thirdHeardBoth := len(e.membersWhere(own.Member, Span.heardAllPeers)) > 0
 	return peersWhere(func(peer Span, _ bool, id joiner.ID) bool {
-		mutual, bothUnanswered := own.lost(id) && peer.lost(own.Member), own.unanswered() && peer.unanswered()
+		mutual, bothUnanswered := own.lostConnectionTo(id) && peer.lostConnectionTo(own.Member), own.hasUnackedPackets() && peer.hasUnackedPackets()
 		confirmedByThird := mutual && thirdHeardBoth && own.MissedKeepalives > 0
 		noticedByEtcd := mutual || own.RoundTrips[id] > 0
 		confirmedByKernels := bothUnanswered && noticedByEtcd
@@ -90,13 +90,13 @@ func (e *episode) lostLinks(own Span) (peers []joiner.ID, evidence string) {
 // packets alone do not prove that. If a machine is paused or powered off, its peers have unacknowledged packets too,
 // and they are also without a leader during the election or if the quorum is gone.
 func (e *episode) lostLeaderBehindPartition(own Span) bool {
-	if !own.unanswered() || !own.missedLeader() || own.Leader == 0 {
+	if !own.hasUnackedPackets() || !own.lostItsLeader() || own.Leader == 0 {
 		return false
 	}
 	// If a peer keeps running during a partition, its keepalives are delayed, but they do arrive afterwards.
-	peersRan := own.MissedKeepalives == 0 || len(e.others(own.Member, func(s Span) bool { return s.unanswered() || s.lost(own.Member) })) > 0
+	peersRan := own.MissedKeepalives == 0 || len(e.membersWhere(own.Member, func(s Span) bool { return s.hasUnackedPackets() || s.lostConnectionTo(own.Member) })) > 0
 	outlastedElection := own.leaderlessFor() >= longStall && len(e.absent) <= (len(e.members)-1)/2
-	othersKeptLeader := len(e.others(own.Member, func(s Span) bool { return !s.missedLeader() })) > 0
+	othersKeptLeader := len(e.membersWhere(own.Member, func(s Span) bool { return !s.lostItsLeader() })) > 0
 	switch {
 	case !peersRan:
 		return false
@@ -112,16 +112,16 @@ func (e *episode) lostLeaderBehindPartition(own Span) bool {
 // not uploaded any samples.
 func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duration) {
 	for _, id := range e.members {
-		refused := len(e.others(id, func(s Span) bool {
+		refused := len(e.membersWhere(id, func(s Span) bool {
 			return slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Peer == id && l.Refused })
 		})) > 0
 		own, reported := e.views[id]
 		witnesses := e.witnesses(id)
 		isSuspect := len(silent) == 1 || !reported
 		missedByAll := silent[id] > 0 && isSuspect && e.fitsPause(id, silent)
-		lostByAll := len(witnesses) > 1 && len(e.others(id, func(s Span) bool { return s.lost(id) })) > 1 && len(e.others(0, Span.lostAllPeers)) < 2
-		hadRestartLock := len(e.others(id, func(s Span) bool { return s.LockHolder == id && s.lost(id) })) > 0
-		gone := a.removed(id) && len(own.Lost) == 0 && len(witnesses) > 0
+		lostByAll := len(witnesses) > 1 && len(e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) })) > 1 && len(e.membersWhere(0, Span.lostAllPeers)) < 2
+		hadRestartLock := len(e.membersWhere(id, func(s Span) bool { return s.LockHolder == id && s.lostConnectionTo(id) })) > 0
+		gone := a.isRemoved(id) && len(own.Lost) == 0 && len(witnesses) > 0
 		wasSilent := refused || missedByAll || lostByAll || hadRestartLock || gone
 		if e.absent[id] != nil || !wasSilent {
 			continue
@@ -146,33 +146,33 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 	a.findUnreachable(e)
 	// Ignore minor symptoms. A connection that was reset is back immediately, and a few seconds of missed keepalives
 	// may only mean that the sample was slow.
-	noticed := e.others(0, func(s Span) bool {
+	noticed := e.membersWhere(0, func(s Span) bool {
 		return time.Duration(s.MissedKeepalives) > longStall+2*time.Second || s.Leaderless || slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Still })
 	})
 	if len(noticed) > 0 && len(e.absent) == 0 && len(e.members) > 1 {
 		f := a.addFinding(0, e.Period)
-		f.conclude(Unknown, "%s lost contact with other members", joinNames(a.named(noticed)))
+		f.conclude(Unknown, "%s lost contact with other members", joinNames(a.membersByName(noticed)))
 		f.addEvidence("the history does not show which member or link failed")
-		f.Peers, f.Ongoing = a.named(e.members), e.views[noticed[0]].Leaderless && a.isDownNow(noticed[0])
+		f.Peers, f.Ongoing = a.membersByName(e.members), e.views[noticed[0]].Leaderless && a.isDownNow(noticed[0])
 	}
 }
 
 // findUnreachable adds findings for the members that were running and in contact with their peers, but did not answer
 // requests from their own host.
 func (a *analyzer) findUnreachable(e *episode) {
-	for _, id := range e.others(0, func(s Span) bool { return s.Hung && s.Started.IsZero() && e.absent[s.Member] == nil }) {
-		own, f := e.views[id], a.addFinding(id, e.affected[id])
+	for _, id := range e.membersWhere(0, func(s Span) bool { return s.Hung && s.Started.IsZero() && e.absent[s.Member] == nil }) {
+		own, f := e.views[id], a.addFinding(id, e.faultPeriods[id])
 		f.Ongoing = own.Open && a.isDownNow(id)
 		switch {
 		case own.Failure != "":
 			f.conclude(Unreachable, "the client port of %s could not be used", f.Member)
 			f.addEvidence("etcd was running, but a request from its own host failed: %s", own.Failure)
-		case len(e.others(id, Span.heardAll)) > 0:
+		case len(e.membersWhere(id, Span.heardAllPeers)) > 0:
 			f.conclude(Unreachable, "the client port of %s did not answer", f.Member)
 			f.addEvidence("a request from its own host timed out, while its peers kept receiving its keepalives")
 		default:
 			f.conclude(Unknown, "etcd on %s was running, but did not answer requests from its own host", f.Member)
 		}
-		f.closed = own.Closed
+		f.portClosed = own.Closed
 	}
 }

@@ -53,18 +53,18 @@ func (e *episode) fitsPause(id joiner.ID, silent map[joiner.ID]time.Duration) bo
 	leader := e.views[witnesses[0]].Leader
 	severalDown := len(silent) > 1 || len(e.absent) > 0 || len(e.members) == 2
 	if leader == id && !severalDown {
-		return len(e.others(id, Span.sawElection)) > 0 || silent[id] < 2*e.views[witnesses[0]].timeout()
+		return len(e.membersWhere(id, Span.sawElection)) > 0 || silent[id] < 2*e.views[witnesses[0]].electionTimeout()
 	}
-	return severalDown || len(e.others(id, Span.missedLeader)) == 0
+	return severalDown || len(e.membersWhere(id, Span.lostItsLeader)) == 0
 }
 
 // pauseEvidence returns the indirect evidence that a silent member was paused, or "" if there is none.
 func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	own, reported := e.views[id]
 	lostSome := len(own.Lost) > 0 && !own.lostAllPeers()
-	wasRunning := own.unanswered() || lostSome || own.Leaderless || own.leaderlessFor() > silent/2
-	kernelAnswered := len(e.others(id, Span.unanswered)) == 0
-	stayedConnected := len(e.others(id, func(s Span) bool { return s.lost(id) })) == 0
+	wasRunning := own.hasUnackedPackets() || lostSome || own.Leaderless || own.leaderlessFor() > silent/2
+	kernelAnswered := len(e.membersWhere(id, Span.hasUnackedPackets)) == 0
+	stayedConnected := len(e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) })) == 0
 	reportedOrFollower := func() bool { return reported || e.views[e.witnesses(id)[0]].Leader != id }
 	switch {
 	case wasRunning:
@@ -73,7 +73,7 @@ func (e *episode) pauseEvidence(id joiner.ID, silent time.Duration) string {
 	case !reported:
 	case own.wasLeader() && own.LateHeartbeats > 0:
 		return "it was etcd's leader, and its heartbeats were late. A network partition would not have delayed sending them"
-	case !own.wasLeader() && !own.missedLeader() && silent > 2*own.timeout():
+	case !own.wasLeader() && !own.lostItsLeader() && silent > 2*own.electionTimeout():
 		return "it never lost contact with etcd's leader, which rules out a network partition"
 	case !own.wasLeader() && stayedConnected && len(own.Lost) == 0:
 		return "the peers' packets got no answer, but its own host had no unanswered packets, which rules out a network partition"
@@ -102,7 +102,7 @@ func (s Span) directPauseEvidence(minDuration time.Duration) (evidence []string)
 // concludePause sets the cause to Paused. It blames a lack of processor time or memory only if that accounts for the
 // duration.
 func (f *finding) concludePause(own Span) {
-	minDuration := max(f.Lasted/2, own.timeout())
+	minDuration := max(f.Lasted/2, own.electionTimeout())
 	f.conclude(Paused, "etcd on %s, or its whole machine, was paused", f.Member)
 	if !own.Stopped && own.Starved.longest() >= minDuration {
 		f.Summary, f.Remedy = fmt.Sprintf("etcd on %s was starved of processor time or memory", f.Member), starvedRemedy

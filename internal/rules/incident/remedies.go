@@ -58,7 +58,7 @@ func (a *analyzer) withCommand(i Incident) Incident {
 
 // hostOf returns the name of a member, followed by its address if that differs from the name.
 func (a *analyzer) hostOf(m Member) string {
-	for _, peerURL := range a.current(m.ID).PeerURLs {
+	for _, peerURL := range a.currentMember(m.ID).PeerURLs {
 		if u, err := url.Parse(peerURL); err == nil && u.Hostname() != m.Name {
 			return fmt.Sprintf("%s (%s)", m, u.Hostname())
 		}

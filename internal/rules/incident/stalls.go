@@ -11,18 +11,18 @@ import (
 
 // findStalls adds findings for the members that were slow, but stayed in contact with their peers.
 func (a *analyzer) findStalls() {
-	for _, id := range a.reporters() {
-		for _, run := range a.unexplainedRuns(id, func(s Span) bool { return s.stalls() || s.starves() }, explainsStall) {
+	for _, id := range a.membersWithSpans() {
+		for _, run := range a.unexplainedSeries(id, func(s Span) bool { return s.hasDiskStall() || s.isStarved() }, explainsStall) {
 			a.explainStall(run)
 		}
 	}
 	// Report an overload only if there is no other fault. Any fault makes requests slow or fail, and clients then add
 	// load by retrying.
-	for _, id := range a.reporters() {
+	for _, id := range a.membersWithSpans() {
 		isOverloaded := func(s Span) bool {
-			return s.overloaded() && len(a.findingsIn(s.Period, func(f *finding) bool { return f.Cause != Overload })) == 0
+			return s.isOverloaded() && len(a.findingsIn(s.Period, func(f *finding) bool { return f.Cause != Overload })) == 0
 		}
-		for _, run := range a.unexplainedRuns(id, isOverloaded, hasCause(Overload)) {
+		for _, run := range a.unexplainedSeries(id, isOverloaded, hasCause(Overload)) {
 			a.concludeOverload(merge(run))
 		}
 	}
@@ -31,11 +31,11 @@ func (a *analyzer) findStalls() {
 // explainsStall reports whether a finding accounts for slow fsyncs. A pause does, because an fsync that is in progress
 // during the pause appears to take that much longer.
 func explainsStall(f *finding) bool {
-	return f.absent || f.Cause == Unknown || f.Cause == Defragmentation
+	return f.wasNotRunning || f.Cause == Unknown || f.Cause == Defragmentation
 }
 
-// unexplainedRuns returns the series of consecutive spans in which a member shows a symptom that no finding explains.
-func (a *analyzer) unexplainedRuns(id joiner.ID, hasSymptom func(Span) bool, explains func(*finding) bool) (runs [][]Span) {
+// unexplainedSeries returns the series of consecutive spans in which a member shows a symptom that no finding explains.
+func (a *analyzer) unexplainedSeries(id joiner.ID, hasSymptom func(Span) bool, explains func(*finding) bool) (runs [][]Span) {
 	var last Span
 	for _, span := range a.byMember[id] {
 		if !hasSymptom(span) || a.findingOf(id, span.Period, explains) != nil {
@@ -53,17 +53,17 @@ func (a *analyzer) unexplainedRuns(id joiner.ID, hasSymptom func(Span) bool, exp
 // disk. So if the peers missed none during a long fsync, the process was running and the disk itself was slow.
 func (a *analyzer) explainStall(run []Span) {
 	own := merge(run)
-	if own.surge() && own.overloaded() {
+	if own.hasLoadSurge() && own.isOverloaded() {
 		a.concludeOverload(own)
 		return
 	}
 	syncs, longest := time.Duration(own.Syncs.Total), time.Duration(own.Syncs.Longest)
 	f := a.addFinding(own.Member, run[0].widened(time.Duration(run[0].Syncs.Longest), 0)) // an fsync is counted when it completes
 	f.Window.To = own.To
-	a.extend(f, own.Period)
+	a.extendScope(f, own.Period)
 	defer func() { f.Longest = longest }()
 
-	if len(own.directPauseEvidence(max(syncs/2, own.timeout()))) > 0 {
+	if len(own.directPauseEvidence(max(syncs/2, own.electionTimeout()))) > 0 {
 		f.setLength(max(syncs, own.Starved.longest()))
 		f.concludePause(own)
 		f.quoteLog(own, LoggedHeartbeat)
@@ -116,11 +116,11 @@ func (a *analyzer) concludeOverload(own Span) {
 		found = append(found, a.addFinding(0, own.Period))
 	}
 	f := found[0]
-	a.extend(f, own.Period)
+	a.extendScope(f, own.Period)
 	if !slices.Contains(f.Peers, a.member(own.Member)) {
 		f.Peers = append(f.Peers, a.member(own.Member))
 		f.addEvidence("on %s, %d requests were slow and %d writes failed", a.member(own.Member), own.SlowApplies, own.Failed)
-		if own.surge() {
+		if own.hasLoadSurge() {
 			f.addEvidence("its clients caused %d requests and %s of traffic more than usual", own.Requests, format.Bytes(own.Traffic))
 		}
 	}
@@ -131,8 +131,8 @@ func (a *analyzer) concludeOverload(own Span) {
 // heardByPeers reports whether a peer has spans for the same time, and missed no keepalives in them.
 func (a *analyzer) heardByPeers(own Span) bool {
 	return slices.ContainsFunc(own.Peers, func(id joiner.ID) bool {
-		seen, reported := a.during(id, own.Period)
-		return reported && seen.heardAll()
+		seen, reported := a.mergedSpan(id, own.Period)
+		return reported && seen.heardAllPeers()
 	})
 }
 
@@ -140,7 +140,7 @@ func (a *analyzer) heardByPeers(own Span) bool {
 // probes or keepalives.
 func (a *analyzer) slowForPeers(own Span) bool {
 	return slices.ContainsFunc(own.Peers, func(id joiner.ID) bool {
-		seen, _ := a.during(id, own.Period)
+		seen, _ := a.mergedSpan(id, own.Period)
 		slowest := seen.RoundTrips[own.Member] > 0
 		for peer, trip := range seen.RoundTrips {
 			if peer != own.Member && 2*trip >= seen.RoundTrips[own.Member] { // then the network was slow

@@ -10,27 +10,27 @@ import (
 // findStorageEvents finds the full databases, the full disks and the defragmentations.
 func (a *analyzer) findStorageEvents() {
 	var alarms []*finding // the alarms that are still active
-	for _, span := range a.all {
+	for _, span := range a.sortedSpans {
 		for _, id := range span.NoSpace {
 			f := a.findingOf(id, span.Period, hasCause(FullDatabase))
 			if f == nil { // every host sees the alarm
 				f = a.addFinding(id, span.Period)
 				f.conclude(FullDatabase, "the database of %s reached its quota", f.Member)
 				f.addEvidence("etcd raised the alarm NOSPACE for it")
-				f.Ongoing = slices.Contains(a.current(id).Alarms, "NOSPACE")
+				f.Ongoing = slices.Contains(a.currentMember(id).Alarms, "NOSPACE")
 				alarms = append(alarms, f)
 			}
-			f.narrow(span.Period)
+			f.narrowWindow(span.Period)
 			f.quoteLog(span, LoggedQuota)
-			if raised, found := span.logged(LoggedAlarm); found {
+			if raised, found := span.firstLogLine(LoggedAlarm); found {
 				f.setTime(raised.Time)
 			}
 		}
 		if span.Disarmed {
 			for _, f := range alarms {
-				f.Ongoing, f.disarmed = false, span.Period
-				if l, found := span.logged(LoggedDisarm); found {
-					f.disarmed = moment(l.Time)
+				f.Ongoing, f.alarmCleared = false, span.Period
+				if l, found := span.firstLogLine(LoggedDisarm); found {
+					f.alarmCleared = moment(l.Time)
 				}
 			}
 			alarms = nil
@@ -51,7 +51,7 @@ func (a *analyzer) findStorageEvents() {
 // alarmOutage returns the period in which the cluster refused writes because a database was full. The second result is
 // false if the alarm has been cleared, but no host recorded when.
 func (a *analyzer) alarmOutage(f *finding) (_ Outage, known bool) {
-	raised, ended := f.Window, f.disarmed
+	raised, ended := f.Window, f.alarmCleared
 	if f.Exact {
 		raised = moment(f.Time)
 	}

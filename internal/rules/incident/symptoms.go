@@ -9,7 +9,7 @@ import (
 // DefaultTimeout is etcd's default election timeout.
 const DefaultTimeout = time.Second
 
-func (s Span) timeout() time.Duration {
+func (s Span) electionTimeout() time.Duration {
 	if s.Timeout <= 0 {
 		return DefaultTimeout
 	}
@@ -19,8 +19,8 @@ func (s Span) timeout() time.Duration {
 // Eventful reports whether anything unusual happened during the span. Such spans are stored and uploaded. The others
 // are called quiet.
 func (s Span) Eventful() bool {
-	network := s.missedLeader() || s.MissedKeepalives > 0 || s.sawSlowLink()
-	slow := s.stalls() || s.starves() || s.overloaded()
+	network := s.lostItsLeader() || s.MissedKeepalives > 0 || s.sawSlowLink()
+	slow := s.hasDiskStall() || s.isStarved() || s.isOverloaded()
 	return s.Severe() || network || slow || len(s.Left)+len(s.Joined) > 0 || s.Defrag > 0
 }
 
@@ -39,7 +39,7 @@ func (s Span) IsEvidenceFor(other Span) bool {
 	if other.Member == s.Member || other.Action != "" || !s.Touches(other.Period) {
 		return false
 	}
-	affected := s.unanswered() || len(s.RoundTrips) > 0
+	affected := s.hasUnackedPackets() || len(s.RoundTrips) > 0
 	bothAffected := other.Eventful() && affected
 	return other.Severe() || other.sawNetworkFault() || bothAffected
 }
@@ -48,16 +48,16 @@ func (s Span) IsEvidenceFor(other Span) bool {
 // the connection.
 const longStall = 5 * time.Second
 
-// stalls reports whether the disk was slow compared with the election timeout. It caps the timeout at two seconds,
-// because clients do not become more patient when the election timeout is raised.
-func (s Span) stalls() bool {
-	limit := min(s.timeout(), 2*time.Second)
+// hasDiskStall reports whether the disk was slow compared with the election timeout. It caps the timeout at two
+// seconds, because clients do not become more patient when the election timeout is raised.
+func (s Span) hasDiskStall() bool {
+	limit := min(s.electionTimeout(), 2*time.Second)
 	return time.Duration(s.Syncs.Longest) >= limit || time.Duration(s.Syncs.Total) >= 5*limit
 }
 
-// starves reports whether etcd's CPU limit or other processes kept it from running for a long time. It ignores steal
+// isStarved reports whether etcd's CPU limit or other processes kept it from running for a long time. It ignores steal
 // time, because a busy hypervisor steals that much in a minute without doing harm.
-func (s Span) starves() bool {
+func (s Span) isStarved() bool {
 	return time.Duration(max(s.Starved.Queued, s.Starved.Throttled)) >= longStall
 }
 
@@ -70,7 +70,7 @@ func (s Span) sawElection() bool {
 	return s.LeaderChanges > 0 && s.Leader != 0 && s.NextLeader != s.Leader
 }
 
-func (s Span) logged(topic Topic) (Line, bool) {
+func (s Span) firstLogLine(topic Topic) (Line, bool) {
 	i := slices.IndexFunc(s.Journal, func(l Line) bool { return l.Topic == topic })
 	if i < 0 {
 		return Line{}, false
@@ -78,41 +78,43 @@ func (s Span) logged(topic Topic) (Line, bool) {
 	return s.Journal[i], true
 }
 
-// unanswered reports whether the host sent packets that were not acknowledged. A partition of three seconds causes more
-// than six of them, because etcd has two streams to each peer, and the kernel retransmits a segment four times in that
-// time. The counter includes the packets of all programs, so it is evidence only if etcd has noticed a problem too.
-func (s Span) unanswered() bool { return s.Unanswered >= 6 }
+// hasUnackedPackets reports whether the host sent packets that were not acknowledged. A partition of three seconds
+// causes more than six of them, because etcd has two streams to each peer, and the kernel retransmits a segment four
+// times in that time. The counter includes the packets of all programs, so it is evidence only if etcd has noticed a
+// problem too.
+func (s Span) hasUnackedPackets() bool { return s.Unanswered >= 6 }
 
-func (s Span) missedLeader() bool { return s.LeaderChanges > 0 || s.Leaderless }
+func (s Span) lostItsLeader() bool { return s.LeaderChanges > 0 || s.Leaderless }
 
 func (s Span) wasLeader() bool { return s.Leader == s.Member }
 
-func (s Span) sawSlowLink() bool { return len(s.RoundTrips) > 0 && s.unanswered() }
+func (s Span) sawSlowLink() bool { return len(s.RoundTrips) > 0 && s.hasUnackedPackets() }
 
 func (s Span) sawNetworkFault() bool {
 	stoppedAnswering := s.Hung && s.Started.IsZero()
-	cutOffFromLeader := s.unanswered() && s.missedLeader()
+	cutOffFromLeader := s.hasUnackedPackets() && s.lostItsLeader()
 	return s.MissedKeepalives > 0 || len(s.Lost) > 0 || stoppedAnswering || s.Leaderless || s.sawSlowLink() || cutOffFromLeader
 }
 
 // missedKeepalivesOnly reports whether the member missed keepalives without losing a connection.
 func (s Span) missedKeepalivesOnly() bool { return s.MissedKeepalives > 0 && len(s.Lost) == 0 }
 
-// heardAll reports whether the member ran throughout the span, and stayed in contact with all peers.
-func (s Span) heardAll() bool {
+// heardAllPeers reports whether the member ran throughout the span, and stayed in contact with all peers.
+func (s Span) heardAllPeers() bool {
 	return len(s.Lost) == 0 && s.MissedKeepalives == 0 && s.Exit == nil && s.Started.IsZero() && !s.Open
 }
 
-// surge reports whether the client load was far above the baseline, and higher than any small cluster normally needs.
-func (s Span) surge() bool {
+// hasLoadSurge reports whether the client load was far above the baseline, and higher than any small cluster normally
+// needs.
+func (s Span) hasLoadSurge() bool {
 	seconds := max(s.Length().Seconds(), 10) // after a stall, the whole backlog arrives within a short span
 	return float64(s.Requests)/seconds >= 200 || float64(s.Traffic)/seconds >= 1e6
 }
 
-// overloaded reports whether client load slowed the member down. It requires several symptoms, because any busy machine
-// has some slow requests, and any client that disconnects causes failed ones.
-func (s Span) overloaded() bool {
-	if s.surge() {
+// isOverloaded reports whether client load slowed the member down. It requires several symptoms, because any busy
+// machine has some slow requests, and any client that disconnects causes failed ones.
+func (s Span) isOverloaded() bool {
+	if s.hasLoadSurge() {
 		slowAndFailing := s.SlowApplies >= 5 && s.Failed > 0
 		return s.SlowApplies >= 50 || slowAndFailing
 	}

@@ -68,7 +68,7 @@ func (c Coordinator) Update(s Poll) Coordinator {
 		s.Elapsed = 0
 	}
 	c.lockedFor += s.Elapsed
-	if c.lock() == nil {
+	if c.checkLock() == nil {
 		c.lockedFor = 0
 	}
 	c.noQuorumFor, c.status, c.members = 0, s.Status, c.cloneMembers()
@@ -143,7 +143,7 @@ func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text
 // Next decides what the coordinator does next. It grants a permit only while every member is healthy, every host has
 // reported that it is ready or finished, no other host is acting, and no host has the restart lock.
 func (c Coordinator) Next() Step {
-	if failed := c.inState(Failed); len(failed) > 0 {
+	if failed := c.membersInState(Failed); len(failed) > 0 {
 		return Step{Stop: refused(c.describeEach(failed, func(t memberState) string { return "has failed: " + t.report.Why }), "fix that host and start its etcd, "+thenRetry)}
 	}
 	if c.noQuorumFor > 0 || !c.status.Quorum {
@@ -152,11 +152,11 @@ func (c Coordinator) Next() Step {
 	if m, open := c.ActiveMember(); open && !c.missedPermit() && hasMember(c.status.Cluster, m.ID) {
 		return c.duringStep(c.members[m.ID])
 	}
-	if stop := cmp.Or(c.memberGone(), CheckCluster(c.status, c.Order.Task.Outage)); stop != nil {
+	if stop := cmp.Or(c.checkNoMemberRemoved(), CheckCluster(c.status, c.Order.Task.Outage)); stop != nil {
 		return Step{Stop: stop}
 	}
 	step := c.betweenPermits()
-	step.Locked = c.lock()
+	step.Locked = c.checkLock()
 	return step
 }
 
@@ -170,8 +170,8 @@ func (c Coordinator) betweenPermits() Step {
 	if step, waits := c.awaitReports(); waits {
 		return step
 	}
-	ready := c.inState(Ready)
-	lock := c.lock()
+	ready := c.membersInState(Ready)
+	lock := c.checkLock()
 	switch {
 	case c.CheckOnly || len(ready) == 0:
 		return Step{Done: true}
@@ -186,7 +186,7 @@ func (c Coordinator) betweenPermits() Step {
 	return Step{Permit: Permit{ready[0].ID, ready[0].report.Nonce}}
 }
 
-func (c Coordinator) lock() *Stop { return CheckLock(c.status, c.Order.Task) }
+func (c Coordinator) checkLock() *Stop { return CheckLock(c.status, c.Order.Task) }
 
 func (c Coordinator) reportTimeout() time.Duration { return min(ReportTimeout, c.Timeout) }
 
@@ -229,9 +229,9 @@ func (c Coordinator) duringStep(t memberState) Step {
 		"bring that host and its etcd up, "+thenRetry)}
 }
 
-// memberGone stops the operation if a member was removed while it ran. That also covers a recovery, which always
-// removes members.
-func (c Coordinator) memberGone() *Stop {
+// checkNoMemberRemoved stops the operation if a member was removed while it ran. That also covers a recovery, which
+// always removes members.
+func (c Coordinator) checkNoMemberRemoved() *Stop {
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
 		if !hasMember(c.status.Cluster, id) {
 			return notNow(Name(c.members[id].Member)+" left the cluster during this rolling operation", "wait until the cluster has the members that it should have, "+thenRetry)
@@ -283,7 +283,7 @@ func (c Coordinator) awaitMembers() (step Step, waits bool) {
 	if c.Order.Permit.Member == 0 {
 		limit = downTolerance
 	}
-	if slices.ContainsFunc(c.listed(), func(t memberState) bool { return t.downFor > limit }) {
+	if slices.ContainsFunc(c.currentMembers(), func(t memberState) bool { return t.downFor > limit }) {
 		return Step{Stop: stop}, true
 	}
 	return Step{}, true
@@ -292,12 +292,12 @@ func (c Coordinator) awaitMembers() (step Step, waits bool) {
 // awaitReports waits for the reports of all hosts, even if one has already reported that it is unable, so that a
 // single run names every host that needs fixing.
 func (c Coordinator) awaitReports() (step Step, waits bool) {
-	unable := c.inState(Unable)
-	missing := slices.DeleteFunc(c.listed(), func(t memberState) bool {
+	unable := c.membersInState(Unable)
+	missing := slices.DeleteFunc(c.currentMembers(), func(t memberState) bool {
 		return t.report.State == Ready || t.report.State == Unable || t.report.State.Finished()
 	})
 	if slices.ContainsFunc(missing, func(t memberState) bool { return t.noReportFor <= c.reportTimeout() }) {
-		return Step{WaitingFor: c.waitsFor(missing)}, true
+		return Step{WaitingFor: c.describeWait(missing)}, true
 	}
 	if len(missing)+len(unable) == 0 {
 		return Step{}, false
@@ -334,7 +334,7 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 // NoHostInfo explains why a host may not have published any host info in the cluster.
 const NoHostInfo = "its elastic-etcd is too old for rolling operations, or its maintenance timer has never run"
 
-func (c Coordinator) waitsFor(missing []memberState) string {
+func (c Coordinator) describeWait(missing []memberState) string {
 	var names []string
 	for _, t := range missing {
 		if c.HasHostInfo[t.ID] {
@@ -346,16 +346,16 @@ func (c Coordinator) waitsFor(missing []memberState) string {
 	return "the next run of maintain on " + strings.Join(names, ", ")
 }
 
-// listed returns the current members in the sequence in which they act.
-func (c Coordinator) listed() (all []memberState) {
+// currentMembers returns the current members in the sequence in which they act.
+func (c Coordinator) currentMembers() (all []memberState) {
 	for _, m := range Sequence(c.status) {
 		all = append(all, c.members[m.ID])
 	}
 	return all
 }
 
-func (c Coordinator) inState(s State) []memberState {
-	return slices.DeleteFunc(c.listed(), func(t memberState) bool { return t.report.State != s })
+func (c Coordinator) membersInState(s State) []memberState {
+	return slices.DeleteFunc(c.currentMembers(), func(t memberState) bool { return t.report.State != s })
 }
 
 func (c Coordinator) describeEach(all []memberState, says func(memberState) string) string {

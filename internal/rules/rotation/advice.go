@@ -28,27 +28,27 @@ func (p Progress) Advise(at HostSetup) Advice {
 		a = p.replaceAdvice(at)
 		a.Title = "members with the dropped secret " + p.Old
 	case p.Procedure == Rotation:
-		a = p.rotate(at)
+		a = p.rotationAdvice(at)
 		if at.Unit != "" && p.Next != Restore {
 			a.Text = slices.Insert(a.Text, 0, "to continue, add the new secret to the secret file of every host, and then run on one member: elastic-etcd secret rotate", "", "or by hand:")
 		}
 		a.Title = fmt.Sprintf("rotation from the secret %s to %s", p.Old, p.New)
 	case p.Procedure == FromHTTP:
-		a = p.leaveHTTP(at)
+		a = p.fromHTTPAdvice(at)
 		a.Title = "migration from http to the secret " + p.New
 	case p.Procedure == FromOwnCA:
-		a = p.leaveOwnCA(at)
+		a = p.fromOwnCAAdvice(at)
 		a.Title = "migration from the cluster's own CA to the secret " + p.New
 	}
 	if unreachable := p.Members.where(func(m Member) bool { return !m.Answers }); len(unreachable) > 0 && p.Next != Replace {
-		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, because no step can complete without them: "+list(unreachable))
+		a.Text = slices.Insert(a.Text, 0, "first start or evict these members, because no step can complete without them: "+joinNames(unreachable))
 	}
 	return a
 }
 
-// rolling returns the advice for a step that ends with a restart of each remaining member.
-func (p Progress) rolling(setup HostSetup, text []string, commands ...string) Advice {
-	each := "on " + list(p.Left) + ", one host after the other"
+// rollingAdvice returns the advice for a step that ends with a restart of each remaining member.
+func (p Progress) rollingAdvice(setup HostSetup, text []string, commands ...string) Advice {
+	each := "on " + joinNames(p.Left) + ", one host after the other"
 	if setup.Unit != "" {
 		restart := "elastic-etcd restart"
 		if len(p.Members) < 3 {
@@ -62,48 +62,48 @@ func (p Progress) rolling(setup HostSetup, text []string, commands ...string) Ad
 	return Advice{Text: append(text, "then restart etcd through elastic-etcd "+each), Commands: commands}
 }
 
-func (p Progress) rotate(at HostSetup) Advice {
+func (p Progress) rotationAdvice(at HostSetup) Advice {
 	switch p.Next {
 	case Restore:
-		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, list(p.Left))}}
+		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, joinNames(p.Left))}}
 	case Trust:
-		return p.rolling(at, []string{fmt.Sprintf("next, step 1 of 3, trust both: give every host the secret file with both %s and %s", p.Old, p.New)})
+		return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 1 of 3, trust both: give every host the secret file with both %s and %s", p.Old, p.New)})
 	case Sign:
 		a := Advice{Text: []string{
 			fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
-			"then run on every host, without a restart (still to do: " + list(p.Left) + "):",
+			"then run on every host, without a restart (still to do: " + joinNames(p.Left) + "):",
 		}, Commands: []string{"elastic-etcd secret prefer " + p.New + at.Flags}}
 		if at.Flags != "" {
-			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host (still to do: " + list(p.Left) + "):"
+			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host (still to do: " + joinNames(p.Left) + "):"
 			return a
 		}
 		a.Commands = append(a.Commands, "elastic-etcd maintain")
 		return a
 	}
-	return p.rolling(at, []string{fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew NAME --out DIR), because its current certificate will stop working", p.Old)},
+	return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew NAME --out DIR), because its current certificate will stop working", p.Old)},
 		"elastic-etcd secret drop "+p.Old+at.Flags)
 }
 
-func (p Progress) leaveHTTP(at HostSetup) Advice {
+func (p Progress) fromHTTPAdvice(at HostSetup) Advice {
 	if p.Next == Trust {
-		return p.rolling(at, []string{
+		return p.rollingAdvice(at, []string{
 			"next, step 1 of 2, trust the secret: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)",
 			"if etcd's settings have listen-client-urls, add each of those URLs a second time with https://, on the same port",
 		})
 	}
 	if slices.ContainsFunc(p.Left, func(m Member) bool { return m.PlainPeers }) {
-		return p.rolling(at, []string{
+		return p.rollingAdvice(at, []string{
 			"next, step 2 of 2, use https: remove " + strings.Join(PeerURLs, " and ") + " from the settings of etcd and elastic-etcd",
 			"applications can still use http, unless you also " + closeHTTP,
 			"each restart takes --dead-after longer, because the member's peer URL changes",
 		})
 	}
-	return p.rolling(at, []string{"next, close http: first switch every application to https, with a certificate from elastic-etcd client add", closeHTTP})
+	return p.rollingAdvice(at, []string{"next, close http: first switch every application to https, with a certificate from elastic-etcd client add", closeHTTP})
 }
 
 const closeHTTP = "remove advertise-client-urls and listen-client-urls from etcd's settings, and set ELASTIC_ETCD_CLOSE_HTTP=true (--close-http)"
 
-func (p Progress) leaveOwnCA(at HostSetup) Advice {
+func (p Progress) fromOwnCAAdvice(at HostSetup) Advice {
 	switch p.Next {
 	case Trust:
 		text := []string{"next, step 1 of 3, trust both: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)"}
@@ -117,14 +117,14 @@ func (p Progress) leaveOwnCA(at HostSetup) Advice {
 		if len(commands) == 0 {
 			text = append(text, "append what this prints to etcd's trusted-ca-file and peer-trusted-ca-file: elastic-etcd secret ca"+at.Flags)
 		}
-		return p.rolling(at, text, commands...)
+		return p.rollingAdvice(at, text, commands...)
 	case Sign:
-		return p.rolling(at, []string{
+		return p.rollingAdvice(at, []string{
 			"next, step 2 of 3, sign with the secret: first add its CA to the CA file of every application; this prints it: elastic-etcd secret ca" + at.Flags,
 			"remove cert-file, key-file, peer-cert-file and peer-key-file from etcd's settings, and --cert, --key and --peer-cert-file, --peer-key-file from those of elastic-etcd",
 		})
 	}
-	return p.rolling(at, []string{
+	return p.rollingAdvice(at, []string{
 		"next, step 3 of 3, drop the cluster's own CA: first give every application a new certificate (elastic-etcd client add), because its current certificate will stop working",
 		"remove trusted-ca-file and peer-trusted-ca-file from etcd's settings, and --cacert and --peer-trusted-ca-file from those of elastic-etcd",
 	})

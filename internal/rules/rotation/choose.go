@@ -42,7 +42,7 @@ type Choice struct {
 // Choose decides which secrets a host uses. It follows the secret file as closely as it can without cutting the host
 // off from the members.
 func Choose(h Host, members Members) Choice {
-	c := Choice{Signs: signer(h, members)}
+	c := Choice{Signs: chooseSigner(h, members)}
 	// If an old copy of the secret file is deployed again, the host returns to the old secret. That only undoes the
 	// second step of the rotation, so it must not be recorded as a switch. Otherwise the old secret would look like the
 	// new one, and the third step would drop the wrong secret.
@@ -54,24 +54,24 @@ func Choose(h Host, members Members) Choice {
 		}
 	}
 	for _, id := range h.Trusts {
-		mayBeInUse := id == c.Signs || h.Alone || len(members.needing(id)) > 0
+		mayBeInUse := id == c.Signs || h.Alone || len(members.possiblyNeeding(id)) > 0
 		if mayBeInUse && !slices.Contains(h.Secrets, id) {
 			c.Keeps = append(c.Keeps, id)
 		}
 	}
 	if first := h.Secrets[0]; c.Signs != first {
-		c.Waits = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s", c.Signs, first, list(members.rejecting(first)))
+		c.Waits = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s", c.Signs, first, joinNames(members.rejecting(first)))
 	}
 	if len(c.Keeps) > 0 {
-		c.Early = droppedEarly(c, members)
+		c.Early = droppedEarlyWarning(c, members)
 	}
 	return c
 }
 
-// signer returns the secret to sign with. That is the first secret in the file, once all members accept it. Until
+// chooseSigner returns the secret to sign with. That is the first secret in the file, once all members accept it. Until
 // then it is the secret that the most members accept. So a member nearly always keeps the secret that it already uses,
 // and a new host chooses the same secret as the members.
-func signer(h Host, members Members) string {
+func chooseSigner(h Host, members Members) string {
 	if !h.Alone && len(members.rejecting(h.Secrets[0])) == 0 {
 		return h.Secrets[0]
 	}
@@ -80,7 +80,7 @@ func signer(h Host, members Members) string {
 		if !slices.Contains(h.Secrets, id) { // this host cannot probe with a secret that it does not have
 			accepting = len(members.trusting(id))
 		}
-		return []int{accepting, count(id == h.Signs), len(members.signing(id))}
+		return []int{accepting, oneIf(id == h.Signs), len(members.signing(id))}
 	}
 	candidates := h.Secrets
 	if h.Signs != "" {
@@ -89,21 +89,21 @@ func signer(h Host, members Members) string {
 	return slices.MaxFunc(candidates, func(a, b string) int { return slices.Compare(score(a), score(b)) })
 }
 
-func count(b bool) int {
+func oneIf(b bool) int {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-func droppedEarly(c Choice, members Members) string {
+func droppedEarlyWarning(c Choice, members Members) string {
 	old := c.Keeps[0]
 	if old == c.Signs {
 		return fmt.Sprintf("the secret %s was removed from the secret file too early: this host keeps its current certificate, but cannot renew it; put that line back, and run: elastic-etcd status", old)
 	}
-	return fmt.Sprintf("the secret %s is not in the secret file, but stays trusted while members may sign with it: %s; for the next step, run: elastic-etcd status", old, list(members.needing(old)))
+	return fmt.Sprintf("the secret %s is not in the secret file, but stays trusted while members may sign with it: %s; for the next step, run: elastic-etcd status", old, joinNames(members.possiblyNeeding(old)))
 }
 
-func list(members Members) string {
+func joinNames(members Members) string {
 	return cmp.Or(strings.Join(members.Names(), ", "), "no member is known")
 }

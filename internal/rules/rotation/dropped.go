@@ -34,20 +34,20 @@ func VerifyDropped(cas secret.CAs, stored []byte) secret.Dropped {
 		var r record
 		payload, err := rollout.Verify(rollout.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
 		if err == nil && json.Unmarshal(payload, &r) == nil && !r.Dropped.HasID(ca.ID) {
-			return signed(r.Dropped)
+			return signedEntries(r.Dropped)
 		}
 	}
 	return nil
 }
 
-func signed(d secret.Dropped) secret.Dropped {
+func signedEntries(d secret.Dropped) secret.Dropped {
 	return slices.DeleteFunc(slices.Clone(d), func(r secret.Revocation) bool { return !r.Signed() })
 }
 
 // SignDropped returns the signed value of DroppedKey. It includes only the entries that other hosts can verify, and
 // returns nil if there are none.
 func SignDropped(cas secret.CAs, d secret.Dropped) []byte {
-	d = signed(d)
+	d = signedEntries(d)
 	if len(d) == 0 {
 		return nil
 	}
@@ -57,13 +57,13 @@ func SignDropped(cas secret.CAs, d secret.Dropped) []byte {
 
 // Unrecorded returns the known entries that are missing from the cluster's record, and that can be added to it.
 func Unrecorded(known, recorded secret.Dropped) secret.Dropped {
-	known = signed(known)
+	known = signedEntries(known)
 	return slices.DeleteFunc(known[max(0, len(known)-maxRecorded):], func(r secret.Revocation) bool { return recorded.HasID(r.ID) })
 }
 
-// leaving returns the members that have switched from formerID to one of the given secrets, and do not trust formerID
-// any more.
-func (all Members) leaving(formerID string, secrets []string) Members {
+// switchedAwayFrom returns the members that have switched from formerID to one of the given secrets, and do not trust
+// formerID any more.
+func (all Members) switchedAwayFrom(formerID string, secrets []string) Members {
 	return all.where(func(m Member) bool {
 		signsWithOne := len(m.Signs) > 0 && m.Signs[0] != formerID && slices.Contains(secrets, m.Signs[0])
 		return signsWithOne && m.After == formerID && !slices.Contains(m.Trusts, formerID)
@@ -76,7 +76,7 @@ func (all Members) leaving(formerID string, secrets []string) Members {
 // secret could have added that member.
 func (all Members) SeenDropped(secrets []string, memberCount int) (ids []string) {
 	for _, m := range all {
-		if m.After != "" && !slices.Contains(ids, m.After) && len(all.leaving(m.After, secrets)) > memberCount/2 {
+		if m.After != "" && !slices.Contains(ids, m.After) && len(all.switchedAwayFrom(m.After, secrets)) > memberCount/2 {
 			ids = append(ids, m.After)
 		}
 	}
@@ -98,8 +98,8 @@ func (all Members) Replacement(candidates, current []string) string {
 	}
 	for _, id := range candidates {
 		moved := all.where(func(m Member) bool { return slices.Contains(m.Accepts, id) && !trustsOld(m) })
-		certificateSaysSo := slices.ContainsFunc(current, func(old string) bool { return moved.switched(id, old) })
-		isEarlier := slices.ContainsFunc(current, func(old string) bool { return all.switched(old, id) })
+		certificateSaysSo := slices.ContainsFunc(current, func(old string) bool { return moved.anySwitched(id, old) })
+		isEarlier := slices.ContainsFunc(current, func(old string) bool { return all.anySwitched(old, id) })
 		isReplacement := certificateSaysSo || len(moved) > len(all.where(trustsOld))
 		if isReplacement && !isEarlier {
 			return id
@@ -125,7 +125,7 @@ func usingDropped(secrets []string, members Members) *Progress {
 		if len(m.Signs) == 0 || slices.Contains(secrets, m.Signs[0]) {
 			return false
 		}
-		othersHaveLeft := len(m.Accepts) == 0 && len(members.leaving(m.Signs[0], secrets)) > 0
+		othersHaveLeft := len(m.Accepts) == 0 && len(members.switchedAwayFrom(m.Signs[0], secrets)) > 0
 		return othersHaveLeft || slices.Contains(m.Dropped, m.Signs[0])
 	}
 	if left := members.where(isCutOff); len(left) > 0 {
@@ -146,11 +146,11 @@ func (p Progress) replaceAdvice(at HostSetup) Advice {
 	if at.Unit != "" {
 		how = "run elastic-etcd setup with --secret-file and a file that has the secret " + p.New + ", or put that file in place of the old one and run: systemctl restart " + at.Unit
 	}
-	return Advice{Text: []string{p.cutOff(), "next, on each of these hosts, " + how}}
+	return Advice{Text: []string{p.cutOffText(), "next, on each of these hosts, " + how}}
 }
 
-func (p Progress) cutOff() string {
-	return fmt.Sprintf("the cluster has dropped the secret %s, and these members are cut off because they still sign with it: %s", p.Old, list(p.Left))
+func (p Progress) cutOffText() string {
+	return fmt.Sprintf("the cluster has dropped the secret %s, and these members are cut off because they still sign with it: %s", p.Old, joinNames(p.Left))
 }
 
 // IgnoredLine returns a warning if the secret file contains a dropped secret as well as a valid one, and otherwise

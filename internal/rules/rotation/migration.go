@@ -51,9 +51,9 @@ func (s Settings) only(flags []string) Settings {
 // RetainedSettings returns the removed settings that etcd must keep for now, because other members or the
 // applications need them. If the operator took a step too early, the second result is a message that explains it.
 func RetainedSettings(m Migration, others Members) (retained Settings, why string) {
-	lagging, needing := others.rejecting(m.Secrets[0]), others.needing(OwnCA)
+	lagging, needing := others.rejecting(m.Secrets[0]), others.possiblyNeeding(OwnCA)
 	allAccept := len(lagging) == 0 && !m.First
-	secretIsTrusted := allAccept || onHTTPS(m.Secrets, others)
+	secretIsTrusted := allAccept || anyOnHTTPS(m.Secrets, others)
 	keepsPeerURLs := !secretIsTrusted && m.Gone.hasAny(PeerURLs)
 	keepsCertificates := !secretIsTrusted && m.Gone.hasAny(Certificates)
 	keepsPeerSettings := keepsPeerURLs || keepsCertificates
@@ -74,11 +74,11 @@ func RetainedSettings(m Migration, others Members) (retained Settings, why strin
 
 	switch {
 	case keepsPeerSettings && len(lagging) > 0:
-		why = fmt.Sprintf("not every member accepts the secret %s yet: %s", m.Secrets[0], list(lagging))
+		why = fmt.Sprintf("not every member accepts the secret %s yet: %s", m.Secrets[0], joinNames(lagging))
 	case keepsPeerSettings:
 		why = "this is its first start with the secret"
 	case keepsCAs && len(needing) > 0:
-		why = "members may still have certificates from that CA: " + list(needing)
+		why = "members may still have certificates from that CA: " + joinNames(needing)
 	case keepsCAs:
 		why = "its own certificate is still from that CA"
 	default:

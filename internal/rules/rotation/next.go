@@ -41,7 +41,7 @@ type Progress struct {
 // ProgressOf returns the next step, as seen from a host whose file contains these secrets. It returns nil if there is
 // nothing to do.
 func ProgressOf(secrets []string, members Members) *Progress {
-	for _, rule := range []func([]string, Members) *Progress{usingDropped, missingFromFile, rotating, fromHTTP, fromOwnCA} {
+	for _, rule := range []func([]string, Members) *Progress{usingDropped, missingFromFile, rotationProgress, fromHTTPProgress, fromOwnCAProgress} {
 		if p := rule(secrets, members); p != nil {
 			p.Members = members
 			return p
@@ -59,10 +59,10 @@ func missingFromFile(secrets []string, members Members) *Progress {
 			}
 			p := &Progress{Procedure: Rotation, Next: Restore, New: secrets[0], Old: id, Left: members.signing(id)}
 			switch {
-			case len(p.Left) > 0 && len(members.rejecting(p.New)) == 0 && !members.switched(id, p.New):
+			case len(p.Left) > 0 && len(members.rejecting(p.New)) == 0 && !members.anySwitched(id, p.New):
 				p.Next = Sign // it was removed too early, but the members can continue without it
 			case len(p.Left) > 0:
-			case members.switched(p.New, id):
+			case members.anySwitched(p.New, id):
 				p.Next, p.Left = Drop, members.trusting(id)
 			default: // a rotation that has not reached this host, or was abandoned
 				p.Next, p.New, p.Old, p.Left = Trust, id, secrets[0], members.where(func(m Member) bool { return !slices.Contains(m.Trusts, id) })
@@ -76,30 +76,30 @@ func missingFromFile(secrets []string, members Members) *Progress {
 	return nil
 }
 
-// switched reports whether some member has switched its signing secret from formerID to newID.
-func (all Members) switched(newID, formerID string) bool {
+// anySwitched reports whether some member has switched its signing secret from formerID to newID.
+func (all Members) anySwitched(newID, formerID string) bool {
 	return slices.ContainsFunc(all.signing(newID), func(m Member) bool { return m.After == formerID })
 }
 
-// direction finds out which of two secrets is the new one. The file does not show that, because the new secret is on
-// the last line until the second step of the rotation, and on the first line afterwards.
-func direction(first, second string, members Members) (next, former string) {
+// newAndOldSecret finds out which of two secrets is the new one. The file does not show that, because the new secret is
+// on the last line until the second step of the rotation, and on the first line afterwards.
+func newAndOldSecret(first, second string, members Members) (next, former string) {
 	switch {
-	case members.switched(first, second):
+	case members.anySwitched(first, second):
 		return first, second
-	case members.switched(second, first), len(members.signing(second)) == 0:
+	case members.anySwitched(second, first), len(members.signing(second)) == 0:
 		return second, first
 	}
 	return first, second
 }
 
-func rotating(secrets []string, members Members) *Progress {
+func rotationProgress(secrets []string, members Members) *Progress {
 	if len(secrets) < 2 || len(members.signing(secrets[0]))+len(members.signing(secrets[1])) == 0 {
 		return nil
 	}
 	p := &Progress{Procedure: Rotation}
-	p.New, p.Old = direction(secrets[0], secrets[1], members)
-	behind := members.needing(p.Old)
+	p.New, p.Old = newAndOldSecret(secrets[0], secrets[1], members)
+	behind := members.possiblyNeeding(p.Old)
 	rejecting := members.rejecting(p.New)
 	allSignWithNew := len(members.signing(p.Old)) == 0 && len(behind) == 0
 	noneSignsWithNew := len(members.signing(p.New)) == 0
@@ -116,27 +116,27 @@ func rotating(secrets []string, members Members) *Progress {
 	return p
 }
 
-func fromHTTP(secrets []string, members Members) *Progress {
+func fromHTTPProgress(secrets []string, members Members) *Progress {
 	plain := members.where(func(m Member) bool { return m.PlainPeers || m.PlainClients })
 	if len(plain) == 0 {
 		return nil
 	}
 	p := &Progress{Procedure: FromHTTP, New: secrets[0], Next: Sign, Left: plain}
-	if left := members.rejecting(p.New); len(left) > 0 && !onHTTPS(secrets, members) {
+	if left := members.rejecting(p.New); len(left) > 0 && !anyOnHTTPS(secrets, members) {
 		p.Next, p.Left = Trust, left
 	}
 	return p
 }
 
-// onHTTPS reports whether some member's peer port has a certificate from one of the secrets. That member switched
+// anyOnHTTPS reports whether some member's peer port has a certificate from one of the secrets. That member switched
 // only after it had seen that all members accept the secret.
-func onHTTPS(secrets []string, members Members) bool {
+func anyOnHTTPS(secrets []string, members Members) bool {
 	return slices.ContainsFunc(members, func(m Member) bool {
 		return !m.PlainPeers && len(m.Signs) > 0 && slices.Contains(secrets, m.Signs[0])
 	})
 }
 
-func fromOwnCA(secrets []string, members Members) *Progress {
+func fromOwnCAProgress(secrets []string, members Members) *Progress {
 	p := &Progress{Procedure: FromOwnCA, New: secrets[0]}
 	ownPeer := func(m Member) bool { return m.Signs[0] == OwnCA }
 	signing, trusting := members.signing(OwnCA), members.trusting(OwnCA)

@@ -54,8 +54,8 @@ func (all Members) signing(ca string) Members {
 	return all.where(func(m Member) bool { return slices.Contains(m.Signs, ca) })
 }
 
-// needing returns the members that a host might lose contact with if it did not trust a CA.
-func (all Members) needing(ca string) Members {
+// possiblyNeeding returns the members that a host might lose contact with if it did not trust a CA.
+func (all Members) possiblyNeeding(ca string) Members {
 	return all.where(func(m Member) bool { return !m.Answers || slices.Contains(m.Signs, ca) })
 }
 

@@ -40,7 +40,7 @@ var (
 // hasApplications says whether any application uses the cluster.
 func RouteOf(secrets []string, members Members, hasApplications bool) (Route, error) {
 	if unreachable := members.where(func(m Member) bool { return !m.Answers }); len(unreachable) > 0 {
-		return Route{}, fmt.Errorf("%w: first start or evict %s", ErrUnreachable, list(unreachable))
+		return Route{}, fmt.Errorf("%w: first start or evict %s", ErrUnreachable, joinNames(unreachable))
 	}
 	p := ProgressOf(secrets, members)
 	switch {
@@ -49,11 +49,11 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 	case p.Procedure != Rotation:
 		return Route{}, errors.New("the cluster is still migrating to its secret: elastic-etcd status prints the next step of that migration")
 	case p.Next == Replace:
-		return Route{}, fmt.Errorf("%s; give their hosts the secret %s, as elastic-etcd status describes", p.cutOff(), p.New)
+		return Route{}, fmt.Errorf("%s; give their hosts the secret %s, as elastic-etcd status describes", p.cutOffText(), p.New)
 	case !slices.Contains(secrets, p.New):
 		return Route{}, fmt.Errorf("this host's secret file lacks the new secret %s, which members trust: give it the file with both secrets", p.New)
 	case !slices.Contains(secrets, p.Old) && p.Next != Drop:
-		return Route{}, fmt.Errorf("this host's secret file lacks the secret %s, with which members sign (%s): give it the file with both secrets", p.Old, list(p.Left))
+		return Route{}, fmt.Errorf("this host's secret file lacks the secret %s, with which members sign (%s): give it the file with both secrets", p.Old, joinNames(p.Left))
 	}
 	stages := []Stage{{Step: Trust}, {Step: Sign}, {Step: Drop}}
 	trust, sign, drop := &stages[0], &stages[1], &stages[2]

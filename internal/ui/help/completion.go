@@ -32,7 +32,7 @@ func Complete(root *cli.Command, words []string) []string {
 		case pendingFlag != "":
 			pendingFlag = ""
 		case strings.HasPrefix(word, "-"):
-			if valueOf(root, cmd, word) != "" {
+			if valuePlaceholder(root, cmd, word) != "" {
 				pendingFlag = word
 			}
 		case sub != nil:
@@ -50,13 +50,13 @@ func candidates(root, cmd *cli.Command, pendingFlag, last string) []string {
 	name, _, hasValue := strings.Cut(last, "=")
 	switch {
 	case pendingFlag != "":
-		return choices(valueOf(root, cmd, pendingFlag), "")
+		return choices(valuePlaceholder(root, cmd, pendingFlag), "")
 	case !strings.HasPrefix(last, "-"):
-		return append(commandLines(cmd), choices(argumentOf(cmd), "")...)
+		return append(commandCompletions(cmd), choices(argumentPlaceholder(cmd), "")...)
 	case hasValue:
-		return choices(valueOf(root, cmd, name), name+"=")
+		return choices(valuePlaceholder(root, cmd, name), name+"=")
 	}
-	return flagLines(root, cmd, len(last) > 1 && last[1] != '-')
+	return flagCompletions(root, cmd, len(last) > 1 && last[1] != '-')
 }
 
 // choices returns the completions for a placeholder such as text|json or FILE, each with the given prefix.
@@ -74,7 +74,7 @@ func choices(word, prefix string) []string {
 	return lines
 }
 
-func commandLines(cmd *cli.Command) []string {
+func commandCompletions(cmd *cli.Command) []string {
 	var lines []string
 	for _, c := range Documented(cmd) {
 		lines = append(lines, c.Name+"\t"+c.Usage+"\n")
@@ -85,15 +85,15 @@ func commandLines(cmd *cli.Command) []string {
 // lastArgument matches the positional argument at the end of a usage text.
 var lastArgument = regexp.MustCompile(`(?: [a-z][^ ]*|\]) \[?([^] ]+)\]?$`)
 
-func argumentOf(c *cli.Command) string {
+func argumentPlaceholder(c *cli.Command) string {
 	if m := lastArgument.FindStringSubmatch(c.UsageText); m != nil {
 		return strings.TrimSuffix(m[1], "...")
 	}
 	return ""
 }
 
-// flagLines returns the flags with two dashes, or with one if the user typed one.
-func flagLines(root, cmd *cli.Command, oneDash bool) []string {
+// flagCompletions returns the flags with two dashes, or with one if the user typed one.
+func flagCompletions(root, cmd *cli.Command, oneDash bool) []string {
 	var lines []string
 	for _, f := range flagsOf(root, cmd) {
 		if f.(cli.VisibleFlag).IsVisible() {
@@ -117,8 +117,8 @@ func flagsOf(root, cmd *cli.Command) []cli.Flag {
 	return append(slices.Clone(cmd.Flags), global...)
 }
 
-// valueOf returns the placeholder for the value of a flag, or "" if the flag takes none.
-func valueOf(root, cmd *cli.Command, dashed string) string {
+// valuePlaceholder returns the placeholder for the value of a flag, or "" if the flag takes none.
+func valuePlaceholder(root, cmd *cli.Command, dashed string) string {
 	for _, f := range flagsOf(root, cmd) {
 		if slices.Contains(f.Names(), strings.TrimLeft(dashed, "-")) {
 			flag, _ := flagHelp(f)

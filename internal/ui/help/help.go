@@ -73,7 +73,7 @@ func page(name string, c *cli.Command, global []cli.Flag) string {
 	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return Variable(f) != "" }) {
 		fmt.Fprintf(&b, "\n%s\n", variablesUsage)
 	}
-	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return otherVariable(f) != "" }) {
+	if slices.ContainsFunc(c.Flags, func(f cli.Flag) bool { return irregularVariable(f) != "" }) {
 		fmt.Fprintf(&b, "%s\n", bracketsUsage)
 	}
 	if TakesGlobalOptions(c) {
@@ -164,7 +164,7 @@ func FlagGroups(flags []cli.Flag) []flagGroup {
 // helpLines returns a flag's entry on a help page. A long name gets a line of its own.
 func helpLines(f cli.Flag) string {
 	flag, usage := flagHelp(f)
-	lines := wrapped(usage, Width-helpColumn)
+	lines := wrapText(usage, Width-helpColumn)
 	left := "   " + flag
 	indent := strings.Repeat(" ", helpColumn)
 	if len(left) > helpColumn-2 {
@@ -180,7 +180,7 @@ func flagHelp(f cli.Flag) (flag, usage string) {
 	if text := Default(f); text != "" && !strings.Contains(usage, "default:") {
 		usage += " (default: " + text + ")"
 	}
-	if v := otherVariable(f); v != "" {
+	if v := irregularVariable(f); v != "" {
 		usage += " [" + v + "]"
 	}
 	return strings.TrimSpace(Dashed(name) + " " + value), usage
@@ -194,8 +194,8 @@ func Dashed(name string) string {
 	return "--" + name
 }
 
-// wrapped breaks a text into lines of at most width bytes.
-func wrapped(text string, width int) []string {
+// wrapText breaks a text into lines of at most width bytes.
+func wrapText(text string, width int) []string {
 	lines := []string{""}
 	for _, word := range strings.Fields(text) {
 		last := &lines[len(lines)-1]
@@ -263,8 +263,8 @@ func Variable(f cli.Flag) string {
 	return strings.Join(f.(cli.DocGenerationFlag).GetEnvVars(), " ")
 }
 
-// otherVariable returns the variable of a flag if its name does not follow from the flag.
-func otherVariable(f cli.Flag) string {
+// irregularVariable returns the variable of a flag if its name does not follow from the flag.
+func irregularVariable(f cli.Flag) string {
 	if v := Variable(f); v != environ.OfFlag(f.Names()[0]) {
 		return v
 	}

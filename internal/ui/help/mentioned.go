@@ -19,8 +19,8 @@ func MentionedGlobalFlags(c *cli.Command, global []cli.Flag) (inUsage, inDescrip
 		return nil, nil
 	}
 	global = without(global, c.Flags)
-	inUsage = mentioned(c.UsageText, global)
-	return inUsage, mentioned(c.Description, without(global, inUsage))
+	inUsage = flagsMentionedIn(c.UsageText, global)
+	return inUsage, flagsMentionedIn(c.Description, without(global, inUsage))
 }
 
 // exampleFlags returns the flags of sub that the examples on the page of its parent use.
@@ -31,11 +31,11 @@ func exampleFlags(parentName string, parent, sub *cli.Command) []cli.Flag {
 			calls += line
 		}
 	}
-	return mentioned(calls, sub.Flags)
+	return flagsMentionedIn(calls, sub.Flags)
 }
 
-// mentioned returns those of the flags that occur in text.
-func mentioned(text string, flags []cli.Flag) []cli.Flag {
+// flagsMentionedIn returns those of the flags that occur in text.
+func flagsMentionedIn(text string, flags []cli.Flag) []cli.Flag {
 	words := longFlag.FindAllString(text, -1)
 	return slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !slices.Contains(words, Dashed(f.Names()[0])) })
 }

@@ -19,7 +19,7 @@ func InstallAll(root *cli.Command, mainFlags []string) {
 		install(root.Name, c, root.Flags)
 	}
 	root.CustomRootCommandHelpTemplate = lazyPage(root, func(original *cli.Command) string { return mainPage(original, mainFlags) })
-	root.Commands = append(root.Commands, topic(root))
+	root.Commands = append(root.Commands, optionsCommand(root))
 }
 
 func mainPage(root *cli.Command, mainFlags []string) string {
@@ -34,9 +34,9 @@ func mainPage(root *cli.Command, mainFlags []string) string {
 	return b.String()
 }
 
-// topic returns a command that consists only of a help page, because the flag library has no other way
+// optionsCommand returns a command that consists only of a help page, because the flag library has no other way
 // to define a help topic.
-func topic(root *cli.Command) *cli.Command {
+func optionsCommand(root *cli.Command) *cli.Command {
 	options := cli.Command{Usage: "the flags that describe this host and its cluster", UsageText: root.Name + " [options] [COMMAND [options]]", Flags: root.Flags}
 	c := &cli.Command{
 		Name: optionsTopic, Hidden: true, Writer: root.Writer, OnUsageError: root.OnUsageError,

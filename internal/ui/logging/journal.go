@@ -50,7 +50,7 @@ func JournalDecision(plan joiner.Plan, file string) bool {
 
 // journalText returns the line that a terminal shows, without time and level.
 func journalText(plan joiner.Plan) string {
-	f := fields(plan)
+	f := planFields(plan)
 	if plan.Exit != joiner.ExitDone {
 		f["exit"] = plan.Exit
 	}

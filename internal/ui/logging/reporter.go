@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// heartbeat is how often a continuing wait is logged again.
-const heartbeat = 10 * time.Second
+// repeatInterval is how often a continuing wait is logged again.
+const repeatInterval = 10 * time.Second
 
 // Reporter logs the decisions of a run. It logs each decision once, and logs a long wait again after each
 // repeatInterval.
@@ -26,10 +26,10 @@ type Reporter struct {
 	// OnStep, if not nil, is called for each step and each wait, but not for the final result.
 	OnStep func(joiner.Plan)
 
-	reason joiner.Reason // the reason in the last logged line
-	at     time.Time     // time of the last line
-	cause  joiner.Cause  // the cause of the last failure
-	hinted bool          // the hint for this reason has been logged
+	reason     joiner.Reason // the reason in the last logged line
+	loggedAt   time.Time     // time of the last line
+	cause      joiner.Cause  // the cause of the last failure
+	hintLogged bool          // the hint for this reason has been logged
 }
 
 // NewReporter returns a Reporter that writes to log and keeps no history.
@@ -49,24 +49,24 @@ func (r *Reporter) Step(plan joiner.Plan) {
 		file = r.History.Keep(decisionlog.Changes, plan) // save every attempt, because any of them may succeed
 	}
 	NotifyWaiting(r.status(plan))
-	r.warn(plan.Cause)
-	entry := r.Log.WithFields(fields(plan))
+	r.warnOfFailure(plan.Cause)
+	entry := r.Log.WithFields(planFields(plan))
 	if left := r.timeLeft(plan); left != "" {
 		entry = entry.WithField("left", left)
 	}
-	if r.repeats(plan) {
+	if r.isRepeat(plan) {
 		entry.Trace(plan.Text)
 		return
 	}
 	isLongWait := plan.Reason == r.reason
-	r.reason, r.at = plan.Reason, time.Now()
+	r.reason, r.loggedAt = plan.Reason, time.Now()
 	if plan.Step.Lasting() {
 		if journaled := JournalDecision(plan, file); journaled && UnderJournal() {
 			return
 		}
 	}
 	entry.Info(plan.Text)
-	r.advise(plan, isLongWait)
+	r.logHint(plan, isLongWait)
 }
 
 // Waiting reports a wait that no plan describes, in the log and to OnStep. An empty reason means that
@@ -80,12 +80,12 @@ func (r *Reporter) Waiting(why string) {
 	}
 }
 
-// advise logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
-func (r *Reporter) advise(plan joiner.Plan, isLongWait bool) {
-	if isLongWait && !r.hinted && plan.Hint != "" {
+// logHint logs the hint of a wait once, when the wait has lasted for repeatInterval. A shorter wait needs no advice.
+func (r *Reporter) logHint(plan joiner.Plan, isLongWait bool) {
+	if isLongWait && !r.hintLogged && plan.Hint != "" {
 		r.Log.Info("what to do: " + r.hint(plan))
 	}
-	r.hinted = isLongWait
+	r.hintLogged = isLongWait
 }
 
 // timeLeft returns the time until the deadline of a wait, or "" if there is none.
@@ -117,8 +117,8 @@ func (r *Reporter) hint(plan joiner.Plan) string {
 	return plan.Hint
 }
 
-// warn logs why a step failed, unless the previous failure had the same cause.
-func (r *Reporter) warn(cause *joiner.Cause) {
+// warnOfFailure logs why a step failed, unless the previous failure had the same cause.
+func (r *Reporter) warnOfFailure(cause *joiner.Cause) {
 	if cause == nil {
 		r.cause = joiner.Cause{}
 		return
@@ -129,13 +129,13 @@ func (r *Reporter) warn(cause *joiner.Cause) {
 	r.cause = *cause
 }
 
-// repeats reports whether the same line was logged a moment ago. A step that changes
+// isRepeat reports whether the same line was logged a moment ago. A step that changes
 // something is always logged, except when it fails again.
-func (r *Reporter) repeats(plan joiner.Plan) bool {
+func (r *Reporter) isRepeat(plan joiner.Plan) bool {
 	if plan.Step.Changes() && plan.Cause == nil {
 		return false
 	}
-	return plan.Reason == r.reason && time.Since(r.at) < heartbeat
+	return plan.Reason == r.reason && time.Since(r.loggedAt) < repeatInterval
 }
 
 // End reports the final result of a run.
@@ -147,7 +147,7 @@ func (r *Reporter) End(plan joiner.Plan) {
 	if journaled && UnderJournal() {
 		return
 	}
-	entry := r.Log.WithFields(fields(plan))
+	entry := r.Log.WithFields(planFields(plan))
 	if plan.Exit == joiner.ExitDone {
 		entry.Info(plan.Text)
 		return
@@ -158,7 +158,7 @@ func (r *Reporter) End(plan joiner.Plan) {
 	}
 }
 
-func fields(plan joiner.Plan) logrus.Fields {
+func planFields(plan joiner.Plan) logrus.Fields {
 	f := logrus.Fields{"step": plan.Step}
 	if plan.Reason != "" {
 		f["reason"] = plan.Reason

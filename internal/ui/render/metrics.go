@@ -41,7 +41,7 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 	if s.Voters == 0 {
 		return all
 	}
-	return append(slices.Concat(all, spaceMetrics(s.Cluster), closedMetrics(s)),
+	return append(slices.Concat(all, spaceMetrics(s.Cluster), closedPortMetrics(s)),
 		hostGauge("voters", "Number of voters in the cluster.", float64(s.Voters)),
 		hostGauge("healthy_voters", "Healthy voters. Without a quorum: voters that answer this host.", float64(s.Healthy)),
 		hostGauge("tolerance", "Healthy voters that can fail before the quorum is lost. Below 0 without a quorum.", float64(s.Tolerance)),
@@ -49,7 +49,7 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 	)
 }
 
-func closedMetrics(s joiner.Status) (all []prometheus.Collector) {
+func closedPortMetrics(s joiner.Status) (all []prometheus.Collector) {
 	for _, m := range s.Closed() {
 		all = append(all, memberGauge("peer_port_closed", "A running member that accepts no new connection at its peer port. The value is 1.", s.Cluster.ID, m, 1))
 	}

@@ -133,11 +133,11 @@ func HealthText(c joiner.Cluster, m joiner.Member) string {
 // matchText describes the replication state of a member, with its raft match index.
 func matchText(h joiner.Health) string {
 	match := fmt.Sprintf("match %d", h.Match)
-	switch text := logState(h); {
+	switch text := replicationState(h); {
 	case text == "":
 		return match
 	case h.Recorded > h.Stalled:
-		return fmt.Sprintf("%s%s (%s)", text, recordedText(h), match)
+		return fmt.Sprintf("%s%s (%s)", text, downSinceText(h), match)
 	case h.Stalled > 0:
 		return fmt.Sprintf("%s for %s (%s)", text, h.Stalled.Round(), match)
 	default:
@@ -179,9 +179,9 @@ func DiscoveryWithToken(d joiner.Discovery) string {
 	return strings.Replace(discoveryText(d), joiner.ShownToken(d.Token), d.Token, 1)
 }
 
-// recordedText says how long a member's log has been stalled, if the down-since timestamp in the cluster goes back
+// downSinceText says how long a member's log has been stalled, if the down-since timestamp in the cluster goes back
 // further than this host's own observation.
-func recordedText(h joiner.Health) string {
+func downSinceText(h joiner.Health) string {
 	if h.Recorded <= h.Stalled {
 		return ""
 	}

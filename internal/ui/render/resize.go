@@ -28,10 +28,10 @@ type Resize struct {
 }
 
 type resizedHost struct {
-	ID       joiner.ID `json:"id"`
-	Name     string    `json:"name"`
-	Follows  bool      `json:"follows"` // it has published host info, so its release supports resize
-	FileSize *int      `json:"file_size"`
+	ID             joiner.ID `json:"id"`
+	Name           string    `json:"name"`
+	SupportsResize bool      `json:"follows"` // it has published host info, so its release supports resize
+	FileSize       *int      `json:"file_size"`
 }
 
 // removal is a command that removes a member.
@@ -149,7 +149,7 @@ func (r Resize) effectOn(h resizedHost) string {
 		return fmt.Sprintf("uses the size in its own configuration, which is %d", *h.FileSize)
 	case r.Size == nil:
 		return "uses the size in its own configuration"
-	case !h.Follows:
+	case !h.SupportsResize:
 		return "may still use its own configuration: its elastic-etcd is too old, or its timer has not run yet"
 	case h.FileSize != nil && *h.FileSize != *r.Size:
 		return fmt.Sprintf("uses this size, although its own configuration says %d", *h.FileSize)

@@ -39,13 +39,13 @@ func (s *Screen) Draw(f Frame) error {
 	now, terminal := s.terminal()
 	var b strings.Builder
 	if !terminal {
-		for _, line := range slices.Concat(f.head, f.members, f.foot, []string{f.verdict, ""}) {
+		for _, line := range slices.Concat(f.head, f.members, f.foot, []string{f.summary, ""}) {
 			fmt.Fprintln(&b, line)
 		}
 		_, err := io.WriteString(s.out, b.String())
 		return err
 	}
-	lines := append(f.fit(now.lines), f.verdict)
+	lines := append(f.fit(now.lines), f.summary)
 	if s.drawn > 0 {
 		fmt.Fprintf(&b, "\x1b[%dA\r", s.drawn) // up to the first line
 	}
@@ -93,15 +93,15 @@ func clip(line string, columns int) string {
 	}
 	used := 0
 	for i, r := range line {
-		if used += cells(r); used > columns {
+		if used += columnsOf(r); used > columns {
 			return line[:i]
 		}
 	}
 	return line
 }
 
-// cells returns an upper bound on the number of columns that a character occupies.
-func cells(r rune) int {
+// columnsOf returns an upper bound on the number of columns that a character occupies.
+func columnsOf(r rune) int {
 	if r >= 0x1100 { // wide characters begin here
 		return 2
 	}

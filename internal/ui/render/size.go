@@ -23,7 +23,7 @@ func newSizeJSON(s joiner.Status) *sizeJSON {
 		return nil
 	}
 	out := &sizeJSON{Members: format.OrNull(c.Size), Ignored: format.OrNull(c.SizeIgnored), Differ: []joiner.ID{}}
-	for _, m := range otherFileSizes(s) {
+	for _, m := range membersWithOtherSize(s) {
 		out.Differ = append(out.Differ, m.ID)
 	}
 	return out
@@ -45,7 +45,7 @@ func sizeLine(s joiner.Status) string {
 		text += fmt.Sprintf(", so %d should leave", -room)
 	}
 	var files []string
-	for _, m := range otherFileSizes(s) {
+	for _, m := range membersWithOtherSize(s) {
 		files = append(files, fmt.Sprintf("%q (%d)", m.Name, s.FileSizes[m.ID]))
 	}
 	if len(files) > 0 {
@@ -54,8 +54,8 @@ func sizeLine(s joiner.Status) string {
 	return text
 }
 
-// otherFileSizes returns the members whose hosts are configured with a different size than the cluster-wide one.
-func otherFileSizes(s joiner.Status) []joiner.Member {
+// membersWithOtherSize returns the members whose hosts are configured with a different size than the cluster-wide one.
+func membersWithOtherSize(s joiner.Status) []joiner.Member {
 	return slices.DeleteFunc(rollout.ByName(s.Cluster.Members), func(m joiner.Member) bool {
 		return s.FileSizes[m.ID] <= 0 || s.FileSizes[m.ID] == s.Cluster.Size
 	})

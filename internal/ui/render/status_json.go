@@ -25,7 +25,7 @@ type statusJSONDoc struct {
 	Data       joiner.OwnData    `json:"data"`
 	CertEnds   *time.Time        `json:"certificate_ends"`
 	Auth       *joiner.AuthState `json:"auth"`
-	Upgrade    *rolloutJSON      `json:"upgrade"`
+	Upgrade    *upgradeJSON      `json:"upgrade"`
 	Intent     *intentJSON       `json:"intent"`
 	Begun      *intentJSON       `json:"unfinished"`
 	NoIntent   string            `json:"no_intent"`
@@ -38,8 +38,8 @@ type statusJSONDoc struct {
 	Order      *orderJSON        `json:"order"`
 }
 
-// rolloutJSON is an upgrade or a downgrade that is not complete.
-type rolloutJSON struct {
+// upgradeJSON is an upgrade or a downgrade that is not complete.
+type upgradeJSON struct {
 	To        string      `json:"to"`
 	Downgrade bool        `json:"downgrade"`
 	Done      []joiner.ID `json:"done"`
@@ -106,7 +106,7 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 		Auth:    format.OrNull(s.Auth),
 		Cluster: c.ID, Quorum: s.Quorum, From: c.From, Leader: format.OrNull(c.Leader), Term: format.OrNull(c.Term),
 		Voters: s.Voters, Healthy: s.Healthy, Tolerance: s.Tolerance, Self: format.OrNull(s.Self), Data: s.Data, CertEnds: format.OrNull(s.CertificateEnds.UTC()),
-		Upgrade: newRolloutJSON(s), Intent: newIntentJSON(c.Intent), Begun: newIntentJSON(c.ActivePendingJoin()), NoIntent: c.NoIntent, NoProof: c.ProgressUnknown,
+		Upgrade: newUpgradeJSON(s), Intent: newIntentJSON(c.Intent), Begun: newIntentJSON(c.ActivePendingJoin()), NoIntent: c.NoIntent, NoProof: c.ProgressUnknown,
 		Defects: []defectJSON{}, Size: newSizeJSON(s), StaleHosts: newStaleHostsJSON(s),
 	}
 	if c.Version.Known() {
@@ -123,12 +123,12 @@ func statusDocument(s joiner.Status) statusJSONDoc {
 	return out
 }
 
-func newRolloutJSON(s joiner.Status) *rolloutJSON {
+func newUpgradeJSON(s joiner.Status) *upgradeJSON {
 	r, found := s.Rollout()
 	if !found {
 		return nil
 	}
-	return &rolloutJSON{r.To.String(), r.Back, idsOf(r.Done), idsOf(r.Left)}
+	return &upgradeJSON{r.To.String(), r.Back, idsOf(r.Done), idsOf(r.Left)}
 }
 
 func idsOf(members []joiner.Member) []joiner.ID {

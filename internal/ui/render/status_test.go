@@ -189,7 +189,7 @@ func TestSizes(t *testing.T) {
 		{2_147_483_648, 25_300_000, "2.1 GB (25.3 MB)"},
 		{9_000_000_000_000, 1, "9000.0 GB (0.0 kB)"},
 	} {
-		if got := sizes(joiner.Details{DBSize: c.size, DBInUse: c.inUse}); got != c.want {
+		if got := dbSizeText(joiner.Details{DBSize: c.size, DBInUse: c.inUse}); got != c.want {
 			t.Errorf("%d, %d: got %q, want %q", c.size, c.inUse, got, c.want)
 		}
 	}

@@ -32,7 +32,7 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), restartLines(s), peerLines(s))
-	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], rolloutLine(s), lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s)) {
+	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s), lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s)) {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
@@ -91,7 +91,7 @@ func writeMembers(b *strings.Builder, s joiner.Status, now time.Time) {
 		if m.ID == s.Self {
 			name += " (this host)"
 		}
-		cells := []string{m.ID.String(), name, roleText(s.Cluster, m), Condition(s, m), versionText(m), sizes(m.Details), strings.Join(m.PeerURLs, " ")}
+		cells := []string{m.ID.String(), name, roleText(s.Cluster, m), Condition(s, m), versionText(m), dbSizeText(m.Details), strings.Join(m.PeerURLs, " ")}
 		if withQuotas {
 			cells = slices.Insert(cells, afterSizes, QuotaText(m.Details))
 		}
@@ -127,8 +127,8 @@ func versionText(m joiner.Member) string {
 	return m.Version.String()
 }
 
-// sizes returns the size of the database, and how much of it is in use.
-func sizes(d joiner.Details) string {
+// dbSizeText returns the size of the database, and how much of it is in use.
+func dbSizeText(d joiner.Details) string {
 	switch {
 	case d.DBSize == 0:
 		return "unknown"
@@ -142,7 +142,7 @@ func sizes(d joiner.Details) string {
 // the leader.
 func Condition(s joiner.Status, m joiner.Member) string {
 	parts := append([]string(nil), m.Alarms...)
-	for _, text := range []string{answering(s, m), logText(s, m)} {
+	for _, text := range []string{answerText(s, m), replicationText(s, m)} {
 		if text != "" {
 			parts = append(parts, text)
 		}
@@ -156,8 +156,8 @@ func Condition(s joiner.Status, m joiner.Member) string {
 // manyUnapplied is a fifth of the backlog at which etcd refuses writes.
 const manyUnapplied = 1000
 
-// answering says whether a member answers this host.
-func answering(s joiner.Status, m joiner.Member) string {
+// answerText says whether a member answers this host.
+func answerText(s joiner.Status, m joiner.Member) string {
 	switch h := m.Health; {
 	case h.Reached != "" && s.Quorum && s.Cluster.ProgressUnknown != "" && !h.QuorumConfirmed:
 		return "answers without a quorum"
@@ -175,10 +175,10 @@ func answering(s joiner.Status, m joiner.Member) string {
 	return "not answering"
 }
 
-// logText describes the replication of a member, as the leader sees it.
-func logText(s joiner.Status, m joiner.Member) string {
+// replicationText describes the replication of a member, as the leader sees it.
+func replicationText(s joiner.Status, m joiner.Member) string {
 	lag, known := s.Lag(m)
-	switch state, behind := logState(m.Health), format.Count(lag, "entry", "entries")+" behind"; {
+	switch state, behind := replicationState(m.Health), format.Count(lag, "entry", "entries")+" behind"; {
 	case !m.Started():
 		return "never started"
 	case !known:
@@ -188,13 +188,13 @@ func logText(s joiner.Status, m joiner.Member) string {
 	case state == "":
 		return behind
 	default:
-		return state + recordedText(m.Health) + ", " + behind
+		return state + downSinceText(m.Health) + ", " + behind
 	}
 }
 
-// logState describes the replication state of a member. It returns "" if the member was not observed for long enough
-// to know whether its log is advancing.
-func logState(h joiner.Health) string {
+// replicationState describes the replication state of a member. It returns "" if the member was not observed for long
+// enough to know whether its log is advancing.
+func replicationState(h joiner.Health) string {
 	switch {
 	case h.Following:
 		return "caught up"
@@ -281,10 +281,10 @@ func defectLine(e joiner.Exposure) string {
 	for i, m := range e.Members {
 		members[i] = fmt.Sprintf("%q (%s)", m.Name, m.Details.Version)
 	}
-	return fmt.Sprintf("etcd defect %s (%s) on %s, during %s: %s", e.Defect.Name, e.Defect.Numbers(), strings.Join(members, ", "), operations(e.Defect.During), e.Defect.Effect)
+	return fmt.Sprintf("etcd defect %s (%s) on %s, during %s: %s", e.Defect.Name, e.Defect.Numbers(), strings.Join(members, ", "), joinOperations(e.Defect.During), e.Defect.Effect)
 }
 
-func operations(list []joiner.Operation) string {
+func joinOperations(list []joiner.Operation) string {
 	texts := make([]string, len(list))
 	for i, m := range list {
 		texts[i] = string(m)
@@ -352,8 +352,8 @@ func learnerLine(s joiner.Status) string {
 	return fmt.Sprintf("%q is a learner and has caught up: to make it a voter, run elastic-etcd promote on its host", s.Cluster.Members[i].Name)
 }
 
-// rolloutLine describes the progress of an upgrade or a downgrade.
-func rolloutLine(s joiner.Status) string {
+// upgradeLine describes the progress of an upgrade or a downgrade.
+func upgradeLine(s joiner.Status) string {
 	r, found := s.Rollout()
 	if !found {
 		return ""
@@ -376,13 +376,13 @@ func rolloutLine(s joiner.Status) string {
 func SummaryLine(s joiner.Status) string {
 	healthy := fmt.Sprintf("%d of %s", s.Healthy, format.Count(s.Voters, "voter", "voters"))
 	if !s.Quorum {
-		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorum(s))
+		return fmt.Sprintf("NO QUORUM: %s answer this host, and %d must agree", healthy, quorumSize(s))
 	}
 	text := healthy + " healthy"
 	if s.Cluster.ProgressUnknown != "" {
 		text = fmt.Sprintf("%s answer this host and have a quorum (the leader's progress is unknown: %s)", healthy, s.Cluster.ProgressUnknown)
 	}
-	text += ": " + tolerance(s)
+	text += ": " + toleranceText(s)
 	if alarms := s.Alarms(); len(alarms) > 0 {
 		text += "; ALARM: " + strings.Join(alarms, ", ")
 		if slices.Contains(alarms, joiner.AlarmRecovery) {
@@ -392,16 +392,16 @@ func SummaryLine(s joiner.Status) string {
 	return text
 }
 
-// quorum returns how many voters must agree.
-func quorum(s joiner.Status) int { return s.Voters/2 + 1 }
+// quorumSize returns how many voters must agree.
+func quorumSize(s joiner.Status) int { return s.Voters/2 + 1 }
 
-func tolerance(s joiner.Status) string {
+func toleranceText(s joiner.Status) string {
 	switch {
 	case s.Tolerance < 0:
-		return fmt.Sprintf("fewer than the quorum of %d", quorum(s))
+		return fmt.Sprintf("fewer than the quorum of %d", quorumSize(s))
 	case s.Tolerance == 0 && s.Voters <= 2 && s.Healthy == s.Voters:
 		return fmt.Sprintf("no fault tolerance: a cluster of %d never has any", s.Voters)
-	case s.Tolerance == 0 && s.Healthy > quorum(s):
+	case s.Tolerance == 0 && s.Healthy > quorumSize(s):
 		return "no fault tolerance: some voters cannot reach each other, so one failure can cost the quorum"
 	case s.Tolerance == 0:
 		return "no fault tolerance left: if another voter fails, the cluster loses its quorum"

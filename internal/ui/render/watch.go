@@ -14,7 +14,7 @@ import (
 // Frame is one screenful of status --watch.
 type Frame struct {
 	head, members, foot []string
-	verdict             string
+	summary             string
 	exit                int // the exit code that status would have
 }
 
@@ -23,18 +23,18 @@ func FrameOf(p joiner.Policy, s joiner.Status, statusErr error, now time.Time) F
 	f := Frame{exit: exit.Code(statusErr)}
 	clock := now.Format(time.TimeOnly)
 	if s.Voters == 0 {
-		f.head, f.verdict = []string{clock}, format.Printable(fmt.Sprint(statusErr))
+		f.head, f.summary = []string{clock}, format.Printable(fmt.Sprint(statusErr))
 		return f
 	}
 	f.head = []string{clock + "  " + format.Printable(clusterLine(s)), ""}
 	f.members = memberLines(p, s)
 	f.foot = []string{""}
-	for _, line := range []string{rolloutLine(s), lockLine(s.Cluster)} {
+	for _, line := range []string{upgradeLine(s), lockLine(s.Cluster)} {
 		if line != "" {
 			f.foot = append(f.foot, format.Printable(line))
 		}
 	}
-	f.verdict = format.Printable(SummaryLine(s))
+	f.summary = format.Printable(SummaryLine(s))
 	return f
 }
 
@@ -47,7 +47,7 @@ func memberLines(p joiner.Policy, s joiner.Status) []string {
 		if m.Name == "" {
 			name = m.ID.String()
 		}
-		format.Row(t, name, roleText(s.Cluster, m), verdictCell(p, s, m), logCell(s, m))
+		format.Row(t, name, roleText(s.Cluster, m), verdictCell(p, s, m), replicationCell(s, m))
 	}
 	t.Flush()
 	return strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n")
@@ -64,10 +64,10 @@ func verdictCell(p joiner.Policy, s joiner.Status, m joiner.Member) string {
 	return fmt.Sprintf("unreachable %s %s of %s", progressBar(covered), time.Duration(evidence).Round(time.Second), p.DeadAfter)
 }
 
-// logCell describes the replication of a member as the leader sees it, with a progress bar for a
+// replicationCell describes the replication of a member as the leader sees it, with a progress bar for a
 // learner that is catching up.
-func logCell(s joiner.Status, m joiner.Member) string {
-	text := logText(s, m)
+func replicationCell(s joiner.Status, m joiner.Member) string {
+	text := replicationText(s, m)
 	lag, known := s.Lag(m)
 	if !m.Learner || !known || s.Newest == 0 || m.Health.Following {
 		return text
