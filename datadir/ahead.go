@@ -7,13 +7,14 @@ import (
 )
 
 // A follower of etcd 3.6 or later applies committed entries while it writes them to its WAL
-// (etcdserver/raft.go). If it is killed then, its database is ahead of its WAL. It has not
-// acknowledged these entries, so its leader sends them again, and etcd skips them.
+// (etcdserver/raft.go). If it is killed between the two, its database is ahead of its WAL. The follower has
+// not acknowledged these entries, so the leader sends them again. etcd then writes them to the WAL, but does
+// not apply them a second time.
 
 // databaseAhead reports whether the database contains entries that the WAL lacks. That is possible even if
-// the WAL is longer: it then ends with entries of a former leader, which were about to be replaced. The
-// terms are only compared for a database of etcd 3.6 or later, because etcd 3.4 leaves a stale term in the
-// database.
+// the WAL has the higher index: the WAL then ends with entries of a former leader, which were about to be
+// replaced. The terms are only compared for a database of etcd 3.6 or later, because etcd 3.4 leaves a stale
+// term in the database.
 func (i *inspection) databaseAhead() bool {
 	end, err := i.log.End(i.mark)
 	if err != nil {
@@ -23,7 +24,7 @@ func (i *inspection) databaseAhead() bool {
 	return i.db.applied > end.Index || hasLaterTerm
 }
 
-// end returns the last entry that the data has, in the WAL or in the database.
+// end returns the index and term of the last entry in the WAL or, if the database is ahead, in the database.
 func (i *inspection) end() (raftlog.Mark, error) {
 	end, err := i.log.End(i.mark)
 	if i.databaseAhead() {
@@ -32,9 +33,9 @@ func (i *inspection) end() (raftlog.Mark, error) {
 	return end, err
 }
 
-// aheadWarning returns a warning if the database is ahead of the WAL, and "" otherwise. A WAL that has
-// lost acknowledged entries looks the same. Only the leader knows the difference, so package joiner checks
-// for that case.
+// aheadWarning returns a warning if the database is ahead of the WAL, and "" otherwise. A WAL that has lost
+// acknowledged entries looks the same. Only the leader knows which entries the member has acknowledged, so
+// package joiner checks for that case.
 func (i *inspection) aheadWarning() string {
 	if !i.databaseAhead() {
 		return ""

@@ -13,9 +13,10 @@ import (
 )
 
 // MakeAlone carries out the recorded recovery plan: it makes this host's member the only member of its
-// cluster, and commits its whole log. etcd must not be running. A single rename switches to the new data
-// (see continuation), so after a crash another call either does all the work or finds it done. Finally it
-// marks the plan as carried out in the recovery record.
+// cluster, and commits the member's whole log. The parameter mark is the recovery marker, the key that names
+// the members which the recovery leaves behind. etcd must not be running. A single rename switches to the new
+// data (see continuation), so after a crash another call either does all the work or finds it done. Finally
+// it marks the plan as carried out in the recovery record.
 //
 // etcd 3 then has the recovery marker from the moment it starts, and its revision, index and term jump
 // ahead. It rejects writes until the alarm joiner.RecoveryAlarm is cleared. For etcd 2.3, only the
@@ -77,8 +78,8 @@ func (i *inspection) isAlone(self joiner.ID) bool {
 var errOwnRemoval = errors.New("its log contains the removal of this member")
 
 // changesToBeAlone returns the changes that must follow the whole log to leave self as the only voter: its
-// promotion if it is a learner, and the members to remove. reinstates is true if the removal of self is
-// being undone.
+// promotion if it is a learner, and the members to remove. The parameter reinstates is true if the removal of
+// self is being undone.
 func (i *inspection) changesToBeAlone(self joiner.ID, reinstates bool) (promotion []byte, others []uint64, err error) {
 	r, pending, ok := i.committedMembership()
 	if !ok {
@@ -116,10 +117,10 @@ func confChangeContext(m joiner.Member, promote bool) []byte {
 	return b
 }
 
-// append writes the end of the WAL, provided that the data is unchanged, and then calls then. Throughout,
-// it locks the segment in the same way as etcd, so an etcd that starts in the meantime fails without
-// touching the log.
-func (p *memberDirs) append(t raftlog.Tail, unchanged func() bool, then func() error) error {
+// append writes t at the end of the WAL, provided that the data is unchanged, and calls afterWrite.
+// Throughout, it locks the segment in the same way as etcd, so an etcd that starts in the meantime fails
+// without touching the log.
+func (p *memberDirs) append(t raftlog.Tail, unchanged func() bool, afterWrite func() error) error {
 	f, err := p.wal.OpenFile(filepath.Base(t.Segment), os.O_RDWR|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
@@ -138,7 +139,7 @@ func (p *memberDirs) append(t raftlog.Tail, unchanged func() bool, then func() e
 		return errors.Join(err, f.Truncate(t.At), f.Close())
 	}
 	if err = f.Sync(); err == nil {
-		err = then()
+		err = afterWrite()
 	}
 	return errors.Join(err, f.Close())
 }

@@ -13,10 +13,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// maxArchives is the number of archives that may exist before an operator must clean up, since each can
-// take gigabytes. Archives of unused data are counted separately, because false answers from another host
-// can cause them, and they must not prevent real data from being archived. Archives of members that left
-// at a power-off are limited only by the free space, because nobody logs in to the hosts of a group.
+// maxArchives is the number of archives that may exist before an operator must clean up, since each can take
+// gigabytes. Archives of unused data, whose member never took part in a cluster, are counted separately:
+// false answers from another host can cause such archives, and they must not prevent real data from being
+// archived. Archives of members that left at a power-off are limited only by the free space, because they
+// occur on hosts that a cloud creates and destroys, where nobody logs in to clean up.
 const maxArchives = 3
 
 // Archive renames the data of a removed member, or data that an operator has abandoned, so that the host
@@ -25,8 +26,8 @@ const maxArchives = 3
 // member/ becomes member.removed-<UTC time>, member.left-<UTC time> if its member left at a power-off, or
 // member.unused-<UTC time> if it never took part in a cluster. A separate WAL directory is renamed in the
 // same way. Each archive stays in the same parent directory, since a data directory may be a mount point.
-// Archive moves both or neither, and returns the archives that exist then. It refuses to make more than
-// maxArchives. After a crash, another call completes the work.
+// Archive renames both directories or neither, and returns the paths of the new archives that exist when it
+// returns. It refuses to make more than maxArchives. After a crash, another call completes the work.
 //
 // A WAL directory that is a mount point cannot be renamed, so Archive refuses it. etcd 3 cannot use one
 // either: it deletes and renames the WAL directory when it creates a WAL. It would also delete an archive
@@ -53,13 +54,13 @@ func NoArchiveToRestore(dataDir, walDir string, d joiner.Disk) string {
 	return d.NoArchive
 }
 
-func archiveIf(may func(dirs []string, suffix string) error, dataDir, walDir string, now time.Time) ([]string, error) {
+func archiveIf(check func(dirs []string, suffix string) error, dataDir, walDir string, now time.Time) ([]string, error) {
 	d, dirs, err := readIfStopped(dataDir, walDir)
 	if err != nil {
 		return nil, err
 	}
 	suffix := suffixOf(d)
-	if err := may(dirs, suffix); err != nil {
+	if err := check(dirs, suffix); err != nil {
 		return nil, err
 	}
 	moves, err := planRenames(dirs, suffix+now.UTC().Format(stampFormat))
@@ -224,9 +225,9 @@ func archivesWithSuffix(dir, suffix string, since time.Time) (paths []string) {
 	return paths
 }
 
-// LastArchive describes the newest archive of this data directory that was made since the given time: its
-// member, and the recovery marker if the data came from a restore. It returns a zero Disk if there is no
-// such archive.
+// LastArchive describes the newest archive of this data directory that was made since the given time. The
+// result has the member and cluster IDs, and the recovery marker if the data came from a restore. It returns
+// a zero Disk if there is no such archive.
 func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 	dirs, _ := memberPaths(dataDir, walDir)
 	var newest []string // member/, and a separate WAL directory

@@ -19,7 +19,7 @@ import (
 // Auth is the authentication state in the database of an etcd 3: who can log in.
 type Auth struct {
 	On       bool
-	Revision uint64 // grows with each change of a user or a role
+	Revision uint64 // incremented with each change of a user or a role
 	Users    map[string]User
 }
 

@@ -27,15 +27,15 @@ type backend struct {
 	size           int64
 	unread         string         // why this package cannot read the file, although etcd might
 	damage         string         // why etcd would crash on it
-	applied        uint64         // the last entry that it contains (its consistent index)
+	applied        uint64         // the index of the last entry that was applied (the consistent index)
 	term           uint64         // of that entry. etcd 3.4 does not store it
 	version        joiner.Version // see versionOf
-	format         joiner.Version // as etcd 3.6 and later store it
+	format         joiner.Version // the storage version, which etcd 3.6 and later record
 	cluster        joiner.Version // see joiner.Disk
 	downgrading    bool           // see joiner.Disk
 	members        []joiner.Member
 	removed        []joiner.ID
-	lostPromotions []joiner.ID // voters that it still lists as learners
+	lostPromotions []joiner.ID // voters that the member list still shows as learners
 }
 
 func (p *memberDirs) readBackend(name string) (backend, error) {
@@ -129,9 +129,9 @@ func (d *backend) readMeta(file *bolt.File) error {
 }
 
 // versionOf returns the oldest etcd version that can run on a database. The cluster version is the best
-// indicator. etcd 3.5 added the term and 3.6 the storage version (format), but both remain when an older
-// etcd continues with the database, and a newer etcdutl writes the term into any database that it
-// restores.
+// indicator. etcd 3.5 added the term and 3.6 the storage version (format), but they are less reliable: both
+// remain when an older etcd continues with the database, and a newer etcdutl writes the term into any
+// database that it restores.
 func versionOf(cluster, format joiner.Version, hasTerm bool) joiner.Version {
 	decided := cluster.Major == 3 && cluster.Minor > 0 // a new cluster begins with 3.0
 	formatApplies := cluster.Minor >= 6 && format.Known()

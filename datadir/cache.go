@@ -5,20 +5,21 @@ import "fmt"
 // inspectionCache holds results of earlier inspections, so that a Reader need not read most of the data
 // again after the files have changed.
 type inspectionCache struct {
-	// segments is the number of WAL segments, not counting the last one. files is their fingerprint if the
-	// data was intact, and "" otherwise.
+	// completeSegments is the number of WAL segments, not counting the last one. fingerprint is their
+	// fingerprint if the data was intact, and "" otherwise.
 	segments int
 	files    string
 
-	// who caches the members of a running etcd. It is valid as long as the member list in the database,
-	// formatted as a string, equals listed.
+	// members caches the members of a running etcd. It is valid as long as the member list in the database,
+	// formatted as a string, equals dbMemberList.
 	listed  string
 	members membership
 }
 
-// inspect inspects the data, and takes a shortcut if data that was intact has been continued with a
-// snapshot in a new segment, as after a recovery. It then skips the unchanged segments and the check of
-// the database pages.
+// inspect inspects the data. If the data was intact at the last inspection and a WAL segment has been added
+// since, it first tries a shortcut that skips the unchanged segments and the check of the database pages. The
+// shortcut succeeds if the remaining segments record the snapshot that etcd loads, as they do after a
+// recovery.
 func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspectionResult, err error) {
 	if n := e.segments; e.files != "" && n+1 < len(segments) && p.fingerprintOf(segments[:n], nil) == e.files {
 		known := *p
@@ -43,9 +44,9 @@ func (e *inspectionCache) whileRunning(i *inspection) membership {
 	if listed == e.listed {
 		return e.members
 	}
-	who, final := i.whileRunning()
+	members, final := i.whileRunning()
 	if final {
-		e.listed, e.members = listed, who
+		e.listed, e.members = listed, members
 	}
-	return who
+	return members
 }

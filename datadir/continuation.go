@@ -20,7 +20,7 @@ import (
 // or a restore, at a higher revision, index and term. It leaves the same files as etcd does after it has
 // received a snapshot from its leader:
 //
-//  1. a database that contains the entry of the snapshot,
+//  1. a database that contains all entries up to the snapshot,
 //  2. a snapshot file,
 //  3. a WAL that records the snapshot. The record is in a new segment, and until that segment
 //     is renamed into place, etcd ignores the other two files.
@@ -35,16 +35,16 @@ type continuation struct {
 	// key and value are the recovery marker.
 	key   string
 	value joiner.Recovered
-	// recovers is false in a restore, where etcdutl has already advanced the revision.
+	// isRecovery is false in a restore, where etcdutl has already advanced the revision.
 	recovers bool
 	now      time.Time
-	to       raftlog.Mark // of the new snapshot
+	to       raftlog.Mark // the index and term of the new snapshot
 	moved    bool         // the file nextSnapshot has been written
 	segment  *raftlog.Sequel
 	alarms   []revbump.Alarm // the alarms that remain active
 
-	// reinstates is true if the member has left and its removal is being undone. peerURLs are the peer
-	// URLs of its host.
+	// reinstates is true if the member has left and its removal is being undone. The member is then added
+	// back with peerURLs, the peer URLs of this host.
 	reinstates bool
 	peerURLs   []string
 }
@@ -114,9 +114,9 @@ func (s *continuation) recover() error {
 	})
 }
 
-// restore performs a restore. It modifies the database in place, because no etcd can find this data before
-// it is complete. reached is the last entry in the snapshot. It returns the types of the alarms that
-// remain active.
+// restore performs a restore. It modifies the database in place, because no etcd can find this data before it
+// is complete. The parameter reached is the last entry in the backup that is being restored. The result lists
+// the types of the alarms that remain active.
 func (s *continuation) restore(reached raftlog.Mark) (kinds []string, err error) {
 	db, err := s.p.snap.OpenFile("db", os.O_RDWR, 0)
 	if err != nil {
@@ -154,7 +154,8 @@ func (s *continuation) copyDatabase() (*os.File, error) {
 	return out, nil
 }
 
-// prepare changes and closes the database, and writes the snapshot file and the segment.
+// prepare updates and closes the database, and writes the snapshot file and the segment under their temporary
+// names.
 func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 	return revbump.Change(db, func(db revbump.Database) (err error) {
 		if s.to, err = s.target(reached); err != nil {
@@ -257,7 +258,7 @@ func (s *continuation) shift(db revbump.Database) (revbump.Shift, error) {
 // new index of the last entry that the database contains.
 func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
 	last := uint64(math.MaxUint64)
-	if s.databaseAhead() { // a later leader may have replaced the entries after last
+	if s.databaseAhead() { // a later leader may have replaced the WAL's other entries, so copy only those that are committed and applied
 		last = min(s.log.Commit, s.db.applied)
 	}
 	if s.reinstates {
@@ -313,9 +314,10 @@ func (s *continuation) removeOthers() error {
 	return err
 }
 
-// finalRequests returns the requests that follow the old log. They delete the restart lock, the membership
-// lock and any pending join, which belong to hosts that are gone. They also drop the alarm of an earlier
-// recovery, because nothing else would clear it.
+// finalRequests returns the requests that follow the old log. They write the recovery marker, and delete the
+// restart lock, the membership lock and any pending join, which belong to hosts that are gone. A recovery
+// raises the alarm joiner.RecoveryAlarm to block writes. If an earlier recovery has left that alarm, a
+// restore drops it, because nothing else would clear it.
 func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.Closing {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
 	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier })
@@ -336,7 +338,8 @@ func (s *continuation) saveSnapshot() error {
 	return rename(s.p.snap, nextSnapshot, snapshotName(s.to))
 }
 
-// create makes an empty file for etcd, in place of one that a killed run has left.
+// create makes an empty file that belongs to the owner of dir. It replaces any file of that name that a
+// killed run has left.
 func create(dir *os.Root, name string) (*os.File, error) {
 	if err := remove(dir, name); err != nil {
 		return nil, err

@@ -56,7 +56,7 @@ func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
 }
 
 // checkCopySpace checks that there is enough space for the copies, and for etcd to run afterwards. That
-// includes a second copy of the database in member, which the recovery makes temporarily (see
+// includes a second copy of the database in the directory member/, which the recovery makes temporarily (see
 // continuation).
 func checkCopySpace(missing []move, member string) error {
 	needed := map[uint64]uint64{} // by device
@@ -164,8 +164,8 @@ func copyFile(from *os.Root, name string, parent *os.Root, to string) error {
 	return errors.Join(copySparse(out, in), chownToParent(parent, path.Dir(to), out), out.Sync(), out.Close(), syncDir(parent, path.Dir(to)))
 }
 
-// copySparse leaves holes for zeros. etcd allocates its WAL in files of 64 MB, which are
-// mostly empty.
+// copySparse copies a file, and leaves a hole for each block of zeros. etcd allocates its WAL in files of 64
+// MB, which are mostly empty.
 func copySparse(out, in *os.File) error {
 	block, size := make([]byte, 1<<16), int64(0)
 	for {

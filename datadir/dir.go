@@ -21,9 +21,10 @@ var ErrLink = errors.New("a link that is not followed")
 // errMoved is the error for a path that changed between two checks.
 var errMoved = errors.New("the path changed during the check")
 
-// openDir opens a directory. Files below it are then opened only through the os.Root,
-// which no link can leave. A link on the path itself is followed if it belongs to root,
-// to this user, or to the owner of its target. Such an owner gains nothing by the link.
+// openDir opens a directory. Files below it are then opened only through the os.Root, which no link can
+// leave. A link on the path itself is followed if it belongs to root, to this user, or to the owner of its
+// target. The last case is safe, because the link then leads only to a directory that its owner already
+// controls.
 func openDir(path string) (*os.Root, error) {
 	real, info, err := resolveLinks(path)
 	if err == nil && !info.IsDir() {
@@ -58,8 +59,8 @@ func openDirIfAny(path string) (*os.Root, error) {
 	return root, err
 }
 
-// checkLinkStaysInside returns an error if the name is a link that leaves the root or has no
-// target.
+// checkLinkStaysInside returns an error if name is a symlink that leads out of root, or whose target does not
+// exist.
 func checkLinkStaysInside(root *os.Root, name string) error {
 	target, err := root.Readlink(name)
 	if err != nil {

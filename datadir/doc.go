@@ -1,18 +1,19 @@
 // Package datadir reads and manages the data directory of an etcd member, without starting etcd.
 //
-// Read reports which member the data belongs to, which other members it lists, and whether etcd could
-// start on it. Package joiner bases its decision on that result. The package also keeps the bootstrap
-// record (exported names say "founder" for it), archives the data of removed members, and rewrites the
-// data for a recovery or a restore. The subpackages bolt and raftlog parse etcd's database and its
-// write-ahead log (WAL). The chapter docs/strategies.md describes symlinks, bootstrap records and archives
-// for operators.
+// Read reports which member the data belongs to, which other members it lists, and whether etcd could start
+// on it. Package joiner bases its decision on that result. The package also keeps the bootstrap record, a
+// file which proves that etcd has never run on this host (exported names say "founder" for it). It archives
+// the data of removed members, and it rewrites the data for a recovery or a restore. The subpackages bolt and
+// raftlog parse etcd's database and its write-ahead log (WAL). The chapter docs/strategies.md describes
+// symlinks, bootstrap records and archives for operators.
 //
 // # Verdicts
 //
-// Data is reported as damaged only if the installed etcd would crash on it, or would start and do harm.
-// TestDamagedData and TestDamagedSegments in e2e start real servers of 3.4 to 3.7 on such data, and "make
-// verdicts" starts them on the data that random kills leave behind. With db standing for the database
-// file, etcd crashes or exits if:
+// The verdict on a data directory is that it is intact, damaged, or not checked. Data is reported as damaged
+// only if the installed etcd would crash on it, or would start and do harm. TestDamagedData and
+// TestDamagedSegments in e2e start real servers of 3.4 to 3.7 on such data, and "make verdicts" starts them
+// on the data that random kills leave behind. Below, db is the database file, member/snap/db. etcd crashes or
+// exits if:
 //
 //   - db is not a regular file, has no valid meta page, or has lost pages that are in use
 //   - a page of db is broken, is reached twice or has its keys out of order, or the
@@ -28,13 +29,13 @@
 //   - the last record is truncated and its length is 10 MB or more (3.4 only)
 //   - the WAL begins after entry 0, and no *.snap that it records is readable (before 3.7)
 //   - the WAL ends before an entry that the member acknowledged (as long as the leader is unchanged)
-//   - db lists voters as learners (from 3.6 on; the reason is etcd-defect)
+//   - db lists voters as learners (from 3.6 on; the reason code is etcd-defect)
 //
-// In two cases the start is refused even with -data-check=warn. The first is a missing WAL together with a
-// snapshot, or with a db that has members or is unreadable: etcd could begin a new log as the same member,
-// and forget its votes and acknowledged writes. The second is a directory that is unreadable or is another
-// user's symlink: the member is then unknown, so the rules that prevent a second cluster cannot be
-// applied.
+// With -data-check=warn, damage normally causes only a warning, but in two cases the start is still refused.
+// The first is a missing WAL together with a snapshot, or with a db that has members or is unreadable: etcd
+// could begin a new log as the same member, and forget its votes and acknowledged writes. The second is a
+// directory that is unreadable or is another user's symlink: the member is then unknown, so the rules that
+// prevent a second cluster cannot be applied.
 //
 // The following only cause a warning:
 //
@@ -46,11 +47,11 @@
 //   - There is damage, but the etcd version is not 2.3 or 3.4 to 3.7, so the verdict has not been
 //     confirmed with a real server. This is treated as with -data-check=warn.
 //
-// Nothing is reported for a partially written last record or meta page, for lost free pages, or for a
-// broken or missing snapshot if the WAL and an older snapshot suffice, because etcd starts in these cases.
-// The same applies to *.tmp, *.broken, db.tmp*, tmp*, *.snap.db, wal.tmp, lost+found and copies under
-// other names. Data that a running etcd has open is not checked. "recover collect" accepts any data that
-// is not refused and was read completely.
+// Nothing is reported for a partially written last record or meta page, for lost free pages, or for a broken
+// or missing snapshot if the WAL and an older snapshot suffice, because etcd starts in these cases. The same
+// applies to *.tmp, *.broken, db.tmp*, tmp*, *.snap.db, wal.tmp, lost+found and copies under other names.
+// Data that a running etcd has open is not checked. "recover collect" accepts any data on which a start would
+// not be refused, provided that it was read completely.
 //
 // Data is unused if its log has no entry, no snapshot and no vote. If -wal-dir names another directory and
 // member/wal has a log as well, the data is treated as used.

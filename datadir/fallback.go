@@ -7,10 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// fallbackSuffix is the suffix of the fallback copy of the bootstrap record. This file is stored next to
-// the data directory, so that it survives the loss of that directory. It records that an initial member
-// from a host list has run here, because a host list keeps no record of which hosts have already
-// bootstrapped.
+// fallbackSuffix is the suffix of the fallback copy of the bootstrap record. This file is stored next to the
+// data directory, so that it survives the loss of that directory. It records that this host has taken part in
+// a bootstrap from a host list. Unlike a discovery service, a host list cannot remember that.
 const fallbackSuffix = ".elastic-etcd-founder.json"
 
 // fallbackPath returns the directory and the name of the fallback copy. Both are "" if the data directory
@@ -24,8 +23,8 @@ func fallbackPath(dataDir string) (dir, name string) {
 }
 
 // MarkFounder writes the fallback copy of the bootstrap record next to the data directory. It records the
-// token and the member ID with which this host bootstraps. Call it after WriteRecord: if the bootstrap
-// record is missing, the copy is read as a spent record.
+// token and the member ID with which this host bootstraps. Call it after WriteRecord: if the bootstrap record
+// is missing, the copy is read as a spent record, which means that etcd may have run here.
 func MarkFounder(dataDir string, r joiner.Record) error {
 	dir, name := fallbackPath(dataDir)
 	if dir == "" {

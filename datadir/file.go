@@ -29,9 +29,10 @@ func Passing(err error) bool {
 	return exit.IsTransient(err, errMoved, ErrRunning, ErrCarriedOut, errCancelled)
 }
 
-// withLock makes one change in the data directory while it holds a lock against other elastic-etcd
-// processes. It locks the directory itself, which etcd does not lock. It works only inside the directory,
-// because the etcd user may have planted links.
+// withLock calls change while it holds a lock on the directory against other elastic-etcd processes. The
+// parameter doing describes the change in error messages. It locks the directory itself, which etcd does not
+// lock. The os.Root that change receives cannot leave the directory, because the etcd user may have planted
+// links.
 func withLock(dataDir, doing string, change func(*os.Root) error) error {
 	root, err := openDir(dataDir)
 	if err != nil {

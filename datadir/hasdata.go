@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 )
 
-// HasData reports whether an etcd has left a database in dataDir or a WAL segment in walDir, which
-// defaults to its place in dataDir. It opens neither, so it says nothing about their state.
+// HasData reports whether dataDir contains an etcd database, or walDir a WAL segment. An empty walDir means
+// <dataDir>/member/wal. HasData does not open the files, so it says nothing about their state.
 func HasData(dataDir, walDir string) bool {
 	if walDir == "" && dataDir != "" {
 		walDir = filepath.Join(dataDir, "member", "wal")

@@ -23,7 +23,7 @@ type inspection struct {
 	p          *memberDirs
 	db         backend
 	log        *raftlog.Log
-	snap       snapFile     // the newest readable snapshot file that matches
+	snap       snapFile     // the snapshot file that findNewestSnapshot has found
 	mark       raftlog.Mark // the snapshot that etcd loads, zero for none
 	skipReason string       // why newer snapshot files were skipped
 	last       uint64       // the last entry of the WAL
@@ -32,14 +32,15 @@ type inspection struct {
 }
 
 // unused reports whether neither the log nor any other file shows that the member ever took part in a
-// cluster. All files are checked because the disk may have lost some of them.
+// cluster. The log alone is not enough, because the disk may have lost a part of it.
 func (i *inspection) unused() bool {
 	snapshots, err := i.p.snapshots()
 	return err == nil && len(snapshots) == 0 && i.log.Unused() && i.db.applied == 0 && len(i.db.members)+len(i.db.removed) == 0 && !i.p.hasOtherLog()
 }
 
 // hasOtherLog reports whether etcd's default WAL directory may contain a log in addition to the configured
-// one. etcd 2.3 does not notice such a log if it is started once with a different WAL directory.
+// one. That happens if etcd 2.3 is started with a different WAL directory, because it does not notice the
+// existing log.
 func (p *memberDirs) hasOtherLog() bool {
 	dir, err := openDirIfAny(walDirOf(p.dataDir, ""))
 	if dir == nil {
@@ -81,8 +82,8 @@ func (i *inspection) lastKnown() uint64 {
 	return i.last
 }
 
-// lostPromotions counts the voters that the database still lists as learners. etcd 3.6
-// repairs those that are voters in the snapshot.
+// lostPromotions counts the voters that the database still lists as learners. It omits the members that are
+// voters in the snapshot, because etcd 3.6 repairs their entries.
 func (i *inspection) lostPromotions() int {
 	snapshot := storeMembership(i.snap.Store)
 	return len(slices.DeleteFunc(slices.Clone(i.db.lostPromotions), func(id joiner.ID) bool {
@@ -159,7 +160,7 @@ func (i *inspection) effectiveVersion() joiner.Version {
 	return i.db.version
 }
 
-// findNewestSnapshot finds the newest readable snapshot file that matches.
+// findNewestSnapshot sets i.snap to the newest readable snapshot file for which matches returns true.
 func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 	list, err := i.p.snapshots()
 	if err != nil {

@@ -13,11 +13,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// locked reports whether a process holds a lock on a WAL segment. It takes no lock
-// itself. etcd 3 uses open file description locks, which can be queried. etcd 2.3 uses
-// flock(2), which cannot: /proc/locks lists those locks, except of an etcd in another
-// PID namespace. Where locks cannot be queried, as on some network file systems, it
-// returns false.
+// locked reports whether a process holds a lock on a WAL segment. It takes no lock itself. etcd 3 uses open
+// file description locks, which can be queried. etcd 2.3 uses flock(2), which has no query, so its locks are
+// looked up in /proc/locks. That file omits the locks of an etcd in another PID namespace. Where locks cannot
+// be queried, as on some network file systems, the result is false.
 func locked(f *os.File, info fs.FileInfo) bool {
 	l := unix.Flock_t{Type: unix.F_RDLCK} // conflicts with etcd's write lock
 	err := unix.FcntlFlock(f.Fd(), unix.F_OFD_GETLK, &l)

@@ -15,7 +15,7 @@ import (
 // These limits protect against a forged data directory.
 const (
 	maxMembers = 256
-	maxRemoved = 1 << 10 // removed members that are passed to the decision
+	maxRemoved = 1 << 10 // removed members that are reported in joiner.Disk.Gone
 	maxURLs    = 64      // of a member
 	maxText    = 1024    // bytes of a URL or a name
 	maxJSON    = 64 << 10

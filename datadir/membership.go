@@ -73,8 +73,9 @@ func (i *inspection) fromStore() (r membership, pending []raftlog.Change, ok boo
 	return r, pending[applied:], ok
 }
 
-// rejected reports whether etcd rejected the addition of a learner because the cluster had too many. From
-// 3.5 on the limit is a flag, so only the database shows whether the change was applied.
+// rejected reports whether c adds a learner, and etcd rejected it because the cluster had too many learners.
+// etcd 3.4 allows one learner. From 3.5 on the limit is configurable, so only the database shows whether the
+// change was applied.
 func (d *backend) rejected(c raftlog.Change, r membership) bool {
 	id := joiner.ID(c.Member)
 	if c.Kind != raftlog.AddLearner || !r.hasLearner() || slices.Contains(d.removed, id) ||
@@ -84,9 +85,9 @@ func (d *backend) rejected(c raftlog.Change, r membership) bool {
 	return c.Index <= d.applied || d.version.Minor == 4
 }
 
-// approximateMembership returns the members of data whose WAL may not have been read: those in the
-// database or, if it lists none, those in the newest snapshot. If etcd is to start on the data, these
-// members are asked whether a recovery has left this member behind.
+// approximateMembership returns the members of data whose WAL may not have been read: those in the database
+// or, if it lists none, those in the newest snapshot. An approximate list is still useful: before etcd starts
+// on the data, elastic-etcd asks these members whether a recovery has left this host's member behind.
 func (i *inspection) approximateMembership() membership {
 	store := i.newestStore()
 	switch {
@@ -106,9 +107,9 @@ func (i *inspection) newestStore() membership {
 }
 
 // whileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the member
-// list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot,
-// so without a snapshot the database is used. final is false if the result can change even while the
-// database stays the same.
+// list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot, so
+// without a snapshot the database is used. The result final is false if the member list can change even while
+// the database stays the same.
 func (i *inspection) whileRunning() (r membership, final bool) {
 	r = newMembership(i.db.members, i.db.removed)
 	if !i.db.usesV2Store() {

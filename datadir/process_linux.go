@@ -32,10 +32,10 @@ func Process(dataDir string) int {
 	return 0
 }
 
-// Spares identifies the preallocated WAL files by name and creation time. etcd deletes its preallocated
-// file on a clean shutdown, and reuses one that it finds at startup. So if the same file is still there,
-// etcd has not shut down cleanly in the meantime. known is false if the file system does not record
-// creation times.
+// Spares returns the name and creation time of each file that etcd has preallocated for its next WAL segment.
+// etcd deletes this file on a clean shutdown, and reuses the file if it finds one at startup. So if two calls
+// return the same file, etcd has not shut down cleanly between them. The result known is false if the file
+// system does not record creation times.
 func Spares(dataDir, walDir string) (spares []string, known bool) {
 	dir := walDirOf(dataDir, walDir)
 	if _, known = creationTime(dir); !known {

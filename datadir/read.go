@@ -69,7 +69,7 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	return d, err
 }
 
-// read looks for a WAL, and without one for other traces of a member.
+// read inspects the data if there is a WAL, and otherwise looks for other traces of a member.
 func (r *Reader) read(p *memberDirs) (joiner.Disk, error) {
 	d := joiner.Disk{State: joiner.DiskFresh}
 	segments, err := p.segments()
@@ -170,7 +170,7 @@ func isSegment(name string) bool {
 	return ok
 }
 
-// readWAL reads the IDs from the first readable segment. Every segment begins with
+// readWAL reads the member ID and the cluster ID from the first readable segment. Every segment begins with
 // them.
 func (p *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
 	d := joiner.Disk{State: joiner.DiskDamaged}

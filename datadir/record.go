@@ -27,11 +27,12 @@ const (
 
 // WriteRecord writes the bootstrap record. It states that this host is about to register as an initial
 // member, and that its etcd has never run. The record has the token and member ID of r, and a new nonce.
-// WriteRecord creates the data directory if it is missing. A crash leaves either no record or a complete
-// one. An equal record that is not spent is kept.
+// WriteRecord creates the data directory if it is missing. A crash leaves either no record or a complete one.
+// An existing record with the same token and member ID is kept, unless it is spent.
 //
 // With r.WALMarker, the WAL directory gets a marker too. etcd 3 deletes it when it creates its WAL
-// (storage/wal/wal.go, renameWAL). This detects a WAL that is lost later, even if member/ still exists.
+// (storage/wal/wal.go, renameWAL). So the missing marker shows that etcd has run, even if the WAL is lost
+// later and member/ still exists.
 func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	r.Nonce, r.Spent, r.Registered = rand.Text(), false, false
 	made, err := makeDir(dataDir)
@@ -64,8 +65,8 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 }
 
 // SetAsideEmptyWAL renames a WAL without any entry or vote, so that etcd bootstraps again. The new name is
-// that of etcd's temporary WAL directory, which etcd replaces when it creates a WAL. Archiving the WAL
-// would fill the disk, because every start leaves another one of 64 MB for as long as the cause of the
+// that of etcd's temporary WAL directory, which etcd replaces when it creates a WAL. Archiving the WAL would
+// fill the disk, because every start leaves another empty WAL of 64 MB for as long as the cause of the
 // failure persists.
 func SetAsideEmptyWAL(dataDir, walDir string) error {
 	d, _, err := readIfStopped(dataDir, walDir)
@@ -133,9 +134,9 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 	})
 }
 
-// RecordRun records that an etcd has run here with this discovery token. Call it before the data is
-// archived. The host must then neither bootstrap with that token again, nor start again as that member.
-// member is 0 if it is unknown.
+// RecordRun records that an etcd has run here with this discovery token and member ID, which is 0 if it is
+// unknown. Call it before the data is archived. The host must then neither bootstrap with that token again,
+// nor start again as that member.
 func RecordRun(dataDir, token string, member joiner.ID) error {
 	return withLock(dataDir, "record that an etcd has run", func(root *os.Root) error {
 		r, err := loadRecord(root)
@@ -179,8 +180,8 @@ func (p *memberDirs) spent(walDir string, d joiner.Disk, r *joiner.Record) bool 
 	case r.Nonce == "" || !hasNonce(p.data, markerFile, r.Nonce): // member/ was replaced
 		return true
 	}
-	// etcd 3 has deleted the marker in the WAL directory. Either it failed to put its WAL there, or the
-	// WAL is lost.
+	// etcd 3 has deleted the marker in the WAL directory. Either etcd then failed to create its WAL, which
+	// leaves the record valid, or it has run and the WAL is lost.
 	return d.Running || !p.failedBeforeRaft()
 }
 

@@ -124,8 +124,8 @@ func endRecovery(dataDir, plan string, check func(joiner.RecoveryRecord) error) 
 	})
 }
 
-// recoveryOf returns the recovery record that belongs to the data d, or nil. Unless etcd is running, it
-// sets the record's Listed field to the other members in found.
+// recoveryOf returns the recovery record that belongs to the data d, or nil. Unless etcd is running, it sets
+// the record's Listed field to the members that the data lists (found), except for d's own member.
 func recoveryOf(dataDir string, d joiner.Disk, found membership) (*joiner.RecoveryRecord, error) {
 	if d.State != joiner.DiskData {
 		return nil, nil

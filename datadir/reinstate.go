@@ -11,12 +11,12 @@ import (
 )
 
 // The data of a member that left its cluster may contain the member's own removal. For the last host to
-// leave, it always does, because a cluster of two commits nothing without both members. etcd exits on such
-// data, so a recovery undoes the removal: it omits the entry from the new segment, and adds the member
+// leave, it always does, because a cluster of two needs both members to commit that removal. etcd exits on
+// such data, so a recovery undoes the removal: it omits the entry from the new segment, and adds the member
 // back to the database.
 
-// canReinstate reports whether a removal of this member, if the data has one, can be undone. It cannot
-// once a raft snapshot includes it, or if the database has entries that the WAL lacks.
+// canReinstate reports whether a removal of this member, if the data has one, can be undone. That is
+// impossible once a raft snapshot includes the removal, or if the database has entries that the WAL lacks.
 func (i *inspection) canReinstate(self joiner.ID) bool {
 	if r, _, _ := i.committedMembership(); r.has(self) {
 		return true
@@ -43,8 +43,8 @@ func (i *inspection) left(d joiner.Disk) *recovery.Left {
 
 var errNoPeerURLs = errors.New("its member has left, and the peer URLs of this host are unknown")
 
-// reinstate puts the member back into a database that has applied its removal. etcd publishes its name
-// when it starts.
+// reinstate puts the member back into a database that has applied its removal. The name is left empty,
+// because etcd publishes it at startup.
 func (s *continuation) reinstate(db revbump.Database) error {
 	if r := newMembership(s.db.members, s.db.removed); !s.reinstates || !r.removed[s.self] {
 		return nil

@@ -161,7 +161,7 @@ func (s *Site) Dirs() (data, wal *os.File) {
 	return s.data.dir, s.wal.dir
 }
 
-// Mark is like Finish, but does not read the raft index and term from the snapshot.
+// Mark adds the recovery marker like Finish, but does not read the raft index and term from the snapshot.
 //
 // Deprecated: Use Finish, which also works if the host's clock is behind.
 func (s *Site) Mark(member, wal, key string, mark joiner.Recovered) error {
@@ -176,8 +176,9 @@ type Finished struct {
 }
 
 // Finish adds the recovery marker to the member that etcdutl has restored from a snapshot, so that the new
-// cluster has the marker from the moment it starts. It also advances the raft index and term, which
-// etcdutl has reset. member and wal have the same meaning as for Place.
+// cluster has the marker from the moment it starts. It also advances the raft index and term, which etcdutl
+// has reset. The parameters member and wal are directories, as for Place. The marker is written to key, with
+// the value mark.
 func (s *Site) Finish(member, wal, key string, mark joiner.Recovered, snapshot *os.File) (f Finished, err error) {
 	info, err := snapshot.Stat()
 	if err != nil {
@@ -235,9 +236,9 @@ func restoredIn(root *os.Root, name string) (bool, joiner.Recovered) {
 	return true, joiner.ParseRecovered(b)
 }
 
-// Place moves a finished member to where etcd looks for it. member is the member's directory within the
-// staging directory for the data, and wal is the WAL's directory within the staging directory for the WAL.
-// After a crash between the two renames, the data is reported as damaged.
+// Place moves a finished member to where etcd looks for it. The parameter member is the member's directory
+// within the staging directory for the data, and wal is the WAL's directory within the staging directory for
+// the WAL. After a crash between the two renames, the data is reported as damaged.
 func (s *Site) Place(member, wal string) error {
 	return withLock(s.dataDir, "restore", func(*os.Root) error {
 		d, err := Read(s.dataDir, s.walDir)

@@ -22,8 +22,9 @@ func (p *memberDirs) dbLocked() bool {
 	return dbLocked(f)
 }
 
-// runningMembership reads the members from a database that an etcd is writing to. bbolt
-// does not reuse the pages of a transaction until the second transaction after it.
+// runningMembership reads the members from a database that an etcd is writing to. bbolt does not reuse the
+// pages of a transaction until the second transaction after it. So the result is consistent if etcd has
+// committed at most one transaction during the read, and otherwise the read is repeated.
 func (p *memberDirs) runningMembership(e *inspectionCache) membership {
 	f, info, err := p.openSnap("db")
 	if err != nil {

@@ -23,8 +23,8 @@ type snapFile struct {
 // snapName is how etcd names a snapshot file: by its term and index.
 var snapName = regexp.MustCompile(`^[0-9a-f]{16}-[0-9a-f]{16}\.snap$`)
 
-// snapshots lists the snapshot files, newest first. etcd tries every *.snap. Those with
-// other names come last here: they are an operator's copies, or backups of the database.
+// snapshots lists the snapshot files, newest first. etcd tries every *.snap. Files whose names do not match
+// snapName come last here, because they are an operator's copies, or backups of the database.
 func (p *memberDirs) snapshots() ([]string, error) {
 	list, err := names(p.snap, ".snap")
 	if err != nil {

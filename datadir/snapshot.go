@@ -24,8 +24,8 @@ type Snapshot struct {
 // ErrNoHash is the error for a file without a hash at its end.
 var ErrNoHash = errors.New("it does not end with a hash: it is cut off, or a copy of member/snap/db (docs/disaster.md says how to use one)")
 
-// sector is the unit of a database's size. The remainder of a file's size shows whether the file ends with
-// a hash. etcdutl uses the same test (snapshot/v3_snapshot.go, hasChecksum).
+// sector is the unit of a database's size. So a file ends with a hash if its size modulo sector is the size
+// of a hash. etcdutl uses the same test (snapshot/v3_snapshot.go, hasChecksum).
 const sector = 512
 
 // ReadSnapshot reads and checks a whole snapshot. The file may be forged.

@@ -70,8 +70,8 @@ func (r *Reader) survivor(p *memberDirs) (s recovery.Survivor, err error) {
 	return s, i.describe(&s)
 }
 
-// examine returns the cached inspection if the files still have the same fingerprint, and otherwise
-// inspects them again.
+// examine returns the cached inspection if the data still has the same fingerprint (files), and otherwise
+// inspects the data again.
 func (r *Reader) examine(p *memberDirs, segments []string, files string) (*inspection, error) {
 	if r.result.intact == nil || r.files != files+r.Etcd.String() {
 		return p.examine(segments)

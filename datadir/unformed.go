@@ -40,10 +40,10 @@ func Unformed(dataDir, walDir string) error {
 	return nil
 }
 
-// ArchiveUnformed is like Archive, but only for data that Unformed accepts, which it checks after making
-// sure that etcd is not running. member/ becomes member.unformed-<UTC time>. The FounderFiles are removed,
-// so that this host can bootstrap again. They are removed first, which is safe because they have no effect
-// while a WAL exists.
+// ArchiveUnformed is like Archive, but only for data that Unformed accepts, which it checks after making sure
+// that etcd is not running. member/ becomes member.unformed-<UTC time>. The FounderFiles are removed, so that
+// this host can bootstrap again. They are removed before the rename, which is safe because they have no
+// effect while a WAL exists.
 func ArchiveUnformed(dataDir, walDir string, now time.Time) ([]string, error) {
 	_, dirs, err := readIfStopped(dataDir, walDir)
 	if err != nil {

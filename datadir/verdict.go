@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// inspectionResult is the result of an inspection: the verdict on the data, and what the data contains.
-// doc.go lists the verdicts.
+// inspectionResult is the result of an inspection: whether the data is intact, damaged or not checked, and
+// what it contains. doc.go lists the rules.
 type inspectionResult struct {
 	members        membership
 	last           uint64         // the last entry of the WAL, 0 if not known

@@ -8,10 +8,9 @@ import (
 // maxNested limits nested buckets. etcd has none.
 const maxNested = 2
 
-// Check reads the keys of all pages, up to budget bytes of pages. It returns an error where bbolt would
-// panic when it opens the file for writing: invalid pages, pages with two parents, and
-// keys out of order. If the file contains the freelist, bbolt checks nothing, and
-// neither does Check.
+// Check reads the keys of all pages, and stops with ErrTooMuch after budget bytes of pages. It returns an
+// error where bbolt would panic when it opens the file for writing: invalid pages, pages with two parents,
+// and keys out of order. If the file contains the freelist, bbolt checks nothing, and neither does Check.
 func (f *File) Check(budget int64) error {
 	if f.freelist != noFreelist {
 		return nil
@@ -66,7 +65,8 @@ func (w *walker) checkOrder(id uint64, depth, nested int, min, max []byte) ([]by
 	return last, nil
 }
 
-// checkChild checks the child of an entry with this key. It returns the last key there.
+// checkChild checks the page or bucket below entry i of p, whose key is given. It returns the last key that
+// belongs to this entry.
 func (w *walker) checkChild(p page, i, depth, nested int, key, max []byte) (last []byte, err error) {
 	e := p.element(i)
 	if p.isBranch() {

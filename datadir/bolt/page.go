@@ -10,7 +10,7 @@ import (
 // however large they are. So only the table of entries is held in memory, and the keys and values after it
 // are read on demand.
 type page struct {
-	overlong bool // it claims overflow pages beyond the end of the file, which run does not count
+	overlong bool // it claims overflow pages beyond the end of the file. pageCount and size omit those pages
 	id       uint64
 	run      uint64 // number of pages including overflow
 	size     uint64 // their total size in bytes

@@ -20,7 +20,7 @@ const maxDepth = 64
 type walker struct {
 	f    *File
 	left int64             // bytes of pages that may still be visited
-	seen map[uint64]uint64 // a bit for each visited page, including overflow pages, 64 to a key
+	seen map[uint64]uint64 // a bit for each visited page, including overflow pages, 64 pages per map entry
 
 	overlong bool // one of the visited pages is overlong
 }

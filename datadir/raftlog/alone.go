@@ -24,16 +24,18 @@ type Tail struct {
 // errNoEnd is the error for a log to which nothing can be added.
 var errNoEnd = errors.New("the last segment of the WAL is incomplete")
 
-// Alone returns the records that make this member the only member of its cluster, and commit the whole
-// log. last is the last entry, as returned by OpenAt.
+// Alone encodes the WAL records that turn the cluster into a single-member cluster of this member, and commit
+// the whole log. The caller appends them to the WAL. The parameter last is the index of the last entry, as
+// returned by OpenAt, and others are the IDs of the other members.
 //
-// As for etcd's --force-new-cluster, there is one entry for each other member that removes it. A hard
-// state follows that commits these entries, and with them all earlier ones. etcd itself would drop the
-// entries that it does not know to be committed, and so could lose acknowledged writes on a former
-// follower. With these records, etcd starts without that flag.
+// Like etcd's --force-new-cluster, Alone writes one removal entry for each of the other members. A hard state
+// follows that commits these entries, and with them all earlier ones. etcd itself would drop the entries that
+// it does not know to be committed, and so could lose acknowledged writes on a former follower. With these
+// records, etcd starts without that flag.
 //
-// A learner is promoted first: promotion is the JSON of that change, or nil for a voter. The requests come
-// last. They are omitted from a log of etcd 2.3, which has a different request format.
+// A learner is promoted first: promotion is the JSON of that change, or nil for a voter. The parameter
+// requests holds encoded client requests, such as those of CreateKey, which are appended after the membership
+// changes. They are omitted from a log of etcd 2.3, which has a different request format.
 func (l *Log) Alone(last uint64, promotion []byte, others []uint64, requests ...[]byte) (Tail, error) {
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
 		return Tail{}, errNoEnd
@@ -64,9 +66,12 @@ func (l *Log) Alone(last uint64, promotion []byte, others []uint64, requests ...
 
 // encoder writes records as etcd does (wal/encoder.go).
 type encoder struct {
-	sum      uint32
-	unpadded bool // as etcd 2.3 does. Without a snapshot, only the log shows that version
-	out      []byte
+	sum uint32
+	out []byte
+
+	// unpadded omits the padding of records, as etcd 2.3 does. If the data has no snapshot, the missing padding
+	// is the only sign that etcd 2.3 wrote it, so new records must not be padded either.
+	unpadded bool
 }
 
 func (e *encoder) change(term, index uint64, kind ChangeKind, member uint64, context []byte) {

@@ -15,10 +15,10 @@ const (
 type changes struct {
 	list        []Change
 	kept        int    // bytes
-	lastDropped uint64 // the index of the last change that is missing from the list
+	lastDropped uint64 // the highest index of a change that was dropped because of a limit
 }
 
-// add processes the next entry of a log that is committed up to the index commit.
+// add processes the next entry of a log. The parameter commit is the log's commit index.
 func (c *changes) add(e entry, commit uint64) {
 	for n := len(c.list); n > 0 && c.list[n-1].Index >= e.index; n-- {
 		c.list, c.kept = c.list[:n-1], c.kept-c.list[n-1].size()
@@ -40,8 +40,8 @@ func (c *changes) add(e entry, commit uint64) {
 	c.list, c.kept = append(c.list, change), c.kept+change.size()
 }
 
-// dropRepeated keeps only the last committed attributes of each member. A member publishes
-// them at each start, so one in a crash loop fills the log with them.
+// dropRepeated keeps only the last committed attributes of each member. A member publishes its attributes at
+// each start, so a member in a crash loop fills the log with them.
 func (c *changes) dropRepeated(commit uint64) {
 	last := map[uint64]uint64{}
 	for _, change := range c.list {
@@ -67,7 +67,7 @@ func (c *changes) dropOldest() {
 	c.list = slices.Delete(c.list, 0, n)
 }
 
-// size returns about how many bytes a change refers to.
+// size estimates the memory of a change's strings, in bytes.
 func (c Change) size() int {
 	const stringHeader = 16
 	n := len(c.JSON) + len(c.Name)
@@ -77,8 +77,8 @@ func (c Change) size() int {
 	return n
 }
 
-// Changes returns the membership changes after an entry. Pending changes are not
-// committed and may be discarded. ok is false if not all changes are known.
+// Changes returns the membership changes whose index is greater than after. The pending changes are not known
+// to be committed, so a later leader may discard them. ok is false if not all changes are known.
 func (l *Log) Changes(after uint64) (committed, pending []Change, ok bool) {
 	list := l.changes.list
 	upTo := func(index uint64) int {

@@ -8,16 +8,19 @@ import (
 	"slices"
 )
 
-// Sequel writes a continuation segment: the next WAL segment, in which the log continues at a higher index
-// and term. The segment begins with a record of the snapshot that etcd currently loads, under a new index
-// and term. etcd therefore reads no earlier entry, and Carry copies those that it still needs.
+// Sequel is the writer of a continuation segment, which a recovery or a restore adds to the WAL. In that
+// segment, the log continues at a higher index and term. The segment begins with a record of the snapshot
+// that etcd currently loads, under a new index and term. etcd therefore reads no entry from the earlier
+// segments, so the entries that etcd still needs must be copied into the new segment with Carry.
 type Sequel struct {
-	// Name is the name of the segment. Previous is where the segment before it has to end.
+	// Name is the file name of the new segment. Previous names the segment before it, and the offset at which
+	// the caller must truncate that segment.
 	Name     string
 	Previous Tail
 	// Last is the index of the last entry so far.
 	Last uint64
-	// Keep is a member whose removal Carry omits, or zero.
+	// Keep is the ID of a member that must stay in the cluster: Carry does not copy the entry that removes
+	// this member. Zero means no such member.
 	Keep uint64
 
 	log      *Log
@@ -27,12 +30,13 @@ type Sequel struct {
 	err      error // the first error from w
 }
 
-// Padded reports whether etcd 3 has written to the log, which shows in the padding of its records. Only
-// such a log can have a Sequel.
+// Padded reports whether etcd 3 has written to the log, which shows in the padding of its records. A
+// continuation segment can be added only to such a log.
 func (l *Log) Padded() bool { return l.padded }
 
-// Sequel begins the next segment. from is the snapshot that etcd currently loads, or zero for none. to is
-// the new position of that snapshot, and members is the raftpb.ConfState in it.
+// Sequel returns a writer that writes a continuation segment to w. The parameter from is the snapshot that
+// etcd currently loads, or zero for none. The parameter to is the new index and term of that snapshot, and
+// members is the encoded raftpb.ConfState in it.
 func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error) {
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
 		return nil, errNoEnd
@@ -49,9 +53,11 @@ func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error
 	return s, nil
 }
 
-// Carry copies the entries after the old snapshot, up to the index last, whether or not they are
-// committed. revise returns the request to write in place of the one at an index, or nil to omit it. Carry
-// returns the new index of the last entry up to applied.
+// Carry copies entries from the old log into the new segment, where they get new indexes. It copies those
+// after the old snapshot and up to the index last, whether or not they are committed. For each request it
+// calls revise, which returns the request to write instead, or nil to omit the entry. The parameter applied
+// is the old index of the last entry that the database contains, and Carry returns the corresponding new
+// index.
 func (s *Sequel) Carry(applied, last uint64, revise func(index uint64, request []byte) []byte) (uint64, error) {
 	now := s.Last
 	err := s.log.each(s.from, func(e entry) error {
@@ -80,7 +86,7 @@ func (s *Sequel) removesKept(e entry) bool {
 	return is && c.Kind == RemoveMember && c.Member == s.Keep
 }
 
-// Request adds a request.
+// Request adds an entry with an encoded client request.
 func (s *Sequel) Request(request []byte) { s.add(entryNormal, request) }
 
 // Change adds a membership change.
@@ -110,8 +116,8 @@ func (s *Sequel) flush() {
 
 var errChanged = errors.New("the WAL has changed since it was read")
 
-// each reads the log again, and calls do for the entries after a snapshot in their order. It
-// leaves out those that a later leader has replaced.
+// each reads the log again, and calls do for the entries after a snapshot in their order. It skips the
+// entries that a later leader has replaced.
 func (l *Log) each(snapshot Mark, do func(entry) error) error {
 	last, err := l.OpenAt(snapshot)
 	if err != nil {
@@ -142,8 +148,8 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 	return nil
 }
 
-// replacedAt returns, for each run of the segments that etcd reads, the index from which a later
-// run replaces its entries.
+// replacedAt finds the entries that a later leader has replaced. For each segment that etcd reads, and each
+// range of consecutive entries in that segment, it returns the first index that a later range writes again.
 func (l *Log) replacedAt(from int, snapshot uint64) [][]uint64 {
 	all, least := make([][]uint64, len(l.segments)-from), uint64(math.MaxUint64)
 	for i, s := range slices.Backward(l.segments[from:]) {

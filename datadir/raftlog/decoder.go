@@ -26,10 +26,10 @@ const (
 	// maxRecord limits the memory for a record. Longer records may be intact. etcd warns about requests
 	// above 10 MB.
 	maxRecord = 64 << 20
-	// maxRecord34 is the length from which etcd 3.4 does not repair a truncated record. An intact record
-	// of that length is not damage, because etcd 3.5 starts on it.
+	// etcd 3.4 does not repair a truncated record of maxRecord34 bytes or more. An intact record of that
+	// length is not reported as damage, whatever the version, because etcd 3.5 can read it.
 	maxRecord34 = 10 << 20
-	// maxAlloc is about the size at which the runtime of etcd 2.3 panics.
+	// maxAlloc is roughly the record length at which etcd 2.3 panics, because Go cannot allocate the buffer.
 	maxAlloc = 1 << 46
 )
 
@@ -60,8 +60,8 @@ type decoder struct {
 	at   int64 // offset of the next record
 	last bool  // no segment follows
 	buf  []byte
-	// padded reports that a record has padding. etcd 3 pads the first one of each segment,
-	// and etcd 2.3 none.
+	// padded is true once a record with padding has been read. With etcd 3, the first record of each segment
+	// always has padding. etcd 2.3 never pads.
 	padded bool
 }
 
@@ -154,7 +154,7 @@ func (d *decoder) checkLength(word uint64, size, padding int64) error {
 
 func (d *decoder) read(n int64) ([]byte, error) {
 	if int64(cap(d.buf)) < n {
-		d.buf = make([]byte, n+n/8) // room for the next ones, which often differ by a few bytes
+		d.buf = make([]byte, n+n/8) // leave room for the next records, which often differ by a few bytes
 	}
 	b := d.buf[:n]
 	_, err := io.ReadFull(d.r, b)

@@ -8,7 +8,8 @@ import (
 	"slices"
 )
 
-// Etcd selects the rules by which a log is read. Versions differ in what they repair.
+// Etcd is a version of etcd. It selects the rules by which a log is read, because versions differ in which
+// damage they repair.
 type Etcd int
 
 // These versions have different rules. Later versions follow the rules of Etcd35.
@@ -66,13 +67,16 @@ type segment struct {
 	Segment
 	metadata []byte
 	runs     []run // the indexes of its entries
-	unknown  error // its first record of an unknown type, which etcd skips before its snapshot
+
+	// unknownTypeErr is the error for the segment's first record of an unknown type. etcd ignores such a record
+	// if the segment precedes the snapshot that it loads.
+	unknownTypeErr error
 }
 
 // run is a range of entries with consecutive indexes.
 type run struct{ from, to uint64 }
 
-// stop is the position and the reason if reading ended early.
+// stop says where and why reading ended before the end of the log.
 type stop struct {
 	segment int
 	at      int64
@@ -83,8 +87,8 @@ type stop struct {
 // replaces entries.
 const maxRuns = 1 << 18
 
-// Read reads a whole WAL, up to budget bytes. It returns errors of opening or reading a
-// file. OpenAt reports invalid content.
+// Read reads a whole WAL, up to budget bytes. It returns an error if a file cannot be opened. Invalid content
+// is not an error here: OpenAt reports it.
 func Read(segments []Segment, etcd Etcd, budget int64) (*Log, error) {
 	l := &Log{etcd: etcd}
 	d := &decoder{etcd: etcd}
@@ -154,8 +158,8 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 	case kindSnapshot:
 		return l.snapshot(r.data)
 	}
-	if s.unknown == nil {
-		s.unknown = fmt.Errorf("%q: the record before byte %d: its type is unknown", s.Name, d.at)
+	if s.unknownTypeErr == nil {
+		s.unknownTypeErr = fmt.Errorf("%q: the record before byte %d: its type is unknown", s.Name, d.at)
 	}
 	return nil
 }
@@ -226,15 +230,16 @@ func (l *Log) snapshot(b []byte) error {
 	return err
 }
 
-// Valid returns the committed snapshots that the log records, oldest first.
+// Valid returns the positions of the snapshots that etcd may load, oldest first: those that the log records,
+// and whose index is committed (wal.ValidSnapshotEntries).
 func (l *Log) Valid() []Mark {
 	return slices.DeleteFunc(slices.Clone(l.marks), func(m Mark) bool { return m.Index > l.Commit })
 }
 
-// Unread reports whether reading stopped because the log is too large.
+// Unread reports whether the log is too large for this package, so that a part of it was not read.
 func (l *Log) Unread() bool { return l.stop != nil && errors.Is(l.stop.err, ErrTooMuch) }
 
-// Whole reports whether the log was read as far as etcd would read it.
+// Whole reports whether the log was read completely. A partially written record counts as its end.
 func (l *Log) Whole() bool { return l.stop == nil || errors.Is(l.stop.err, errTorn) }
 
 // Unused reports whether the log has no entry, no snapshot and no state, such as a vote.
@@ -243,13 +248,14 @@ func (l *Log) Unused() bool {
 	return l.Whole() && len(l.segments) == 1 && l.tail == Mark{} && !l.hasState && !taken
 }
 
-// Led reports whether the log shows that its cluster has had a leader: it contains a snapshot, or an entry
-// after those of term 1, which each initial member writes by itself.
+// Led reports whether the cluster has ever had a leader, which is the case if the log contains a snapshot or
+// an entry of a term above 1. Entries of term 1 prove nothing, because each initial member writes them by
+// itself.
 func (l *Log) Led() bool {
 	return l.tail.Term > 1 || slices.ContainsFunc(l.marks, func(m Mark) bool { return m != Mark{} })
 }
 
-// First returns the first entry of the log, from the name of its first file.
+// First returns the index of the first entry of the log, according to the name of the first segment.
 func (l *Log) First() uint64 {
 	if len(l.segments) == 0 {
 		return 0

@@ -35,8 +35,8 @@ func (l *Log) OpenAt(m Mark) (last uint64, err error) {
 	return last, nil
 }
 
-// End returns the last entry with its term, for an etcd that loads the snapshot at m. If
-// no entry follows the snapshot, that is the end.
+// End returns the index and term of the last entry, for an etcd that loads the snapshot at m. If no entry
+// follows the snapshot, it returns m.
 func (l *Log) End(m Mark) (Mark, error) {
 	last, err := l.OpenAt(m)
 	switch {
@@ -73,8 +73,8 @@ func (l *Log) find(index uint64) (int, error) {
 // crash there.
 func (l *Log) fatalReadError(from int) error {
 	for _, s := range l.segments[from:] {
-		if s.unknown != nil {
-			return s.unknown
+		if s.unknownTypeErr != nil {
+			return s.unknownTypeErr
 		}
 	}
 	s := l.stop
@@ -109,8 +109,9 @@ func (l *Log) sameMetadata(from int) error {
 	return nil
 }
 
-// lastFrom returns the last entry that etcd reads, starting at segment from with a
-// snapshot of all earlier entries. Entries may be replaced, but not skipped.
+// lastFrom returns the index of the last entry that etcd reads if it loads a snapshot with the given index,
+// and continues at the segment from. It fails if the indexes have a gap. They may go backwards, because a new
+// leader replaces entries.
 func (l *Log) lastFrom(from int, snapshot uint64) (uint64, error) {
 	last := snapshot
 	for _, s := range l.segments[from:] {

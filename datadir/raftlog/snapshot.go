@@ -67,7 +67,7 @@ func orEmpty(err error, size int64) error {
 	return err
 }
 
-// maxMark limits the metadata of a snapshot, in bytes.
+// maxMark limits the size of a snapshot's metadata, in bytes.
 const maxMark = 1 << 20
 
 // raftSnapshot parses a raftpb.Snapshot.
@@ -100,7 +100,7 @@ func raftSnapshot(r *counter) (Snapshot, error) {
 	})
 }
 
-// counter reads the fields of a large message in order.
+// counter reads the fields of a large protobuf message in order, and counts the bytes that are left.
 type counter struct {
 	*bufio.Reader
 	left int64

@@ -13,7 +13,8 @@ const (
 	authDir = "2"
 )
 
-// maxTopKeys is the maximum number of top-level keys that are listed. One key is enough for any verdict.
+// maxTopKeys is the maximum number of top-level keys that are listed. A check only needs to know whether
+// there is any key, and the names are for messages.
 const maxTopKeys = 64
 
 // V2 is what clients of the v2 API keep in a store.
@@ -112,7 +113,8 @@ func (l *v2Requests) add(e entry) {
 	*l = append(*l, r)
 }
 
-// compact keeps only the newest request for each top-level key, and frees at least half of the capacity.
+// compact keeps only the newest request for each top-level key. If that frees less than half of the capacity,
+// it also drops the oldest requests.
 func (l *v2Requests) compact() {
 	newest := map[string]uint64{}
 	for _, r := range *l {
@@ -135,9 +137,9 @@ func (r v2Request) top() string {
 	return ""
 }
 
-// V2After returns the content of a store after the requests that follow its snapshot at m, and whether
-// there are any such client requests. It assumes that each request succeeded, and ignores the expiry of
-// keys and the deletion of users.
+// V2After applies the client requests that follow the snapshot at m to saved, the content of that snapshot's
+// store. It returns the resulting content, and whether there were any such requests. It assumes that each
+// request succeeded, and ignores the expiry of keys and the deletion of users.
 func (l *Log) V2After(m Mark, saved V2) (now V2, requests bool) {
 	now = V2{slices.Clone(saved.Keys), saved.Auth}
 	for _, r := range l.v2 {

@@ -116,8 +116,8 @@ func SnapFile(index, term uint64, store string) string {
 	return string(slices.Concat(Number(1, uint64(crc32.Checksum(data, castagnoli))), Bytes(2, data)))
 }
 
-// Store returns a v2 store with the version of the cluster and the members. Each member
-// has two JSON values, by its ID.
+// Store returns a v2 store with the version of the cluster and the members. The map members holds two JSON
+// values for each member ID: the raft attributes and the attributes.
 func Store(version string, members map[string][2]string, removed ...string) string {
 	var list, gone []string
 	for id, m := range members {

@@ -106,7 +106,7 @@ type existingClient struct {
 	user        *Client
 	rights      []Right // the rights of the role with that name
 	otherHolder string  // another user who has that role
-	login       bool    // the output directory has the user's password, or the certificate that it logs in with
+	login       bool    // the output directory has the user's password, or the certificate that the user logs in with
 	marked      bool    // a user of this name logs in by certificate, or did so in the past
 }
 
@@ -143,8 +143,8 @@ func (a Addition) renewal() string {
 	return fmt.Sprintf("elastic-etcd client renew %s --out %s", a.Client.Name, format.ShellWord(string(a.Out)))
 }
 
-// accepts reports whether the cluster accepts this password. While auth is off, etcd does not check passwords, so any
-// non-empty one is accepted.
+// accepts reports whether the cluster accepts this password. While auth is off, etcd does not check passwords, so
+// any non-empty password is accepted.
 func (c *Cluster) accepts(ctx context.Context, name, password string) (bool, error) {
 	if password == "" {
 		return false, nil
@@ -187,8 +187,8 @@ func (c *Cluster) Renew(ctx context.Context, name string, out Out) (Issued, erro
 }
 
 // issue writes a client's files. It signs the certificate with the CA that signed the connected member's own
-// certificate, because all members accept that CA even during a rotation. The new certificate gets the same start date
-// as the member's, in case this host's clock is ahead.
+// certificate, because all members accept that CA even during a rotation. The new certificate gets the same start
+// date as the member's certificate, so that it is valid immediately even if this host's clock is ahead.
 func (c *Cluster) issue(ctx context.Context, client Client, out Out, password string, auth Auth) (Issued, error) {
 	if client.NoPassword || client.MetricsOnly {
 		password = ""

@@ -23,8 +23,8 @@ const (
 // AuthRequest holds this host's inputs to the decision whether to enable auth.
 type AuthRequest struct {
 	Trigger  Trigger
-	Declined bool
-	AuthDue  statedir.AuthDue
+	Declined bool             // --auth=no
+	AuthDue  statedir.AuthDue // names the cluster that this host has bootstrapped with a secret, if any
 }
 
 // Auth is the state of a cluster after SettleAuth.
@@ -53,7 +53,7 @@ func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err er
 		}
 		_, err = c.client.Put(ctx, settledKey, "settled")
 		if !f.Bootstrapped {
-			return unless(err, rpctypes.ErrNoSpace) // only an initial member depends on the key being written
+			return unless(err, rpctypes.ErrNoSpace) // only the host of an initial member needs the key, so that it does not enable auth twice
 		}
 		return err
 	})

@@ -87,7 +87,8 @@ func checkName(name string) error {
 }
 
 // CheckReserved rejects the common names that are used in the hosts' certificates. The JSON gateway calls etcd with
-// the member's certificate, so any request without a login would act as a user of that name.
+// the member's certificate, so if a user had the members' common name, every gateway request without a login would
+// run as that user.
 func CheckReserved(name string) error {
 	if name == secret.AdminName || name == secret.MemberName {
 		return exit.Usagef("%s is reserved for the certificates of the hosts: choose another name", name)

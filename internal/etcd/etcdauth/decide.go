@@ -32,8 +32,8 @@ const (
 
 // Decide enables auth automatically once in the life of a cluster that was bootstrapped with a secret. In any other
 // cluster, enabling auth would lock applications out, so it needs an explicit request. The exception is the first
-// client of an unused cluster, because client add may run on a host that does not know how the cluster was
-// bootstrapped.
+// client of an unused cluster, which also enables auth: no application can be locked out there, and client add may
+// run on a host that does not know how the cluster was bootstrapped.
 //
 // The decision is recorded after auth is enabled. So if a run is interrupted between the two, auth stays on, and the
 // next run writes the record.

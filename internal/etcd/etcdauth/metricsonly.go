@@ -69,8 +69,8 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 	})
 }
 
-// keysWithoutLogin describes how a certificate without a login can still access the keys of this cluster. It returns
-// "" if it cannot.
+// keysWithoutLogin describes how a client that has a certificate but no login can still access the keys of this
+// cluster. It returns "" if it cannot.
 func keysWithoutLogin(s joiner.Status, auth Auth) string {
 	has := func(defect string) bool {
 		return slices.ContainsFunc(accessDefects(s.Cluster), func(e joiner.Exposure) bool { return e.Defect.Name == defect })

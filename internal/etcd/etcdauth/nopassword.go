@@ -19,7 +19,7 @@ import (
 // client's role, because client names contain no colon.
 func noPasswordRole(name string) string { return name + ":no-password" }
 
-// WithoutPassword returns the client that logs in by the common name of its certificate.
+// WithoutPassword returns a copy of the client that logs in by the common name of its certificate.
 func (c Client) WithoutPassword() Client {
 	c.NoPassword, c.Roles = true, []string{c.Name, noPasswordRole(c.Name)}
 	return c

@@ -15,7 +15,7 @@ import (
 // etcd 3.5 writes the hash of a password to the raft log in a field that 3.4 does not know, and leaves the old
 // password field empty. A 3.4 member then accepts that user with an empty password (etcd#11943). Both versions
 // understand the entry that 3.4 writes. So as long as a cluster may have a 3.4 member, passwords must be set through
-// such a member.
+// a member that runs 3.4.
 
 func before35(v joiner.Version) bool { return v.Known() && v.Major == 3 && v.Minor < 5 }
 

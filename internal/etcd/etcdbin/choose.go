@@ -13,7 +13,7 @@ type Facts struct {
 	joiner.Versions
 	Record    Record
 	Installed []Package
-	Own       joiner.Version // the version of the unit's own program
+	Own       joiner.Version // the version of the etcd that the unit's own ExecStart= names
 	Binary    string         // --etcd-binary
 	Named     joiner.Version // --etcd-version
 	Restore   joiner.Version // the version of the snapshot, if this host restores one
@@ -38,8 +38,9 @@ func (m *Missing) Hint() string {
 	return "install the package " + PackageName(m.Minor)
 }
 
-// Choose returns the etcd that a host runs at its next start. The zero Package means the unit's own program, and a
-// Package without a minor version means --etcd-binary. The error is a *Missing.
+// Choose returns the etcd that a host runs at its next start. The zero Package means the unit's own program, which
+// is the etcd that its ExecStart= names, and a Package without a minor version means --etcd-binary. The error is a
+// *Missing.
 func Choose(f Facts) (Package, error) {
 	chosen, err := f.choose()
 	if f.crashes(chosen) && f.has(replaysOldEntries) && f.allows(replaysOldEntries) {
@@ -48,7 +49,7 @@ func Choose(f Facts) (Package, error) {
 	return chosen, err
 }
 
-// replaysOldEntries is the last minor version that can start if the write-ahead log contains entries from etcd
+// replaysOldEntries is the newest minor version that can start if the write-ahead log contains entries from etcd
 // 3.5.
 var replaysOldEntries = joiner.Version{Major: 3, Minor: 6}
 
@@ -110,8 +111,8 @@ func (f Facts) upgrade() (to joiner.Version, use bool) {
 	return u.To, !failed || !mayGoBack
 }
 
-// keepsOwnProgram reports whether the unit keeps its own program. It does unless that program is too old, or setup
-// has requested a different minor version for a new cluster.
+// keepsOwnProgram reports whether the unit keeps its own program. The unit switches to a package only if that
+// program is too old, or if setup has requested a different minor version for a new cluster.
 func (f Facts) keepsOwnProgram() bool {
 	switch {
 	case !f.Own.Known():
@@ -156,11 +157,13 @@ func (f Facts) downgrades(from joiner.Version) bool {
 }
 
 // allows reports whether a version of etcd is compatible with the data and with the other members. It must be the
-// cluster version or the next minor version. The data may not yet record the current cluster version.
+// cluster version or the next minor version. The version that the cluster reports takes precedence, because the data
+// may not record the current cluster version yet.
 //
-// Initial members that start simultaneously do not see each other. If they are two minor versions apart, the newer
-// member crashes on the first log entry of the older member, and the cluster never gets a version. The newer
-// member then restarts with an older minor version that can read its data.
+// The versions of the running members are checked too, because initial members that start simultaneously cannot
+// agree on a version beforehand. If they are two minor versions apart, the newer member crashes on the first log
+// entry of the older member, and the cluster never gets a version. The newer member then restarts with an older
+// minor version that can read its data.
 func (f Facts) allows(v joiner.Version) bool {
 	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return older(next(other), v) }) {
 		return false

@@ -19,7 +19,7 @@ import (
 
 // Source says how the version of this host's etcd is determined.
 type Source struct {
-	Given   bool           // the version is given, or does not matter: no binary is run
+	Given   bool           // the operator has given the version, or it does not matter, so no binary is run to find it
 	Version joiner.Release // if Given; zero matches any version
 	Binary  string         // the program to run; if empty, it is looked up in PATH
 	Unit    string         // the unit whose ExecStart= names Binary; empty if the administrator named it
@@ -33,7 +33,7 @@ type Source struct {
 // file. That can happen while elastic-etcd is waiting, which may take months with --standby.
 type Program struct {
 	Source
-	file  os.FileInfo // of the binary that ran last; nil before the first run
+	file  os.FileInfo // identifies the binary that ran last; nil before the first run
 	ranAt time.Time
 	last  joiner.Release
 	err   error
@@ -122,7 +122,8 @@ func (p *Program) checkRunnable(path string) error {
 	return nil
 }
 
-// Confinable reports whether a sandboxed process can still find out the version.
+// Confinable reports whether a sandboxed process can still find out the version: either the version is given, or the
+// binary is etcd itself rather than a script.
 func (p *Program) Confinable() bool { return p.Given || isEtcd(p.path()) }
 
 // EtcdPath returns the path of the binary if it is etcd itself rather than a script, and "" otherwise.

@@ -7,16 +7,17 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// joinsGroup reports whether the etcd is chosen by toJoinGroup. A unit keeps its own program if that program's
-// version is unknown.
+// joinsGroup reports whether this is a new host of a group (hosts that a cloud creates and destroys), whose etcd
+// toJoinGroup chooses. It returns false if the unit runs its own program and that program's version is unknown, so
+// that the unit keeps it.
 func (f Facts) joinsGroup() bool {
 	canCompareVersions := f.Record.InUse || f.Own.Known()
 	return f.JoinsGroup && !f.Restore.Known() && canCompareVersions
 }
 
-// toJoinGroup returns the etcd for a new host of a group. It prefers the next minor version if the cluster is
-// ready for an upgrade, and otherwise the cluster's version. If the host has only an etcd that is not allowed to
-// join, toJoinGroup returns that etcd, and the join decision then explains why the host waits.
+// toJoinGroup returns the etcd for a new host of a group. It prefers the next minor version if the cluster is ready
+// for an upgrade, and otherwise the cluster's version. If the host has only an etcd that is not allowed to join,
+// toJoinGroup returns that etcd, and package joiner then makes the host wait, and explains why.
 func (f Facts) toJoinGroup() (Package, error) {
 	preferred := []joiner.Version{f.Cluster, next(f.Cluster)}
 	if f.upgradesGroup() {
@@ -39,9 +40,9 @@ func (f Facts) toJoinGroup() (Package, error) {
 	return f.need(f.Cluster, "the cluster has version "+f.Cluster.String())
 }
 
-// upgradesGroup reports whether a host that has both versions uses the newer one. It does not if it would
-// bootstrap a new cluster with the current version, because the group would then upgrade itself without a new
-// image.
+// upgradesGroup reports whether a new host that has both the cluster's minor version and the next one joins with the
+// newer version. It does not if its configuration selects the cluster's version for a bootstrap. Otherwise a group
+// whose machine image merely contains both versions would upgrade itself.
 func (f Facts) upgradesGroup() bool {
 	if named := cmp.Or(f.Named, f.Record.BootstrapWith); named.Known() {
 		return f.NoUpgrade == "" && older(f.Cluster, named)

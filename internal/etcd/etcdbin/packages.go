@@ -18,8 +18,8 @@ type Packages struct {
 	Named   joiner.Version // --etcd-version
 }
 
-// Choose sets Binary to the etcd that is compatible with these versions. restore is the version of a snapshot that
-// this host restores, or zero. If Packages is nil, Choose does nothing.
+// Choose sets Binary to the etcd that is compatible with these versions. The parameter restore is the version of a
+// snapshot that this host restores, or zero. If Packages is nil, Choose does nothing.
 func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.Version) {
 	p := s.Packages
 	if p == nil {
@@ -40,9 +40,9 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	}
 }
 
-// choose falls back to the distribution's etcd if no package is suitable, for example on a new host for an etcd
-// 3.4 cluster, or for a snapshot of such a cluster. It asks those programs for their version only in that case,
-// because running them would delay every start.
+// choose falls back to the distribution's etcd if no package is suitable, for example on a new host for an etcd 3.4
+// cluster, or for a snapshot of such a cluster. It runs the distribution's etcd to get its version only in that
+// case, because that would otherwise delay every start.
 func (p *Packages) choose(ctx context.Context, f Facts) (Package, error) {
 	chosen, missing := Choose(f)
 	if missing == nil && !f.IsFallback(chosen) {
@@ -75,7 +75,7 @@ func (s Source) Offers(ctx context.Context, minor joiner.Version) bool {
 	return own.Version == minor
 }
 
-// Lack returns why the host has no etcd to start, or nil. found is the version that Binary reports.
+// Lack returns why the host has no etcd to start, or nil. The parameter found is the version that Binary reports.
 func (s Source) Lack(found joiner.Version) *joiner.Lack {
 	if want := s.Chosen.Minor; want.Known() && found.Known() && found != want {
 		return &joiner.Lack{

@@ -100,8 +100,9 @@ func (h Host) Forget() error {
 	return nil
 }
 
-// BeginUpgrade records both minor versions, so that the next start uses the package for version to. from is the
-// version that is running. It may be the unit's own program, and it may be equal to to.
+// BeginUpgrade records both minor versions, so that the next start uses the package for version to. The parameter
+// from is the version that is running, either from a package or as the unit's own program. The two versions may be
+// equal.
 func (h Host) BeginUpgrade(from, to joiner.Version) error {
 	r, _ := h.Read()
 	begun := Upgrade{To: to}
@@ -145,8 +146,9 @@ func (h Host) AbandonUpgrade() error {
 	return h.write(r)
 }
 
-// Opened reports whether the new etcd of an unfinished upgrade may have opened the data. Every etcd
-// commits a transaction to its database before it writes anything else.
+// Opened reports whether the new etcd of an unfinished upgrade may have opened the data. Every etcd commits a
+// transaction to its database before it writes anything else, so an unchanged transaction ID proves that the data is
+// unchanged.
 func (h Host) Opened(dataDir string) bool {
 	r, _ := h.Read()
 	u := r.Upgrade

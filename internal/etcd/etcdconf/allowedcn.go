@@ -25,9 +25,10 @@ func Before35(etcd joiner.Release, patch int64) bool {
 	return etcd.Major == 3 && earlier
 }
 
-// setAllowedCN writes the setting in the spelling that a release reads. If the release is unknown, it sets the
-// struct field, which all releases except 3.5.14 read. In that case it also keeps an allowed-cn string with the
-// same name, because only releases up to 3.5.14 can start with such a string.
+// setAllowedCN writes the setting in the spelling that a release reads. If the release is unknown, it sets
+// PeerTLSInfo.AllowedCN, which all releases except 3.5.14 read. If the file already has allowed-cn as a string with
+// the same value, that key is kept too: only releases up to 3.5.14 can start with such a file, and 3.5.14 needs the
+// key.
 func (d document) setAllowedCN(name string, etcd joiner.Release) error {
 	section, key := keyOf(allowedCN)
 	text, err := json.Marshal(name)

@@ -7,8 +7,9 @@ import (
 	"unicode"
 )
 
-// command returns a value for ExecStart=: the unit's command without the flags that would override the decision.
-// If a shell starts etcd, the path merged replaces the path of the operator's configuration file.
+// command returns a value for ExecStart=: the unit's command without the flags that would override the decision (the
+// settings that package joiner has chosen). If a shell starts etcd, the path of the operator's configuration file is
+// replaced by merged, the path of the merged copy.
 func (c Config) command(merged string) (string, error) {
 	if c.Launch != Direct && c.Launch != Shell { // an etcd that receives no variables would lose its data directory with the flags
 		return "", errors.New("it does not start etcd directly")
@@ -52,9 +53,9 @@ func (c Config) forwarded() (flags []string) {
 	return flags
 }
 
-// withoutForwarded removes the bootstrap flags from the arguments that the unit passes to its script. It returns
-// the resulting settings and the new value of ExecStart=, which is "" if the command is unchanged. Names and paths
-// are kept, because the script may need them.
+// withoutForwarded removes the bootstrap flags from the arguments that the unit passes to its script. It returns the
+// resulting settings and the new value of ExecStart=, which is "" if the command is unchanged. The flags for the
+// member's name, URLs and directories are kept, because the script may need them.
 func (c Config) withoutForwarded() (Config, string) {
 	flags := slices.DeleteFunc(c.forwarded(), func(flag string) bool { return !slices.Contains(bootstrap, flag) })
 	if len(flags) == 0 || c.File != "" {

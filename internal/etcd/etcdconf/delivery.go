@@ -17,14 +17,15 @@ var (
 		"initial-cluster", "initial-cluster-state", "initial-cluster-token", "force-new-cluster", "proxy",
 		"discovery", "discovery-srv", "discovery-srv-name", "discovery-proxy", "discovery-fallback", "discovery-token", "discovery-endpoints",
 	}
-	// decided are the settings that a decision replaces or removes.
+	// decided are the flags that a decision replaces or removes. A decision is the settings that package joiner has
+	// chosen for the next start.
 	decided = append([]string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}, bootstrap...)
 )
 
 // Files are the paths to which a decision is written if etcd uses a configuration file or an HTTP proxy.
 type Files struct {
 	Merged  string // the copy of the configuration file, with the decision merged in
-	Pointer string // the environment file that sets ETCD_CONFIG_FILE to the copy
+	Pointer string // the environment file that points ETCD_CONFIG_FILE to the copy
 	NoProxy string // the environment file that sets NO_PROXY
 }
 
@@ -48,12 +49,14 @@ type Delivery struct {
 	Merged []byte
 	// Command is the value of ExecStart= that replaces the unit's own, or "" if the unit keeps its command.
 	Command string
-	// OwnFile is the content of the environment file, if a script or a container reads it.
+	// OwnFile is the content of elastic-etcd's environment file with the decision, if a script or a container reads
+	// that file itself.
 	OwnFile []byte
 }
 
 // Deliver returns what must be written to pass a decision to etcd. If the whole decision cannot reach etcd (see
-// Reaches), etcd receives the part that does no harm, which is enough to resume.
+// Reaches), etcd receives only the settings that do not conflict with its flags. That is enough for a member that
+// already has data.
 func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err error) {
 	reaches := c.Reaches(d) == nil
 	if reaches && len(c.overridingFlags()) > 0 && c.canRewriteCommand() {

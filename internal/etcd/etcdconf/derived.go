@@ -46,8 +46,8 @@ func (c Config) Explicit(flag string) string {
 	return v.Text
 }
 
-// With returns the settings with the derived ones added. Explicit settings take precedence, so it also returns the
-// derived settings that were actually used.
+// With returns the settings with the derived ones added. A derived setting is skipped if the operator has chosen a
+// value for it, and the second result lists those that were added.
 func (c Config) With(derived []joiner.Setting) (_ Config, used []joiner.Setting) {
 	values := map[string]Value{}
 	maps.Copy(values, c.values)

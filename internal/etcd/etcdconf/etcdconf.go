@@ -74,7 +74,7 @@ type Config struct {
 	document document          // the content of File
 
 	files                 *files
-	start                 launch.Start // the first of the ways in which the unit may start etcd
+	start                 launch.Start // how the unit starts etcd; the first possibility, if a script has several branches
 	program, imageVersion string
 	untrustedFiles        []error
 }

@@ -27,8 +27,8 @@ type execStart struct {
 	words  []string // with specifiers expanded, but not variables
 }
 
-// withOwnCommand returns the unit with the command that the operator wrote. While our drop-in replaces that
-// command, systemd reports only the replacement, which would hide every later edit by the operator.
+// withOwnCommand returns the unit with the command that the operator wrote. As long as elastic-etcd's drop-in
+// replaces that command, systemd reports only the replacement, which would hide every later edit by the operator.
 func withOwnCommand(u generator.Unit) generator.Unit {
 	if !slices.ContainsFunc(u.DropIns, isCommandDropIn) {
 		return u

@@ -61,7 +61,7 @@ type files struct {
 	own         string // the environment file to which elastic-etcd writes its decision
 	onlyTrusted bool   // skip the files that a user other than root can change
 
-	readsOwn  bool    // a script or a container reads the file own
+	readsOwn  bool    // a script or a container reads decisionFile
 	untrusted []error // the reason for each file that was skipped
 }
 
@@ -89,8 +89,8 @@ func (f *files) read(path string, own []byte) (content []byte, err error) {
 	return content, err
 }
 
-// possibleStarts returns the ways in which etcd may be started if the unit has these variables, and the
-// environment file of the decision has this content. A wrapper that cannot be analyzed is assumed to pass
+// possibleStarts returns the ways in which etcd may be started if the unit has the variables environ, and
+// elastic-etcd's environment file has the content own. A wrapper that cannot be analyzed is assumed to pass
 // everything on, and its Start records why that is uncertain.
 func (c Config) possibleStarts(environ map[string]string, own []byte) []launch.Start {
 	p := generator.Process{Environ: environ}
@@ -223,7 +223,7 @@ func (c Config) runsAs() User {
 	return User{Name: name, Group: group}
 }
 
-// Program returns the file that can be asked for etcd's version, "" if there is none.
+// Program returns the etcd binary that can be run with --version, "" if there is none.
 func (c Config) Program() string { return cmp.Or(c.program, c.unit.Program()) }
 
 // Executed returns the program that the unit's own ExecStart= names: etcd, or the wrapper that starts it.

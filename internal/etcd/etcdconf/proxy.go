@@ -8,8 +8,8 @@ import (
 )
 
 // Proxy returns the HTTP proxy variables that etcd receives, and the place where the unit or its script sets the
-// proxy. The place is "" if the proxy comes from defaults, the variables that systemd passes to every service. If
-// noProxy is not empty, the unit is assumed to set NO_PROXY to it.
+// proxy. The parameter defaults holds the variables that systemd passes to every service, and the place is "" if the
+// proxy comes from there. If noProxy is not empty, the unit is assumed to set NO_PROXY to it.
 func (c Config) Proxy(defaults map[string]string, noProxy string) (vars proxyenv.Vars, place string) {
 	if c.Launch == NoUnit {
 		return vars, ""

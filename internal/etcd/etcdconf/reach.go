@@ -13,8 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Reaches returns an error if a decision is known not to reach etcd. The error says what to change. An etcd that
-// has data starts regardless, so the check matters only for hosts that bootstrap or join.
+// Reaches returns an error if it is known that etcd would not receive a decision, the settings that package joiner
+// has chosen for its next start. The error says what to change. An etcd that has data starts regardless, so the
+// check matters only for hosts that bootstrap or join.
 func (c Config) Reaches(d joiner.EtcdConfig) error {
 	_, err := c.trace(d)
 	return err
@@ -197,8 +198,8 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 }
 
 // compareMounted records an obstacle if a directory in a container is not the host directory that elastic-etcd has
-// inspected. If there is no setting, the image chooses the directory, and if there is no mount, the directory is
-// empty at each start.
+// inspected. Two cases are not obstacles: the directory is not set, so the image chooses it, or it is not mounted,
+// so it is empty at each start.
 func (c Config) compareMounted(s launch.Start, dir string, want joiner.Setting, found *obstacles) {
 	onHost, visible := s.Container.HostPath(filepath.Join(s.Dir, dir))
 	if filepath.IsAbs(dir) {
@@ -303,7 +304,7 @@ func (o *obstacles) lacks(s launch.Start, variable string) {
 	}
 }
 
-// drops reports whether there is a barrier, and it keeps this variable from etcd.
+// drops reports whether b is not nil, and drops this variable before etcd gets it.
 func drops(b *launch.Barrier, variable string) bool {
 	if b == nil {
 		return false

@@ -50,8 +50,8 @@ func keyOf(flag string) (section, key string) {
 var onlyFlags = []string{"config-file", "client-crl-file", "peer-crl-file"}
 
 // readFile replaces the settings with those from a unit's configuration file. If a user other than root chose the
-// file or can replace it, the file is read with the permissions of etcd's user. That user receives a copy, so root
-// must not be tricked into copying a file that only root may read.
+// file or can replace it, the file is read with the permissions of etcd's user. elastic-etcd later writes a copy of
+// the file that etcd's user can read, so it must not be tricked into copying a file that only root may read.
 func (c *Config) readFile(path string, chosenByOther bool) {
 	c.File, c.values = path, nil
 	untrusted := chosenByOther || boundedfile.OnlyRoot("/", path) != nil

@@ -126,8 +126,8 @@ func (d Dialer) listenersFor(address string) []netip.AddrPort {
 	return listenersOn(uint16(port))
 }
 
-// Guard can reject a connection to a host:port before it is made. Unit tests use it to stay away from a real etcd
-// on the machine.
+// Guard is a hook that can reject a connection to a host:port before it is made. Unit tests use it to stay away from
+// a real etcd on the machine.
 var Guard = func(address string) error { return nil }
 
 func (d Dialer) open(ctx context.Context, address string) (net.Conn, error) {

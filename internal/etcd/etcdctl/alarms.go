@@ -18,8 +18,8 @@ type Access struct {
 	CA, Cert, Key string
 	User          string // etcdctl prompts for the password, unless PasswordFile is set
 	PasswordFile  string // needs ByVariables
-	// ByVariables passes the options as environment variables instead of flags. etcdctl fails if both a flag and
-	// its variable are set, and the variables are set after "elastic-etcd client env".
+	// ByVariables passes the options as environment variables instead of flags. etcdctl fails if both a flag and its
+	// variable are set, and the operator's shell may have the variables from "elastic-etcd client env".
 	ByVariables bool
 }
 
@@ -51,9 +51,9 @@ func (a Access) Command(args string) string {
 	return strings.Join(append(words, args), " ")
 }
 
-// Alarm returns instructions for clearing an alarm that is still active in a single-member cluster after a
-// recovery or a restore. It returns "" for an unknown kind of alarm. compact is the revision up to which the
-// history must be compacted, or 0 if it already is.
+// Alarm returns instructions for clearing an alarm that is still active in a single-member cluster after a recovery
+// or a restore. It returns "" for an unknown kind of alarm. The parameter compact is the revision up to which the
+// history must be compacted, or 0 if no compaction is needed.
 func (a Access) Alarm(kind string, compact int64) string {
 	disarm := a.Command("alarm disarm")
 	switch kind {

@@ -20,7 +20,7 @@ func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxL
 
 // Refusal explains why the change must wait and what to do, or returns "" if it can proceed. A refusal needs
 // evidence: a cluster whose primary may be demoted, or a node on this host that the change would prevent from
-// starting. resume are the clusters that must be resumed after the change.
+// starting. The parameter resume lists the clusters that must be resumed after the change.
 func (v Verdict) Refusal(resume []Cluster) string {
 	var harms, remedies []string
 	for _, o := range firstOf(slices.DeleteFunc(slices.Clone(v.Obstacles), func(o Obstacle) bool { return !o.refuses() })) {

@@ -16,8 +16,9 @@ const searchTime = 20 * time.Second
 const Attempts = 3
 
 // Check reads the clusters from etcd, and returns the verdict of Judge. It reads only what Judge needs, because
-// asking whether authentication is enabled adds an entry to the raft log. The value of ch.Auth is ignored. This
-// host's files are below root. partial reports that the search may have missed a cluster.
+// asking whether authentication is enabled adds an entry to the raft log. The caller need not set ch.Auth, because
+// Check asks etcd. This host's files are below the directory root. The result partial is true if the search may have
+// missed a cluster.
 func Check(ctx context.Context, store Store, etcd joiner.ID, root string, ch Change) (v Verdict, partial bool, err error) {
 	if !ch.affectsOldPatroni() {
 		return Verdict{}, false, nil

@@ -31,9 +31,9 @@ func HasKeys(ctx context.Context, store Store, etcd joiner.ID) bool {
 // usualNamespace matches Patroni's default namespace, Debian's, and those of the common installers.
 var usualNamespace = regexp.MustCompile(`^/(service|db|pg)$|postgres|patroni`)
 
-// UsesV2 reports whether a top-level directory in the v2 store appears to belong to Patroni. local is the result
-// of LocalDirs. If the v3 store has a cluster in the same directory, the v2 keys are assumed to be left over from
-// a migration.
+// UsesV2 reports whether a top-level directory in the v2 store appears to belong to Patroni. The parameter local is
+// the result of LocalDirs. If the v3 store has a cluster in the same directory, the v2 keys are assumed to be left
+// over from a migration.
 func UsesV2(v2, local []string, v3 []Cluster) bool {
 	return slices.ContainsFunc(v2, func(top string) bool {
 		isBelow := func(dir string) bool { return strings.HasPrefix(dir, top+"/") }

@@ -48,8 +48,8 @@ func Releases(members []joiner.Member) (releases []joiner.Release) {
 // Verdict lists the clusters that need an operator's help to get through a change.
 type Verdict struct {
 	Change    Change
-	Exposed   []Cluster // the change may demote the primary
-	Paused    []Cluster // safe, but only until they are resumed
+	Exposed   []Cluster // the change may demote the primary of these clusters
+	Paused    []Cluster // these clusters would be at risk too, but are safe as long as they stay paused
 	Obstacles []Obstacle
 }
 
@@ -60,7 +60,7 @@ func (v Verdict) NeedPause() []Cluster { return slices.Concat(v.Paused, v.Expose
 // show these settings.
 type Obstacle struct {
 	Cluster Cluster
-	Login   bool // true: has credentials although authentication is disabled; false: lacks use_proxies although it is enabled
+	Login   bool // true: Patroni has credentials, but authentication is disabled; false: it lacks use_proxies, and authentication is enabled
 	Certain bool // the node on this host is known to be configured that way
 	New     bool // the change moves a member to a release on which the setting is fatal
 }
@@ -89,7 +89,7 @@ func Judge(clusters []Cluster, ch Change) Verdict {
 
 // losesLease reports whether a running old Patroni will be unable to renew its lease after the change.
 func (ch Change) losesLease() bool {
-	if ch.EnablesAuth { // on etcd 3.6, an old Patroni can only have started without credentials
+	if ch.EnablesAuth { // an old Patroni is not logged in while authentication is disabled; on etcd 3.6 it cannot even have credentials
 		return !ch.Auth && ch.affectsOldPatroni()
 	}
 	return ch.Auth && ch.involves(requiresLogin)

@@ -16,7 +16,7 @@ type Timeouts struct {
 // MinTTL is the shortest TTL of the leader key with which a primary steps down before the key expires.
 func (t Timeouts) MinTTL() time.Duration { return t.LoopWait + 2*t.Retry }
 
-// The releases of Patroni that matter when etcd fails.
+// These are the first releases of Patroni with each change that affects its behavior during an outage of etcd.
 var (
 	hasFailsafe     = Fix{{3, 0, 0}}
 	adjustsTimeouts = Fix{{3, 2, 0}}

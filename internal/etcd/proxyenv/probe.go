@@ -51,8 +51,8 @@ func (f Facts) Probe(ctx context.Context) Verdict {
 	return Probe(ctx, f.Vars, f.Peers, f.OfUnit)
 }
 
-// Probe tests the URLs that etcd would dial through a proxy. Unless always is set, it tries the proxy only for the
-// URLs that it cannot reach directly, which is enough to find out whether the proxy is Needed.
+// Probe tests the URLs that etcd would dial through a proxy. If the parameter always is false, it tries the proxy
+// only for the URLs that it cannot reach directly, which is enough to find out whether the proxy is Needed.
 func Probe(ctx context.Context, v Vars, urls []string, always bool) Verdict {
 	urls = v.Proxied(urls)
 	routes := make([]route, min(len(urls), maxProbes))

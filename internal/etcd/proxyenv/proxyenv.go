@@ -97,9 +97,9 @@ type Facts struct {
 	Verdict        Verdict  // the result of probing the peers
 }
 
-// KeepsProxy reports whether etcd continues to dial its peers as its proxy variables say. The mode decides if it
-// is set. Otherwise the result of the probe decides, and if that is unknown, the proxy is kept only if the unit
-// itself sets it.
+// KeepsProxy reports whether etcd continues to dial its peers as its proxy variables say. If the operator has set
+// --peer-proxy to yes or no, that decides. Otherwise the result of the probe decides, and if that is unknown, the
+// proxy is kept only if the unit itself sets it.
 func (f Facts) KeepsProxy() bool {
 	switch {
 	case f.Mode.Chosen():

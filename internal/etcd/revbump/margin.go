@@ -9,10 +9,11 @@ import "time"
 var epoch = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 
 const (
-	perWrite    = time.Microsecond // for revisions and indexes, which stay below 2^53 and so are exact in JSON
-	perElection = time.Millisecond
+	perWrite    = time.Microsecond // one tick for revisions and indexes, which then stay below 2^53 and so are exact in JSON
+	perElection = time.Millisecond // one tick for terms
 
-	// minAge ensures a margin even if the host's clock has not been set.
+	// minAge is the least time since epoch that is assumed. It ensures a jump even if the host's clock has not been
+	// set.
 	minAge = 1000 * time.Second
 )
 

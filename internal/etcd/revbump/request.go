@@ -45,7 +45,8 @@ func (a Alarm) String() string {
 }
 
 // OnlyInDatabase reports whether a request changes only the database. Once the database contains such a request,
-// etcd skips it when it replays the log. Other requests are replayed at each start to rebuild the v2 store.
+// etcd skips it when it replays the log. Other requests are replayed at each start, because they also change the v2
+// store, which is held in memory.
 func OnlyInDatabase(request []byte) bool {
 	for f := range fields(request) {
 		if f.number == requestV2 || f.number >= requestOfCluster {

@@ -29,7 +29,7 @@ type Prober interface {
 // started. Its requests are serializable reads, so they need no quorum, and add nothing to the raft log. It never
 // logs in, because an error that asks for a user already proves that the request has reached etcd.
 type Client struct {
-	// Identities are tried in order at an https URL. There must be at least one.
+	// Identities are the client certificates that are tried, in order, at an https URL. There must be at least one.
 	Identities []*tls.Config
 }
 
@@ -44,7 +44,8 @@ const (
 )
 
 var (
-	// If authentication is enabled, etcd rejects such a certificate before the request reaches the gateway.
+	// If authentication is enabled, etcd rejects a client certificate with a common name before the request reaches
+	// the gateway.
 	errCommonName = errors.New("it rejects a client certificate that has a common name")
 	errNoV2Keys   = errors.New("it has no keys")
 	errTimeout    = fmt.Errorf("no answer within %s", requestTimeout)
@@ -103,7 +104,8 @@ func probeGateway(ctx context.Context, url string, identity *tls.Config) error {
 	return a
 }
 
-// probeV2 must not ask for a quorum read. Such a read would be written to the raft log, and crash every etcd 3.6.
+// probeV2 must not ask for a quorum read. Such a read would be written to the raft log, and would crash every etcd
+// 3.6 that applies it.
 func probeV2(ctx context.Context, url string, identity *tls.Config) error {
 	a, err := send(ctx, identity, http.MethodGet, url+"/v2/keys/", "")
 	switch {

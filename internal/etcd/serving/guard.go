@@ -51,7 +51,8 @@ type Guard struct {
 	Log    logrus.FieldLogger
 }
 
-// Served returns the endpoints that this host's member serves now. listeners are the listen URLs of the running etcd.
+// Served returns the endpoints that this host's member serves now. The parameter listeners holds the listen URLs of
+// the running etcd.
 func (g Guard) Served(ctx context.Context, listeners []string) []Endpoint {
 	if g.Prober == nil {
 		return nil
@@ -96,7 +97,7 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 		if err := g.lossOfOthers(records); err != nil || unknown == nil {
 			return err
 		}
-		if time.Now().After(end) { // each start resolves the record, so that host's command was killed before it stopped etcd
+		if time.Now().After(end) { // every start of etcd deletes or updates the record, so the other host's restart must have been killed before it stopped etcd
 			g.Log.Warn(unknown)
 			return nil
 		}
@@ -108,7 +109,7 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 // before etcd stops.
 func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
 	earlier := g.own(ctx)
-	if earlier.Lost != "" { // the fix may remove endpoints that only the faulty start has added
+	if earlier.Lost != "" { // do not require the current endpoints: the faulty start may have added some that the fix removes again
 		served = nil
 	}
 	r := record{Endpoints: union(earlier.Endpoints, served)}
@@ -121,8 +122,8 @@ func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
 	return r.Endpoints
 }
 
-// Confirm returns nil once the restarted member serves the endpoints in before. If before is empty, as it is after a
-// failed start, Confirm uses the endpoints in the member's record.
+// Confirm returns nil once the restarted member serves the given endpoints, which it served before the restart. If
+// the list is empty, as it is after a failed start, Confirm uses the endpoints in the member's record.
 func (g Guard) Confirm(ctx context.Context, before []Endpoint) error {
 	if len(before) == 0 {
 		return g.Recheck(ctx)
@@ -130,7 +131,8 @@ func (g Guard) Confirm(ctx context.Context, before []Endpoint) error {
 	return g.resolve(ctx, record{Endpoints: before}, Grace)
 }
 
-// Recheck does the same as Confirm for a record that an earlier restart has left. If there is none, it makes only one
+// Recheck probes the endpoints in a record that an earlier restart has left. It deletes the record if the member
+// serves all of them, and otherwise records the loss and returns an error. If there is no record, it makes only one
 // read request.
 func (g Guard) Recheck(ctx context.Context) error {
 	switch r := g.own(ctx); {

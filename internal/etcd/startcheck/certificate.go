@@ -14,7 +14,8 @@ import (
 )
 
 // Certificate returns the reasons why other members would reject the peer certificates of e at these URLs, and the
-// time at which the first certificate expires. own holds the certificate files that the flags or the unit name.
+// time at which the first certificate expires. The parameter own lists this host's certificate files, as given in
+// elastic-etcd's flags or in the unit.
 func (e Etcd) Certificate(own preflight.Files, urls []string, version joiner.Version, now time.Time) ([]joiner.Fault, time.Time) {
 	c := check{Etcd: e, version: version}
 	p := preflight.Peer{Files: own}

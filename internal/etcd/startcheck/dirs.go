@@ -48,32 +48,33 @@ func (c *check) walDir(path string) {
 	}
 }
 
-// writable checks that etcd can create files in dir. A directory that is missing will be created.
-func (c *check) writable(flag, named, dir string) bool {
-	if !c.process.sharesPath(named) || belowAny(dir, c.pending) {
+// writable checks that etcd can create files in dir, which is either the path that the flag names (configuredPath)
+// or its parent. A missing directory is not a problem if it can be created.
+func (c *check) writable(flag, configuredPath, dir string) bool {
+	if !c.process.sharesPath(configuredPath) || belowAny(dir, c.pending) {
 		return false
 	}
 	if c.process.isReadOnly(dir) {
-		c.failAt(flag, named, "the unit makes read-only (ProtectSystem=strict, DynamicUser=): add ReadWritePaths= or StateDirectory=", false)
+		c.failAt(flag, configuredPath, "the unit makes read-only (ProtectSystem=strict, DynamicUser=): add ReadWritePaths= or StateDirectory=", false)
 		return false
 	}
 	if at := nearest(dir); at != dir && !c.process.user.Dynamic { // elastic-etcd creates it for the user that Owner returns
-		return c.usableFor(flag, named, at+"/.", 0)
+		return c.usableFor(flag, configuredPath, at+"/.", 0)
 	}
-	return c.usableFor(flag, named, nearest(dir)+"/", account.Write|account.Search)
+	return c.usableFor(flag, configuredPath, nearest(dir)+"/", account.Write|account.Search)
 }
 
 // usableIfExists checks that etcd can use a file or directory that an earlier etcd, or a tool that ran as root,
 // has left in the data directory.
-func (c *check) usableIfExists(flag, named, path string) bool {
+func (c *check) usableIfExists(flag, configuredPath, path string) bool {
 	info, err := os.Stat(path)
 	if err != nil {
 		return false
 	}
 	if info.IsDir() {
-		return c.usableFor(flag, named, path, all)
+		return c.usableFor(flag, configuredPath, path, all)
 	}
-	return c.usableFor(flag, named, path, account.Read|account.Write)
+	return c.usableFor(flag, configuredPath, path, account.Read|account.Write)
 }
 
 // nearest returns the path itself or its nearest parent that exists.

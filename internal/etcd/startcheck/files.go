@@ -51,10 +51,10 @@ func (c *check) usable(flag, path string, want account.Right) bool {
 	return c.usableFor(flag, path, path, want)
 }
 
-// usableFor is like usable, but checks a path that etcd needs in order to use the path that the flag names, such
-// as its parent directory.
-func (c *check) usableFor(flag, named, path string, want account.Right) bool {
-	if !c.process.sharesPath(named) {
+// usableFor is like usable, but distinguishes two paths. The flag names configuredPath, which appears in the
+// message. The check applies to path, which etcd needs in order to use configuredPath, such as its parent directory.
+func (c *check) usableFor(flag, configuredPath, path string, want account.Right) bool {
+	if !c.process.sharesPath(configuredPath) {
 		return false
 	}
 	pending := belowAny(path, c.pending)
@@ -62,7 +62,7 @@ func (c *check) usableFor(flag, named, path string, want account.Right) bool {
 		return false
 	}
 	if belowAny(path, c.process.Hidden) {
-		c.failAt(flag, named, "the unit hides from etcd (ProtectHome=, InaccessiblePaths=): move it", false)
+		c.failAt(flag, configuredPath, "the unit hides from etcd (ProtectHome=, InaccessiblePaths=): move it", false)
 		return false
 	}
 	var user account.Account // root by default, for whom the file must still exist
@@ -72,17 +72,17 @@ func (c *check) usableFor(flag, named, path string, want account.Right) bool {
 	denial, err := user.Denied(path, want)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		c.failAt(flag, named, "does not exist", true)
+		c.failAt(flag, configuredPath, "does not exist", true)
 	case errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
-		c.failAt(flag, named, "cannot be opened: "+errors.Unwrap(err).Error(), false)
+		c.failAt(flag, configuredPath, "cannot be opened: "+errors.Unwrap(err).Error(), false)
 	case denial != nil:
-		c.failAt(flag, named, c.denied(*denial, named), false)
+		c.failAt(flag, configuredPath, c.denied(*denial, configuredPath), false)
 	}
 	return denial == nil && err == nil
 }
 
-// failAt reports a problem with a path. The problem is uncertain if a command of the unit may fix it before etcd
-// starts.
+// failAt reports a problem with a path. The parameter wrong completes the sentence "FLAG names PATH, which ...". The
+// problem is uncertain if a command of the unit may fix it before etcd starts.
 func (c *check) failAt(flag, path, wrong string, transient bool) {
 	p := Problem{Text: fmt.Sprintf("names %s, which %s", path, wrong), Transient: transient, Uncertain: c.process.mayPrepare(path)}
 	if p.Uncertain {
@@ -91,8 +91,9 @@ func (c *check) failAt(flag, path, wrong string, transient bool) {
 	c.report(flag, p)
 }
 
-// denied explains why etcd's user cannot use a path, and how to fix it.
-func (c *check) denied(d account.Denial, named string) string {
+// denied explains why etcd's user cannot use a path, and how to fix it. The text completes the sentence "FLAG names
+// PATH, which ...".
+func (c *check) denied(d account.Denial, configuredPath string) string {
 	u := c.process.user
 	at, who := format.ShellWord(d.Path), "user "+u.Name
 	if d.Right == account.Search {
@@ -107,8 +108,8 @@ func (c *check) denied(d account.Denial, named string) string {
 		}
 		return fmt.Sprintf("%s may not read (%s): %s", who, d, fix)
 	}
-	if real, err := filepath.EvalSymlinks(named); err != nil || !below(d.Path, real) { // a parent directory, which other users may share
-		return fmt.Sprintf("%s may not create in %s (%s): move it to a directory which that user owns", who, d.Path, d)
+	if real, err := filepath.EvalSymlinks(configuredPath); err != nil || !below(d.Path, real) { // a parent directory, which other users may share
+		return fmt.Sprintf("%s has no permission to create in %s (%s): move it to a directory which that user owns", who, d.Path, d)
 	}
 	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, format.ShellWord(u.Name), at)
 }

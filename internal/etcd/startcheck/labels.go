@@ -7,15 +7,16 @@ import (
 )
 
 // labels checks the SELinux labels of the files that systemd executes and reads for the unit, and of the data
-// directories. If packaged is not "", that binary runs instead of the unit's own etcd.
+// directories. The parameter packaged is Program.Package.
 func (c *check) labels(packaged string) {
 	if c.SELinux == nil {
 		return
 	}
 	p := c.process
 	program := p.executed(packaged)
-	if !p.OwnDomain {
-		c.checkLabels(selinux.UnfitForService, program, p.Decider)
+	if !p.OwnDomain { // the unit does not set SELinuxContext=
+		elasticEtcd := p.Decider // the binary that systemd runs before each start of etcd
+		c.checkLabels(selinux.UnfitForService, program, elasticEtcd)
 		c.checkLabels(func(k selinux.Kernel, dir string) *selinux.Problem { return selinux.Unwritable(k, program, dir) }, c.DataDir, c.WALDir)
 	}
 	c.checkLabels(selinux.Unreadable, slices.Concat(p.files, p.Credentials)...)

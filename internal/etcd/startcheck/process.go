@@ -24,7 +24,7 @@ type process struct {
 	files   []string // the unit's file and its drop-ins
 
 	etcd         string     // the etcd binary, which is program or is started by it; "" if unknown
-	startPre     [][]string // the commands of Before, except for a script that starts etcd
+	startPre     [][]string // the ExecStartPre= commands. Unlike Execution.Before, this omits the wrapper script that starts etcd
 	switchesUser bool       // program and etcd run as different users, as with sudo
 }
 

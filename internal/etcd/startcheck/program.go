@@ -40,7 +40,7 @@ func (c *check) programs(packaged string) {
 	if p.switchesUser {
 		user = account.Account{}
 	}
-	p.Before = p.startPre // a script cannot repair itself
+	p.Before = p.startPre // only ExecStartPre= commands can make a wrapper script executable, not the script itself
 	c.reportProgram(executed, p.whyNotExecutable(executed, user), p.mayPrepare(executed))
 }
 
@@ -97,7 +97,8 @@ func isScript(path string) bool {
 	return err == nil && string(start) == "#!"
 }
 
-// hiddenFromTimer are the directories that the sandbox of elastic-etcd-maintain.service replaces.
+// hiddenFromTimer are the directories whose real content is hidden by the sandbox of elastic-etcd-maintain.service.
+// A file there may exist although this process cannot see it.
 var hiddenFromTimer = []string{"/home", "/root", "/run/user", "/tmp", "/var/tmp"}
 
 // requiredUnitFiles checks the files that must exist before systemd runs any command of the unit.

@@ -97,25 +97,25 @@ func (c *check) namesForSecret() {
 	if c.ignoresNames() {
 		return
 	}
-	read := !c.fromFile || c.release.Known()
-	ourRule := c.settings[peerCN].From == etcdconf.Derived
+	etcdHonorsNames := !c.fromFile || c.release.Known()
+	isSetForSecret := c.settings[peerCN].From == etcdconf.Derived
 	switch names := c.list(peerCN); {
-	case ourRule && c.fromFile && !c.release.Known():
-		c.warnf(peerCN, "is ignored if etcd is 3.5.14, and the peer port then accepts the certificates of applications: pass --etcd-binary or --etcd-version")
+	case isSetForSecret && c.fromFile && !c.release.Known():
+		c.warnf(peerCN, "is ignored by etcd 3.5.14, whose peer port then accepts the certificates of applications, and the version of this etcd is unknown: pass --etcd-binary or --etcd-version")
 	case len(names) > 0 && !allowsMembers(names, etcdconf.Before35(c.release, 15)):
-		c.conflictf(read && c.usesSecretFile("peer-cert-file", membercerts.MemberFile), peerCN, "does not allow %s, the name in the members' certificates from the secret: remove it", secret.MemberName)
+		c.conflictf(etcdHonorsNames && c.usesSecretFile("peer-cert-file", membercerts.MemberFile), peerCN, "does not allow %s, the name in the members' certificates from the secret: remove it", secret.MemberName)
 	}
 	if c.text(peerHost) != "" {
-		c.conflictf(read && ourRule, peerHost, "conflicts with the peer-cert-allowed-cn that is set for the secret, and etcd fails to start if both are set: remove it")
+		c.conflictf(etcdHonorsNames && isSetForSecret, peerHost, "conflicts with the peer-cert-allowed-cn that is set for the secret, and etcd fails to start if both are set: remove it")
 	}
 	if c.text(clientHost) != "" {
-		inEffect := read && c.usesSecretFile("trusted-ca-file", membercerts.CAFile) && c.servesTLS("listen-client-urls")
+		inEffect := etcdHonorsNames && c.usesSecretFile("trusted-ca-file", membercerts.CAFile) && c.servesTLS("listen-client-urls")
 		c.conflictf(inEffect, clientHost, "rejects the admin and application certificates from the secret, because they contain no host name: remove it")
 	}
 }
 
-// allowsMembers reports whether the allowed names include the name in the members' certificates. Old releases of
-// etcd treat the whole list as a single name.
+// allowsMembers reports whether the allowed names include the name in the members' certificates. The parameter asOne
+// is true for the old releases of etcd that treat the whole list as a single name.
 func allowsMembers(names []string, asOne bool) bool {
 	readCorrectly := len(names) == 1 || !asOne
 	return readCorrectly && slices.Contains(names, secret.MemberName)

@@ -30,7 +30,7 @@ type Etcd struct {
 
 	settings    map[string]setting // by the name of the flag
 	fromFile    bool               // the settings come from a --config-file, for which other rules apply
-	partial     bool               // whatever starts etcd may add more settings
+	partial     bool               // the settings may be incomplete, because the program that starts etcd may add others
 	unsure      bool               // etcd has a wrapper that could not be analyzed, and that may change anything
 	clashing    []string           // the flags that are also set by a variable
 	inContainer bool
@@ -48,14 +48,14 @@ type Problem struct {
 	Flag, Place string // the setting, and where it is defined
 	Text        string // what is wrong, and what to do
 	Transient   bool   // the problem may resolve itself, for example when a file is delivered late
-	Uncertain   bool   // the problem is uncertain: etcd may start anyway
-	Advisory    bool   // the problem is advisory: etcd starts, but the operator should know about it
+	Uncertain   bool   // etcd may start anyway
+	Advisory    bool   // etcd starts, but the operator should know about it
 }
 
 // Program is the etcd binary.
 type Program struct {
-	Path    string // "" if it must not be run
-	Package string // the binary from an etcd package that runs instead of the unit's own etcd, if any
+	Path    string // the binary to run with --version to validate the flags; "" if it must not be run
+	Package string // the path of the etcd from an elastic-etcd-etcd-MINOR package, if it replaces the binary in ExecStart=
 	Version joiner.Version
 	Release joiner.Release // with the patch level, if that is known
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// CheckRoute returns the problems that these settings would cause during an upgrade or downgrade, in which each
-// etcd of route replaces the present one in turn. A setting that a version would silently ignore is a problem too,
-// but only an advisory one if ignoring it changes nothing. A Program without a Path is checked against the tables
-// only.
+// CheckRoute returns the problems that these settings would cause during an upgrade or downgrade, in which the
+// present etcd is replaced by each program of route in turn. A setting that a version would silently ignore is a
+// problem too, but only an advisory one if ignoring it changes nothing. A Program without a Path is not run, so the
+// settings that it lacks are known only from the tables of removed and added flags in retired.go.
 func (e Etcd) CheckRoute(ctx context.Context, present Program, route ...Program) (problems []Problem) {
 	before := e.run(ctx, present)
 	for _, next := range route {
@@ -36,7 +36,7 @@ func (e Etcd) CheckRoute(ctx context.Context, present Program, route ...Program)
 	return problems
 }
 
-// ignores reports whether this etcd lacks a setting, according to the binary itself or to the tables.
+// ignores reports whether this etcd lacks a setting, according to the binary itself or to the tables in retired.go.
 func (c *check) ignores(flag string) bool {
 	unknownToBinary := slices.Contains(c.unknown, flag) && flag != catchUpKey
 	missingInTables := c.version.Major == 3 && knownToLack(c.version.Minor, flag)
@@ -145,7 +145,7 @@ func (c *check) predecessors(flag string) string {
 	return ", and set " + strings.Join(names, " and ") + " instead"
 }
 
-// IsFatal reports whether the problem is fatal, which means that it is neither uncertain nor merely advisory.
+// IsFatal reports whether the problem is certain to prevent etcd from working.
 func (p Problem) IsFatal() bool { return !p.Advisory && !p.Uncertain }
 
 // String returns the text of the problem, preceded by the location of its setting.

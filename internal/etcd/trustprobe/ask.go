@@ -64,14 +64,14 @@ func probeMember(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joine
 		}
 	}
 	seen.Signs, seen.Trusts = slices.Compact(seen.Signs), slices.Compact(slices.Sorted(slices.Values(seen.Trusts)))
-	if peer.cert == nil { // http reveals no CAs, but both ports get the secret's CA at the same start
+	if peer.cert == nil { // a plain http peer port reveals no CAs, so use the client port's: both get the secret's CA at the same start
 		peer = client
 	} else {
 		seen.After = secret.FormerOf(peer.cert)
 	}
 	for _, id := range peer.accepts {
 		// A port that does not ask for a client certificate answers everybody, so also require that the member lists
-		// the CA. Its etcd still verifies the members that it connects to.
+		// the CA. The list matters even then, because etcd uses it to verify the members that it connects to.
 		clientPortAccepts := client.cert == nil || slices.Contains(client.accepts, id)
 		if slices.Contains(peer.trusts, id) && clientPortAccepts {
 			seen.Accepts = append(seen.Accepts, id)

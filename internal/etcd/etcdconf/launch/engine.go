@@ -120,9 +120,9 @@ func (r *reader) containerEnv(s, host *state, o options) {
 	}
 }
 
-// pass sets a variable in a container, either from NAME=value or, for a bare NAME, from the host. If expanded is
-// set, the entry may be the result of NAME=$NAME, so a value equal to the host's is treated as passed on from the
-// host.
+// pass sets a variable in a container, either from NAME=value or, for a bare NAME, from the host. The parameter
+// expanded says that a shell or systemd may have expanded variables in the entry. The entry may then be the result
+// of NAME=$NAME, so a value equal to the host's is treated as passed on from the host.
 func (s *state) pass(host *state, entry string, at Place, expanded bool) {
 	name, value, assigned := strings.Cut(entry, "=")
 	prefix, wildcard := strings.CutSuffix(name, "*")

@@ -60,12 +60,13 @@ type Start struct {
 	Dir         string
 	User        string // the USER[:GROUP] that sudo or a similar program switches to; "" for the unit's user
 	Container   *Container
-	Barrier     *Barrier // the command that kept the unit's variables from etcd, other than a container
+	Barrier     *Barrier // the command, other than a container, that drops the unit's variables before etcd gets them
 	Uncertainty string   // why Args and Env may be incomplete
 	Opaque      bool     // the start could not be analyzed, and Uncertainty says why
 }
 
-// Barrier is a command that drops environment variables. What names it, and Fix says how to fix it.
+// Barrier is a command that drops environment variables. The field What names the command, and Fix tells the
+// operator how to change it.
 type Barrier struct {
 	What, Fix string
 	Only      string // the one variable that it drops; "" for all

@@ -50,7 +50,7 @@ func (r *reader) readDir(path string) ([]fs.DirEntry, error) {
 type expansion struct {
 	*state
 	reader   *reader
-	searches bool // the word matches a pattern, which costs the product of two lengths
+	searches bool // the word does pattern matching, whose cost is the length of the pattern times that of the text
 	bytes    int
 	longest  int
 }
@@ -74,8 +74,8 @@ func (e *expansion) Each(yield func(string, expand.Variable) bool) {
 	})
 }
 
-// charge adds the size of a value to the budget. It panics if the budget is exhausted, because that is the only
-// way to stop the library in the middle of a word. guarded recovers from the panic.
+// charge adds the size of a value to the budget. It panics if the budget is exhausted, because that is the only way
+// to stop the library in the middle of a word. The function guarded recovers from the panic.
 func (e *expansion) charge(size int) {
 	e.bytes, e.longest = e.bytes+size, max(e.longest, size)
 	searchTooSlow := e.searches && e.longest > maxBytes/max(1, e.bytes)

@@ -21,7 +21,7 @@ type status int
 const (
 	succeeded status = iota
 	failed
-	either
+	either // the status is known only at run time
 )
 
 func statusOf(ok bool) status {

@@ -2,8 +2,8 @@ package raftlog
 
 import "slices"
 
-// Stored reports whether any entry may have stored something for a client, or changed the members
-// after the first one was added.
+// Stored reports whether the cluster may have been used: the log has an entry that may have written a
+// client's data, or a membership change other than the addition of the first member.
 func (l *Log) Stored() bool { return l.stored }
 
 // idleFields are the fields of an etcdserverpb.InternalRaftRequest that store nothing for a client.
