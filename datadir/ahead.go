@@ -11,23 +11,23 @@ import (
 // not acknowledged these entries, so the leader sends them again. etcd then writes them to the WAL, but does
 // not apply them a second time.
 
-// databaseAhead reports whether the database contains entries that the WAL lacks. That is possible even if
+// isDatabaseAhead reports whether the database contains entries that the WAL lacks. That is possible even if
 // the WAL has the higher index: the WAL then ends with entries of a former leader, which were about to be
 // replaced. The terms are only compared for a database of etcd 3.6 or later, because etcd 3.4 leaves a stale
 // term in the database.
-func (i *inspection) databaseAhead() bool {
-	end, err := i.log.End(i.mark)
+func (i *inspection) isDatabaseAhead() bool {
+	end, err := i.log.End(i.loadedSnapshot)
 	if err != nil {
 		return false
 	}
-	hasLaterTerm := i.db.format.Known() && i.db.term > end.Term
+	hasLaterTerm := i.db.storageVersion.Known() && i.db.term > end.Term
 	return i.db.applied > end.Index || hasLaterTerm
 }
 
-// end returns the index and term of the last entry in the WAL or, if the database is ahead, in the database.
-func (i *inspection) end() (raftlog.Mark, error) {
-	end, err := i.log.End(i.mark)
-	if i.databaseAhead() {
+// lastEntry returns the index and term of the last entry in the WAL or, if the database is ahead, in the database.
+func (i *inspection) lastEntry() (raftlog.Mark, error) {
+	end, err := i.log.End(i.loadedSnapshot)
+	if i.isDatabaseAhead() {
 		end = raftlog.Mark{Index: i.db.applied, Term: max(i.db.term, end.Term)}
 	}
 	return end, err
@@ -37,7 +37,7 @@ func (i *inspection) end() (raftlog.Mark, error) {
 // acknowledged entries looks the same. Only the leader knows which entries the member has acknowledged, so
 // package joiner checks for that case.
 func (i *inspection) aheadWarning() string {
-	if !i.databaseAhead() {
+	if !i.isDatabaseAhead() {
 		return ""
 	}
 	text := fmt.Sprintf("%q has the data up to entry %d, which the WAL in %q lacks: ", i.db.path, i.db.applied, i.p.walDir)

@@ -52,12 +52,12 @@ func (r *Reader) MakeAlone(dataDir, walDir string, mark joiner.Recovered) error 
 func (r *Reader) makeAlone(p *memberDirs, mark joiner.Recovered) error {
 	s, err := r.newContinuation(p, joiner.RecoveredKey, mark)
 	switch {
-	case err != nil || s.isAlone(s.self):
+	case err != nil || s.isOnlyMember(s.self):
 		return err
 	case s.log.Padded():
 		return s.recover()
 	}
-	_, others, err := s.changesToBeAlone(s.self, false)
+	_, others, err := s.changesToBeOnlyVoter(s.self, false)
 	if err != nil {
 		return err
 	}
@@ -68,19 +68,19 @@ func (r *Reader) makeAlone(p *memberDirs, mark joiner.Recovered) error {
 	return p.append(tail, s.unchanged, func() error { return nil })
 }
 
-// isAlone reports whether, according to the log, self is the only member and no membership change is
+// isOnlyMember reports whether, according to the log, self is the only member and no membership change is
 // uncommitted.
-func (i *inspection) isAlone(self joiner.ID) bool {
+func (i *inspection) isOnlyMember(self joiner.ID) bool {
 	r, pending, ok := i.committedMembership()
 	return ok && len(pending)+len(r.others(self)) == 0
 }
 
 var errOwnRemoval = errors.New("its log contains the removal of this member")
 
-// changesToBeAlone returns the changes that must follow the whole log to leave self as the only voter: its
+// changesToBeOnlyVoter returns the changes that must follow the whole log to leave self as the only voter: its
 // promotion if it is a learner, and the members to remove. The parameter reinstates is true if the removal of
 // self is being undone.
-func (i *inspection) changesToBeAlone(self joiner.ID, reinstates bool) (promotion []byte, others []uint64, err error) {
+func (i *inspection) changesToBeOnlyVoter(self joiner.ID, reinstates bool) (promotion []byte, others []uint64, err error) {
 	r, pending, ok := i.committedMembership()
 	if !ok {
 		return nil, nil, errTooManyChanges

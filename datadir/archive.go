@@ -129,10 +129,10 @@ func dirsToArchive(dataDir, walDir string) ([]string, error) {
 // memberPaths returns the directories that hold a member's data: member/, and a separate WAL directory.
 func memberPaths(dataDir, walDir string) ([]string, error) {
 	member := filepath.Join(dataDir, "member")
-	if walDir == "" || inside(member, walDir) || inside(member, filepath.Dir(filepath.Clean(walDir))) { // a symlink inside member/ moves with it
+	if walDir == "" || isInside(member, walDir) || isInside(member, filepath.Dir(filepath.Clean(walDir))) { // a symlink inside member/ moves with it
 		return []string{member}, nil
 	}
-	if inside(walDir, dataDir) {
+	if isInside(walDir, dataDir) {
 		return nil, fmt.Errorf("archive %q: it contains the data directory %q", walDir, dataDir)
 	}
 	return []string{member, filepath.Clean(walDir)}, nil
@@ -152,14 +152,14 @@ func exists(path string) (bool, error) {
 	return err == nil, err
 }
 
-// inside reports whether path is dir or below it.
-func inside(dir, path string) bool {
-	rel, err := filepath.Rel(resolve(dir), resolve(path))
+// isInside reports whether path is dir or below it.
+func isInside(dir, path string) bool {
+	rel, err := filepath.Rel(resolvePath(dir), resolvePath(path))
 	return err == nil && rel != ".." && !strings.HasPrefix(rel, "../")
 }
 
-// resolve returns the absolute path, without links if the path exists.
-func resolve(path string) string {
+// resolvePath returns the absolute path, without links if the path exists.
+func resolvePath(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		path = abs
 	}
@@ -254,7 +254,7 @@ func LastArchive(dataDir, walDir string, since time.Time) (d joiner.Disk) {
 	p.wal, _ = openDirIfAny(p.walDir)
 	segments, _ := p.segments()
 	d, _ = p.readWAL(segments)
-	d.Restored, d.Restore = restoredIn(p.data, restoredFile)
+	d.Restored, d.Restore = readRestoreMarkerIn(p.data, restoredFile)
 	return d
 }
 
@@ -289,7 +289,7 @@ func checkArchiveSpace(dirs []string) error {
 		if err != nil {
 			return wrap("archive", err)
 		}
-		needed[device] += usedIn(dir)
+		needed[device] += diskUsage(dir)
 		if needed[device] > free {
 			return fmt.Errorf("archive %q: the data takes %d MB, and a new member needs as much, but only %d MB are free beside it",
 				dirs, needed[device]>>20, free>>20)
@@ -304,9 +304,9 @@ const (
 	maxLevels  = 8
 )
 
-// usedIn returns the disk space of all files below dir, in bytes. It skips what it
+// diskUsage returns the disk space of all files below dir, in bytes. It skips what it
 // cannot read.
-func usedIn(dir string) (sum uint64) {
+func diskUsage(dir string) (sum uint64) {
 	root, err := openDir(dir)
 	if err != nil {
 		return 0
@@ -357,9 +357,9 @@ func moveAll(moves []move) ([]string, error) {
 		if failed := undo(moves[:i+1]); failed != nil {
 			err = fmt.Errorf("%w; moving back failed too: %w", err, failed)
 		}
-		return moved(moves), err
+		return existingTargets(moves), err
 	}
-	return moved(moves), nil
+	return existingTargets(moves), nil
 }
 
 // undo reverts the moves, the last one first. It stops at the first failure, because member/ without its
@@ -374,7 +374,7 @@ func undo(moves []move) error {
 	return nil
 }
 
-func moved(moves []move) []string {
+func existingTargets(moves []move) []string {
 	var there []string
 	for _, m := range moves {
 		if is, _ := exists(m.to); is {

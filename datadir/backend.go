@@ -25,13 +25,13 @@ type backend struct {
 	path           string
 	exists         bool
 	size           int64
-	unread         string         // why this package cannot read the file, although etcd might
+	whyUnreadable  string         // why this package cannot read the file, although etcd might
 	damage         string         // why etcd would crash on it
 	applied        uint64         // the index of the last entry that was applied (the consistent index)
 	term           uint64         // of that entry. etcd 3.4 does not store it
 	version        joiner.Version // see versionOf
-	format         joiner.Version // the storage version, which etcd 3.6 and later record
-	cluster        joiner.Version // see joiner.Disk
+	storageVersion joiner.Version // the storage version, which etcd 3.6 and later record
+	clusterVersion joiner.Version // see joiner.Disk
 	downgrading    bool           // see joiner.Disk
 	members        []joiner.Member
 	removed        []joiner.ID
@@ -45,7 +45,7 @@ func (p *memberDirs) readBackend(name string) (backend, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return db, nil
 	case errors.Is(err, ErrLink):
-		db.exists, db.unread = true, err.Error()
+		db.exists, db.whyUnreadable = true, err.Error()
 		return db, nil
 	case errors.Is(err, errNotRegular):
 		db.exists, db.damage = true, fmt.Sprintf("%q is not a regular file", db.path)
@@ -60,9 +60,9 @@ func (p *memberDirs) readBackend(name string) (backend, error) {
 	}
 	switch err := db.read(f, p.pagesChecked); {
 	case errors.Is(err, bolt.ErrTooMuch):
-		db.unread = fmt.Sprintf("%q has a bucket that is %v", db.path, err)
+		db.whyUnreadable = fmt.Sprintf("%q has a bucket that is %v", db.path, err)
 	case errors.Is(err, bolt.ErrOverlong):
-		db.unread = fmt.Sprintf("%q is odd, though etcd may start on it: %v", db.path, err)
+		db.whyUnreadable = fmt.Sprintf("%q is odd, though etcd may start on it: %v", db.path, err)
 	case err != nil:
 		db.damage = fmt.Sprintf("%q: %v", db.path, err)
 	}
@@ -118,13 +118,13 @@ func (d *backend) readMeta(file *bolt.File) error {
 		d.term = binary.BigEndian.Uint64(term)
 	}
 	if v, ok := parseVersion(string(format)); ok {
-		d.format = v
+		d.storageVersion = v
 	}
 	downgrade, _ := file.Get("cluster", "downgrade") // the same bucket has just been read
 	d.downgrading = bytes.Contains(downgrade, []byte(`"enabled":true`))
 	cluster, _ := parseVersion(string(agreed))
-	d.cluster = cmp.Or(cluster, joiner.Version{Major: 3})
-	d.version = versionOf(cluster, d.format, len(term) >= 8)
+	d.clusterVersion = cmp.Or(cluster, joiner.Version{Major: 3})
+	d.version = versionOf(cluster, d.storageVersion, len(term) >= 8)
 	return nil
 }
 
@@ -166,13 +166,13 @@ func (d *backend) readMembers(file *bolt.File) error {
 		return nil
 	})
 	state, err3 := file.Get("meta", "confState")
-	d.promote(state)
+	d.markPromotedVoters(state)
 	return errors.Join(err1, err2, err3)
 }
 
-// promote marks members as voters if the raft state lists them as voters. etcd 3.5.1 to 3.5.19 did not
+// markPromotedVoters marks members as voters if the raft state lists them as voters. etcd 3.5.1 to 3.5.19 did not
 // update the member list after a promotion (etcd-io/etcd#19557).
-func (d *backend) promote(state []byte) {
+func (d *backend) markPromotedVoters(state []byte) {
 	var conf struct {
 		Voters []uint64 `json:"voters"`
 	}

@@ -7,13 +7,13 @@ import "fmt"
 type inspectionCache struct {
 	// completeSegments is the number of WAL segments, not counting the last one. fingerprint is their
 	// fingerprint if the data was intact, and "" otherwise.
-	segments int
-	files    string
+	completeSegments int
+	fingerprint      string
 
 	// members caches the members of a running etcd. It is valid as long as the member list in the database,
 	// formatted as a string, equals dbMemberList.
-	listed  string
-	members membership
+	dbMemberList string
+	members      membership
 }
 
 // inspect inspects the data. If the data was intact at the last inspection and a WAL segment has been added
@@ -21,7 +21,7 @@ type inspectionCache struct {
 // shortcut succeeds if the remaining segments record the snapshot that etcd loads, as they do after a
 // recovery.
 func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspectionResult, err error) {
-	if n := e.segments; e.files != "" && n+1 < len(segments) && p.fingerprintOf(segments[:n], nil) == e.files {
+	if n := e.completeSegments; e.fingerprint != "" && n+1 < len(segments) && p.fingerprintOf(segments[:n], nil) == e.fingerprint {
 		known := *p
 		known.pagesChecked = true
 		found, err = known.inspect(segments[n:])
@@ -31,22 +31,22 @@ func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspe
 	if found.intact == nil {
 		found, err = p.inspect(segments)
 	}
-	e.segments, e.files = complete, files
+	e.completeSegments, e.fingerprint = complete, files
 	if found.intact == nil {
-		e.files = ""
+		e.fingerprint = ""
 	}
 	return found, err
 }
 
-// whileRunning is inspection.whileRunning with a cache.
-func (e *inspectionCache) whileRunning(i *inspection) membership {
+// membershipWhileRunning is inspection.membershipWhileRunning with a cache.
+func (e *inspectionCache) membershipWhileRunning(i *inspection) membership {
 	listed := fmt.Sprint(i.db.version, i.db.members, i.db.removed)
-	if listed == e.listed {
+	if listed == e.dbMemberList {
 		return e.members
 	}
-	members, final := i.whileRunning()
+	members, final := i.membershipWhileRunning()
 	if final {
-		e.listed, e.members = listed, members
+		e.dbMemberList, e.members = listed, members
 	}
 	return members
 }

@@ -36,12 +36,12 @@ type continuation struct {
 	key   string
 	value joiner.Recovered
 	// isRecovery is false in a restore, where etcdutl has already advanced the revision.
-	recovers bool
-	now      time.Time
-	to       raftlog.Mark // the index and term of the new snapshot
-	moved    bool         // the file nextSnapshot has been written
-	segment  *raftlog.Sequel
-	alarms   []revbump.Alarm // the alarms that remain active
+	isRecovery    bool
+	now           time.Time
+	newSnapshot   raftlog.Mark // the index and term of the new snapshot
+	wroteSnapshot bool         // the file nextSnapshot has been written
+	segment       *raftlog.Sequel
+	alarms        []revbump.Alarm // the alarms that remain active
 
 	// reinstates is true if the member has left and its removal is being undone. The member is then added
 	// back with peerURLs, the peer URLs of this host.
@@ -81,14 +81,14 @@ func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovere
 	if s.inspection, err = r.examine(p, segments, before); err != nil {
 		return s, err
 	}
-	s.reinstates, s.peerURLs = s.left(d) != nil, r.PeerURLs
+	s.reinstates, s.peerURLs = s.undoableDeparture(d) != nil, r.PeerURLs
 	return s, nil
 }
 
 // recover performs a recovery. It modifies a copy of the database, because etcd must never start with the
 // old log and the new database.
 func (s *continuation) recover() error {
-	s.recovers = true
+	s.isRecovery = true
 	defer func() {
 		_, _, _ = remove(s.p.snap, nextDatabase), remove(s.p.snap, nextSnapshot), remove(s.p.wal, nextSegment)
 	}() // clean up after a failure
@@ -99,7 +99,7 @@ func (s *continuation) recover() error {
 	if err := s.prepare(db, raftlog.Mark{}); err != nil {
 		return err
 	}
-	sent := fmt.Sprintf("%016x.snap.db", s.to.Index)
+	sent := fmt.Sprintf("%016x.snap.db", s.newSnapshot.Index)
 	return s.p.append(s.segment.Previous, s.unchanged, func() error {
 		if err := s.saveSnapshot(); err != nil {
 			return err
@@ -158,7 +158,7 @@ func (s *continuation) copyDatabase() (*os.File, error) {
 // names.
 func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 	return revbump.Change(db, func(db revbump.Database) (err error) {
-		if s.to, err = s.target(reached); err != nil {
+		if s.newSnapshot, err = s.newSnapshotPosition(reached); err != nil {
 			return err
 		}
 		members, err := s.moveSnapshot()
@@ -169,7 +169,7 @@ func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 		if err != nil {
 			return err
 		}
-		if s.segment, err = s.log.Sequel(f, s.mark, s.to, members); err == nil {
+		if s.segment, err = s.log.Sequel(f, s.loadedSnapshot, s.newSnapshot, members); err == nil {
 			err = s.write(db)
 		}
 		return errors.Join(err, f.Sync(), f.Close())
@@ -178,9 +178,9 @@ func (s *continuation) prepare(db *os.File, reached raftlog.Mark) error {
 
 var errTooHigh = errors.New("its revision, index or term is higher than any that etcd reaches")
 
-// target returns the index and term of the new snapshot.
-func (s *continuation) target(reached raftlog.Mark) (raftlog.Mark, error) {
-	end, err := s.end()
+// newSnapshotPosition returns the index and term of the new snapshot.
+func (s *continuation) newSnapshotPosition(reached raftlog.Mark) (raftlog.Mark, error) {
+	end, err := s.lastEntry()
 	index, term := max(end.Index, s.last, reached.Index), max(end.Term, s.log.Term, reached.Term)
 	if err == nil && max(index, term) > revbump.Limit {
 		err = errTooHigh
@@ -194,7 +194,7 @@ func snapshotName(m raftlog.Mark) string { return fmt.Sprintf("%016x-%016x.snap"
 // and returns the members in it. If the file is lost, nothing is written: etcd 3.7 does not need it.
 func (s *continuation) moveSnapshot() (members []byte, err error) {
 	file := raftlog.NoSnapshot()
-	if from := s.mark; from != (raftlog.Mark{}) {
+	if from := s.loadedSnapshot; from != (raftlog.Mark{}) {
 		old := s.snap
 		if old.Mark != from {
 			old, err = s.p.readSnapshot(snapshotName(from))
@@ -213,14 +213,14 @@ func (s *continuation) moveSnapshot() (members []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.moved = true
-	members, err = raftlog.MoveSnapshot(out, file, s.to)
+	s.wroteSnapshot = true
+	members, err = raftlog.MoveSnapshot(out, file, s.newSnapshot)
 	return members, errors.Join(err, out.Sync(), out.Close())
 }
 
 // write writes the entries of the segment, and updates the database to match them.
 func (s *continuation) write(db revbump.Database) error {
-	shift, err := s.shift(db)
+	shift, err := s.advanceRevision(db)
 	if err != nil {
 		return err
 	}
@@ -238,13 +238,13 @@ func (s *continuation) write(db revbump.Database) error {
 	for _, request := range state.Requests(s.finalRequests(state, shift)) {
 		s.segment.Request(request)
 	}
-	return cmp.Or(s.segment.Commit(), db.SetApplied(applied, s.to.Term))
+	return cmp.Or(s.segment.Commit(), db.SetApplied(applied, s.newSnapshot.Term))
 }
 
-// shift advances the revision in a recovery. It does nothing in a restore.
-func (s *continuation) shift(db revbump.Database) (revbump.Shift, error) {
+// advanceRevision advances the revision in a recovery. It does nothing in a restore.
+func (s *continuation) advanceRevision(db revbump.Database) (revbump.Shift, error) {
 	switch from := db.Revision(); {
-	case !s.recovers:
+	case !s.isRecovery:
 		return revbump.Shift{}, nil
 	case from > revbump.Limit:
 		return revbump.Shift{}, errTooHigh
@@ -258,7 +258,7 @@ func (s *continuation) shift(db revbump.Database) (revbump.Shift, error) {
 // new index of the last entry that the database contains.
 func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (applied uint64, err error) {
 	last := uint64(math.MaxUint64)
-	if s.databaseAhead() { // a later leader may have replaced the WAL's other entries, so copy only those that are committed and applied
+	if s.isDatabaseAhead() { // a later leader may have replaced the WAL's other entries, so copy only those that are committed and applied
 		last = min(s.log.Commit, s.db.applied)
 	}
 	if s.reinstates {
@@ -274,7 +274,7 @@ func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 		}
 		return request
 	})
-	if s.databaseAhead() {
+	if s.isDatabaseAhead() {
 		s.addMissingChanges()
 		applied = s.segment.Last
 	}
@@ -304,7 +304,7 @@ func (s *continuation) addMissingChanges() {
 // removeOthers adds the member removals that etcd writes for --force-new-cluster. If this member is a
 // learner, it is promoted first.
 func (s *continuation) removeOthers() error {
-	promotion, others, err := s.changesToBeAlone(s.self, s.reinstates)
+	promotion, others, err := s.changesToBeOnlyVoter(s.self, s.reinstates)
 	if promotion != nil {
 		s.segment.Change(raftlog.Change{Kind: raftlog.AddMember, Member: uint64(s.self), JSON: promotion})
 	}
@@ -322,7 +322,7 @@ func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
 	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier })
 	mark, alarms := s.value, s.alarms
-	if s.recovers {
+	if s.isRecovery {
 		alarms = append(slices.Clip(alarms), barrier)
 		for _, earlier := range slices.Backward(state.Values) {
 			mark = mark.After(joiner.ParseRecovered(earlier))
@@ -332,10 +332,10 @@ func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 }
 
 func (s *continuation) saveSnapshot() error {
-	if !s.moved {
+	if !s.wroteSnapshot {
 		return nil
 	}
-	return rename(s.p.snap, nextSnapshot, snapshotName(s.to))
+	return rename(s.p.snap, nextSnapshot, snapshotName(s.newSnapshot))
 }
 
 // create makes an empty file that belongs to the owner of dir. It replaces any file of that name that a

@@ -26,7 +26,7 @@ const (
 //
 // Another call with the same time keeps a complete copy, and completes a partial one.
 func Copy(dataDir, walDir string, at time.Time) ([]string, error) {
-	if err := notRunning(dataDir, walDir); err != nil {
+	if err := checkNotRunning(dataDir, walDir); err != nil {
 		return nil, wrap("copy the data", err)
 	}
 	dirs, err := dirsToArchive(dataDir, walDir)
@@ -65,11 +65,11 @@ func checkCopySpace(missing []move, member string) error {
 		if err != nil {
 			return wrap("copy the data", err)
 		}
-		free += usedIn(m.to + partialSuffix)
+		free += diskUsage(m.to + partialSuffix)
 		if m.from == member {
-			needed[device] += usedIn(filepath.Join(member, "snap")) + usedByLink(member, "snap") + usedByLink(member, "wal")
+			needed[device] += diskUsage(filepath.Join(member, "snap")) + diskUsageOfLink(member, "snap") + diskUsageOfLink(member, "wal")
 		}
-		needed[device] += usedIn(m.from) + walReserve
+		needed[device] += diskUsage(m.from) + walReserve
 		if needed[device] > free {
 			return fmt.Errorf("copy %q: the copy and the next start of etcd need %d MB, but %d MB are free beside it: %w",
 				m.from, needed[device]>>20, free>>20, syscall.ENOSPC)
@@ -78,13 +78,13 @@ func checkCopySpace(missing []move, member string) error {
 	return nil
 }
 
-// usedByLink returns the disk space used by the directory name in dir if name is a symlink, and 0
-// otherwise. usedIn(dir) does not follow symlinks.
-func usedByLink(dir, name string) uint64 {
+// diskUsageOfLink returns the disk space used by the directory name in dir if name is a symlink, and 0
+// otherwise. diskUsage(dir) does not follow symlinks.
+func diskUsageOfLink(dir, name string) uint64 {
 	if _, err := os.Readlink(filepath.Join(dir, name)); err != nil {
 		return 0
 	}
-	return usedIn(filepath.Join(dir, name))
+	return diskUsage(filepath.Join(dir, name))
 }
 
 // walReserve is what etcd needs for its next WAL file, in bytes.
@@ -170,7 +170,7 @@ func copySparse(out, in *os.File) error {
 	block, size := make([]byte, 1<<16), int64(0)
 	for {
 		n, err := io.ReadFull(in, block)
-		if !zero(block[:n]) {
+		if !isAllZeros(block[:n]) {
 			if _, err := out.WriteAt(block[:n], size); err != nil {
 				return err
 			}
@@ -185,4 +185,4 @@ func copySparse(out, in *os.File) error {
 	}
 }
 
-func zero(b []byte) bool { return len(bytes.Trim(b, "\x00")) == 0 }
+func isAllZeros(b []byte) bool { return len(bytes.Trim(b, "\x00")) == 0 }

@@ -59,7 +59,7 @@ func ReadLeftArchives(dataDir, walDir string) (a LeftArchives) {
 		a.Count, a.Paths = max(a.Count, len(paths)), append(a.Paths, paths...)
 	}
 	for _, path := range a.Paths {
-		a.Size += int64(usedIn(path))
+		a.Size += int64(diskUsage(path))
 	}
 	return a
 }

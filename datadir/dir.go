@@ -197,11 +197,11 @@ func (p *memberDirs) close() {
 func Paths(dataDir, walDir string) []string {
 	p := memberDirs{dataDir: dataDir, walDir: walDirOf(dataDir, walDir)}
 	dirs := []string{dataDir, filepath.Dir(p.snapDir()), p.snapDir(), p.walDir, filepath.Join(fallbackPath(dataDir))}
-	return slices.Concat(dirs, linkedIn(p.snapDir()), linkedIn(p.walDir))
+	return slices.Concat(dirs, followedLinksIn(p.snapDir()), followedLinksIn(p.walDir))
 }
 
-// linkedIn returns the links in a directory that openLinked follows.
-func linkedIn(dir string) (paths []string) {
+// followedLinksIn returns the links in a directory that openLinked follows.
+func followedLinksIn(dir string) (paths []string) {
 	root, err := openDir(dir)
 	if err != nil {
 		return nil

@@ -20,8 +20,8 @@ const (
 	fileMode = 0o600
 )
 
-// errNoContent is the error for a file that elastic-etcd cannot have written.
-var errNoContent = errors.New("not a small regular file")
+// errNotOurFile is the error for a file that elastic-etcd cannot have written.
+var errNotOurFile = errors.New("not a small regular file")
 
 // Passing reports whether an error of this package is transient, such as a full or failing disk, exhausted
 // resources or a running etcd.
@@ -67,14 +67,14 @@ func lockDir(dir *os.File) error {
 func readFile(root *os.Root, name string) ([]byte, error) {
 	f, info, err := openFile(root, name)
 	if errors.Is(err, errNotRegular) {
-		return nil, errNoContent
+		return nil, errNotOurFile
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	if info.Size() > maxFile {
-		return nil, errNoContent
+		return nil, errNotOurFile
 	}
 	return io.ReadAll(io.LimitReader(f, maxFile))
 }

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// incoming returns how many bytes of a raft snapshot a running etcd has received, or 0 if it is not
+// incomingSnapshotBytes returns how many bytes of a raft snapshot a running etcd has received, or 0 if it is not
 // receiving one. etcd writes the incoming database to snap/tmpNUMBER. Interrupted transfers may have left
 // older files with such names.
-func (p *memberDirs) incoming() int64 {
+func (p *memberDirs) incomingSnapshotBytes() int64 {
 	list, _ := names(p.snap) // only a message depends on this
 	var newest fs.FileInfo
 	for _, name := range list {

@@ -33,7 +33,7 @@ func TestIncoming(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.incoming(); got != step.want {
+		if got := p.incomingSnapshotBytes(); got != step.want {
 			t.Errorf("with %s: %d bytes, want %d", step.file, got, step.want)
 		}
 		p.close()

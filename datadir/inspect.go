@@ -20,20 +20,20 @@ import (
 //  3. Load the newest snapshot that the WAL records.
 //  4. Continue with the WAL from there.
 type inspection struct {
-	p          *memberDirs
-	db         backend
-	log        *raftlog.Log
-	snap       snapFile     // the snapshot file that findNewestSnapshot has found
-	mark       raftlog.Mark // the snapshot that etcd loads, zero for none
-	skipReason string       // why newer snapshot files were skipped
-	last       uint64       // the last entry of the WAL
+	p              *memberDirs
+	db             backend
+	log            *raftlog.Log
+	snap           snapFile     // the snapshot file that findNewestSnapshot has found
+	loadedSnapshot raftlog.Mark // the snapshot that etcd loads, zero for none
+	skipReason     string       // why newer snapshot files were skipped
+	last           uint64       // the last entry of the WAL
 
-	skipped joiner.Version // the cluster version in the newest skipped snapshot file
+	skippedVersion joiner.Version // the cluster version in the newest skipped snapshot file
 }
 
-// unused reports whether neither the log nor any other file shows that the member ever took part in a
+// isUnused reports whether neither the log nor any other file shows that the member ever took part in a
 // cluster. The log alone is not enough, because the disk may have lost a part of it.
-func (i *inspection) unused() bool {
+func (i *inspection) isUnused() bool {
 	snapshots, err := i.p.snapshots()
 	return err == nil && len(snapshots) == 0 && i.log.Unused() && i.db.applied == 0 && len(i.db.members)+len(i.db.removed) == 0 && !i.p.hasOtherLog()
 }
@@ -59,7 +59,7 @@ func (p *memberDirs) hasOtherLog() bool {
 // that step.
 func (p *memberDirs) examine(segments []string) (*inspection, error) {
 	i := &inspection{p: p}
-	for _, step := range []func() error{i.openDatabase, func() error { return i.read(segments) }, i.chooseSnapshot, i.checkDatabaseCoversSnapshot, i.checkWALContinues} {
+	for _, step := range []func() error{i.openDatabase, func() error { return i.readLog(segments) }, i.chooseSnapshot, i.checkDatabaseCoversSnapshot, i.checkWALContinues} {
 		if err := step(); err != nil {
 			return i, err
 		}
@@ -74,8 +74,8 @@ func (i *inspection) openDatabase() (err error) {
 	return err
 }
 
-// lastKnown returns the last entry of the WAL, or 0 if the WAL was not read completely.
-func (i *inspection) lastKnown() uint64 {
+// lastWALIndex returns the last entry of the WAL, or 0 if the WAL was not read completely.
+func (i *inspection) lastWALIndex() uint64 {
 	if i.last == math.MaxUint64 {
 		return 0
 	}
@@ -92,7 +92,7 @@ func (i *inspection) lostPromotions() int {
 	}))
 }
 
-func (i *inspection) read(segments []string) error {
+func (i *inspection) readLog(segments []string) error {
 	var list []raftlog.Segment
 	for _, name := range segments {
 		if number, first, ok := raftlog.ParseName(name); ok {
@@ -139,7 +139,7 @@ func (i *inspection) walRules() (raftlog.Etcd, error) {
 		}
 		i.db.version = i.snap.version
 		if !i.db.version.Known() {
-			i.db.version = i.skipped
+			i.db.version = i.skippedVersion
 		}
 	}
 	switch v := i.effectiveVersion(); {
@@ -172,10 +172,10 @@ func (i *inspection) findNewestSnapshot(matches func(snapFile) bool) error {
 		switch {
 		case err != nil:
 			return err
-		case s.unread != "":
-			return unchecked(s.unread)
+		case s.whyUnreadable != "":
+			return unchecked(s.whyUnreadable)
 		case s.broken != nil && i.skipReason == "":
-			i.skipReason, i.skipped = fmt.Sprintf(" (%q: %v)", s.path, s.broken), s.version
+			i.skipReason, i.skippedVersion = fmt.Sprintf(" (%q: %v)", s.path, s.broken), s.version
 		case s.broken == nil && matches(s):
 			i.snap = s
 			return nil
@@ -190,14 +190,14 @@ func (i *inspection) chooseSnapshot() error {
 	valid := i.log.Valid()
 	switch v := i.effectiveVersion(); {
 	case v.Major == 2 || !v.Known():
-		i.mark = i.snap.Mark // i.snap was set by walRules
+		i.loadedSnapshot = i.snap.Mark // i.snap was set by walRules
 		return nil
 	case v.Major == 3 && v.Minor < 7:
 		err := i.findNewestSnapshot(func(s snapFile) bool { return slices.Contains(valid, s.Mark) })
-		i.mark = i.snap.Mark
+		i.loadedSnapshot = i.snap.Mark
 		return err
 	case len(valid) > 0:
-		i.mark = valid[len(valid)-1]
+		i.loadedSnapshot = valid[len(valid)-1]
 	}
 	return nil
 }
@@ -205,40 +205,42 @@ func (i *inspection) chooseSnapshot() error {
 // checkDatabaseCoversSnapshot checks that the database contains all entries up to the snapshot. It also
 // considers a database received from the leader, which is named *.snap.db until etcd renames it.
 func (i *inspection) checkDatabaseCoversSnapshot() error {
-	if i.db.unread != "" {
-		return unchecked(i.db.unread)
+	if i.db.whyUnreadable != "" {
+		return unchecked(i.db.whyUnreadable)
 	}
-	if i.mark.Index <= i.db.applied || i.effectiveVersion().Major != 3 {
+	if i.loadedSnapshot.Index <= i.db.applied || i.effectiveVersion().Major != 3 {
 		return nil
 	}
 	if !i.db.exists {
-		return damagef("%q is missing, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.mark.Index)
+		return damagef("%q is missing, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.loadedSnapshot.Index)
 	}
-	sent, err := i.p.readBackend(fmt.Sprintf("%016x.snap.db", i.mark.Index))
+	sent, err := i.p.readBackend(fmt.Sprintf("%016x.snap.db", i.loadedSnapshot.Index))
 	switch {
 	case err != nil:
 		return err
-	case sent.unread != "":
-		return unchecked(sent.unread)
+	case sent.whyUnreadable != "":
+		return unchecked(sent.whyUnreadable)
 	case sent.damage != "":
 		return damaged(sent.damage)
-	case sent.exists && sent.applied >= i.mark.Index:
+	case sent.exists && sent.applied >= i.loadedSnapshot.Index:
 		i.db = sent
 		return nil
 	case i.db.size == 0:
-		return damagef("%q is empty, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.mark.Index)
-	case i.db.applied == 0 && i.upgraded():
+		return damagef("%q is empty, but etcd loads the snapshot of entry %d, which needs it", i.db.path, i.loadedSnapshot.Index)
+	case i.db.applied == 0 && i.isSnapshotFromEtcd23():
 		return unchecked("it was written by etcd 2.3, and etcd 3 has not converted it yet")
 	}
-	return damagef("%q is older than the newest snapshot: it has the data up to entry %d, but etcd loads the snapshot of entry %d", i.db.path, i.db.applied, i.mark.Index)
+	return damagef("%q is older than the newest snapshot: it has the data up to entry %d, but etcd loads the snapshot of entry %d", i.db.path, i.db.applied, i.loadedSnapshot.Index)
 }
 
-// upgraded reports whether etcd 2.3 made the snapshot. etcd 3.0 migrates such data.
-func (i *inspection) upgraded() bool { return i.snap.Mark == i.mark && i.snap.version.Major == 2 }
+// isSnapshotFromEtcd23 reports whether etcd 2.3 made the snapshot. etcd 3.0 migrates such data.
+func (i *inspection) isSnapshotFromEtcd23() bool {
+	return i.snap.Mark == i.loadedSnapshot && i.snap.version.Major == 2
+}
 
 // checkWALContinues checks that the WAL continues from the snapshot.
 func (i *inspection) checkWALContinues() (err error) {
-	if i.last, err = i.log.OpenAt(i.mark); err != nil {
+	if i.last, err = i.log.OpenAt(i.loadedSnapshot); err != nil {
 		return damagef("%v%s", err, i.skipReason)
 	}
 	return nil

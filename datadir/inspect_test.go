@@ -491,11 +491,11 @@ func TestMembers23(t *testing.T) {
 // The raft state has it.
 func TestLearnerBug(t *testing.T) {
 	b := backend{members: []joiner.Member{{ID: 1}, {ID: 2, Learner: true}, {ID: 3, Learner: true}}}
-	b.promote([]byte(`{"voters":[1,2],"learners":[3],"auto_leave":false}`))
+	b.markPromotedVoters([]byte(`{"voters":[1,2],"learners":[3],"auto_leave":false}`))
 	if b.members[0].Learner || b.members[1].Learner || !b.members[2].Learner {
 		t.Errorf("got %+v", b.members)
 	}
-	b.promote([]byte("garbage"))
+	b.markPromotedVoters([]byte("garbage"))
 	if !b.members[2].Learner {
 		t.Errorf("by garbage: %+v", b.members)
 	}

@@ -55,17 +55,17 @@ func inProcLocks(info fs.FileInfo) bool {
 	}
 	defer f.Close()
 	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if lockOn(lines.Text(), unix.Major(stat.Dev), unix.Minor(stat.Dev), stat.Ino) {
+		if isLockOn(lines.Text(), unix.Major(stat.Dev), unix.Minor(stat.Dev), stat.Ino) {
 			return true
 		}
 	}
 	return false
 }
 
-// lockOn reports whether a line of /proc/locks is a held lock on a file, such as "7:
+// isLockOn reports whether a line of /proc/locks is a held lock on a file, such as "7:
 // FLOCK  ADVISORY  WRITE 21750 fe:00:9987133 0 EOF". The second word of a waiting lock
 // is "->".
-func lockOn(line string, major, minor uint32, inode uint64) bool {
+func isLockOn(line string, major, minor uint32, inode uint64) bool {
 	words := strings.Fields(line)
 	if len(words) < 6 || words[1] == "->" {
 		return false

@@ -70,7 +70,7 @@ func TestLockOn(t *testing.T) {
 		"7: LEASE  ACTIVE    READ 21750 <none>:9987133 0 EOF":    false,
 		"": false,
 	} {
-		if got := lockOn(line, 0xfe, 0, 9987133); got != want {
+		if got := isLockOn(line, 0xfe, 0, 9987133); got != want {
 			t.Errorf("%q: %v", line, got)
 		}
 	}

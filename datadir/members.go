@@ -65,9 +65,9 @@ func isPrintable(texts ...string) bool {
 // membership is the member list. It applies changes by the same rules as etcd
 // (server/etcdserver/api/membership/cluster.go).
 type membership struct {
-	members map[joiner.ID]member
-	removed map[joiner.ID]bool
-	leaving map[joiner.ID]bool // their removal is logged, but not known to be committed
+	members        map[joiner.ID]member
+	removed        map[joiner.ID]bool
+	removalPending map[joiner.ID]bool // their removal is logged, but not known to be committed
 }
 
 // newMembership builds a member list. An ID that is both a member and removed is treated as a member, as
@@ -102,7 +102,7 @@ func storeMembership(s raftlog.Store) membership {
 		m := member{Member: joiner.Member{ID: joiner.ID(stored.ID), PeerURLs: raft.PeerURLs, Learner: raft.IsLearner}}
 		if !r.removed[m.ID] {
 			r.members[m.ID] = m
-			r.publish(raftlog.Change{Member: stored.ID, JSON: []byte(stored.Attributes)})
+			r.applyAttributes(raftlog.Change{Member: stored.ID, JSON: []byte(stored.Attributes)})
 		}
 	}
 	return r
@@ -122,12 +122,12 @@ func (r membership) apply(c raftlog.Change) {
 	case raftlog.UpdateMember:
 		new, ok := parseMember(c.JSON)
 		old, known := r.members[id]
-		if ok && known && new.ID == id && !r.uses(new.PeerURLs, id) {
+		if ok && known && new.ID == id && !r.hasPeerURLConflict(new.PeerURLs, id) {
 			old.PeerURLs = new.PeerURLs
 			r.members[id] = old
 		}
 	case raftlog.SetAttributes:
-		r.publish(c)
+		r.applyAttributes(c)
 	}
 }
 
@@ -139,7 +139,7 @@ func (r membership) add(m member) {
 			old.Learner = false
 			r.members[m.ID] = old
 		}
-	case !known && !r.removed[m.ID] && !r.uses(m.PeerURLs, m.ID):
+	case !known && !r.removed[m.ID] && !r.hasPeerURLConflict(m.PeerURLs, m.ID):
 		r.members[m.ID] = m
 	}
 }
@@ -158,8 +158,8 @@ func (r membership) hasLearner() bool {
 	return false
 }
 
-// uses reports whether another member has one of these peer URLs.
-func (r membership) uses(urls []string, id joiner.ID) bool {
+// hasPeerURLConflict reports whether another member has one of these peer URLs.
+func (r membership) hasPeerURLConflict(urls []string, id joiner.ID) bool {
 	for other, m := range r.members {
 		if other != id && slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(urls, u) }) {
 			return true
@@ -168,7 +168,7 @@ func (r membership) uses(urls []string, id joiner.ID) bool {
 	return false
 }
 
-func (r membership) publish(c raftlog.Change) {
+func (r membership) applyAttributes(c raftlog.Change) {
 	m, known := r.members[joiner.ID(c.Member)]
 	attributes := struct {
 		Name       string   `json:"name"`
@@ -190,14 +190,14 @@ func (r membership) dropPendingRemovals(pending []raftlog.Change) {
 	for _, c := range pending {
 		if c.Kind == raftlog.RemoveMember {
 			delete(r.members, joiner.ID(c.Member))
-			r.leaving[joiner.ID(c.Member)] = true
+			r.removalPending[joiner.ID(c.Member)] = true
 		}
 	}
 }
 
 // describe fills in the fields of d that describe the member list and the removal of d's own member.
 func (r membership) describe(d *joiner.Disk) {
-	d.Members, d.Removed, d.RemovalLogged = r.list(), r.removed[d.MemberID], r.leaving[d.MemberID]
+	d.Members, d.Removed, d.RemovalLogged = r.list(), r.removed[d.MemberID], r.removalPending[d.MemberID]
 	if gone := slices.Sorted(maps.Keys(r.removed)); len(gone) > 0 {
 		d.Gone = gone[:min(len(gone), maxRemoved)]
 	}

@@ -29,9 +29,9 @@ func (i *inspection) membership() membership {
 // committedMembership returns the members after the last change that is known to be committed, and
 // the changes that follow. ok is false if not all changes are known.
 func (i *inspection) committedMembership() (r membership, pending []raftlog.Change, ok bool) {
-	storeIsCurrent := i.db.exists && i.db.usesV2Store() && !i.databaseAhead()
+	storeIsCurrent := i.db.exists && i.db.usesV2Store() && !i.isDatabaseAhead()
 	if !i.db.exists || storeIsCurrent {
-		r, pending, ok = i.fromStore()
+		r, pending, ok = i.membershipFromStore()
 		storeHasMembers := ok && len(r.members) > 0
 		if !i.db.exists || storeHasMembers {
 			return r, pending, ok
@@ -42,7 +42,7 @@ func (i *inspection) committedMembership() (r membership, pending []raftlog.Chan
 	for _, c := range committed {
 		r.apply(c)
 	}
-	if i.databaseAhead() { // the leader has replaced these entries
+	if i.isDatabaseAhead() { // the leader has replaced these entries
 		pending = nil
 	}
 	return r, pending, ok
@@ -51,12 +51,12 @@ func (i *inspection) committedMembership() (r membership, pending []raftlog.Chan
 // usesV2Store reports whether etcd reads its members from the v2 store rather than from this database.
 func (d *backend) usesV2Store() bool { return d.version.Major == 3 && d.version.Minor < 6 }
 
-// fromStore replays the log on the store of the snapshot.
-func (i *inspection) fromStore() (r membership, pending []raftlog.Change, ok bool) {
+// membershipFromStore replays the log on the store of the snapshot.
+func (i *inspection) membershipFromStore() (r membership, pending []raftlog.Change, ok bool) {
 	r = storeMembership(i.snap.Store)
-	committed, pending, ok := i.log.Changes(i.mark.Index)
+	committed, pending, ok := i.log.Changes(i.loadedSnapshot.Index)
 	fromBootstrap := len(committed) > 0 && committed[0].Index == 1 // a log begins by adding the initial members
-	storeMatches := len(r.members) > 0 && i.snap.Mark == i.mark
+	storeMatches := len(r.members) > 0 && i.snap.Mark == i.loadedSnapshot
 	hasBase := !i.db.exists || fromBootstrap || storeMatches
 	ok = ok && hasBase
 	applied := 0 // the database may know of a later commit than the WAL
@@ -65,7 +65,7 @@ func (i *inspection) fromStore() (r membership, pending []raftlog.Change, ok boo
 	}
 	for _, changes := range [][]raftlog.Change{committed, pending[:applied]} {
 		for _, c := range changes {
-			if !i.db.rejected(c, r) {
+			if !i.db.wasLearnerRejected(c, r) {
 				r.apply(c)
 			}
 		}
@@ -73,10 +73,10 @@ func (i *inspection) fromStore() (r membership, pending []raftlog.Change, ok boo
 	return r, pending[applied:], ok
 }
 
-// rejected reports whether c adds a learner, and etcd rejected it because the cluster had too many learners.
+// wasLearnerRejected reports whether c adds a learner, and etcd rejected it because the cluster had too many learners.
 // etcd 3.4 allows one learner. From 3.5 on the limit is configurable, so only the database shows whether the
 // change was applied.
-func (d *backend) rejected(c raftlog.Change, r membership) bool {
+func (d *backend) wasLearnerRejected(c raftlog.Change, r membership) bool {
 	id := joiner.ID(c.Member)
 	if c.Kind != raftlog.AddLearner || !r.hasLearner() || slices.Contains(d.removed, id) ||
 		slices.ContainsFunc(d.members, func(m joiner.Member) bool { return m.ID == id }) {
@@ -106,11 +106,11 @@ func (i *inspection) newestStore() membership {
 	return storeMembership(other.snap.Store)
 }
 
-// whileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the member
+// membershipWhileRunning returns the members of data that an etcd is writing to. It reads the WAL only if the member
 // list in the database may be stale. Only a restore makes it stale, and every restore leaves a snapshot, so
 // without a snapshot the database is used. The result final is false if the member list can change even while
 // the database stays the same.
-func (i *inspection) whileRunning() (r membership, final bool) {
+func (i *inspection) membershipWhileRunning() (r membership, final bool) {
 	r = newMembership(i.db.members, i.db.removed)
 	if !i.db.usesV2Store() {
 		return r, true
@@ -121,10 +121,10 @@ func (i *inspection) whileRunning() (r membership, final bool) {
 		return r, true
 	}
 	segments, err := i.p.segments()
-	if err != nil || i.read(segments) != nil || i.chooseSnapshot() != nil {
+	if err != nil || i.readLog(segments) != nil || i.chooseSnapshot() != nil {
 		return i.approximateMembership(), false
 	}
-	r, pending, ok := i.fromStore()
+	r, pending, ok := i.membershipFromStore()
 	if !ok {
 		return i.approximateMembership(), false
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// readSnap looks for traces of a member when the WAL is missing. If it finds any, the WAL was lost and the
+// findTracesWithoutWAL looks for traces of a member when the WAL is missing. If it finds any, the WAL was lost and the
 // data is damaged. A database without members is left over from a failed first start, so the data
 // directory is still reported as fresh.
-func (p *memberDirs) readSnap(d *joiner.Disk) error {
+func (p *memberDirs) findTracesWithoutWAL(d *joiner.Disk) error {
 	list, err := names(p.snap, ".snap")
 	if p.snap == nil || err != nil {
 		return wrap("data directory", err)

@@ -27,7 +27,7 @@ func (o *Owner) MakeDirs(dataDir, walDir string) error {
 // WriteRecord is like the function WriteRecord, but the directories that it creates belong to o.
 func (o *Owner) WriteRecord(dataDir, walDir string, r joiner.Record) error {
 	dirs := []string{dataDir}
-	if member := filepath.Join(dataDir, "member"); missing(member) { // WriteRecord checks whether a symlink is safe
+	if member := filepath.Join(dataDir, "member"); isMissing(member) { // WriteRecord checks whether a symlink is safe
 		dirs = append(dirs, member)
 	}
 	if walDir != "" && r.WALMarker {
@@ -51,7 +51,7 @@ func (o *Owner) NewSite(dataDir, walDir string) (*Site, error) {
 	return s, err
 }
 
-func missing(path string) bool {
+func isMissing(path string) bool {
 	_, err := os.Lstat(path)
 	return errors.Is(err, fs.ErrNotExist)
 }

@@ -24,7 +24,7 @@ func Process(dataDir string) int {
 	defer locks.Close()
 	for lines := bufio.NewScanner(locks); lines.Scan(); {
 		words := strings.Fields(lines.Text())
-		if lockOn(lines.Text(), unix.Major(db.Dev), unix.Minor(db.Dev), db.Ino) && words[3] == "WRITE" {
+		if isLockOn(lines.Text(), unix.Major(db.Dev), unix.Minor(db.Dev), db.Ino) && words[3] == "WRITE" {
 			pid, _ := strconv.Atoi(words[4])
 			return max(pid, 0)
 		}

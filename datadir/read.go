@@ -57,7 +57,7 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	d.NoArchive = whyNotArchivable(dataDir, walDir, d)
 	d.Archives = archivesOf(dataDir, walDir)
 	if d.State == joiner.DiskData {
-		d.Restored, d.Restore = p.restored()
+		d.Restored, d.Restore = p.readRestoreMarker()
 	}
 	if d.Recovery, err = recoveryOf(dataDir, d, r.result.members); err != nil {
 		return d, err
@@ -77,7 +77,7 @@ func (r *Reader) read(p *memberDirs) (joiner.Disk, error) {
 	case err != nil:
 		return d, err
 	case len(segments) == 0:
-		return d, p.readSnap(&d)
+		return d, p.findTracesWithoutWAL(&d)
 	}
 	if d, err = p.readWAL(segments); err != nil || d.State != joiner.DiskData {
 		return d, err
@@ -91,7 +91,7 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 	d.Running = d.Running || p.dbLocked()
 	if d.Running {
 		p.runningMembership(&r.cache).describe(&d)
-		d.Incoming = p.incoming()
+		d.Incoming = p.incomingSnapshotBytes()
 		return d, nil
 	}
 	if files := p.fingerprint(segments) + r.Etcd.String(); files != r.files {
@@ -102,7 +102,7 @@ func (r *Reader) inspectData(p *memberDirs, segments []string, d joiner.Disk) (j
 		r.files, r.result = files, found
 	}
 	d.Last, d.LostPromotions, d.Unused = r.result.last, r.result.lostPromotions, r.result.unused
-	d.StorageVersion, d.ClusterVersion, d.Downgrading = r.result.format, r.result.cluster, r.result.downgrading
+	d.StorageVersion, d.ClusterVersion, d.Downgrading = r.result.storageVersion, r.result.clusterVersion, r.result.downgrading
 	if r.result.intact != nil {
 		d.V2 = r.result.intact.v2()
 	}

@@ -11,19 +11,19 @@ import (
 // created there. It ignores permissions: etcd may run as another user.
 func readOnly(dirs ...string) string {
 	for _, dir := range dirs {
-		if errors.Is(writable(dir), unix.EROFS) {
+		if errors.Is(checkWritable(dir), unix.EROFS) {
 			return dir
 		}
 	}
 	return ""
 }
 
-// writable checks a directory, or its nearest existing parent.
-func writable(dir string) error {
-	return nearest(dir, func(dir string) error { return unix.Access(dir, unix.W_OK) })
+// checkWritable checks a directory, or its nearest existing parent.
+func checkWritable(dir string) error {
+	return onNearestExisting(dir, func(dir string) error { return unix.Access(dir, unix.W_OK) })
 }
 
-func nearest(dir string, ask func(string) error) error {
+func onNearestExisting(dir string, ask func(string) error) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err

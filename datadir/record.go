@@ -162,12 +162,12 @@ func (p *memberDirs) readRecord(walDir string, d joiner.Disk) (*joiner.Record, e
 	if err != nil || r == nil {
 		return nil, wrap("bootstrap record in "+p.dataDir, err)
 	}
-	r.Spent = p.spent(walDir, d, r)
+	r.Spent = p.isRecordSpent(walDir, d, r)
 	return r, nil
 }
 
-// spent reports whether etcd may have run since the record was written.
-func (p *memberDirs) spent(walDir string, d joiner.Disk, r *joiner.Record) bool {
+// isRecordSpent reports whether etcd may have run since the record was written.
+func (p *memberDirs) isRecordSpent(walDir string, d joiner.Disk, r *joiner.Record) bool {
 	switch {
 	case r.Spent:
 		return true
@@ -251,7 +251,7 @@ func loadRecord(root *os.Root) (*joiner.Record, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
-	case errors.Is(err, errNoContent):
+	case errors.Is(err, errNotOurFile):
 		return &joiner.Record{Spent: true}, nil
 	case err != nil:
 		return nil, err

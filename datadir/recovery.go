@@ -30,7 +30,7 @@ func BeginRecovery(dataDir, walDir string, r joiner.RecoveryRecord) error {
 		case old != nil:
 			return fmt.Errorf("plan %s is under way", old.Plan)
 		}
-		if err := notRunning(dataDir, walDir); err != nil {
+		if err := checkNotRunning(dataDir, walDir); err != nil {
 			return err
 		}
 		r.CarriedOut = false
@@ -47,9 +47,9 @@ func saveRecovery(root *os.Root, r joiner.RecoveryRecord) error {
 	return writeFile(root, recoveryFile, append(b, '\n'))
 }
 
-// notRunning returns ErrRunning if an etcd is using the data. It reads only the first bytes of each WAL
+// checkNotRunning returns ErrRunning if an etcd is using the data. It reads only the first bytes of each WAL
 // segment.
-func notRunning(dataDir, walDir string) error {
+func checkNotRunning(dataDir, walDir string) error {
 	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return err
@@ -69,8 +69,8 @@ func notRunning(dataDir, walDir string) error {
 	return nil
 }
 
-// inspected returns the state of the data, and its members if no etcd runs.
-func inspected(dataDir, walDir string) (joiner.Disk, membership, error) {
+// inspectDirs returns the state of the data, and its members if no etcd runs.
+func inspectDirs(dataDir, walDir string) (joiner.Disk, membership, error) {
 	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return joiner.Disk{}, membership{}, err
@@ -94,7 +94,7 @@ func GiveUpRecovery(dataDir, walDir, plan string) error {
 			return ErrCarriedOut
 		}
 		// MakeAlone may have crashed after it changed the data, but before it updated the record.
-		d, found, err := inspected(dataDir, walDir)
+		d, found, err := inspectDirs(dataDir, walDir)
 		listed := func(id joiner.ID) bool { return slices.Contains(found.others(d.MemberID), id) }
 		if err == nil && d.State == joiner.DiskData && !d.Running && !slices.ContainsFunc(r.Barred, listed) {
 			return ErrCarriedOut
@@ -158,7 +158,7 @@ func recoveryOf(dataDir string, d joiner.Disk, found membership) (*joiner.Recove
 // written the file.
 func loadRecovery(root *os.Root) (*joiner.RecoveryRecord, error) {
 	b, err := readFile(root, recoveryFile)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoContent) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNotOurFile) {
 		return nil, nil
 	}
 	if err != nil {
@@ -177,7 +177,7 @@ func (r membership) others(self joiner.ID) []joiner.ID {
 	for id := range r.members {
 		ids = append(ids, id)
 	}
-	for id := range r.leaving {
+	for id := range r.removalPending {
 		ids = append(ids, id)
 	}
 	ids = slices.DeleteFunc(ids, func(id joiner.ID) bool { return id == self })

@@ -21,15 +21,15 @@ func (i *inspection) canReinstate(self joiner.ID) bool {
 	if r, _, _ := i.committedMembership(); r.has(self) {
 		return true
 	}
-	committed, pending, ok := i.log.Changes(i.mark.Index)
+	committed, pending, ok := i.log.Changes(i.loadedSnapshot.Index)
 	isOwnRemoval := func(c raftlog.Change) bool { return c.Kind == raftlog.RemoveMember && joiner.ID(c.Member) == self }
-	return ok && !i.databaseAhead() && slices.ContainsFunc(slices.Concat(committed, pending), isOwnRemoval)
+	return ok && !i.isDatabaseAhead() && slices.ContainsFunc(slices.Concat(committed, pending), isOwnRemoval)
 }
 
-// left returns what a recovery needs to know about the member's departure. It returns nil if the member
+// undoableDeparture returns what a recovery needs to know about the member's departure. It returns nil if the member
 // did not leave, or if its removal cannot be undone. The data is then treated like that of any other
 // removed member.
-func (i *inspection) left(d joiner.Disk) *recovery.Left {
+func (i *inspection) undoableDeparture(d joiner.Disk) *recovery.Left {
 	departure := i.p.departure(d)
 	if departure == nil || !i.canReinstate(d.MemberID) {
 		return nil

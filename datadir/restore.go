@@ -20,8 +20,8 @@ const stagingName = "elastic-etcd-restoring"
 // restoredFile is the file in member/ with this host's own copy of the recovery marker of a restore.
 const restoredFile = "elastic-etcd-restored.json"
 
-// firstLog is the space that etcd needs for its first WAL segment, in bytes.
-const firstLog = 64 << 20
+// firstSegmentSize is the space that etcd needs for its first WAL segment, in bytes.
+const firstSegmentSize = 64 << 20
 
 // Room returns an error if there is not enough free space to restore a database of size bytes. Files left
 // by a killed restore count as free space, because NewSite deletes them.
@@ -30,9 +30,9 @@ func Room(dataDir, walDir string, size int64) error {
 	if walDir != "" {
 		left = append(left, filepath.Join(filepath.Dir(walDir), walStagingName(walDir)))
 	}
-	err := checkSpaceAt(dataDir, left, uint64(size)+firstLog)
+	err := checkSpaceAt(dataDir, left, uint64(size)+firstSegmentSize)
 	if err == nil && walDir != "" {
-		err = checkSpaceAt(filepath.Dir(walDir), left, firstLog)
+		err = checkSpaceAt(filepath.Dir(walDir), left, firstSegmentSize)
 	}
 	return wrap("restore", err)
 }
@@ -45,7 +45,7 @@ func checkSpaceAt(dir string, left []string, needed uint64) error {
 	device, _, err := spaceAt(filepath.Join(dir, stagingName))
 	for _, old := range left {
 		if at, _, failed := spaceAt(old); err == nil && failed == nil && at == device {
-			needed -= min(needed, usedIn(old))
+			needed -= min(needed, diskUsage(old))
 		}
 	}
 	if free < needed {
@@ -108,7 +108,7 @@ func newStagingDir(parent *os.Root, name string) (s *stagingDir, err error) {
 		s.dir, err = s.root.Open(".")
 	}
 	if err == nil {
-		err = ownedByMe(s.dir)
+		err = checkOwnedByMe(s.dir)
 	}
 	if err != nil {
 		s.close()
@@ -117,8 +117,8 @@ func newStagingDir(parent *os.Root, name string) (s *stagingDir, err error) {
 	return s, nil
 }
 
-// ownedByMe fails if another user has put a directory in place of the new one.
-func ownedByMe(dir *os.File) error {
+// checkOwnedByMe fails if another user has put a directory in place of the new one.
+func checkOwnedByMe(dir *os.File) error {
 	info, err := dir.Stat()
 	if err != nil {
 		return err
@@ -218,17 +218,17 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 	return alarms, wrap("mark the restored data", err)
 }
 
-// restored reports whether the data was restored from a snapshot, and returns the recovery marker of that
+// readRestoreMarker reports whether the data was restored from a snapshot, and returns the recovery marker of that
 // restore.
-func (p *memberDirs) restored() (bool, joiner.Recovered) {
+func (p *memberDirs) readRestoreMarker() (bool, joiner.Recovered) {
 	member, _ := openDirIfAny(filepath.Dir(p.snapDir())) // it may be a link
 	if member != nil {
 		defer member.Close()
 	}
-	return restoredIn(member, restoredFile)
+	return readRestoreMarkerIn(member, restoredFile)
 }
 
-func restoredIn(root *os.Root, name string) (bool, joiner.Recovered) {
+func readRestoreMarkerIn(root *os.Root, name string) (bool, joiner.Recovered) {
 	if !hasFile(root, name) {
 		return false, joiner.Recovered{}
 	}

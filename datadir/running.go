@@ -39,7 +39,7 @@ func (p *memberDirs) runningMembership(e *inspectionCache) membership {
 		}
 		after, again := bolt.Open(f, db.size)
 		if err == nil && again == nil && after.Tx() <= before.Tx()+1 {
-			return e.whileRunning(&inspection{p: p, db: db})
+			return e.membershipWhileRunning(&inspection{p: p, db: db})
 		}
 		if info, err = f.Stat(); err != nil {
 			return membership{}

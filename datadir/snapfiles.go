@@ -15,9 +15,9 @@ import (
 type snapFile struct {
 	path string
 	raftlog.Snapshot
-	version joiner.Version // of the cluster at the time of the snapshot
-	broken  error          // why etcd skips it
-	unread  string         // why this package cannot read the file, although etcd might
+	version       joiner.Version // of the cluster at the time of the snapshot
+	broken        error          // why etcd skips it
+	whyUnreadable string         // why this package cannot read the file, although etcd might
 }
 
 // snapName is how etcd names a snapshot file: by its term and index.
@@ -40,7 +40,7 @@ func (p *memberDirs) readSnapshot(name string) (snapFile, error) {
 	f, info, err := p.openSnap(name)
 	switch {
 	case errors.Is(err, ErrLink):
-		s.unread = err.Error()
+		s.whyUnreadable = err.Error()
 		return s, nil
 	case errors.Is(err, errNotRegular), errors.Is(err, fs.ErrNotExist):
 		s.broken = err
@@ -51,7 +51,7 @@ func (p *memberDirs) readSnapshot(name string) (snapFile, error) {
 	defer f.Close()
 	s.Snapshot, s.broken = raftlog.ReadSnapshot(f, info.Size())
 	if errors.Is(s.broken, raftlog.ErrTooMuch) {
-		s.unread = fmt.Sprintf("%q exceeds a limit of elastic-etcd", s.path)
+		s.whyUnreadable = fmt.Sprintf("%q exceeds a limit of elastic-etcd", s.path)
 	}
 	s.version, _ = parseVersion(s.Store.Version)
 	return s, nil

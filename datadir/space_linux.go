@@ -28,7 +28,7 @@ const firstWAL = 64 << 20 // bytes
 // file systems without blocks, such as /proc, and those that it cannot query.
 func spaceShortage(walDir string) string {
 	var s unix.Statfs_t
-	err := nearest(walDir, func(dir string) error { return unix.Statfs(dir, &s) })
+	err := onNearestExisting(walDir, func(dir string) error { return unix.Statfs(dir, &s) })
 	if free := s.Bavail * uint64(s.Bsize); err == nil && s.Blocks > 0 && free < firstWAL {
 		return fmt.Sprintf("%d MB are free for %q, but its first WAL file needs %d MB", free>>20, walDir, firstWAL>>20)
 	}
@@ -38,7 +38,7 @@ func spaceShortage(walDir string) string {
 // freeAt returns the free bytes for a directory that may not exist yet.
 func freeAt(dir string) (free uint64, err error) {
 	var s unix.Statfs_t
-	err = nearest(dir, func(dir string) error { return unix.Statfs(dir, &s) })
+	err = onNearestExisting(dir, func(dir string) error { return unix.Statfs(dir, &s) })
 	return s.Bavail * uint64(s.Bsize), err
 }
 

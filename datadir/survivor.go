@@ -47,7 +47,7 @@ func (r *Reader) survivor(p *memberDirs) (s recovery.Survivor, err error) {
 		return s, err
 	}
 	if len(segments) == 0 {
-		return s, p.noWAL()
+		return s, p.noWALError()
 	}
 	before := p.fingerprint(segments)
 	d, err := p.readWAL(segments)
@@ -66,7 +66,7 @@ func (r *Reader) survivor(p *memberDirs) (s recovery.Survivor, err error) {
 	if err != nil {
 		return s, err
 	}
-	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.lastWriteTime(segments), Left: i.left(d)}
+	s = recovery.Survivor{Cluster: d.ClusterID, Member: d.MemberID, Written: p.lastWriteTime(segments), Left: i.undoableDeparture(d)}
 	return s, i.describe(&s)
 }
 
@@ -80,10 +80,10 @@ func (r *Reader) examine(p *memberDirs, segments []string, files string) (*inspe
 	return r.result.intact, nil
 }
 
-// noWAL returns the reason why a data directory without a WAL cannot be used for a recovery.
-func (p *memberDirs) noWAL() error {
+// noWALError returns the reason why a data directory without a WAL cannot be used for a recovery.
+func (p *memberDirs) noWALError() error {
 	d := joiner.Disk{State: joiner.DiskFresh}
-	switch err := p.readSnap(&d); {
+	switch err := p.findTracesWithoutWAL(&d); {
 	case err != nil:
 		return err
 	case d.Running:
@@ -105,7 +105,7 @@ func (p *memberDirs) lastWriteTime(segments []string) time.Time {
 
 // describe sets the members and the end of the log.
 func (i *inspection) describe(s *recovery.Survivor) error {
-	end, err := i.end()
+	end, err := i.lastEntry()
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (i *inspection) describe(s *recovery.Survivor) error {
 		return errTooManyChanges
 	}
 	s.LastTerm, s.LastIndex = end.Term, end.Index
-	s.Commit, s.Checksum = max(i.log.Commit, i.db.applied, i.mark.Index), fmt.Sprintf("%08x", i.log.Sum)
+	s.Commit, s.Checksum = max(i.log.Commit, i.db.applied, i.loadedSnapshot.Index), fmt.Sprintf("%08x", i.log.Sum)
 	s.Members, s.Next = i.currentAndNextMembers(r, pending)
 	for _, m := range slices.Concat(s.Members, s.Next) {
 		if m.ID == s.Member {

@@ -30,7 +30,7 @@ func Unformed(dataDir, walDir string) error {
 	if d.State != joiner.DiskData || d.Restored || !slices.ContainsFunc(d.Members, func(m joiner.Member) bool { return m.ID == d.MemberID }) {
 		return errors.New("it is not the data of an initial member")
 	}
-	log, err := wholeHistory(dataDir, walDir)
+	log, err := completeLog(dataDir, walDir)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ const packageSuffix = ".package-"
 // entry, and a database that agrees with it. While etcd is running, the result can become outdated at any
 // moment.
 func Untouched(dataDir, walDir string) error {
-	log, err := wholeHistory(dataDir, walDir)
+	log, err := completeLog(dataDir, walDir)
 	if err != nil {
 		return err
 	}
@@ -29,8 +29,8 @@ func Untouched(dataDir, walDir string) error {
 	return nil
 }
 
-// wholeHistory returns the log if it is complete from its first entry, and the database is empty.
-func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
+// completeLog returns the log if it is complete from its first entry, and the database is empty.
+func completeLog(dataDir, walDir string) (*raftlog.Log, error) {
 	p, err := openMemberDirs(dataDir, walDir)
 	if err != nil {
 		return nil, err
@@ -45,10 +45,10 @@ func wholeHistory(dataDir, walDir string) (*raftlog.Log, error) {
 	}
 	i := &inspection{p: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
-	if err := i.read(segments); err != nil {
+	if err := i.readLog(segments); err != nil {
 		return nil, err
 	}
-	if _, err := i.log.OpenAt(i.mark); err != nil || !i.log.Whole() || i.log.First() != 0 || p.hasOtherLog() {
+	if _, err := i.log.OpenAt(i.loadedSnapshot); err != nil || !i.log.Whole() || i.log.First() != 0 || p.hasOtherLog() {
 		return nil, errors.New("its log does not show its whole history")
 	}
 	return i.log, nil

@@ -30,7 +30,7 @@ func ReadV2Replay(dataDir, walDir string) (V2Replay, error) {
 	if err != nil {
 		return V2Replay{}, err
 	}
-	return V2Replay{Entries: i.log.HasV2FormatAfter(i.mark), Requests: i.v2().Logged, Writes: i.log.HasV2WritesAfter(i.mark)}, nil
+	return V2Replay{Entries: i.log.HasV2FormatAfter(i.loadedSnapshot), Requests: i.v2().Logged, Writes: i.log.HasV2WritesAfter(i.loadedSnapshot)}, nil
 }
 
 // readLiveLog reads the WAL and its snapshot, even while etcd runs.
@@ -46,7 +46,7 @@ func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 	}
 	i := &inspection{p: p}
 	i.db.version = joiner.Version{Major: 3, Minor: 5} // the rules of 3.5 tolerate a record that etcd is still writing
-	if err := i.read(segments); err != nil {
+	if err := i.readLog(segments); err != nil {
 		return none, err
 	}
 	if err := i.chooseSnapshot(); err != nil {
@@ -58,6 +58,6 @@ func readLiveLog(dataDir, walDir string) (none *inspection, err error) {
 // v2 returns the v2 API content of the snapshot that etcd loads, and of the WAL after it.
 func (i *inspection) v2() joiner.V2Data {
 	saved := i.snap.Store.V2
-	now, logged := i.log.V2After(i.mark, saved)
-	return joiner.V2Data{Keys: now.Keys, Auth: now.Auth, Saved: !saved.Empty(), Logged: logged, OldEntries: i.log.HasV2FormatAfter(i.mark)}
+	now, logged := i.log.V2After(i.loadedSnapshot, saved)
+	return joiner.V2Data{Keys: now.Keys, Auth: now.Auth, Saved: !saved.Empty(), Logged: logged, OldEntries: i.log.HasV2FormatAfter(i.loadedSnapshot)}
 }

@@ -13,8 +13,8 @@ import (
 type inspectionResult struct {
 	members        membership
 	last           uint64         // the last entry of the WAL, 0 if not known
-	format         joiner.Version // see joiner.Disk
-	cluster        joiner.Version // see joiner.Disk
+	storageVersion joiner.Version // see joiner.Disk
+	clusterVersion joiner.Version // see joiner.Disk
 	downgrading    bool           // see joiner.Disk
 	lostPromotions int            // see lostPromotions
 	unused         bool           // see joiner.Disk
@@ -29,13 +29,13 @@ func (p *memberDirs) inspect(segments []string) (inspectionResult, error) {
 	case errors.Is(err, fs.ErrNotExist): // an etcd started and purges old files
 		return inspectionResult{}, nil
 	case isUnchecked(err):
-		return inspectionResult{members: i.approximateMembership(), format: i.db.format, cluster: i.db.cluster, warning: err.Error()}, nil
+		return inspectionResult{members: i.approximateMembership(), storageVersion: i.db.storageVersion, clusterVersion: i.db.clusterVersion, warning: err.Error()}, nil
 	case isDamage(err):
-		return inspectionResult{members: i.approximateMembership(), format: i.db.format, cluster: i.db.cluster, damage: err.Error()}, nil
+		return inspectionResult{members: i.approximateMembership(), storageVersion: i.db.storageVersion, clusterVersion: i.db.clusterVersion, damage: err.Error()}, nil
 	case err != nil:
 		return inspectionResult{}, err
 	}
-	return inspectionResult{members: i.membership(), last: i.lastKnown(), format: i.db.format, cluster: i.db.cluster, downgrading: i.db.downgrading, lostPromotions: i.lostPromotions(), unused: i.unused(), warning: i.aheadWarning(), intact: i}, nil
+	return inspectionResult{members: i.membership(), last: i.lastWALIndex(), storageVersion: i.db.storageVersion, clusterVersion: i.db.clusterVersion, downgrading: i.db.downgrading, lostPromotions: i.lostPromotions(), unused: i.isUnused(), warning: i.aheadWarning(), intact: i}, nil
 }
 
 // damaged is the error for damage that would crash etcd.

@@ -10,12 +10,12 @@ import (
 // however large they are. So only the table of entries is held in memory, and the keys and values after it
 // are read on demand.
 type page struct {
-	overlong bool // it claims overflow pages beyond the end of the file. pageCount and size omit those pages
-	id       uint64
-	run      uint64 // number of pages including overflow
-	size     uint64 // their total size in bytes
-	b        []byte // the first bytes
-	rest     io.ReaderAt
+	overlong  bool // it claims overflow pages beyond the end of the file. pageCount and size omit those pages
+	id        uint64
+	pageCount uint64 // number of pages including overflow
+	size      uint64 // their total size in bytes
+	b         []byte // the first bytes
+	rest      io.ReaderAt
 }
 
 // span is a part of a page.
@@ -45,14 +45,14 @@ func (f *File) readPage(id uint64) (p page, err error) {
 	if p.b, err = p.read(span{0, f.pageSize}); err != nil {
 		return page{}, err
 	}
-	p.run = 1 + uint64(byteOrder.Uint32(p.b[12:]))
-	p.overlong = p.run > f.limit-id
-	p.run = min(p.run, f.limit-id)
-	p.size = p.run * f.pageSize
+	p.pageCount = 1 + uint64(byteOrder.Uint32(p.b[12:]))
+	p.overlong = p.pageCount > f.limit-id
+	p.pageCount = min(p.pageCount, f.limit-id)
+	p.size = p.pageCount * f.pageSize
 	if byteOrder.Uint64(p.b) != id {
 		return page{}, fmt.Errorf("page %d contains another page number", id)
 	}
-	if table := min(p.table(), p.size); table > f.pageSize {
+	if table := min(p.tableSize(), p.size); table > f.pageSize {
 		if p.b, err = p.read(span{0, table}); err != nil {
 			return page{}, err
 		}
@@ -94,8 +94,8 @@ func (p page) flags() uint16  { return byteOrder.Uint16(p.b[8:]) }
 func (p page) isBranch() bool { return p.flags() == branchPage }
 func (p page) count() int     { return int(byteOrder.Uint16(p.b[10:])) }
 
-// table returns the size of the header and the table of the entries.
-func (p page) table() uint64 { return uint64(headerSize + p.count()*elementSize) }
+// tableSize returns the size of the header and the table of the entries.
+func (p page) tableSize() uint64 { return uint64(headerSize + p.count()*elementSize) }
 
 // check returns an error if the page type is unknown or an element ends outside the
 // page.
@@ -103,7 +103,7 @@ func (p page) check() error {
 	if p.flags() != branchPage && p.flags() != leafPage {
 		return fmt.Errorf("page %d is neither a branch nor a leaf", p.id)
 	}
-	if p.table() > p.size {
+	if p.tableSize() > p.size {
 		return fmt.Errorf("page %d has more entries than fit into it", p.id)
 	}
 	for i := range p.count() {

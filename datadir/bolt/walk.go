@@ -18,15 +18,15 @@ var ErrOverlong = errors.New("its last page in use extends beyond the end of the
 const maxDepth = 64
 
 type walker struct {
-	f    *File
-	left int64             // bytes of pages that may still be visited
-	seen map[uint64]uint64 // a bit for each visited page, including overflow pages, 64 pages per map entry
+	f      *File
+	budget int64             // bytes of pages that may still be visited
+	seen   map[uint64]uint64 // a bit for each visited page, including overflow pages, 64 pages per map entry
 
 	overlong bool // one of the visited pages is overlong
 }
 
 func (f *File) walker(budget int64) *walker {
-	return &walker{f: f, left: budget, seen: map[uint64]uint64{}}
+	return &walker{f: f, budget: budget, seen: map[uint64]uint64{}}
 }
 
 // page reads a page. It fails if the page was visited before.
@@ -38,7 +38,7 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	for n := id; n < id+min(p.run, uint64(max(w.left, 0))/w.f.pageSize); n++ {
+	for n := id; n < id+min(p.pageCount, uint64(max(w.budget, 0))/w.f.pageSize); n++ {
 		word, bit := w.seen[n/64], uint64(1)<<(n%64)
 		if word&bit != 0 {
 			return page{}, fmt.Errorf("two pages refer to page %d", n)
@@ -51,8 +51,8 @@ func (w *walker) page(id uint64, depth int) (page, error) {
 
 // spend takes bytes from the budget.
 func (w *walker) spend(n uint64) error {
-	w.left -= int64(n)
-	if w.left < 0 {
+	w.budget -= int64(n)
+	if w.budget < 0 {
 		return ErrTooMuch
 	}
 	return nil

@@ -21,8 +21,8 @@ type Tail struct {
 	Bytes   []byte
 }
 
-// errNoEnd is the error for a log to which nothing can be added.
-var errNoEnd = errors.New("the last segment of the WAL is incomplete")
+// errIncompleteSegment is the error for a log to which nothing can be added.
+var errIncompleteSegment = errors.New("the last segment of the WAL is incomplete")
 
 // Alone encodes the WAL records that turn the cluster into a single-member cluster of this member, and commit
 // the whole log. The caller appends them to the WAL. The parameter last is the index of the last entry, as
@@ -38,12 +38,12 @@ var errNoEnd = errors.New("the last segment of the WAL is incomplete")
 // changes. They are omitted from a log of etcd 2.3, which has a different request format.
 func (l *Log) Alone(last uint64, promotion []byte, others []uint64, requests ...[]byte) (Tail, error) {
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
-		return Tail{}, errNoEnd
+		return Tail{}, errIncompleteSegment
 	}
 	e := encoder{sum: l.Sum, unpadded: !l.padded}
 	term, vote := l.Term, l.vote
-	if l.tail.Term > term { // the hard state of a new term was lost with the end of the log
-		term, vote = l.tail.Term, 0
+	if l.lastEntry.Term > term { // the hard state of a new term was lost with the end of the log
+		term, vote = l.lastEntry.Term, 0
 	}
 	if promotion != nil {
 		last++
@@ -60,7 +60,7 @@ func (l *Log) Alone(last uint64, promotion []byte, others []uint64, requests ...
 		last++
 		e.entry(entryNormal, term, last, r)
 	}
-	e.record(kindState, slices.Concat(number(1, term), number(2, vote), number(3, last)))
+	e.record(kindState, slices.Concat(varintField(1, term), varintField(2, vote), varintField(3, last)))
 	return Tail{Segment: l.segments[l.end.segment].Name, At: l.end.at, Bytes: e.out}, nil
 }
 
@@ -79,22 +79,22 @@ func (e *encoder) change(term, index uint64, kind ChangeKind, member uint64, con
 }
 
 func confChangeOf(kind ChangeKind, member uint64, context []byte) []byte {
-	c := slices.Concat(number(1, 0), number(2, uint64(kind)), number(3, member))
+	c := slices.Concat(varintField(1, 0), varintField(2, uint64(kind)), varintField(3, member))
 	if context != nil {
-		c = append(c, text(4, context)...)
+		c = append(c, bytesField(4, context)...)
 	}
 	return c
 }
 
 func (e *encoder) entry(kind, term, index uint64, data []byte) {
-	e.record(kindEntry, slices.Concat(number(1, kind), number(2, term), number(3, index), text(4, data)))
+	e.record(kindEntry, slices.Concat(varintField(1, kind), varintField(2, term), varintField(3, index), bytesField(4, data)))
 }
 
 func (e *encoder) record(kind uint64, data []byte) {
 	e.sum = crc32.Update(e.sum, castagnoli, data)
-	r := slices.Concat(number(1, kind), number(2, uint64(e.sum)))
+	r := slices.Concat(varintField(1, kind), varintField(2, uint64(e.sum)))
 	if data != nil {
-		r = append(r, text(3, data)...)
+		r = append(r, bytesField(3, data)...)
 	}
 	word, padding := uint64(len(r)), (frameSize-len(r)%frameSize)%frameSize
 	if padding > 0 && !e.unpadded {
@@ -104,12 +104,12 @@ func (e *encoder) record(kind uint64, data []byte) {
 	e.out = append(binary.LittleEndian.AppendUint64(e.out, word), r...)
 }
 
-// number returns a numeric field of a protobuf message.
-func number(field, value uint64) []byte {
+// varintField returns a numeric field of a protobuf message.
+func varintField(field, value uint64) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(nil, field<<3), value)
 }
 
-// text returns a bytes field of a protobuf message.
-func text(field uint64, b []byte) []byte {
+// bytesField returns a bytes field of a protobuf message.
+func bytesField(field uint64, b []byte) []byte {
 	return append(binary.AppendUvarint(binary.AppendUvarint(nil, field<<3|2), uint64(len(b))), b...)
 }

@@ -5,25 +5,25 @@ import "slices"
 // These limit the changes that are kept in memory. Beyond them, the oldest changes are dropped. A snapshot
 // or the database usually contains those.
 const (
-	maxChanges = 1 << 16
-	maxChange  = 64 << 10 // bytes of one change
-	maxKept    = 8 << 20  // bytes of all changes
+	maxChanges    = 1 << 16
+	maxChangeSize = 64 << 10 // bytes of one change
+	maxTotalSize  = 8 << 20  // bytes of all changes
 )
 
 // changes are the membership changes of a log in order. Entries of a new leader replace
 // older ones with the same index.
 type changes struct {
 	list        []Change
-	kept        int    // bytes
+	totalSize   int    // bytes
 	lastDropped uint64 // the highest index of a change that was dropped because of a limit
 }
 
 // add processes the next entry of a log. The parameter commit is the log's commit index.
 func (c *changes) add(e entry, commit uint64) {
 	for n := len(c.list); n > 0 && c.list[n-1].Index >= e.index; n-- {
-		c.list, c.kept = c.list[:n-1], c.kept-c.list[n-1].size()
+		c.list, c.totalSize = c.list[:n-1], c.totalSize-c.list[n-1].size()
 	}
-	if len(e.data) > maxChange {
+	if len(e.data) > maxChangeSize {
 		if e.kind == entryConfChange {
 			c.lastDropped = max(c.lastDropped, e.index)
 		}
@@ -33,11 +33,11 @@ func (c *changes) add(e entry, commit uint64) {
 	if !is {
 		return
 	}
-	if len(c.list) >= maxChanges || c.kept > maxKept {
+	if len(c.list) >= maxChanges || c.totalSize > maxTotalSize {
 		c.dropRepeated(commit)
 		c.dropOldest()
 	}
-	c.list, c.kept = append(c.list, change), c.kept+change.size()
+	c.list, c.totalSize = append(c.list, change), c.totalSize+change.size()
 }
 
 // dropRepeated keeps only the last committed attributes of each member. A member publishes its attributes at
@@ -52,7 +52,7 @@ func (c *changes) dropRepeated(commit uint64) {
 	c.list = slices.DeleteFunc(c.list, func(change Change) bool {
 		repeated := change.Kind == SetAttributes && change.Index < last[change.Member]
 		if repeated {
-			c.kept -= change.size()
+			c.totalSize -= change.size()
 		}
 		return repeated
 	})
@@ -61,8 +61,8 @@ func (c *changes) dropRepeated(commit uint64) {
 // dropOldest drops the oldest changes until an eighth of the capacity is free.
 func (c *changes) dropOldest() {
 	n := 0
-	for ; len(c.list)-n > maxChanges/8*7 || c.kept > maxKept/8*7; n++ {
-		c.kept, c.lastDropped = c.kept-c.list[n].size(), max(c.lastDropped, c.list[n].Index)
+	for ; len(c.list)-n > maxChanges/8*7 || c.totalSize > maxTotalSize/8*7; n++ {
+		c.totalSize, c.lastDropped = c.totalSize-c.list[n].size(), max(c.lastDropped, c.list[n].Index)
 	}
 	c.list = slices.Delete(c.list, 0, n)
 }

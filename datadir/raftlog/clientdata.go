@@ -4,7 +4,7 @@ import "slices"
 
 // Stored reports whether the cluster may have been used: the log has an entry that may have written a
 // client's data, or a membership change other than the addition of the first member.
-func (l *Log) Stored() bool { return l.stored }
+func (l *Log) Stored() bool { return l.mayHaveClientData }
 
 // idleFields are the fields of an etcdserverpb.InternalRaftRequest that store nothing for a client.
 var idleFields = []uint64{
@@ -14,14 +14,14 @@ var idleFields = []uint64{
 	1300, 1301, 1302, // the cluster's version, a member's attributes, the state of a downgrade
 }
 
-// stores reports whether an entry is anything other than what an idle single-member cluster logs. An
+// mayStoreClientData reports whether an entry is anything other than what an idle single-member cluster logs. An
 // unknown request is assumed to store data.
-func stores(e entry) bool {
+func mayStoreClientData(e entry) bool {
 	if e.kind != entryNormal {
 		return e.index != 1
 	}
 	if r, is := parseV2Request(e); is {
-		return !r.byMember() && r.method != "QGET" && r.method != "SYNC"
+		return !r.isFromMember() && r.method != "QGET" && r.method != "SYNC"
 	}
 	other := false
 	err := fields(e.data, func(f field) { other = other || !slices.Contains(idleFields, f.number) })

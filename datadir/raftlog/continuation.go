@@ -39,7 +39,7 @@ func (l *Log) Padded() bool { return l.padded }
 // members is the encoded raftpb.ConfState in it.
 func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error) {
 	if l.end.segment != len(l.segments)-1 || l.segments[l.end.segment].metadata == nil {
-		return nil, errNoEnd
+		return nil, errIncompleteSegment
 	}
 	previous := l.segments[l.end.segment]
 	s := &Sequel{
@@ -49,7 +49,7 @@ func (l *Log) Sequel(w io.Writer, from, to Mark, members []byte) (*Sequel, error
 	}
 	s.e.record(kindChecksum, nil)
 	s.e.record(kindMetadata, previous.metadata)
-	s.e.record(kindSnapshot, slices.Concat(number(1, to.Index), number(2, to.Term), text(3, members)))
+	s.e.record(kindSnapshot, slices.Concat(varintField(1, to.Index), varintField(2, to.Term), bytesField(3, members)))
 	return s, nil
 }
 
@@ -102,7 +102,7 @@ func (s *Sequel) add(kind uint64, data []byte) {
 
 // Commit ends the segment with a hard state that commits all its entries.
 func (s *Sequel) Commit() error {
-	s.e.record(kindState, slices.Concat(number(1, s.to.Term), number(2, 0), number(3, s.Last)))
+	s.e.record(kindState, slices.Concat(varintField(1, s.to.Term), varintField(2, 0), varintField(3, s.Last)))
 	s.flush()
 	return s.err
 }
@@ -123,8 +123,8 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 	if err != nil {
 		return err
 	}
-	from, _ := l.find(snapshot.Index) // OpenAt has found it
-	d, next := &decoder{etcd: l.etcd}, snapshot.Index+1
+	from, _ := l.findSegment(snapshot.Index) // OpenAt has found it
+	d, next := &decoder{version: l.version}, snapshot.Index+1
 	for i, ends := range l.replacedAt(from, snapshot.Index) {
 		run, previous := -1, uint64(0)
 		err := l.entriesOf(d, from+i, func(e entry) error {
@@ -153,8 +153,8 @@ func (l *Log) each(snapshot Mark, do func(entry) error) error {
 func (l *Log) replacedAt(from int, snapshot uint64) [][]uint64 {
 	all, least := make([][]uint64, len(l.segments)-from), uint64(math.MaxUint64)
 	for i, s := range slices.Backward(l.segments[from:]) {
-		all[i] = make([]uint64, len(s.runs))
-		for j, r := range slices.Backward(s.runs) {
+		all[i] = make([]uint64, len(s.ranges))
+		for j, r := range slices.Backward(s.ranges) {
 			all[i][j] = least
 			if r.to > snapshot {
 				least = min(least, r.from)

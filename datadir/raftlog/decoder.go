@@ -53,13 +53,13 @@ type record struct {
 
 // decoder reads the records of consecutive segments.
 type decoder struct {
-	etcd Etcd
-	sum  uint32 // checksum of the data of all records so far
-	r    *bufio.Reader
-	size int64 // of the segment
-	at   int64 // offset of the next record
-	last bool  // no segment follows
-	buf  []byte
+	version Etcd
+	sum     uint32 // checksum of the data of all records so far
+	r       *bufio.Reader
+	size    int64 // of the segment
+	at      int64 // offset of the next record
+	last    bool  // no segment follows
+	buf     []byte
 	// padded is true once a record with padding has been read. With etcd 3, the first record of each segment
 	// always has padding. etcd 2.3 never pads.
 	padded bool
@@ -86,7 +86,7 @@ func (d *decoder) next() (record, error) {
 	if err == nil {
 		r, err = d.record(size, padding)
 	}
-	if errors.Is(err, errTorn) && d.etcd == Etcd34 && size+padding >= maxRecord34 {
+	if errors.Is(err, errTorn) && d.version == Etcd34 && size+padding >= maxRecord34 {
 		err = errLength
 	}
 	return r, err
@@ -106,7 +106,7 @@ func (d *decoder) record(size, padding int64) (record, error) {
 		}
 	}
 	if err != nil {
-		if d.torn(data) {
+		if d.isTorn(data) {
 			err = errTorn
 		}
 		return record{}, err
@@ -142,7 +142,7 @@ func (d *decoder) checkLength(word uint64, size, padding int64) error {
 	switch {
 	case word == 0:
 		return errEnd
-	case d.etcd == Etcd23 && invalidFor23:
+	case d.version == Etcd23 && invalidFor23:
 		return errLength
 	case size > d.size-d.at-padding:
 		return errTorn
@@ -164,15 +164,15 @@ func (d *decoder) read(n int64) ([]byte, error) {
 	return b, err
 }
 
-// torn reports whether a record was written only partly, which leaves a sector of
+// isTorn reports whether a record was written only partly, which leaves a sector of
 // zeros. etcd 3 checks that in the last segment, etcd 2.3 never.
-func (d *decoder) torn(data []byte) bool {
-	if !d.last || d.etcd == Etcd23 {
+func (d *decoder) isTorn(data []byte) bool {
+	if !d.last || d.version == Etcd23 {
 		return false
 	}
 	for at := d.at + frameSize; len(data) > 0; {
 		n := min(sectorSize-at%sectorSize, int64(len(data)))
-		if zero(data[:n]) {
+		if isAllZeros(data[:n]) {
 			return true
 		}
 		at, data = at+n, data[n:]
@@ -180,7 +180,7 @@ func (d *decoder) torn(data []byte) bool {
 	return false
 }
 
-func zero(b []byte) bool {
+func isAllZeros(b []byte) bool {
 	for _, c := range b {
 		if c != 0 {
 			return false
@@ -192,7 +192,7 @@ func zero(b []byte) bool {
 func parseRecord(b []byte) (record, error) {
 	var r record
 	for len(b) > 0 {
-		f, rest, err := next(b)
+		f, rest, err := nextField(b)
 		if err != nil {
 			return record{}, err
 		}

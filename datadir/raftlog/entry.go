@@ -20,7 +20,7 @@ const (
 func parseEntry(b []byte) (entry, error) {
 	var e entry
 	for len(b) > 0 {
-		f, rest, err := next(b)
+		f, rest, err := nextField(b)
 		if err != nil {
 			return entry{}, err
 		}

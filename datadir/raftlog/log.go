@@ -47,34 +47,34 @@ type Log struct {
 	// etcd writes continues it.
 	Sum uint32
 
-	etcd     Etcd
-	segments []segment
-	marks    []Mark
-	hasState bool
-	padded   bool // see decoder
-	runs     int  // of all segments
-	changes  changes
-	v2       v2Requests
-	stored   bool // see Stored
-	tail     Mark // the last entry
-	vote     uint64
-	end      end
-	stop     *stop
+	version           Etcd
+	segments          []segment
+	snapshots         []Mark
+	hasState          bool
+	padded            bool // see decoder
+	rangeCount        int  // of all segments
+	changes           changes
+	v2                v2Requests
+	mayHaveClientData bool // see Stored
+	lastEntry         Mark // the last entry
+	vote              uint64
+	end               end
+	stop              *stop
 }
 
 // segment is the content of one file.
 type segment struct {
 	Segment
 	metadata []byte
-	runs     []run // the indexes of its entries
+	ranges   []entryRange // the indexes of its entries
 
 	// unknownTypeErr is the error for the segment's first record of an unknown type. etcd ignores such a record
 	// if the segment precedes the snapshot that it loads.
 	unknownTypeErr error
 }
 
-// run is a range of entries with consecutive indexes.
-type run struct{ from, to uint64 }
+// entryRange is a range of entries with consecutive indexes.
+type entryRange struct{ from, to uint64 }
 
 // stop says where and why reading ended before the end of the log.
 type stop struct {
@@ -83,15 +83,15 @@ type stop struct {
 	err     error
 }
 
-// maxRuns is the maximum number of runs. A run begins with each segment, and whenever a new leader
+// maxRanges is the maximum number of entry ranges. A range begins with each segment, and whenever a new leader
 // replaces entries.
-const maxRuns = 1 << 18
+const maxRanges = 1 << 18
 
 // Read reads a whole WAL, up to budget bytes. It returns an error if a file cannot be opened. Invalid content
 // is not an error here: OpenAt reports it.
 func Read(segments []Segment, etcd Etcd, budget int64) (*Log, error) {
-	l := &Log{etcd: etcd}
-	d := &decoder{etcd: etcd}
+	l := &Log{version: etcd}
+	d := &decoder{version: etcd}
 	for _, s := range segments {
 		l.segments = append(l.segments, segment{Segment: s})
 	}
@@ -142,13 +142,13 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 		}
 		l.changes.add(e, l.Commit)
 		l.v2.add(e)
-		l.stored = l.stored || stores(e)
-		l.tail = Mark{e.index, e.term}
-		return l.entry(s, e.index)
+		l.mayHaveClientData = l.mayHaveClientData || mayStoreClientData(e)
+		l.lastEntry = Mark{e.index, e.term}
+		return l.addEntryIndex(s, e.index)
 	case kindState:
-		return l.state(r.data)
+		return l.readHardState(r.data)
 	case kindMetadata:
-		return l.metadata(s, r.data)
+		return l.readMetadata(s, r.data)
 	case kindChecksum:
 		if d.sum != 0 && d.sum != r.sum {
 			return errors.New("it does not continue the record before it")
@@ -156,7 +156,7 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 		d.sum = r.sum
 		return nil
 	case kindSnapshot:
-		return l.snapshot(r.data)
+		return l.readSnapshotRecord(r.data)
 	}
 	if s.unknownTypeErr == nil {
 		s.unknownTypeErr = fmt.Errorf("%q: the record before byte %d: its type is unknown", s.Name, d.at)
@@ -164,20 +164,20 @@ func (l *Log) add(s *segment, r record, d *decoder) error {
 	return nil
 }
 
-func (l *Log) entry(s *segment, index uint64) error {
-	if n := len(s.runs); n > 0 && s.runs[n-1].to+1 == index {
-		s.runs[n-1].to = index
+func (l *Log) addEntryIndex(s *segment, index uint64) error {
+	if n := len(s.ranges); n > 0 && s.ranges[n-1].to+1 == index {
+		s.ranges[n-1].to = index
 		return nil
 	}
-	l.runs++
-	if l.runs > maxRuns {
+	l.rangeCount++
+	if l.rangeCount > maxRanges {
 		return ErrTooMuch
 	}
-	s.runs = append(s.runs, run{index, index})
+	s.ranges = append(s.ranges, entryRange{index, index})
 	return nil
 }
 
-func (l *Log) state(b []byte) error {
+func (l *Log) readHardState(b []byte) error {
 	l.Term, l.vote, l.Commit, l.hasState = 0, 0, 0, false
 	return fields(b, func(f field) {
 		l.hasState = l.hasState || f.value != 0
@@ -192,7 +192,7 @@ func (l *Log) state(b []byte) error {
 	})
 }
 
-func (l *Log) metadata(s *segment, b []byte) error {
+func (l *Log) readMetadata(s *segment, b []byte) error {
 	if len(b) > 1<<10 {
 		return ErrTooMuch
 	}
@@ -210,13 +210,13 @@ func (l *Log) metadata(s *segment, b []byte) error {
 	})
 }
 
-// maxMarks is the maximum number of snapshot records that are kept. etcd loads one of the newest.
-const maxMarks = 1 << 16
+// maxSnapshotRecords is the maximum number of snapshot records that are kept. etcd loads one of the newest.
+const maxSnapshotRecords = 1 << 16
 
-func (l *Log) snapshot(b []byte) error {
+func (l *Log) readSnapshotRecord(b []byte) error {
 	var m Mark
-	if len(l.marks) >= maxMarks {
-		l.marks = slices.Delete(l.marks, 0, maxMarks/2)
+	if len(l.snapshots) >= maxSnapshotRecords {
+		l.snapshots = slices.Delete(l.snapshots, 0, maxSnapshotRecords/2)
 	}
 	err := fields(b, func(f field) {
 		switch f.number {
@@ -226,14 +226,14 @@ func (l *Log) snapshot(b []byte) error {
 			m.Term = f.value
 		}
 	})
-	l.marks = append(l.marks, m)
+	l.snapshots = append(l.snapshots, m)
 	return err
 }
 
 // Valid returns the positions of the snapshots that etcd may load, oldest first: those that the log records,
 // and whose index is committed (wal.ValidSnapshotEntries).
 func (l *Log) Valid() []Mark {
-	return slices.DeleteFunc(slices.Clone(l.marks), func(m Mark) bool { return m.Index > l.Commit })
+	return slices.DeleteFunc(slices.Clone(l.snapshots), func(m Mark) bool { return m.Index > l.Commit })
 }
 
 // Unread reports whether the log is too large for this package, so that a part of it was not read.
@@ -244,15 +244,15 @@ func (l *Log) Whole() bool { return l.stop == nil || errors.Is(l.stop.err, errTo
 
 // Unused reports whether the log has no entry, no snapshot and no state, such as a vote.
 func (l *Log) Unused() bool {
-	taken := slices.ContainsFunc(l.marks, func(m Mark) bool { return m != Mark{} })
-	return l.Whole() && len(l.segments) == 1 && l.tail == Mark{} && !l.hasState && !taken
+	taken := slices.ContainsFunc(l.snapshots, func(m Mark) bool { return m != Mark{} })
+	return l.Whole() && len(l.segments) == 1 && l.lastEntry == Mark{} && !l.hasState && !taken
 }
 
 // Led reports whether the cluster has ever had a leader, which is the case if the log contains a snapshot or
 // an entry of a term above 1. Entries of term 1 prove nothing, because each initial member writes them by
 // itself.
 func (l *Log) Led() bool {
-	return l.tail.Term > 1 || slices.ContainsFunc(l.marks, func(m Mark) bool { return m != Mark{} })
+	return l.lastEntry.Term > 1 || slices.ContainsFunc(l.snapshots, func(m Mark) bool { return m != Mark{} })
 }
 
 // First returns the index of the first entry of the log, according to the name of the first segment.

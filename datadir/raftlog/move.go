@@ -15,7 +15,7 @@ const emptyStore = `{"Root":{"Path":"/","Children":{"0":{"Path":"/0","Children":
 // NoSnapshot returns an empty snapshot file. It is the input of MoveSnapshot for a member that has no
 // snapshot yet.
 func NoSnapshot() *io.SectionReader {
-	file := slices.Concat(number(1, 0), text(2, text(1, []byte(emptyStore))))
+	file := slices.Concat(varintField(1, 0), bytesField(2, bytesField(1, []byte(emptyStore))))
 	return io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
 }
 
@@ -27,12 +27,12 @@ func MoveSnapshot(w io.Writer, file *io.SectionReader, to Mark) (members []byte,
 	if err != nil {
 		return nil, err
 	}
-	rest, err := io.ReadAll(io.NewSectionReader(file, at+size, 2*maxMark))
+	rest, err := io.ReadAll(io.NewSectionReader(file, at+size, 2*maxSnapshotMetadata))
 	if err != nil {
 		return nil, err
 	}
 	members = nestedMessage(nestedMessage(rest, 2), 1)
-	before, after := lengthOf(1, size), text(2, slices.Concat(text(1, members), number(2, to.Index), number(3, to.Term)))
+	before, after := lengthOf(1, size), bytesField(2, slices.Concat(bytesField(1, members), varintField(2, to.Index), varintField(3, to.Term)))
 	snapshot := func() io.Reader {
 		return io.MultiReader(bytes.NewReader(before), io.NewSectionReader(file, at, size), bytes.NewReader(after))
 	}
@@ -41,14 +41,14 @@ func MoveSnapshot(w io.Writer, file *io.SectionReader, to Mark) (members []byte,
 	if err != nil {
 		return nil, err
 	}
-	head := slices.Concat(number(1, uint64(crc.Sum32())), lengthOf(2, n))
+	head := slices.Concat(varintField(1, uint64(crc.Sum32())), lengthOf(2, n))
 	_, err = io.Copy(w, io.MultiReader(bytes.NewReader(head), snapshot()))
 	return members, err
 }
 
 // findStore returns where the store is in a snapshot file.
 func findStore(file *io.SectionReader) (at, size int64, err error) {
-	r := &counter{bufio.NewReader(io.NewSectionReader(file, 0, file.Size())), file.Size()}
+	r := &fieldReader{bufio.NewReader(io.NewSectionReader(file, 0, file.Size())), file.Size()}
 	if _, err := r.number(1); err != nil {
 		return 0, 0, err
 	}

@@ -12,17 +12,17 @@ import (
 // the log from there. The zero Mark means no snapshot. It returns an error if etcd would crash. Parts that
 // were too large to read are assumed to be intact.
 func (l *Log) OpenAt(m Mark) (last uint64, err error) {
-	from, err := l.find(m.Index)
+	from, err := l.findSegment(m.Index)
 	if err == nil {
 		err = l.fatalReadError(from)
 	}
 	if err != nil || !l.Whole() {
 		return math.MaxUint64, err
 	}
-	if err := l.sameMetadata(from); err != nil {
+	if err := l.checkSameMetadata(from); err != nil {
 		return 0, err
 	}
-	if l.etcd == Etcd23 && !slices.Contains(l.marks, m) {
+	if l.version == Etcd23 && !slices.Contains(l.snapshots, m) {
 		return 0, fmt.Errorf("the WAL has no record of the snapshot of entry %d", m.Index)
 	}
 	if last, err = l.lastFrom(from, m.Index); err != nil {
@@ -42,16 +42,16 @@ func (l *Log) End(m Mark) (Mark, error) {
 	switch {
 	case err != nil:
 		return Mark{}, err
-	case last == l.tail.Index:
-		return l.tail, nil
+	case last == l.lastEntry.Index:
+		return l.lastEntry, nil
 	case last == m.Index:
 		return m, nil
 	}
 	return Mark{}, errors.New("the end of the WAL was not read")
 }
 
-// find returns the segment that contains the entry after index.
-func (l *Log) find(index uint64) (int, error) {
+// findSegment returns the segment that contains the entry after index.
+func (l *Log) findSegment(index uint64) (int, error) {
 	from := -1
 	for i, s := range l.segments {
 		if s.First <= index {
@@ -91,9 +91,11 @@ func (l *Log) fatalReadError(from int) error {
 }
 
 // skipsBeforeSnapshot reports whether etcd tolerates this error in a segment before its snapshot.
-func (l *Log) skipsBeforeSnapshot(err error) bool { return l.etcd == Etcd23 || errors.Is(err, errTorn) }
+func (l *Log) skipsBeforeSnapshot(err error) bool {
+	return l.version == Etcd23 || errors.Is(err, errTorn)
+}
 
-func (l *Log) sameMetadata(from int) error {
+func (l *Log) checkSameMetadata(from int) error {
 	var metadata []byte
 	for _, s := range l.segments[from:] {
 		if metadata != nil && s.metadata != nil && !bytes.Equal(metadata, s.metadata) {
@@ -115,7 +117,7 @@ func (l *Log) sameMetadata(from int) error {
 func (l *Log) lastFrom(from int, snapshot uint64) (uint64, error) {
 	last := snapshot
 	for _, s := range l.segments[from:] {
-		for _, r := range s.runs {
+		for _, r := range s.ranges {
 			if r.to <= snapshot {
 				continue
 			}

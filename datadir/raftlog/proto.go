@@ -14,9 +14,9 @@ type field struct {
 	bytes  []byte
 }
 
-// next parses the first field of a message. Fixed-size fields get neither value nor
+// nextField parses the first field of a message. Fixed-size fields get neither value nor
 // bytes: etcd's log has none.
-func next(b []byte) (f field, rest []byte, err error) {
+func nextField(b []byte) (f field, rest []byte, err error) {
 	key, n := binary.Uvarint(b)
 	if n <= 0 || key>>3 == 0 {
 		return field{}, nil, errMessage
@@ -54,7 +54,7 @@ func cut(f field, b []byte, size int) (field, []byte, error) {
 // fields calls do for each field of a message.
 func fields(b []byte, do func(field)) error {
 	for len(b) > 0 {
-		f, rest, err := next(b)
+		f, rest, err := nextField(b)
 		if err != nil {
 			return err
 		}

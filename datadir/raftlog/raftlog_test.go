@@ -180,7 +180,7 @@ func TestLargestRequest(t *testing.T) {
 
 // TestManySnapshots: with a small --snapshot-count, a log records any number of snapshots.
 func TestManySnapshots(t *testing.T) {
-	const n = maxMarks + 10
+	const n = maxSnapshotRecords + 10
 	w := forge.NewWAL(1, 2)
 	for i := uint64(1); i <= n; i++ {
 		w.Entry(0, i, nil).Snapshot(i, 1)

@@ -21,7 +21,7 @@ var errEmpty = errors.New("it is empty")
 // ErrTooMuch if the fields are not in etcd's order. If the checksum is wrong, it still
 // returns the cluster version, which selects the rules for reading the WAL.
 func ReadSnapshot(file io.Reader, size int64) (Snapshot, error) {
-	r := &counter{bufio.NewReader(file), size}
+	r := &fieldReader{bufio.NewReader(file), size}
 	sum, err := r.number(1)
 	if err != nil {
 		return Snapshot{}, orEmpty(err, size)
@@ -36,7 +36,7 @@ func ReadSnapshot(file io.Reader, size int64) (Snapshot, error) {
 		return Snapshot{}, r.trailing(n)
 	}
 	crc := crc32.New(castagnoli)
-	body := &counter{bufio.NewReader(io.TeeReader(io.LimitReader(r, n), crc)), n}
+	body := &fieldReader{bufio.NewReader(io.TeeReader(io.LimitReader(r, n), crc)), n}
 	s, err := raftSnapshot(body)
 	if _, e := io.Copy(io.Discard, body); e != nil {
 		return Snapshot{}, e
@@ -49,11 +49,11 @@ func ReadSnapshot(file io.Reader, size int64) (Snapshot, error) {
 
 // trailing returns the error for a file that continues after n bytes. The rest may be
 // fields of a later etcd. Otherwise the file is broken.
-func (c *counter) trailing(n int64) error {
+func (c *fieldReader) trailing(n int64) error {
 	if _, err := io.CopyN(io.Discard, c, n); err != nil {
 		return err
 	}
-	b, err := io.ReadAll(io.LimitReader(c, maxMark))
+	b, err := io.ReadAll(io.LimitReader(c, maxSnapshotMetadata))
 	if err != nil {
 		return err
 	}
@@ -67,11 +67,11 @@ func orEmpty(err error, size int64) error {
 	return err
 }
 
-// maxMark limits the size of a snapshot's metadata, in bytes.
-const maxMark = 1 << 20
+// maxSnapshotMetadata limits the size of a snapshot's metadata, in bytes.
+const maxSnapshotMetadata = 1 << 20
 
 // raftSnapshot parses a raftpb.Snapshot.
-func raftSnapshot(r *counter) (Snapshot, error) {
+func raftSnapshot(r *fieldReader) (Snapshot, error) {
 	var s Snapshot
 	n, err := r.length(1)
 	if err != nil {
@@ -83,7 +83,7 @@ func raftSnapshot(r *counter) (Snapshot, error) {
 		return s, err
 	}
 	n, err = r.length(2)
-	if err != nil || n > maxMark {
+	if err != nil || n > maxSnapshotMetadata {
 		return s, errors.Join(err, ErrTooMuch)
 	}
 	b, err := io.ReadAll(io.LimitReader(r, n))
@@ -100,20 +100,20 @@ func raftSnapshot(r *counter) (Snapshot, error) {
 	})
 }
 
-// counter reads the fields of a large protobuf message in order, and counts the bytes that are left.
-type counter struct {
+// fieldReader reads the fields of a large protobuf message in order, and counts the bytes that are left.
+type fieldReader struct {
 	*bufio.Reader
 	left int64
 }
 
-func (c *counter) Read(b []byte) (int, error) {
+func (c *fieldReader) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
 	c.left -= int64(n)
 	return n, err
 }
 
 // ReadByte reads the next byte of a varint.
-func (c *counter) ReadByte() (byte, error) {
+func (c *fieldReader) ReadByte() (byte, error) {
 	b, err := c.Reader.ReadByte()
 	if err == nil {
 		c.left--
@@ -121,10 +121,10 @@ func (c *counter) ReadByte() (byte, error) {
 	return b, err
 }
 
-func (c *counter) number(field uint64) (uint64, error) { return c.field(field << 3) }
+func (c *fieldReader) number(field uint64) (uint64, error) { return c.field(field << 3) }
 
 // length reads the length of a bytes field.
-func (c *counter) length(field uint64) (int64, error) {
+func (c *fieldReader) length(field uint64) (int64, error) {
 	n, err := c.field(field<<3 | 2)
 	if err == nil && n > uint64(c.left) {
 		err = errMessage
@@ -132,7 +132,7 @@ func (c *counter) length(field uint64) (int64, error) {
 	return int64(n), err
 }
 
-func (c *counter) field(key uint64) (uint64, error) {
+func (c *fieldReader) field(key uint64) (uint64, error) {
 	got, err := c.uvarint()
 	if err == nil && got != key {
 		err = errMessage
@@ -143,7 +143,7 @@ func (c *counter) field(key uint64) (uint64, error) {
 	return c.uvarint()
 }
 
-func (c *counter) uvarint() (n uint64, err error) {
+func (c *fieldReader) uvarint() (n uint64, err error) {
 	for shift := uint(0); shift < 64; shift += 7 {
 		b, err := c.ReadByte()
 		if errors.Is(err, io.EOF) {

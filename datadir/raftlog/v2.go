@@ -76,9 +76,9 @@ func parseV2Request(e entry) (r v2Request, is bool) {
 	return r, slices.Contains(v2Methods, r.method)
 }
 
-// byMember reports whether a member wrote the request, rather than a client. etcd 3.6 accepts such
+// isFromMember reports whether a member wrote the request, rather than a client. etcd 3.6 accepts such
 // requests.
-func (r v2Request) byMember() bool { return r.method == "PUT" && strings.HasPrefix(r.path, "/0/") }
+func (r v2Request) isFromMember() bool { return r.method == "PUT" && strings.HasPrefix(r.path, "/0/") }
 
 // HasV2FormatAfter reports whether any v2 API request follows the snapshot at m, even one that a member
 // wrote.
@@ -89,7 +89,7 @@ func (l *Log) HasV2FormatAfter(m Mark) bool {
 // HasV2WritesAfter reports whether a client's v2 API request, other than a quorum read, follows the
 // snapshot at m.
 func (l *Log) HasV2WritesAfter(m Mark) bool {
-	return slices.ContainsFunc(l.v2, func(r v2Request) bool { return r.index > m.Index && !r.byMember() && r.method != "QGET" })
+	return slices.ContainsFunc(l.v2, func(r v2Request) bool { return r.index > m.Index && !r.isFromMember() && r.method != "QGET" })
 }
 
 // maxV2Requests is the maximum number of requests that are kept in memory.
@@ -118,15 +118,15 @@ func (l *v2Requests) add(e entry) {
 func (l *v2Requests) compact() {
 	newest := map[string]uint64{}
 	for _, r := range *l {
-		newest[r.top()] = r.index
+		newest[r.topLevelPath()] = r.index
 	}
-	*l = slices.DeleteFunc(*l, func(r v2Request) bool { return newest[r.top()] != r.index })
+	*l = slices.DeleteFunc(*l, func(r v2Request) bool { return newest[r.topLevelPath()] != r.index })
 	*l = slices.Delete(*l, 0, max(len(*l)-maxV2Requests/2, 0))
 }
 
-// top returns the path at the top of the store that a request creates or deletes, such as
+// topLevelPath returns the path at the top of the store that a request creates or deletes, such as
 // "1/service", or "".
-func (r v2Request) top() string {
+func (r v2Request) topLevelPath() string {
 	parts := strings.SplitN(strings.Trim(r.path, "/"), "/", 3)
 	writes := r.method == "PUT" || r.method == "POST"
 	createsTop := len(parts) >= 2 && writes
@@ -143,11 +143,11 @@ func (r v2Request) top() string {
 func (l *Log) V2After(m Mark, saved V2) (now V2, requests bool) {
 	now = V2{slices.Clone(saved.Keys), saved.Auth}
 	for _, r := range l.v2 {
-		if r.index <= m.Index || r.byMember() {
+		if r.index <= m.Index || r.isFromMember() {
 			continue
 		}
 		requests = true
-		switch dir, name, _ := strings.Cut(r.top(), "/"); {
+		switch dir, name, _ := strings.Cut(r.topLevelPath(), "/"); {
 		case dir == keysDir && r.method == "DELETE":
 			now.Keys = slices.DeleteFunc(now.Keys, func(key string) bool { return key == "/"+name })
 		case dir == keysDir:

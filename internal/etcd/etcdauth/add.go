@@ -30,7 +30,7 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	var existing existingClient
 	err := retry(ctx, "read the users", func(ctx context.Context) (err error) {
 		existing, err = c.checkAddition(ctx, a)
-		if err != nil || existing.login || a.Client.NoPassword {
+		if err != nil || existing.outHasLogin || a.Client.NoPassword {
 			return err
 		}
 		return c.checkPasswordIsSafe(ctx)
@@ -39,7 +39,7 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 		return Issued{}, err
 	}
 	password := a.Out.password()
-	if !existing.login {
+	if !existing.outHasLogin {
 		password = rand.Text()
 	}
 	auth, err := c.SettleAuth(ctx, a.Auth)
@@ -50,12 +50,12 @@ func (c *Cluster) Add(ctx context.Context, a Addition) (Issued, error) {
 	if err != nil {
 		return Issued{}, err
 	}
-	issued.formerLogins = existing.marked && !(a.Client.NoPassword && existing.login)
+	issued.formerLogins = existing.hadCertificateLogin && !(a.Client.NoPassword && existing.outHasLogin)
 	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
 		if err := c.grant(ctx, a.Client); err != nil {
 			return err
 		}
-		if !existing.login || a.Client.NoPassword {
+		if !existing.outHasLogin || a.Client.NoPassword {
 			if err := c.setLogin(ctx, a.Client, password); err != nil {
 				return err
 			}
@@ -81,7 +81,7 @@ func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p existingClie
 	if p.otherHolder, err = c.otherHolder(ctx, name); err != nil {
 		return p, err
 	}
-	if p.marked, err = c.hadCertificateLogin(ctx, name); err != nil {
+	if p.hadCertificateLogin, err = c.hadCertificateLogin(ctx, name); err != nil {
 		return p, err
 	}
 	switch {
@@ -89,13 +89,13 @@ func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p existingClie
 	case a.Client.NoPassword:
 		interrupted := len(p.user.Roles) == 0 // an earlier call created the user, but granted no role
 		logsInByCertificate := p.user.NoPassword || interrupted
-		p.login = a.Out.commonName() == name && logsInByCertificate
+		p.outHasLogin = a.Out.commonName() == name && logsInByCertificate
 	case !p.user.NoPassword:
-		if p.login, err = c.accepts(ctx, name, a.Out.password()); err != nil {
+		if p.outHasLogin, err = c.acceptsPassword(ctx, name, a.Out.password()); err != nil {
 			return p, err
 		}
 	}
-	if why := obstacle(a, p); why != "" {
+	if why := whyCannotAdd(a, p); why != "" {
 		return p, exit.Refused(fmt.Errorf("nothing was changed: %s", why))
 	}
 	return p, nil
@@ -103,15 +103,15 @@ func (c *Cluster) checkAddition(ctx context.Context, a Addition) (p existingClie
 
 // existingClient describes what a cluster already has under the name of a client.
 type existingClient struct {
-	user        *Client
-	rights      []Right // the rights of the role with that name
-	otherHolder string  // another user who has that role
-	login       bool    // the output directory has the user's password, or the certificate that the user logs in with
-	marked      bool    // a user of this name logs in by certificate, or did so in the past
+	user                *Client
+	rights              []Right // the rights of the role with that name
+	otherHolder         string  // another user who has that role
+	outHasLogin         bool    // the output directory has the user's password, or the certificate that the user logs in with
+	hadCertificateLogin bool    // a user of this name logs in by certificate, or did so in the past
 }
 
-// obstacle returns the reason why a client cannot be added, or "" if it can be.
-func obstacle(a Addition, p existingClient) string {
+// whyCannotAdd returns the reason why a client cannot be added, or "" if it can be.
+func whyCannotAdd(a Addition, p existingClient) string {
 	name, current := a.Client.Name, Client{Rights: p.rights}
 	foreignRole := func(role string) bool { return role != name && role != noPasswordRole(name) }
 	losesRights := len(rightsNotIn(p.rights, a.Client.Rights)) > 0
@@ -122,35 +122,35 @@ func obstacle(a Addition, p existingClient) string {
 	case p.user != nil && p.user.MetricsOnly:
 		return fmt.Sprintf("the client %s exists, and is for metrics only: choose another name", name)
 	case p.user != nil && slices.ContainsFunc(p.user.Roles, foreignRole):
-		return fmt.Sprintf("the user %s exists with the roles %q, which client add did not create: choose another name. To issue only a certificate, run: %s", name, p.user.Roles, a.renewal())
+		return fmt.Sprintf("the user %s exists with the roles %q, which client add did not create: choose another name. To issue only a certificate, run: %s", name, p.user.Roles, a.renewCommand())
 	case a.Replace:
 		return ""
-	case p.user == nil && p.marked:
+	case p.user == nil && p.hadCertificateLogin:
 		return fmt.Sprintf("the certificate of a removed client %s is valid until the secret is rotated, and could be used to log in as the new client: choose another name, or accept that with --replace", name)
-	case p.user != nil && p.user.NoPassword && !p.login:
-		return fmt.Sprintf("the client %s exists, and logs in with its certificate. To print its settings again, pass --no-password and its --out. For another certificate, run: %s", name, a.renewal())
-	case p.user != nil && a.Client.NoPassword && !p.login:
+	case p.user != nil && p.user.NoPassword && !p.outHasLogin:
+		return fmt.Sprintf("the client %s exists, and logs in with its certificate. To print its settings again, pass --no-password and its --out. For another certificate, run: %s", name, a.renewCommand())
+	case p.user != nil && a.Client.NoPassword && !p.outHasLogin:
 		return fmt.Sprintf("the client %s exists with a password. --replace removes the password, and locks out any application that uses it", name)
-	case p.user != nil && !p.login:
-		return fmt.Sprintf("the client %s exists, and %s does not have its password. --replace gives it a new one, and locks out any application that uses the old one. To issue only a new certificate, run: %s", name, a.Out, a.renewal())
+	case p.user != nil && !p.outHasLogin:
+		return fmt.Sprintf("the client %s exists, and %s does not have its password. --replace gives it a new one, and locks out any application that uses the old one. To issue only a new certificate, run: %s", name, a.Out, a.renewCommand())
 	case losesRights || gainsRights:
 		return fmt.Sprintf("%s exists with other rights (%s): --replace replaces them with the requested rights", name, current.Describe())
 	}
 	return ""
 }
 
-func (a Addition) renewal() string {
+func (a Addition) renewCommand() string {
 	return fmt.Sprintf("elastic-etcd client renew %s --out %s", a.Client.Name, format.ShellWord(string(a.Out)))
 }
 
-// accepts reports whether the cluster accepts this password. While auth is off, etcd does not check passwords, so
+// acceptsPassword reports whether the cluster accepts this password. While auth is off, etcd does not check passwords, so
 // any non-empty password is accepted.
-func (c *Cluster) accepts(ctx context.Context, name, password string) (bool, error) {
+func (c *Cluster) acceptsPassword(ctx context.Context, name, password string) (bool, error) {
 	if password == "" {
 		return false, nil
 	}
 	_, err := c.client.Authenticate(ctx, name, password)
-	return !is(err, rpctypes.ErrAuthFailed), unless(err, rpctypes.ErrAuthFailed, rpctypes.ErrAuthNotEnabled)
+	return !isEtcdError(err, rpctypes.ErrAuthFailed), ignoreErrors(err, rpctypes.ErrAuthFailed, rpctypes.ErrAuthNotEnabled)
 }
 
 func (c *Cluster) setPassword(ctx context.Context, name, password string) error {
@@ -158,7 +158,7 @@ func (c *Cluster) setPassword(ctx context.Context, name, password string) error 
 		return err
 	}
 	_, err := c.client.UserAdd(ctx, name, password)
-	if is(err, rpctypes.ErrUserAlreadyExist) {
+	if isEtcdError(err, rpctypes.ErrUserAlreadyExist) {
 		_, err = c.client.UserChangePassword(ctx, name, password)
 	}
 	return err
@@ -193,7 +193,7 @@ func (c *Cluster) issue(ctx context.Context, client Client, out Out, password st
 	if client.NoPassword || client.MetricsOnly {
 		password = ""
 	}
-	voter := c.voter.Load()
+	voter := c.voterCert.Load()
 	signer := c.cas.SignerOf(voter)
 	cert, err := out.write(client, password, c.cas, signer, voter.NotBefore, time.Now())
 	if err != nil {
@@ -201,6 +201,6 @@ func (c *Cluster) issue(ctx context.Context, client Client, out Out, password st
 	}
 	return Issued{
 		Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster), Auth: auth, Etcd: c.Status.Cluster.Version, Secret: signer.ID, Expires: cert.NotAfter,
-		namespace: c.namespaceLines(ctx, client), targets: scrapeTargets(c.Status.Cluster), withoutLogin: keysWithoutLogin(c.Status, auth),
+		namespace: c.namespaceLines(ctx, client), targets: scrapeTargets(c.Status.Cluster), accessWithoutLogin: accessWithoutLogin(c.Status, auth),
 	}, nil
 }

@@ -37,7 +37,7 @@ func TestAdd(t *testing.T) {
 	_, err := c.Add(t.Context(), a)
 	must(t, err)
 	etcd.wantChanges(t, stepsOfAdd)
-	if accepted, err := c.accepts(t.Context(), "app", a.Out.password()); !accepted || err != nil {
+	if accepted, err := c.acceptsPassword(t.Context(), "app", a.Out.password()); !accepted || err != nil {
 		t.Errorf("the password in the file is no login: %v", err)
 	}
 	for file, forbidden := range map[string]fs.FileMode{".": 0o077, keyFile: 0o177, passwordFile: 0o177, certFile: 0o133, caFile: 0o133} {

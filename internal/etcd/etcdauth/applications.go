@@ -18,7 +18,7 @@ func (c *Cluster) Applications(ctx context.Context) (found Applications, err err
 		found.Clients = append(found.Clients, client.Name)
 	}
 	err = retry(ctx, "count the keys", func(ctx context.Context) error {
-		unused, err := c.unused(ctx)
+		unused, err := c.isUnused(ctx)
 		found.Exist = !unused
 		return err
 	})

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	ownKeys    = "_elastic-etcd/"
-	settledKey = ownKeys + "auth"
-	root       = secret.AdminName // the user, and its role
+	reservedPrefix = "_elastic-etcd/"
+	settledKey     = reservedPrefix + "auth"
+	root           = secret.AdminName // the user, and its role
 )
 
 // AuthRequest holds this host's inputs to the decision whether to enable auth.
@@ -53,7 +53,7 @@ func (c *Cluster) SettleAuth(ctx context.Context, r AuthRequest) (a Auth, err er
 		}
 		_, err = c.client.Put(ctx, settledKey, "settled")
 		if !f.Bootstrapped {
-			return unless(err, rpctypes.ErrNoSpace) // only the host of an initial member needs the key, so that it does not enable auth twice
+			return ignoreErrors(err, rpctypes.ErrNoSpace) // only the host of an initial member needs the key, so that it does not enable auth twice
 		}
 		return err
 	})
@@ -73,7 +73,7 @@ func (c *Cluster) AuthState(ctx context.Context, r AuthRequest) (on, due bool, e
 func (c *Cluster) facts(ctx context.Context, r AuthRequest) (f Facts, err error) {
 	f = Facts{Trigger: r.Trigger, Declined: r.Declined, Bootstrapped: r.AuthDue.Cluster() == c.Status.Cluster.ID.String()}
 	if r.Trigger == NewClient {
-		if f.Unused, err = c.unused(ctx); err != nil {
+		if f.Unused, err = c.isUnused(ctx); err != nil {
 			return f, err
 		}
 	}
@@ -88,14 +88,14 @@ func (c *Cluster) facts(ctx context.Context, r AuthRequest) (f Facts, err error)
 	return f, nil
 }
 
-func (c *Cluster) unused(ctx context.Context) (bool, error) {
+func (c *Cluster) isUnused(ctx context.Context) (bool, error) {
 	users, err := c.client.UserList(ctx)
 	if err != nil || slices.ContainsFunc(users.Users, func(name string) bool { return name != root }) {
 		return false, err
 	}
 	keys, err := c.client.Txn(ctx).Then(
-		clientv3.OpGet("\x00", clientv3.WithRange(ownKeys), clientv3.WithCountOnly()),
-		clientv3.OpGet(clientv3.GetPrefixRangeEnd(ownKeys), clientv3.WithFromKey(), clientv3.WithCountOnly()),
+		clientv3.OpGet("\x00", clientv3.WithRange(reservedPrefix), clientv3.WithCountOnly()),
+		clientv3.OpGet(clientv3.GetPrefixRangeEnd(reservedPrefix), clientv3.WithFromKey(), clientv3.WithCountOnly()),
 	).Commit()
 	if err != nil {
 		return false, err
@@ -111,11 +111,11 @@ func (c *Cluster) enable(ctx context.Context, f Facts) error {
 		}
 	}
 	_, err := c.client.UserAddWithOptions(ctx, root, "", &clientv3.UserAddOptions{NoPassword: true})
-	if err = unless(err, rpctypes.ErrUserAlreadyExist); err != nil {
+	if err = ignoreErrors(err, rpctypes.ErrUserAlreadyExist); err != nil {
 		return err
 	}
 	_, err = c.client.RoleAdd(ctx, root)
-	if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
+	if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
 	if _, err := c.client.UserGrantRole(ctx, root, root); err != nil {

@@ -41,18 +41,18 @@ func TestObstacle(t *testing.T) {
 		says string
 	}{
 		"cut short between two grants":       {Addition{Client: two}, existingClient{rights: one.Rights}, ""},
-		"cut short before its role":          {Addition{Client: one}, existingClient{user: &Client{}, rights: one.Rights, login: true}, ""},
+		"cut short before its role":          {Addition{Client: one}, existingClient{user: &Client{}, rights: one.Rights, outHasLogin: true}, ""},
 		"a role with more rights":            {Addition{Client: one}, existingClient{rights: two.Rights}, "other rights"},
-		"more rights than before":            {Addition{Client: two}, existingClient{user: &one, rights: one.Rights, login: true}, "other rights"},
+		"more rights than before":            {Addition{Client: two}, existingClient{user: &one, rights: one.Rights, outHasLogin: true}, "other rights"},
 		"another user's role":                {Addition{Client: one, Replace: true}, existingClient{otherHolder: "b"}, `"b" has a role`},
-		"the same certificate again":         {Addition{Client: bare}, existingClient{user: &bare, rights: one.Rights, login: true, marked: true}, ""},
-		"the name of a removed certificate":  {Addition{Client: one}, existingClient{marked: true}, "could be used to log in as the new client"},
+		"the same certificate again":         {Addition{Client: bare}, existingClient{user: &bare, rights: one.Rights, outHasLogin: true, hadCertificateLogin: true}, ""},
+		"the name of a removed certificate":  {Addition{Client: one}, existingClient{hadCertificateLogin: true}, "could be used to log in as the new client"},
 		"a certificate for another's user":   {Addition{Client: bare}, existingClient{user: &one, rights: one.Rights}, "exists with a password"},
-		"a password for a certificate":       {Addition{Client: one}, existingClient{user: &bare, rights: one.Rights, marked: true}, "logs in with its certificate"},
+		"a password for a certificate":       {Addition{Client: one}, existingClient{user: &bare, rights: one.Rights, hadCertificateLogin: true}, "logs in with its certificate"},
 		"a certificate for an administrator": {Addition{Client: bare, Replace: true}, existingClient{user: &Client{Roles: []string{root}}}, "did not create"},
 		"an administrator":                   {Addition{Client: one, Replace: true}, existingClient{user: &Client{Roles: []string{root}}}, "did not create"},
 	} {
-		if got := obstacle(c.add, c.has); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
+		if got := whyCannotAdd(c.add, c.has); !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%s: got %q", what, got)
 		}
 	}

@@ -31,9 +31,9 @@ type Cluster struct {
 	// PeerNames are the common names that this host's etcd admits at its peer port.
 	PeerNames []string
 
-	cas    secret.CAs
-	client *clientv3.Client
-	voter  atomic.Pointer[x509.Certificate]
+	cas       secret.CAs
+	client    *clientv3.Client
+	voterCert atomic.Pointer[x509.Certificate]
 }
 
 // maxAnswer is the maximum size of a response in bytes. The largest responses are a page of keys and the list of
@@ -49,7 +49,7 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 	c := &Cluster{Status: s, cas: cas}
 	config := cas.ClientTLS(secret.Admin())
 	config.VerifyConnection = func(state tls.ConnectionState) error {
-		c.voter.Store(state.PeerCertificates[0])
+		c.voterCert.Store(state.PeerCertificates[0])
 		return nil
 	}
 	var err error
@@ -73,7 +73,7 @@ func voterURL(c joiner.Cluster) (url string) {
 			continue
 		}
 		rank := 0
-		if before35(m.Version) {
+		if isBefore35(m.Version) {
 			rank += 2
 		}
 		if m.ID == c.Leader {
@@ -122,7 +122,7 @@ func retry(ctx context.Context, what string, work func(context.Context) error) e
 		switch {
 		case attempt < attempts && ctx.Err() == nil:
 			continue
-		case is(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty):
+		case isEtcdError(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty):
 			return exit.Refused(fmt.Errorf("%s: %w: the member does not accept the admin certificate as a login for the user root, which requires etcd's --client-cert-auth", what, err))
 		default:
 			return exit.NotNow(fmt.Errorf("%s: %w: run the command again", what, err))
@@ -130,19 +130,19 @@ func retry(ctx context.Context, what string, work func(context.Context) error) e
 	}
 }
 
-// is reports whether etcd answered with one of these errors.
-func is(err error, known ...error) bool {
+// isEtcdError reports whether etcd answered with one of these errors.
+func isEtcdError(err error, known ...error) bool {
 	return err != nil && slices.ContainsFunc(known, func(k error) bool { return errors.Is(rpctypes.Error(err), k) })
 }
 
-// unless returns err unless it is one of the known errors, which typically mean that the work is already done.
-func unless(err error, known ...error) error {
-	if is(err, known...) {
+// ignoreErrors returns err unless it is one of the known errors, which typically mean that the work is already done.
+func ignoreErrors(err error, known ...error) error {
+	if isEtcdError(err, known...) {
 		return nil
 	}
 	return err
 }
 
 func (c *Cluster) authIsOn(ctx context.Context) (bool, error) {
-	return etcdconn.AuthIsOn(ctx, pb.NewAuthClient(c.client.ActiveConnection()), len(mayRun34(c.Status.Cluster)) > 0)
+	return etcdconn.AuthIsOn(ctx, pb.NewAuthClient(c.client.ActiveConnection()), len(membersThatMayRun34(c.Status.Cluster)) > 0)
 }

@@ -27,10 +27,10 @@ type Issued struct {
 	// InstalledIn is where the application will find the files. If it is empty, that is Out.
 	InstalledIn Out
 
-	namespace    string   // the lines that set Patroni's namespace
-	formerLogins bool     // certificates of an earlier client can log in as this one
-	targets      []string // the scrape targets for Prometheus
-	withoutLogin string   // see keysWithoutLogin
+	namespace          string   // the lines that set Patroni's namespace
+	formerLogins       bool     // certificates of an earlier client can log in as this one
+	targets            []string // the scrape targets for Prometheus
+	accessWithoutLogin string   // see accessWithoutLogin
 }
 
 // Text returns the configuration for Patroni and for etcdctl, or for Prometheus if the client is for metrics only.
@@ -42,7 +42,7 @@ func (i Issued) Text() string {
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
 	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
 	if lines := i.patroni(); lines != "" {
-		fmt.Fprintf(&b, "# and make its user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installed())), lines)
+		fmt.Fprintf(&b, "# and make its user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installDir())), lines)
 	} else {
 		b.WriteString("# and make its user their owner.\n")
 	}
@@ -67,7 +67,7 @@ func (i Issued) patroni() string {
 	hosts := strings.ReplaceAll(strings.Join(i.Endpoints, ","), "https://", "")
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
 	b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses only these hosts\n")
-	for _, line := range [][2]string{{"cacert", i.installed().path(caFile)}, {"cert", i.installed().path(certFile)}, {"key", i.installed().path(keyFile)}} {
+	for _, line := range [][2]string{{"cacert", i.installDir().path(caFile)}, {"cert", i.installDir().path(certFile)}, {"key", i.installDir().path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
 	}
 	indent := "  "
@@ -92,12 +92,12 @@ func (i Issued) etcdctl() string {
 	if i.Client.MetricsOnly {
 		return ""
 	}
-	a := etcdctl.Access{Endpoint: strings.Join(i.Endpoints, ","), CA: i.installed().path(caFile), Cert: i.installed().path(certFile), Key: i.installed().path(keyFile), ByVariables: true}
+	a := etcdctl.Access{Endpoint: strings.Join(i.Endpoints, ","), CA: i.installDir().path(caFile), Cert: i.installDir().path(certFile), Key: i.installDir().path(keyFile), ByVariables: true}
 	if !i.Client.NoPassword {
 		a.User = i.Client.Name
 	}
 	if i.Password != "" {
-		a.PasswordFile = i.installed().path(passwordFile)
+		a.PasswordFile = i.installDir().path(passwordFile)
 	}
 	if n := slices.IndexFunc(i.Client.Rights, func(r Right) bool { return r.Prefix }); n >= 0 {
 		return a.Command("get --prefix -- " + format.ShellWord(i.Client.Rights[n].Key))
@@ -127,7 +127,7 @@ func (i Issued) JSON() IssuedJSON {
 	doc := IssuedJSON{
 		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints,
 		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
-		InstalledIn: string(i.installed()), Secret: i.Secret, Expires: i.Expires, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
+		InstalledIn: string(i.installDir()), Secret: i.Secret, Expires: i.Expires, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
 		Prometheus: format.OrNull(i.prometheus()),
 	}
 	if i.Password != "" {

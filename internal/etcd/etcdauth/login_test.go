@@ -73,7 +73,7 @@ func TestMayRun34(t *testing.T) {
 		for _, minor := range c.members {
 			cluster.Members = append(cluster.Members, joiner.Member{Version: version(minor)})
 		}
-		if got := mayRun34(cluster); len(got) != c.want {
+		if got := membersThatMayRun34(cluster); len(got) != c.want {
 			t.Errorf("%+v: got %d members", c, len(got))
 		}
 	}

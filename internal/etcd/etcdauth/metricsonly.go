@@ -57,11 +57,11 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 	}
 	return issued, retry(ctx, "add the client", func(ctx context.Context) error {
 		_, err := c.client.RoleAdd(ctx, metricsRole)
-		if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
+		if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 			return err
 		}
 		_, err = c.client.UserAddWithOptions(ctx, name, "", &clientv3.UserAddOptions{NoPassword: true})
-		if err = unless(err, rpctypes.ErrUserAlreadyExist); err != nil {
+		if err = ignoreErrors(err, rpctypes.ErrUserAlreadyExist); err != nil {
 			return err
 		}
 		_, err = c.client.UserGrantRole(ctx, name, metricsRole)
@@ -69,9 +69,9 @@ func (c *Cluster) addForMetrics(ctx context.Context, a Addition) (Issued, error)
 	})
 }
 
-// keysWithoutLogin describes how a client that has a certificate but no login can still access the keys of this
+// accessWithoutLogin describes how a client that has a certificate but no login can still access the keys of this
 // cluster. It returns "" if it cannot.
-func keysWithoutLogin(s joiner.Status, auth Auth) string {
+func accessWithoutLogin(s joiner.Status, auth Auth) string {
 	has := func(defect string) bool {
 		return slices.ContainsFunc(accessDefects(s.Cluster), func(e joiner.Exposure) bool { return e.Defect.Name == defect })
 	}
@@ -106,7 +106,7 @@ func (i Issued) prometheus() string {
 	var b strings.Builder
 	b.WriteString("scrape_configs:\n  - job_name: etcd\n    scheme: https\n    tls_config:\n")
 	for _, line := range [][2]string{{"ca_file", caFile}, {"cert_file", certFile}, {"key_file", keyFile}} {
-		fmt.Fprintf(&b, "      %s: %s\n", line[0], yamlString(i.installed().path(line[1])))
+		fmt.Fprintf(&b, "      %s: %s\n", line[0], yamlString(i.installDir().path(line[1])))
 	}
 	b.WriteString("    static_configs:\n      - targets:\n")
 	for _, target := range i.targets {
@@ -118,5 +118,5 @@ func (i Issued) prometheus() string {
 // textForMetrics returns the output for a metrics-only client, which is a complete Prometheus configuration.
 func (i Issued) textForMetrics() string {
 	return fmt.Sprintf("# client %s: %s\n# Its files are in %s. Copy them to %s on the host of Prometheus,\n# and make its user their owner: chown -R prometheus %s\n\n# For prometheus.yml:\n%s",
-		i.Client.Name, i.Client.Describe(), i.Out, cmp.Or(i.InstalledIn, "that path"), format.ShellWord(string(i.installed())), i.prometheus())
+		i.Client.Name, i.Client.Describe(), i.Out, cmp.Or(i.InstalledIn, "that path"), format.ShellWord(string(i.installDir())), i.prometheus())
 }

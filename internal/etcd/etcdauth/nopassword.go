@@ -49,7 +49,7 @@ func checkCommonName(client Client, taken []string) error {
 
 // takenNames returns the common names with which a certificate could be mistaken for a member's.
 func (c *Cluster) takenNames() []string {
-	names := append([]string{c.voter.Load().Subject.CommonName}, c.PeerNames...)
+	names := append([]string{c.voterCert.Load().Subject.CommonName}, c.PeerNames...)
 	for _, m := range c.Status.Cluster.Members {
 		names = append(names, m.Name)
 	}
@@ -59,7 +59,7 @@ func (c *Cluster) takenNames() []string {
 // hadCertificateLogin reports whether a certificate may exist that logs in under this name.
 func (c *Cluster) hadCertificateLogin(ctx context.Context, name string) (bool, error) {
 	_, err := c.client.RoleGet(ctx, noPasswordRole(name))
-	return err == nil, unless(err, rpctypes.ErrRoleNotFound)
+	return err == nil, ignoreErrors(err, rpctypes.ErrRoleNotFound)
 }
 
 // setLogin sets a client's password, or creates a user without a password. etcd cannot change whether an existing user
@@ -79,11 +79,11 @@ func (c *Cluster) setLogin(ctx context.Context, client Client, password string) 
 		return c.setPassword(ctx, name, password)
 	}
 	_, err = c.client.UserAddWithOptions(ctx, name, "", &clientv3.UserAddOptions{NoPassword: true})
-	if err = unless(err, rpctypes.ErrUserAlreadyExist); err != nil {
+	if err = ignoreErrors(err, rpctypes.ErrUserAlreadyExist); err != nil {
 		return err
 	}
 	_, err = c.client.RoleAdd(ctx, noPasswordRole(name))
-	if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
+	if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
 	_, err = c.client.UserGrantRole(ctx, name, noPasswordRole(name))

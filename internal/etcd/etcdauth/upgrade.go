@@ -17,17 +17,17 @@ import (
 // understand the entry that 3.4 writes. So as long as a cluster may have a 3.4 member, passwords must be set through
 // a member that runs 3.4.
 
-func before35(v joiner.Version) bool { return v.Known() && v.Major == 3 && v.Minor < 5 }
+func isBefore35(v joiner.Version) bool { return v.Known() && v.Major == 3 && v.Minor < 5 }
 
-// mayRun34 returns the members that run etcd 3.4, or might. etcd raises the cluster version only after all members
+// membersThatMayRun34 returns the members that run etcd 3.4, or might. etcd raises the cluster version only after all members
 // have reported a newer version, so the cluster version also covers members that are down.
-func mayRun34(c joiner.Cluster) (old []joiner.Member) {
+func membersThatMayRun34(c joiner.Cluster) (old []joiner.Member) {
 	has36 := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return m.Version.Major > 3 || m.Version.Minor > 5 })
-	clusterIsPast34 := c.Version.Known() && !before35(c.Version)
+	clusterIsPast34 := c.Version.Known() && !isBefore35(c.Version)
 	allUpgraded := has36 || clusterIsPast34
 	for _, m := range c.Members {
 		mightBeOld := !m.Version.Known() && !allUpgraded
-		if before35(m.Version) || mightBeOld {
+		if isBefore35(m.Version) || mightBeOld {
 			old = append(old, m)
 		}
 	}
@@ -37,7 +37,7 @@ func mayRun34(c joiner.Cluster) (old []joiner.Member) {
 // checkPasswordIsSafe returns an error unless all members would understand a password that is set
 // through this connection.
 func (c *Cluster) checkPasswordIsSafe(ctx context.Context) error {
-	old := mayRun34(c.Status.Cluster)
+	old := membersThatMayRun34(c.Status.Cluster)
 	if len(old) == 0 {
 		return nil
 	}

@@ -44,7 +44,7 @@ func (c *Cluster) List(ctx context.Context) (all Listing, err error) {
 func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
 	answer, err := c.client.UserGet(ctx, name)
 	if err != nil {
-		return nil, unless(err, rpctypes.ErrUserNotFound)
+		return nil, ignoreErrors(err, rpctypes.ErrUserNotFound)
 	}
 	user := Client{Name: name, Roles: append([]string{}, answer.Roles...), Rights: []Right{}, NoPassword: slices.Contains(answer.Roles, noPasswordRole(name))}
 	user.MetricsOnly = slices.Equal(user.Roles, []string{metricsRole})
@@ -61,7 +61,7 @@ func (c *Cluster) user(ctx context.Context, name string) (*Client, error) {
 func (c *Cluster) rightsOf(ctx context.Context, role string) (rights []Right, err error) {
 	answer, err := c.client.RoleGet(ctx, role)
 	if err != nil {
-		return nil, unless(err, rpctypes.ErrRoleNotFound)
+		return nil, ignoreErrors(err, rpctypes.ErrRoleNotFound)
 	}
 	for _, p := range answer.Perm {
 		rights = append(rights, rightOf(p))
@@ -90,7 +90,7 @@ func (c *Cluster) otherHolder(ctx context.Context, name string) (string, error) 
 // grant gives a client's role exactly the wanted rights. It is idempotent.
 func (c *Cluster) grant(ctx context.Context, want Client) error {
 	_, err := c.client.RoleAdd(ctx, want.Name)
-	if err = unless(err, rpctypes.ErrRoleAlreadyExist); err != nil {
+	if err = ignoreErrors(err, rpctypes.ErrRoleAlreadyExist); err != nil {
 		return err
 	}
 	granted, err := c.rightsOf(ctx, want.Name)
@@ -133,8 +133,8 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 			return err
 		}
 		_, err = c.client.UserDelete(ctx, name)
-		found = found || !is(err, rpctypes.ErrUserNotFound)
-		if err = unless(err, rpctypes.ErrUserNotFound); err != nil {
+		found = found || !isEtcdError(err, rpctypes.ErrUserNotFound)
+		if err = ignoreErrors(err, rpctypes.ErrUserNotFound); err != nil {
 			return err
 		}
 		other, err := c.otherHolder(ctx, name)
@@ -142,7 +142,7 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 			_, err = c.client.RoleDelete(ctx, name)
 			found = found || err == nil
 		}
-		err = unless(err, rpctypes.ErrRoleNotFound)
+		err = ignoreErrors(err, rpctypes.ErrRoleNotFound)
 		if err == nil && !found {
 			return errNoClient(name)
 		}

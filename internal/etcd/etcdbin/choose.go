@@ -32,7 +32,7 @@ func (m *Missing) Error() string {
 
 // Hint says what to do.
 func (m *Missing) Hint() string {
-	if older(m.Minor, Oldest) {
+	if isOlder(m.Minor, Oldest) {
 		return fmt.Sprintf("install the distribution's etcd %s as on the other hosts (on Debian: apt install etcd-server), or unpack a release of etcd into %s/%[1]s. The etcd packages of elastic-etcd start at version %[3]s", m.Minor, Dir, Oldest)
 	}
 	return "install the package " + PackageName(m.Minor)
@@ -43,18 +43,18 @@ func (m *Missing) Hint() string {
 // *Missing.
 func Choose(f Facts) (Package, error) {
 	chosen, err := f.choose()
-	if f.crashes(chosen) && f.has(replaysOldEntries) && f.allows(replaysOldEntries) {
-		return f.need(replaysOldEntries, "")
+	if f.crashesOnLog(chosen) && f.isInstalled(newestForOldEntries) && f.isCompatible(newestForOldEntries) {
+		return f.requirePackage(newestForOldEntries, "")
 	}
 	return chosen, err
 }
 
-// replaysOldEntries is the newest minor version that can start if the write-ahead log contains entries from etcd
+// newestForOldEntries is the newest minor version that can start if the write-ahead log contains entries from etcd
 // 3.5.
-var replaysOldEntries = joiner.Version{Major: 3, Minor: 6}
+var newestForOldEntries = joiner.Version{Major: 3, Minor: 6}
 
-// crashes reports whether an etcd that Choose may return would crash on the log of this host.
-func (f Facts) crashes(p Package) bool {
+// crashesOnLog reports whether an etcd that Choose may return would crash on the log of this host.
+func (f Facts) crashesOnLog(p Package) bool {
 	if p == (Package{}) {
 		p.Minor = f.Own
 	}
@@ -65,7 +65,7 @@ func (f Facts) crashes(p Package) bool {
 // restore or a recovery with p would then upgrade the cluster, although nobody has asked for an upgrade.
 func (f Facts) IsFallback(p Package) bool {
 	switch {
-	case f.crashes(p):
+	case f.crashesOnLog(p):
 		return true
 	case f.joinsGroup() && f.Binary == "":
 		return !f.mayJoinGroup(p)
@@ -75,39 +75,39 @@ func (f Facts) IsFallback(p Package) bool {
 		return p.Minor != f.Restore
 	}
 	intended := f.Record.Upgrade != nil || p.Minor == f.Record.Minor
-	return f.Data.Known() && older(f.Data, p.Minor) && !intended
+	return f.Data.Known() && isOlder(f.Data, p.Minor) && !intended
 }
 
 func (f Facts) choose() (Package, error) {
-	upgrade, upgrades := f.upgrade()
+	upgrade, upgrades := f.pendingUpgrade()
 	switch {
 	case f.Binary != "":
 		return Package{Etcd: f.Binary}, nil
 	case upgrades:
-		return f.need(upgrade, "an upgrade has begun to move this host to etcd "+upgrade.String())
+		return f.requirePackage(upgrade, "an upgrade has begun to move this host to etcd "+upgrade.String())
 	case f.joinsGroup():
-		return f.toJoinGroup()
+		return f.chooseForGroup()
 	case !f.Record.InUse && f.keepsOwnProgram():
 		return Package{}, nil
 	case f.Restore.Known():
-		return f.need(f.forData(f.Restore), "the snapshot was taken with etcd "+f.Restore.String())
+		return f.requirePackage(f.versionForData(f.Restore), "the snapshot was taken with etcd "+f.Restore.String())
 	case f.HasData:
-		return f.toResume()
+		return f.chooseForResume()
 	case f.Cluster.Known():
-		return f.need(f.Cluster, "the cluster has version "+f.Cluster.String())
+		return f.requirePackage(f.Cluster, "the cluster has version "+f.Cluster.String())
 	}
-	return f.toBootstrap()
+	return f.chooseForBootstrap()
 }
 
-// upgrade returns the target version of an unfinished upgrade, and whether this start uses it. If the new etcd
+// pendingUpgrade returns the target version of an unfinished upgrade, and whether this start uses it. If the new etcd
 // failed or was removed before it opened the data, the host continues with the old version.
-func (f Facts) upgrade() (to joiner.Version, use bool) {
+func (f Facts) pendingUpgrade() (to joiner.Version, use bool) {
 	u := f.Record.Upgrade
-	if u == nil || !f.HasData || f.Restore.Known() || f.downgrades(u.To) || !f.allows(u.To) {
+	if u == nil || !f.HasData || f.Restore.Known() || f.shouldDowngrade(u.To) || !f.isCompatible(u.To) {
 		return to, false
 	}
-	failed := u.Tried || !f.has(u.To)
-	mayGoBack := !f.Opened && f.allows(f.Record.Minor)
+	failed := u.Tried || !f.isInstalled(u.To)
+	mayGoBack := !f.Opened && f.isCompatible(f.Record.Minor)
 	return u.To, !failed || !mayGoBack
 }
 
@@ -118,45 +118,45 @@ func (f Facts) keepsOwnProgram() bool {
 	case !f.Own.Known():
 		return true
 	case f.Restore.Known():
-		return !older(f.Own, f.Restore)
+		return !isOlder(f.Own, f.Restore)
 	case f.HasData || f.Cluster.Known():
-		return !older(f.Own, f.Data) && !older(f.Own, f.Cluster)
+		return !isOlder(f.Own, f.Data) && !isOlder(f.Own, f.Cluster)
 	}
-	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return older(next(f.Own), v) })
+	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return isOlder(nextMinor(f.Own), v) })
 	return !tooFarBehind && cmp.Or(f.Record.BootstrapWith, f.Own) == f.Own
 }
 
-// toResume returns the etcd for a host that has data. This is the version of its last start, unless that version
+// chooseForResume returns the etcd for a host that has data. This is the version of its last start, unless that version
 // is incompatible with the data or the cluster.
-func (f Facts) toResume() (Package, error) {
+func (f Facts) chooseForResume() (Package, error) {
 	last := f.Record.Minor
 	if u := f.Record.Upgrade; u != nil && f.Opened {
 		last = u.To
 	}
 	written := slices.MaxFunc([]joiner.Version{f.Data, f.Format, f.Cluster}, compare)
 	// A recovery must not wait for a missing package if another version can do the job.
-	installedOrCanWait := f.has(last) || !f.Recovers
-	usesLast := last.Known() && f.allows(last) && installedOrCanWait
+	installedOrCanWait := f.isInstalled(last) || !f.Recovers
+	usesLast := last.Known() && f.isCompatible(last) && installedOrCanWait
 	switch {
-	case f.downgrades(last):
-		return f.need(cmp.Or(f.Cluster, f.Data), "the cluster is being downgraded")
+	case f.shouldDowngrade(last):
+		return f.requirePackage(cmp.Or(f.Cluster, f.Data), "the cluster is being downgraded")
 	case usesLast:
-		return f.need(last, "this host last ran etcd "+last.String())
+		return f.requirePackage(last, "this host last ran etcd "+last.String())
 	case written.Known():
-		return f.need(f.forData(written), "the data of this host belongs to a cluster of version "+written.String())
+		return f.requirePackage(f.versionForData(written), "the data of this host belongs to a cluster of version "+written.String())
 	}
-	return f.toBootstrap()
+	return f.chooseForBootstrap()
 }
 
-// downgrades reports whether a host that last ran version from should switch to the cluster's older version. In a
+// shouldDowngrade reports whether a host that last ran version from should switch to the cluster's older version. In a
 // downgrade, etcd first lowers the cluster version, and then converts the data of each member.
-func (f Facts) downgrades(from joiner.Version) bool {
+func (f Facts) shouldDowngrade(from joiner.Version) bool {
 	to := cmp.Or(f.Cluster, f.Data)
-	converted := !older(to, f.Data) && !older(to, f.Format)
-	return f.Downgrading && older(to, from) && converted && f.has(to)
+	converted := !isOlder(to, f.Data) && !isOlder(to, f.Format)
+	return f.Downgrading && isOlder(to, from) && converted && f.isInstalled(to)
 }
 
-// allows reports whether a version of etcd is compatible with the data and with the other members. It must be the
+// isCompatible reports whether a version of etcd is compatible with the data and with the other members. It must be the
 // cluster version or the next minor version. The version that the cluster reports takes precedence, because the data
 // may not record the current cluster version yet.
 //
@@ -164,43 +164,43 @@ func (f Facts) downgrades(from joiner.Version) bool {
 // agree on a version beforehand. If they are two minor versions apart, the newer member crashes on the first log
 // entry of the older member, and the cluster never gets a version. The newer member then restarts with an older
 // minor version that can read its data.
-func (f Facts) allows(v joiner.Version) bool {
-	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return older(next(other), v) }) {
+func (f Facts) isCompatible(v joiner.Version) bool {
+	if slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(nextMinor(other), v) }) {
 		return false
 	}
 	cluster := cmp.Or(f.Cluster, f.Data)
-	formatTooNew := older(Oldest, v) && older(v, f.Format) // etcd 3.5 ignores the storage format version
-	if older(v, f.Data) || older(v, cluster) || formatTooNew {
+	formatTooNew := isOlder(Oldest, v) && isOlder(v, f.Format) // etcd 3.5 ignores the storage format version
+	if isOlder(v, f.Data) || isOlder(v, cluster) || formatTooNew {
 		return false
 	}
-	return !cluster.Known() || !older(next(cluster), v)
+	return !cluster.Known() || !isOlder(nextMinor(cluster), v)
 }
 
-// forData returns the minor version that wrote the data, or the next minor version if only that is available.
-func (f Facts) forData(written joiner.Version) joiner.Version {
-	preferNext := f.has(next(written)) || older(written, Oldest)
-	if !f.has(written) && preferNext {
-		return next(written)
+// versionForData returns the minor version that wrote the data, or the next minor version if only that is available.
+func (f Facts) versionForData(written joiner.Version) joiner.Version {
+	preferNext := f.isInstalled(nextMinor(written)) || isOlder(written, Oldest)
+	if !f.isInstalled(written) && preferNext {
+		return nextMinor(written)
 	}
 	return written
 }
 
-// toBootstrap returns the etcd for a host whose cluster has no version yet. The initial members that are already
+// chooseForBootstrap returns the etcd for a host whose cluster has no version yet. The initial members that are already
 // running determine the choice, because the members of a cluster can be at most one minor version apart.
-func (f Facts) toBootstrap() (Package, error) {
+func (f Facts) chooseForBootstrap() (Package, error) {
 	named := cmp.Or(f.Named, f.Record.BootstrapWith)
 	fits := func(v joiner.Version) bool {
-		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return older(next(v), other) || older(next(other), v) })
+		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(nextMinor(v), other) || isOlder(nextMinor(other), v) })
 	}
 	if named.Known() && fits(named) {
-		return f.need(named, "--etcd-version names etcd "+named.String())
+		return f.requirePackage(named, "--etcd-version names etcd "+named.String())
 	}
 	wanted, why := Oldest, "this host is set up to run the etcd packages"
 	if len(f.Servers) > 0 {
 		wanted = slices.MinFunc(f.Servers, compare)
 		why = "another member runs etcd " + wanted.String()
-		if f.has(wanted) {
-			return f.need(wanted, why)
+		if f.isInstalled(wanted) {
+			return f.requirePackage(wanted, why)
 		}
 	}
 	for _, p := range slices.Backward(f.Installed) {
@@ -211,18 +211,18 @@ func (f Facts) toBootstrap() (Package, error) {
 	if len(f.Servers) == 0 {
 		wanted = cmp.Or(f.Record.Minor, newestPackaged)
 	}
-	return f.need(wanted, why)
+	return f.requirePackage(wanted, why)
 }
 
 // newestPackaged is the minor version that a message recommends to a host that has no etcd package.
 var newestPackaged = joiner.Version{Major: 3, Minor: 7}
 
-func (f Facts) has(minor joiner.Version) bool {
+func (f Facts) isInstalled(minor joiner.Version) bool {
 	_, found := Find(f.Installed, minor)
 	return found
 }
 
-func (f Facts) need(minor joiner.Version, why string) (Package, error) {
+func (f Facts) requirePackage(minor joiner.Version, why string) (Package, error) {
 	p, found := Find(f.Installed, minor)
 	if !found {
 		return p, &Missing{minor, why}

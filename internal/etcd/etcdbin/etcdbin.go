@@ -33,16 +33,16 @@ type Source struct {
 // file. That can happen while elastic-etcd is waiting, which may take months with --standby.
 type Program struct {
 	Source
-	file  os.FileInfo // identifies the binary that ran last; nil before the first run
-	ranAt time.Time
-	last  joiner.Release
-	err   error
-	known bool // a version was known before
+	file     os.FileInfo // identifies the binary that ran last; nil before the first run
+	ranAt    time.Time
+	last     joiner.Release
+	err      error
+	wasKnown bool // a version was known before
 }
 
 // Missing reports whether the version was known earlier but is unknown now, as happens while a
 // package is being installed.
-func (p *Program) Missing(now joiner.Release) bool { return p.known && !now.Known() }
+func (p *Program) Missing(now joiner.Release) bool { return p.wasKnown && !now.Known() }
 
 // TemporaryError returns why the version is unknown if another try may succeed, and "" otherwise.
 func (p *Program) TemporaryError() string {
@@ -54,7 +54,7 @@ func (p *Program) TemporaryError() string {
 
 // Release returns the version of etcd. It runs the binary only if the file may have changed.
 func (p *Program) Release(ctx context.Context) (joiner.Release, error) {
-	if !p.Given && p.unchanged() {
+	if !p.Given && p.isUnchanged() {
 		return p.last, p.err
 	}
 	return p.Run(ctx)
@@ -64,8 +64,8 @@ func (p *Program) Release(ctx context.Context) (joiner.Release, error) {
 // copied fails to run only for a moment.
 const retryAfter = 5 * time.Second
 
-// unchanged reports whether the binary is the same file as in the last run.
-func (p *Program) unchanged() bool {
+// isUnchanged reports whether the binary is the same file as in the last run.
+func (p *Program) isUnchanged() bool {
 	file, err := os.Stat(p.path())
 	retryIsDue := p.err != nil && time.Since(p.ranAt) > retryAfter
 	if err != nil || p.file == nil || retryIsDue {
@@ -89,7 +89,7 @@ func (p *Program) Run(ctx context.Context) (joiner.Release, error) {
 	if p.err != nil {
 		p.last = joiner.Release{}
 	}
-	p.known = p.known || p.err == nil
+	p.wasKnown = p.wasKnown || p.err == nil
 	return p.last, p.err
 }
 

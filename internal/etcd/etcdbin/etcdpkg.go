@@ -74,7 +74,7 @@ func Find(installed []Package, minor joiner.Version) (Package, bool) {
 // none.
 func Etcdutl(installed []Package, data joiner.Version) string {
 	for _, p := range installed {
-		if p.Etcdutl != "" && !older(p.Minor, data) {
+		if p.Etcdutl != "" && !isOlder(p.Minor, data) {
 			return p.Etcdutl
 		}
 	}
@@ -103,8 +103,8 @@ func compare(a, b joiner.Version) int {
 	return cmp.Or(cmp.Compare(a.Major, b.Major), cmp.Compare(a.Minor, b.Minor))
 }
 
-func older(a, b joiner.Version) bool { return compare(a, b) < 0 }
+func isOlder(a, b joiner.Version) bool { return compare(a, b) < 0 }
 
-func next(v joiner.Version) joiner.Version {
+func nextMinor(v joiner.Version) joiner.Version {
 	return joiner.Version{Major: v.Major, Minor: v.Minor + 1}
 }

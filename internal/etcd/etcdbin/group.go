@@ -8,18 +8,18 @@ import (
 )
 
 // joinsGroup reports whether this is a new host of a group (hosts that a cloud creates and destroys), whose etcd
-// toJoinGroup chooses. It returns false if the unit runs its own program and that program's version is unknown, so
+// chooseForGroup chooses. It returns false if the unit runs its own program and that program's version is unknown, so
 // that the unit keeps it.
 func (f Facts) joinsGroup() bool {
 	canCompareVersions := f.Record.InUse || f.Own.Known()
 	return f.JoinsGroup && !f.Restore.Known() && canCompareVersions
 }
 
-// toJoinGroup returns the etcd for a new host of a group. It prefers the next minor version if the cluster is ready
+// chooseForGroup returns the etcd for a new host of a group. It prefers the next minor version if the cluster is ready
 // for an upgrade, and otherwise the cluster's version. If the host has only an etcd that is not allowed to join,
-// toJoinGroup returns that etcd, and package joiner then makes the host wait, and explains why.
-func (f Facts) toJoinGroup() (Package, error) {
-	preferred := []joiner.Version{f.Cluster, next(f.Cluster)}
+// chooseForGroup returns that etcd, and package joiner then makes the host wait, and explains why.
+func (f Facts) chooseForGroup() (Package, error) {
+	preferred := []joiner.Version{f.Cluster, nextMinor(f.Cluster)}
 	if f.upgradesGroup() {
 		slices.Reverse(preferred)
 	}
@@ -37,7 +37,7 @@ func (f Facts) toJoinGroup() (Package, error) {
 	case len(f.Installed) > 0:
 		return slices.MaxFunc(f.Installed, func(a, b Package) int { return compare(a.Minor, b.Minor) }), nil
 	}
-	return f.need(f.Cluster, "the cluster has version "+f.Cluster.String())
+	return f.requirePackage(f.Cluster, "the cluster has version "+f.Cluster.String())
 }
 
 // upgradesGroup reports whether a new host that has both the cluster's minor version and the next one joins with the
@@ -45,14 +45,14 @@ func (f Facts) toJoinGroup() (Package, error) {
 // whose machine image merely contains both versions would upgrade itself.
 func (f Facts) upgradesGroup() bool {
 	if named := cmp.Or(f.Named, f.Record.BootstrapWith); named.Known() {
-		return f.NoUpgrade == "" && older(f.Cluster, named)
+		return f.NoUpgrade == "" && isOlder(f.Cluster, named)
 	}
 	return f.NoUpgrade == "" && f.Own != f.Cluster
 }
 
-// mayJoinGroup reports whether an etcd that toJoinGroup has returned can join now.
+// mayJoinGroup reports whether an etcd that chooseForGroup has returned can join now.
 func (f Facts) mayJoinGroup(p Package) bool {
 	minor := cmp.Or(p.Minor, f.Own)
-	isAllowedUpgrade := minor == next(f.Cluster) && f.NoUpgrade == ""
+	isAllowedUpgrade := minor == nextMinor(f.Cluster) && f.NoUpgrade == ""
 	return minor == f.Cluster || isAllowedUpgrade
 }

@@ -38,9 +38,9 @@ func (c Config) loadedCommand() (execStart, error) {
 	return own, err
 }
 
-// forwarded returns the flags that ExecStart= passes to a script and that the script passes on to etcd, as
+// forwardedFlags returns the flags that ExecStart= passes to a script and that the script passes on to etcd, as
 // Flatcar's etcd-wrapper does.
-func (c Config) forwarded() (flags []string) {
+func (c Config) forwardedFlags() (flags []string) {
 	if c.start.At.File == "" || c.start.Opaque {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (c Config) forwarded() (flags []string) {
 // resulting settings and the new value of ExecStart=, which is "" if the command is unchanged. The flags for the
 // member's name, URLs and directories are kept, because the script may need them.
 func (c Config) withoutForwarded() (Config, string) {
-	flags := slices.DeleteFunc(c.forwarded(), func(flag string) bool { return !slices.Contains(bootstrap, flag) })
+	flags := slices.DeleteFunc(c.forwardedFlags(), func(flag string) bool { return !slices.Contains(bootstrapFlags, flag) })
 	if len(flags) == 0 || c.File != "" {
 		return c, ""
 	}

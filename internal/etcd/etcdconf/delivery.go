@@ -12,14 +12,14 @@ import (
 )
 
 var (
-	// bootstrap are the settings with which etcd would discover or bootstrap a cluster by itself.
-	bootstrap = []string{
+	// bootstrapFlags are the settings with which etcd would discover or bootstrap a cluster by itself.
+	bootstrapFlags = []string{
 		"initial-cluster", "initial-cluster-state", "initial-cluster-token", "force-new-cluster", "proxy",
 		"discovery", "discovery-srv", "discovery-srv-name", "discovery-proxy", "discovery-fallback", "discovery-token", "discovery-endpoints",
 	}
-	// decided are the flags that a decision replaces or removes. A decision is the settings that package joiner has
+	// decisionFlags are the flags that a decision replaces or removes. A decision is the settings that package joiner has
 	// chosen for the next start.
-	decided = append([]string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}, bootstrap...)
+	decisionFlags = append([]string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}, bootstrapFlags...)
 )
 
 // Files are the paths to which a decision is written if etcd uses a configuration file or an HTTP proxy.
@@ -68,7 +68,7 @@ func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err err
 	case command != "" && reaches:
 		out.Command, out.Variables = command, stripped.variablesFor(d)
 	case c.File != "" && reaches:
-		out.Merged, err = c.Merged(c.inFile(d))
+		out.Merged, err = c.Merged(c.decisionForFile(d))
 	case c.File != "": // etcd ignores variables if it has a configuration file
 	case out.Command != "":
 		out.Variables = d
@@ -108,7 +108,7 @@ func withoutFlags(d joiner.EtcdConfig, flags []string) joiner.EtcdConfig {
 
 // overridingFlags returns the flags on etcd's command line that would override a decision.
 func (c Config) overridingFlags() []string {
-	all := decided
+	all := decisionFlags
 	if c.File != "" {
 		all = []string{"config-file"}
 	}

@@ -34,7 +34,7 @@ func (c Config) Explicit(flag string) string {
 	isHostName := v.Text == host || v.Text == "localhost"
 	switch {
 	case v.From == Flag:
-	case v.From == Derived, v.Text == stockValues[flag], c.files != nil && v.Place == c.files.own:
+	case v.From == Derived, v.Text == stockValues[flag], c.files != nil && v.Place == c.files.decisionFile:
 		return ""
 	case flag == "name" && strings.HasPrefix(v.Place, "Environment=") && isHostName: // ETCD_NAME=%H in the unit of a package
 		return ""

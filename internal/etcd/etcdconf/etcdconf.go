@@ -85,8 +85,8 @@ func OfUnit(u generator.Unit, ownFile string) Config {
 	u = withOwnCommand(u)
 	own := cmp.Or(ownFile, "/run/elastic-etcd/"+u.Name+".env")
 	written := []string{ownFile, FilesOf("", u.Name).Pointer, FilesOf("", u.Name).NoProxy}
-	c := ofProcess(u, u.Process(written...), files{own: own})
-	trusted := ofProcess(u, u.OnlyRoots().Process(written...), files{own: own, onlyTrusted: true})
+	c := ofProcess(u, u.Process(written...), files{decisionFile: own})
+	trusted := ofProcess(u, u.OnlyRoots().Process(written...), files{decisionFile: own, onlyTrusted: true})
 	for _, flag := range slices.Concat(c.Flags(), trusted.Flags()) {
 		if v := c.values[flag]; v.Text != trusted.Get(flag) || c.Path(flag) != trusted.Path(flag) {
 			v.Untrusted = true
@@ -98,7 +98,7 @@ func OfUnit(u generator.Unit, ownFile string) Config {
 	if file := c.values["config-file"]; file.Text != "" {
 		withFile := c
 		withFile.readFile(c.Path("config-file"), file.Untrusted)
-		if withFile.ReadErr == nil || !c.Launch.indirect() { // a script may still write the file, or a container image may contain it
+		if withFile.ReadErr == nil || !c.Launch.isIndirect() { // a script may still write the file, or a container image may contain it
 			return withFile
 		}
 	}
@@ -155,7 +155,7 @@ func (c Config) Clashes() []string {
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.flags)), func(flag string) bool {
 		_, set := c.start.Env[unitfile.Variable(flag)]
-		replaced := c.canRewriteCommand() && slices.Contains(decided, flag)
+		replaced := c.canRewriteCommand() && slices.Contains(decisionFlags, flag)
 		return !set || replaced
 	})
 }

@@ -27,8 +27,8 @@ const (
 	Container        // podman, docker or nerdctl, which a script may run
 )
 
-// indirect reports whether etcd's command line is built by something other than the unit.
-func (l Launch) indirect() bool { return l == Script || l == Container }
+// isIndirect reports whether etcd's command line is built by something other than the unit.
+func (l Launch) isIndirect() bool { return l == Script || l == Container }
 
 // launchOf returns how a unit starts etcd and which arguments etcd receives, judging only by the unit's command.
 func launchOf(u generator.Unit, p generator.Process) (Launch, []string) {
@@ -57,18 +57,18 @@ func isEtcd(word string) bool {
 
 // files reads the scripts and environment files that are involved in starting etcd.
 type files struct {
-	user        User   // the user who reads them when the unit starts
-	own         string // the environment file to which elastic-etcd writes its decision
-	onlyTrusted bool   // skip the files that a user other than root can change
+	user         User   // the user who reads them when the unit starts
+	decisionFile string // the environment file to which elastic-etcd writes its decision
+	onlyTrusted  bool   // skip the files that a user other than root can change
 
-	readsOwn  bool    // a script or a container reads decisionFile
-	untrusted []error // the reason for each file that was skipped
+	readsDecisionFile bool    // a script or a container reads decisionFile
+	untrusted         []error // the reason for each file that was skipped
 }
 
 // read reads a file with the permissions of the unit's user, because that user may have chosen the path.
 func (f *files) read(path string, own []byte) (content []byte, err error) {
-	if path == f.own {
-		f.readsOwn = true
+	if path == f.decisionFile {
+		f.readsDecisionFile = true
 		return own, nil
 	}
 	if _, err := os.Stat(path); err != nil {
@@ -151,14 +151,14 @@ func (c *Config) readStarts() {
 	// The unit's variables still identify the member if it is unknown what etcd receives, or if the variables do
 	// not reach etcd.
 	for flag, v := range c.variablesOfUnit() {
-		if _, set := c.values[flag]; !set && slices.Contains(identity, flag) {
+		if _, set := c.values[flag]; !set && slices.Contains(identityFlags, flag) {
 			c.values[flag] = v
 		}
 	}
 }
 
-// identity are the settings that say which member etcd is.
-var identity = []string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}
+// identityFlags are the settings that say which member etcd is.
+var identityFlags = []string{"name", "data-dir", "wal-dir", "initial-advertise-peer-urls"}
 
 func (c Config) variablesOfUnit() map[string]Value {
 	values := map[string]Value{}

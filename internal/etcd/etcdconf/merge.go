@@ -28,7 +28,7 @@ func (c Config) merged(d joiner.EtcdConfig) (document, error) {
 	}
 	merged := document{}
 	for key, raw := range c.document {
-		if lower := strings.ToLower(key); !slices.Contains(bootstrap, lower) && lower != "discovery-config" {
+		if lower := strings.ToLower(key); !slices.Contains(bootstrapFlags, lower) && lower != "discovery-config" {
 			merged[key] = raw
 		}
 	}

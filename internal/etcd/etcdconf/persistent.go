@@ -12,7 +12,7 @@ import (
 func (c Config) Persistent() map[string]string {
 	all := map[string]string{}
 	for flag, v := range c.values {
-		if !slices.Contains(decided, flag) {
+		if !slices.Contains(decisionFlags, flag) {
 			all[flag] = v.Text
 		}
 	}

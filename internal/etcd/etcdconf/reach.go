@@ -61,7 +61,7 @@ func (c Config) trace(d joiner.EtcdConfig) (uncertainty string, err error) {
 // traceFile is like trace, for an etcd with a configuration file. That etcd must receive the path of the merged
 // copy.
 func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
-	if err := c.checkCommand(); err != nil && !c.Launch.indirect() {
+	if err := c.checkCommand(); err != nil && !c.Launch.isIndirect() {
 		return "", err
 	}
 	const variable = "ETCD_CONFIG_FILE"
@@ -72,25 +72,25 @@ func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 	for _, s := range c.possibleStarts(environ, nil) {
 		found.uncertainty = cmp.Or(found.uncertainty, s.Uncertainty)
 		switch got := c.settingsOf(s)["config-file"]; {
-		case got.Text == merged, got.From == Flag && !c.Launch.indirect():
+		case got.Text == merged, got.From == Flag && !c.Launch.isIndirect():
 		case got.From == Flag:
 			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to /etc/elastic-etcd/elastic-etcd.conf", c.placeOfFlag(s, "config-file"), variable, c.File), "")
 			if s.Container != nil && !s.Env[variable].Inherited {
-				found.lacks(s, variable)
+				found.addMissingVariable(s, variable)
 			}
 		case got.From == Variable:
 			found.add(fmt.Sprintf("move %s from %s to /etc/elastic-etcd/elastic-etcd.conf", variable, s.Env[variable].At), "")
 			if s.Container != nil {
-				found.lacks(s, variable)
+				found.addMissingVariable(s, variable)
 			}
 		default:
-			found.lacks(s, variable)
+			found.addMissingVariable(s, variable)
 		}
 		if onHost, _ := s.Container.HostPath(merged); onHost != merged {
 			found.add(fmt.Sprintf("add -v %s:%[1]s:ro after %s %s in %s", filepath.Dir(merged), s.Container.Engine, s.Container.Verb, s.Container.At), "")
 		}
 		if s.Container != nil {
-			c.compareMounted(s, c.inFile(d).DataDir, joiner.Setting{Flag: "data-dir", Value: d.DataDir}, &found)
+			c.compareMounted(s, c.decisionForFile(d).DataDir, joiner.Setting{Flag: "data-dir", Value: d.DataDir}, &found)
 		}
 	}
 	return c.explain(found)
@@ -99,7 +99,7 @@ func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 // possibleStartsWith returns the ways in which etcd may be started once the drop-in sets these variables.
 func (c Config) possibleStartsWith(variables joiner.EtcdConfig) []launch.Start {
 	environ := maps.Clone(c.process.Environ)
-	for _, flag := range bootstrap {
+	for _, flag := range bootstrapFlags {
 		delete(environ, unitfile.Variable(flag))
 	}
 	for _, s := range variables.Settings() {
@@ -116,10 +116,10 @@ func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
 	}
 	// A decision contains paths on the host. If a setting already leads etcd to the same directory, it must not
 	// change.
-	if c.Launch.indirect() && d.DataDir == c.Path("data-dir") && d.DataDir != c.Get("data-dir") {
+	if c.Launch.isIndirect() && d.DataDir == c.Path("data-dir") && d.DataDir != c.Get("data-dir") {
 		d.DataDir = c.process.Environ["ETCD_DATA_DIR"]
 	}
-	if c.Launch.indirect() && d.WALDir == c.Path("wal-dir") && d.WALDir != c.Get("wal-dir") {
+	if c.Launch.isIndirect() && d.WALDir == c.Path("wal-dir") && d.WALDir != c.Get("wal-dir") {
 		d.WALDir = c.process.Environ["ETCD_WAL_DIR"]
 	}
 	var clashing []string
@@ -133,9 +133,9 @@ func (c Config) variablesFor(d joiner.EtcdConfig) joiner.EtcdConfig {
 	return withoutFlags(d, clashing)
 }
 
-// inFile returns a decision in the form in which it is written to the copy of the configuration file. A decision
+// decisionForFile returns a decision in the form in which it is written to the copy of the configuration file. A decision
 // contains paths on the host, but a container must keep the paths under which it mounts those directories.
-func (c Config) inFile(d joiner.EtcdConfig) joiner.EtcdConfig {
+func (c Config) decisionForFile(d joiner.EtcdConfig) joiner.EtcdConfig {
 	if c.Launch == Container && c.Get("data-dir") != "" {
 		d.DataDir = c.Get("data-dir")
 	}
@@ -149,7 +149,7 @@ func (c Config) inFile(d joiner.EtcdConfig) joiner.EtcdConfig {
 // docker and podman treat quotes as part of the value, so a value is quoted only if that is necessary.
 func (c Config) ownFile(variables joiner.EtcdConfig) []byte {
 	quoted, err := unitfile.Render(unitfile.Env, variables, unitfile.Options{})
-	if err != nil || c.files == nil || !c.files.readsOwn {
+	if err != nil || c.files == nil || !c.files.readsDecisionFile {
 		return nil
 	}
 	lines := []byte{}
@@ -162,8 +162,8 @@ func (c Config) ownFile(variables joiner.EtcdConfig) []byte {
 	return lines
 }
 
-// overriding are the settings that make etcd ignore the list of members, each with the value that is harmless.
-var overriding = map[string]string{
+// harmlessValues are the settings that make etcd ignore the list of members, each with the value that is harmless.
+var harmlessValues = map[string]string{
 	"config-file": "", "discovery": "", "discovery-srv": "", "discovery-token": "", "discovery-endpoints": "",
 	"force-new-cluster": "false", "proxy": "off",
 }
@@ -176,23 +176,23 @@ func (c Config) compare(s launch.Start, d joiner.EtcdConfig, found *obstacles) {
 		v, variable := got[want.Flag], unitfile.Variable(want.Flag)
 		_, twice := s.Env[variable]
 		isDir := want.Flag == "data-dir" || want.Flag == "wal-dir"
-		switch kept := slices.Contains(identity, want.Flag); {
+		switch kept := slices.Contains(identityFlags, want.Flag); {
 		case v.From == Flag && twice && !kept: // etcd fails to start if both are set
-			c.remove(s, v, want.Flag, found)
+			c.recordOverride(s, v, want.Flag, found)
 		case kept && !launch.Known(v.Text):
 			found.uncertainty = cmp.Or(found.uncertainty, fmt.Sprintf("%s sets %s to a value that is known only at run time", v.Place, want.Flag))
 		case isDir && s.Container != nil:
 			c.compareMounted(s, v.Text, want, found)
 		case isDir && c.sameDir(s, v.Text, want.Value), !isDir && sameList(v.Text, want.Value):
 		case v.From == Flag, v.From == Variable && s.Container == nil:
-			c.remove(s, v, want.Flag, found)
+			c.recordOverride(s, v, want.Flag, found)
 		default:
-			found.lacks(s, variable)
+			found.addMissingVariable(s, variable)
 		}
 	}
-	for _, flag := range slices.Sorted(maps.Keys(overriding)) {
-		if v := got[flag]; v.Text != "" && v.Text != overriding[flag] {
-			c.remove(s, v, flag, found)
+	for _, flag := range slices.Sorted(maps.Keys(harmlessValues)) {
+		if v := got[flag]; v.Text != "" && v.Text != harmlessValues[flag] {
+			c.recordOverride(s, v, flag, found)
 		}
 	}
 }
@@ -260,8 +260,8 @@ func (o *obstacles) add(sentence, word string) {
 	}
 }
 
-// remove records that a flag or an assignment overrides the decision, and must be removed.
-func (c Config) remove(s launch.Start, v Value, flag string, found *obstacles) {
+// recordOverride records that a flag or an assignment overrides the decision, and must be removed.
+func (c Config) recordOverride(s launch.Start, v Value, flag string, found *obstacles) {
 	variable := unitfile.Variable(flag)
 	switch {
 	case v.From == Variable:
@@ -270,28 +270,28 @@ func (c Config) remove(s launch.Start, v Value, flag string, found *obstacles) {
 		found.add("remove --config-file from "+c.placeOfFlag(s, flag)+", and write the settings of that file as variables, such as ETCD_NAME=n1", "")
 	default:
 		found.add("remove … from "+c.placeOfFlag(s, flag), "--"+flag)
-		_, unwanted := overriding[flag]
+		_, unwanted := harmlessValues[flag]
 		containerLacksIt := s.Container != nil && s.Barrier == nil && !s.Env[variable].Inherited
 		if containerLacksIt && !unwanted {
-			found.lacks(s, variable)
+			found.addMissingVariable(s, variable)
 		}
 	}
 }
 
 func (c Config) placeOfFlag(s launch.Start, flag string) string {
-	if slices.Contains(c.forwarded(), flag) {
+	if slices.Contains(c.forwardedFlags(), flag) {
 		return "ExecStart="
 	}
 	return s.At.String()
 }
 
-// lacks records that a variable does not reach etcd. It records nothing if the start could not be fully analyzed,
+// addMissingVariable records that a variable does not reach etcd. It records nothing if the start could not be fully analyzed,
 // because the variable may then reach etcd after all.
-func (o *obstacles) lacks(s launch.Start, variable string) {
+func (o *obstacles) addMissingVariable(s launch.Start, variable string) {
 	c := s.Container
 	switch {
 	case s.Uncertainty != "":
-	case drops(s.Barrier, variable):
+	case dropsVariable(s.Barrier, variable):
 		o.add(fmt.Sprintf("%s in %s drops variables: %s", s.Barrier.What, s.Barrier.At, s.Barrier.Fix), "")
 	case c == nil:
 		o.add("export … before "+s.At.String(), variable)
@@ -304,8 +304,8 @@ func (o *obstacles) lacks(s launch.Start, variable string) {
 	}
 }
 
-// drops reports whether b is not nil, and drops this variable before etcd gets it.
-func drops(b *launch.Barrier, variable string) bool {
+// dropsVariable reports whether b is not nil, and drops this variable before etcd gets it.
+func dropsVariable(b *launch.Barrier, variable string) bool {
 	if b == nil {
 		return false
 	}

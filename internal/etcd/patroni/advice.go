@@ -23,7 +23,7 @@ func firstOf[T Cluster | Obstacle](all []T) []T { return all[:min(len(all), maxL
 // starting. The parameter resume lists the clusters that must be resumed after the change.
 func (v Verdict) Refusal(resume []Cluster) string {
 	var harms, remedies []string
-	for _, o := range firstOf(slices.DeleteFunc(slices.Clone(v.Obstacles), func(o Obstacle) bool { return !o.refuses() })) {
+	for _, o := range firstOf(slices.DeleteFunc(slices.Clone(v.Obstacles), func(o Obstacle) bool { return !o.justifiesRefusal() })) {
 		harms, remedies = append(harms, o.Harm()), append(remedies, o.Remedy())
 	}
 	if len(v.Exposed) > 0 {
@@ -39,12 +39,12 @@ func (v Verdict) Refusal(resume []Cluster) string {
 	return text
 }
 
-func (o Obstacle) refuses() bool { return o.Certain && o.New }
+func (o Obstacle) justifiesRefusal() bool { return o.Certain && o.New }
 
 // Warnings describes the obstacles that do not justify a refusal.
 func (v Verdict) Warnings() (warnings []string) {
 	for _, o := range firstOf(v.Obstacles) {
-		if !o.refuses() {
+		if !o.justifiesRefusal() {
 			warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
 		}
 	}
@@ -81,7 +81,7 @@ func (v Verdict) harm() string {
 		version, _ := c.Lacks(LoginFix)
 		name := fmt.Sprintf("%q (Patroni %s", c.Dir, version)
 		if c.Paused {
-			name += fmt.Sprintf(", whose node %.80q has not noticed the pause yet", c.unpaused()[0])
+			name += fmt.Sprintf(", whose node %.80q has not noticed the pause yet", c.unpausedNodes()[0])
 		}
 		names = append(names, name+")")
 	}
@@ -150,11 +150,11 @@ func (ch Change) howToResume(clusters []Cluster) string {
 		first = "make sure that Patroni's etcd3 section has its username, its password and use_proxies: true, and let it log in"
 	}
 	return fmt.Sprintf("%s. While it is paused, that leaves PostgreSQL running, provided that its unit has KillMode=process. On each of its nodes, run: %s; and once %s shows the leader, run: %s",
-		first, strings.Join(restarts(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), strings.Join(Resume(clusters), "; "))
+		first, strings.Join(restartCommands(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), strings.Join(Resume(clusters), "; "))
 }
 
-// restarts returns the commands that restart the nodes. It uses the unit names from this host if they are known.
-func restarts(clusters []Cluster) (commands []string) {
+// restartCommands returns the commands that restart the nodes. It uses the unit names from this host if they are known.
+func restartCommands(clusters []Cluster) (commands []string) {
 	for _, c := range firstOf(clusters) {
 		command := "systemctl restart UNIT (Patroni's unit there: in Debian's layout, that is systemctl restart patroni@VERSION-CLUSTER)"
 		if len(c.Local.Units) > 0 {

@@ -30,7 +30,7 @@ func Check(ctx context.Context, store Store, etcd joiner.ID, root string, ch Cha
 	if err != nil && !outOfTime {
 		return Verdict{}, true, err
 	}
-	old := slices.DeleteFunc(found.Clusters, func(c Cluster) bool { return c.has(LoginFix) })
+	old := slices.DeleteFunc(found.Clusters, func(c Cluster) bool { return c.hasFix(LoginFix) })
 	if len(old) == 0 {
 		return Verdict{}, found.Partial, nil
 	}

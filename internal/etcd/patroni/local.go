@@ -24,7 +24,7 @@ type Local struct {
 type instance struct {
 	Config
 	file, unit string
-	runs       bool
+	isRunning  bool
 }
 
 // Locate returns a copy of the clusters in which Local is filled in. The host's files are below root.
@@ -56,8 +56,8 @@ func (c *Cluster) locate(own []instance) {
 	}
 	named := slices.IndexFunc(own, func(in instance) bool { return stem(in.file) == in.Scope })
 	switch {
-	case own[0].runs:
-		own = slices.DeleteFunc(own, func(in instance) bool { return !in.runs })
+	case own[0].isRunning:
+		own = slices.DeleteFunc(own, func(in instance) bool { return !in.isRunning })
 		c.Local.Node = &own[0].Config
 	case named >= 0:
 		own = own[named : named+1]
@@ -77,7 +77,7 @@ func (c *Cluster) locate(own []instance) {
 func instances(root string) (all []instance) {
 	root = cmp.Or(root, "/")
 	for _, pid := range names(root, "/proc") {
-		if in, ok := running(root, pid); ok {
+		if in, ok := runningInstance(root, pid); ok {
 			all = append(all, in)
 		}
 	}
@@ -89,10 +89,10 @@ func instances(root string) (all []instance) {
 	return all
 }
 
-// running returns the Patroni instance that a process is running. It accepts only a process that the system's
+// runningInstance returns the Patroni instance that a process is running. It accepts only a process that the system's
 // service manager has started, because any user can run a program named patroni, and the paths of a process in a
 // container are not valid on the host.
-func running(root, pid string) (in instance, ok bool) {
+func runningInstance(root, pid string) (in instance, ok bool) {
 	if _, err := strconv.Atoi(pid); err != nil {
 		return in, false
 	}
@@ -111,7 +111,7 @@ func running(root, pid string) (in instance, ok bool) {
 		in.file = path.Join("/", dir, in.file)
 	}
 	stored, ok := readConfig(root, in.file)
-	in.Config, in.runs = stored.withEnviron(environ), true
+	in.Config, in.isRunning = stored.withEnviron(environ), true
 	if in.Namespace != stored.Namespace { // with this file, patronictl would look in the wrong namespace
 		in.file = ""
 	}

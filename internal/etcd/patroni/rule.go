@@ -70,7 +70,7 @@ type Obstacle struct {
 func Judge(clusters []Cluster, ch Change) Verdict {
 	v := Verdict{Change: ch}
 	for _, c := range clusters {
-		if c.has(LoginFix) {
+		if c.hasFix(LoginFix) {
 			continue
 		}
 		switch {
@@ -103,9 +103,9 @@ func (ch Change) obstacle(c Cluster) (o Obstacle, found bool) {
 	}
 	o, isFatal := Obstacle{Cluster: c, Login: !ch.Auth}, requiresLogin
 	if o.Login {
-		isFatal = hasNewErrors
+		isFatal = hasNewErrorFormat
 	}
-	if own := c.Local.Node; own != nil && c.isOld(own.Name) {
+	if own := c.Local.Node; own != nil && c.isOldNode(own.Name) {
 		o.Certain = !own.UsesProxies
 		if o.Login {
 			o.Certain = own.HasLogin
@@ -118,7 +118,7 @@ func (ch Change) obstacle(c Cluster) (o Obstacle, found bool) {
 
 // affectsOldPatroni reports whether a member runs, or will run, a release on which an old Patroni can fail.
 func (ch Change) affectsOldPatroni() bool {
-	return ch.involves(requiresLogin) || ch.involves(hasNewErrors)
+	return ch.involves(requiresLogin) || ch.involves(hasNewErrorFormat)
 }
 
 // involves reports whether a member runs, or will run, a release for which trait is true.
@@ -133,30 +133,30 @@ func requiresLogin(r joiner.Release) bool {
 	if r.Major == 3 && isPatched {
 		return r.Patch >= since
 	}
-	return hasNewErrors(r)
+	return hasNewErrorFormat(r)
 }
 
-// hasNewErrors reports whether the JSON gateway of a release returns the text of an error only in the "message"
+// hasNewErrorFormat reports whether the JSON gateway of a release returns the text of an error only in the "message"
 // field.
-func hasNewErrors(r joiner.Release) bool {
+func hasNewErrorFormat(r joiner.Release) bool {
 	if r.Major == 3 {
 		return r.Minor >= 6
 	}
 	return r.Major > 3
 }
 
-// isOld reports whether a node is registered under that name, and lacks LoginFix.
-func (c Cluster) isOld(name string) bool {
+// isOldNode reports whether a node is registered under that name, and lacks LoginFix.
+func (c Cluster) isOldNode(name string) bool {
 	return slices.ContainsFunc(c.Nodes, func(n Node) bool {
 		_, old := LoginFix.For(n.Version)
 		return old && n.Name == name
 	})
 }
 
-func (c Cluster) isPaused() bool { return c.Paused && len(c.unpaused()) == 0 }
+func (c Cluster) isPaused() bool { return c.Paused && len(c.unpausedNodes()) == 0 }
 
-// unpaused returns the names of the nodes that have not noticed a pause.
-func (c Cluster) unpaused() (names []string) {
+// unpausedNodes returns the names of the nodes that have not noticed a pause.
+func (c Cluster) unpausedNodes() (names []string) {
 	for _, n := range c.Nodes {
 		if !n.Paused {
 			names = append(names, n.Name)

@@ -38,7 +38,7 @@ func (c *Cluster) setConfig(config []byte) {
 	c.Paused = isTrue(text("pause"))
 	c.Failsafe = isTrue(text("failsafe_mode")) && c.HasFailsafe()
 	c.Timeouts = Timeouts{TTL: seconds("ttl", 30), LoopWait: seconds("loop_wait", 10), Retry: seconds("retry_timeout", 10)}
-	if c.has(adjustsTimeouts) {
+	if c.hasFix(adjustsTimeouts) {
 		c.Timeouts = c.Timeouts.adjusted()
 	}
 }
@@ -55,7 +55,7 @@ func (t Timeouts) adjusted() Timeouts {
 }
 
 // HasFailsafe reports whether all nodes know the setting failsafe_mode.
-func (c Cluster) HasFailsafe() bool { return c.has(hasFailsafe) }
+func (c Cluster) HasFailsafe() bool { return c.hasFix(hasFailsafe) }
 
 // FailsafeCondition describes the condition under which failsafe_mode keeps the primary running.
 func (c Cluster) FailsafeCondition() string {

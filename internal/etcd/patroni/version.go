@@ -56,7 +56,7 @@ func (c Cluster) Lacks(f Fix) (lowest Version, lacks bool) {
 	return lowest, lacks
 }
 
-func (c Cluster) has(f Fix) bool {
+func (c Cluster) hasFix(f Fix) bool {
 	_, lacks := c.Lacks(f)
 	return !lacks
 }

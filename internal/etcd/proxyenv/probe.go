@@ -116,8 +116,8 @@ func dialDirect(ctx context.Context, target string) answer {
 }
 
 var (
-	errDenied = errors.New("the proxy denies the connection")
-	errMember = errors.New("the server asks for a certificate")
+	errDenied               = errors.New("the proxy denies the connection")
+	errCertificateRequested = errors.New("the server asks for a certificate")
 )
 
 // dialProxied returns connected only if etcd itself responds, either with its version or with a request for a
@@ -132,7 +132,7 @@ func dialProxied(ctx context.Context, proxy *url.URL, target string) answer {
 	}
 	resp, err := transportVia(proxy).RoundTrip(req)
 	switch {
-	case errors.Is(err, errMember):
+	case errors.Is(err, errCertificateRequested):
 		return connected
 	case errors.Is(err, errDenied), errors.Is(err, syscall.ECONNREFUSED):
 		return refused
@@ -159,7 +159,7 @@ func transportVia(proxy *url.URL) *http.Transport {
 		DialTLSContext:    new(tls.Dialer).DialContext, // verifies the certificate of an https proxy, which may receive a password
 		TLSClientConfig: &tls.Config{
 			InsecureSkipVerify:   true, // safe, because neither a certificate nor data is sent to the member
-			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return nil, errMember },
+			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return nil, errCertificateRequested },
 		},
 		OnProxyConnectResponse: func(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
 			if denies(resp) {

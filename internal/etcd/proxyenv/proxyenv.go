@@ -118,15 +118,15 @@ func (f Facts) NoProxy() string {
 	case f.Vars.NoProxy == "*", len(unlimited.Proxied(slices.Concat(f.Peers, f.Gateway))) == 0:
 		return ""
 	case f.KeepsProxy():
-		return f.extended(hostPorts(f.Vars.Proxied(f.Gateway)))
+		return f.noProxyWith(hostPorts(f.Vars.Proxied(f.Gateway)))
 	case f.Shared:
-		return f.extended(append([]string{"0.0.0.0/0", "::/0"}, domains(slices.Concat(f.Peers, f.Gateway))...))
+		return f.noProxyWith(append([]string{"0.0.0.0/0", "::/0"}, domains(slices.Concat(f.Peers, f.Gateway))...))
 	}
 	return "*"
 }
 
-// extended returns NO_PROXY with more entries, or "" if there are none.
-func (f Facts) extended(entries []string) string {
+// noProxyWith returns NO_PROXY with more entries, or "" if there are none.
+func (f Facts) noProxyWith(entries []string) string {
 	if len(entries) == 0 {
 		return ""
 	}

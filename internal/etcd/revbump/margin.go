@@ -21,15 +21,15 @@ const (
 const Limit = 1 << 62
 
 // Revision returns the revision to which old is raised.
-func Revision(old int64, now time.Time) int64 { return int64(above(uint64(old), perWrite, now)) }
+func Revision(old int64, now time.Time) int64 { return int64(jumpAbove(uint64(old), perWrite, now)) }
 
 // Index returns the raft index to which old is raised.
-func Index(old uint64, now time.Time) uint64 { return above(old, perWrite, now) }
+func Index(old uint64, now time.Time) uint64 { return jumpAbove(old, perWrite, now) }
 
 // Term returns the raft term to which old is raised.
-func Term(old uint64, now time.Time) uint64 { return above(old, perElection, now) }
+func Term(old uint64, now time.Time) uint64 { return jumpAbove(old, perElection, now) }
 
-func above(old uint64, tick time.Duration, now time.Time) uint64 {
+func jumpAbove(old uint64, tick time.Duration, now time.Time) uint64 {
 	clock := uint64(max(now.Sub(epoch), minAge) / tick)
 	if old >= clock { // this host's clock is behind, or an earlier jump went further
 		return old + clock

@@ -32,12 +32,12 @@ func probeAll(ctx context.Context, p Prober, endpoints []Endpoint) []error {
 	})
 }
 
-// served returns the endpoints that a member serves, at its advertised URLs and at its listen URLs. The v2 API is
+// probeServed returns the endpoints that a member serves, at its advertised URLs and at its listen URLs. The v2 API is
 // included only if it has keys, because it is often enabled although no client uses it.
-func served(ctx context.Context, p Prober, advertised, listeners []string) (all []Endpoint) {
+func probeServed(ctx context.Context, p Prober, advertised, listeners []string) (all []Endpoint) {
 	var candidates []Endpoint
-	advertised = dialable(advertised)
-	for _, url := range dialable(slices.Concat(advertised, listeners)) {
+	advertised = dialableURLs(advertised)
+	for _, url := range dialableURLs(slices.Concat(advertised, listeners)) {
 		for _, api := range []API{GRPC, Gateway, V2} {
 			candidates = append(candidates, Endpoint{API: api, URL: url, Advertised: slices.Contains(advertised, url)})
 		}
@@ -52,8 +52,8 @@ func served(ctx context.Context, p Prober, advertised, listeners []string) (all 
 	return all
 }
 
-// losses probes the endpoints, and returns those that do not work as they did before.
-func losses(ctx context.Context, p Prober, endpoints []Endpoint) (lost []Loss) {
+// probeLosses probes the endpoints, and returns those that do not work as they did before.
+func probeLosses(ctx context.Context, p Prober, endpoints []Endpoint) (lost []Loss) {
 	for i, err := range probeAll(ctx, p, endpoints) {
 		e := endpoints[i]
 		stillUnverified := e.Unverified && errors.Is(err, errCommonName)
@@ -87,7 +87,7 @@ func whyGatewayIsDead(ctx context.Context, p Prober, m joiner.Member) (cause err
 	if !m.Health.QuorumConfirmed {
 		return nil
 	}
-	for _, url := range dialable(m.ClientURLs) {
+	for _, url := range dialableURLs(m.ClientURLs) {
 		if joiner.Loopback(url) && !slices.ContainsFunc(m.PeerURLs, joiner.Loopback) {
 			continue // a loopback URL would reach this host, and not the member that advertises it
 		}

@@ -55,8 +55,8 @@ func describe(lost []Loss) string {
 // maxURLs bounds the number of requests, because a list of URLs may be forged.
 const maxURLs = 8
 
-// dialable returns the http and https URLs of a list, with loopback in place of a wildcard address.
-func dialable(urls []string) (all []string) {
+// dialableURLs returns the http and https URLs of a list, with loopback in place of a wildcard address.
+func dialableURLs(urls []string) (all []string) {
 	for _, raw := range urls {
 		u, err := url.Parse(strings.TrimSpace(raw))
 		if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) {
@@ -74,11 +74,11 @@ func dialable(urls []string) (all []string) {
 	return all[:min(len(all), maxURLs)]
 }
 
-// expected returns the endpoints that a member must serve after a restart, given those that it served before and the
+// expectedEndpoints returns the endpoints that a member must serve after a restart, given those that it served before and the
 // URLs that it advertises now. Two changes are not a loss: the member has moved to a new address, or it has closed
 // http at an address where it already served https.
-func expected(before []Endpoint, advertised []string) (all []Endpoint) {
-	advertised = dialable(advertised)
+func expectedEndpoints(before []Endpoint, advertised []string) (all []Endpoint) {
+	advertised = dialableURLs(advertised)
 	for _, e := range before {
 		hadHTTPS := slices.ContainsFunc(before, func(other Endpoint) bool {
 			return other.API == e.API && other.URL == "https"+strings.TrimPrefix(e.URL, "http")

@@ -57,12 +57,12 @@ func (g Guard) Served(ctx context.Context, listeners []string) []Endpoint {
 	if g.Prober == nil {
 		return nil
 	}
-	return served(ctx, g.Prober, g.Status.Own().ClientURLs, listeners)
+	return probeServed(ctx, g.Prober, g.Status.Own().ClientURLs, listeners)
 }
 
 // CheckNext returns an error if a start with these settings is certain to lose one of the endpoints.
 func (g Guard) CheckNext(served []Endpoint, next etcdconf.Config) error {
-	lost := predict(served, next)
+	lost := predictLosses(served, next)
 	if len(lost) == 0 {
 		return nil
 	}
@@ -108,7 +108,7 @@ func (g Guard) AwaitOthers(ctx context.Context) error {
 // Record stores and returns the endpoints that the member must serve after its restart. It is called immediately
 // before etcd stops.
 func (g Guard) Record(ctx context.Context, served []Endpoint) []Endpoint {
-	earlier := g.own(ctx)
+	earlier := g.ownRecord(ctx)
 	if earlier.Lost != "" { // do not require the current endpoints: the faulty start may have added some that the fix removes again
 		served = nil
 	}
@@ -128,20 +128,20 @@ func (g Guard) Confirm(ctx context.Context, before []Endpoint) error {
 	if len(before) == 0 {
 		return g.Recheck(ctx)
 	}
-	return g.resolve(ctx, record{Endpoints: before}, Grace)
+	return g.probeAndUpdateRecord(ctx, record{Endpoints: before}, Grace)
 }
 
 // Recheck probes the endpoints in a record that an earlier restart has left. It deletes the record if the member
 // serves all of them, and otherwise records the loss and returns an error. If there is no record, it makes only one
 // read request.
 func (g Guard) Recheck(ctx context.Context) error {
-	switch r := g.own(ctx); {
+	switch r := g.ownRecord(ctx); {
 	case r.revision == 0:
 		return nil
 	case r.Lost != "":
-		return g.resolve(ctx, r, 0)
+		return g.probeAndUpdateRecord(ctx, r, 0)
 	default:
-		return g.resolve(ctx, r, Grace)
+		return g.probeAndUpdateRecord(ctx, r, Grace)
 	}
 }
 
@@ -159,22 +159,22 @@ func (g Guard) Forget(ctx context.Context) error {
 	return nil
 }
 
-// resolve probes the endpoints in the member's record. It deletes the record if all of them work, and otherwise adds
+// probeAndUpdateRecord probes the endpoints in the member's record. It deletes the record if all of them work, and otherwise adds
 // the loss to it.
-func (g Guard) resolve(ctx context.Context, r record, grace time.Duration) error {
+func (g Guard) probeAndUpdateRecord(ctx context.Context, r record, grace time.Duration) error {
 	if g.Prober == nil {
 		return nil
 	}
 	own := g.Status.Own()
-	endpoints := expected(r.Endpoints, own.ClientURLs)
-	lost := losses(ctx, g.Prober, endpoints)
+	endpoints := expectedEndpoints(r.Endpoints, own.ClientURLs)
+	lost := probeLosses(ctx, g.Prober, endpoints)
 	for end := time.Now().Add(grace); len(lost) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 		sleep.For(ctx, 5*poll)
 		endpoints = nil // retry only the failed endpoints, because one answer from each is enough
 		for _, l := range lost {
 			endpoints = append(endpoints, l.Endpoint)
 		}
-		lost = losses(ctx, g.Prober, endpoints)
+		lost = probeLosses(ctx, g.Prober, endpoints)
 	}
 	if ctx.Err() != nil {
 		return exit.NotNow(errors.New("interrupted while checking whether the member serves the same endpoints as before"))
@@ -211,15 +211,15 @@ func (g Guard) update(ctx context.Context, r record) {
 
 func (g Guard) lostError(m joiner.Member, lost string) error {
 	return exit.Refused(fmt.Errorf("since its restart, member %q does not serve %.400s, so %w; what to do: correct its settings, and run on its host: elastic-etcd restart%s. %s",
-		m.Name, format.Printable(lost), ErrLost, g.consent(), g.ifIntended(" --if-changed")))
+		m.Name, format.Printable(lost), ErrLost, g.consentFlag(), g.ifIntended(" --if-changed")))
 }
 
 func (g Guard) ifIntended(flags string) string {
-	return "If that is intended, run on each host (or once, with --all): elastic-etcd restart --ignore-lost-endpoints" + flags + g.consent()
+	return "If that is intended, run on each host (or once, with --all): elastic-etcd restart --ignore-lost-endpoints" + flags + g.consentFlag()
 }
 
-// consent returns the flag that restart needs in a cluster of one or two voters.
-func (g Guard) consent() string {
+// consentFlag returns the flag that restart needs in a cluster of one or two voters.
+func (g Guard) consentFlag() string {
 	if g.Status.Voters < 3 {
 		return " --yes"
 	}
@@ -233,8 +233,8 @@ func (g Guard) key(r record) etcdapi.Key {
 	return etcdapi.Key{Name: keyName(g.Status.Self), Value: value, Revision: r.revision}
 }
 
-// own returns the record of this host's member, or the zero value.
-func (g Guard) own(ctx context.Context) record {
+// ownRecord returns the record of this host's member, or the zero value.
+func (g Guard) ownRecord(ctx context.Context) record {
 	records, err := g.records(ctx)
 	if err != nil {
 		g.Log.Debug(err)
@@ -263,7 +263,7 @@ func parseRecord(k etcdapi.Key) (r record) {
 		r = record{}
 	}
 	r.Endpoints = slices.DeleteFunc(r.Endpoints, func(e Endpoint) bool {
-		return apiNames[e.API] == "" || !slices.Equal(dialable([]string{e.URL}), []string{e.URL})
+		return apiNames[e.API] == "" || !slices.Equal(dialableURLs([]string{e.URL}), []string{e.URL})
 	})
 	r.Endpoints, r.revision = r.Endpoints[:min(len(r.Endpoints), 2*maxURLs*len(apiNames))], k.Revision
 	return r

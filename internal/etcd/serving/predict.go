@@ -17,11 +17,11 @@ func Listeners(etcd etcdconf.Config) []string {
 }
 
 func urlsOf(etcd etcdconf.Config, flag string) []string {
-	return dialable(strings.Split(etcd.Get(flag), ","))
+	return dialableURLs(strings.Split(etcd.Get(flag), ","))
 }
 
-// predict returns the endpoints that a start with these settings is certain to lose.
-func predict(served []Endpoint, next etcdconf.Config) (lost []Loss) {
+// predictLosses returns the endpoints that a start with these settings is certain to lose.
+func predictLosses(served []Endpoint, next etcdconf.Config) (lost []Loss) {
 	if !next.Analyzed() {
 		return nil
 	}

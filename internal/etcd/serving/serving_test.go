@@ -60,8 +60,8 @@ func TestLosses(t *testing.T) {
 		"v2 without keys is switched off":           {answers{V2: errNoV2Keys}, answers{V2: dead}, false},
 		"the last v2 key expires":                   {answers{}, answers{V2: errNoV2Keys}, false},
 	} {
-		before := served(t.Context(), c.before, []string{"https://n1:2379"}, nil)
-		if lost := losses(t.Context(), c.after, before); (len(lost) > 0) != c.lost {
+		before := probeServed(t.Context(), c.before, []string{"https://n1:2379"}, nil)
+		if lost := probeLosses(t.Context(), c.after, before); (len(lost) > 0) != c.lost {
 			t.Errorf("%s: %v", name, lost)
 		}
 	}
@@ -77,9 +77,9 @@ func TestExpected(t *testing.T) {
 		"http is still advertised":      {"http://n1:1", "https://n1:1", "http://n1:1", "http://n1:1 https://n1:1"},
 		"http for clients on this host": {"https://n1:1", "http://localhost:1", "https://n1:1", "https://n1:1 http://localhost:1"},
 	} {
-		before := served(t.Context(), answers{GRPC: io.EOF, V2: io.EOF}, strings.Fields(c.advertised), strings.Fields(c.listeners))
+		before := probeServed(t.Context(), answers{GRPC: io.EOF, V2: io.EOF}, strings.Fields(c.advertised), strings.Fields(c.listeners))
 		var got []string
-		for _, e := range expected(before, strings.Fields(c.next)) {
+		for _, e := range expectedEndpoints(before, strings.Fields(c.next)) {
 			got = append(got, e.URL)
 		}
 		if strings.Join(got, " ") != c.want {
@@ -121,7 +121,7 @@ func TestPredict(t *testing.T) {
 	} {
 		next := etcdconf.OfUnit(generator.Unit{Command: append([]string{"/nonexistent/etcd"}, c.flags...)}, "")
 		next.Release = joiner.Release{Version: joiner.Version{Major: 3, Minor: c.minor}}
-		err := Guard{}.CheckNext(served(t.Context(), answers{}, []string{"https://n1:2379"}, nil), next)
+		err := Guard{}.CheckNext(probeServed(t.Context(), answers{}, []string{"https://n1:2379"}, nil), next)
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -25,7 +25,7 @@ func (e Etcd) Certificate(own preflight.Files, urls []string, version joiner.Ver
 			p.Cert, p.Key = server, e.path("peer-key-file")
 		}
 	}
-	p.Anonymous = c.lacks("peer-trusted-ca-file") && !c.mayBeOn("peer-client-cert-auth") && c.given("peer-cert-file")
+	p.Anonymous = c.isKnownUnset("peer-trusted-ca-file") && !c.mayBeOn("peer-client-cert-auth") && c.isSet("peer-cert-file")
 	faults, expires := p.Check(urls, now)
 	return slices.DeleteFunc(faults, func(f joiner.Fault) bool { return e.mayExistForEtcd(f.What) }), expires
 }
@@ -46,5 +46,5 @@ func (e Etcd) mayExistForEtcd(path string) bool {
 	if !errors.Is(err, fs.ErrNotExist) || !filepath.IsAbs(path) {
 		return false
 	}
-	return e.unsure || !e.process.sees(path)
+	return e.hasUnknownWrapper || !e.process.seesSameFile(path)
 }

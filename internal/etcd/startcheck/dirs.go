@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/account"
 )
 
-const all = account.Read | account.Write | account.Search
+const allRights = account.Read | account.Write | account.Search
 
 // dirs checks that etcd can write to its data directory and its WAL directory.
 func (c *check) dirs() {
@@ -21,9 +21,9 @@ func (c *check) dirs() {
 		return
 	}
 	data := c.process.abs(c.DataDir)
-	if c.writable("data-dir", data, data) {
+	if c.checkWritable("data-dir", data, data) {
 		for _, name := range []string{"member", "member/snap", "member/snap/db"} {
-			if !c.usableIfExists("data-dir", data, filepath.Join(data, name)) {
+			if !c.checkUsableIfExists("data-dir", data, filepath.Join(data, name)) {
 				break
 			}
 		}
@@ -40,45 +40,45 @@ func (c *check) walDir(path string) {
 	switch {
 	case errors.Is(err, fs.ErrPermission), !c.process.sharesPath(filepath.Dir(path)):
 	case slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".wal") }):
-		c.writable("wal-dir", path, path)
+		c.checkWritable("wal-dir", path, path)
 	case isMountPoint(path):
 		c.failAt("wal-dir", path, "is a mount point, but etcd must replace its WAL directory at the first start: use a subdirectory of it", false)
 	default:
-		c.writable("wal-dir", path, filepath.Dir(path))
+		c.checkWritable("wal-dir", path, filepath.Dir(path))
 	}
 }
 
-// writable checks that etcd can create files in dir, which is either the path that the flag names (configuredPath)
+// checkWritable checks that etcd can create files in dir, which is either the path that the flag names (configuredPath)
 // or its parent. A missing directory is not a problem if it can be created.
-func (c *check) writable(flag, configuredPath, dir string) bool {
-	if !c.process.sharesPath(configuredPath) || belowAny(dir, c.pending) {
+func (c *check) checkWritable(flag, configuredPath, dir string) bool {
+	if !c.process.sharesPath(configuredPath) || isBelowAny(dir, c.pendingChown) {
 		return false
 	}
 	if c.process.isReadOnly(dir) {
 		c.failAt(flag, configuredPath, "the unit makes read-only (ProtectSystem=strict, DynamicUser=): add ReadWritePaths= or StateDirectory=", false)
 		return false
 	}
-	if at := nearest(dir); at != dir && !c.process.user.Dynamic { // elastic-etcd creates it for the user that Owner returns
-		return c.usableFor(flag, configuredPath, at+"/.", 0)
+	if at := nearestExisting(dir); at != dir && !c.process.user.Dynamic { // elastic-etcd creates it for the user that Owner returns
+		return c.checkUsableFor(flag, configuredPath, at+"/.", 0)
 	}
-	return c.usableFor(flag, configuredPath, nearest(dir)+"/", account.Write|account.Search)
+	return c.checkUsableFor(flag, configuredPath, nearestExisting(dir)+"/", account.Write|account.Search)
 }
 
-// usableIfExists checks that etcd can use a file or directory that an earlier etcd, or a tool that ran as root,
+// checkUsableIfExists checks that etcd can use a file or directory that an earlier etcd, or a tool that ran as root,
 // has left in the data directory.
-func (c *check) usableIfExists(flag, configuredPath, path string) bool {
+func (c *check) checkUsableIfExists(flag, configuredPath, path string) bool {
 	info, err := os.Stat(path)
 	if err != nil {
 		return false
 	}
 	if info.IsDir() {
-		return c.usableFor(flag, configuredPath, path, all)
+		return c.checkUsableFor(flag, configuredPath, path, allRights)
 	}
-	return c.usableFor(flag, configuredPath, path, account.Read|account.Write)
+	return c.checkUsableFor(flag, configuredPath, path, account.Read|account.Write)
 }
 
-// nearest returns the path itself or its nearest parent that exists.
-func nearest(path string) string {
+// nearestExisting returns the path itself or its nearest parent that exists.
+func nearestExisting(path string) string {
 	for path != filepath.Dir(path) {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 			break

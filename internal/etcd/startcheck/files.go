@@ -22,7 +22,7 @@ func (c *check) read(flag string) (content []byte, ok bool) {
 		return c.readAt(flag, c.text(flag))
 	}
 	if path := c.settings[flag].onHost; path != "" { // the container has its own users, and resolves links itself
-		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) && nearest(path) == filepath.Dir(path) {
+		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) && nearestExisting(path) == filepath.Dir(path) {
 			c.failAt(flag, path, "does not exist", true)
 		}
 	}
@@ -31,7 +31,7 @@ func (c *check) read(flag string) (content []byte, ok bool) {
 
 func (c *check) readAt(flag, value string) (content []byte, ok bool) {
 	path := c.process.abs(value)
-	if value == "" || !c.usable(flag, path, account.Read) || !c.process.sees(path) {
+	if value == "" || !c.checkUsable(flag, path, account.Read) || !c.process.seesSameFile(path) {
 		return nil, false
 	}
 	info, err := os.Stat(path)
@@ -45,23 +45,23 @@ func (c *check) readAt(flag, value string) (content []byte, ok bool) {
 	return content, err == nil
 }
 
-// usable reports a problem if a path is missing, or if etcd lacks a permission for it. It returns false in that
+// checkUsable reports a problem if a path is missing, or if etcd lacks a permission for it. It returns false in that
 // case, and also if the path cannot be checked.
-func (c *check) usable(flag, path string, want account.Right) bool {
-	return c.usableFor(flag, path, path, want)
+func (c *check) checkUsable(flag, path string, want account.Right) bool {
+	return c.checkUsableFor(flag, path, path, want)
 }
 
-// usableFor is like usable, but distinguishes two paths. The flag names configuredPath, which appears in the
+// checkUsableFor is like checkUsable, but distinguishes two paths. The flag names configuredPath, which appears in the
 // message. The check applies to path, which etcd needs in order to use configuredPath, such as its parent directory.
-func (c *check) usableFor(flag, configuredPath, path string, want account.Right) bool {
+func (c *check) checkUsableFor(flag, configuredPath, path string, want account.Right) bool {
 	if !c.process.sharesPath(configuredPath) {
 		return false
 	}
-	pending := belowAny(path, c.pending)
+	pending := isBelowAny(path, c.pendingChown)
 	if pending && want != account.Read {
 		return false
 	}
-	if belowAny(path, c.process.Hidden) {
+	if isBelowAny(path, c.process.Hidden) {
 		c.failAt(flag, configuredPath, "the unit hides from etcd (ProtectHome=, InaccessiblePaths=): move it", false)
 		return false
 	}
@@ -76,7 +76,7 @@ func (c *check) usableFor(flag, configuredPath, path string, want account.Right)
 	case errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
 		c.failAt(flag, configuredPath, "cannot be opened: "+errors.Unwrap(err).Error(), false)
 	case denial != nil:
-		c.failAt(flag, configuredPath, c.denied(*denial, configuredPath), false)
+		c.failAt(flag, configuredPath, c.explainDenial(*denial, configuredPath), false)
 	}
 	return denial == nil && err == nil
 }
@@ -91,9 +91,9 @@ func (c *check) failAt(flag, path, wrong string, transient bool) {
 	c.report(flag, p)
 }
 
-// denied explains why etcd's user cannot use a path, and how to fix it. The text completes the sentence "FLAG names
+// explainDenial explains why etcd's user cannot use a path, and how to fix it. The text completes the sentence "FLAG names
 // PATH, which ...".
-func (c *check) denied(d account.Denial, configuredPath string) string {
+func (c *check) explainDenial(d account.Denial, configuredPath string) string {
 	u := c.process.user
 	at, who := format.ShellWord(d.Path), "user "+u.Name
 	if d.Right == account.Search {
@@ -108,7 +108,7 @@ func (c *check) denied(d account.Denial, configuredPath string) string {
 		}
 		return fmt.Sprintf("%s may not read (%s): %s", who, d, fix)
 	}
-	if real, err := filepath.EvalSymlinks(configuredPath); err != nil || !below(d.Path, real) { // a parent directory, which other users may share
+	if real, err := filepath.EvalSymlinks(configuredPath); err != nil || !isBelow(d.Path, real) { // a parent directory, which other users may share
 		return fmt.Sprintf("%s has no permission to create in %s (%s): move it to a directory which that user owns", who, d.Path, d)
 	}
 	return fmt.Sprintf("%s may not write (%s has %s): run chown -R %s %s && chmod -R u+rwX %[5]s", who, d.Path, d, format.ShellWord(u.Name), at)
@@ -135,8 +135,8 @@ func (c *check) otherFiles() {
 
 func (c *check) logFile(path string) {
 	if _, err := os.Stat(path); err == nil {
-		c.usable("log-outputs", path, account.Write)
+		c.checkUsable("log-outputs", path, account.Write)
 	} else {
-		c.usableFor("log-outputs", path, filepath.Dir(path), account.Write|account.Search)
+		c.checkUsableFor("log-outputs", path, filepath.Dir(path), account.Write|account.Search)
 	}
 }

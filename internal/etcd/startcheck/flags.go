@@ -70,7 +70,7 @@ func (f *firstBytes) Write(p []byte) (int, error) {
 // is no such error.
 func (c *check) handleParseError(stderr string) string {
 	if m := unknownFlag.FindStringSubmatch(stderr); m != nil {
-		c.unknown = append(c.unknown, m[1])
+		c.unknownFlags = append(c.unknownFlags, m[1])
 		if c.settings[m[1]].From == etcdconf.Flag { // etcd ignores an unknown variable or key
 			c.report(m[1], Problem{Text: "is not a flag of this etcd: remove it"})
 		}
@@ -86,7 +86,7 @@ func (c *check) handleParseError(stderr string) string {
 	if !c.fromFile { // in a file, values have other formats, such as durations in nanoseconds
 		c.report(m[2], Problem{Text: "is " + m[1] + ", which etcd rejects: " + m[3]})
 		s := c.settings[m[2]]
-		s.opaque = true
+		s.isValueUnknown = true
 		c.settings[m[2]] = s
 	}
 	return m[2]

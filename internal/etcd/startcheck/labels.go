@@ -13,7 +13,7 @@ func (c *check) labels(packaged string) {
 		return
 	}
 	p := c.process
-	program := p.executed(packaged)
+	program := p.executedProgram(packaged)
 	if !p.OwnDomain { // the unit does not set SELinuxContext=
 		elasticEtcd := p.Decider // the binary that systemd runs before each start of etcd
 		c.checkLabels(selinux.UnfitForService, program, elasticEtcd)

@@ -52,19 +52,19 @@ func (c *check) findUser() {
 	c.user = &a
 	for _, dir := range c.process.Managed { // systemd changes the ownership only if the top directory has the wrong owner
 		if info, err := os.Stat(dir); u.Dynamic || err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != a.UID {
-			c.pending = append(c.pending, dir)
+			c.pendingChown = append(c.pendingChown, dir)
 		}
 	}
 }
 
-// sees reports whether the file that this process finds at a path is the one that etcd will find.
-func (p process) sees(path string) bool {
+// seesSameFile reports whether the file that this process finds at a path is the one that etcd will find.
+func (p process) seesSameFile(path string) bool {
 	return p.sharesPath(path) && !p.mayPrepare(path)
 }
 
-// sharesPath is like sees, but ignores the changes that the commands of the unit may make before etcd starts.
+// sharesPath is like seesSameFile, but ignores the changes that the commands of the unit may make before etcd starts.
 func (p process) sharesPath(path string) bool {
-	private := p.OwnRoot || belowAny(path, p.Mounted) || belowAny(path, []string{"/run/credentials", "/proc", "/dev"})
+	private := p.OwnRoot || isBelowAny(path, p.Mounted) || isBelowAny(path, []string{"/run/credentials", "/proc", "/dev"})
 	return filepath.IsAbs(path) && !private
 }
 
@@ -81,9 +81,9 @@ func (p process) mayPrepare(path string) bool {
 			return true
 		}
 		if !filepath.IsAbs(word) {
-			return p.dir != "/" && below(path, p.abs(word))
+			return p.dir != "/" && isBelow(path, p.abs(word))
 		}
-		return below(path, word) || below(word, path)
+		return isBelow(path, word) || isBelow(word, path)
 	}
 	return p.runsUnknownCommands() || slices.ContainsFunc(p.Before, func(command []string) bool { return slices.ContainsFunc(command[1:], related) })
 }
@@ -105,14 +105,14 @@ func (p process) abs(path string) string {
 	return strings.TrimSuffix(p.dir, "/") + "/" + path
 }
 
-// below reports whether path is dir, or is inside dir.
-func below(path, dir string) bool {
+// isBelow reports whether path is dir, or is inside dir.
+func isBelow(path, dir string) bool {
 	rel, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rel)
 }
 
-func belowAny(path string, dirs []string) bool {
-	return slices.ContainsFunc(dirs, func(dir string) bool { return below(path, dir) })
+func isBelowAny(path string, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return isBelow(path, dir) })
 }
 
 // isReadOnly reports whether the unit mounts a directory read-only.
@@ -120,10 +120,10 @@ func (p process) isReadOnly(dir string) bool {
 	if !p.ReadOnly {
 		return false
 	}
-	real, _ := filepath.EvalSymlinks(nearest(dir))
+	real, _ := filepath.EvalSymlinks(nearestExisting(dir))
 	return !slices.ContainsFunc(slices.Concat(p.Writable, p.Managed), func(open string) bool {
 		target, err := filepath.EvalSymlinks(open)
-		belowLinkTarget := err == nil && below(real, target)
-		return below(dir, open) || belowLinkTarget
+		belowLinkTarget := err == nil && isBelow(real, target)
+		return isBelow(dir, open) || belowLinkTarget
 	})
 }

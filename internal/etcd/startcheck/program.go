@@ -16,9 +16,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// executed returns the program that the unit's ExecStart= runs. If packaged is not "", that binary runs instead of
+// executedProgram returns the program that the unit's ExecStart= runs. If packaged is not "", that binary runs instead of
 // the unit's own etcd.
-func (p process) executed(packaged string) string {
+func (p process) executedProgram(packaged string) string {
 	if packaged != "" && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(p.program)) {
 		return packaged
 	}
@@ -29,13 +29,13 @@ func (p process) executed(packaged string) string {
 // root can run them, because systemd switches to the unit's user first.
 func (c *check) programs(packaged string) {
 	p := c.process
-	executed, etcd := p.executed(packaged), cmp.Or(packaged, p.etcd)
+	executed, etcd := p.executedProgram(packaged), cmp.Or(packaged, p.etcd)
 	var user account.Account // root by default, who still needs at least one execute bit
 	if c.user != nil {
 		user = *c.user
 	}
 	if etcd != executed {
-		c.reportProgram(etcd, p.whyNotExecutable(etcd, user), c.unsure || p.mayPrepare(etcd))
+		c.reportProgram(etcd, p.whyNotExecutable(etcd, user), c.hasUnknownWrapper || p.mayPrepare(etcd))
 	}
 	if p.switchesUser {
 		user = account.Account{}
@@ -61,7 +61,7 @@ func (p process) whyNotExecutable(path string, user account.Account) string {
 	switch {
 	case err != nil:
 		return ""
-	case belowAny(path, p.Hidden), belowAny(real, p.Hidden):
+	case isBelowAny(path, p.Hidden), isBelowAny(real, p.Hidden):
 		return "the unit hides it (ProtectHome=, InaccessiblePaths=): move it"
 	case !info.Mode().IsRegular():
 		return "it is not a regular file: install it again"
@@ -118,6 +118,6 @@ func (c *check) neededBySystemd(directive, path string) {
 		return
 	}
 	// Another unit may write a file below /run before each start.
-	uncertain := below(path, "/run") || belowAny(path, hiddenFromTimer)
+	uncertain := isBelow(path, "/run") || isBelowAny(path, hiddenFromTimer)
 	c.problems = append(c.problems, Problem{Text: directive + path + " of the unit does not exist: create it, or correct the unit", Transient: true, Uncertain: uncertain})
 }

@@ -13,8 +13,8 @@ func (e Etcd) Quota() joiner.Quota {
 	if e.settings == nil { // no etcd is about to start
 		return joiner.Quota{}
 	}
-	if !c.given(flag) {
-		return joiner.Quota{Bytes: byDefault, Assumed: e.partial || e.unsure}
+	if !c.isSet(flag) {
+		return joiner.Quota{Bytes: byDefault, Assumed: e.mayBeIncomplete || e.hasUnknownWrapper}
 	}
 	bytes, err := strconv.ParseInt(c.text(flag), 0, 64)
 	if err != nil || bytes < 0 {
@@ -23,5 +23,5 @@ func (e Etcd) Quota() joiner.Quota {
 	if bytes == 0 {
 		bytes = byDefault
 	}
-	return joiner.Quota{Bytes: bytes, Assumed: e.unsure}
+	return joiner.Quota{Bytes: bytes, Assumed: e.hasUnknownWrapper}
 }

@@ -15,19 +15,19 @@ import (
 // Of describes the etcd that a unit starts with these settings. If there is no unit, u is the zero Unit, and conf
 // holds the settings from the environment or from a configuration file.
 func Of(u generator.Unit, conf etcdconf.Config) Etcd {
-	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", partial: !conf.Complete(), clashing: conf.Clashes()}
+	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", mayBeIncomplete: !conf.Complete(), clashing: conf.Clashes()}
 	if conf.Launch == etcdconf.NoUnit {
 		return e
 	}
 	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command, program: conf.Executed(), files: append([]string{u.File}, u.DropIns...)}
 	e.process.etcd, e.process.startPre, e.process.switchesUser = conf.Program(), u.Execution.Before, conf.User.Name != u.User
 	program := filepath.Base(u.Command[0])
-	e.unsure = !conf.Analyzed()
+	e.hasUnknownWrapper = !conf.Analyzed()
 	switch {
 	case conf.Launch == etcdconf.Container:
 		e.inContainer, e.process.OwnRoot, e.process.OwnNetwork = true, true, true
 	case conf.Launch != etcdconf.Script && !strings.HasPrefix(program, "etcd") && !slices.Contains(launchers, program):
-		e.unsure = true
+		e.hasUnknownWrapper = true
 	}
 	wrapped := conf.Launch == etcdconf.Script || e.inContainer
 	if wrapped && !slices.Contains(engines, program) && !onlyStartsEtcd(u.Command[0]) {
@@ -44,8 +44,8 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	return e
 }
 
-// replaced matches the settings that elastic-etcd overrides or removes when it decides how etcd starts.
-var replaced = regexp.MustCompile(`^(name|data-dir|wal-dir|config-file|initial-advertise-peer-urls|initial-cluster.*|discovery.*|force-new-cluster|proxy)$`)
+// replacedFlags matches the settings that elastic-etcd overrides or removes when it decides how etcd starts.
+var replacedFlags = regexp.MustCompile(`^(name|data-dir|wal-dir|config-file|initial-advertise-peer-urls|initial-cluster.*|discovery.*|force-new-cluster|proxy)$`)
 
 func settingsOf(conf etcdconf.Config) map[string]setting {
 	// Package etcdconf misreads "--quota-backend-bytes -1" as two boolean flags.
@@ -54,8 +54,8 @@ func settingsOf(conf etcdconf.Config) map[string]setting {
 	for _, flag := range conf.Flags() {
 		v, _ := conf.Lookup(flag)
 		mayBeMisread := misread && v.From == etcdconf.Flag && v.Text == "true"
-		opaque := replaced.MatchString(flag) || v.From == etcdconf.Derived || mayBeMisread
-		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), opaque: opaque}
+		opaque := replacedFlags.MatchString(flag) || v.From == etcdconf.Derived || mayBeMisread
+		all[flag] = setting{Value: v, onHost: conf.OnHost(flag), isValueUnknown: opaque}
 	}
 	return all
 }

@@ -67,7 +67,7 @@ const catchUpKey = "experimental-snapshot-catch-up-entries"
 // newIn36 are the flags that etcd 3.6 has added and that replace no older flag. They are lost in a downgrade.
 var newIn36 = []string{"feature-gates", "log-format", "max-learners"}
 
-func retired(flag string) (Retired, bool) {
+func findRetired(flag string) (Retired, bool) {
 	all := RetiredSettings()
 	if i := slices.IndexFunc(all, func(r Retired) bool { return r.Flag == flag }); i >= 0 {
 		return all[i], true

@@ -80,8 +80,8 @@ func (c *check) ignoresNames() bool {
 	return c.fromFile && c.release.Known() && !etcdconf.ReadsAllowedNames(c.release)
 }
 
-// ignoredNames warns about allowed-name settings that etcd ignores, whether or not the host has a secret.
-func (c *check) ignoredNames() {
+// warnIgnoredNames warns about allowed-name settings that etcd ignores, whether or not the host has a secret.
+func (c *check) warnIgnoredNames() {
 	if !c.ignoresNames() {
 		return
 	}

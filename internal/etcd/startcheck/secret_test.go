@@ -51,7 +51,7 @@ func TestSettingsBesideSecret(t *testing.T) {
 		found := check{Etcd: Of(generator.Unit{}, conf)}
 		found.Certs = certs
 		found.release, _ = joiner.ParseRelease(c.release)
-		found.ignoredNames()
+		found.warnIgnoredNames()
 		found.secretCompatibility()
 		got := ""
 		for _, p := range found.problems {

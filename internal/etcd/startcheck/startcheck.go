@@ -28,19 +28,19 @@ type Etcd struct {
 	Certs           membercerts.Dir // the certificates from the secret; "" if there is no secret
 	SELinux         selinux.Kernel  // nil if labels are not checked
 
-	settings    map[string]setting // by the name of the flag
-	fromFile    bool               // the settings come from a --config-file, for which other rules apply
-	partial     bool               // the settings may be incomplete, because the program that starts etcd may add others
-	unsure      bool               // etcd has a wrapper that could not be analyzed, and that may change anything
-	clashing    []string           // the flags that are also set by a variable
-	inContainer bool
-	process     process
+	settings          map[string]setting // by the name of the flag
+	fromFile          bool               // the settings come from a --config-file, for which other rules apply
+	mayBeIncomplete   bool               // the settings may be incomplete, because the program that starts etcd may add others
+	hasUnknownWrapper bool               // etcd has a wrapper that could not be analyzed, and that may change anything
+	clashing          []string           // the flags that are also set by a variable
+	inContainer       bool
+	process           process
 }
 
 type setting struct {
 	etcdconf.Value
-	onHost string // Text as a path on the host; "" if the host has no such path
-	opaque bool   // etcd will receive a value other than Text
+	onHost         string // Text as a path on the host; "" if the host has no such path
+	isValueUnknown bool   // etcd will receive a value other than Text
 }
 
 // Problem is one reason why etcd would not work.
@@ -63,15 +63,15 @@ type Program struct {
 // check holds the state of one run of all checks.
 type check struct {
 	Etcd
-	version  joiner.Version
-	release  joiner.Release
-	user     *account.Account // nil if unknown
-	pending  []string         // directories whose owner systemd will change to the user
-	problems []Problem
+	version      joiner.Version
+	release      joiner.Release
+	user         *account.Account // nil if unknown
+	pendingChown []string         // directories whose owner systemd will change to the user
+	problems     []Problem
 
-	written      map[string]setting // all settings, including those that this etcd rejects
+	allSettings  map[string]setting // all settings, including those that this etcd rejects
 	parsedByEtcd bool               // the etcd binary has parsed the settings
-	unknown      []string           // the flags that the binary does not know
+	unknownFlags []string           // the flags that the binary does not know
 }
 
 // Check returns the problems that p would have if it were started with these settings.
@@ -80,7 +80,7 @@ func (e Etcd) Check(ctx context.Context, p Program) []Problem {
 }
 
 func (e Etcd) run(ctx context.Context, p Program) *check {
-	c := &check{Etcd: e, version: p.Version, release: p.Release, written: e.settings, parsedByEtcd: p.Path != ""}
+	c := &check{Etcd: e, version: p.Version, release: p.Release, allSettings: e.settings, parsedByEtcd: p.Path != ""}
 	c.settings = maps.Clone(e.settings)
 	c.findUser()
 	c.dirs()
@@ -95,7 +95,7 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	c.parseFlags(ctx, p.Path)
 	c.urls()
 	c.tls()
-	c.ignoredNames()
+	c.warnIgnoredNames()
 	c.secretCompatibility()
 	c.values()
 	c.otherFiles()
@@ -121,15 +121,15 @@ func (c *check) booleanFlags() {
 	}
 }
 
-// given reports whether a flag is set, even if its value is unknown.
-func (c *check) given(flag string) bool { return c.settings[flag].Text != "" }
+// isSet reports whether a flag is set, even if its value is unknown.
+func (c *check) isSet(flag string) bool { return c.settings[flag].Text != "" }
 
-// lacks reports whether a flag is known not to be set.
-func (c *check) lacks(flag string) bool { return !c.partial && !c.given(flag) }
+// isKnownUnset reports whether a flag is known not to be set.
+func (c *check) isKnownUnset(flag string) bool { return !c.mayBeIncomplete && !c.isSet(flag) }
 
 // text returns the value of a flag, "" if it is not set or unknown.
 func (c *check) text(flag string) string {
-	if c.settings[flag].opaque {
+	if c.settings[flag].isValueUnknown {
 		return ""
 	}
 	return c.settings[flag].Text
@@ -146,22 +146,22 @@ func (c *check) list(flag string) []string {
 // mayBeOn reports whether a boolean flag is true or unknown.
 func (c *check) mayBeOn(flag string) bool {
 	on, _ := strconv.ParseBool(c.text(flag))
-	mayBeSetElsewhere := c.partial && !c.given(flag)
-	unknown := c.settings[flag].opaque || mayBeSetElsewhere
+	mayBeSetElsewhere := c.mayBeIncomplete && !c.isSet(flag)
+	unknown := c.settings[flag].isValueUnknown || mayBeSetElsewhere
 	return on || unknown
 }
 
-// since reports whether etcd is known to have this minor version or a later one.
-func (c *check) since(minor int64) bool { return c.version.Major == 3 && c.version.Minor >= minor }
+// isAtLeast reports whether etcd is known to have this minor version or a later one.
+func (c *check) isAtLeast(minor int64) bool { return c.version.Major == 3 && c.version.Minor >= minor }
 
-func (c *check) is34() bool { return c.since(4) && !c.since(5) }
+func (c *check) is34() bool { return c.isAtLeast(4) && !c.isAtLeast(5) }
 
 // newestKnown is the latest minor version that the rules were tested against. A later version may accept more.
 const newestKnown = 7
 
 // failf reports that etcd rejects a setting. The message is appended to the name of the setting.
 func (c *check) failf(flag, format string, args ...any) {
-	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Uncertain: c.since(newestKnown+1) || c.version.Major > 3})
+	c.report(flag, Problem{Text: fmt.Sprintf(format, args...), Uncertain: c.isAtLeast(newestKnown+1) || c.version.Major > 3})
 }
 
 func (c *check) report(flag string, p Problem) {
@@ -173,6 +173,6 @@ func (c *check) report(flag string, p Problem) {
 	case c.fromFile:
 		name = flag
 	}
-	p.Flag, p.Place, p.Text, p.Uncertain = flag, s.Place, name+" "+p.Text, p.Uncertain || c.unsure
+	p.Flag, p.Place, p.Text, p.Uncertain = flag, s.Place, name+" "+p.Text, p.Uncertain || c.hasUnknownWrapper
 	c.problems = append(c.problems, p)
 }

@@ -24,10 +24,10 @@ func (c *check) tlsFiles(prefix, listener string) {
 	if listener == "" && prefix == "" {
 		return
 	}
-	if !c.given(cert) && !c.given(key) {
+	if !c.isSet(cert) && !c.isSet(key) {
 		switch {
 		case c.mayBeOn(prefix + "auto-tls"): // auto-TLS replaces all other settings
-		case listener != "" && c.lacks(cert):
+		case listener != "" && c.isKnownUnset(cert):
 			c.failf(listener, "has an https URL, but etcd has no certificate for it: set its %s and %s", cert, key)
 		default:
 			c.caFile(prefix + "trusted-ca-file")
@@ -43,7 +43,7 @@ func (c *check) tlsFiles(prefix, listener string) {
 		c.failf("peer-cert-allowed-cn", "and peer-cert-allowed-hostname are mutually exclusive: remove one of them")
 	}
 	certAuth, _ := strconv.ParseBool(c.text(prefix + "client-cert-auth"))
-	requiresClientCert := certAuth || c.given(prefix+"trusted-ca-file")
+	requiresClientCert := certAuth || c.isSet(prefix+"trusted-ca-file")
 	if listener != "" && requiresClientCert {
 		c.crlFile(map[string]string{"": "client-crl-file", "peer-": "peer-crl-file"}[prefix])
 	}
@@ -52,7 +52,7 @@ func (c *check) tlsFiles(prefix, listener string) {
 // pair checks a certificate and its key.
 func (c *check) pair(certFlag, keyFlag string) {
 	for _, flags := range [][2]string{{certFlag, keyFlag}, {keyFlag, certFlag}} {
-		if c.given(flags[0]) && c.lacks(flags[1]) {
+		if c.isSet(flags[0]) && c.isKnownUnset(flags[1]) {
 			c.failf(flags[0], "needs %s to be set as well", flags[1])
 		}
 	}
@@ -82,7 +82,7 @@ func (c *check) caFile(flag string) {
 // everyone who presents a certificate.
 func (c *check) crlFile(flag string) {
 	text, ok := c.read(flag)
-	if block, _ := pem.Decode(text); ok && block != nil && c.since(6) {
+	if block, _ := pem.Decode(text); ok && block != nil && c.isAtLeast(6) {
 		c.failf(flag, "names %s, which is PEM, and etcd %s reads only DER: convert it with openssl crl -outform DER", c.text(flag), c.version)
 	}
 }

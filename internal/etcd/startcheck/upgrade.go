@@ -38,7 +38,7 @@ func (e Etcd) CheckRoute(ctx context.Context, present Program, route ...Program)
 
 // ignores reports whether this etcd lacks a setting, according to the binary itself or to the tables in retired.go.
 func (c *check) ignores(flag string) bool {
-	unknownToBinary := slices.Contains(c.unknown, flag) && flag != catchUpKey
+	unknownToBinary := slices.Contains(c.unknownFlags, flag) && flag != catchUpKey
 	missingInTables := c.version.Major == 3 && knownToLack(c.version.Minor, flag)
 	return unknownToBinary || missingInTables
 }
@@ -46,16 +46,16 @@ func (c *check) ignores(flag string) bool {
 // lostSince returns a problem for each setting that the present etcd supports and this etcd does not.
 func (c *check) lostSince(present *check) []Problem {
 	lost := &check{Etcd: c.Etcd, version: c.version}
-	lost.settings = c.written
+	lost.settings = c.allSettings
 	for _, flag := range slices.Sorted(maps.Keys(lost.settings)) {
 		s := lost.settings[flag]
-		r, isRetired := retired(flag)
+		r, isRetired := findRetired(flag)
 		inTables := isRetired || knownToLack(c.version.Minor, flag)
 		supportIsKnown := inTables || present.parsedByEtcd
 		wasSupported := supportIsKnown && !present.ignores(flag)
 		hasNoEffect := isRetired && r.hasNoEffect(s.Text)
 		switch {
-		case replaced.MatchString(flag), s.From == etcdconf.Derived:
+		case replacedFlags.MatchString(flag), s.From == etcdconf.Derived:
 		case !c.ignores(flag):
 			lost.conflictWithSuccessor(r)
 		case s.From == etcdconf.Flag:
@@ -73,14 +73,14 @@ func (c *check) lostSince(present *check) []Problem {
 // hasSuccessor reports whether the successor of a setting is set as well.
 func (c *check) hasSuccessor(r Retired) bool {
 	gateIsSet := r.Gate != "" && strings.Contains(c.text("feature-gates"), r.Gate)
-	flagIsSet := r.Successor != "" && c.given(r.Successor)
+	flagIsSet := r.Successor != "" && c.isSet(r.Successor)
 	return gateIsSet || flagIsSet
 }
 
 // conflictWithSuccessor reports a problem if both the old and the new name of a setting are set for etcd 3.6. That
 // version knows both names, but accepts only one of them at a time.
 func (c *check) conflictWithSuccessor(r Retired) {
-	if r.Since == 6 && c.version.Minor == 6 && r.Flag != catchUpKey && c.given(r.Flag) && c.hasSuccessor(r) {
+	if r.Since == 6 && c.version.Minor == 6 && r.Flag != catchUpKey && c.isSet(r.Flag) && c.hasSuccessor(r) {
 		c.report(r.Flag, Problem{Text: "is set together with its successor, so etcd 3.6 would fail to start: remove one of them"})
 	}
 }

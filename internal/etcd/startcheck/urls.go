@@ -23,7 +23,7 @@ func (c *check) urls() {
 	for _, flag := range slices.Concat(peerListeners, clientListeners) {
 		for _, u := range c.parse(flag) {
 			if !strings.HasPrefix(u.Scheme, "unix") {
-				c.bindable(flag, u)
+				c.checkBindable(flag, u)
 			}
 		}
 	}
@@ -32,7 +32,7 @@ func (c *check) urls() {
 			c.failf("advertise-client-urls", "has %s, which names no host", u.String())
 		}
 	}
-	if !c.fromFile && c.given("listen-client-urls") && c.lacks("advertise-client-urls") {
+	if !c.fromFile && c.isSet("listen-client-urls") && c.isKnownUnset("advertise-client-urls") {
 		c.failf("listen-client-urls", "needs ETCD_ADVERTISE_CLIENT_URLS as well: set that variable to the URLs at which clients reach this host")
 	}
 }
@@ -49,13 +49,13 @@ func (c *check) parse(flag string) types.URLs {
 	return urls
 }
 
-// bindable checks that etcd can listen at a URL.
-func (c *check) bindable(flag string, u url.URL) {
+// checkBindable checks that etcd can listen at a URL.
+func (c *check) checkBindable(flag string, u url.URL) {
 	ip := net.ParseIP(u.Hostname())
 	if port, err := strconv.Atoi(u.Port()); err == nil && port > 65535 {
 		c.failf(flag, "has %s, but a port cannot be above 65535", u.String())
 	}
-	canCheckAddress := !c.process.OwnNetwork && !c.partial
+	canCheckAddress := !c.process.OwnNetwork && !c.mayBeIncomplete
 	switch {
 	case u.Hostname() == "localhost":
 	case ip == nil:

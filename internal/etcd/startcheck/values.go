@@ -26,7 +26,7 @@ func (c *check) values() {
 	if _, err := zapcore.ParseLevel(level); err != nil || wrongCase {
 		c.failf("log-level", "is %q: write debug, info, warn or error", level)
 	}
-	if logger := c.text("logger"); logger != "" && logger != "zap" && c.since(5) {
+	if logger := c.text("logger"); logger != "" && logger != "zap" && c.isAtLeast(5) {
 		c.failf("logger", "is %q, but etcd %s supports only zap: remove it", logger, c.version)
 	}
 }
@@ -43,7 +43,7 @@ func (c *check) timing() {
 		c.failf("election-timeout", "is %d ms, but etcd accepts at most %d", election, longestElection)
 	case heartbeatKnown && electionKnown && election < heartbeatsPerElection*heartbeat:
 		flag := "election-timeout"
-		if !c.given(flag) {
+		if !c.isSet(flag) {
 			flag = "heartbeat-interval"
 		}
 		c.failf(flag, "is out of range: the election-timeout (%d ms) must be at least %d times the heartbeat-interval (%d ms)", election, heartbeatsPerElection, heartbeat)
@@ -51,7 +51,7 @@ func (c *check) timing() {
 }
 
 func (c *check) number(flag string, byDefault uint64) (n uint64, known bool) {
-	if c.lacks(flag) {
+	if c.isKnownUnset(flag) {
 		return byDefault, true
 	}
 	n, err := strconv.ParseUint(c.text(flag), 0, 32)

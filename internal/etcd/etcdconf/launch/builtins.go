@@ -18,7 +18,7 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 		b.assign(&s, a, len(words) > 0)
 	}
 	if len(words) == 0 {
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	after := b.invoke(s, words)
 	for i := range after { // NAME=value before a command applies only to that command
@@ -36,7 +36,7 @@ func (b block) call(s state, c *syntax.CallExpr) []state {
 }
 
 // invoke simulates a call of a function, a builtin or a program.
-func (r *reader) invoke(s state, words []string) []state {
+func (r *simulator) invoke(s state, words []string) []state {
 	name, args := words[0], words[1:]
 	if f, defined := s.funcs[name]; defined {
 		return r.nested(s, args, func(s state) []state { return block{r, f.file}.stmt(s, f.body) })
@@ -88,9 +88,9 @@ func (s *state) builtin(name string, args []string) (result status, isBuiltin bo
 		for _, arg := range slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !syntax.ValidName(a) }) {
 			_ = s.Set(arg, text(Unknown))
 		}
-		return either, true
+		return unknownStatus, true
 	default:
-		return either, false
+		return unknownStatus, false
 	}
 	return succeeded, true
 }
@@ -172,7 +172,7 @@ func (s *state) declareWord(word string, export bool) {
 }
 
 // nested simulates a function or a sourced file. Both have their own arguments, and may use return.
-func (r *reader) nested(s state, args []string, body func(state) []state) []state {
+func (r *simulator) nested(s state, args []string, body func(state) []state) []state {
 	outer := s.args
 	s.args = slices.Concat(outer[:1], args)
 	after := resume(body(s), returned)
@@ -182,7 +182,7 @@ func (r *reader) nested(s state, args []string, body func(state) []state) []stat
 	return after
 }
 
-func (r *reader) source(s state, args []string) []state {
+func (r *simulator) source(s state, args []string) []state {
 	if len(args) == 0 {
 		return s.finish(failed)
 	}
@@ -192,7 +192,7 @@ func (r *reader) source(s state, args []string) []state {
 		return s.finish(failed)
 	case err != nil || !Known(content):
 		s.uncertainf("reads %s, whose content is unknown", printable(args[0]))
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	file := s.abs(args[0])
 	if args = args[1:]; len(args) == 0 {
@@ -201,15 +201,15 @@ func (r *reader) source(s state, args []string) []state {
 	return r.nested(s, args, func(s state) []state { return r.script(s, content, file) })
 }
 
-func (r *reader) eval(s state, source string) []state {
+func (r *simulator) eval(s state, source string) []state {
 	if !Known(source) {
 		s.uncertainf("evaluates text that is known only at run time")
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	return r.script(s, source, "")
 }
 
-func (r *reader) exec(s state, args []string) []state {
+func (r *simulator) exec(s state, args []string) []state {
 	options, command := parseOptions(args, takesValue("-a"))
 	if len(command) == 0 { // without a command, exec only redirects
 		return s.finish(succeeded)

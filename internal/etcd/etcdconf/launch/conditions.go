@@ -18,7 +18,7 @@ func or(a, b status) status {
 	case a == failed && b == failed:
 		return failed
 	}
-	return either
+	return unknownStatus
 }
 
 // test returns the result of [[ ... ]].
@@ -36,7 +36,7 @@ func (b block) test(s *state, expr syntax.TestExpr) status {
 	case *syntax.BinaryTest:
 		return b.binaryTest(s, e)
 	}
-	return either
+	return unknownStatus
 }
 
 func (b block) binaryTest(s *state, e *syntax.BinaryTest) status {
@@ -58,7 +58,7 @@ func (b block) binaryTest(s *state, e *syntax.BinaryTest) status {
 }
 
 // testCommand returns the result of test or [ with these arguments.
-func (r *reader) testCommand(s *state, args []string) status {
+func (r *simulator) testCommand(s *state, args []string) status {
 	switch {
 	case len(args) == 0:
 		return failed
@@ -71,13 +71,13 @@ func (r *reader) testCommand(s *state, args []string) status {
 	case len(args) == 3:
 		return compare(args[0], args[1], args[2])
 	}
-	return either
+	return unknownStatus
 }
 
-func (r *reader) unary(s *state, op, operand string) status {
+func (r *simulator) unary(s *state, op, operand string) status {
 	switch {
 	case !Known(operand):
-		return either
+		return unknownStatus
 	case op == "-n":
 		return statusOf(operand != "")
 	case op == "-z":
@@ -85,14 +85,14 @@ func (r *reader) unary(s *state, op, operand string) status {
 	case op == "-f" || op == "-r" || op == "-e":
 		return r.exists(s, operand)
 	}
-	return either
+	return unknownStatus
 }
 
 // exists reports whether a regular file exists. For a file in etcd's data directory the result is unknown, because
 // it changes from one start to the next.
-func (r *reader) exists(s *state, path string) status {
+func (r *simulator) exists(s *state, path string) status {
 	if strings.Contains(s.abs(path)+"/", "/member/") {
-		return either
+		return unknownStatus
 	}
 	_, err := r.file(s, path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -104,12 +104,12 @@ func (r *reader) exists(s *state, path string) status {
 	if info, err := os.Stat(s.abs(path)); err == nil && info.Mode().IsRegular() && s.container == nil {
 		return succeeded
 	}
-	return either
+	return unknownStatus
 }
 
 func compare(a, op, b string) status {
 	if !Known(a + b) {
-		return either
+		return unknownStatus
 	}
 	x, errA := strconv.Atoi(a)
 	y, errB := strconv.Atoi(b)
@@ -120,5 +120,5 @@ func compare(a, op, b string) status {
 	if result, known := results[op]; known {
 		return statusOf(result)
 	}
-	return either
+	return unknownStatus
 }

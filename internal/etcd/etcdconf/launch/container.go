@@ -55,7 +55,7 @@ func (c *Container) Version() string {
 	return ""
 }
 
-func (r *reader) mounts(host *state, engine string, o options) (mounts []Mount) {
+func (r *simulator) mounts(host *state, engine string, o options) (mounts []Mount) {
 	add := func(source, target string) {
 		switch {
 		case strings.HasPrefix(source, "/") || strings.HasPrefix(source, "."):
@@ -87,7 +87,7 @@ func (r *reader) mounts(host *state, engine string, o options) (mounts []Mount) 
 }
 
 // volume returns the directory of a named volume, if the engine keeps its volumes where expected.
-func (r *reader) volume(host *state, engine, name string) string {
+func (r *simulator) volume(host *state, engine, name string) string {
 	var docker struct {
 		Root string `json:"data-root"`
 	}

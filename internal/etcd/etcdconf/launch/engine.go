@@ -18,14 +18,14 @@ var booleanOptions = strings.Fields(`-D -P -d -i -q -t --debug --detach --disabl
 func engineOptionTakesValue(name string) bool { return !slices.Contains(booleanOptions, name) }
 
 // engine simulates a docker, podman or nerdctl command.
-func (r *reader) engine(s state, engine string, args []string) []state {
+func (r *simulator) engine(s state, engine string, args []string) []state {
 	s.print(Unknown + "\n")
 	_, args = parseOptions(args, engineOptionTakesValue)
 	if len(args) > 0 && args[0] == "container" {
 		args = args[1:]
 	}
 	if len(args) == 0 {
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	verb := args[0]
 	startsExisting := verb == "start" || verb == "restart"
@@ -33,15 +33,15 @@ func (r *reader) engine(s state, engine string, args []string) []state {
 	case verb == "run" || verb == "create":
 		return r.container(s, &Container{Engine: engine, Verb: verb, At: s.at}, args[1:])
 	case startsExisting && !s.created:
-		r.opaque(s, engine, args, "uses "+engine+" "+verb+", and a container keeps the variables with which it was created")
+		r.recordOpaqueStart(s, engine, args, "uses "+engine+" "+verb+", and a container keeps the variables with which it was created")
 	case verb == "compose" && slices.ContainsFunc(args, takesValue("up", "run", "start")):
-		r.opaque(s, engine, args, "uses "+engine+" compose, which passes on only the variables that its file names under environment:")
+		r.recordOpaqueStart(s, engine, args, "uses "+engine+" compose, which passes on only the variables that its file names under environment:")
 	}
-	return s.finish(either)
+	return s.finish(unknownStatus)
 }
 
-// opaque records the start of a container whose settings are defined elsewhere.
-func (r *reader) opaque(s state, engine string, args []string, why string) {
+// recordOpaqueStart records the start of a container whose settings are defined elsewhere.
+func (r *simulator) recordOpaqueStart(s state, engine string, args []string, why string) {
 	start := Start{Opaque: true, At: s.at, Container: &Container{Engine: engine, Verb: args[0], At: s.at}, Uncertainty: s.at.String() + " " + why}
 	if strings.Contains(strings.Join(args, " "), "etcd") {
 		r.starts = append(r.starts, start)
@@ -51,10 +51,10 @@ func (r *reader) opaque(s state, engine string, args []string, why string) {
 }
 
 // container simulates the run or create command, and continues with the command inside the container.
-func (r *reader) container(host state, c *Container, args []string) []state {
+func (r *simulator) container(host state, c *Container, args []string) []state {
 	options, args := parseOptions(args, engineOptionTakesValue)
 	if len(args) == 0 {
-		return host.finish(either)
+		return host.finish(unknownStatus)
 	}
 	c.Image, c.Mounts = args[0], r.mounts(&host, c.Engine, options)
 	c.EnvFiles = options.values("--env-file")
@@ -71,7 +71,7 @@ func (r *reader) container(host state, c *Container, args []string) []state {
 		if !strings.Contains(c.Image, "etcd") {
 			r.guesses = append(r.guesses, s.start("", command))
 			host.created = true
-			return host.finish(either)
+			return host.finish(unknownStatus)
 		}
 		command = append([]string{"etcd"}, command...)
 	}
@@ -86,14 +86,14 @@ func (r *reader) container(host state, c *Container, args []string) []state {
 
 // containerEnv sets the variables of a container in s. Options override environment files, regardless of their
 // order.
-func (r *reader) containerEnv(s, host *state, o options) {
+func (r *simulator) containerEnv(s, host *state, o options) {
 	s.vars = map[string]variable{}
 	if o.has("--env-host") {
 		s.vars = maps.Clone(host.vars)
 	}
 	if s.container.Engine == "podman" && o.last("--http-proxy") != "false" {
 		for _, name := range strings.Fields("HTTP_PROXY HTTPS_PROXY NO_PROXY http_proxy https_proxy no_proxy") {
-			s.pass(host, name, host.at, true)
+			s.setContainerVariable(host, name, host.at, true)
 		}
 	}
 	for _, file := range o.values("--env-file") {
@@ -111,19 +111,19 @@ func (r *reader) containerEnv(s, host *state, o options) {
 			}
 			// The engines support neither quotes nor trailing comments.
 			if line = strings.TrimLeft(strings.TrimSuffix(line, "\r"), " \t"); line != "" && line[0] != '#' {
-				s.pass(host, line, at, generated)
+				s.setContainerVariable(host, line, at, generated)
 			}
 		}
 	}
 	for _, entry := range o.values("-e", "--env") {
-		s.pass(host, entry, host.at, true)
+		s.setContainerVariable(host, entry, host.at, true)
 	}
 }
 
-// pass sets a variable in a container, either from NAME=value or, for a bare NAME, from the host. The parameter
+// setContainerVariable sets a variable in a container, either from NAME=value or, for a bare NAME, from the host. The parameter
 // expanded says that a shell or systemd may have expanded variables in the entry. The entry may then be the result
 // of NAME=$NAME, so a value equal to the host's is treated as passed on from the host.
-func (s *state) pass(host *state, entry string, at Place, expanded bool) {
+func (s *state) setContainerVariable(host *state, entry string, at Place, expanded bool) {
 	name, value, assigned := strings.Cut(entry, "=")
 	prefix, wildcard := strings.CutSuffix(name, "*")
 	outside, set := host.vars[name]

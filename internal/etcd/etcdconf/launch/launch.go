@@ -76,7 +76,7 @@ type Barrier struct {
 // Simulate returns the ways in which a service may start etcd. If it finds none, it returns a single Start that is
 // Opaque.
 func Simulate(service Service) []Start {
-	r := &reader{read: service.Read, parsed: map[string]*syntax.File{}, deadline: time.Now().Add(maxTime)}
+	r := &simulator{read: service.Read, parsed: map[string]*syntax.File{}, deadline: time.Now().Add(maxTime)}
 	if r.read == nil {
 		r.read = boundedfile.Read
 	}
@@ -104,8 +104,8 @@ func Simulate(service Service) []Start {
 // runsNow reports whether a start runs etcd immediately, rather than creating a container that is started later.
 func runsNow(s Start) bool { return s.Container == nil || s.Container.Verb != "create" }
 
-// reader collects the results while a service is simulated.
-type reader struct {
+// simulator collects the results while a service is simulated.
+type simulator struct {
 	read     func(string) ([]byte, error)
 	starts   []Start
 	guesses  []Start // containers that may run etcd; used only if no start is found
@@ -118,7 +118,7 @@ type reader struct {
 }
 
 // enter counts a step and a level of nesting. If it returns true, the caller must call leave.
-func (r *reader) enter() bool {
+func (r *simulator) enter() bool {
 	if r.depth >= maxDepth {
 		r.giveUp()
 	}
@@ -130,6 +130,6 @@ func (r *reader) enter() bool {
 	return true
 }
 
-func (r *reader) leave() { r.depth-- }
+func (r *simulator) leave() { r.depth-- }
 
-func (r *reader) giveUp() { r.steps = maxSteps + 1 }
+func (r *simulator) giveUp() { r.steps = maxSteps + 1 }

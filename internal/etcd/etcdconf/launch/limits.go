@@ -29,7 +29,7 @@ const (
 var errTooComplex = errors.New("too complex to analyze")
 
 // spend charges bytes of work to the budget, and reports whether the simulation may continue.
-func (r *reader) spend(bytes int) bool {
+func (r *simulator) spend(bytes int) bool {
 	r.bytes += bytes
 	if r.bytes > maxBytes || time.Now().After(r.deadline) {
 		r.giveUp()
@@ -37,7 +37,7 @@ func (r *reader) spend(bytes int) bool {
 	return r.steps <= maxSteps
 }
 
-func (r *reader) readDir(path string) ([]fs.DirEntry, error) {
+func (r *simulator) readDir(path string) ([]fs.DirEntry, error) {
 	if !r.spend(len(path) + os.Getpagesize()) {
 		return nil, errTooComplex
 	}
@@ -49,7 +49,7 @@ func (r *reader) readDir(path string) ([]fs.DirEntry, error) {
 // expansion is the environment in which one word is expanded. It counts the bytes that go into the word.
 type expansion struct {
 	*state
-	reader   *reader
+	reader   *simulator
 	searches bool // the word does pattern matching, whose cost is the length of the pattern times that of the text
 	bytes    int
 	longest  int
@@ -88,7 +88,7 @@ func (e *expansion) charge(size int) {
 }
 
 // newExpansion returns the environment for a word, and counts the word itself.
-func (r *reader) newExpansion(s *state, word *syntax.Word) *expansion {
+func (r *simulator) newExpansion(s *state, word *syntax.Word) *expansion {
 	e := &expansion{state: s, reader: r, bytes: min(length(word), maxWord)}
 	syntax.Walk(word, func(node syntax.Node) bool {
 		p, isParameter := node.(*syntax.ParamExp)

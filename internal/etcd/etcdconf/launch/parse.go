@@ -10,7 +10,7 @@ import (
 )
 
 // parse parses a script. It caches the result, because many branches may read the same text.
-func (r *reader) parse(source, name string) (*syntax.File, error) {
+func (r *simulator) parse(source, name string) (*syntax.File, error) {
 	if parsed, found := r.parsed[source]; found {
 		return parsed, nil
 	}

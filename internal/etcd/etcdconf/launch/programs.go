@@ -13,24 +13,24 @@ import (
 var (
 	shells  = []string{"sh", "bash", "dash", "ash", "ksh"}
 	engines = []string{"docker", "podman", "nerdctl"}
-	// transparent programs run a command from their arguments with an unchanged environment.
-	transparent = strings.Fields(`catatonit cgexec choom chrt command dumb-init flock ionice nice nohup numactl
+	// transparentPrograms programs run a command from their arguments with an unchanged environment.
+	transparentPrograms = strings.Fields(`catatonit cgexec choom chrt command dumb-init flock ionice nice nohup numactl
 		prlimit runcon sdnotify-proxy setsid stdbuf strace systemd-cat systemd-inhibit taskset time timeout tini`)
-	// switching programs do the same as another user.
-	switching = []string{"chpst", "gosu", "setpriv", "setuidgid", "su-exec"}
+	// userSwitchingPrograms programs do the same as another user.
+	userSwitchingPrograms = []string{"chpst", "gosu", "setpriv", "setuidgid", "su-exec"}
 	// etcdName matches the server, also with a version or an architecture in its name.
 	etcdName = regexp.MustCompile(`^etcd([-_.]?(v?\d.*|server|bin|real|amd64|arm64|linux.*))?$`)
 )
 
 // spawn simulates a program in a child process of s.
-func (r *reader) spawn(s state, words []string) []state {
+func (r *simulator) spawn(s state, words []string) []state {
 	return r.inChild(s, func(s state) []state { return r.run(s, words) })
 }
 
 // run simulates a program that replaces the process s.
-func (r *reader) run(s state, words []string) []state {
+func (r *simulator) run(s state, words []string) []state {
 	if len(words) == 0 || !r.enter() {
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	defer r.leave()
 	r.spend(len(s.vars) * entryBytes)
@@ -49,21 +49,21 @@ func (r *reader) run(s state, words []string) []state {
 		return r.sudo(s, args)
 	case name == "su" || name == "runuser":
 		return r.su(s, name, args)
-	case slices.Contains(switching, name):
+	case slices.Contains(userSwitchingPrograms, name):
 		return r.switchUser(s, name, args)
-	case slices.Contains(transparent, name) && !(name == "command" && slices.Contains(args, "-v")):
+	case slices.Contains(transparentPrograms, name) && !(name == "command" && slices.Contains(args, "-v")):
 		return r.run(s, s.commandIn(args))
 	}
 	if output, known := r.utility(&s, name, args); known {
 		r.spend(len(output))
 		s.print(output)
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	return r.program(s, words)
 }
 
 // program simulates a script, or records a start of etcd if the program is etcd.
-func (r *reader) program(s state, words []string) []state {
+func (r *simulator) program(s state, words []string) []state {
 	path := s.lookPath(words[0])
 	if interpreter := interpreterOf(path); len(interpreter) > 0 {
 		if s.container != nil {
@@ -78,7 +78,7 @@ func (r *reader) program(s state, words []string) []state {
 		s.created = s.created || s.container != nil
 	}
 	s.print(Unknown + "\n")
-	return s.finish(either)
+	return s.finish(unknownStatus)
 }
 
 func (s *state) start(program string, args []string) Start {
@@ -162,11 +162,11 @@ func (s *state) commandIn(args []string) []string {
 	return nil
 }
 
-func (r *reader) shell(s state, words []string) []state {
+func (r *simulator) shell(s state, words []string) []state {
 	options, args := parseOptions(words[1:], takesValue("-o", "-O"))
 	s.allExport = options.has("-a") || slices.Contains(options.values("-o"), "allexport")
 	if len(args) == 0 {
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	if options.has("-c") {
 		if s.args = args[1:]; len(s.args) == 0 {
@@ -177,13 +177,13 @@ func (r *reader) shell(s state, words []string) []state {
 	content, err := r.file(&s, args[0])
 	if err != nil {
 		r.problem = cmp.Or(r.problem, err)
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	s.args = args
 	return r.script(s, content, s.abs(args[0]))
 }
 
-func (r *reader) env(s state, args []string) []state {
+func (r *simulator) env(s state, args []string) []state {
 	options, args := parseOptions(args, takesValue("-u", "--unset", "-C", "--chdir"))
 	if options.has("-i", "--ignore-environment", "-") {
 		s.drop("env -i", "remove -i")
@@ -208,7 +208,7 @@ func (s *state) assignments(args []string) []string {
 	return args
 }
 
-func (r *reader) sudo(s state, args []string) []state {
+func (r *simulator) sudo(s state, args []string) []state {
 	options, args := parseOptions(args, takesValue("-u", "--user", "-g", "--group", "-C", "-D", "-h", "-p", "-R", "-T", "-U"))
 	kept := options.values("-E", "--preserve-env")
 	switch {
@@ -223,7 +223,7 @@ func (r *reader) sudo(s state, args []string) []state {
 }
 
 // switchUser simulates setpriv, gosu and similar programs.
-func (r *reader) switchUser(s state, name string, args []string) []state {
+func (r *simulator) switchUser(s state, name string, args []string) []state {
 	options, args := parseOptions(args, takesValue("-u", "--reuid", "--regid", "--groups"))
 	if options.has("--reset-env") {
 		s.drop(name+" --reset-env", "remove --reset-env")
@@ -236,7 +236,7 @@ func (r *reader) switchUser(s state, name string, args []string) []state {
 }
 
 // su simulates su and runuser, whose options may also come after the user name.
-func (r *reader) su(s state, name string, args []string) []state {
+func (r *simulator) su(s state, name string, args []string) []state {
 	valued := takesValue("-c", "--command", "-u", "--user", "-g", "--group", "-G", "-s", "--shell", "-w")
 	options, args := parseOptions(args, valued)
 	if s.user = options.last("-u", "--user"); s.user != "" {

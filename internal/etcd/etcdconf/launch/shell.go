@@ -12,19 +12,19 @@ import (
 
 // script simulates the text of a script. If the text has no file of its own, as with sh -c, all its lines are
 // attributed to the line that contains it.
-func (r *reader) script(s state, source, file string) []state {
+func (r *simulator) script(s state, source, file string) []state {
 	parsed, err := r.parse(source, cmp.Or(file, s.at.String()))
 	if err != nil {
 		r.problem = cmp.Or(r.problem, err)
 		s.uncertainf("reads a script that does not parse: %v", err)
-		return s.finish(either)
+		return s.finish(unknownStatus)
 	}
 	return block{r, file}.list([]state{s}, parsed.Stmts)
 }
 
 // block simulates the statements of one file.
 type block struct {
-	*reader
+	*simulator
 	file string
 }
 
@@ -119,7 +119,7 @@ func (b block) command(s state, command syntax.Command) []state {
 		s.funcs = with(s.funcs, c.Name.Value, function{c.Body, b.file})
 		return s.finish(succeeded)
 	}
-	return s.finish(either)
+	return s.finish(unknownStatus)
 }
 
 // branch continues each state with then or otherwise, depending on its exit status. If the status is unknown, it
@@ -188,7 +188,7 @@ func matches(word, glob string) status {
 	}
 	expr, err := pattern.Regexp(glob, pattern.EntireString)
 	if err != nil {
-		return either
+		return unknownStatus
 	}
 	return matchesRegexp(word, expr)
 }
@@ -196,7 +196,7 @@ func matches(word, glob string) status {
 func matchesRegexp(word, expr string) status {
 	re, err := compile(expr, word)
 	if err != nil || !Known(word+expr) {
-		return either
+		return unknownStatus
 	}
 	return statusOf(re.MatchString(word))
 }

@@ -21,7 +21,7 @@ type status int
 const (
 	succeeded status = iota
 	failed
-	either // the status is known only at run time
+	unknownStatus // the status is known only at run time
 )
 
 func statusOf(ok bool) status {
@@ -31,7 +31,7 @@ func statusOf(ok bool) status {
 	return failed
 }
 
-func (s status) not() status { return [...]status{failed, succeeded, either}[s] }
+func (s status) not() status { return [...]status{failed, succeeded, unknownStatus}[s] }
 
 // flow says why the next statements are skipped.
 type flow int
@@ -204,7 +204,7 @@ func (s state) finish(result status) []state {
 }
 
 // file returns the content of a file as the process would see it.
-func (r *reader) file(s *state, path string) (string, error) {
+func (r *simulator) file(s *state, path string) (string, error) {
 	path = s.abs(path)
 	if !r.spend(len(path) + len(s.written[path])) {
 		return "", errTooComplex
@@ -225,7 +225,7 @@ func (r *reader) file(s *state, path string) (string, error) {
 }
 
 // each applies step to all states that are still running, and merges branches whose resulting states are equal.
-func (r *reader) each(states []state, step func(state) []state) []state {
+func (r *simulator) each(states []state, step func(state) []state) []state {
 	var merged []state
 	for _, s := range states {
 		if !r.spend(0) {
@@ -251,7 +251,7 @@ func merge(states []state, s state) []state {
 		other.status, other.at = s.status, s.at
 		if reflect.DeepEqual(other, s) {
 			if states[i].status != s.status {
-				states[i].status = either
+				states[i].status = unknownStatus
 			}
 			return states
 		}
@@ -260,7 +260,7 @@ func merge(states []state, s state) []state {
 }
 
 // inChild runs step in a child process, of which s sees only the effects.
-func (r *reader) inChild(s state, step func(state) []state) []state {
+func (r *simulator) inChild(s state, step func(state) []state) []state {
 	var after []state
 	for _, child := range step(s) {
 		s.effects = child.effects

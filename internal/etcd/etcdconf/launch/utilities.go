@@ -11,7 +11,7 @@ import (
 
 // utility returns the output of a common utility that scripts use to find their files or to pass variables on.
 // known is false for any other program or usage.
-func (r *reader) utility(s *state, name string, args []string) (output string, known bool) {
+func (r *simulator) utility(s *state, name string, args []string) (output string, known bool) {
 	options, operands := parseOptions(args, takesValue())
 	last := strings.Join(operands[max(0, len(operands)-1):], "")
 	switch name {
@@ -73,7 +73,7 @@ func (s *state) listing() string {
 }
 
 // input returns the content of the files, or the standard input if there are no files.
-func (r *reader) input(s *state, files []string) string {
+func (r *simulator) input(s *state, files []string) string {
 	if len(files) == 0 {
 		return s.in
 	}

@@ -44,7 +44,7 @@ func (b block) output(s state, stmts []*syntax.Stmt) string {
 }
 
 // content returns the text of a file, or Unknown.
-func (r *reader) content(s *state, path string) string {
+func (r *simulator) content(s *state, path string) string {
 	content, err := r.file(s, path)
 	if err != nil {
 		return Unknown
