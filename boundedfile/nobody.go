@@ -10,8 +10,8 @@ import (
 // unprivileged is the user ID and group ID of the user that owns no files.
 const unprivileged = 65534
 
-// AsNobody returns the credential of an unprivileged user for running program. It
-// returns nil if this process is not root, or if only root can replace the program.
+// AsNobody returns the credential of the user nobody, with which root should run a program that other users
+// can replace. It returns nil if this process is not root, or if only root can replace the program.
 func AsNobody(program string) *syscall.Credential {
 	if os.Geteuid() != 0 {
 		return nil

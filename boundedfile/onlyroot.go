@@ -21,8 +21,8 @@ func (c *Changeable) Error() string { return c.Path + " " + c.Why }
 
 // OnlyRoot returns an error if a user other than root and the user of this process can change the file at
 // path, or make path refer to another file. It checks the file, each parent directory up to base, and each
-// symlink on the way. A missing file passes only if no other user can create it, because the file may have
-// existed a moment ago.
+// symlink on the way. A missing file passes only if no other user can create it, because another user may
+// have had a file there a moment ago, and deleted it since.
 func OnlyRoot(base, path string) error {
 	base, err := filepath.Abs(base)
 	if err != nil {
@@ -43,13 +43,13 @@ func OnlyRoot(base, path string) error {
 // maxLinks is the number of links that Linux follows in one path.
 const maxLinks = 40
 
-// walk resolves a path one component at a time. at is the part that is resolved so far, and contains no
-// symlinks.
+// walk resolves a path one component at a time. The field resolved is the part that has been resolved so
+// far, and contains no symlinks.
 type walk struct {
 	at     string
 	rest   []string
 	links  int
-	shared bool // other users can create files in the directory at
+	shared bool // other users can create files in the resolved directory
 }
 
 func components(path string) []string {

@@ -13,12 +13,12 @@ type Opener func(path string, flag int) (*os.File, error)
 var openers sync.Map
 
 // ReadAs makes every later Read of path in this process open the file with the permissions of another user.
-// The function as must run its argument with those permissions. Use it for a path that this user has
-// chosen. Checking the path once would not be enough, because certificates are read repeatedly, and the
-// user can replace the file by a symlink at any time.
-func ReadAs(path string, as func(func() error) error) {
+// The callback asUser must run its argument with those permissions. Use ReadAs for a path that the other
+// user has chosen. Checking the path once would not be enough, because certificates are read repeatedly,
+// and the user can replace the file by a symlink at any time.
+func ReadAs(path string, asUser func(func() error) error) {
 	openers.Store(path, Opener(func(path string, flag int) (f *os.File, err error) {
-		err = as(func() (err error) {
+		err = asUser(func() (err error) {
 			f, err = os.OpenFile(path, flag, 0)
 			return err
 		})

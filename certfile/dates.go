@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// blameWindow is how long after a certificate was sent a closed connection may be attributed to that
-// certificate.
+// blameWindow limits how long a certificate counts as the cause of a closed connection, from the time when
+// it was sent.
 const blameWindow = 10 * time.Second
 
 // Dates remembers whether a recently sent certificate was expired or not yet valid. In TLS 1.3, the
@@ -49,8 +49,9 @@ func (d *Dates) Wrong() string {
 	return fmt.Sprintf("this host's certificate %s %s", d.File, d.why)
 }
 
-// Blame adds the message of Wrong, if there is one, to an error that it may explain. OutOfDate then reports
-// true for the error.
+// Blame appends the message of Dates.Wrong to err, if a recently sent certificate was expired or not yet
+// valid. OutOfDate then returns true for the result. Call Blame only for an error that such a certificate
+// could have caused.
 func (d *Dates) Blame(err error) error {
 	why := d.Wrong()
 	if err == nil || why == "" || errors.As(err, new(validityError)) {

@@ -41,8 +41,8 @@ type Command struct {
 	next time.Time // the earliest time for the next run
 }
 
-// NewCommand parses a command line, but does not run it. scheme is the default for addresses that
-// the command prints without one.
+// NewCommand parses a command line, but does not run it. The parameter scheme is the default for
+// addresses that the command prints without one.
 func NewCommand(line, scheme string) (*Command, error) {
 	words, err := splitWords(line)
 	switch {

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// DeleteToken deletes a token and all its registrations from elastic-etcd's discovery service.
-// secret is the token's admin secret.
+// DeleteToken deletes a token and all its registrations from elastic-etcd's discovery service. The
+// parameter secret is the token's admin secret.
 func DeleteToken(ctx context.Context, client *http.Client, token *url.URL, secret string) error {
 	if err := requestDeletion(ctx, client, token, secret); err != nil {
 		return fmt.Errorf("delete the discovery token: %w", err)

@@ -16,8 +16,8 @@ import (
 // Forget deletes a registration, so that hosts stop contacting a member that was removed. It is not
 // an error if the registration does not exist.
 //
-// Never call Forget for one of the first size registrations. That would free the slot of an initial
-// member, and a second cluster could then be bootstrapped.
+// Never call Forget for the registration of an initial member, that is, for one of the first N in a
+// token of size N. That would free its slot, and a second cluster could then be bootstrapped.
 func (v *V2) Forget(ctx context.Context, e joiner.Entry) error {
 	if err := v.Forgettable(e); err != nil {
 		return err

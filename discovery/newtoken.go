@@ -25,8 +25,8 @@ type Token struct {
 	Secret string // the admin secret for DeleteToken, or "" if the service returned none
 }
 
-// NewToken asks a discovery service to create a token for size initial members. If secret is not
-// empty, it is sent as a bearer token.
+// NewToken asks a discovery service to create a token for the given number of initial members. If
+// secret is not empty, it is sent as a bearer token.
 func NewToken(ctx context.Context, client *http.Client, service *url.URL, secret string, size int) (Token, error) {
 	token, err := requestToken(ctx, client, service.JoinPath("new"), secret, size)
 	if err != nil {

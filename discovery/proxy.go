@@ -7,8 +7,9 @@ import (
 	"net/url"
 )
 
-// NamesProxy is an HTTP transport whose errors mention the proxy that the request went through.
-// Without that, a proxy that is down would look like a discovery service that is down.
+// NamesProxy is an HTTP transport that names the proxy: its errors mention the proxy that the
+// request went through. Without that, a proxy that is down would look like a discovery service that
+// is down.
 type NamesProxy struct{ *http.Transport }
 
 // RoundTrip sends a request. It turns the status "proxy authentication required" into an error,
@@ -22,8 +23,8 @@ func (n NamesProxy) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, n.Via(req.URL, err)
 }
 
-// Via wraps err so that it mentions the proxy for the URL to. It returns err unchanged if no proxy
-// applies.
+// Via wraps err so that it mentions the proxy that is used for the given URL. It returns err
+// unchanged if no proxy applies.
 func (n NamesProxy) Via(to *url.URL, err error) error {
 	if err == nil || n.Proxy == nil || errors.As(err, new(viaProxy)) {
 		return err

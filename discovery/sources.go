@@ -51,7 +51,7 @@ func (s Several) Look(ctx context.Context) (joiner.Discovery, []joiner.Hint) {
 
 // Close closes the connections of the sources.
 func (s Several) Close() {
-	if c, open := s.Founding.(io.Closer); open {
+	if c, ok := s.Founding.(io.Closer); ok {
 		c.Close()
 	}
 }

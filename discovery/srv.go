@@ -80,8 +80,8 @@ func NewSRV(c SRVConfig) (*SRV, error) {
 	return s, nil
 }
 
-// Look returns all hosts in the records as the initial members. It trusts that the records are
-// right. Every lookup must succeed, and every record must be valid.
+// Look returns all hosts in the records as the initial members. It assumes that the records are
+// right, because it cannot verify them. Every lookup must succeed, and every record must be valid.
 //
 // All initial members must pass the same list to etcd. The list is therefore in lower case and
 // sorted by URL, and each member is named after the host in its record. Only this host appears

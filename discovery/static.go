@@ -76,7 +76,8 @@ func (s *Static) Hint(context.Context) joiner.Hint {
 	return h
 }
 
-// Look returns the listed members as the initial members. It trusts that the list is right.
+// Look returns the listed members as the initial members. It assumes that the list is right,
+// because it cannot verify it.
 func (s *Static) Look(context.Context) joiner.Discovery {
 	d := joiner.Discovery{Kind: joiner.KindStatic, Source: s.source, Token: s.token, Size: len(s.peers)}
 	for _, p := range s.peers {

@@ -103,7 +103,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 // viaProxy adds the HTTP proxy, if any, to err, because the response may have come from the proxy
 // and not from the service.
 func (t *transport) viaProxy(req *http.Request, err error) error {
-	if n, names := t.base.(NamesProxy); names {
+	if n, ok := t.base.(NamesProxy); ok {
 		return n.Via(req.URL, err)
 	}
 	return err
@@ -167,8 +167,8 @@ func checkLocation(from *url.URL, resp *http.Response) error {
 	return nil
 }
 
-func checkRedirect(via int) error {
-	if via > maxRedirects {
+func checkRedirect(redirects int) error {
+	if redirects > maxRedirects {
 		return fmt.Errorf("more than %d redirects", maxRedirects)
 	}
 	return nil

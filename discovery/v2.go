@@ -166,8 +166,8 @@ func entries(nodes client.Nodes) ([]joiner.Entry, error) {
 }
 
 // get reads a key with a quorum read, because a member of the discovery service that lags behind or
-// is partitioned could miss registrations, or the whole token. Services that have no quorum, such
-// as today's discovery.etcd.io, ignore the option.
+// is partitioned could miss registrations, or the whole token. Services that have no notion of a
+// quorum, such as today's discovery.etcd.io, ignore the option.
 func (v *V2) get(ctx context.Context, key string) (*client.Node, error) {
 	resp, err := v.keys.Get(ctx, key, &client.GetOptions{Quorum: true})
 	if err != nil {

@@ -89,8 +89,9 @@ func (c V3Config) secure() *clientv3.SecureConfig {
 	}
 }
 
-// check validates the configuration. etcd cleans the path of a token, so check accepts only tokens
-// that are already clean, for which etcd and elastic-etcd use the same key.
+// check validates the configuration. etcd normalizes a token like a path (path.Clean). So check
+// accepts only a token that this leaves unchanged, to be sure that etcd and elastic-etcd use the
+// same key.
 func (c V3Config) check() error {
 	const maxLen = 1024
 	switch {
@@ -131,7 +132,7 @@ func (v *V3) Look(ctx context.Context) joiner.Discovery {
 }
 
 func (v *V3) read(ctx context.Context, kv clientv3.KV, d *joiner.Discovery) error {
-	// etcd reads the same prefix, also without a trailing slash.
+	// The prefix has no trailing slash, because etcd's own discovery client reads it without one.
 	members := v.key("members")
 	resp, err := kv.Txn(ctx).Then(
 		clientv3.OpGet(v.key(registry.Size)),
@@ -221,19 +222,19 @@ func failFastKV(c *clientv3.Client) clientv3.KV {
 
 // explainLogin looks for the reason why a login got no response, which the client library does not
 // report. It sends a request without credentials, and returns that request's error if the server is
-// unavailable. Otherwise it returns failed.
-func (v *V3) explainLogin(ctx context.Context, failed error) error {
+// unavailable. Otherwise it returns loginErr.
+func (v *V3) explainLogin(ctx context.Context, loginErr error) error {
 	anonymous := v.conf
 	anonymous.Username, anonymous.Password = "", ""
 	client, err := clientv3.New(anonymous)
 	if err != nil {
-		return failed
+		return loginErr
 	}
 	defer client.Close()
 	if _, err := failFastKV(client).Get(ctx, v.key(registry.Size)); status.Code(err) == codes.Unavailable {
 		return err
 	}
-	return failed
+	return loginErr
 }
 
 // Close closes the connections.

@@ -11,13 +11,13 @@ import (
 )
 
 // etcd passes a request for its alarms through the raft log, as an entry that changes nothing. A Look uses
-// that entry to see which members replicate the log. It creates only one, because each entry costs every
-// member a disk write.
+// that entry to see which members replicate the log. It normally asks only one server, and so creates only
+// one entry, because each entry costs every member a disk write.
 
 // needsLogEntry reports whether this server must be asked for the alarms before its member list counts as
 // confirmed by a quorum. From etcd 3.5 on, it is enough to ask the leader. An older server returns its
-// local member list, which is known to be current only after it has applied a new entry, so each one is
-// asked.
+// local member list, which is known to be current only after it has applied a new entry, so every server
+// before 3.5 is asked.
 func (a answer) needsLogEntry() bool {
 	isLeaderInFullQuery := a.member == a.leader && !a.listOnly
 	return isLeaderInFullQuery || !hasLinearizableMemberList(a.server)
@@ -54,7 +54,7 @@ func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 }
 
 // alarms returns the alarms on which all reporters (see belief.reporters) agree. If the leader did not
-// answer, the reporters may not have been asked for alarms yet, so it asks them now.
+// answer, the reporters may not have been asked for alarms yet, so they are asked now.
 func (a *API) alarms(ctx context.Context, b belief) (map[joiner.ID][]string, error) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()

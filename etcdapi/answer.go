@@ -36,8 +36,9 @@ type answer struct {
 	leftBehind      bool                   // see leftByRestore
 	alarms          map[joiner.ID][]string // of all members
 	listOnly        bool                   // only the member list is requested, see askForList
-	// checked reports that the cluster's recovery markers were read. succeeds reports that they identify it as
-	// the successor of the token's cluster. See withSuccession.
+	// successionChecked is true if the cluster's restore markers were read. isSuccessor is true if they
+	// show that the cluster was restored from the one that the discovery token bootstrapped. See
+	// withSuccession.
 	checked, succeeds bool
 	// certificateExpiry is zero for plain http.
 	certificateExpiry time.Time
@@ -48,7 +49,7 @@ type answer struct {
 // versions are those of a server and its cluster, as reported by /version.
 type versions struct {
 	server, clusterVersion joiner.Version
-	// addsWhileDown is joiner.Member's AddsWhileDown.
+	// addsWhileDown is true if this release of etcd accepts a new member while a voter is down.
 	addsWhileDown bool
 	serverText    string // the server version as text
 }

@@ -11,6 +11,17 @@
 // size of responses and the number of addresses are limited. The package follows no redirects and uses no
 // proxy.
 //
+// The comments use these terms:
+//
+//   - A member list is "accepted" if joiner.Believe has chosen it. Its "witnesses" are the servers that
+//     returned that list.
+//   - The "evidence" on a cluster is what a Look reads once it has an accepted list: the replication
+//     progress of the members, the locks and the alarms.
+//   - An address is "named" if the operator gave it, and "guessed" if it was derived from another address on
+//     the same host, for example by replacing the peer port with the usual client port.
+//   - A Look is "thorough" if Config.Thorough is set.
+//   - "This host's data" is the data directory of the etcd on this host.
+//
 // Some exported names differ from the terms of the manual:
 //
 //   - An intent is the membership lock, and a hold is the restart lock.
@@ -40,8 +51,8 @@ const (
 	// changeTimeout bounds one membership change. etcd itself gives up on a proposal
 	// after about 7 s.
 	changeTimeout = 5 * time.Second
-	// changeWindow is how long this host relies on the membership lock after renewing it. A change that begins
-	// at the end of this window still finishes before other hosts may consider the lock idle.
+	// changeWindow is how long this host relies on the membership lock after renewing it. A change that
+	// begins at the end of this window still finishes before other hosts may consider the lock abandoned.
 	changeWindow = joiner.ChangeTime - changeTimeout
 	// removalWindow is the maximum age of the evidence that a member is dead, at the time when it is removed.
 	// With older evidence, the member might have come back in the meantime.
@@ -70,14 +81,14 @@ type Config struct {
 	CipherSuites []uint16
 	// PeerAutoTLS reports that the members have --peer-auto-tls. Peer is then not used.
 	PeerAutoTLS bool
-	// As has the credentials for clusters with authentication enabled.
+	// The field As is the user that this host logs in as, if a cluster has authentication enabled.
 	As Credentials
-	// Own are this host's own peer URLs. They are asked too, in order to detect an etcd
-	// that runs there with another data dir.
+	// The field Own holds this host's own peer URLs. A Look asks them too, to detect an etcd that runs on
+	// this host with a different data directory.
 	Own []string
-	// Thorough makes Look collect everything, for commands that display the state. Look then waits for every
-	// address to answer and for every member to catch up. Otherwise Look returns as soon as the missing
-	// answers cannot affect a decision.
+	// Thorough makes Look collect everything, for commands that display the state. Look then waits for
+	// every address to answer and for every member to catch up. Without Thorough, Look returns as soon as
+	// the missing answers cannot change whether this host bootstraps, joins, resumes or waits.
 	//
 	// A thorough Look also accepts any etcd at this host's own client port, and asks the default peer port on
 	// the hosts of Endpoints.
@@ -86,8 +97,9 @@ type Config struct {
 	ProbeTimeout time.Duration
 	// Records says which down-since records are trusted. By default, none is.
 	Records Records
-	// SizeKeys verify the signature of the cluster size that "elastic-etcd resize" has stored. They are
-	// indexed by the ID of their secret. Without keys, the size is not read.
+	// SizeKeys verify the signature of the cluster size that "elastic-etcd resize" has stored. Each key is
+	// derived from a cluster secret, and is indexed by the ID of that secret. Without keys, the size is not
+	// read.
 	SizeKeys map[string][]byte
 }
 
@@ -124,7 +136,7 @@ type API struct {
 	leases   map[joiner.ID]int64 // the lease of the membership lock that was last seen in each cluster
 	ledgers  map[joiner.ID]*joiner.Ledger
 	known    map[joiner.ID][]endpoint
-	named    map[joiner.ID]bool
+	named    map[joiner.ID]bool // the clusters that were found at an address that the operator gave
 	// accepted has the most recently accepted member list of each cluster.
 	accepted map[joiner.ID]belief
 	trusted  map[endpoint]bool      // client ports to which the password may be sent

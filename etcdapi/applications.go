@@ -15,12 +15,12 @@ import (
 )
 
 // This file reads the keys of applications, which may be numerous and large. Each read therefore has a
-// limit, and sets the result "more" if it has left something out.
+// limit, and returns more = true if it has left something out.
 
 // maxLeaseAnswer is the limit in bytes for the keys of one lease.
 const maxLeaseAnswer = 16 << 10
 
-// KeyNames returns the first keys with a prefix.
+// KeyNames returns up to limit keys with a prefix, in sorted order.
 func (a *API) KeyNames(ctx context.Context, cluster joiner.ID, prefix string, limit int) (names []string, more bool, err error) {
 	res, more, err := a.firstKeys(ctx, cluster, prefix, limit, true)
 	for _, kv := range res.GetKvs() {
@@ -29,7 +29,7 @@ func (a *API) KeyNames(ctx context.Context, cluster joiner.ID, prefix string, li
 	return names, more, err
 }
 
-// KeyValues returns the first keys with a prefix, and their values.
+// KeyValues returns up to limit keys with a prefix, and their values.
 func (a *API) KeyValues(ctx context.Context, cluster joiner.ID, prefix string, limit int) (values map[string][]byte, more bool, err error) {
 	res, more, err := a.firstKeys(ctx, cluster, prefix, limit, false)
 	values = map[string][]byte{}
@@ -55,7 +55,7 @@ func (a *API) firstKeys(ctx context.Context, cluster joiner.ID, prefix string, l
 	return res, res.More, nil
 }
 
-// LeasedKeyNames returns the keys that are attached to the first leases, up to limit leases. It skips a
+// LeasedKeyNames returns the keys that are attached to leases. It reads at most limit leases. It skips a
 // lease that has hundreds of keys. Its cost does not depend on the number of keys without a lease.
 func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) (names []string, more bool, err error) {
 	var all *pb.LeaseLeasesResponse

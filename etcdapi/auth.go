@@ -81,7 +81,7 @@ func lacksRole(err error) bool {
 }
 
 // passwordIsRotating reports whether etcd rejected a password that was valid earlier and that comes from a
-// file. In that case the password was changed in the cluster, and the file is expected to be updated soon.
+// file. That suggests that the password was changed in the cluster, and that the file will be updated soon.
 func (a *API) passwordIsRotating(err error) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -110,8 +110,8 @@ func deniedBy(err error) joiner.Reason {
 }
 
 // checkAuthorized checks in advance whether our user is allowed to change the membership of a cluster, so
-// that a change does not fail halfway. It returns nil if the user is allowed to, or if that is unknown.
-// Later calls ask again until access is confirmed.
+// that a change does not fail halfway. It returns the denial, or nil if the user has the permission or the
+// check was inconclusive. Only a success is cached.
 func (a *API) checkAuthorized(ctx context.Context, reporters []answer) *joiner.Barred {
 	cluster := reporters[0].cluster
 	if a.isAuthorized(cluster) {
@@ -131,18 +131,18 @@ func (a *API) checkAuthorized(ctx context.Context, reporters []answer) *joiner.B
 	return denial
 }
 
-func (a *API) checkRootRoleAt(ctx context.Context, proof answer) error {
-	if err := a.checkPasswordAllowed(proof.url); a.as.given() && err != nil {
+func (a *API) checkRootRoleAt(ctx context.Context, at answer) error {
+	if err := a.checkPasswordAllowed(at.url); a.as.given() && err != nil {
 		return err
 	}
-	if proof.api == "v2" {
-		c, err := a.v2Client(proof.url)
+	if at.api == "v2" {
+		c, err := a.v2Client(at.url)
 		if err != nil {
 			return err
 		}
 		return c.checkRootRole(ctx, a.as)
 	}
-	c, err := a.conns.get(proof.url)
+	c, err := a.conns.get(at.url)
 	if err != nil {
 		return err
 	}
@@ -161,8 +161,8 @@ func (a *API) setAuthorized(cluster joiner.ID) {
 	a.authorized[cluster] = true
 }
 
-// checkRootRole returns nil if our user has the role root. It reads that role, which etcd allows for users
-// that have it, and for everyone if authentication is disabled.
+// checkRootRole returns nil if our user has the role root. It tests this by reading the definition of the
+// role. etcd allows that only for users with the role, or for everyone if authentication is disabled.
 func (c v3Client) checkRootRole(ctx context.Context) error {
 	_, err := c.auth.RoleGet(ctx, &pb.AuthRoleGetRequest{Role: rootRole})
 	if isEtcdError(err, rpctypes.ErrGRPCRoleNotFound) {

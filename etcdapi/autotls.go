@@ -91,9 +91,9 @@ func acceptAutoTLS(t *http.Transport) {
 	}
 }
 
-// acceptsAutoTLSPeers reports whether auto-TLS certificates are accepted on peer ports. They are if the
-// operator says so. They also are if the operator gives only plain http endpoints and no TLS file, because
-// plain http proves just as little.
+// acceptsAutoTLSPeers reports whether auto-TLS certificates are accepted on peer ports. They are accepted
+// if Config.PeerAutoTLS is set, or if the operator gives only plain http endpoints and no TLS file, because
+// an unverified certificate is no less trustworthy than plain http.
 func (cfg Config) acceptsAutoTLSPeers() bool {
 	secure := func(u string) bool { return !strings.HasPrefix(u, "http://") && strings.Contains(u, "://") }
 	plain := len(cfg.Endpoints) > 0 && !slices.ContainsFunc(cfg.Endpoints, secure)

@@ -24,14 +24,15 @@ type memberClient interface {
 	moveLeader(ctx context.Context, to joiner.ID) error
 }
 
-// Under has the preconditions of a membership change.
+// Under holds the preconditions under which a membership change may be made.
 type Under struct {
-	// Seen lists the members on which the decision was based, for example to calculate the quorum. The change
-	// fails if the cluster has other members now. nil disables this check.
+	// Seen lists the members that the caller saw when it decided on the change, and from which it
+	// calculated the quorum. The change fails if the cluster has other members now. nil disables this
+	// check.
 	Seen []joiner.ID
 	// Intent is the membership lock, which this host must still hold. It is renewed before the change. nil
-	// means that the cluster cannot store the lock. Then only the fresh member list and etcd's own checks
-	// protect the change.
+	// means that the cluster cannot store the lock. In that case only the fresh member list and etcd's own
+	// checks protect the change.
 	Intent *joiner.Intent
 }
 
@@ -58,8 +59,8 @@ func (a *API) Add(ctx context.Context, cluster joiner.ID, peerURLs []string, lea
 		what:    fmt.Sprintf("add member %q to cluster %s", peerURLs, cluster),
 		cluster: cluster,
 		needed: func(list []joiner.Member) (bool, error) {
-			there := slices.ContainsFunc(list, func(m joiner.Member) bool { return identicalURLs(m.PeerURLs, peerURLs) })
-			return !there, nil
+			exists := slices.ContainsFunc(list, func(m joiner.Member) bool { return identicalURLs(m.PeerURLs, peerURLs) })
+			return !exists, nil
 		},
 		do: func(ctx context.Context, c memberClient) error { return c.add(ctx, peerURLs, learner) },
 	})
@@ -76,14 +77,14 @@ func (a *API) Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, un
 		avoid:   []joiner.ID{m.ID},
 		within:  removalWindow,
 		needed: func(list []joiner.Member) (bool, error) {
-			now, there := memberOf(list, m.ID)
+			current, listed := memberOf(list, m.ID)
 			switch {
-			case there && !identicalURLs(now.PeerURLs, m.PeerURLs):
-				return true, fmt.Errorf("its peer URLs are %q now, not %q", now.PeerURLs, m.PeerURLs)
-			case there && now.Started() && !m.Started():
+			case listed && !identicalURLs(current.PeerURLs, m.PeerURLs):
+				return true, fmt.Errorf("its peer URLs are %q now, not %q", current.PeerURLs, m.PeerURLs)
+			case listed && current.Started() && !m.Started():
 				return true, errors.New("it has started in the meantime")
 			}
-			return there, nil
+			return listed, nil
 		},
 		do: func(ctx context.Context, c memberClient) error {
 			if a.isBack(m) || listens() {
@@ -104,14 +105,14 @@ func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, pe
 		what:    fmt.Sprintf("update member %s of cluster %s to %q", m.ID, cluster, peerURLs),
 		cluster: cluster,
 		needed: func(list []joiner.Member) (bool, error) {
-			now, there := memberOf(list, m.ID)
+			current, listed := memberOf(list, m.ID)
 			switch {
-			case !there:
+			case !listed:
 				return true, errors.New("it is not a member any more")
-			case identicalURLs(now.PeerURLs, peerURLs):
+			case identicalURLs(current.PeerURLs, peerURLs):
 				return false, nil
-			case !identicalURLs(now.PeerURLs, m.PeerURLs):
-				return true, fmt.Errorf("its peer URLs are %q now, not %q", now.PeerURLs, m.PeerURLs)
+			case !identicalURLs(current.PeerURLs, m.PeerURLs):
+				return true, fmt.Errorf("its peer URLs are %q now, not %q", current.PeerURLs, m.PeerURLs)
 			}
 			return true, nil
 		},
@@ -132,11 +133,11 @@ func (a *API) Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, u
 		cluster: cluster,
 		avoid:   []joiner.ID{m.ID},
 		needed: func(list []joiner.Member) (bool, error) {
-			now, there := memberOf(list, m.ID)
-			if !there {
+			current, listed := memberOf(list, m.ID)
+			if !listed {
 				return true, errors.New("it is not a member any more")
 			}
-			return now.Learner, nil
+			return current.Learner, nil
 		},
 		do: func(ctx context.Context, c memberClient) error { return c.promote(ctx, m.ID) },
 	})
@@ -145,8 +146,8 @@ func (a *API) Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, u
 // MoveLeader transfers the leadership of a cluster to m. It sends the request to the leader, because no
 // other member accepts it. If m is the leader already, MoveLeader does nothing.
 func (a *API) MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
-	_, leads, others := a.clientsOf(cluster)
-	for ans := range askAll(ctx, append(leads, others...), a.ask) {
+	_, leaderPorts, others := a.clientsOf(cluster)
+	for ans := range askAll(ctx, append(leaderPorts, others...), a.ask) {
 		if ans.checkQuorum(cluster) != nil || ans.member != ans.leader {
 			continue
 		}
@@ -159,8 +160,8 @@ func (a *API) MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member
 }
 
 // execute makes a change if it is still needed. A call that returns an error may still have taken effect:
-// for example, etcd reports "server stopped" if the change costs it its leader. So after an error, the
-// member list decides whether the change succeeded.
+// for example, etcd reports "server stopped" if the cluster loses its leader because of the change. So
+// after an error, the member list decides whether the change succeeded.
 func (a *API) execute(ctx context.Context, c change) error {
 	if err := a.changeUnderLock(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", c.what, err)
@@ -169,32 +170,33 @@ func (a *API) execute(ctx context.Context, c change) error {
 }
 
 // changeUnderLock renews the membership lock, reads a fresh member list and makes the change. The first two
-// steps can run in parallel, because if this host still holds the lock, it has held it ever since it
-// acquired it.
+// steps can run in parallel: a successful renewal proves that this host has held the lock without
+// interruption, and so also while the list was read.
 //
-// All of this must finish within changeWindow, and the evidence on which the decision is based must not be
-// older than that either. The age is measured by the wall clock, because timers do not run while the
+// All of this must finish within changeWindow, and the Look on which the change is based must not be older
+// than changeWindow either. The age is measured by the wall clock, because timers do not run while the
 // machine is suspended.
 func (a *API) changeUnderLock(ctx context.Context, c change) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeWindow, fmt.Errorf("it took longer than %s", changeWindow))
 	defer cancel()
-	seen := a.lastSeen(c.cluster)
+	observedAt := a.lastSeen(c.cluster)
 	renewed := async(func() error { return a.renew(ctx, c) })
-	now, err := a.serverIfNeeded(ctx, c)
-	if unheld := renewed(); err == nil && now != nil {
+	server, err := a.serverIfNeeded(ctx, c)
+	if unheld := renewed(); err == nil && server != nil {
 		err = unheld
 	}
-	if err != nil || now == nil {
+	if err != nil || server == nil {
 		return err
 	}
-	return a.changeAt(ctx, c, *now, seen)
+	return a.changeAt(ctx, c, *server, observedAt)
 }
 
 // changeAt sends the change to one server. A member that wrongly considers healthy peers disconnected
-// rejects every change (etcd#14523), so after such a rejection the other members are tried.
-func (a *API) changeAt(ctx context.Context, c change, at answer, seen time.Time) error {
+// rejects every change (etcd#14523), so after such a rejection the other members are tried. The parameter
+// observedAt is the time of the Look on which the change is based.
+func (a *API) changeAt(ctx context.Context, c change, at answer, observedAt time.Time) error {
 	for {
-		if age := a.wallClock().Sub(seen); age < 0 || age > cmp.Or(c.within, changeWindow) {
+		if age := a.wallClock().Sub(observedAt); age < 0 || age > cmp.Or(c.within, changeWindow) {
 			return fmt.Errorf("%s have passed since the members were seen, which is too long to base a change on", age.Round(time.Millisecond))
 		}
 		err := a.call(ctx, c, at)
@@ -202,9 +204,9 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, seen time.Time)
 			return nil
 		}
 		c.avoid = append(slices.Clip(c.avoid), at.member)
-		next, unclear := a.serverIfNeeded(ctx, c)
+		next, listErr := a.serverIfNeeded(ctx, c)
 		switch {
-		case next == nil && unclear == nil:
+		case next == nil && listErr == nil:
 			return nil // the change took effect despite the error
 		case next == nil, !errors.Is(err, rpctypes.ErrUnhealthy), slices.Contains(c.avoid, next.member):
 			return fmt.Errorf("at %s: %w", at.url, err)
@@ -238,8 +240,8 @@ func (a *API) serverIfNeeded(ctx context.Context, c change) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	open, err := c.needed(at.list)
-	if err != nil || !open {
+	stillNeeded, err := c.needed(at.list)
+	if err != nil || !stillNeeded {
 		return nil, err
 	}
 	if c.under.Seen != nil && !slices.Equal(idsOf(at.list), slices.Sorted(slices.Values(c.under.Seen))) {
@@ -278,9 +280,9 @@ func (a *API) memberClient(at answer) (memberClient, error) {
 // quorum.
 func (a *API) server(ctx context.Context, cluster joiner.ID) (answer, error) {
 	a.mu.Lock()
-	leads := a.accepted[cluster].ofLeader
+	leaderAnswers := a.accepted[cluster].ofLeader
 	a.mu.Unlock()
-	for _, ans := range leads {
+	for _, ans := range leaderAnswers {
 		if !a.isRemoved(ans.endpoint) {
 			return ans, nil
 		}
@@ -289,14 +291,14 @@ func (a *API) server(ctx context.Context, cluster joiner.ID) (answer, error) {
 }
 
 // quorumMember returns the answer of a server with a fresh member list that a quorum has confirmed. It
-// prefers the leader, and then the first witness that answers. It uses a member in avoid only if no other
-// member answers.
+// prefers the leader, and then whichever other witness of the accepted list answers first. It uses a member
+// in avoid only if no other member answers.
 func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...joiner.ID) (answer, error) {
-	leader, leads, rest := a.clientsOf(cluster)
+	leader, leaderPorts, rest := a.clientsOf(cluster)
 	others, avoided := a.splitByMember(rest, avoid)
-	order := [][]endpoint{leads, others, avoided}
+	order := [][]endpoint{leaderPorts, others, avoided}
 	if slices.Contains(avoid, leader) {
-		order = [][]endpoint{others, leads, avoided}
+		order = [][]endpoint{others, leaderPorts, avoided}
 	}
 	var errs []error
 	for _, some := range order {

@@ -11,9 +11,9 @@ import (
 
 // askClient asks a client port for a member list that a quorum has confirmed. If there is no quorum, it
 // returns the member's local list.
-func (a *API) askClient(ctx context.Context, c endpoint, brief bool) answer {
+func (a *API) askClient(ctx context.Context, c endpoint, listOnly bool) answer {
 	byGRPC := func() answer {
-		ans := answer{endpoint: c, api: "v3", listOnly: brief}
+		ans := answer{endpoint: c, api: "v3", listOnly: listOnly}
 		ans.err = a.askV3(ctx, &ans)
 		return ans
 	}
@@ -22,7 +22,7 @@ func (a *API) askClient(ctx context.Context, c endpoint, brief bool) answer {
 	} else {
 		a.conns.connect(c.url) // connect during the version request, because most servers speak gRPC
 	}
-	v, ends, err := a.versionOf(ctx, c)
+	v, expiry, err := a.versionOf(ctx, c)
 	ans := answer{endpoint: c, api: "v3", err: err}
 	switch {
 	case err == nil && v.server.Major == 2:
@@ -38,7 +38,7 @@ func (a *API) askClient(ctx context.Context, c endpoint, brief bool) answer {
 	case !a.speaksGRPC(c):
 		a.conns.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next Look would fail
 	}
-	ans.certificateExpiry, ans.clusterVersion = ends, v.clusterVersion
+	ans.certificateExpiry, ans.clusterVersion = expiry, v.clusterVersion
 	if !ans.server.Known() {
 		ans.versions = v
 	}

@@ -103,8 +103,8 @@ func (c *conns) drop(url string) {
 	}
 }
 
-// closeAllExcept drops all connections except those to these URLs. The others may lead to servers that only
-// an untrusted source has named.
+// closeAllExcept drops all connections except those to these URLs. The dropped connections may lead to
+// servers whose address came only from an untrusted source.
 func (c *conns) closeAllExcept(urls map[string]bool) {
 	c.mu.Lock()
 	var unused []connection
@@ -130,8 +130,8 @@ func (c *conns) close() {
 	}
 }
 
-// dropIfBroken drops a connection after an error. It keeps it if the caller
-// canceled the request, or if the server answers but denies access.
+// dropIfBroken drops a connection after an error. The connection is kept if the caller canceled the
+// request, or if the server answers but denies access.
 func (c *conns) dropIfBroken(url string, err error) {
 	if !errors.Is(err, context.Canceled) && deniedBy(err) == "" {
 		c.drop(url)

@@ -14,8 +14,8 @@ import (
 var ErrNotBegun = errors.New("it has not begun")
 
 // Defragment rewrites the database of m, which serves no clients during that time. The only time limit is
-// that of ctx. After an error that does not wrap ErrNotBegun, etcd may still be defragmenting. Use Serves
-// to find out.
+// that of ctx. After an error that does not wrap ErrNotBegun, etcd may still be defragmenting. Call Serves
+// to find out whether it has finished.
 func (a *API) Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
 	return a.defragment(ctx, cluster, m, true)
 }
@@ -36,8 +36,8 @@ func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member
 		return fmt.Errorf("defragment member %s: %w: %w", m.ID, ErrNotBegun, err)
 	}
 	for _, url := range a.clientURLsOf(m) {
-		if own, there := a.conns.detach(url); there {
-			defer own.client.Close()
+		if detached, found := a.conns.detach(url); found {
+			defer detached.client.Close()
 		}
 	}
 	if _, err := c.snapshots.Defragment(ctx, &pb.DefragmentRequest{}); err != nil {

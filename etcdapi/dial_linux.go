@@ -12,10 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unacknowledged limits how long the kernel retransmits data, which it continues to do after this process
-// has exited. A membership change must not reach etcd after the membership lock has expired.
+// unacknowledged limits how long the kernel retransmits data. The kernel continues to do so after this
+// process has exited, and a membership change must not reach etcd after the membership lock has expired.
 const unacknowledged = 15 * time.Second
 
+// dialShortLived opens a connection that is aborted if sent data stays unacknowledged for retransmitTimeout.
 func dialShortLived(ctx context.Context, own joiner.Member, address string) (net.Conn, error) {
 	d := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) {

@@ -23,9 +23,10 @@ type dialed struct {
 	asked map[string]time.Time // by host:port: when the last Look that asked it ended
 }
 
-// expire marks these URLs as used now, and forgets the names that no Look has asked for a while. It cannot
-// forget them earlier, because an idle connection may still be open, and be reused without a new dial.
-func (d *dialed) expire(urls map[string]bool, now time.Time, while time.Duration) {
+// expire marks these URLs as used now, and forgets the host names that no Look has asked for longer than
+// maxAge. It cannot forget them earlier, because an idle connection may still be open, and be reused
+// without a new dial.
+func (d *dialed) expire(urls map[string]bool, now time.Time, maxAge time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for raw := range urls {
@@ -33,7 +34,7 @@ func (d *dialed) expire(urls map[string]bool, now time.Time, while time.Duration
 			d.asked[u.Host] = now
 		}
 	}
-	maps.DeleteFunc(d.asked, func(_ string, at time.Time) bool { return now.Sub(at) > while })
+	maps.DeleteFunc(d.asked, func(_ string, at time.Time) bool { return now.Sub(at) > maxAge })
 	maps.DeleteFunc(d.at, func(address, _ string) bool { _, recent := d.asked[address]; return !recent })
 }
 
@@ -71,7 +72,7 @@ func (d *dialed) recordIP(address string, to net.Addr) {
 	defer d.mu.Unlock()
 	ip := remote.Addr().Unmap().WithZone("").String()
 	if before, known := d.at[address]; known && before != ip {
-		ip = joiner.SeveralIPs // the address has changed, so the name's owner could point it at a real member next
+		ip = joiner.SeveralIPs // whoever controls this name has changed its address, and could also point it at a real member
 	}
 	d.at[address] = ip
 }

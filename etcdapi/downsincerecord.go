@@ -14,7 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Records says which down-since records (joiner.Silence) this host trusts.
+// Records says which down-since records (joiner.Silence) this host trusts. Such a record is a key in etcd
+// that stores since when a member has been unreachable.
 type Records struct {
 	joiner.SilenceTrust
 	// IfAuthIsOff trusts every record in a cluster without authentication. Anyone who can write a record there
@@ -77,8 +78,8 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 	return all
 }
 
-// authState caches whether a cluster has authentication disabled. It is cached because, with authentication
-// enabled, each query causes a warning in etcd's log.
+// authState caches whether a cluster has authentication disabled. It is cached because, if authentication
+// is enabled, each such query causes a warning in etcd's log.
 type authState struct {
 	cluster joiner.ID
 	off     bool
@@ -106,7 +107,7 @@ func (a *API) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) jo
 
 // authIsOff reports whether authentication is disabled. It returns false if that is unknown.
 func (c v3Client) authIsOff(ctx context.Context) bool {
-	const mayRun34 = true // a member is unreachable, as during an upgrade, so its version is unknown
+	const mayRun34 = true // the unreachable member has an unknown version, and may be 3.4 during an upgrade
 	on, _ := etcdconn.AuthIsOn(ctx, c.auth, mayRun34)
 	return !on
 }
@@ -156,8 +157,9 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 	return written, nil
 }
 
-// ForgetSilence deletes a down-since record, unless it has been replaced. For an untrusted record it
-// deletes only the key, because the lease may belong to an application.
+// ForgetSilence deletes a down-since record, unless it has been replaced. It deletes a trusted record by
+// revoking its lease. For an untrusted record it deletes only the key, because the lease may belong to an
+// application.
 func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error {
 	err := a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		if !f.Trusted {
@@ -174,8 +176,8 @@ func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.Fou
 	return nil
 }
 
-// withV3 calls do with a client of the cluster. It allows only one ProbeTimeout, because the start of etcd
-// may be waiting for the request.
+// withV3 calls do with a client of the cluster. It allows only one ProbeTimeout, because a slow request may
+// delay the start of etcd on this host.
 func (a *API) withV3(ctx context.Context, cluster joiner.ID, do func(context.Context, v3Client) error) error {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()

@@ -9,9 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Stir forces raft entries: it makes a cluster write an entry from time to time during the next minutes,
-// even after this process has exited. It grants leases without keys, because the expiry of a lease is a
-// raft entry that does not change the revision. See joiner.Observation.NeedsEntries.
+// Stir makes an idle cluster write a raft entry from time to time during the next minutes, even after this
+// process has exited. A member that has just received a raft snapshot needs such an entry to finish
+// starting. It grants leases without keys, because the expiry of a lease is a raft entry that does not
+// change the revision. See joiner.Observation.NeedsEntries.
 func (a *API) Stir(ctx context.Context, cluster joiner.ID) error {
 	at, err := a.server(ctx, cluster)
 	if err != nil {

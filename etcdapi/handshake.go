@@ -36,8 +36,8 @@ type connectError struct{ error }
 
 func (u connectError) Unwrap() error { return u.error }
 
-// withValidityHint adds to an error that this host's certificate is expired or not yet valid, if that may
-// have caused it. The server's TLS alert does not always say so, and often does not arrive at all.
+// withValidityHint adds a hint to err if this host's certificate is expired or not yet valid, and that may
+// have caused the error. The server's TLS alert does not always say so, and often does not arrive at all.
 func withValidityHint(err error, dates *certfile.Dates) error {
 	certificateRejected := err != nil && certfile.BlamesCertificate(err)
 	if errors.As(err, new(hangUp)) || certificateRejected {

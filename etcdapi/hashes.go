@@ -41,8 +41,8 @@ type Copy struct {
 	// Compacted is the revision at which the hashed history begins. Hashes can be compared only
 	// if it is the same.
 	Compacted int64
-	// Short is true if the member has applied the raft log up to Copies.Revision, but still has a lower
-	// revision. Its data therefore differs, and it has no hash.
+	// Short is true if the member is caught up with the raft log, but its revision is still lower than
+	// Copies.Revision. It is therefore missing a write, and is not asked for a hash.
 	Short bool
 }
 
@@ -128,8 +128,9 @@ func (v *voterCopy) readLatest(ctx context.Context) error {
 }
 
 // highestRevision returns the highest revision of any voter, and sets Short for the voters that stay below
-// it. A linearizable read sees everything that an earlier one saw. So if a voter is still below that
-// revision in a second read, it is not lagging, however many writes arrive: it is missing a write.
+// it. A linearizable read sees everything that an earlier one saw. Each voter is therefore read twice. A
+// voter whose second read is still below the highest revision of the first round cannot just be lagging,
+// however many writes arrive: it is missing a write.
 func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (highest int64, err error) {
 	read := func(v *voterCopy) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
@@ -155,7 +156,8 @@ func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*
 }
 
 // hashOneByOne requests the hashes, and returns how many voters it has finished. It stops at the first
-// failure, because that member may still be hashing, and then the cluster needs all others.
+// failure, because that member may still be busy hashing, and keeping a second member busy could cost the
+// quorum.
 func (a *API) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*voterCopy, revision int64, limit time.Duration, spareLeader bool) (int, error) {
 	var longest time.Duration
 	for i, v := range voters {
@@ -191,8 +193,8 @@ func (a *API) leaderIfAllServe(ctx context.Context, cluster joiner.ID, voters []
 	return leader, nil
 }
 
-// sameHashes reports whether these voters have the same data. If they do not, none of them may be made the
-// leader.
+// sameHashes reports whether these voters have the same data. If they differ, any of them could have the
+// wrong data, so none may be made the leader.
 func sameHashes(voters []*voterCopy) bool {
 	return !slices.ContainsFunc(voters, func(v *voterCopy) bool { return v.Short || v.Hash != voters[0].Hash })
 }
@@ -219,10 +221,10 @@ func (v *voterCopy) hash(ctx context.Context, revision int64, limit time.Duratio
 	return v.readLatest(ctx)
 }
 
-// idleSinceCompaction reports whether the latest revision is also the one of the last compaction. Its hash
-// must then be requested as revision 0, which means "latest". If it is requested by number, older releases
-// return an error. Newer ones return the hash that they cached during the compaction, unless they have
-// restarted since.
+// idleSinceCompaction reports whether the latest revision is also the one of the last compaction. In that
+// case the hash must be requested for revision 0, which means "latest". If the revision is given by its
+// number, older releases return an error. Newer releases return the hash that they cached during the
+// compaction, unless they have restarted since.
 func (v *voterCopy) idleSinceCompaction(ctx context.Context, revision int64) bool {
 	_, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true, Revision: revision - 1})
 	return isEtcdError(err, rpctypes.ErrGRPCCompacted) && v.readLatest(ctx) == nil && v.latest == revision

@@ -29,7 +29,8 @@ func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []b
 }
 
 // RecordComparison stores the result of a comparison for the other hosts. The write is unconditional,
-// because members whose data differs might evaluate a condition on the revision differently.
+// because if the members' data differs, a condition on the revision could succeed on some members and fail
+// on others.
 func (a *API) RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
 	defer cancel()

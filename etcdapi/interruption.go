@@ -10,18 +10,19 @@ const (
 	maxClockGap = time.Second
 )
 
-// timeProbe runs a probe and returns the timestamp of its results, by the wall clock.
+// timeLook calls run, which sends the requests of a Look, and returns the timestamp of the results, by the
+// wall clock.
 //
-// That is normally the end of the probe, because timeouts limit how old its answers can be. If it were the
-// start, an untrusted server could answer slowly and thereby make all results too old for a membership
-// change. But timeouts do not help if this host is suspended or frozen during the probe, so in that case
-// the timestamp is the start.
-func (a *API) timeProbe(probe func()) time.Time {
+// The timestamp is normally the end of the Look, because timeouts limit how old the answers can be. If it
+// were the start of the Look, an untrusted server could answer slowly and thereby make all results too old
+// for a membership change. But timeouts do not help if this host is suspended or frozen during the Look, so
+// in that case the timestamp is the start.
+func (a *API) timeProbe(run func()) time.Time {
 	start, ended := a.wallClock(), make(chan struct{})
-	date := async(func() time.Time { return a.endUnlessInterrupted(start, ended) })
-	probe()
+	timestamp := async(func() time.Time { return a.endUnlessInterrupted(start, ended) })
+	run()
 	close(ended)
-	return date()
+	return timestamp()
 }
 
 func (a *API) endUnlessInterrupted(start time.Time, ended <-chan struct{}) time.Time {

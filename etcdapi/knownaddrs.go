@@ -35,7 +35,7 @@ func (a *API) remember(l *probe, seen time.Time) {
 		if ans.complete() && l.byName(ans) && hasRoom {
 			a.named[ans.cluster] = true
 		}
-		if _, believed := l.beliefs[ans.cluster]; ans.complete() && !believed {
+		if _, accepted := l.beliefs[ans.cluster]; ans.complete() && !accepted {
 			list := append(a.known[ans.cluster], ans.endpoint)
 			a.known[ans.cluster] = firstOf(append(list, ans.listedEndpoints()...), maxRemembered)
 		}
@@ -92,13 +92,13 @@ func (l *probe) endpointsOf(b belief) []endpoint {
 }
 
 // forgetOthers drops the clusters that exceed maxClusters. It always keeps the cluster of this host's data,
-// the cluster of its token, and the clusters that the operator named.
+// the cluster that its discovery token bootstrapped, and the clusters that the operator named.
 func (a *API) forgetOthers(l *probe) {
 	ids := slices.Sorted(maps.Keys(a.known))
-	meant := func(id joiner.ID) bool { return id == l.where.Data || l.where.Discovery.Founded(id) || a.named[id] }
-	others := slices.DeleteFunc(slices.Clone(ids), meant)
-	most := max(0, maxClusters-(len(ids)-len(others)))
-	for _, id := range others[min(len(others), most):] {
+	mustKeep := func(id joiner.ID) bool { return id == l.where.Data || l.where.Discovery.Founded(id) || a.named[id] }
+	others := slices.DeleteFunc(slices.Clone(ids), mustKeep)
+	room := max(0, maxClusters-(len(ids)-len(others)))
+	for _, id := range others[min(len(others), room):] {
 		delete(a.known, id)
 		delete(a.accepted, id)
 		delete(a.ledgers, id)
@@ -138,7 +138,7 @@ func (a *API) remembered() []endpoint {
 
 // clientsOf returns the client ports that confirmed the last accepted member list of a cluster, separately
 // for the leader and for the other members.
-func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leads, others []endpoint) {
+func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, others []endpoint) {
 	a.mu.Lock()
 	b := a.accepted[cluster]
 	a.mu.Unlock()
@@ -146,10 +146,10 @@ func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leads, others []en
 		switch {
 		case a.isRemoved(ans.endpoint):
 		case slices.ContainsFunc(b.ofLeader, func(l answer) bool { return l.endpoint == ans.endpoint }):
-			leads = append(leads, ans.endpoint)
+			leaderPorts = append(leaderPorts, ans.endpoint)
 		default:
 			others = append(others, ans.endpoint)
 		}
 	}
-	return b.Leader, leads, others
+	return b.Leader, leaderPorts, others
 }

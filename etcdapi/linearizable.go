@@ -19,12 +19,12 @@ type linearizableReads struct {
 // readLinearizable makes the members, including learners, do a linearizable read. It asks their peer ports
 // whether a downgrade is enabled, which etcd 3.5 and later answer with such a read (etcdserver/server.go,
 // downgradeEnabledHandler). Whether a downgrade is in progress is taken from the leader's answer or, if the
-// leader does not answer, from any member that says so. If all is set, it waits for every member, to find
-// out which ones are part of the quorum.
-func (a *API) readLinearizable(ctx context.Context, b belief, all bool) linearizableReads {
+// leader does not answer, from any member that says so. It normally returns as soon as the leader has
+// answered. With waitForAll, it waits for every member, to find out which members are part of the quorum.
+func (a *API) readLinearizable(ctx context.Context, b belief, waitForAll bool) linearizableReads {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	type said struct {
+	type result struct {
 		by      peerOf
 		enabled bool
 		err     error
@@ -34,9 +34,9 @@ func (a *API) readLinearizable(ctx context.Context, b belief, all bool) lineariz
 	if v := b.reporters()[0].server; v.Known() && !hasLinearizableMemberList(v) {
 		return l
 	}
-	for s := range askAll(ctx, peersOf(b.Members), func(ctx context.Context, p peerOf) said {
+	for s := range askAll(ctx, peersOf(b.Members), func(ctx context.Context, p peerOf) result {
 		enabled, err := a.downgradeEnabled(ctx, p.endpoint, b.Cluster)
-		return said{p, enabled, err}
+		return result{p, enabled, err}
 	}) {
 		if s.err != nil {
 			continue
@@ -48,7 +48,7 @@ func (a *API) readLinearizable(ctx context.Context, b belief, all bool) lineariz
 			byLeader = &s.enabled
 		}
 		l.downgrading = l.downgrading || s.enabled
-		if !all && byLeader != nil {
+		if !waitForAll && byLeader != nil {
 			break
 		}
 	}

@@ -20,20 +20,23 @@ type Snapshot struct {
 	Disputes []joiner.Dispute
 	Views    []joiner.View
 	Failures []joiner.Failure
-	// Recoveries has the recovery markers that were found. They are read only when a decision may need them.
+	// Recoveries has the recovery markers that were found. They are read only if they can affect what this
+	// host does, see needsMarker.
 	Recoveries []joiner.Recovery
-	// Checked and Successors are the values for the fields of the same name in joiner.Discovery.
+	// Checked lists the clusters whose restore markers were read. Successors lists those among them that
+	// were restored from the cluster that the discovery token bootstrapped. joiner.Discovery has fields of
+	// the same names.
 	Checked, Successors []joiner.ID
-	// Contacts counts the addresses that were asked, Named those that the operator
-	// gave.
+	// Contacts is the number of addresses that were asked. Named is the number of addresses that the
+	// operator gave.
 	Contacts, Named int
 }
 
 // Where tells a Look where to search for members, in addition to Config.Endpoints, and what this host
 // already knows about its cluster.
 type Where struct {
-	// Registered are peer URLs from a discovery service. They are unverified, and their hosts may no longer
-	// exist.
+	// The field Registered holds peer URLs from a discovery service. They are unverified, and their hosts
+	// may no longer exist.
 	Registered []string
 	// Peers and Clients are URLs from the operator or from a source that the operator
 	// gave.
@@ -44,27 +47,28 @@ type Where struct {
 	// Plain allows this and all later requests to use http URLs although this host has TLS files. It is for a
 	// cluster that is migrating from http to TLS.
 	Plain bool
-	// Spelled are the URLs that the operator gave with an explicit scheme.
+	// The field Spelled holds the peer URLs that the operator gave with an explicit scheme. They are asked
+	// even if they use plain http and this host has TLS files.
 	Spelled []string
 	// Data is the ID of the cluster in this host's data directory, or 0 if there is no data. Self is the
-	// member to which the data belongs, and Known is the member list that it contains.
+	// member to which the data belongs, and Known is the member list in the data directory.
 	Data, Self joiner.ID
 	Known      []joiner.Member
 	// Running reports that an etcd is using the data directory. If it is false, the password is not sent to
 	// any server on this host, unless that server is in Config.Endpoints.
 	Running bool
-	// Restore is the marker of the restore that created the data directory, if it was created by one.
+	// Restore is the marker of the restore that created the data directory, or zero if no restore did.
 	Restore joiner.Recovered
-	// Restores reports that Data and Self come from a snapshot that is about to be restored, so the member
-	// Self may be on another host.
+	// Restores is true during a restore. Data and Self come from a snapshot that is about to be restored,
+	// so the member Self may be on another host.
 	Restores bool
-	// Resumes reports that the caller only needs to know whether etcd may start with this host's existing
+	// Resumes is true if the caller only needs to know whether etcd may start with this host's existing
 	// data.
 	Resumes bool
 	// Discovery has the initial members that are registered at this host's discovery token.
 	Discovery joiner.Discovery
-	// SuccessionKeys verify that a restored cluster is the successor of the token's cluster. Without keys,
-	// this is not checked.
+	// SuccessionKeys verify that a cluster was restored from the one that the discovery token bootstrapped,
+	// which makes it that cluster's successor. Without keys, this is not checked.
 	SuccessionKeys joiner.SuccessionKeys
 
 	outdated bool // see sourcesOutdated
@@ -106,8 +110,9 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 
 // sourcesOutdated reports whether the discovery sources lead to no cluster, while a member that is known
 // only from the data directory lists this host's member. That means that the hosts in the sources have been
-// replaced, so Look uses the addresses in the data directory instead. It must not do so for a removed
-// member, which would archive its data and then find no cluster.
+// replaced, so Look uses the addresses in the data directory instead. Look must not do so if this host's
+// member has been removed: the host would archive its data, lose those addresses with it, and then find no
+// cluster.
 func (l *probe) sourcesOutdated(byData []answer) bool {
 	return len(l.beliefs) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, func(ans answer) bool {
 		_, listed := memberOf(ans.list, l.where.Self)
@@ -115,8 +120,8 @@ func (l *probe) sourcesOutdated(byData []answer) bool {
 	})
 }
 
-// updateLedgers records the results of this probe, and adds to each member how long it has been unreachable
-// or stalled.
+// updateLedgers records the results of this Look in the history of each cluster (joiner.Ledger), and adds
+// to each member how long it has been unreachable or stalled.
 func (a *API) updateLedgers(l *probe, clusters []joiner.Cluster) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -211,8 +216,8 @@ func (l *probe) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 	}
 }
 
-// refusesAll reports whether all asked addresses of a member refuse connections. If another
-// member answers at one of them, other is that address.
+// refusesAll reports whether all asked addresses of a member refuse connections. If a different member of
+// the cluster answers at one of them, it returns false and that address.
 func (l *probe) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, other string) {
 	asked := 0
 	for _, ans := range l.answers {
@@ -293,8 +298,8 @@ func (l *probe) denied(ans answer, err error) joiner.Reason {
 }
 
 func (l *probe) failure(ans answer, clusters []joiner.Cluster) error {
-	_, beside := l.guessedPeer(ans.endpoint)
-	onlyGuessed := func() bool { return beside || l.wrongGuess(ans.endpoint) }
+	_, isGuessedPeer := l.guessedPeer(ans.endpoint)
+	onlyGuessed := func() bool { return isGuessedPeer || l.wrongGuess(ans.endpoint) }
 	switch {
 	case ans.err != nil && onlyGuessed():
 		return nil

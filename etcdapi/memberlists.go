@@ -13,9 +13,9 @@ import (
 
 // Rosters asks each of these client URLs for a member list that a quorum has confirmed. Unlike Look, it
 // needs only the permissions of an ordinary application, asks no peer ports, and does not go on to ask the
-// listed members. The caller must trust the URLs, because they may receive the password. If this host uses
-// TLS, plain http URLs are skipped unless they are in Config.Endpoints.
-func (a *API) Rosters(ctx context.Context, urls []string) (said []joiner.Testimony, failures []joiner.Failure) {
+// listed members. The caller must trust the URLs, because the password may be sent to them. If this host
+// uses TLS, plain http URLs are skipped unless they are in Config.Endpoints.
+func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testimony, failures []joiner.Failure) {
 	var asked []endpoint
 	a.mu.Lock()
 	for _, raw := range urls {
@@ -31,13 +31,13 @@ func (a *API) Rosters(ctx context.Context, urls []string) (said []joiner.Testimo
 			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: deniedBy(err)})
 			continue
 		}
-		said = append(said, joiner.Testimony{
+		lists = append(lists, joiner.Testimony{
 			URL: ans.url, Cluster: ans.cluster, Member: ans.member, Members: ans.list,
 			Verified: a.verifies(ans.endpoint), Named: slices.Contains(a.endpoints, ans.endpoint), IP: a.resolved.ip(ans.url),
 		})
 	}
 	slices.SortFunc(failures, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })
-	return said, failures
+	return lists, failures
 }
 
 func (a *API) askMemberList(ctx context.Context, c endpoint) answer {

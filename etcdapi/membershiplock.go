@@ -13,8 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// These keys store the membership lock, which says which host is changing the membership, the join record
-// (joiner.Cluster.PendingJoin), and the restart lock.
+// These keys store two locks and a record. The membership lock says which host is changing the membership.
+// The join record (joiner.Cluster.PendingJoin) describes a join that has begun but not finished. The
+// restart lock says which host is allowed to stop its member.
 const (
 	membershipLockKey = joiner.IntentKey
 	joinRecordKey     = joiner.PendingJoinKey
@@ -35,11 +36,12 @@ var errLockUnusable = errors.New("the key " + membershipLockKey + " cannot be us
 // errLockUnusable if the cluster cannot store locks, and errLockLost if this host does not hold the lock.
 type lockClient interface {
 	// readLocks returns the current membership lock, the join record, the restart lock and, if withSize is
-	// set, the key with the cluster size. It is faster if the membership lock still has the given lease, which
-	// the caller knows from an earlier read.
+	// set, the key with the cluster size. The parameter lease is the lease that the membership lock had at
+	// an earlier read, or 0. If it is unchanged, its TTL is read in parallel, which saves a round trip.
 	readLocks(ctx context.Context, lease int64, withSize bool) (locks, error)
-	// claim acquires the membership lock. For a join it also stores the join record, and for a stop the
-	// restart lock. With etcd 3, it sets the lease and the revision in i.
+	// claim acquires the membership lock. If the lock is for a join, claim also writes the join record. If
+	// it is for stopping a member, claim also writes the restart lock. With etcd 3, it sets the lease and
+	// the revision in i.
 	claim(ctx context.Context, i *joiner.Intent) error
 	renew(ctx context.Context, i joiner.Intent) error
 	release(ctx context.Context, i joiner.Intent) error
@@ -51,8 +53,8 @@ type lockClient interface {
 
 // Claim acquires the membership lock i, with a TTL of joiner.IntentTime. If i has a Revision, it takes over
 // the lock that has this revision. If i has a Lease, it renews the lock that this host already holds. If
-// the cluster cannot store locks, Claim does nothing, and later Looks report the reason. If i has a lease
-// and a revision afterwards, it equals the lock that the cluster stores.
+// the cluster cannot store locks, Claim does nothing, and later Looks report the reason. With etcd 3, Claim
+// sets Lease and Revision in i when it acquires the lock.
 func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
 	if i.Purpose == joiner.ToStop && i.Lease == 0 {
 		i.Process = a.processStart(ctx, a.acceptedMembers(cluster), i.Member)
@@ -147,7 +149,7 @@ type locks struct {
 	failed                                  error            // why the locks cannot be read or stored
 }
 
-// readLocks reads the locks from all reporters, which must agree.
+// readLocks reads the locks from all reporters (see acceptedList.reporters), which must agree.
 func (a *API) readLocks(ctx context.Context, reporters []answer) locks {
 	var all []locks
 	for read := range askAll(ctx, reporters, a.readLocksAt) {
@@ -176,18 +178,18 @@ func sameLock(a, b *joiner.Intent) bool {
 
 // readLocksAt reads the locks from one server, and adds the reason if the cluster cannot store locks.
 // Another host's lock must be respected even if this host cannot write one.
-func (a *API) readLocksAt(ctx context.Context, proof answer) (read locks) {
+func (a *API) readLocksAt(ctx context.Context, at answer) (read locks) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	server, err := a.memberClient(proof)
+	server, err := a.memberClient(at)
 	if err == nil {
-		read, err = server.readLocks(ctx, a.lastLease(proof.cluster), len(a.sizeKeys) > 0)
+		read, err = server.readLocks(ctx, a.lastLease(at.cluster), len(a.sizeKeys) > 0)
 	}
 	if read.signedSize != nil {
-		read.resized = rollout.VerifySize(a.sizeKeys, proof.cluster, read.signedSize.Value)
+		read.resized = rollout.VerifySize(a.sizeKeys, at.cluster, read.signedSize.Value)
 	}
 	if err == nil && read.membershipLock != nil {
-		a.recordLease(proof.cluster, read.membershipLock.Lease)
+		a.recordLease(at.cluster, read.membershipLock.Lease)
 	}
 	switch {
 	case errors.Is(err, errLockUnusable):
@@ -195,7 +197,7 @@ func (a *API) readLocksAt(ctx context.Context, proof answer) (read locks) {
 	case err != nil: // a lock may exist although it cannot be read
 		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, failed: err}
 	}
-	if read.failed = a.recentLockFailure(proof.cluster); read.failed != nil {
+	if read.failed = a.recentLockFailure(at.cluster); read.failed != nil {
 		read.whyNoLocks = read.failed.Error()
 	}
 	return read

@@ -70,8 +70,8 @@ func replacing(revision int64) *clientv2.SetOptions {
 	return &clientv2.SetOptions{PrevIndex: uint64(revision)}
 }
 
-// renew writes the same value again with the full TTL. The value identifies the host, so there is no need
-// to compare the index of the key.
+// renew writes the same value again with the full TTL. The write is conditional on the old value, which
+// identifies the host, so there is no need to compare the index of the key.
 func (c v2Client) renew(ctx context.Context, i joiner.Intent) error {
 	value := lockValue(i)
 	_, err := clientv2.NewKeysAPI(c.Client).Set(ctx, membershipLockKey, value, &clientv2.SetOptions{PrevValue: value, TTL: joiner.IntentTime})

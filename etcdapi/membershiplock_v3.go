@@ -37,7 +37,8 @@ func (c v3Client) readLocks(ctx context.Context, lease int64, withSize bool) (re
 	return read, err
 }
 
-// recordIn returns the record in a key without a lease, or nil.
+// parseRecord parses the join record or the restart lock, whose keys have no lease. It returns nil if the
+// key does not exist.
 func recordIn(kv *mvccpb.KeyValue) *joiner.Intent {
 	if kv == nil {
 		return nil
@@ -59,15 +60,15 @@ func (c v3Client) timeToLive(ctx context.Context, lease int64) timeToLive {
 }
 
 // readAll reads the keys in one transaction. A record that is too long to receive was not written by
-// elastic-etcd. readAll then retries without the value of that record, so that it cannot block the read of
-// the others. The value of the membership lock is never skipped, because etcd 3.7 returns the lease of a
-// key only together with its value.
+// elastic-etcd. readAll then retries without the value of that record, so that one bad value does not make
+// the other keys unreadable. The value of the membership lock is never skipped, because etcd 3.7 returns
+// the lease of a key only together with its value.
 func (c v3Client) readAll(ctx context.Context, withSize bool) (res *pb.TxnResponse, err error) {
 	records := []string{joinRecordKey, restartLockKey}
 	if withSize {
 		records = append(records, joiner.SizeKey)
 	}
-	for skipped := range 1 << len(records) { // one bit for each record, so each set is tried after its subsets
+	for skipped := range 1 << len(records) { // a bit mask of the values to skip; each set is tried after its subsets
 		reads := []*pb.RequestOp{readOf(membershipLockKey, false)}
 		for i, key := range records {
 			reads = append(reads, readOf(key, skipped&(1<<i) != 0))
@@ -194,16 +195,16 @@ func (c v3Client) revoke(ctx context.Context, lease int64) {
 
 // renew checks that this host still holds the membership lock, and resets its TTL.
 func (c v3Client) renew(ctx context.Context, i joiner.Intent) error {
-	extended := async(func() error { return c.keepAlive(ctx, i) })
+	awaitKeepAlive := async(func() error { return c.keepAlive(ctx, i) })
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey)})
-	late := extended()
+	keepAliveErr := awaitKeepAlive()
 	switch {
 	case err != nil:
 		return classifyLockError(ctx, err)
 	case len(res.Kvs) == 0 || res.Kvs[0].Lease != i.Lease:
 		return errLockLost
 	}
-	return late
+	return keepAliveErr
 }
 
 // keepAlive renews the lease in i. It does not check which host holds the key.

@@ -21,8 +21,8 @@ import (
 type Vitals struct {
 	Version string    `json:"version"`
 	Started time.Time `json:"started"` // by the clock of its host
-	// ClockAhead is the minimum by which the member's clock is ahead of this host's. It is negative if the
-	// member's clock is behind.
+	// ClockAhead is how far the member's clock is ahead of this host's, or negative if it is behind. The
+	// measurement is imprecise, so this is the smallest difference that is certain.
 	ClockAhead time.Duration `json:"-"`
 
 	HasLeader      bool `json:"has_leader"`
@@ -52,7 +52,8 @@ type PeerVitals struct {
 	Disconnects int  `json:"disconnects"`
 	// RoundTrips has no buckets. etcd adds a smoothed value every 30 seconds.
 	RoundTrips Histogram `json:"round_trips"`
-	// RoundTripBuckets are kept separately from RoundTrips, because they are not stored in the history.
+	// RoundTripBuckets are kept separately from RoundTrips, because they are not stored in the history of
+	// health samples.
 	RoundTripBuckets []Bucket `json:"-"`
 }
 
@@ -88,7 +89,7 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 			}
 			err = fmt.Errorf("%s/metrics are not those of member %s", url, m.ID)
 		}
-		failure = err // the client URLs come last
+		failure = err // keep the last error, which is that of an advertised client URL
 	}
 	if failure != nil && ctx.Err() != nil {
 		return Vitals{}, fmt.Errorf("%w: %w", failure, ctx.Err())

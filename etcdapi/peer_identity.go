@@ -15,8 +15,8 @@ import (
 
 // A peer port does not say which member it belongs to. If a host name or an IP address is reassigned, the
 // address of a dead member may lead to another member, whose answers would make the dead one look alive.
-// But a peer port rejects a raft stream that is addressed to another member. This file uses that as a test
-// for members that do not replicate the log.
+// But a peer port rejects a raft stream that is addressed to another member. This file uses that to check
+// who answers at the address of a member that is not replicating the log.
 
 // wrongReceiver is the response of etcd 2.3 to 3.7 to a raft stream that is addressed to another member.
 const wrongReceiver = "to field mismatch"
@@ -63,7 +63,8 @@ func (l *probe) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
 }
 
 // idIfStreamRejected returns the member's ID if the peer port rejects raft streams that are addressed to
-// it. It returns 0 if the port does not, or if that is unknown.
+// that member, which proves that a different member answers there. Otherwise, or if the test fails, it
+// returns 0.
 //
 // The request names the member as both sender and receiver, so no etcd actually opens the stream. The
 // member itself has no peer with that ID, and any other member rejects the receiver.

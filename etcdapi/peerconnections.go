@@ -14,7 +14,7 @@ import (
 type connections map[joiner.ID]map[joiner.ID]bool
 
 // readConnections asks each member which peers it is connected to. It does so only in a thorough Look,
-// because only the commands that may stop or remove a voter need this, and they look thoroughly.
+// because only the commands that may stop or remove a voter need this, and they all set Config.Thorough.
 func (a *API) readConnections(ctx context.Context, members []joiner.Member) connections {
 	if !a.thorough || len(members) < 2 {
 		return nil
@@ -33,30 +33,30 @@ func (a *API) readConnections(ctx context.Context, members []joiner.Member) conn
 	return all
 }
 
-// connectionsOf returns which members are connected to the member "by". It returns nil if that etcd has
-// never been connected to any member, or is too old to report connections. Otherwise, a member that is
-// missing from its metrics has never been connected.
-func connectionsOf(by joiner.ID, peers map[joiner.ID]PeerVitals, members []joiner.Member) map[joiner.ID]bool {
-	connected, reports := map[joiner.ID]bool{}, false
+// connectionsOf returns which members are connected to the member reporter, according to its metrics. It
+// returns nil if that etcd has never been connected to any member, or is too old to report connections.
+// Otherwise, a member that is missing from its metrics has never been connected.
+func connectionsOf(reporter joiner.ID, peers map[joiner.ID]PeerVitals, members []joiner.Member) map[joiner.ID]bool {
+	connected, everConnected := map[joiner.ID]bool{}, false
 	for _, m := range members {
-		if p := peers[m.ID]; m.ID != by {
+		if p := peers[m.ID]; m.ID != reporter {
 			connected[m.ID] = p.Connected
-			reports = reports || p.Connected || p.Disconnects > 0
+			everConnected = everConnected || p.Connected || p.Disconnects > 0
 		}
 	}
-	if !reports {
+	if !everConnected {
 		return nil
 	}
 	return connected
 }
 
 // addConnections adds to each member the connections that it reports, and whether this host could connect
-// to its peer port. The latter is used only if a member runs on this host, because any other host may be on
-// a different network.
+// to its peer port. The result for the peer port is used only if a member runs on this host. A host without
+// a member may be on a different network, from which peer ports are not meant to be reachable.
 //
 // etcd has a single flag for both directions of a connection. If a member's peer port is blocked, the flag
 // stays off after the inbound direction has failed, although the outbound direction works. So if this host
-// has just connected to a peer, that overrides what its own member reports.
+// has just connected to a peer, that peer counts as connected, whatever the member on this host reports.
 func (l *probe) addConnections(c *joiner.Cluster, reported connections) {
 	_, listed := memberOf(c.Members, l.where.Self)
 	runsHere := listed && l.where.Running && l.where.Data == c.ID

@@ -32,7 +32,7 @@ type PeerDialer struct {
 	TLSFiles
 	// AutoTLS is --peer-auto-tls: etcd has a self-signed certificate, and does not verify its peers.
 	AutoTLS bool
-	// Unsigned reports that etcd's certificate has not been issued yet, so a rejection of the probe means
+	// Unsigned is true if etcd's certificate has not been issued yet, so a rejection of the probe means
 	// nothing.
 	Unsigned bool
 	// AllowedCNs and AllowedHostnames restrict the certificates of peers. etcd also applies them to outgoing
@@ -70,13 +70,13 @@ func (a *API) Knock(ctx context.Context, as PeerDialer, members []joiner.Member)
 	if err != nil {
 		return nil // package preflight reports files that cannot be used
 	}
-	unknown := func(c endpoint) bool {
+	mustSkip := func(c endpoint) bool {
 		certificateUnknown := https([]string{c.url}) && as.Cert == "" && !as.AutoTLS && !as.Unsigned
 		return a.refusesPlain(c) || certificateUnknown
 	}
 	members = slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool {
 		ports := parseEndpoints(peerPort, m.PeerURLs)
-		return len(ports) == 0 || slices.ContainsFunc(ports, func(c endpoint) bool { return unknown(c) || a.isForeignLoopback(c, m) })
+		return len(ports) == 0 || slices.ContainsFunc(ports, func(c endpoint) bool { return mustSkip(c) || a.isForeignLoopback(c, m) })
 	})
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
@@ -122,8 +122,8 @@ func (k peerProber) probeMember(ctx context.Context, m joiner.Member) (best join
 }
 
 // probePort probes one peer URL. If the connection fails after the handshake, it tries a second time, to
-// tell a rejection from a member that was just stopping. Such a member does not complete the second
-// handshake.
+// tell a rejection from a member that was just stopping. A member that has stopped does not complete the
+// second handshake.
 func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer {
 	seen, err := k.request(ctx, c, 0)
 	// A sandbox may not allow this process to choose its source address. The probe then uses the default
@@ -161,10 +161,10 @@ type connectionFacts struct {
 	handshakeDone bool                        // this side has completed the handshake
 }
 
-// request sends one request on a new connection. It first waits for the time "listen", to receive a TLS
-// alert if there is one. If it sent the request right away, a server that closes the connection without
-// reading it would cause a reset, and the alert would be lost.
-func (k peerProber) request(ctx context.Context, c endpoint, listen time.Duration) (seen connectionFacts, err error) {
+// request sends one request on a new connection. It first waits up to alertWait for a TLS alert from the
+// server. If it sent the request right away, a server that closes the connection without reading it would
+// cause a reset, and the alert would be lost.
+func (k peerProber) request(ctx context.Context, c endpoint, alertWait time.Duration) (seen connectionFacts, err error) {
 	req, err := http.NewRequest(http.MethodGet, c.url+"/version", nil)
 	if err != nil {
 		return seen, err
@@ -188,15 +188,15 @@ func (k peerProber) request(ctx context.Context, c endpoint, listen time.Duratio
 		}
 		conn, seen.handshakeDone = secure, true
 	}
-	return seen, exchange(conn, req, listen)
+	return seen, exchange(conn, req, alertWait)
 }
 
 // exchange sends a request, and returns nil if any response arrives. The content of the response is
 // ignored.
-func exchange(conn net.Conn, req *http.Request, listen time.Duration) error {
+func exchange(conn net.Conn, req *http.Request, alertWait time.Duration) error {
 	in := bufio.NewReader(conn)
-	if listen > 0 {
-		_ = conn.SetReadDeadline(time.Now().Add(listen)) // if that fails, so does the read
+	if alertWait > 0 {
+		_ = conn.SetReadDeadline(time.Now().Add(alertWait)) // if that fails, so does the read
 		if _, err := in.Peek(1); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			return err
 		}
@@ -246,11 +246,11 @@ func (k peerProber) verify(chain []*x509.Certificate, host string) error {
 		return untrustedPeerError{err}
 	}
 	leaf := chain[0]
-	names := func(name string) bool { return leaf.VerifyHostname(name) == nil }
+	isValidFor := func(name string) bool { return leaf.VerifyHostname(name) == nil }
 	switch {
 	case len(k.AllowedCNs) > 0 && !slices.Contains(k.AllowedCNs, leaf.Subject.CommonName):
 		return untrustedPeerError{errors.New("its CN is not in this host's --peer-cert-allowed-cn=" + strings.Join(k.AllowedCNs, ","))}
-	case len(k.AllowedHostnames) > 0 && !slices.ContainsFunc(k.AllowedHostnames, names):
+	case len(k.AllowedHostnames) > 0 && !slices.ContainsFunc(k.AllowedHostnames, isValidFor):
 		return untrustedPeerError{errors.New("it is valid for none of the names in this host's --peer-cert-allowed-hostname=" + strings.Join(k.AllowedHostnames, ","))}
 	}
 	return nil

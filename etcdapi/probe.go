@@ -18,7 +18,7 @@ const (
 	maxEndpoints = 512 // in total; much larger than what one host can contribute
 )
 
-// probe is the state of a running Look. It asks an address as soon as an answer lists it, so an address
+// lookState is the state of a running Look. It asks an address as soon as an answer lists it, so an address
 // that times out delays only the end of the Look, and not the other requests.
 type probe struct {
 	api    *API
@@ -47,7 +47,7 @@ type probe struct {
 
 	beliefs  map[joiner.ID]belief
 	disputes []joiner.Dispute
-	gathered map[string]bool     // the beliefs whose evidence has been requested, by Belief.Key
+	gathered map[string]bool     // the accepted lists whose evidence has been requested, by Belief.Key
 	evidence map[string]evidence // by Belief.Key
 }
 
@@ -108,8 +108,8 @@ func (l *probe) seed(where Where) {
 	}
 }
 
-// askKnown asks the other members that this host's data directory lists. This works even if no discovery
-// source is available.
+// askKnown asks the other members that this host's data directory lists. That finds the cluster even if no
+// discovery source is available.
 func (l *probe) askKnown() {
 	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self })
 	for _, c := range firstOf(l.api.remoteEndpoints(others), maxRemembered) {
@@ -165,7 +165,7 @@ func (a *API) ask(ctx context.Context, c endpoint) answer { return a.askFor(ctx,
 // change needs.
 func (a *API) askForList(ctx context.Context, c endpoint) answer { return a.askFor(ctx, c, true) }
 
-func (a *API) askFor(ctx context.Context, c endpoint, brief bool) (ans answer) {
+func (a *API) askFor(ctx context.Context, c endpoint, listOnly bool) (ans answer) {
 	begin := time.Now()
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
@@ -176,7 +176,7 @@ func (a *API) askFor(ctx context.Context, c endpoint, brief bool) (ans answer) {
 	if c.port == peerPort {
 		return a.askPeer(ctx, c)
 	}
-	return a.askClient(ctx, c, brief)
+	return a.askClient(ctx, c, listOnly)
 }
 
 func (a *API) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -214,8 +214,8 @@ func (l *probe) receive(ans answer) {
 	l.evaluate()
 }
 
-// consider uses an answer if it is confirmed, and sets it aside otherwise. A newly used answer may confirm
-// others, so it then checks those again.
+// consider adds an answer to the results if it may be used (see mayUse), and otherwise sets it aside in
+// l.unconfirmed. Each added answer may confirm answers that were set aside, so they are checked again.
 func (l *probe) consider(ans answer) {
 	if !l.confirmed(ans) {
 		l.unconfirmed = append(l.unconfirmed, ans)
@@ -270,9 +270,10 @@ func (l *probe) mustWaitFor(c endpoint) bool {
 	return !l.redundant(c) && !l.givenUp(c) && !l.waitedEnough(c)
 }
 
-// givenUp reports whether an earlier Look has already waited for an endpoint, so that this one need not.
-// That applies to an endpoint that timed out, and to a slow one that is known only from a discovery
-// registration. If a single host could have forged an accepted member list, the probe always waits.
+// hasGivenUpOn reports whether this Look need not wait for an endpoint, because an earlier Look has already
+// waited for it. That applies to an endpoint that timed out, and to a slow endpoint that is known only from
+// a discovery registration. The Look still waits if it has no accepted member list, or if a single host
+// could have forged one.
 func (l *probe) givenUp(c endpoint) bool {
 	for _, b := range l.beliefs {
 		if !b.Certain() {
@@ -288,8 +289,8 @@ func (l *probe) givenUp(c endpoint) bool {
 	return l.api.wasSlow(c) && l.onlyRegistered(c)
 }
 
-// onlyRegistered reports whether neither the operator nor a member nor this host's data
-// names an endpoint.
+// onlyRegistered reports whether an endpoint is known only from a discovery registration: the operator did
+// not give it, and neither an accepted member list nor this host's data contains it.
 func (l *probe) onlyRegistered(c endpoint) bool {
 	leads := func(m joiner.Member) bool { return l.leadsTo(c, m) }
 	for _, b := range l.beliefs {
@@ -332,8 +333,8 @@ func (l *probe) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
 }
 
 // reached returns an answer of the member, or nil. That may be a late answer to an earlier Look. If this
-// host's member also answers on another host, that answer takes precedence, because the etcd on this host
-// may be running on a copy of its data, with the same member ID.
+// host's member also answers on another host, the answer from the other host takes precedence, because the
+// etcd on this host may be running on a copy of its data, with the same member ID.
 func (l *probe) reached(cluster joiner.ID, m joiner.Member) (first *answer) {
 	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
 		switch {

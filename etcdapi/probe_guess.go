@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// A guessed client port may belong to another etcd on the same host. Its answer must
-// not lead this host into the wrong cluster.
+// If only the peer URL of a member is known, a Look guesses its client port: Config.ClientPort on the same
+// host. That port may belong to another etcd, whose answer must not lead this host into the wrong cluster.
 
 // guessed reports whether an endpoint is only a guess. A thorough Look accepts the
 // guessed client port of this host, as etcdctl does.
@@ -38,8 +38,8 @@ func (a answer) lists(c endpoint) bool {
 	return slices.ContainsFunc(a.listedEndpoints(), func(listed endpoint) bool { return listed.port == c.port && listed.address() == c.address() })
 }
 
-// byName reports whether the operator gave the endpoint, or the peer port from which it
-// was guessed.
+// byName reports whether the operator gave the address of an answer. A guessed client port counts too, if
+// the operator gave the peer port from which it was guessed, and the answer lists that peer port.
 func (l *probe) byName(ans answer) bool {
 	return l.named[ans.endpoint] || slices.ContainsFunc(l.guesses[ans.endpoint], func(peer endpoint) bool {
 		return l.named[peer] && ans.lists(peer)
@@ -106,8 +106,8 @@ func (l *probe) leadsTo(c endpoint, m joiner.Member) bool {
 	return slices.Contains(known, c) || slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(known, peer) })
 }
 
-// wrongGuess reports whether a member list shows that the member does not advertise this guessed client
-// port.
+// wrongGuess reports whether a member list shows that a client port was guessed wrongly: the member from
+// whose peer URL it was guessed does not advertise it.
 func (l *probe) wrongGuess(c endpoint) bool {
 	return !l.stated[c] && slices.ContainsFunc(l.answers, func(other answer) bool {
 		return slices.ContainsFunc(other.list, func(m joiner.Member) bool {
@@ -116,7 +116,8 @@ func (l *probe) wrongGuess(c endpoint) bool {
 	})
 }
 
-// guessedOwn reports whether an endpoint is only a guess for this host.
+// guessedOwn reports whether an endpoint is a client port that is known only because it was guessed from
+// this host's own peer URL.
 func (l *probe) guessedOwn(c endpoint) bool {
 	return !l.stated[c] && slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(l.api.own, peer.url) })
 }

@@ -35,8 +35,8 @@ func (a *API) guessPeer(client endpoint) endpoint {
 	return endpoint{peerPort, origin(u.Scheme, net.JoinHostPort(u.Hostname(), strconv.Itoa(a.peerPort)))}
 }
 
-// guessedPeer returns the client port from which a peer port was guessed. guessed is
-// false if an answer also listed the peer port.
+// guessedPeer returns the client port from which a peer port was guessed. It returns false if the peer port
+// was not guessed, or if an answer has listed it too.
 func (l *probe) guessedPeer(c endpoint) (client endpoint, guessed bool) {
 	client, guessed = l.peerGuesses[c]
 	return client, guessed && !l.stated[c]
@@ -44,8 +44,8 @@ func (l *probe) guessedPeer(c endpoint) (client endpoint, guessed bool) {
 
 // isSameEtcd reports whether the answer of a peer port comes from the same etcd as the given client port.
 // That is not obvious, because several etcd processes may run on one host. The answer must list a member
-// with that client URL, or a member at this peer port that advertises no client URL on the client port's
-// host.
+// with that client URL. It is also enough if the member at this peer port advertises no client URL on that
+// host, for example only localhost, because then nothing contradicts the guess.
 func (l *probe) isSameEtcd(ans answer, client endpoint) bool {
 	return slices.ContainsFunc(ans.list, func(m joiner.Member) bool {
 		clients := parseEndpoints(clientPort, m.ClientURLs)

@@ -86,37 +86,37 @@ type evidence struct {
 }
 
 // gather collects the evidence on a cluster, such as which members are caught up and which host holds the
-// membership lock. more has additional URLs at which to ask for the leader's progress.
-func (a *API) gather(ctx context.Context, b belief, more []string) evidence {
-	var kept locks
+// membership lock. The parameter extraURLs lists additional URLs at which to ask for the leader's progress.
+func (a *API) gather(ctx context.Context, b belief, extraURLs []string) evidence {
+	var storedLocks locks
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		kept = a.readLocks(ctx, b.reporters())
-		a.checkRestartLock(ctx, b, kept.restartLock)
+		storedLocks = a.readLocks(ctx, b.reporters())
+		a.checkRestartLock(ctx, b, storedLocks.restartLock)
 	})
 	var denial *joiner.Barred
 	reading.Go(func() { denial = a.checkAuthorized(ctx, b.reporters()) })
-	var silences downSinceRecords
-	reading.Go(func() { silences = a.readDownSince(ctx, b) })
-	var proof linearizableReads
-	reading.Go(func() { proof = a.readLinearizable(ctx, b, a.thorough) })
+	var downSince downSinceRecords
+	reading.Go(func() { downSince = a.readDownSince(ctx, b) })
+	var reads linearizableReads
+	reading.Go(func() { reads = a.readLinearizable(ctx, b, a.thorough) })
 	var connected connections
 	reading.Go(func() { connected = a.readConnections(ctx, b.Members) })
 	alarms, err := a.alarms(ctx, b)
 	e := evidence{err: err}
 	if err == nil {
-		e = a.awaitCatchUp(ctx, b, more)
+		e = a.awaitCatchUp(ctx, b, extraURLs)
 	}
 	e.alarms = alarms
 	reading.Wait()
-	e.linearizableReads = proof
+	e.linearizableReads = reads
 	if e.err != nil && !a.thorough {
 		e.linearizableReads = a.readLinearizable(ctx, b, true) // without the leader's report, this shows which members are part of the quorum
 	}
-	if keys := a.accessDenial(kept.failed); keys != nil { // this can also happen to a user that was authorized earlier
-		denial, keys.Intent = keys, true
+	if lockDenial := a.accessDenial(storedLocks.failed); lockDenial != nil { // this can also happen to a user that was authorized earlier
+		denial, lockDenial.Intent = lockDenial, true
 	}
-	e.denial, e.locks, e.downSince, e.connections = denial, kept, silences, connected
+	e.denial, e.locks, e.downSince, e.connections = denial, storedLocks, downSince, connected
 	return e
 }
 
@@ -136,22 +136,22 @@ func (e *evidence) update(p progress, now time.Time) {
 
 // awaitCatchUp asks the leader which members have the most recently committed entry. It polls until all
 // awaited members have it, for at most catchUpTime.
-func (a *API) awaitCatchUp(ctx context.Context, b belief, more []string) evidence {
+func (a *API) awaitCatchUp(ctx context.Context, b belief, extraURLs []string) evidence {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	from, p, err := a.findLeader(ctx, b, more)
+	from, p, err := a.findLeader(ctx, b, extraURLs)
 	if err != nil {
 		return evidence{err: err}
 	}
 	e := evidence{newest: p.commit}
 	e.update(p, time.Now())
-	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the probe waits.
+	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the Look waits.
 	overdue := a.overdue(b.Cluster, p, e.read)
 	awaited := slices.DeleteFunc(a.awaited(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
-	late, stop := context.WithTimeout(ctx, catchUpTime)
+	catchUpCtx, stop := context.WithTimeout(ctx, catchUpTime)
 	defer stop()
 	for wait := firstPoll; !e.allCaughtUp(awaited); wait = min(2*wait, longestPoll) {
-		if waited := sleep.For(late, wait); !waited {
+		if waited := sleep.For(catchUpCtx, wait); !waited {
 			break
 		}
 		if p, e.err = a.progressAt(ctx, from, b); e.err != nil {
@@ -162,9 +162,9 @@ func (a *API) awaitCatchUp(ctx context.Context, b belief, more []string) evidenc
 	return e
 }
 
-// awaited returns the members for which the probe waits to catch up, which are the started ones. Unless the
-// Look is thorough, it leaves out this host's own member: at boot that member is not running, and if it is
-// running, it answers directly.
+// awaited returns the members that a Look waits for until they have caught up. These are all members that
+// have started. Unless the Look is thorough, it leaves out this host's own member: either that member is
+// not running, as at boot, or it answers this host directly.
 func (a *API) awaited(list []joiner.Member) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(list), func(m joiner.Member) bool {
 		own := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(a.own, u) })
@@ -185,9 +185,9 @@ type commit struct {
 	at    time.Time
 }
 
-// overdue returns the newest entry that this leader is known to have committed at least catchUpTime ago.
-// Every healthy member has that entry by now. After an election it returns zero, because a new leader does
-// not immediately know the progress of the others.
+// overdueIndex returns the index of the newest entry that this leader is known to have committed at least
+// catchUpTime ago. Every healthy member has that entry by now. After an election it returns zero, because a
+// new leader does not immediately know the progress of the others.
 func (a *API) overdue(cluster joiner.ID, p progress, now time.Time) uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -213,9 +213,9 @@ func (e evidence) allCaughtUp(list []joiner.Member) bool {
 
 // findLeader asks the leader for its progress. It tries the leader's client URLs and other likely URLs on
 // its hosts, because the advertised URL may be localhost or may not answer.
-func (a *API) findLeader(ctx context.Context, b belief, more []string) (from string, p progress, err error) {
+func (a *API) findLeader(ctx context.Context, b belief, extraURLs []string) (from string, p progress, err error) {
 	leader, _ := memberOf(b.Members, b.Leader)
-	urls := slices.Concat(a.progressURLs(leader), more)
+	urls := slices.Concat(a.progressURLs(leader), extraURLs)
 	for _, ans := range b.ofLeader {
 		urls = append(urls, ans.url)
 	}

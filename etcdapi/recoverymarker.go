@@ -32,8 +32,8 @@ func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Rec
 // errMarkerChanged means that another host has written the recovery marker in the meantime.
 var errMarkerChanged = errors.New("another host has changed the key in the meantime")
 
-// withMarker adds the recovery marker to an answer, if a decision may need it. The read does not require a
-// quorum, because the other members of the recovered cluster may be down.
+// withMarker adds the recovery marker to an answer, if the marker can affect what this host does. The read
+// does not require a quorum, because the other members of the recovered cluster may be down.
 func (l *probe) withMarker(ctx context.Context, ans answer) answer {
 	ans = l.withSuccession(ctx, ans)
 	if ans.port == clientPort && len(ans.list) > 0 && l.servesOther(ans) {
@@ -52,10 +52,10 @@ func (l *probe) withMarker(ctx context.Context, ans answer) answer {
 	return ans
 }
 
-// needsMarker reports whether the recovery marker can affect this host's decision. There are two cases. A
-// host with data that its cluster no longer lists may have been left behind by a recovery. A host without
-// data may have a list of initial members that does not match the cluster's ID. No other host reads the
-// marker.
+// needsMarker reports whether the recovery marker can affect what this host does. That is so in only two
+// cases. First, this host has data, but the cluster no longer lists its member, so a recovery may have left
+// it behind. Second, this host has no data, and the cluster does not have the ID that follows from this
+// host's list of initial members, and a marker may explain that.
 func (l *probe) needsMarker(ans answer) bool {
 	if l.where.Self == 0 {
 		return l.where.Discovery.Listed() && !l.where.Discovery.Founded(ans.cluster)
@@ -72,8 +72,9 @@ func (a answer) barredMembers() []joiner.ID {
 	return a.marker.Barred
 }
 
-// withKnown returns the answers of the probe. Unless a member list that is certain includes this host's
-// member, it also asks the members that are known only from the data directory, and appends their answers.
+// withKnown returns the answers of the Look. It also asks the members that are known only from the data
+// directory, and appends their answers. It skips that step if this host's member is in an accepted list
+// that no single host could have forged (joiner.Belief.Certain).
 func (l *probe) withKnown(ctx context.Context) []answer {
 	answers := slices.Clone(l.answers)
 	own := l.beliefs[l.where.Data]
@@ -93,7 +94,7 @@ func (l *probe) recoveries(ctx context.Context, answers []answer) []joiner.Recov
 	return append(l.markers(answers), unread...)
 }
 
-// askMore asks those endpoints in more that have not answered yet, and appends their answers.
+// askMore asks each of the given endpoints that has not answered yet, and appends their answers.
 func (l *probe) askMore(ctx context.Context, answers []answer, more []endpoint) []answer {
 	var unheard []endpoint
 	for _, c := range more {
@@ -133,7 +134,7 @@ func (l *probe) witness(ans answer) joiner.Witness {
 
 func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From.URL) }
 
-// onlyKnown returns the addresses of the other members in this host's data that the probe has not asked, or
+// onlyKnown returns the addresses of the other members in this host's data that the Look has not asked, or
 // whose answer it has ignored because the address was a guess.
 func (l *probe) onlyKnown() (some []endpoint) {
 	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self && !l.where.Restores })
@@ -149,7 +150,8 @@ func (l *probe) onlyKnown() (some []endpoint) {
 }
 
 // readMarker reads the recovery marker from the server's local data, without a quorum. It returns nil if
-// there is none. A value that is too long to receive is treated as a marker too.
+// there is none. If the value is too long to receive, the key still counts as a marker, with unknown
+// content.
 func (c v3Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), Serializable: true})
 	switch {

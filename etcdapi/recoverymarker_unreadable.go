@@ -16,9 +16,11 @@ import (
 // detect that a marker may exist.
 
 // unreadableMarkers returns an "unreadable marker" entry for each server that does not list this host's
-// member, unless a client port has returned that server's markers. If a quorum does list the member, only a
-// verified server of this host's own cluster gets an entry, because that quorum serves with or without this
-// host. It also returns the answers, extended by the requests that it has made.
+// member, unless a client port has returned that server's markers. It also returns the answers, including
+// those to the requests that it has made.
+//
+// There is an exception if a quorum of the voters still lists this host's member. That quorum serves
+// whether or not this host starts, so only a verified server of this host's own cluster gets an entry.
 func (l *probe) unreadableMarkers(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
 	locked := l.peersOfLockedPorts(answers)
 	all = l.askMore(ctx, answers, slices.Collect(maps.Keys(locked)))
@@ -37,9 +39,9 @@ func (l *probe) unreadableMarkers(ctx context.Context, answers []answer) (all []
 }
 
 // mayHideMarker reports whether the markers of a server could affect this host, and are missing from this
-// answer. A server that is still replaying its log returns an old member list, which can be recognized
-// because it does not include the server itself. Another cluster is relevant only at an address where this
-// host expects its own.
+// answer. A server that is still replaying its log returns an old member list. Such a list does not include
+// the server itself, and is ignored. A server of another cluster matters only at an address where this host
+// expects its own cluster. The parameter locked is the result of peersOfLockedPorts.
 func (l *probe) mayHideMarker(ans answer, locked map[endpoint]answer) bool {
 	client, isLocked := locked[ans.endpoint]
 	switch {
@@ -82,7 +84,7 @@ func (l *probe) clientsOf(servers, answers []answer) (clients []endpoint) {
 
 // markersKnown reports whether a client port has already returned the markers that apply to a server. For a
 // restored cluster, any member will do, because all have the same markers. A recovered cluster has the same
-// ID as the members that it left behind, so there the member lists must match too.
+// ID as the members that it left behind, so in that case the member lists must match too.
 func (l *probe) markersKnown(server answer, answers []answer) bool {
 	return slices.ContainsFunc(answers, func(ans answer) bool {
 		if ans.port != clientPort || ans.cluster != server.cluster || len(ans.list) == 0 {
@@ -108,9 +110,9 @@ func (l *probe) quorumLists(peers []answer) bool {
 	})
 }
 
-// peersOfLockedPorts returns the answers of the client ports that lock this host out, indexed by the peer
-// ports that the same servers may have. If this host uses TLS, a plain http peer port is included only if
-// the client port is verified.
+// peersOfLockedPorts returns the answers of the client ports that lock this host out (see locksOut). The
+// key is a peer port that probably belongs to the same server. If this host uses TLS, a plain http peer
+// port is included only if the client port is verified.
 func (l *probe) peersOfLockedPorts(answers []answer) map[endpoint]answer {
 	locked := map[endpoint]answer{}
 	for _, ans := range answers {
@@ -153,8 +155,8 @@ func (l *probe) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
 	return peers
 }
 
-// unreadableAt returns the entry for a server whose marker cannot be read. The server is the witness,
-// because the member list comes from it.
+// unreadableAt returns the entry for a server whose marker cannot be read. The entry names the address in
+// server as its source, and not the client port, because the member list came from there.
 func (l *probe) unreadableAt(server, client answer, answers []answer) joiner.Recovery {
 	r := joiner.Recovery{From: l.witness(server), Lists: idsOf(server.list), Unread: whyUnread(server, client, answers)}
 	r.From.Peer, r.From.Named = server.port == peerPort, r.From.Named || l.named[client.endpoint]

@@ -55,19 +55,19 @@ func parseProcessStart(metrics []byte, id joiner.ID) int64 {
 }
 
 // restartedSince reports whether the etcd with this start time is a newer process than the one that a
-// restart lock records. A different start time is not enough, because it is derived from the boot time,
-// which shifts when the clock is set. So the process must also have started after the lock was taken,
-// allowing for the rounding of both times.
-func restartedSince(hold joiner.Intent, started int64) bool {
-	return hold.Process != 0 && started != 0 && started != hold.Process && time.UnixMilli(started).After(hold.Since.Add(-2*time.Second))
+// restart lock records. A different start time alone does not prove that, because the reported time is
+// derived from the boot time, which shifts when the clock is set. So the process must also have started
+// after the lock was taken, allowing for the rounding of both times.
+func restartedSince(lock joiner.Intent, started int64) bool {
+	return lock.Process != 0 && started != 0 && started != lock.Process && time.UnixMilli(started).After(lock.Since.Add(-2*time.Second))
 }
 
 // checkRestartLock sets Restarted if the member that holds the restart lock has restarted. It does so only
-// in a thorough Look, because only the commands that may allow a host to stop need this, and they look
-// thoroughly.
-func (a *API) checkRestartLock(ctx context.Context, b belief, hold *joiner.Intent) {
-	if hold != nil && hold.Process != 0 && a.thorough {
-		hold.Restarted = restartedSince(*hold, a.processStart(ctx, b.Members, hold.Member))
+// in a thorough Look, because only the commands that may allow a host to stop need this, and they all set
+// Config.Thorough.
+func (a *API) checkRestartLock(ctx context.Context, b belief, lock *joiner.Intent) {
+	if lock != nil && lock.Process != 0 && a.thorough {
+		lock.Restarted = restartedSince(*lock, a.processStart(ctx, b.Members, lock.Member))
 	}
 }
 

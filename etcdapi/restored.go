@@ -30,8 +30,8 @@ func (l *probe) leftByRestore(ctx context.Context, ans answer) (bool, error) {
 }
 
 // restoredFromSameOrigin reports whether this host's data and the cluster with this marker were restored
-// from snapshots of the same cluster. It returns false for a cluster that the restore of this host's data
-// has itself replaced, because the operator has abandoned that one.
+// from snapshots of the same cluster. It returns false if this host's restore replaced that very cluster,
+// because the operator has then abandoned the cluster, and not this host's data.
 func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.Recovered) bool {
 	return mark.SharesOrigin(w.Restore) && !slices.Contains(w.Restore.Former, cluster)
 }

@@ -8,11 +8,11 @@ import (
 )
 
 // A host resumes if its data belongs to a member that the cluster still lists. If a quorum is serving,
-// resuming cannot create a second cluster, whatever the addresses that have not answered might say. So the
-// probe waits for them only briefly. Without such a quorum it waits for the whole ProbeTimeout, because the
-// data may be outdated, and the real cluster may be behind a slow network.
+// starting that member again cannot create a second cluster, whatever the addresses that have not answered
+// might say. So the Look waits for them only briefly. Without such a quorum it waits for the whole
+// ProbeTimeout, because the data may be outdated, and the real cluster may be behind a slow network.
 
-// resumeTimeout is how long the probe of a resuming host waits for addresses that do not answer.
+// resumeTimeout is how long the Look of a resuming host waits for addresses that do not answer.
 const resumeTimeout = 200 * time.Millisecond
 
 // resumes reports whether an accepted member list has this host's member at its current peer URLs, and at
@@ -34,7 +34,8 @@ func (l *probe) isCredible(ans answer) bool {
 }
 
 // waitedEnough reports whether a resuming host has waited long enough for an endpoint. It keeps waiting for
-// a member that is caught up but has not answered yet, because it needs that member's version.
+// a member that is caught up but has not answered yet, because the host needs to know that member's etcd
+// version.
 func (l *probe) waitedEnough(c endpoint) bool {
 	if !l.resumeTimeoutExpired || !l.resumes() {
 		return false

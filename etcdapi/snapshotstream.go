@@ -34,16 +34,16 @@ type Stream struct {
 // snapshot contains every write that was acknowledged before the call. An earlier Look must have found the
 // cluster. etcd 2.3 cannot send snapshots.
 func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*Stream, error) {
-	_, leads, others := a.clientsOf(cluster)
-	var there []answer
-	for ans := range askAll(ctx, append(leads, others...), a.ask) {
+	_, leaderPorts, others := a.clientsOf(cluster)
+	var candidates []answer
+	for ans := range askAll(ctx, append(leaderPorts, others...), a.ask) {
 		if ans.checkQuorum(cluster) == nil && slices.Contains(from, ans.member) {
-			there = append(there, ans)
+			candidates = append(candidates, ans)
 		}
 	}
-	slices.SortFunc(there, func(a, b answer) int { return slices.Index(from, a.member) - slices.Index(from, b.member) })
+	slices.SortFunc(candidates, func(a, b answer) int { return slices.Index(from, a.member) - slices.Index(from, b.member) })
 	errs := []error{fmt.Errorf("no healthy member of cluster %s sends a snapshot", cluster)}
-	for _, ans := range there {
+	for _, ans := range candidates {
 		s, err := a.snapshotFrom(ctx, ans)
 		if err == nil {
 			return s, nil

@@ -63,8 +63,8 @@ func (s *store) do(ctx context.Context, what string, request func(context.Contex
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	err = s.try(ctx, at, s.api.probeTimeout, request)
-	if mayHelp := err != nil && !errors.Is(err, ErrLeaseGone) && ctx.Err() == nil; mayHelp {
-		if other, none := s.api.quorumMember(ctx, s.cluster, at.member); none == nil {
+	if retryMayHelp := err != nil && !errors.Is(err, ErrLeaseGone) && ctx.Err() == nil; retryMayHelp {
+		if other, findErr := s.api.quorumMember(ctx, s.cluster, at.member); findErr == nil {
 			s.served.Store(&other)
 			err = s.try(ctx, other, changeTimeout, request)
 		}

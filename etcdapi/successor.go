@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// withSuccession adds to an answer whether its cluster is the successor of the discovery token's cluster.
-// Only a server that TLS has verified is asked, because any other could copy the ID and the marker of a
-// real successor.
+// withSuccession adds to an answer whether its cluster is a successor, that is, whether it was restored
+// from the cluster that the discovery token bootstrapped. Only a server that TLS has verified is asked,
+// because any other could copy the ID and the marker of a real successor.
 func (l *probe) withSuccession(ctx context.Context, ans answer) answer {
 	keys, token := l.where.SuccessionKeys, l.where.Discovery
-	hasKeys := ans.port == clientPort && ans.api == "v3" && ans.complete()
-	if len(keys) == 0 || !hasKeys || !l.api.verifies(ans.endpoint) || !token.MayBeSuccessor(ans.cluster) {
+	isV3Client := ans.port == clientPort && ans.api == "v3" && ans.complete()
+	if len(keys) == 0 || !isV3Client || !l.api.verifies(ans.endpoint) || !token.MayBeSuccessor(ans.cluster) {
 		return ans
 	}
 	marks, err := l.api.RestoreMarks(ctx, ans.url)

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// withDefaultSuites adds the cipher suites that Go offers by default. Members may differ in
-// --cipher-suites while an operator changes it.
+// withDefaultSuites adds the cipher suites that Go offers by default. They are needed while an operator is
+// changing --cipher-suites, because the members then accept different suites.
 func withDefaultSuites(suites []uint16) []uint16 {
 	all := slices.Clone(suites)
 	for _, s := range tls.CipherSuites() {

@@ -17,7 +17,8 @@ import (
 // Survey finds out which cluster runs at each address of these members, at the endpoints of the Config, and
 // at the addresses in where. It leaves out this host's own peer URLs, and addresses that refuse
 // connections. Unlike Look, it does not decide which answers to trust, and does not go on to ask the listed
-// members. joiner.Former evaluates the answers.
+// members. Before a restore or a recovery, joiner.Former uses the answers to check whether the old cluster
+// still runs.
 func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) (seen []joiner.Sighting) {
 	of := a.surveyed(members, where)
 	ask := func(ctx context.Context, c endpoint) *joiner.Sighting { return a.surveyOne(ctx, c, of[c]) }
@@ -32,7 +33,7 @@ func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) 
 
 // surveyed returns the addresses to ask, each with the peer URLs of the member to which it belongs. It
 // includes plain http URLs even if this host uses TLS, because the worst that a forged answer can do here
-// is to stop a command.
+// is to make a command refuse to proceed.
 func (a *API) surveyed(members []joiner.Member, where Where) map[endpoint][]string {
 	of := map[endpoint][]string{}
 	for _, c := range slices.Concat(a.endpoints, parseEndpoints(clientPort, where.Clients), parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))) {
@@ -51,19 +52,19 @@ func (a *API) surveyed(members []joiner.Member, where Where) map[endpoint][]stri
 
 // surveyOne returns what runs at an address, or nil if no etcd runs there.
 func (a *API) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *joiner.Sighting {
-	dialed := async(func() error { return a.dialOnce(ctx, c.url) })
-	ans, unreached := a.ask(ctx, c), dialed()
+	awaitDial := async(func() error { return a.dialOnce(ctx, c.url) })
+	ans, dialErr := a.ask(ctx, c), awaitDial()
 	s := &joiner.Sighting{URL: c.url, For: peerURLs, Cluster: ans.cluster, Members: ans.list}
 	var status statusError
 	switch {
 	case ans.complete():
 		return s
-	case etcdconn.FailedOnLoopback(c.address(), unreached) && !c.sameHost(parseEndpoints(peerPort, a.own)): // the refusal came from this host, so it says nothing about the remote one
+	case etcdconn.FailedOnLoopback(c.address(), dialErr) && !c.sameHost(parseEndpoints(peerPort, a.own)): // the refusal came from this host, so it says nothing about the remote one
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}
 	s.Error, s.Denied = ans.err.Error(), deniedBy(ans.err)
-	s.Unreached = unreached != nil && s.Denied == "" && ctx.Err() == nil
+	s.Unreached = dialErr != nil && s.Denied == "" && ctx.Err() == nil
 	return s
 }
 
@@ -84,9 +85,9 @@ func (a *API) dialOnce(ctx context.Context, at string) error {
 	return err
 }
 
-// ServedElsewhere returns the address of one of these members that still serves the cluster, independently
-// of a recovery from the chosen member. It returns "" if there is none. It returns an error if a server
-// runs at one of the addresses but does not say which cluster it serves.
+// ServedElsewhere checks, before a cluster is recovered from the data of the chosen member, whether another
+// of these members still serves the old cluster, and returns its address. It returns "" if there is none.
+// It returns an error if a server runs at one of the addresses but does not say which cluster it serves.
 //
 // Deprecated: use Survey and joiner.Former.
 func (a *API) ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, members []joiner.Member) (at string, err error) {

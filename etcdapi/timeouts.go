@@ -12,8 +12,8 @@ import (
 // An address has timed out if it gave no answer within a whole ProbeTimeout. Only the first Look waits that
 // long for it. Later Looks ask it again, but do not wait. Their requests continue in the background, up to
 // the ProbeTimeout, so an answer is noticed whenever it arrives. A late answer only proves that the member
-// is alive, because its content may be outdated by the next Look. That Look then asks the address again,
-// and waits for it.
+// is alive, because its content may be outdated by the next Look. The next Look therefore asks the address
+// again, and waits for it.
 
 // timeouts has the addresses that have timed out.
 type timeouts struct {
@@ -125,8 +125,8 @@ func (a *API) recordTimeouts(l *probe) {
 	}
 }
 
-// addTimedOut adds a failed answer for each endpoint that timed out earlier and that this probe did not
-// wait for.
+// addTimedOut adds a failed answer for each endpoint that timed out earlier and that this Look did not wait
+// for.
 func (l *probe) addTimedOut() {
 	for c := range l.pending {
 		if why := l.api.timeoutOf(c); why != nil {

@@ -13,9 +13,9 @@ import (
 // This file answers three questions: which answers are accepted, to which servers the password may be sent,
 // and which servers may be asked over plain http.
 //
-// The first one is decided by package joiner (joiner/trust.go), to which the probe passes its answers.
+// Package joiner decides the first question (joiner/trust.go), from the answers that the Look passes to it.
 
-// belief is an accepted member list, with the answers that support it.
+// acceptedList is an accepted member list, with the answers that support it.
 type belief struct {
 	joiner.Belief
 	witnesses []answer  // the answers that support the list
@@ -24,8 +24,8 @@ type belief struct {
 }
 
 // reporters returns the answers to use for facts that one member reports about the whole cluster. Normally
-// that is the leader's answer. If the leader has not answered, it is all witnesses, and the caller must
-// check that they agree.
+// it returns only the leader's answer. If the leader has not answered, it returns all witnesses, and the
+// caller must check that they agree.
 func (b belief) reporters() []answer {
 	if len(b.ofLeader) > 0 {
 		return b.ofLeader[:1]
@@ -53,16 +53,16 @@ func (l *probe) evaluate() {
 
 // testimonies returns all member lists that were received, whether or not a quorum confirmed them.
 func (l *probe) testimonies() []joiner.Testimony {
-	var said []joiner.Testimony
+	var lists []joiner.Testimony
 	for _, ans := range l.answers {
 		if len(ans.list) > 0 {
-			said = append(said, joiner.Testimony{
+			lists = append(lists, joiner.Testimony{
 				Bars: ans.barredMembers(), URL: ans.url, Cluster: ans.cluster, Member: ans.member, Leader: ans.leader, Term: ans.term, Members: ans.list, Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
 				Verified: l.api.verifies(ans.endpoint), Named: l.namedFor(ans.endpoint), For: l.guessedPeers(ans.endpoint), IP: l.api.resolved.ip(ans.url),
 			})
 		}
 	}
-	return said
+	return lists
 }
 
 // namedFor reports whether the operator gave this address, or the peer URL from which
@@ -83,8 +83,8 @@ func (l *probe) withAnswers(b joiner.Belief) belief {
 	found := belief{Belief: b}
 	leader, _ := memberOf(b.Members, b.Leader)
 	for _, ans := range l.answers {
-		vouches := slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == ans.url })
-		if !ans.quorumConfirmed || ans.cluster != b.Cluster || !vouches {
+		isWitness := slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == ans.url })
+		if !ans.quorumConfirmed || ans.cluster != b.Cluster || !isWitness {
 			continue
 		}
 		found.witnesses = append(found.witnesses, ans)
@@ -134,9 +134,9 @@ func (l *probe) trusts(ans answer) bool {
 	return slices.ContainsFunc(l.beliefs[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
 }
 
-// agrees reports whether the member itself has returned the accepted list, from the host of c. The
-// addresses in the lists are compared too, because a forged list may have the real members with other
-// client URLs.
+// agrees reports whether the member itself has returned the accepted list, from the same host as endpoint
+// c. The addresses in the lists are compared too, because a forged list may have the real members with
+// other client URLs.
 func (l *probe) agrees(b belief, m joiner.Member, c endpoint) bool {
 	sameState := func(x, y joiner.Member) bool { return x.Learner == y.Learner && x.Started() == y.Started() }
 	return slices.ContainsFunc(l.answers, func(ans answer) bool {
@@ -147,9 +147,9 @@ func (l *probe) agrees(b belief, m joiner.Member, c endpoint) bool {
 
 // evidenceOn returns the evidence on a cluster, if it is complete.
 func (l *probe) evidenceOn(cluster joiner.ID) (evidence, bool) {
-	b, believed := l.beliefs[cluster]
+	b, accepted := l.beliefs[cluster]
 	e, known := l.evidence[b.Key()]
-	return e, believed && known
+	return e, accepted && known
 }
 
 // The password must not be sent to every server that asks for it. Anyone who can write to a discovery
@@ -213,7 +213,7 @@ func (a *API) recordOwn(where Where) {
 
 // runningHere returns the member whose etcd runs on this host, if the data directory and the settings agree
 // on its peer URLs. Otherwise it returns the zero Member, because the host has moved or has a copy of the
-// data, and then it matters at which address the member answers.
+// data, and the member with this ID may then run on another host.
 func (a *API) runningHere(where Where) joiner.Member {
 	self, _ := memberOf(where.Known, where.Self)
 	if !where.Running || where.Restores || !identicalURLs(self.PeerURLs, a.own) {
@@ -223,7 +223,7 @@ func (a *API) runningHere(where Where) joiner.Member {
 }
 
 // recordTrusted records the client ports to which the password may be sent: the ones that the operator
-// gave, and the ones in the latest answer, if two hosts have returned the same list.
+// gave, and the ones that the latest answer lists, if two hosts have returned that same list.
 func (a *API) recordTrusted(l *probe, last answer) {
 	if !a.as.given() {
 		return
@@ -264,8 +264,8 @@ func sameMembers(a, b []joiner.Member) bool {
 func (l *probe) listedOnTwoHosts(ans answer) bool {
 	hosts := map[string]bool{}
 	for _, other := range l.answers {
-		own := slices.ContainsFunc(other.list, func(m joiner.Member) bool { return l.leadsTo(other.endpoint, m) })
-		if own && other.cluster == ans.cluster && sameMembers(other.list, ans.list) {
+		listsItself := slices.ContainsFunc(other.list, func(m joiner.Member) bool { return l.leadsTo(other.endpoint, m) })
+		if listsItself && other.cluster == ans.cluster && sameMembers(other.list, ans.list) {
 			hosts[l.api.resolved.host(other.url)] = true
 		}
 	}
@@ -337,10 +337,11 @@ func (a *API) isForeignLoopback(c endpoint, m joiner.Member) bool {
 	return joiner.Loopback(c.url) && !onThisHost
 }
 
-// progressURLs returns the client URLs of the leader that may be asked for its progress.
-func (a *API) progressURLs(leader joiner.Member) (urls []string) {
-	for _, c := range parseEndpoints(clientPort, leader.ClientURLs) {
-		if !a.isForeignLoopback(c, leader) && !a.refusesPlain(c) {
+// usableClientURLs returns the advertised client URLs of a member that this host may ask. It leaves out the
+// loopback addresses of other hosts, and plain http if this host uses TLS.
+func (a *API) progressURLs(m joiner.Member) (urls []string) {
+	for _, c := range parseEndpoints(clientPort, m.ClientURLs) {
+		if !a.isForeignLoopback(c, m) && !a.refusesPlain(c) {
 			urls = append(urls, c.url)
 		}
 	}

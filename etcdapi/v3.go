@@ -18,7 +18,7 @@ func (a *API) askV3(ctx context.Context, ans *answer) error {
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
-	own := async(func() listResult { return c.listMembers(ctx, clientv3.WithSerializable()) })
+	localList := async(func() listResult { return c.listMembers(ctx, clientv3.WithSerializable()) })
 	fresh := async(func() listResult { return c.listMembers(ctx) })
 	alarms := func() alarmResult { return c.readAlarms(ctx) }
 	if a.wasLeader(ans.endpoint) && !ans.listOnly { // it is most likely still the leader
@@ -38,7 +38,7 @@ func (a *API) askV3(ctx context.Context, ans *answer) error {
 		return nil // a learner refuses to list the members
 	}
 	// The member's local list is useful even without a quorum.
-	if ans.list, ans.quorumErr = own().membersFrom(ans); ans.quorumErr == nil {
+	if ans.list, ans.quorumErr = localList().membersFrom(ans); ans.quorumErr == nil {
 		ans.quorumErr = c.confirmList(ctx, ans, fresh, alarms)
 	}
 	ans.quorumConfirmed = ans.quorumErr == nil
@@ -46,8 +46,8 @@ func (a *API) askV3(ctx context.Context, ans *answer) error {
 }
 
 // confirmList replaces the list in ans by one that a quorum has confirmed. Before 3.5, etcd does not
-// consult the quorum for its member list, so the list must be read after the request for the alarms, which
-// does.
+// consult the quorum for its member list. It does for the alarms, so the list is read after the alarms,
+// when it is known to be current.
 func (c v3Client) confirmList(ctx context.Context, ans *answer, fresh func() listResult, alarms func() alarmResult) error {
 	if ans.leader == 0 {
 		return errors.New("it knows no leader")

@@ -41,8 +41,8 @@ func ParseRelease(s string) (joiner.Release, error) {
 	return joiner.Release{Version: joiner.Version{Major: v.Major, Minor: v.Minor}, Patch: v.Patch}, nil
 }
 
-// addsWhileDown reports whether this etcd version admits a new member while a voter is
-// down. It does so if a quorum of the new membership is connected.
+// addsWhileDown reports whether this etcd version admits a new member while a voter is down. Such a version
+// requires only that a quorum of the new membership is connected.
 func addsWhileDown(s string) bool {
 	r, err := ParseRelease(s)
 	return err == nil && r.AddsWhileDown()
@@ -84,8 +84,8 @@ func localVersion(ctx context.Context, binary string, timeout time.Duration) (v 
 // errVersionTimeout is the error for a program that was killed because it exceeded its time limit.
 var errVersionTimeout = errors.New("the machine is slow, or the program hangs")
 
-// Passing reports whether an error of LocalVersion is temporary. Examples are a slow or
-// killed program, a lack of processes or memory, and a file that is being written.
+// Passing reports whether an error of LocalVersion is temporary ("passing"), so that a retry may succeed.
+// Examples are a slow or killed program, a lack of processes or memory, and a file that is being written.
 func Passing(err error) bool {
 	var ended *exec.ExitError
 	if errors.As(err, &ended) && ended.Sys().(syscall.WaitStatus).Signal() == syscall.SIGKILL {
@@ -125,8 +125,8 @@ func versionLine(out []byte) (joiner.Release, error) {
 	return ParseRelease(string(m[1]))
 }
 
-// withoutEtcd removes the variables that etcd reads, because a wrong one is fatal even
-// for --version. It also removes those of elastic-etcd, which may include a password.
+// withoutEtcd removes the variables that etcd reads, because etcd exits on an invalid value even with
+// --version. It also removes elastic-etcd's variables, which may include a password.
 func withoutEtcd(env []string) []string {
 	var kept []string
 	for _, kv := range env {

@@ -16,8 +16,8 @@ const (
 )
 
 // builtVersion reads the release from the build information in an etcd binary, which is 50 times as fast as
-// running it. etcd 3.5 and later have this information, but not in every distribution's build. A file that
-// other users can change is not read, because the parser is not designed for hostile input.
+// running it. etcd 3.5 and later have this information, although some distributions' builds lack it. A file
+// that other users can change is not read, because the parser is not designed for hostile input.
 func builtVersion(binary string) (joiner.Release, bool) {
 	if boundedfile.AsNobody(binary) != nil {
 		return joiner.Release{}, false

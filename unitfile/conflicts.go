@@ -12,7 +12,7 @@ import (
 // Conflicts returns an error if variables in environ would override the configuration. The error names the
 // variables and says how to unset them. Only the formats Env and Flags are checked, because a shell then
 // starts etcd in this same environment. With a drop-in or a configuration file, etcd runs in a different
-// one.
+// environment.
 func Conflicts(f Format, environ []string, c joiner.EtcdConfig) error {
 	if f != Env && f != Flags {
 		return nil

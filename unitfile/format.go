@@ -44,8 +44,9 @@ func ParseFormat(s string) (Format, error) {
 type Options struct {
 	Export   bool // write "export NAME=value" lines (Env)
 	Requires bool // order after elastic-etcd.service, and require it (DropIn)
-	// EnvironmentFile is the path of a file with the variables, instead of Environment=
-	// lines (DropIn). It is read last, so it overrides other files of the unit.
+	// EnvironmentFile is the path of a file with the variables. If it is set, the drop-in refers to that
+	// file, and has no Environment= lines (DropIn). systemd reads it last, so it overrides the unit's other
+	// environment files.
 	EnvironmentFile string
 	// ConfigFile is the path of an etcd configuration file that contains the settings. If it is set, the
 	// output sets only ETCD_CONFIG_FILE (Env, DropIn).

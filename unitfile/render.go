@@ -65,10 +65,10 @@ func jsonString(s string) (string, error) {
 // escaped have been rejected earlier: see whyUnrepresentable.
 var unitEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 
-// bootstrapFlags are the flags whose variables would override the configuration. What an
-// inherited variable does to etcd 2.3 to 3.7:
+// bootstrapFlags are the flags whose variables the drop-in unsets, because they would override the
+// configuration. This is what each would do to etcd 2.3 to 3.7 if it were inherited:
 //   - discovery, discovery-srv, discovery-token, discovery-endpoints: fatal together with a
-//     static cluster, or ignored by an etcd of the other generation. discovery-srv-name
+//     static cluster, or ignored if this etcd lacks that protocol. discovery-srv-name
 //     and discovery-proxy only have an effect with them.
 //   - discovery-fallback: "proxy" is fatal since 3.6, even without discovery.
 //   - proxy: up to 3.5 a fresh etcd becomes a proxy, and the added member never starts.
@@ -76,8 +76,8 @@ var unitEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
 //     on a list that does not parse.
 //   - force-new-cluster: removes all other members from the data.
 //   - config-file: etcd 3 ignores all other settings, and silently bootstraps a new cluster.
-//     Without the file, etcd lacks its TLS and listener settings, but that does not go
-//     unnoticed, because no client can connect.
+//     Once the variable is unset, etcd lacks the TLS and listener settings of that file. That
+//     is less harmful, and the operator notices it, because no client can connect.
 //
 // data-dir and wal-dir are not in the list, because etcd must still find its WAL at the path that the unit
 // sets.
@@ -87,8 +87,8 @@ var bootstrapFlags = []string{
 	"initial-cluster", "initial-cluster-token", "force-new-cluster", "config-file",
 }
 
-// renderDropIn writes a drop-in. go-systemd's serializer escapes nothing.
-// UnsetEnvironment= removes inherited variables, even those of an EnvironmentFile=.
+// renderDropIn returns a drop-in. It escapes the values itself, because go-systemd's serializer does not.
+// It adds UnsetEnvironment=, which removes inherited variables, even those of an EnvironmentFile=.
 func renderDropIn(settings []joiner.Setting, o Options) ([]byte, error) {
 	var options []*unit.UnitOption
 	if o.Requires {

@@ -15,8 +15,8 @@ type broadcasts struct {
 	byToken map[string]*broadcast
 }
 
-// broadcast watches one token for as long as it has listeners. It keeps a state of the token in
-// memory only until the listeners have received it.
+// broadcast watches one token for as long as it has listeners. It keeps a copy of the token (a
+// Directory, here called its state) in memory only until the listeners have received it.
 type broadcast struct {
 	listeners map[chan Directory]struct{}
 	index     uint64             // of the newest change that was sent

@@ -9,7 +9,7 @@ import "errors"
 var ErrClash = errors.New("an initial member already has this name or peer URL")
 
 // conflicts reports whether value would take the slot of an initial member, and has the name or a
-// peer URL of another one.
+// peer URL of another initial member.
 func (d Directory) conflicts(value string) bool {
 	if len(d.Entries) >= d.Size {
 		return false // later registrations are only used to find the cluster

@@ -27,9 +27,9 @@ type database interface {
 // committed together in the next transaction.
 //
 // bbolt first writes the meta page, which makes a transaction visible, and then syncs it. A reader
-// in between would see data that a power failure can still undo, and after a failed fsync every
-// reader would. Each reader therefore compares the ID of its transaction with that of the last
-// transaction that was synced.
+// between these two steps would see data that a power failure can still undo. After a failed fsync,
+// every later reader would see such data. Each reader therefore compares the ID of its transaction
+// with the ID of the last transaction that was synced.
 type committer struct {
 	db     database
 	resync func() error // writes and syncs the meta pages again
@@ -123,18 +123,19 @@ func (c *committer) update(all []*change) error {
 
 // view calls read with a transaction that contains only durable data.
 func (c *committer) view(read func(*bbolt.Tx) error) error {
-	seen, err := c.tryView(read)
-	if !seen && err == nil {
-		seen, err = c.tryViewBetweenWrites(read)
+	called, err := c.tryView(read)
+	if !called && err == nil {
+		called, err = c.tryViewBetweenWrites(read)
 	}
-	if !seen && err == nil {
+	if !called && err == nil {
 		err = c.viewAfterResync(read)
 	}
 	return err
 }
 
-// tryView calls read, unless the newest transaction is not durable yet. It reports whether it did.
-func (c *committer) tryView(read func(*bbolt.Tx) error) (seen bool, err error) {
+// tryView calls read, unless the newest transaction is not durable yet. It reports whether it
+// called read.
+func (c *committer) tryView(read func(*bbolt.Tx) error) (called bool, err error) {
 	tx, err := c.db.Begin(false)
 	if err != nil {
 		return false, err

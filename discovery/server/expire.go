@@ -30,8 +30,9 @@ func ExpireEvery(ctx context.Context, s Store, ages Ages, interval time.Duration
 	}
 }
 
-// expireOnce deletes the expired tokens. Complete tokens expire only once the service has been
-// running for at least ages.Idle, because hosts could not use them while it was down.
+// expireOnce deletes the expired tokens. Complete tokens expire only after the service itself has
+// been running for at least ages.Idle. Otherwise a token could look unused just because the service
+// was down.
 func expireOnce(ctx context.Context, s Store, ages Ages, now time.Time) (int, error) {
 	var open, idle time.Time
 	if ages.Open > 0 {

@@ -20,11 +20,11 @@ func (f *FileStore) charge(tx *bbolt.Tx, by string, change Usage) error {
 		return nil
 	}
 	b := tx.Bucket([]byte(creatorsBucket))
-	now := decodeUsage(b.Get([]byte(by)))
-	if !f.quota.Admits(now, change) {
+	current := decodeUsage(b.Get([]byte(by)))
+	if !f.quota.Admits(current, change) {
 		return ErrQuota
 	}
-	return putUsage(b, by, now.Plus(change))
+	return putUsage(b, by, current.Plus(change))
 }
 
 func putUsage(b *bbolt.Bucket, by string, u Usage) error {

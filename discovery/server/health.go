@@ -13,14 +13,15 @@ import (
 )
 
 // noSpaceTime is how long the service reports itself unhealthy after a write has failed for lack of
-// space. It needs a timeout because only another write can show that there is space again.
+// space. This state must expire by itself, because only another write could show that there is
+// space again, and there may be none.
 const noSpaceTime = time.Minute
 
 // fullReportInterval is the minimum time between two reports that the store is full. Rejected
 // clients keep retrying, and would otherwise flood the log.
 const fullReportInterval = time.Minute
 
-// healthCacheTime is how long the result of a health check's read is reused.
+// healthCacheTime is how long a health check reuses the result of reading the store.
 const healthCacheTime = time.Second
 
 // health tracks whether the store can be read and written.

@@ -35,10 +35,10 @@ func (u Usage) Plus(change Usage) Usage {
 	return Usage{max(0, u.Tokens+change.Tokens), max(0, u.Bytes+change.Bytes)}
 }
 
-// Admits reports whether the quota allows a change to the usage now. A change that does not
-// increase the usage is always allowed.
-func (q Quota) Admits(now, change Usage) bool {
-	next := now.Plus(change)
+// Admits reports whether the quota allows adding change to the current usage. A change that does
+// not increase the usage is always allowed.
+func (q Quota) Admits(current, change Usage) bool {
+	next := current.Plus(change)
 	tooManyTokens := q.Tokens > 0 && change.Tokens > 0 && next.Tokens > q.Tokens
 	tooManyBytes := q.Bytes > 0 && change.Bytes > 0 && next.Bytes > q.Bytes
 	return !tooManyTokens && !tooManyBytes

@@ -20,8 +20,8 @@ const (
 )
 
 // rates is a rate limiter with one token bucket per remote address. It keeps the buckets in two
-// generations, and discards one that has been unused for long enough to be full again, because a
-// new bucket is full too.
+// generations, and discards a bucket once it has been unused for long enough to be full again.
+// Nothing is lost by that, because a new bucket starts full.
 type rates struct {
 	limit    rate.Limit
 	burst    int
@@ -46,10 +46,11 @@ func newBuckets(perSecond float64, burst int) *rates {
 	return &rates{limit: rate.Limit(perSecond), burst: burst, fillTime: time.Duration(float64(burst) / perSecond * float64(time.Second))}
 }
 
-// allow is take for a single request.
+// allow reports whether an address may send one more request, and counts that request.
 func (r *rates) allow(remote string, now time.Time) bool { return r.take(remote, now, 1) }
 
-// take removes n from the bucket of an address, and reports whether the bucket had enough.
+// take reports whether an address may do n more operations, and if so, deducts them from its
+// bucket.
 func (r *rates) take(remote string, now time.Time, n int) bool {
 	if r.limit <= 0 {
 		return true

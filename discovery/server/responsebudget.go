@@ -22,8 +22,8 @@ type responseBudget struct {
 	byAddr map[netip.Prefix]int
 }
 
-// newResponseBudget applies the limit per address only if requests are rate-limited too. Otherwise
-// all clients may be behind one load balancer.
+// newResponseBudget applies the limit per address only if requests are rate-limited too. A service
+// without a rate limit may be behind a load balancer, where all clients have the same address.
 func newResponseBudget(rate float64) *responseBudget {
 	if rate <= 0 {
 		return &responseBudget{limit: maxResponseBytes, limitPerAddr: maxResponseBytes}

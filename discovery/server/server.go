@@ -5,9 +5,10 @@
 //
 // A request to /new?size=N creates a token. Members register under it with a create-only PUT. The
 // first N registrations, in the order of their createdIndex, take the N slots of the initial
-// members, which bootstrap the cluster. (Exported names and metrics call an initial member a
-// "founder".) If two initial members saw different lists, they would bootstrap different clusters.
-// Some rules are therefore stricter than in etcd's v2 key space:
+// members, which bootstrap the cluster. A token is "complete" once all N slots are taken. (Exported
+// names and metrics call an initial member a "founder".) If two initial members saw different
+// lists, they would bootstrap different clusters. Some rules are therefore stricter than in etcd's
+// v2 key space:
 //
 //   - A registration never changes. A PUT on an existing member fails with 412 and errorCode 105,
 //     regardless of prevExist. The one exception is a PUT without prevExist and with the same

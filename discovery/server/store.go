@@ -39,17 +39,17 @@ type Store interface {
 	// with ErrUnknownToken.
 	Delete(ctx context.Context, token string) error
 
-	// Wait returns nil as soon as the token's index is greater than after. If ctx is done first, it
-	// returns ctx's error.
+	// Wait returns nil as soon as the token's index is greater than the given one. If ctx is done
+	// first, it returns ctx's error.
 	Wait(ctx context.Context, token string, after uint64) error
 
 	// Touch records the day of a token's last use. It does not change the index.
 	Touch(ctx context.Context, token string, at time.Time) error
 
-	// Expire deletes the incomplete tokens that were created before open, and the complete tokens
-	// that were last used before idle (see Directory.Idle). A zero time deletes no tokens of that
-	// kind. Expire returns the number of deleted tokens, and makes all calls of Wait for them
-	// return.
+	// Expire deletes the incomplete tokens that were created before the time open, and the complete
+	// tokens that were last used before the time idle (see Directory.Idle and Directory.Complete).
+	// A zero time deletes no tokens of that kind. Expire returns the number of deleted tokens, and
+	// makes all calls of Wait for them return.
 	Expire(ctx context.Context, open, idle time.Time) (int, error)
 
 	// Alive records that the service is running at the time now. It returns the time since which
@@ -71,8 +71,8 @@ type NewToken struct {
 }
 
 // Errors by which a Store rejects a request. ErrFounder means that the entry belongs to an initial
-// member. ErrNoRoom means that the store has reached its size limit, whereas ErrNoSpace means that
-// the disk, or the quota of the etcd, is full.
+// member. ErrNoRoom means that the store has reached its configured size limit, whereas ErrNoSpace
+// means that the disk, or the quota of the etcd, is full.
 var (
 	ErrUnknownToken  = errors.New("unknown discovery token")
 	ErrUnknownMember = errors.New("unknown member")

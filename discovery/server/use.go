@@ -26,7 +26,8 @@ const (
 func UseDay(at time.Time) time.Time { return at.UTC().Truncate(useDay) }
 
 // needsTouch reports whether the token is complete, and today's use of it has not been recorded
-// yet. A recorded day far in the future comes from a wrong clock, and is overwritten too.
+// yet. It also returns true if the recorded day is far in the future, because that day came from a
+// wrong clock.
 func (d Directory) needsTouch(now time.Time) bool {
 	outdated := d.Used.Before(UseDay(now)) || d.Used.After(now.Add(2*useDay))
 	return d.Complete() && outdated

@@ -69,7 +69,7 @@ func (s *Server) poll(w http.ResponseWriter, r *http.Request, p *longPoll, dir D
 	_, _ = w.Write(p.body(ctx, dir)) // fails if the client is gone
 }
 
-// body waits for the event, and returns the response body. That is empty if ctx is done first.
+// body waits for the event, and returns the response body. The body is empty if ctx is done first.
 func (p *longPoll) body(ctx context.Context, dir Directory) []byte {
 	e, ok := p.listener.event(ctx, p.target, p.query, dir)
 	if !ok {

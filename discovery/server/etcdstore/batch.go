@@ -83,7 +83,7 @@ func (s *Store) writeBatches(ctx context.Context) {
 	}
 }
 
-// gather returns first together with the other changes that are waiting, up to batchSize.
+// gather returns the given change and the other changes that are waiting, at most batchSize in all.
 func (s *Store) gather(first write) []write {
 	runtime.Gosched() // let requests that have already arrived add their changes
 	all := []write{first}

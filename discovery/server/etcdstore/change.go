@@ -75,11 +75,11 @@ func (s *Store) register(ctx context.Context, token string, st state, e server.E
 		}
 		return old, st.Index, server.ErrExists
 	}
-	more, err := s.admit(ctx, st, e, limit)
+	extraBytes, err := s.admit(ctx, st, e, limit)
 	if err != nil {
 		return e, st.Index, err
 	}
-	c, err := s.updateOwner(ctx, token, st, more)
+	c, err := s.updateOwner(ctx, token, st, extraBytes)
 	if err != nil {
 		return e, st.Index, err
 	}
@@ -92,26 +92,27 @@ func (s *Store) register(ctx context.Context, token string, st state, e server.E
 	return e, e.Index, err
 }
 
-// admit returns an error if the entry must be rejected. Otherwise it returns the amount by which
-// the entry increases the token's charge. The size limit does not apply to initial members.
-func (s *Store) admit(ctx context.Context, st state, e server.Entry, limit int) (more int64, err error) {
+// admit returns an error if the entry must be rejected. Otherwise it returns the number of bytes
+// that the entry adds to the token's charge against the quota (server.Directory.Charge). The size
+// limit does not apply to initial members.
+func (s *Store) admit(ctx context.Context, st state, e server.Entry, limit int) (extraBytes int64, err error) {
 	if err := st.Admit(e.Value, limit); err != nil || !st.Complete() {
 		return 0, err
 	}
 	return st.Grows(e), s.space.check(ctx)
 }
 
-// updateOwner returns a change that adds more to the token's charge, and records that the token was
-// used today.
-func (s *Store) updateOwner(ctx context.Context, token string, st state, more int64) (change, error) {
-	c, err := s.charge(ctx, st.owner.by, server.Usage{Bytes: more})
+// updateOwner returns a change that adds extraBytes to the token's charge, and records that the
+// token was used today.
+func (s *Store) updateOwner(ctx context.Context, token string, st state, extraBytes int64) (change, error) {
+	c, err := s.charge(ctx, st.owner.by, server.Usage{Bytes: extraBytes})
 	today := server.UseDay(time.Now())
-	upToDate := more == 0 && st.owner.used.Equal(today)
+	upToDate := extraBytes == 0 && st.owner.used.Equal(today)
 	if err != nil || upToDate {
 		return c, err
 	}
 	o := st.owner
-	o.charge, o.used = o.charge+more, today
+	o.charge, o.used = o.charge+extraBytes, today
 	c.cmps = append(c.cmps, st.ownerUnchanged(token))
 	return c.and(o.put(token)), nil
 }

@@ -35,7 +35,8 @@ func (s *Store) Expire(ctx context.Context, open, idle time.Time) (n int, err er
 	return n, wrap("expire discovery tokens", err)
 }
 
-// each calls do for all keys with the prefix. If do fails, each stops after the current page.
+// forEachKey calls the function for every key with the prefix. After an error, it finishes the
+// current page and stops.
 func (s *Store) each(ctx context.Context, prefix string, do func(*mvccpb.KeyValue) error) (err error) {
 	for from, more := prefix, true; more && err == nil; {
 		var list []*mvccpb.KeyValue
@@ -50,7 +51,7 @@ func (s *Store) each(ctx context.Context, prefix string, do func(*mvccpb.KeyValu
 	return err
 }
 
-// list reads one page of the keys with the prefix, starting at the key from.
+// list reads one page of the keys with the prefix, starting at the given key.
 func (s *Store) list(ctx context.Context, from, prefix string) (kvs []*mvccpb.KeyValue, more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -37,8 +37,8 @@ func (s *Store) Load(ctx context.Context, token string) (server.Directory, error
 	return st.Directory, wrap("read discovery token", err)
 }
 
-// withState calls f with the cached state of a token, if there is one. That may be stale, so if f
-// fails, withState reads the current state and calls f again.
+// withState calls f with the cached state of a token, if there is one. The cached state may be
+// stale, so if f fails, withState reads the current state and calls f again.
 func (s *Store) withState(ctx context.Context, token string, f func(state) error) error {
 	if st, cached := s.states.get(token); cached {
 		if err := f(st); err == nil {

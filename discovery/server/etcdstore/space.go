@@ -21,9 +21,9 @@ const (
 	// statusTimeout limits a check, because a client is waiting for it.
 	statusTimeout = time.Second
 
-	// quotaPercent is the percentage of its quota at which an etcd gets no more new tokens. If the
-	// quota were exhausted, etcd would also reject initial members, and the writes of its other
-	// users.
+	// quotaPercent is the percentage of the database quota at which the store stops creating tokens
+	// in an etcd. If the quota were exhausted, etcd would also reject initial members, and the
+	// writes of its other users.
 	quotaPercent = 80
 )
 

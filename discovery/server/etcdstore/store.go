@@ -59,7 +59,8 @@ type Config struct {
 	// Otherwise the limit is 80% of that quota.
 	Limit int64
 
-	// Quota limits the tokens of one address. server.Eighth refers to the size limit of the store.
+	// Quota limits the tokens of one address. If Quota.Bytes is server.Eighth, an address may use
+	// an eighth of the store's size limit.
 	Quota server.Quota
 }
 

@@ -45,34 +45,34 @@ func (u addressUsage) change() change {
 	return change{cmps: []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", u.mod)}, ops: []clientv3.Op{op}}
 }
 
-// charge returns a change that adds more to the usage of an address, or ErrQuota if that would
+// charge returns a change that adds delta to the usage of an address, or ErrQuota if that would
 // exceed the quota.
-func (s *Store) charge(ctx context.Context, by string, more server.Usage) (change, error) {
-	if by == "" || more == (server.Usage{}) {
+func (s *Store) charge(ctx context.Context, by string, delta server.Usage) (change, error) {
+	if by == "" || delta == (server.Usage{}) {
 		return change{}, nil
 	}
 	u, known := s.usages.get(by)
-	if known && s.admits(u, more) {
-		return change{by: by, more: more}, nil
+	if known && s.admits(u, delta) {
+		return change{by: by, more: delta}, nil
 	}
 	u, err := s.readUsage(ctx, by) // never reject a request because of a cached value
 	if err != nil {
 		return change{}, err
 	}
 	s.usages.put(by, u)
-	if !s.admits(u, more) {
+	if !s.admits(u, delta) {
 		return change{}, server.ErrQuota
 	}
-	return change{by: by, more: more}, nil
+	return change{by: by, more: delta}, nil
 }
 
-func (s *Store) admits(u addressUsage, more server.Usage) bool {
-	return s.quota.Of(s.space.effectiveLimit()).Admits(u.used, more)
+func (s *Store) admits(u addressUsage, delta server.Usage) bool {
+	return s.quota.Of(s.space.effectiveLimit()).Admits(u.used, delta)
 }
 
 // partForAddress merges the changes that are charged to one address into one part. A change that
-// does not fit into the cached usage fails with errConflict, so that its caller checks the quota
-// again.
+// would exceed the quota according to the cached usage fails with errConflict, so that its caller
+// checks the quota again.
 func (s *Store) partForAddress(by string, writes []write) (p part) {
 	u, known := s.usages.get(by)
 	for _, w := range writes {

@@ -12,7 +12,8 @@ import (
 )
 
 // Quota returns the quota with which the stores for Run must be configured. It allows three tokens
-// of size 1, and four steps of later entries, of which a token's initial charge includes the first.
+// of size 1. The remaining bytes are too few for any of them to grow, so each can hold only the
+// later entries that its initial charge covers.
 func Quota() server.Quota {
 	one := server.Directory{Size: 1}.Charge()
 	late := one - server.Directory{}.Charge()
