@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// unprivileged is the user ID and group ID of the user that owns no files.
-const unprivileged = 65534
+// nobodyID is the user ID and group ID of the user that owns no files.
+const nobodyID = 65534
 
 // AsNobody returns the credential of the user nobody, with which root should run a program that other users
 // can replace. It returns nil if this process is not root, or if only root can replace the program.
@@ -19,5 +19,5 @@ func AsNobody(program string) *syscall.Credential {
 	if path, err := exec.LookPath(program); err == nil && filepath.IsAbs(path) && OnlyRoot("/", path) == nil {
 		return nil
 	}
-	return &syscall.Credential{Uid: unprivileged, Gid: unprivileged}
+	return &syscall.Credential{Uid: nobodyID, Gid: nobodyID}
 }

@@ -28,7 +28,7 @@ func OnlyRoot(base, path string) error {
 	if err != nil {
 		return err
 	}
-	w := walk{at: base, rest: components(path)}
+	w := walk{resolved: base, rest: components(path)}
 	if err := w.enter(base); err != nil {
 		return err
 	}
@@ -46,10 +46,10 @@ const maxLinks = 40
 // walk resolves a path one component at a time. The field resolved is the part that has been resolved so
 // far, and contains no symlinks.
 type walk struct {
-	at     string
-	rest   []string
-	links  int
-	shared bool // other users can create files in the resolved directory
+	resolved       string
+	rest           []string
+	links          int
+	othersCanWrite bool // other users can create files in the resolved directory
 }
 
 func components(path string) []string {
@@ -57,19 +57,19 @@ func components(path string) []string {
 }
 
 func (w *walk) step() error {
-	next := filepath.Join(w.at, w.rest[0])
+	next := filepath.Join(w.resolved, w.rest[0])
 	w.rest = w.rest[1:]
 	err := w.enter(next)
 	if errors.Is(err, fs.ErrNotExist) {
 		w.rest = nil
-		return w.absent(next)
+		return w.checkMissing(next)
 	}
 	return err
 }
 
-// absent returns an error if other users could create a missing file.
-func (w *walk) absent(path string) error {
-	if !w.shared {
+// checkMissing returns an error if other users could create a missing file.
+func (w *walk) checkMissing(path string) error {
+	if !w.othersCanWrite {
 		return nil
 	}
 	return &Changeable{path, "does not exist, and any user can create it", "move it to a directory that only root can write"}
@@ -80,13 +80,13 @@ func (w *walk) enter(path string) error {
 	if err != nil {
 		return err
 	}
-	if err := changeable(path, info); err != nil {
+	if err := checkUnchangeable(path, info); err != nil {
 		return err
 	}
 	if info.Mode()&fs.ModeSymlink != 0 {
 		return w.follow(path)
 	}
-	w.at, w.shared = path, info.Mode().Perm()&0o022 != 0
+	w.resolved, w.othersCanWrite = path, info.Mode().Perm()&0o022 != 0
 	return nil
 }
 
@@ -105,9 +105,9 @@ func (w *walk) follow(link string) error {
 	return nil
 }
 
-// changeable returns an error if other users can change this file, directory or symlink. A directory with
+// checkUnchangeable returns an error if other users can change this file, directory or symlink. A directory with
 // the sticky bit passes, because users can change only their own files in it.
-func changeable(path string, info fs.FileInfo) error {
+func checkUnchangeable(path string, info fs.FileInfo) error {
 	stat, known := info.Sys().(*syscall.Stat_t)
 	mode := info.Mode()
 	switch {

@@ -212,9 +212,9 @@ func (v *V3) create(ctx context.Context, size int) error {
 	switch {
 	case isNotEtcd3(err):
 		return &joiner.Refusal{Err: fmt.Errorf("%w (%s)", described, hintV3)}
-	case v.refuses(err):
+	case v.isPermanentDenial(err):
 		return &joiner.Refusal{Err: described}
-	case v3Down(err):
+	case isV3Unavailable(err):
 		return &Unavailable{described}
 	}
 	return described

@@ -165,7 +165,7 @@ func (s *SRV) Hint(ctx context.Context) joiner.Hint {
 	wg.Go(func() { h.PeerURLs, serverErr = s.records(ctx, "etcd-server") })
 	wg.Wait()
 	if serverErr == nil && len(h.PeerURLs)+len(h.ClientURLs) == 0 {
-		serverErr = s.noServers()
+		serverErr = s.noServersError()
 	}
 	if err := cmp.Or(serverErr, clientErr); err != nil {
 		h.Error = err.Error()
@@ -180,12 +180,12 @@ func (s *SRV) Hint(ctx context.Context) joiner.Hint {
 func (s *SRV) servers(ctx context.Context) ([]string, error) {
 	urls, err := s.records(ctx, "etcd-server")
 	if err == nil && len(urls) == 0 {
-		err = s.noServers()
+		err = s.noServersError()
 	}
 	return urls, err
 }
 
-func (s *SRV) noServers() error {
+func (s *SRV) noServersError() error {
 	return fmt.Errorf("there is neither %s nor %s", s.record("etcd-server-ssl"), s.record("etcd-server"))
 }
 

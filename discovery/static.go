@@ -28,7 +28,7 @@ func NewStatic(list, token string) (*Static, error) {
 		if !found || name == "" || url == "" {
 			return nil, fmt.Errorf("%s is not name=url[,name=url...]", quote(joiner.ShownURL(pair)))
 		}
-		s.put(name, url)
+		s.addURL(name, url)
 		if len(s.peers) > maxListed {
 			return nil, fmt.Errorf("more than %d members are listed", maxListed)
 		}
@@ -39,7 +39,7 @@ func NewStatic(list, token string) (*Static, error) {
 // FromHosts records that the list was derived from --hosts, so that messages name that flag.
 func (s *Static) FromHosts() { s.source = joiner.SourceHosts }
 
-func (s *Static) put(name, url string) {
+func (s *Static) addURL(name, url string) {
 	for i := range s.peers {
 		if s.peers[i].Name == name {
 			s.peers[i].URLs = append(s.peers[i].URLs, url)

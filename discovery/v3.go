@@ -126,7 +126,7 @@ func (v *V3) Look(ctx context.Context) joiner.Discovery {
 	})
 	if err != nil {
 		d.Size, d.Entries, d.Missing, d.Invalid = 0, nil, false, ""
-		d.Error, d.Refuses = v.name+": "+v.reason(err), v.refuses(err)
+		d.Error, d.Refuses = v.name+": "+v.reason(err), v.isPermanentDenial(err)
 	}
 	return d
 }
@@ -264,16 +264,16 @@ func watchDates(config *tls.Config, file string) *certfile.Dates {
 	return dates
 }
 
-// certDatesExplain reports whether err may be caused by a client certificate that has expired or is
+// mayBeCausedByCertDates reports whether err may be caused by a client certificate that has expired or is
 // not yet valid: the connection was lost or refused, and the certificate's dates are wrong.
-func (v *V3) certDatesExplain(err error) bool {
+func (v *V3) mayBeCausedByCertDates(err error) bool {
 	return v.dates.Wrong() != "" && status.Code(err) == codes.Unavailable && !errors.As(err, new(rpctypes.EtcdError))
 }
 
 // reason describes why a request failed. It adds the validity period of the client certificate, or
 // a note on invisible characters in the password, if those may be the cause.
 func (v *V3) reason(err error) string {
-	if v.certDatesExplain(err) {
+	if v.mayBeCausedByCertDates(err) {
 		return v3Reason(err) + "; " + v.dates.Wrong()
 	}
 	if unseen := boundedfile.Unseen(v.c.Password); unseen != "" && errors.Is(err, rpctypes.ErrAuthFailed) {
@@ -282,9 +282,11 @@ func (v *V3) reason(err error) string {
 	return v3Reason(err)
 }
 
-// refuses reports whether etcd denies access permanently. An expired certificate is not permanent,
+// isPermanentDenial reports whether etcd denies access permanently. An expired certificate is not permanent,
 // because it may be renewed.
-func (v *V3) refuses(err error) bool { return v3Refuses(err) && !v.certDatesExplain(err) }
+func (v *V3) isPermanentDenial(err error) bool {
+	return isV3Denial(err) && !v.mayBeCausedByCertDates(err)
+}
 
 // v3Reason describes in one line why a request failed. It has to match strings, because gRPC
 // reports the cause of a connection failure only as text.
@@ -333,12 +335,12 @@ func speaksNoGRPC(err error) bool {
 // isNotEtcd3 reports whether the response came from something other than etcd 3: a web server, or a
 // gRPC server with other services.
 func isNotEtcd3(err error) bool {
-	web := strings.Contains(err.Error(), "unexpected HTTP status code") && !v3Down(err)
+	web := strings.Contains(err.Error(), "unexpected HTTP status code") && !isV3Unavailable(err)
 	return web || speaksNoGRPC(err) || status.Code(err) == codes.Unimplemented
 }
 
-// v3Down reports whether err means that no server is able to respond at the moment.
-func v3Down(err error) bool {
+// isV3Unavailable reports whether err means that no server is able to respond at the moment.
+func isV3Unavailable(err error) bool {
 	code := status.Code(err)
 	var etcd rpctypes.EtcdError
 	if errors.As(err, &etcd) {
@@ -350,8 +352,8 @@ func v3Down(err error) bool {
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded)
 }
 
-// v3Refuses reports whether etcd denies access to this user, or TLS has failed permanently.
-func v3Refuses(err error) bool {
+// isV3Denial reports whether etcd denies access to this user, or TLS has failed permanently.
+func isV3Denial(err error) bool {
 	switch rpctypes.Error(err) {
 	case rpctypes.ErrPermissionDenied, rpctypes.ErrAuthFailed, rpctypes.ErrUserEmpty, rpctypes.ErrUserNotFound: //nolint:errorlint // these are not wrapped
 		return true

@@ -37,7 +37,7 @@ func (c v3Client) readAlarms(ctx context.Context) alarmResult {
 // addTo stores the alarms in the server's answer, or returns why the request failed.
 func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 	switch {
-	case deniedBy(a.err) != "":
+	case denialReason(a.err) != "":
 		return a.err
 	case a.err != nil:
 		return fmt.Errorf("no quorum: %w", cause(ctx, a.err))
@@ -53,9 +53,9 @@ func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 	return nil
 }
 
-// alarms returns the alarms on which all reporters (see belief.reporters) agree. If the leader did not
+// alarms returns the alarms on which all reporters (see acceptedList.reporters) agree. If the leader did not
 // answer, the reporters may not have been asked for alarms yet, so they are asked now.
-func (a *API) alarms(ctx context.Context, b belief) (map[joiner.ID][]string, error) {
+func (a *API) alarms(ctx context.Context, b acceptedList) (map[joiner.ID][]string, error) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	var each []map[joiner.ID][]string
@@ -92,7 +92,7 @@ func commonAlarms(each []map[joiner.ID][]string) map[joiner.ID][]string {
 }
 
 // nonMemberAlarms returns the alarms that were raised for IDs that are not in the member list.
-func (b belief) nonMemberAlarms(alarms map[joiner.ID][]string) []string {
+func (b acceptedList) nonMemberAlarms(alarms map[joiner.ID][]string) []string {
 	var kinds []string
 	for id, raised := range alarms {
 		if _, listed := memberOf(b.Members, id); !listed {

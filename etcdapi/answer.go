@@ -17,13 +17,13 @@ const maxMembers = 100
 type answer struct {
 	endpoint
 	// err is the reason why there is no complete answer. If it is set, member and cluster are zero.
-	err      error
-	slow     bool // the request took half of the probe timeout or more
-	timedOut bool // no answer arrived within the probe timeout
-	cluster  joiner.ID
-	member   joiner.ID // the member that answered; 0 for a peer port, which does not identify its member
-	notFrom  joiner.ID // the member that is listed at this address, if another member answered there
-	list     []joiner.Member
+	err             error
+	slow            bool // the request took half of the probe timeout or more
+	timedOut        bool // no answer arrived within the probe timeout
+	cluster         joiner.ID
+	member          joiner.ID // the member that answered; 0 for a peer port, which does not identify its member
+	displacedMember joiner.ID // the member that is listed at this address, if another member answered there
+	list            []joiner.Member
 	// quorumConfirmed is true if a quorum confirmed the list. If that check failed, quorumErr has the reason.
 	quorumConfirmed bool
 	quorumErr       error
@@ -39,7 +39,7 @@ type answer struct {
 	// successionChecked is true if the cluster's restore markers were read. isSuccessor is true if they
 	// show that the cluster was restored from the one that the discovery token bootstrapped. See
 	// withSuccession.
-	checked, succeeds bool
+	successionChecked, isSuccessor bool
 	// certificateExpiry is zero for plain http.
 	certificateExpiry time.Time
 	autoTLS           bool // a peer port with the certificate of --peer-auto-tls
@@ -54,8 +54,8 @@ type versions struct {
 	serverText    string // the server version as text
 }
 
-// complete reports whether the answer identifies a cluster.
-func (a answer) complete() bool { return a.cluster != 0 }
+// isComplete reports whether the answer identifies a cluster.
+func (a answer) isComplete() bool { return a.cluster != 0 }
 
 // listedEndpoints returns the addresses of all members in the answer's list.
 func (a answer) listedEndpoints() []endpoint {
@@ -76,12 +76,12 @@ func endpointsOf(m joiner.Member) []endpoint {
 // reports its member ID, but any server can forge that. So its address must also belong to the member, be
 // guessed from the member's peer URL, be given by the operator, or be verified by TLS. Guessed addresses
 // are accepted because many members advertise only localhost.
-func (l *probe) isFrom(ans answer, cluster joiner.ID, m joiner.Member) bool {
+func (l *lookState) isFrom(ans answer, cluster joiner.ID, m joiner.Member) bool {
 	switch {
 	case ans.cluster != cluster:
 		return false
 	case ans.port == peerPort:
-		return ans.notFrom != m.ID && slices.Contains(endpointsOf(m), ans.endpoint)
+		return ans.displacedMember != m.ID && slices.Contains(endpointsOf(m), ans.endpoint)
 	}
 	if ans.member != m.ID {
 		return false
@@ -126,4 +126,4 @@ func checkMembers(list []joiner.Member) ([]joiner.Member, error) {
 
 // accessDenied reports whether TLS or authentication failed. A server runs at this address, but its state
 // is unknown.
-func (a answer) accessDenied() bool { return deniedBy(a.err) != "" }
+func (a answer) accessDenied() bool { return denialReason(a.err) != "" }

@@ -106,48 +106,48 @@ type Config struct {
 // API queries etcd servers. It remembers the members that it has found, and tracks across Looks how long
 // each has been unreachable or stalled. Its methods may be called concurrently.
 type API struct {
-	own          []string
-	endpoints    []endpoint
-	clientPort   int
-	peerPort     int    // the default peer port to try
-	clientScheme string // default scheme of client URLs
-	thorough     bool
-	probeTimeout time.Duration
-	verified     map[port]bool // ports for which the operator gave a CA
-	secured      map[port]bool // ports on which plain http URLs are skipped
-	plain        atomic.Bool   // ask plain http URLs anyway, see Where.Plain
-	client, peer *http.Client
-	dates        map[port]*certfile.Dates // the validity of this host's certificates; nil if there is no certificate
-	conns        conns
-	resolved     *dialed // the IP address of each dialed host name
-	as           Credentials
-	records      Records
-	sizeKeys     map[string][]byte
-	auth         atomic.Pointer[authState]
-	wallClock    func() time.Time // the wall clock, which also advances while the machine is suspended
+	ownPeerURLs    []string
+	endpoints      []endpoint
+	clientPort     int
+	peerPort       int    // the default peer port to try
+	clientScheme   string // default scheme of client URLs
+	thorough       bool
+	probeTimeout   time.Duration
+	hasCA          map[port]bool // ports for which the operator gave a CA
+	requiresTLS    map[port]bool // ports on which plain http URLs are skipped
+	allowPlainHTTP atomic.Bool   // ask plain http URLs anyway, see Where.Plain
+	client, peer   *http.Client
+	dates          map[port]*certfile.Dates // the validity of this host's certificates; nil if there is no certificate
+	conns          conns
+	resolved       *dialedIPs // the IP address of each dialed host name
+	credentials    Credentials
+	records        Records
+	sizeKeys       map[string][]byte
+	auth           atomic.Pointer[authState]
+	wallClock      func() time.Time // the wall clock, which also advances while the machine is suspended
 
 	lifetime   context.Context // canceled by Close
 	cancel     context.CancelFunc
 	background sync.WaitGroup // requests that outlive their Look
 
-	mu       sync.Mutex // protects the fields below
-	timeouts timeouts
-	commits  map[joiner.ID]commits
-	leases   map[joiner.ID]int64 // the lease of the membership lock that was last seen in each cluster
-	ledgers  map[joiner.ID]*joiner.Ledger
-	known    map[joiner.ID][]endpoint
-	named    map[joiner.ID]bool // the clusters that were found at an address that the operator gave
+	mu             sync.Mutex // protects the fields below
+	timeouts       timeouts
+	commits        map[joiner.ID]commits
+	leases         map[joiner.ID]int64 // the lease of the membership lock that was last seen in each cluster
+	ledgers        map[joiner.ID]*joiner.Ledger
+	knownEndpoints map[joiner.ID][]endpoint
+	namedClusters  map[joiner.ID]bool // the clusters that were found at an address that the operator gave
 	// accepted has the most recently accepted member list of each cluster.
-	accepted map[joiner.ID]belief
-	trusted  map[endpoint]bool      // client ports to which the password may be sent
-	ownPorts []endpoint             // client ports of this host's own etcd
-	ownRuns  bool                   // whether that etcd runs
-	memberAt map[endpoint]joiner.ID // the member found at each client port by the last Look
-	grpc     map[endpoint]bool      // whether that member runs etcd 3
-	leaders  map[endpoint]bool      // whether that member is the leader
-	closed   map[endpoint]bool      // endpoints that refused the connection in the last Look
-	slow     map[endpoint]bool      // endpoints that took half of the probe timeout or more
-	removed  map[endpoint]time.Time // when the member at this client port was removed
+	accepted       map[joiner.ID]acceptedList
+	mayGetPassword map[endpoint]bool      // client ports to which the password may be sent
+	ownPorts       []endpoint             // client ports of this host's own etcd
+	ownRuns        bool                   // whether that etcd runs
+	memberAt       map[endpoint]joiner.ID // the member found at each client port by the last Look
+	grpc           map[endpoint]bool      // whether that member runs etcd 3
+	leaders        map[endpoint]bool      // whether that member is the leader
+	closedPorts    map[endpoint]bool      // endpoints that refused the connection in the last Look
+	slow           map[endpoint]bool      // endpoints that took half of the probe timeout or more
+	removed        map[endpoint]time.Time // when the member at this client port was removed
 	// lockFailures has, for each cluster, the reason why the membership lock could not be written.
 	lockFailures map[joiner.ID]lockFailure
 	// authorized has the clusters whose membership our user is allowed to change.
@@ -157,11 +157,11 @@ type API struct {
 // New creates an API. It reads the TLS files and checks the endpoints. Errors name the
 // file or the endpoint. New opens no connection.
 func New(cfg Config) (*API, error) {
-	clientTLS, clientDates, err := cfg.Client.loadUnless(cfg.ClientTLS)
+	clientTLS, clientDates, err := cfg.Client.cloneOrLoad(cfg.ClientTLS)
 	if err != nil {
 		return nil, fmt.Errorf("TLS to client ports: %w", err)
 	}
-	peerTLS, peerDates, err := cfg.peerFiles().loadUnless(cfg.PeerTLS)
+	peerTLS, peerDates, err := cfg.peerFiles().cloneOrLoad(cfg.PeerTLS)
 	if err != nil {
 		return nil, fmt.Errorf("TLS to peer ports: %w", err)
 	}
@@ -169,50 +169,50 @@ func New(cfg Config) (*API, error) {
 		suites := withDefaultSuites(cfg.CipherSuites)
 		clientTLS.CipherSuites, peerTLS.CipherSuites = suites, suites
 	}
-	resolved := &dialed{open: dialShortLived, at: map[string]string{}, asked: map[string]time.Time{}}
+	resolved := &dialedIPs{open: dialShortLived, ipOf: map[string]string{}, lastAsked: map[string]time.Time{}}
 	a := &API{
-		own:          cfg.Own,
-		clientPort:   cfg.ClientPort,
-		peerPort:     defaultPeerPort,
-		clientScheme: "http",
-		thorough:     cfg.Thorough,
-		probeTimeout: cfg.ProbeTimeout,
-		client:       newHTTPClient(clientTLS, clientPort, resolved),
-		peer:         newHTTPClient(peerTLS, peerPort, resolved),
-		resolved:     resolved,
-		as:           cfg.As,
-		records:      cfg.Records,
-		sizeKeys:     cfg.SizeKeys,
-		wallClock:    func() time.Time { return time.Now().Round(0) },
-		authorized:   map[joiner.ID]bool{},
-		ledgers:      map[joiner.ID]*joiner.Ledger{},
-		known:        map[joiner.ID][]endpoint{},
-		named:        map[joiner.ID]bool{},
-		accepted:     map[joiner.ID]belief{},
-		dates:        map[port]*certfile.Dates{clientPort: clientDates, peerPort: peerDates},
-		verified:     map[port]bool{clientPort: cfg.Client.CA != "", peerPort: cfg.peerFiles().CA != ""},
-		secured:      map[port]bool{clientPort: cfg.Client != TLSFiles{}, peerPort: cfg.peerFiles() != TLSFiles{} || https(cfg.Own)},
-		removed:      map[endpoint]time.Time{},
-		trusted:      map[endpoint]bool{},
-		lockFailures: map[joiner.ID]lockFailure{},
-		timeouts:     timeouts{why: map[endpoint]error{}},
-		commits:      map[joiner.ID]commits{},
-		leases:       map[joiner.ID]int64{},
+		ownPeerURLs:    cfg.Own,
+		clientPort:     cfg.ClientPort,
+		peerPort:       defaultPeerPort,
+		clientScheme:   "http",
+		thorough:       cfg.Thorough,
+		probeTimeout:   cfg.ProbeTimeout,
+		client:         newHTTPClient(clientTLS, clientPort, resolved),
+		peer:           newHTTPClient(peerTLS, peerPort, resolved),
+		resolved:       resolved,
+		credentials:    cfg.As,
+		records:        cfg.Records,
+		sizeKeys:       cfg.SizeKeys,
+		wallClock:      func() time.Time { return time.Now().Round(0) },
+		authorized:     map[joiner.ID]bool{},
+		ledgers:        map[joiner.ID]*joiner.Ledger{},
+		knownEndpoints: map[joiner.ID][]endpoint{},
+		namedClusters:  map[joiner.ID]bool{},
+		accepted:       map[joiner.ID]acceptedList{},
+		dates:          map[port]*certfile.Dates{clientPort: clientDates, peerPort: peerDates},
+		hasCA:          map[port]bool{clientPort: cfg.Client.CA != "", peerPort: cfg.peerFiles().CA != ""},
+		requiresTLS:    map[port]bool{clientPort: cfg.Client != TLSFiles{}, peerPort: cfg.peerFiles() != TLSFiles{} || anyHTTPS(cfg.Own)},
+		removed:        map[endpoint]time.Time{},
+		mayGetPassword: map[endpoint]bool{},
+		lockFailures:   map[joiner.ID]lockFailure{},
+		timeouts:       timeouts{why: map[endpoint]error{}},
+		commits:        map[joiner.ID]commits{},
+		leases:         map[joiner.ID]int64{},
 	}
 	a.lifetime, a.cancel = context.WithCancel(context.Background())
 	a.conns = conns{tls: clientTLS, as: cfg.As, certificateUser: trackCommonName(clientTLS), checkPasswordAllowed: a.checkPasswordAllowed, resolved: resolved, open: map[string]connection{}}
 	if cfg.acceptsAutoTLSPeers() {
 		acceptAutoTLS(a.peer.Transport.(*http.Transport))
 	}
-	a.defaults(cfg)
+	a.applyDefaults(cfg)
 	if err := a.addEndpoints(cfg.Endpoints); err != nil {
 		return nil, err
 	}
 	return a, nil
 }
 
-// loadUnless returns a copy of the given configuration, or reads the files if there is none.
-func (f TLSFiles) loadUnless(given *tls.Config) (*tls.Config, *certfile.Dates, error) {
+// cloneOrLoad returns a copy of the given configuration, or reads the files if there is none.
+func (f TLSFiles) cloneOrLoad(given *tls.Config) (*tls.Config, *certfile.Dates, error) {
 	if given != nil {
 		return given.Clone(), nil, nil
 	}
@@ -229,7 +229,7 @@ func (cfg Config) peerFiles() TLSFiles {
 	return cfg.Client
 }
 
-func (a *API) defaults(cfg Config) {
+func (a *API) applyDefaults(cfg Config) {
 	if cfg.ProbeTimeout <= 0 {
 		a.probeTimeout = defaultProbeTimeout
 	}

@@ -48,12 +48,12 @@ func TestContacts(t *testing.T) {
 		"https://[::1]:2380":   "https://[::1]:4001",
 		"https://host:7001":    "https://host:4001",
 	} {
-		if got := a.guess(endpoint{peerPort, peer}); got != (endpoint{clientPort, want}) {
+		if got := a.guessClient(endpoint{peerPort, peer}); got != (endpoint{clientPort, want}) {
 			t.Errorf("guess for %s is %v, want %s", peer, got, want)
 		}
 	}
 	a.clientScheme = "https"
-	if got := a.guess(endpoint{peerPort, "http://10.0.0.1:2380"}).url; got != "https://10.0.0.1:4001" {
+	if got := a.guessClient(endpoint{peerPort, "http://10.0.0.1:2380"}).url; got != "https://10.0.0.1:4001" {
 		t.Errorf("guess with TLS files is %s", got)
 	}
 }

@@ -25,7 +25,7 @@ type Credentials struct {
 	File string
 }
 
-func (c Credentials) given() bool { return c.User != "" }
+func (c Credentials) hasUser() bool { return c.User != "" }
 
 // current returns the credentials with the password that is in the file now. If the file cannot be read or
 // is empty, for example while it is being replaced, it keeps the password in c.
@@ -48,10 +48,10 @@ func (c Credentials) GoString() string { return fmt.Sprintf("%q", c.User) }
 // authError means that a server answers but denies access. It must not be mistaken for an unreachable
 // server or a lost quorum.
 type authError struct {
-	reason   joiner.Reason // AuthRequired or AuthFailed
-	err      error
-	password bool // a different password might succeed
-	role     bool // the user is authenticated, but lacks a role
+	reason          joiner.Reason // AuthRequired or AuthFailed
+	err             error
+	isWrongPassword bool // a different password might succeed
+	isMissingRole   bool // the user is authenticated, but lacks a role
 }
 
 func (e authError) Error() string { return e.err.Error() }
@@ -65,19 +65,19 @@ func errWrongPassword(as Credentials, what string) error {
 	if unseen := boundedfile.Unseen(as.Password); unseen != "" && as.File != "" {
 		what += fmt.Sprintf(" (%s %s, which is treated as part of the password)", as.File, unseen)
 	}
-	return authError{reason: joiner.AuthFailed, err: fmt.Errorf("user %q %s", as.User, what), password: true}
+	return authError{reason: joiner.AuthFailed, err: fmt.Errorf("user %q %s", as.User, what), isWrongPassword: true}
 }
 
-// wrongPassword reports whether the request might succeed with a different password.
-func wrongPassword(err error) bool {
+// isWrongPassword reports whether the request might succeed with a different password.
+func isWrongPassword(err error) bool {
 	var refused authError
-	return errors.As(err, &refused) && refused.password
+	return errors.As(err, &refused) && refused.isWrongPassword
 }
 
 // lacksRole reports whether the request failed because the user lacks a role.
 func lacksRole(err error) bool {
 	var refused authError
-	return errors.As(err, &refused) && refused.role
+	return errors.As(err, &refused) && refused.isMissingRole
 }
 
 // passwordIsRotating reports whether etcd rejected a password that was valid earlier and that comes from a
@@ -85,7 +85,7 @@ func lacksRole(err error) bool {
 func (a *API) passwordIsRotating(err error) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return wrongPassword(err) && a.as.File != "" && len(a.authorized) > 0
+	return isWrongPassword(err) && a.credentials.File != "" && len(a.authorized) > 0
 }
 
 // accessDenial converts an authError to the type that joiner uses. It returns nil for other errors.
@@ -97,8 +97,8 @@ func (a *API) accessDenial(err error) *joiner.Barred {
 	return &joiner.Barred{Reason: refused.reason, Text: refused.Error(), Rotates: a.passwordIsRotating(err)}
 }
 
-// deniedBy returns the reason why access was denied, or "" for other errors.
-func deniedBy(err error) joiner.Reason {
+// denialReason returns the reason why access was denied, or "" for other errors.
+func denialReason(err error) joiner.Reason {
 	var refused authError
 	switch {
 	case errors.As(err, &refused):
@@ -132,7 +132,7 @@ func (a *API) checkAuthorized(ctx context.Context, reporters []answer) *joiner.B
 }
 
 func (a *API) checkRootRoleAt(ctx context.Context, at answer) error {
-	if err := a.checkPasswordAllowed(at.url); a.as.given() && err != nil {
+	if err := a.checkPasswordAllowed(at.url); a.credentials.hasUser() && err != nil {
 		return err
 	}
 	if at.api == "v2" {
@@ -140,7 +140,7 @@ func (a *API) checkRootRoleAt(ctx context.Context, at answer) error {
 		if err != nil {
 			return err
 		}
-		return c.checkRootRole(ctx, a.as)
+		return c.checkRootRole(ctx, a.credentials)
 	}
 	c, err := a.conns.get(at.url)
 	if err != nil {
@@ -182,7 +182,7 @@ func (c v2Client) checkRootRole(ctx context.Context, as Credentials) error {
 		return v2Detail(err)
 	case res.StatusCode != http.StatusUnauthorized:
 		return nil
-	case as.given():
+	case as.hasUser():
 		return errWrongPassword(as, "has a different password or does not have the role root")
 	}
 	return errUserRequired
@@ -213,8 +213,8 @@ func normalizedText(err error) string {
 	return text
 }
 
-// denied reports whether the user lacks a permission, or does not exist. The latter can happen with the
+// isPermissionDenied reports whether the user lacks a permission, or does not exist. The latter can happen with the
 // user that a client certificate names.
-func denied(err error) bool {
+func isPermissionDenied(err error) bool {
 	return lacksRole(err) || status.Code(err) == codes.PermissionDenied || isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) || isEtcdError(err, rpctypes.ErrGRPCUserNotFound)
 }

@@ -20,7 +20,7 @@ func TestDenialsOfTheAuthStore(t *testing.T) {
 		}
 	}
 	g := &guard{named: status.Error(codes.Unknown, "auth: user not found")}
-	if err := call(t.Context(), newAuthConn(g, Credentials{}, allowed)); deniedBy(err) != joiner.AuthRequired {
+	if err := call(t.Context(), newAuthConn(g, Credentials{}, allowed)); denialReason(err) != joiner.AuthRequired {
 		t.Errorf("without a user: %v", err)
 	}
 }

@@ -129,8 +129,8 @@ func TestAuthConn(t *testing.T) {
 		c.guard.denies = func() {}
 		conn := newAuthConn(c.guard, c.as, tells(c.tell))
 		err := call(context.Background(), conn)
-		if (err != nil) != c.fails || deniedBy(err) != c.reason || c.guard.count() != c.logins {
-			t.Errorf("%s: %v (%q) after %d logins, want %q after %d", c.name, err, deniedBy(err), c.guard.count(), c.reason, c.logins)
+		if (err != nil) != c.fails || denialReason(err) != c.reason || c.guard.count() != c.logins {
+			t.Errorf("%s: %v (%q) after %d logins, want %q after %d", c.name, err, denialReason(err), c.guard.count(), c.reason, c.logins)
 		}
 		if err != nil && (strings.Contains(err.Error(), rootPassword) || strings.Contains(err.Error(), wrong.Password)) {
 			t.Errorf("%s: the error has the password: %v", c.name, err)
@@ -178,7 +178,7 @@ func TestPasswordIsReadAgain(t *testing.T) {
 		}
 		g.valid, g.denies = "none", func() {} // it expired
 		writeFile(t, as.File, "a guess\n")
-		if err := call(t.Context(), c); deniedBy(err) != joiner.AuthFailed || !wrongPassword(err) {
+		if err := call(t.Context(), c); denialReason(err) != joiner.AuthFailed || !isWrongPassword(err) {
 			t.Errorf("in time %t, and wrong: %v", inTime, err)
 		}
 	}
@@ -225,8 +225,8 @@ func TestAuthConnIsBounded(t *testing.T) {
 				why := fmt.Errorf("%s are over", patience)
 				ctx, cancel := context.WithTimeoutCause(t.Context(), patience, why)
 				defer cancel()
-				if err := call(ctx, c); !errors.Is(err, why) || deniedBy(err) != "" || time.Since(start) != patience {
-					t.Errorf("after %s: %v (%q), want %v", time.Since(start), err, deniedBy(err), why)
+				if err := call(ctx, c); !errors.Is(err, why) || denialReason(err) != "" || time.Since(start) != patience {
+					t.Errorf("after %s: %v (%q), want %v", time.Since(start), err, denialReason(err), why)
 				}
 			})
 			synctest.Wait()
@@ -260,9 +260,9 @@ func TestPasswordAllowed(t *testing.T) {
 		{TLSFiles{CA: "ca"}, "https://10.0.0.1:2379", true},
 		{TLSFiles{CA: "ca"}, "http://10.0.0.9:2379", true}, // given by the operator
 	} {
-		a := &API{endpoints: []endpoint{{clientPort, "http://10.0.0.9:2379"}}, clientScheme: "http", verified: map[port]bool{clientPort: c.client.CA != ""},
-			trusted: map[endpoint]bool{{clientPort, "http://10.0.0.2:2379"}: true, {clientPort, "https://10.0.0.2:2379"}: true}}
-		a.defaults(Config{Client: c.client, ProbeTimeout: 1, ClientPort: 1})
+		a := &API{endpoints: []endpoint{{clientPort, "http://10.0.0.9:2379"}}, clientScheme: "http", hasCA: map[port]bool{clientPort: c.client.CA != ""},
+			mayGetPassword: map[endpoint]bool{{clientPort, "http://10.0.0.2:2379"}: true, {clientPort, "https://10.0.0.2:2379"}: true}}
+		a.applyDefaults(Config{Client: c.client, ProbeTimeout: 1, ClientPort: 1})
 		if got := a.checkPasswordAllowed(c.url) == nil; got != c.want {
 			t.Errorf("%v, %s: %v", c.client, c.url, got)
 		}
@@ -288,8 +288,8 @@ func TestPasswordForListedAddress(t *testing.T) {
 	asked := endpoint{clientPort, "http://127.0.0.2:11"}
 	for _, hosts := range []int{1, 2} {
 		a := newTestAPI(t, longTimeout)
-		a.as = Credentials{User: "root"}
-		l := newProbe(t.Context(), a, Where{})
+		a.credentials = Credentials{User: "root"}
+		l := newLookState(t.Context(), a, Where{})
 		l.depths[asked] = 0
 		for _, m := range list[:hosts] {
 			ans := answer{endpoint: endpoint{peerPort, m.PeerURLs[0]}, cluster: 1, list: list}
@@ -321,8 +321,8 @@ func TestNoPasswordForForgedList(t *testing.T) {
 		"a dot at the end":  {said(dotted, dotted, evil), said(evil, dotted, evil)},
 	} {
 		a := newTestAPI(t, longTimeout)
-		a.as = Credentials{User: "root"}
-		l := newProbe(t.Context(), a, Where{})
+		a.credentials = Credentials{User: "root"}
+		l := newLookState(t.Context(), a, Where{})
 		a.resolved.recordIP("evil.example:1", &net.TCPAddr{IP: net.ParseIP("127.0.0.66"), Port: 1})
 		asked := endpoint{clientPort, evil.ClientURLs[0]}
 		l.depths[asked], l.answers = 0, answers

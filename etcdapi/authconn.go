@@ -41,7 +41,7 @@ func (c *authConn) Invoke(ctx context.Context, method string, args, reply any, o
 func (c *authConn) invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	token := c.current()
 	err := c.ClientConnInterface.Invoke(withToken(ctx, token), method, args, reply, opts...)
-	if !needsLogin(err, token) || !c.as.given() {
+	if !needsLogin(err, token) || !c.as.hasUser() {
 		return err
 	}
 	if token, authErr := c.renew(ctx, token); authErr != nil {
@@ -68,7 +68,7 @@ func withToken(ctx context.Context, token string) context.Context {
 // needsLogin reports whether the request might succeed with a new token. If it was sent without a token,
 // etcd used the user of the client certificate, who may lack a permission that our user has.
 func needsLogin(err error, token string) bool {
-	if token == "" && denied(err) {
+	if token == "" && isPermissionDenied(err) {
 		return true
 	}
 	return isEtcdError(err, rpctypes.ErrGRPCUserEmpty) ||
@@ -80,14 +80,14 @@ func needsLogin(err error, token string) bool {
 // name is empty, or that permission is denied.
 func (c *authConn) classify(err error) error {
 	switch {
-	case isEtcdError(err, rpctypes.ErrGRPCUserEmpty) && !c.as.given():
+	case isEtcdError(err, rpctypes.ErrGRPCUserEmpty) && !c.as.hasUser():
 		return errUserRequired
 	case !isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) && !isEtcdError(err, rpctypes.ErrGRPCUserNotFound): // not the 403 of a proxy
 		return err
-	case c.as.given():
-		return authError{reason: joiner.AuthFailed, role: true, err: fmt.Errorf("user %q does not have the role root", c.as.User)}
+	case c.as.hasUser():
+		return authError{reason: joiner.AuthFailed, isMissingRole: true, err: fmt.Errorf("user %q does not have the role root", c.as.User)}
 	}
-	return authError{reason: joiner.AuthRequired, role: true,
+	return authError{reason: joiner.AuthRequired, isMissingRole: true,
 		err: fmt.Errorf("the cluster has auth on, no user is given, and the common name %q of the client certificate is not a user with the role root", c.certificateUser)}
 }
 
@@ -122,7 +122,7 @@ func (c *authConn) authenticate(ctx context.Context) (string, error) {
 	}
 	as := c.as.current()
 	token, err := c.login(ctx, as)
-	if again := c.as.current(); wrongPassword(err) && again != as { // the password was changed during the login
+	if again := c.as.current(); isWrongPassword(err) && again != as { // the password was changed during the login
 		return c.login(ctx, again)
 	}
 	return token, err

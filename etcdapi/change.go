@@ -37,15 +37,15 @@ type Under struct {
 }
 
 type change struct {
-	what    string
-	cluster joiner.ID
-	avoid   []joiner.ID // members that should not process the change
-	under   Under
-	within  time.Duration // the maximum age of the evidence; 0 means changeWindow
-	// needed reports, given a fresh member list, whether the change is still needed. It returns an error if
+	what           string
+	cluster        joiner.ID
+	avoid          []joiner.ID // members that should not process the change
+	under          Under
+	maxEvidenceAge time.Duration // the maximum age of the evidence; 0 means changeWindow
+	// isNeeded reports, given a fresh member list, whether the change is still needed. It returns an error if
 	// the change must not be made.
-	needed func([]joiner.Member) (bool, error)
-	do     func(context.Context, memberClient) error
+	isNeeded func([]joiner.Member) (bool, error)
+	do       func(context.Context, memberClient) error
 }
 
 // Add adds a member with these peer URLs, as a voter or a learner. If a member with exactly these URLs
@@ -58,7 +58,7 @@ func (a *API) Add(ctx context.Context, cluster joiner.ID, peerURLs []string, lea
 		under:   under,
 		what:    fmt.Sprintf("add member %q to cluster %s", peerURLs, cluster),
 		cluster: cluster,
-		needed: func(list []joiner.Member) (bool, error) {
+		isNeeded: func(list []joiner.Member) (bool, error) {
 			exists := slices.ContainsFunc(list, func(m joiner.Member) bool { return identicalURLs(m.PeerURLs, peerURLs) })
 			return !exists, nil
 		},
@@ -71,12 +71,12 @@ func (a *API) Add(ctx context.Context, cluster joiner.ID, peerURLs []string, lea
 func (a *API) Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, under Under) error {
 	listens := sync.OnceValue(async(func() bool { return a.listensAgain(ctx, m) }))
 	return a.execute(ctx, change{
-		under:   under,
-		what:    fmt.Sprintf("remove member %s from cluster %s", m.ID, cluster),
-		cluster: cluster,
-		avoid:   []joiner.ID{m.ID},
-		within:  removalWindow,
-		needed: func(list []joiner.Member) (bool, error) {
+		under:          under,
+		what:           fmt.Sprintf("remove member %s from cluster %s", m.ID, cluster),
+		cluster:        cluster,
+		avoid:          []joiner.ID{m.ID},
+		maxEvidenceAge: removalWindow,
+		isNeeded: func(list []joiner.Member) (bool, error) {
 			current, listed := memberOf(list, m.ID)
 			switch {
 			case listed && !identicalURLs(current.PeerURLs, m.PeerURLs):
@@ -104,7 +104,7 @@ func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, pe
 		under:   under,
 		what:    fmt.Sprintf("update member %s of cluster %s to %q", m.ID, cluster, peerURLs),
 		cluster: cluster,
-		needed: func(list []joiner.Member) (bool, error) {
+		isNeeded: func(list []joiner.Member) (bool, error) {
 			current, listed := memberOf(list, m.ID)
 			switch {
 			case !listed:
@@ -132,7 +132,7 @@ func (a *API) Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, u
 		what:    fmt.Sprintf("promote member %s of cluster %s", m.ID, cluster),
 		cluster: cluster,
 		avoid:   []joiner.ID{m.ID},
-		needed: func(list []joiner.Member) (bool, error) {
+		isNeeded: func(list []joiner.Member) (bool, error) {
 			current, listed := memberOf(list, m.ID)
 			if !listed {
 				return true, errors.New("it is not a member any more")
@@ -180,7 +180,7 @@ func (a *API) changeUnderLock(ctx context.Context, c change) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeWindow, fmt.Errorf("it took longer than %s", changeWindow))
 	defer cancel()
 	observedAt := a.lastSeen(c.cluster)
-	renewed := async(func() error { return a.renew(ctx, c) })
+	renewed := async(func() error { return a.renewLock(ctx, c) })
 	server, err := a.serverIfNeeded(ctx, c)
 	if unheld := renewed(); err == nil && server != nil {
 		err = unheld
@@ -196,7 +196,7 @@ func (a *API) changeUnderLock(ctx context.Context, c change) error {
 // observedAt is the time of the Look on which the change is based.
 func (a *API) changeAt(ctx context.Context, c change, at answer, observedAt time.Time) error {
 	for {
-		if age := a.wallClock().Sub(observedAt); age < 0 || age > cmp.Or(c.within, changeWindow) {
+		if age := a.wallClock().Sub(observedAt); age < 0 || age > cmp.Or(c.maxEvidenceAge, changeWindow) {
 			return fmt.Errorf("%s have passed since the members were seen, which is too long to base a change on", age.Round(time.Millisecond))
 		}
 		err := a.call(ctx, c, at)
@@ -219,15 +219,15 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, observedAt time
 func (a *API) lastSeen(cluster joiner.ID) time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.accepted[cluster].seen
+	return a.accepted[cluster].observedAt
 }
 
-// renew renews the membership lock of a change, if it has one.
-func (a *API) renew(ctx context.Context, c change) error {
+// renewLock renews the membership lock of a change, if it has one.
+func (a *API) renewLock(ctx context.Context, c change) error {
 	if c.under.Intent == nil {
 		return nil
 	}
-	at, err := a.server(ctx, c.cluster)
+	at, err := a.preferredServer(ctx, c.cluster)
 	if err != nil {
 		return err
 	}
@@ -240,7 +240,7 @@ func (a *API) serverIfNeeded(ctx context.Context, c change) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	stillNeeded, err := c.needed(at.list)
+	stillNeeded, err := c.isNeeded(at.list)
 	if err != nil || !stillNeeded {
 		return nil, err
 	}
@@ -276,11 +276,11 @@ func (a *API) memberClient(at answer) (memberClient, error) {
 	return a.conns.get(at.url)
 }
 
-// server returns the leader that the last Look found. If there is none, it returns any member that has a
+// preferredServer returns the leader that the last Look found. If there is none, it returns any member that has a
 // quorum.
-func (a *API) server(ctx context.Context, cluster joiner.ID) (answer, error) {
+func (a *API) preferredServer(ctx context.Context, cluster joiner.ID) (answer, error) {
 	a.mu.Lock()
-	leaderAnswers := a.accepted[cluster].ofLeader
+	leaderAnswers := a.accepted[cluster].leaderAnswers
 	a.mu.Unlock()
 	for _, ans := range leaderAnswers {
 		if !a.isRemoved(ans.endpoint) {
@@ -347,7 +347,7 @@ func (a *API) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []jo
 	if fallback != nil {
 		return *fallback, nil
 	}
-	return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: %w", cluster, joined(errs))
+	return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: %w", cluster, joinErrors(errs))
 }
 
 // checkQuorum returns an error unless a quorum of this cluster confirmed the answer.

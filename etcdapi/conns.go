@@ -18,7 +18,7 @@ type conns struct {
 	tls                  *tls.Config
 	as                   Credentials
 	certificateUser      *commonName
-	resolved             *dialed
+	resolved             *dialedIPs
 	checkPasswordAllowed func(url string) error // returns an error if the password must not be sent to this server
 
 	mu     sync.Mutex // protects the fields below
@@ -133,7 +133,7 @@ func (c *conns) close() {
 // dropIfBroken drops a connection after an error. The connection is kept if the caller canceled the
 // request, or if the server answers but denies access.
 func (c *conns) dropIfBroken(url string, err error) {
-	if !errors.Is(err, context.Canceled) && deniedBy(err) == "" {
+	if !errors.Is(err, context.Canceled) && denialReason(err) == "" {
 		c.drop(url)
 	}
 }

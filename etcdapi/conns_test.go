@@ -36,21 +36,21 @@ func TestForgetsUnasked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := farAPI(t, newFarCluster(t, 3))
 		farLook(t, a)
-		asked := len(a.resolved.asked)
+		asked := len(a.resolved.lastAsked)
 		stranger := endpoint{clientPort, "http://stranger.example:2379"}
 		if _, err := a.conns.get(stranger.url); err != nil {
 			t.Fatal(err)
 		}
-		a.trusted[stranger] = true
+		a.mayGetPassword[stranger] = true
 		a.resolved.recordIP("stranger.example:2379", &net.TCPAddr{IP: net.ParseIP("10.0.0.66"), Port: 2379})
-		a.resolved.asked["stranger.example:2379"] = time.Now()
+		a.resolved.lastAsked["stranger.example:2379"] = time.Now()
 		farLook(t, a)
-		if len(a.conns.open) != 3 || len(a.trusted) != 0 || a.resolved.ip(stranger.url) != "10.0.0.66" {
-			t.Errorf("at once: %d connections, %d trusted, IP %q", len(a.conns.open), len(a.trusted), a.resolved.ip(stranger.url))
+		if len(a.conns.open) != 3 || len(a.mayGetPassword) != 0 || a.resolved.ip(stranger.url) != "10.0.0.66" {
+			t.Errorf("at once: %d connections, %d trusted, IP %q", len(a.conns.open), len(a.mayGetPassword), a.resolved.ip(stranger.url))
 		}
 		time.Sleep(2 * idleTimeout)
 		farLook(t, a)
-		if n := len(a.resolved.asked); n != asked || a.resolved.ip(stranger.url) != "" {
+		if n := len(a.resolved.lastAsked); n != asked || a.resolved.ip(stranger.url) != "" {
 			t.Errorf("later: %d names, want %d; IP %q", n, asked, a.resolved.ip(stranger.url))
 		}
 	})

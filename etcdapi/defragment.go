@@ -27,7 +27,7 @@ func (a *API) DefragmentFollower(ctx context.Context, cluster joiner.ID, m joine
 }
 
 func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member, mayLead bool) error {
-	c, status, err := a.reach(ctx, cluster, m)
+	c, status, err := a.connectTo(ctx, cluster, m)
 	isFollower := err == nil && status.Leader != 0 && joiner.ID(status.Leader) != m.ID
 	if err == nil && !mayLead && !isFollower {
 		err = errors.New("the member is no longer a follower")
@@ -50,7 +50,7 @@ func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member
 // defragmented, or before it has applied the entries that arrived during that time. Its raft progress is no
 // indication, because it keeps replicating the log throughout.
 func (a *API) Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
-	c, _, err := a.reach(ctx, cluster, m)
+	c, _, err := a.connectTo(ctx, cluster, m)
 	if err != nil {
 		return err
 	}
@@ -60,11 +60,11 @@ func (a *API) Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) er
 	return cause(ctx, err)
 }
 
-// reach returns a client that is connected to m itself, and the status of m.
-func (a *API) reach(ctx context.Context, cluster joiner.ID, m joiner.Member) (c v3Client, status *pb.StatusResponse, err error) {
+// connectTo returns a client that is connected to m itself, and the status of m.
+func (a *API) connectTo(ctx context.Context, cluster joiner.ID, m joiner.Member) (c v3Client, status *pb.StatusResponse, err error) {
 	err = errors.New("none of its client URLs is known")
 	for _, url := range a.clientURLsOf(m) {
-		if c, status, err = a.reachAt(ctx, url, cluster, m.ID); err == nil {
+		if c, status, err = a.connectAt(ctx, url, cluster, m.ID); err == nil {
 			break
 		}
 	}
@@ -89,7 +89,7 @@ func (a *API) clientURLsOf(m joiner.Member) (urls []string) {
 	return urls
 }
 
-func (a *API) reachAt(ctx context.Context, url string, cluster, member joiner.ID) (v3Client, *pb.StatusResponse, error) {
+func (a *API) connectAt(ctx context.Context, url string, cluster, member joiner.ID) (v3Client, *pb.StatusResponse, error) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	c, err := a.conns.get(url)

@@ -20,9 +20,9 @@ func detailsOf(s *pb.StatusResponse) joiner.Details {
 	}
 }
 
-// details merges the details in this answer into those known from earlier answers of the same member. A
+// mergeDetails merges the details in this answer into those known from earlier answers of the same member. A
 // peer port reports only the version.
-func (a answer) details(known joiner.Details) joiner.Details {
+func (a answer) mergeDetails(known joiner.Details) joiner.Details {
 	version, ends := cmp.Or(a.serverText, known.Version), earliest(a.certificateExpiry, known.CertificateEnds)
 	if a.status != (joiner.Details{}) {
 		known = a.status

@@ -31,13 +31,13 @@ func TestDetails(t *testing.T) {
 	for name, order := range map[string][]answer{"client first": {client, peer}, "peer first": {peer, client}} {
 		var got joiner.Details
 		for _, ans := range order {
-			got = ans.details(got)
+			got = ans.mergeDetails(got)
 		}
 		if got != want {
 			t.Errorf("%s: got %+v, want %+v", name, got, want)
 		}
 	}
-	if got := (answer{status: own}).details(joiner.Details{Version: "3.6.16"}); got != want {
+	if got := (answer{status: own}).mergeDetails(joiner.Details{Version: "3.6.16"}); got != want {
 		t.Errorf("without a version of its own: got %+v, want %+v", got, want)
 	}
 }
@@ -52,7 +52,7 @@ func TestAwaited(t *testing.T) {
 	}
 	for thorough, want := range map[bool][]joiner.ID{false: {2, 3}, true: {1, 2, 3}} {
 		var got []joiner.ID
-		for _, m := range (&API{own: []string{"http://own:2380"}, thorough: thorough}).awaited(list) {
+		for _, m := range (&API{ownPeerURLs: []string{"http://own:2380"}, thorough: thorough}).membersToAwait(list) {
 			got = append(got, m.ID)
 		}
 		if !slices.Equal(got, want) {

@@ -12,16 +12,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unacknowledged limits how long the kernel retransmits data. The kernel continues to do so after this
+// retransmitTimeout limits how long the kernel retransmits data. The kernel continues to do so after this
 // process has exited, and a membership change must not reach etcd after the membership lock has expired.
-const unacknowledged = 15 * time.Second
+const retransmitTimeout = 15 * time.Second
 
 // dialShortLived opens a connection that is aborted if sent data stays unacknowledged for retransmitTimeout.
 func dialShortLived(ctx context.Context, own joiner.Member, address string) (net.Conn, error) {
 	d := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) error {
 		return raw.Control(func(fd uintptr) {
 			// If this fails, the kernel's own limit of some minutes applies.
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(unacknowledged.Milliseconds()))
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(retransmitTimeout.Milliseconds()))
 		})
 	}}
 	return etcdconn.Dialer{Own: own, Net: d}.Dial(ctx, address)

@@ -12,39 +12,39 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// dialed remembers the IP address to which each host name resolved. A malicious server can use many names
+// dialedIPs remembers the IP address to which each host name resolved. A malicious server can use many names
 // to pose as several hosts, but the IP address reveals that it is only one.
-type dialed struct {
+type dialedIPs struct {
 	open func(ctx context.Context, own joiner.Member, address string) (net.Conn, error)
 
-	mu    sync.Mutex           // protects the fields below
-	own   joiner.Member        // the member that runs on this host, if any
-	at    map[string]string    // by host:port: the IP, or joiner.SeveralIPs
-	asked map[string]time.Time // by host:port: when the last Look that asked it ended
+	mu        sync.Mutex           // protects the fields below
+	own       joiner.Member        // the member that runs on this host, if any
+	ipOf      map[string]string    // by host:port: the IP, or joiner.SeveralIPs
+	lastAsked map[string]time.Time // by host:port: when the last Look that asked it ended
 }
 
 // expire marks these URLs as used now, and forgets the host names that no Look has asked for longer than
 // maxAge. It cannot forget them earlier, because an idle connection may still be open, and be reused
 // without a new dial.
-func (d *dialed) expire(urls map[string]bool, now time.Time, maxAge time.Duration) {
+func (d *dialedIPs) expire(urls map[string]bool, now time.Time, maxAge time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for raw := range urls {
 		if u, err := url.Parse(raw); err == nil {
-			d.asked[u.Host] = now
+			d.lastAsked[u.Host] = now
 		}
 	}
-	maps.DeleteFunc(d.asked, func(_ string, at time.Time) bool { return now.Sub(at) > maxAge })
-	maps.DeleteFunc(d.at, func(address, _ string) bool { _, recent := d.asked[address]; return !recent })
+	maps.DeleteFunc(d.lastAsked, func(_ string, at time.Time) bool { return now.Sub(at) > maxAge })
+	maps.DeleteFunc(d.ipOf, func(address, _ string) bool { _, recent := d.lastAsked[address]; return !recent })
 }
 
-func (d *dialed) setOwn(m joiner.Member) {
+func (d *dialedIPs) setOwn(m joiner.Member) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.own = m
 }
 
-func (d *dialed) dial(ctx context.Context, address string) (net.Conn, error) {
+func (d *dialedIPs) dial(ctx context.Context, address string) (net.Conn, error) {
 	d.mu.Lock()
 	own := d.own
 	d.mu.Unlock()
@@ -55,15 +55,15 @@ func (d *dialed) dial(ctx context.Context, address string) (net.Conn, error) {
 	return conn, err
 }
 
-func (d *dialed) dialWriteFirst(ctx context.Context, _, address string) (net.Conn, error) {
+func (d *dialedIPs) dialWriteFirst(ctx context.Context, _, address string) (net.Conn, error) {
 	conn, err := d.dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	return &writeFirstConn{Conn: conn, asked: make(chan struct{})}, nil
+	return &writeFirstConn{Conn: conn, written: make(chan struct{})}, nil
 }
 
-func (d *dialed) recordIP(address string, to net.Addr) {
+func (d *dialedIPs) recordIP(address string, to net.Addr) {
 	remote, err := netip.ParseAddrPort(to.String())
 	if err != nil {
 		return
@@ -71,15 +71,15 @@ func (d *dialed) recordIP(address string, to net.Addr) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ip := remote.Addr().Unmap().WithZone("").String()
-	if before, known := d.at[address]; known && before != ip {
+	if before, known := d.ipOf[address]; known && before != ip {
 		ip = joiner.SeveralIPs // whoever controls this name has changed its address, and could also point it at a real member
 	}
-	d.at[address] = ip
+	d.ipOf[address] = ip
 }
 
 // ip returns the IP address to which the host name in a URL last resolved. It returns "" if the URL has no
 // host name or was never dialed.
-func (d *dialed) ip(raw string) string {
+func (d *dialedIPs) ip(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {
 		return ""
@@ -89,11 +89,11 @@ func (d *dialed) ip(raw string) string {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.at[u.Host]
+	return d.ipOf[u.Host]
 }
 
 // host returns the IP address behind a URL, or its host name if that is not known.
-func (d *dialed) host(raw string) string {
+func (d *dialedIPs) host(raw string) string {
 	if ip := d.ip(raw); ip != "" {
 		return ip
 	}

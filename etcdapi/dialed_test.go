@@ -29,7 +29,7 @@ func TestDialed(t *testing.T) {
 // TestNameLeadsElsewhere: a name that resolves first to one host and then to another is attributed to
 // neither.
 func TestNameLeadsElsewhere(t *testing.T) {
-	d := dialed{at: map[string]string{}}
+	d := dialedIPs{ipOf: map[string]string{}}
 	for i, want := range []string{"10.0.0.6", "10.0.0.6", joiner.SeveralIPs, joiner.SeveralIPs} {
 		to := []string{"10.0.0.6", "10.0.0.6", "10.0.0.1", "10.0.0.1"}[i]
 		d.recordIP("evil.example:2379", &net.TCPAddr{IP: net.ParseIP(to), Port: 2379})

@@ -29,15 +29,15 @@ var ErrRecordsIgnored = errors.New("down-since records are ignored on this host"
 
 // downSinceRecords has the down-since records that were read from a cluster.
 type downSinceRecords struct {
-	found         []joiner.FoundSilence
-	leaderStarted int64
-	aged          time.Time // the ages of all records were measured before this time
+	found          []joiner.FoundSilence
+	leaderStarted  int64
+	agesMeasuredAt time.Time // the ages of all records were measured before this time
 }
 
 // readDownSince reads the down-since records. If there are none, it costs one request, in parallel with the
 // others, and no raft entry. A serializable read is enough, because the server has just confirmed that it
 // has a quorum. After an error, it returns no records.
-func (a *API) readDownSince(ctx context.Context, b belief) downSinceRecords {
+func (a *API) readDownSince(ctx context.Context, b acceptedList) downSinceRecords {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	at := b.reporters()[0]
@@ -55,7 +55,7 @@ func (a *API) readDownSince(ctx context.Context, b belief) downSinceRecords {
 	started := async(func() int64 { return a.processStart(ctx, b.Members, b.Leader) })
 	trusted := async(func() joiner.SilenceTrust { return a.recordTrust(ctx, b.Cluster, c) })
 	stored := c.withLeases(ctx, res.Kvs)
-	r := downSinceRecords{aged: time.Now()}
+	r := downSinceRecords{agesMeasuredAt: time.Now()}
 	r.leaderStarted = started()
 	trust := trusted()
 	for _, s := range stored {
@@ -115,12 +115,12 @@ func (c v3Client) authIsOff(ctx context.Context) bool {
 // KeepsSilences reports whether this host would trust the down-since records that it writes.
 func (a *API) KeepsSilences(ctx context.Context, cluster joiner.ID) bool {
 	return a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
-		_, err := a.writersTrust(ctx, cluster, c)
+		_, err := a.trustForWriting(ctx, cluster, c)
 		return err
 	}) == nil
 }
 
-func (a *API) writersTrust(ctx context.Context, cluster joiner.ID, c v3Client) (joiner.SilenceTrust, error) {
+func (a *API) trustForWriting(ctx context.Context, cluster joiner.ID, c v3Client) (joiner.SilenceTrust, error) {
 	trust := a.recordTrust(ctx, cluster, c)
 	if !trust.Unsigned && len(trust.Keys) == 0 {
 		return trust, ErrRecordsIgnored
@@ -132,7 +132,7 @@ func (a *API) writersTrust(ctx context.Context, cluster joiner.ID, c v3Client) (
 // the record first.
 func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error) {
 	err = a.withV3(ctx, s.Cluster, func(ctx context.Context, c v3Client) error {
-		trust, err := a.writersTrust(ctx, s.Cluster, c)
+		trust, err := a.trustForWriting(ctx, s.Cluster, c)
 		if err != nil {
 			return err
 		}
@@ -181,7 +181,7 @@ func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.Fou
 func (a *API) withV3(ctx context.Context, cluster joiner.ID, do func(context.Context, v3Client) error) error {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	at, err := a.server(ctx, cluster)
+	at, err := a.preferredServer(ctx, cluster)
 	if err != nil {
 		return err
 	}

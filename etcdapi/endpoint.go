@@ -91,14 +91,14 @@ func parseEndpoints(p port, raw []string) []endpoint {
 	return list
 }
 
-// guess returns the likely client endpoint of a member whose peer URL is known.
-func (a *API) guess(peer endpoint) endpoint {
+// guessClient returns the likely client endpoint of a member whose peer URL is known.
+func (a *API) guessClient(peer endpoint) endpoint {
 	u, err := url.Parse(peer.url)
 	if err != nil {
 		return endpoint{}
 	}
 	scheme := a.clientScheme
-	if u.Scheme == "https" || a.plain.Load() {
+	if u.Scheme == "https" || a.allowPlainHTTP.Load() {
 		scheme = u.Scheme
 	}
 	return endpoint{clientPort, origin(scheme, net.JoinHostPort(u.Hostname(), strconv.Itoa(a.clientPort)))}

@@ -14,7 +14,7 @@ import (
 // starting. It grants leases without keys, because the expiry of a lease is a raft entry that does not
 // change the revision. See joiner.Observation.NeedsEntries.
 func (a *API) Stir(ctx context.Context, cluster joiner.ID) error {
-	at, err := a.server(ctx, cluster)
+	at, err := a.preferredServer(ctx, cluster)
 	if err != nil {
 		return err
 	}

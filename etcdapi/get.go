@@ -22,7 +22,7 @@ const (
 // newHTTPClient returns a client that uses no proxy and follows no redirects. Only
 // client ports use HTTP/2. A peer port would treat HTTP/2 as gRPC. A client port that
 // speaks only gRPC requires HTTP/2 over TLS.
-func newHTTPClient(config *tls.Config, p port, d *dialed) *http.Client {
+func newHTTPClient(config *tls.Config, p port, d *dialedIPs) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
 			DialContext:            d.dialWriteFirst,

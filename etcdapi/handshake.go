@@ -104,7 +104,7 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 		return connectError{cmp.Or(context.Cause(ctx), err)}
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case isAlert(err), h.done && isRefusal(h.err):
+	case isAlert(err), h.done && isHandshakeRejection(h.err):
 		return tlsError{err}
 	case h.done && h.err == nil && !h.answered:
 		// With TLS 1.3 the client finishes the handshake before the server has checked
@@ -125,9 +125,9 @@ func isAlert(err error) bool {
 	return op.Op == "remote error" || op.Op == "local error"
 }
 
-// isRefusal reports whether a handshake failed because of what the server sent, as opposed to a timeout or
+// isHandshakeRejection reports whether a handshake failed because of what the server sent, as opposed to a timeout or
 // a lost connection.
-func isRefusal(err error) bool {
+func isHandshakeRejection(err error) bool {
 	timeout := net.Error(nil)
 	switch {
 	case err == nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):

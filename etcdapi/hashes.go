@@ -138,7 +138,7 @@ func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*
 		return v.readLatest(ctx)
 	}
 	for _, v := range voters {
-		if v.client, _, err = a.reach(ctx, cluster, v.member); err == nil {
+		if v.client, _, err = a.connectTo(ctx, cluster, v.member); err == nil {
 			err = read(v)
 		}
 		if err != nil {
@@ -185,7 +185,7 @@ func (a *API) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*vot
 // leaderIfAllServe returns the leader, or an error if a voter does not answer or has no leader.
 func (a *API) leaderIfAllServe(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (leader joiner.ID, err error) {
 	for _, v := range voters {
-		_, status, err := a.reach(ctx, cluster, v.member)
+		_, status, err := a.connectTo(ctx, cluster, v.member)
 		if leader = joiner.ID(status.GetLeader()); leader == 0 {
 			return 0, fmt.Errorf("member %s: %w", v.Member, cmp.Or(err, errors.New("it has no leader")))
 		}

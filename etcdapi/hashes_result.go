@@ -34,7 +34,7 @@ func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []b
 func (a *API) RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
 	defer cancel()
-	at, err := a.server(ctx, cluster)
+	at, err := a.preferredServer(ctx, cluster)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ const (
 // were the start of the Look, an untrusted server could answer slowly and thereby make all results too old
 // for a membership change. But timeouts do not help if this host is suspended or frozen during the Look, so
 // in that case the timestamp is the start.
-func (a *API) timeProbe(run func()) time.Time {
+func (a *API) timeLook(run func()) time.Time {
 	start, ended := a.wallClock(), make(chan struct{})
 	timestamp := async(func() time.Time { return a.endUnlessInterrupted(start, ended) })
 	run()

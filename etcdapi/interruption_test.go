@@ -16,7 +16,7 @@ func TestAgeOfEvidence(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var ahead atomic.Int64
 			a := &API{wallClock: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }}
-			seen := a.timeProbe(func() {
+			seen := a.timeLook(func() {
 				<-time.After(c.before)
 				ahead.Store(int64(c.suspended))
 				<-time.After(c.after)

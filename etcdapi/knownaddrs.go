@@ -19,34 +19,34 @@ const (
 
 // remember stores the addresses of each cluster, for the next Look and for membership changes. An accepted
 // member list replaces the stored addresses, so that removed members are forgotten.
-func (a *API) remember(l *probe, seen time.Time) {
+func (a *API) remember(l *lookState, seen time.Time) {
 	a.forgetUnasked(l)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.recordMembers(l)
 	a.recordSlow(l)
 	a.recordTimeouts(l)
-	for id, b := range l.beliefs {
-		b.seen = seen
-		a.known[id], a.accepted[id] = l.endpointsOf(b), b
+	for id, b := range l.acceptedLists {
+		b.observedAt = seen
+		a.knownEndpoints[id], a.accepted[id] = l.endpointsOf(b), b
 	}
 	for _, ans := range l.answers {
-		hasRoom := a.named[ans.cluster] || len(a.named) < maxClusters
-		if ans.complete() && l.byName(ans) && hasRoom {
-			a.named[ans.cluster] = true
+		hasRoom := a.namedClusters[ans.cluster] || len(a.namedClusters) < maxClusters
+		if ans.isComplete() && l.isFromNamedAddress(ans) && hasRoom {
+			a.namedClusters[ans.cluster] = true
 		}
-		if _, accepted := l.beliefs[ans.cluster]; ans.complete() && !accepted {
-			list := append(a.known[ans.cluster], ans.endpoint)
-			a.known[ans.cluster] = firstOf(append(list, ans.listedEndpoints()...), maxRemembered)
+		if _, accepted := l.acceptedLists[ans.cluster]; ans.isComplete() && !accepted {
+			list := append(a.knownEndpoints[ans.cluster], ans.endpoint)
+			a.knownEndpoints[ans.cluster] = sortedFirstN(append(list, ans.listedEndpoints()...), maxRemembered)
 		}
 	}
-	a.forgetOthers(l)
+	a.forgetExcessClusters(l)
 }
 
 // forgetUnasked drops all state for the addresses that this Look did not ask. Otherwise memory would grow
 // without limit: a spare host polls for months, and anyone who knows the discovery token can keep
 // registering new addresses.
-func (a *API) forgetUnasked(l *probe) {
+func (a *API) forgetUnasked(l *lookState) {
 	urls := map[string]bool{}
 	for c := range l.depths {
 		urls[c.url] = true
@@ -55,12 +55,12 @@ func (a *API) forgetUnasked(l *probe) {
 	a.resolved.expire(urls, time.Now(), idleTimeout+a.probeTimeout)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	maps.DeleteFunc(a.trusted, func(c endpoint, _ bool) bool { return !urls[c.url] })
+	maps.DeleteFunc(a.mayGetPassword, func(c endpoint, _ bool) bool { return !urls[c.url] })
 }
 
 // recordSlow stores the endpoints that took half of the probe timeout or more, in this Look
 // or an earlier one.
-func (a *API) recordSlow(l *probe) {
+func (a *API) recordSlow(l *lookState) {
 	slow := map[endpoint]bool{}
 	for c := range l.depths {
 		slow[c] = a.slow[c]
@@ -78,7 +78,7 @@ func (a *API) wasSlow(c endpoint) bool {
 }
 
 // endpointsOf returns the addresses of the listed members, and those where they answered.
-func (l *probe) endpointsOf(b belief) []endpoint {
+func (l *lookState) endpointsOf(b acceptedList) []endpoint {
 	var list []endpoint
 	for _, m := range b.Members {
 		list = append(list, endpointsOf(m)...)
@@ -88,18 +88,20 @@ func (l *probe) endpointsOf(b belief) []endpoint {
 			}
 		}
 	}
-	return firstOf(list, maxRemembered)
+	return sortedFirstN(list, maxRemembered)
 }
 
-// forgetOthers drops the clusters that exceed maxClusters. It always keeps the cluster of this host's data,
+// forgetExcessClusters drops the clusters that exceed maxClusters. It always keeps the cluster of this host's data,
 // the cluster that its discovery token bootstrapped, and the clusters that the operator named.
-func (a *API) forgetOthers(l *probe) {
-	ids := slices.Sorted(maps.Keys(a.known))
-	mustKeep := func(id joiner.ID) bool { return id == l.where.Data || l.where.Discovery.Founded(id) || a.named[id] }
+func (a *API) forgetExcessClusters(l *lookState) {
+	ids := slices.Sorted(maps.Keys(a.knownEndpoints))
+	mustKeep := func(id joiner.ID) bool {
+		return id == l.where.Data || l.where.Discovery.Founded(id) || a.namedClusters[id]
+	}
 	others := slices.DeleteFunc(slices.Clone(ids), mustKeep)
 	room := max(0, maxClusters-(len(ids)-len(others)))
 	for _, id := range others[min(len(others), room):] {
-		delete(a.known, id)
+		delete(a.knownEndpoints, id)
 		delete(a.accepted, id)
 		delete(a.ledgers, id)
 		delete(a.commits, id)
@@ -112,10 +114,10 @@ func (a *API) forgetOthers(l *probe) {
 func (a *API) isNamed(cluster joiner.ID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.named[cluster]
+	return a.namedClusters[cluster]
 }
 
-func firstOf(list []endpoint, n int) []endpoint {
+func sortedFirstN(list []endpoint, n int) []endpoint {
 	slices.SortFunc(list, compareEndpoints)
 	list = slices.Compact(list)
 	return slices.Clip(list[:min(len(list), n)])
@@ -125,15 +127,15 @@ func compareEndpoints(a, b endpoint) int {
 	return cmp.Or(cmp.Compare(a.port, b.port), cmp.Compare(a.url, b.url))
 }
 
-// remembered returns all stored addresses in a fixed order.
-func (a *API) remembered() []endpoint {
+// rememberedEndpoints returns all stored addresses in a fixed order.
+func (a *API) rememberedEndpoints() []endpoint {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var list []endpoint
-	for _, some := range a.known {
+	for _, some := range a.knownEndpoints {
 		list = append(list, some...)
 	}
-	return firstOf(list, len(list))
+	return sortedFirstN(list, len(list))
 }
 
 // clientsOf returns the client ports that confirmed the last accepted member list of a cluster, separately
@@ -145,7 +147,7 @@ func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, other
 	for _, ans := range b.witnesses {
 		switch {
 		case a.isRemoved(ans.endpoint):
-		case slices.ContainsFunc(b.ofLeader, func(l answer) bool { return l.endpoint == ans.endpoint }):
+		case slices.ContainsFunc(b.leaderAnswers, func(l answer) bool { return l.endpoint == ans.endpoint }):
 			leaderPorts = append(leaderPorts, ans.endpoint)
 		default:
 			others = append(others, ans.endpoint)

@@ -21,11 +21,11 @@ type linearizableReads struct {
 // downgradeEnabledHandler). Whether a downgrade is in progress is taken from the leader's answer or, if the
 // leader does not answer, from any member that says so. It normally returns as soon as the leader has
 // answered. With waitForAll, it waits for every member, to find out which members are part of the quorum.
-func (a *API) readLinearizable(ctx context.Context, b belief, waitForAll bool) linearizableReads {
+func (a *API) readLinearizable(ctx context.Context, b acceptedList, waitForAll bool) linearizableReads {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	type result struct {
-		by      peerOf
+		by      memberPeerPort
 		enabled bool
 		err     error
 	}
@@ -34,7 +34,7 @@ func (a *API) readLinearizable(ctx context.Context, b belief, waitForAll bool) l
 	if v := b.reporters()[0].server; v.Known() && !hasLinearizableMemberList(v) {
 		return l
 	}
-	for s := range askAll(ctx, peersOf(b.Members), func(ctx context.Context, p peerOf) result {
+	for s := range askAll(ctx, peerPortsOf(b.Members), func(ctx context.Context, p memberPeerPort) result {
 		enabled, err := a.downgradeEnabled(ctx, p.endpoint, b.Cluster)
 		return result{p, enabled, err}
 	}) {
@@ -58,18 +58,18 @@ func (a *API) readLinearizable(ctx context.Context, b belief, waitForAll bool) l
 	return l
 }
 
-type peerOf struct {
+type memberPeerPort struct {
 	endpoint
 	id joiner.ID
 }
 
-// peersOf returns the peer ports of all started members.
-func peersOf(list []joiner.Member) []peerOf {
-	var ports []peerOf
+// peerPortsOf returns the peer ports of all started members.
+func peerPortsOf(list []joiner.Member) []memberPeerPort {
+	var ports []memberPeerPort
 	for _, m := range list {
 		for _, c := range parseEndpoints(peerPort, m.PeerURLs) {
 			if m.Started() {
-				ports = append(ports, peerOf{c, m.ID})
+				ports = append(ports, memberPeerPort{c, m.ID})
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func (a *API) Logins(ctx context.Context, members []joiner.Member) (all []joiner
 }
 
 func (a *API) loginsOf(ctx context.Context, m joiner.Member) joiner.LoginCount {
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
+	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
 		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the count is unknown
 		if count := parseLogins(r.body, m.ID, time.Now()); count.Heap > 0 {
 			return count

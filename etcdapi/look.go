@@ -86,17 +86,17 @@ type Where struct {
 // except that it adds one empty entry to the raft log, to see which members replicate it.
 func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	if where.Plain {
-		a.plain.Store(true)
+		a.allowPlainHTTP.Store(true)
 	}
 	a.recordOwn(where)
-	l := newProbe(ctx, a, where)
-	seen := a.timeProbe(func() {
+	l := newLookState(ctx, a, where)
+	seen := a.timeLook(func() {
 		l.seed(where)
 		l.run()
 	})
 	a.remember(l, seen)
 	a.retryTimedOut(l)
-	answers := l.withKnown(ctx)
+	answers := l.answersWithKnownMembers(ctx)
 	if l.sourcesOutdated(answers[len(l.answers):]) {
 		where.outdated = true
 		return a.Look(ctx, where)
@@ -113,8 +113,8 @@ func (a *API) Look(ctx context.Context, where Where) Snapshot {
 // replaced, so Look uses the addresses in the data directory instead. Look must not do so if this host's
 // member has been removed: the host would archive its data, lose those addresses with it, and then find no
 // cluster.
-func (l *probe) sourcesOutdated(byData []answer) bool {
-	return len(l.beliefs) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, func(ans answer) bool {
+func (l *lookState) sourcesOutdated(byData []answer) bool {
+	return len(l.acceptedLists) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, func(ans answer) bool {
 		_, listed := memberOf(ans.list, l.where.Self)
 		return listed && ans.cluster == l.where.Data
 	})
@@ -122,7 +122,7 @@ func (l *probe) sourcesOutdated(byData []answer) bool {
 
 // updateLedgers records the results of this Look in the history of each cluster (joiner.Ledger), and adds
 // to each member how long it has been unreachable or stalled.
-func (a *API) updateLedgers(l *probe, clusters []joiner.Cluster) {
+func (a *API) updateLedgers(l *lookState, clusters []joiner.Cluster) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for i := range clusters {
@@ -131,29 +131,29 @@ func (a *API) updateLedgers(l *probe, clusters []joiner.Cluster) {
 			a.ledgers[c.ID] = &joiner.Ledger{}
 		}
 		e, _ := l.evidenceOn(c.ID)
-		a.ledgers[c.ID].Note(joiner.Times{Now: time.Now(), Asked: l.askedAt(c.Members), Matched: e.matched, Read: e.read, Aged: e.downSince.aged}, c)
+		a.ledgers[c.ID].Note(joiner.Times{Now: time.Now(), Asked: l.askedAt(c.Members), Matched: e.matchedAt, Read: e.reportedAt, Aged: e.downSince.agesMeasuredAt}, c)
 	}
 }
 
-func (l *probe) clusters() []joiner.Cluster {
+func (l *lookState) clusters() []joiner.Cluster {
 	var list []joiner.Cluster
-	for _, b := range l.beliefs {
+	for _, b := range l.acceptedLists {
 		list = append(list, l.cluster(b))
 	}
 	slices.SortFunc(list, func(a, b joiner.Cluster) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
 
-func (l *probe) cluster(b belief) joiner.Cluster {
+func (l *lookState) cluster(b acceptedList) joiner.Cluster {
 	best := b.reporters()[0]
 	c := joiner.Cluster{
 		ID: b.Cluster, From: best.url, API: best.api, Word: b.Word,
 		Leader: b.Leader, Term: b.Term, Version: l.clusterVersion(b),
-		Members: slices.Clone(b.Members), Named: l.api.isNamed(b.Cluster), NamedAt: l.namedAt(b.Cluster),
+		Members: slices.Clone(b.Members), Named: l.api.isNamed(b.Cluster), NamedAt: l.countNamedAddresses(b.Cluster),
 	}
 	e, _ := l.evidenceOn(c.ID)
 	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.membershipLock, e.joinRecord, e.restartLock, e.whyNoLocks
-	c.Resized = e.resized
+	c.Resized = e.verifiedSize
 	c.Silences, c.LeaderStarted = e.downSince.found, e.downSince.leaderStarted
 	c.Denied, c.Downgrading = e.denial, e.downgrading
 	if e.err != nil {
@@ -172,7 +172,7 @@ func (l *probe) cluster(b belief) joiner.Cluster {
 
 // clusterVersion returns the cluster version that the leader reports. A client port that speaks only gRPC
 // does not report it. In that case it returns the version that the other members report, if they all agree.
-func (l *probe) clusterVersion(b belief) joiner.Version {
+func (l *lookState) clusterVersion(b acceptedList) joiner.Version {
 	var versions []joiner.Version
 	for _, m := range b.Members {
 		for _, ans := range l.answers {
@@ -192,7 +192,7 @@ func (l *probe) clusterVersion(b belief) joiner.Version {
 }
 
 // addFindings adds what is known about one member.
-func (l *probe) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
+func (l *lookState) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
 	if e.err == nil {
 		m.Health.Match, m.Health.Following, m.Health.Receiving = e.match[m.ID], e.caughtUp(m.ID), e.receiving[m.ID]
 	}
@@ -201,8 +201,8 @@ func (l *probe) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
 
 // addOwnFindings adds what this host has observed directly about a member, as opposed to what the leader
 // reports.
-func (l *probe) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
-	if ans := l.reached(cluster, *m); ans != nil {
+func (l *lookState) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
+	if ans := l.answerFrom(cluster, *m); ans != nil {
 		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, l.quorumConfirmed(cluster, *m)
 	} else {
 		m.Health.Unclear = l.accessFailure(*m)
@@ -211,14 +211,14 @@ func (l *probe) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 	for _, ans := range l.answers {
 		if l.isFrom(ans, cluster, *m) && ans.server.Known() {
 			m.Version, m.AddsWhileDown = ans.server, ans.addsWhileDown
-			m.Details = ans.details(m.Details)
+			m.Details = ans.mergeDetails(m.Details)
 		}
 	}
 }
 
 // refusesAll reports whether all asked addresses of a member refuse connections. If a different member of
 // the cluster answers at one of them, it returns false and that address.
-func (l *probe) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, other string) {
+func (l *lookState) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, other string) {
 	asked := 0
 	for _, ans := range l.answers {
 		switch {
@@ -236,7 +236,7 @@ func (l *probe) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, ot
 
 // accessFailure returns the TLS or authentication error that keeps this host from observing a member, or
 // "".
-func (l *probe) accessFailure(m joiner.Member) string {
+func (l *lookState) accessFailure(m joiner.Member) string {
 	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
 		if ans.accessDenied() && slices.Contains(endpointsOf(m), ans.endpoint) {
 			return ans.err.Error()
@@ -245,10 +245,10 @@ func (l *probe) accessFailure(m joiner.Member) string {
 	return ""
 }
 
-func (l *probe) views() []joiner.View {
+func (l *lookState) views() []joiner.View {
 	var list []joiner.View
 	for _, ans := range l.answers {
-		if ans.complete() && !l.trusts(ans) && len(ans.list) > 0 {
+		if ans.isComplete() && !l.supportsAcceptedList(ans) && len(ans.list) > 0 {
 			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: l.api.isNamed(ans.cluster), Members: l.membersWithFindings(ans), Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && l.api.verifies(ans.endpoint)})
 		}
 	}
@@ -257,7 +257,7 @@ func (l *probe) views() []joiner.View {
 }
 
 // membersWithFindings returns the members of one answer, with what this host observed of each.
-func (l *probe) membersWithFindings(ans answer) []joiner.Member {
+func (l *lookState) membersWithFindings(ans answer) []joiner.Member {
 	members := slices.Clone(ans.list)
 	for i := range members {
 		l.addOwnFindings(ans.cluster, &members[i])
@@ -265,11 +265,11 @@ func (l *probe) membersWithFindings(ans answer) []joiner.Member {
 	return members
 }
 
-func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
-	list := append(l.ignoredGuesses(), l.refusals()...)
+func (l *lookState) failures(clusters []joiner.Cluster) []joiner.Failure {
+	list := append(l.ignoredGuesses(), l.plainHTTPFailures()...)
 	for _, ans := range l.answers {
 		if err := withValidityHint(l.failure(ans, clusters), l.api.dates[ans.port]); err != nil {
-			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.denied(ans, err), Of: l.clustersListing(ans.endpoint), For: l.guessedFor(ans.endpoint)}
+			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.reportedDenial(ans, err), Of: l.clustersListing(ans.endpoint), For: l.guessOrigin(ans.endpoint)}
 			noConnection := errors.As(ans.err, new(connectError))
 			f.Hangs, f.Unreached = ans.timedOut && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
 			if failedOnAutoTLS(err) {
@@ -280,7 +280,7 @@ func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
 			}
 			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
 			f.Rotates = f.Denied == joiner.AuthFailed && l.api.passwordIsRotating(err)
-			f.Named = l.known(ans.endpoint) || slices.ContainsFunc(f.Of, l.api.isNamed)
+			f.Named = l.isNamedOrOwn(ans.endpoint) || slices.ContainsFunc(f.Of, l.api.isNamed)
 			list = append(list, f)
 		}
 	}
@@ -288,18 +288,18 @@ func (l *probe) failures(clusters []joiner.Cluster) []joiner.Failure {
 	return list
 }
 
-// denied returns why a server denies access. It ignores a guessed port of this host,
+// reportedDenial returns why a server denies access. It ignores a guessed port of this host,
 // where an unrelated program may run.
-func (l *probe) denied(ans answer, err error) joiner.Reason {
-	if l.guessedOwn(ans.endpoint) {
+func (l *lookState) reportedDenial(ans answer, err error) joiner.Reason {
+	if l.isGuessedOwnPort(ans.endpoint) {
 		return ""
 	}
-	return deniedBy(err)
+	return denialReason(err)
 }
 
-func (l *probe) failure(ans answer, clusters []joiner.Cluster) error {
-	_, isGuessedPeer := l.guessedPeer(ans.endpoint)
-	onlyGuessed := func() bool { return isGuessedPeer || l.wrongGuess(ans.endpoint) }
+func (l *lookState) failure(ans answer, clusters []joiner.Cluster) error {
+	_, isGuessedPeer := l.peerGuessOrigin(ans.endpoint)
+	onlyGuessed := func() bool { return isGuessedPeer || l.isWrongGuess(ans.endpoint) }
 	switch {
 	case ans.err != nil && onlyGuessed():
 		return nil
@@ -307,8 +307,8 @@ func (l *probe) failure(ans answer, clusters []joiner.Cluster) error {
 		return ans.err
 	case ans.quorumErr != nil:
 		return fmt.Errorf("member %s answers, but %w", ans.member, ans.quorumErr)
-	case ans.notFrom != 0:
-		return fmt.Errorf("another member of cluster %s answers at this address of member %s", ans.cluster, ans.notFrom)
+	case ans.displacedMember != 0:
+		return fmt.Errorf("another member of cluster %s answers at this address of member %s", ans.cluster, ans.displacedMember)
 	}
 	for _, c := range clusters {
 		if ans.cluster != c.ID && slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), ans.endpoint) }) {

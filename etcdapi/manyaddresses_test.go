@@ -51,8 +51,8 @@ func TestCrowdLeavesRoom(t *testing.T) {
 		if len(s.Clusters) != 1 || s.Clusters[0].ID != f.cluster {
 			t.Fatalf("look %d: want the cluster of the members, got %+v after %d addresses", look, s.Clusters, s.Contacts)
 		}
-		if len(a.known) > maxClusters {
-			t.Errorf("look %d: %d clusters are remembered", look, len(a.known))
+		if len(a.knownEndpoints) > maxClusters {
+			t.Errorf("look %d: %d clusters are remembered", look, len(a.knownEndpoints))
 		}
 	}
 }
@@ -66,8 +66,8 @@ func TestOwnClusterIsRemembered(t *testing.T) {
 	f.cluster = 0xfff // the last one in every order
 	a := newTestAPI(t, longTimeout, f.url)
 	a.Look(t.Context(), Where{Registered: crowd(t, 12)})
-	if _, known := a.known[f.cluster]; !known || len(a.known) != maxClusters {
-		t.Errorf("%d clusters are remembered, the one that the admin named: %t", len(a.known), known)
+	if _, known := a.knownEndpoints[f.cluster]; !known || len(a.knownEndpoints) != maxClusters {
+		t.Errorf("%d clusters are remembered, the one that the admin named: %t", len(a.knownEndpoints), known)
 	}
 }
 
@@ -83,19 +83,19 @@ func TestHangingHostIsAwaitedOnce(t *testing.T) {
 	for several, awaited := range map[bool]bool{true: false, false: true} {
 		a := newTestAPI(t, longTimeout)
 		a.slow = map[endpoint]bool{{peerPort, stranger}: true}
-		l := newProbe(t.Context(), a, Where{})
+		l := newLookState(t.Context(), a, Where{})
 		l.pending[endpoint{peerPort, stranger}] = true
 		word := joiner.Word{{URL: "http://10.0.0.1:2379", Member: 1}}
 		if several {
 			word = append(word, joiner.Witness{URL: "http://10.0.0.2:2379", Member: 2})
 		}
 		b := joiner.Belief{Word: word}
-		l.beliefs[1], l.evidence[b.Key()] = belief{Belief: b}, evidence{}
-		if l.done() == awaited {
+		l.acceptedLists[1], l.evidence[b.Key()] = acceptedList{Belief: b}, evidence{}
+		if l.isDone() == awaited {
 			t.Errorf("two hosts give the list: %t; want it awaited: %t", several, awaited)
 		}
 		a.slow = nil
-		if l.done() {
+		if l.isDone() {
 			t.Error("the first look does not wait")
 		}
 	}
@@ -111,12 +111,12 @@ func TestForgedClientURLsDoNotEndTheWait(t *testing.T) {
 		return []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{peer.url}, ClientURLs: []string{clientURL}}}
 	}
 	for believedURL, awaited := range map[string]bool{client.url: false, "http://127.9.9.66:2379": true} {
-		l := newProbe(t.Context(), newTestAPI(t, longTimeout), Where{})
+		l := newLookState(t.Context(), newTestAPI(t, longTimeout), Where{})
 		l.pending[client], l.guesses[client] = true, []endpoint{peer}
 		l.answers = []answer{{endpoint: peer, cluster: 0xc1, list: listAt(client.url), versions: version}}
 		b := joiner.Belief{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
-		l.beliefs[b.Cluster], l.evidence[b.Key()] = belief{Belief: b}, evidence{linearizableReads: linearizableReads{quorumConfirmed: map[joiner.ID]bool{1: true}}}
-		if l.done() == awaited {
+		l.acceptedLists[b.Cluster], l.evidence[b.Key()] = acceptedList{Belief: b}, evidence{linearizableReads: linearizableReads{quorumConfirmed: map[joiner.ID]bool{1: true}}}
+		if l.isDone() == awaited {
 			t.Errorf("the believed list has %s; want the client port awaited: %t", believedURL, awaited)
 		}
 	}

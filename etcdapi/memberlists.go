@@ -22,13 +22,13 @@ func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testim
 		c, err := parseClientURL(raw, a.clientScheme)
 		allowed := !a.refusesPlain(c) || slices.Contains(a.endpoints, c)
 		if err == nil && allowed && !slices.Contains(asked, c) {
-			asked, a.trusted[c] = append(asked, c), true
+			asked, a.mayGetPassword[c] = append(asked, c), true
 		}
 	}
 	a.mu.Unlock()
-	for ans := range askAll(ctx, firstOf(asked, maxEndpoints), a.askMemberList) {
+	for ans := range askAll(ctx, sortedFirstN(asked, maxEndpoints), a.askMemberList) {
 		if err := cmp.Or(ans.err, ans.quorumErr); err != nil {
-			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: deniedBy(err)})
+			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: denialReason(err)})
 			continue
 		}
 		lists = append(lists, joiner.Testimony{
@@ -65,7 +65,7 @@ func (a *API) memberListV3(ctx context.Context, ans *answer) error {
 	if !hasLinearizableMemberList(ans.server) {
 		// This etcd version lists the members without consulting the quorum, so do a linearizable read first.
 		// Even a denied read is enough, because etcd consults the quorum before it checks permissions.
-		if _, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true}); err != nil && deniedBy(err) == "" {
+		if _, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true}); err != nil && denialReason(err) == "" {
 			return fmt.Errorf("ask the quorum: %w", cause(ctx, err))
 		}
 	}

@@ -89,7 +89,7 @@ func (a *API) Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent
 }
 
 func (a *API) withLockClient(ctx context.Context, cluster joiner.ID, what string, do func(context.Context, lockClient) error) error {
-	at, err := a.server(ctx, cluster)
+	at, err := a.preferredServer(ctx, cluster)
 	if err == nil {
 		err = a.withLockClientAt(ctx, at, do)
 	}
@@ -144,9 +144,9 @@ func (a *API) recentLockFailure(cluster joiner.ID) error {
 type locks struct {
 	membershipLock, joinRecord, restartLock *joiner.Intent
 	signedSize                              *mvccpb.KeyValue // the signed cluster size, or nil
-	resized                                 joiner.Resized   // the verified content of signedSize
+	verifiedSize                            joiner.Resized   // the verified content of signedSize
 	whyNoLocks                              string           // why the cluster cannot store locks
-	failed                                  error            // why the locks cannot be read or stored
+	err                                     error            // why the locks cannot be read or stored
 }
 
 // readLocks reads the locks from all reporters (see acceptedList.reporters), which must agree.
@@ -156,15 +156,15 @@ func (a *API) readLocks(ctx context.Context, reporters []answer) locks {
 		all = append(all, read)
 	}
 	for _, read := range all[1:] {
-		if !read.same(all[0]) {
+		if !read.equal(all[0]) {
 			return locks{membershipLock: &joiner.Intent{Unclear: "the leader does not answer, and the members disagree"}}
 		}
 	}
 	return all[0]
 }
 
-func (i locks) same(other locks) bool {
-	return i.whyNoLocks == other.whyNoLocks && i.resized == other.resized && sameLock(i.membershipLock, other.membershipLock) && sameLock(i.joinRecord, other.joinRecord) && sameLock(i.restartLock, other.restartLock)
+func (i locks) equal(other locks) bool {
+	return i.whyNoLocks == other.whyNoLocks && i.verifiedSize == other.verifiedSize && sameLock(i.membershipLock, other.membershipLock) && sameLock(i.joinRecord, other.joinRecord) && sameLock(i.restartLock, other.restartLock)
 }
 
 // sameLock reports whether two members returned the same lock. It ignores the remaining TTL, which differs
@@ -186,19 +186,19 @@ func (a *API) readLocksAt(ctx context.Context, at answer) (read locks) {
 		read, err = server.readLocks(ctx, a.lastLease(at.cluster), len(a.sizeKeys) > 0)
 	}
 	if read.signedSize != nil {
-		read.resized = rollout.VerifySize(a.sizeKeys, at.cluster, read.signedSize.Value)
+		read.verifiedSize = rollout.VerifySize(a.sizeKeys, at.cluster, read.signedSize.Value)
 	}
 	if err == nil && read.membershipLock != nil {
 		a.recordLease(at.cluster, read.membershipLock.Lease)
 	}
 	switch {
 	case errors.Is(err, errLockUnusable):
-		return locks{whyNoLocks: err.Error(), failed: err}
+		return locks{whyNoLocks: err.Error(), err: err}
 	case err != nil: // a lock may exist although it cannot be read
-		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, failed: err}
+		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, err: err}
 	}
-	if read.failed = a.recentLockFailure(at.cluster); read.failed != nil {
-		read.whyNoLocks = read.failed.Error()
+	if read.err = a.recentLockFailure(at.cluster); read.err != nil {
+		read.whyNoLocks = read.err.Error()
 	}
 	return read
 }

@@ -32,7 +32,7 @@ func (c v2Client) lockAt(ctx context.Context, key string) (*joiner.Intent, error
 	case clientv2.IsKeyNotFound(err):
 		return nil, nil
 	case err != nil:
-		return nil, orTooLong(key, v2LockError(err))
+		return nil, explainTooLong(key, v2LockError(err))
 	}
 	i := parseLock([]byte(res.Node.Value))
 	i.Revision, i.Left = int64(res.Node.ModifiedIndex), joiner.Duration(res.Node.TTLDuration())
@@ -44,7 +44,7 @@ func (c v2Client) lockAt(ctx context.Context, key string) (*joiner.Intent, error
 // deletes the first key.
 func (c v2Client) claim(ctx context.Context, i *joiner.Intent) error {
 	keys, value := clientv2.NewKeysAPI(c.Client), lockValue(*i)
-	options := replacing(i.Revision)
+	options := ifRevision(i.Revision)
 	options.TTL = joiner.IntentTime
 	_, err := keys.Set(ctx, membershipLockKey, value, options)
 	switch {
@@ -53,7 +53,7 @@ func (c v2Client) claim(ctx context.Context, i *joiner.Intent) error {
 	case i.Of != nil:
 		_, err = keys.Set(ctx, joinRecordKey, value, nil)
 	case i.Purpose == joiner.ToStop:
-		_, err = keys.Set(ctx, restartLockKey, value, replacing(i.HoldRevision))
+		_, err = keys.Set(ctx, restartLockKey, value, ifRevision(i.HoldRevision))
 	}
 	if err != nil {
 		_ = c.release(ctx, *i)
@@ -61,9 +61,9 @@ func (c v2Client) claim(ctx context.Context, i *joiner.Intent) error {
 	return v2LockError(err)
 }
 
-// replacing returns options that let a write succeed only if the key has this revision. Zero matches an
+// ifRevision returns options that let a write succeed only if the key has this revision. Zero matches an
 // absent key.
-func replacing(revision int64) *clientv2.SetOptions {
+func ifRevision(revision int64) *clientv2.SetOptions {
 	if revision == 0 {
 		return &clientv2.SetOptions{PrevExist: clientv2.PrevNoExist}
 	}
@@ -99,9 +99,9 @@ func (c v2Client) deleteIf(ctx context.Context, key string, unchanged clientv2.D
 	return err
 }
 
-// orTooLong explains the error for a value that is too long to receive. There is no workaround, because
+// explainTooLong explains the error for a value that is too long to receive. There is no workaround, because
 // etcd 2.3 cannot return a key without its value.
-func orTooLong(key string, err error) error {
+func explainTooLong(key string, err error) error {
 	if errors.As(err, new(*http.MaxBytesError)) {
 		return errValueTooLong(key, err)
 	}

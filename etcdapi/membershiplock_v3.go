@@ -26,9 +26,9 @@ func (c v3Client) readLocks(ctx context.Context, lease int64, withSize bool) (re
 	if err != nil {
 		return read, classifyLockError(ctx, err)
 	}
-	read.joinRecord, read.restartLock = recordIn(readIn(res, 1)), recordIn(readIn(res, 2))
-	read.signedSize = readIn(res, 3)
-	if kv := readIn(res, 0); kv != nil {
+	read.joinRecord, read.restartLock = parseRecord(nthReadResult(res, 1)), parseRecord(nthReadResult(res, 2))
+	read.signedSize = nthReadResult(res, 3)
+	if kv := nthReadResult(res, 0); kv != nil {
 		if kv.Lease != lease {
 			left = func() timeToLive { return c.timeToLive(ctx, kv.Lease) }
 		}
@@ -39,7 +39,7 @@ func (c v3Client) readLocks(ctx context.Context, lease int64, withSize bool) (re
 
 // parseRecord parses the join record or the restart lock, whose keys have no lease. It returns nil if the
 // key does not exist.
-func recordIn(kv *mvccpb.KeyValue) *joiner.Intent {
+func parseRecord(kv *mvccpb.KeyValue) *joiner.Intent {
 	if kv == nil {
 		return nil
 	}
@@ -69,12 +69,12 @@ func (c v3Client) readAll(ctx context.Context, withSize bool) (res *pb.TxnRespon
 		records = append(records, joiner.SizeKey)
 	}
 	for skipped := range 1 << len(records) { // a bit mask of the values to skip; each set is tried after its subsets
-		reads := []*pb.RequestOp{readOf(membershipLockKey, false)}
+		reads := []*pb.RequestOp{readOp(membershipLockKey, false)}
 		for i, key := range records {
-			reads = append(reads, readOf(key, skipped&(1<<i) != 0))
+			reads = append(reads, readOp(key, skipped&(1<<i) != 0))
 		}
 		res, err = c.read(ctx, reads...)
-		if !tooLong(err) {
+		if !isTooLong(err) {
 			return res, err
 		}
 	}
@@ -90,18 +90,18 @@ func errValueTooLong(key string, err error) error {
 	return fmt.Errorf("the value of the key %s is too long, so it cannot have been written by elastic-etcd: delete the key: %w", key, err)
 }
 
-// tooLong reports whether gRPC rejected a response because of its size.
-func tooLong(err error) bool {
+// isTooLong reports whether gRPC rejected a response because of its size.
+func isTooLong(err error) bool {
 	return status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "received message larger than max")
 }
 
-func readOf(key string, onlyKey bool) *pb.RequestOp {
+func readOp(key string, onlyKey bool) *pb.RequestOp {
 	read := &pb.RangeRequest{Key: []byte(key), KeysOnly: onlyKey}
 	return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: read}}
 }
 
-// readIn returns the result of the nth read of a transaction, or nil.
-func readIn(res *pb.TxnResponse, n int) *mvccpb.KeyValue {
+// nthReadResult returns the result of the nth read of a transaction, or nil.
+func nthReadResult(res *pb.TxnResponse, n int) *mvccpb.KeyValue {
 	if n >= len(res.Responses) {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
 	if err != nil {
 		return classifyLockError(ctx, err)
 	}
-	res, err := c.keys.Txn(ctx, claimIf(modifiedAt(i.Revision), *i, lease.ID))
+	res, err := c.keys.Txn(ctx, claimTxn(modifiedAt(i.Revision), *i, lease.ID))
 	switch {
 	case err != nil:
 		c.revoke(ctx, lease.ID)
@@ -158,7 +158,7 @@ func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
 	return nil
 }
 
-func claimIf(when *pb.Compare, i joiner.Intent, lease int64) *pb.TxnRequest {
+func claimTxn(when *pb.Compare, i joiner.Intent, lease int64) *pb.TxnRequest {
 	value := []byte(lockValue(i))
 	puts := []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(membershipLockKey), Value: value, Lease: lease})}
 	if i.Of != nil {

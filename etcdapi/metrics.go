@@ -75,7 +75,7 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	var failure error
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
+	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
 		if url == "" {
 			continue
 		}
@@ -103,7 +103,7 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Duration) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
+	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
 		for range 3 {
 			asked := time.Now()
 			if _, err := get(ctx, a.client, url+"/version"); err != nil {

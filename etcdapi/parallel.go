@@ -35,8 +35,8 @@ func async[T any](f func() T) func() T {
 	return func() T { return <-result }
 }
 
-// joined combines several errors on one line.
-func joined(errs []error) error {
+// joinErrors combines several errors on one line.
+func joinErrors(errs []error) error {
 	texts := make([]string, len(errs))
 	for i, err := range errs {
 		texts[i] = err.Error()

@@ -51,7 +51,7 @@ func TestPasswordForOwnEtcd(t *testing.T) {
 		a.recordOwn(c.where)
 		for _, url := range []string{guessed, advertised, other} {
 			if url != advertised || len(c.where.Known) > 0 {
-				a.trusted[endpoint{clientPort, url}] = true // as two members list it
+				a.mayGetPassword[endpoint{clientPort, url}] = true // as two members list it
 			}
 			if err := a.checkPasswordAllowed(url); (err == nil) != (url == c.want) {
 				t.Errorf("%s: %s: %v", name, url, err)

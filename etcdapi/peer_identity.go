@@ -21,8 +21,8 @@ import (
 // wrongReceiver is the response of etcd 2.3 to 3.7 to a raft stream that is addressed to another member.
 const wrongReceiver = "to field mismatch"
 
-// identify finds the peer ports at which a member other than the listed one answers.
-func (l *probe) identify() {
+// identifyPeerPorts finds the peer ports at which a member other than the listed one answers.
+func (l *lookState) identifyPeerPorts() {
 	var asking sync.WaitGroup
 	refusing := make([]joiner.ID, len(l.answers))
 	for i, ans := range l.answers {
@@ -32,19 +32,19 @@ func (l *probe) identify() {
 	}
 	asking.Wait()
 	for i, id := range refusing {
-		l.answers[i].notFrom = id
+		l.answers[i].displacedMember = id
 	}
 }
 
 // memberToIdentify returns the member that is listed at the address of an answer, if that member is not
 // caught up and no client port has identified it. Other members are not tested, because each test causes a
 // warning in etcd's log.
-func (l *probe) memberToIdentify(ans answer) (joiner.Member, bool) {
+func (l *lookState) memberToIdentify(ans answer) (joiner.Member, bool) {
 	e, known := l.evidenceOn(ans.cluster)
 	if ans.port != peerPort || !known || e.err != nil {
 		return joiner.Member{}, false
 	}
-	for _, m := range l.beliefs[ans.cluster].Members {
+	for _, m := range l.acceptedLists[ans.cluster].Members {
 		if l.isFrom(ans, ans.cluster, m) && !e.caughtUp(m.ID) && !l.identifiesAs(ans.cluster, m) {
 			return m, true
 		}
@@ -53,7 +53,7 @@ func (l *probe) memberToIdentify(ans answer) (joiner.Member, bool) {
 }
 
 // identifiesAs reports whether a client port identified itself as this member.
-func (l *probe) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
+func (l *lookState) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
 	for _, ans := range l.answers {
 		if ans.port == clientPort && l.isFrom(ans, cluster, m) {
 			return true

@@ -57,7 +57,7 @@ func connectionsOf(reporter joiner.ID, peers map[joiner.ID]PeerVitals, members [
 // etcd has a single flag for both directions of a connection. If a member's peer port is blocked, the flag
 // stays off after the inbound direction has failed, although the outbound direction works. So if this host
 // has just connected to a peer, that peer counts as connected, whatever the member on this host reports.
-func (l *probe) addConnections(c *joiner.Cluster, reported connections) {
+func (l *lookState) addConnections(c *joiner.Cluster, reported connections) {
 	_, listed := memberOf(c.Members, l.where.Self)
 	runsHere := listed && l.where.Running && l.where.Data == c.ID
 	own := reported[l.where.Self]
@@ -76,7 +76,7 @@ func (l *probe) addConnections(c *joiner.Cluster, reported connections) {
 }
 
 // peerAnswers returns the results of the requests to the peer URLs of a member.
-func (l *probe) peerAnswers(m joiner.Member) []answer {
+func (l *lookState) peerAnswers(m joiner.Member) []answer {
 	ports := parseEndpoints(peerPort, m.PeerURLs)
 	return slices.DeleteFunc(slices.Clone(l.answers), func(ans answer) bool { return !slices.Contains(ports, ans.endpoint) })
 }

@@ -71,7 +71,7 @@ func (a *API) Knock(ctx context.Context, as PeerDialer, members []joiner.Member)
 		return nil // package preflight reports files that cannot be used
 	}
 	mustSkip := func(c endpoint) bool {
-		certificateUnknown := https([]string{c.url}) && as.Cert == "" && !as.AutoTLS && !as.Unsigned
+		certificateUnknown := anyHTTPS([]string{c.url}) && as.Cert == "" && !as.AutoTLS && !as.Unsigned
 		return a.refusesPlain(c) || certificateUnknown
 	}
 	members = slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool {
@@ -109,7 +109,7 @@ func newPeerProber(as PeerDialer) (k peerProber, err error) {
 // probeMember probes all peer URLs of a member and returns the best result, because etcd needs only one of
 // them to work.
 func (k peerProber) probeMember(ctx context.Context, m joiner.Member) (best joiner.PeerAnswer) {
-	for ans := range askAll(ctx, firstOf(parseEndpoints(peerPort, m.PeerURLs), maxRemembered), k.probePort) {
+	for ans := range askAll(ctx, sortedFirstN(parseEndpoints(peerPort, m.PeerURLs), maxRemembered), k.probePort) {
 		ans.Member = m.ID
 		if ans.Error == "" {
 			return ans
@@ -145,7 +145,7 @@ func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer
 		return joiner.PeerAnswer{URL: c.url}
 	case ctx.Err() != nil:
 		return joiner.PeerAnswer{URL: c.url, Error: context.Cause(ctx).Error()}
-	case seen.member == nil && !isAlert(err), !seen.handshakeDone && !isRefusal(err):
+	case seen.member == nil && !isAlert(err), !seen.handshakeDone && !isHandshakeRejection(err):
 		return joiner.PeerAnswer{URL: c.url, Error: err.Error()}
 	case k.Unsigned:
 		return joiner.PeerAnswer{URL: c.url}

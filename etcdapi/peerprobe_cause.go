@@ -32,7 +32,7 @@ func (k peerProber) likelyCause(ctx context.Context, seen connectionFacts, err e
 		return fmt.Sprintf("the certificate is from %q, which is not a CA in the member's --peer-trusted-ca-file", own.Issuer)
 	case certfile.OutOfDate(err):
 		return fmt.Sprintf("%v: it is valid from %s to %s", err, own.NotBefore.Format(time.RFC3339), own.NotAfter.Format(time.RFC3339))
-	case !forClients(own):
+	case !allowsClientAuth(own):
 		return "the certificate does not allow client use (extended key usage clientAuth)"
 	case strings.Contains(err.Error(), "unknown certificate authority"):
 		return fmt.Sprintf("%v: the member's --peer-trusted-ca-file has another CA than the %q that signed this host's certificate", err, own.Issuer)
@@ -54,7 +54,7 @@ func (k peerProber) issuedByOneOf(subjects [][]byte) bool {
 	})
 }
 
-func forClients(cert *x509.Certificate) bool {
+func allowsClientAuth(cert *x509.Certificate) bool {
 	usages := cert.ExtKeyUsage
 	return len(usages) == 0 || slices.Contains(usages, x509.ExtKeyUsageClientAuth) || slices.Contains(usages, x509.ExtKeyUsageAny)
 }

@@ -71,7 +71,7 @@ func TestMayAskListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.Close)
-	l := newProbe(t.Context(), a, Where{})
+	l := newLookState(t.Context(), a, Where{})
 	plain := endpoint{clientPort, "http://10.0.0.2:2379"}
 	for from, want := range map[endpoint]bool{
 		{peerPort, "https://10.0.0.1:2380"}:  true,
@@ -90,12 +90,12 @@ func TestLoopbackIsNoMember(t *testing.T) {
 	advertises := []string{"http://localhost:2379", "http://127.0.0.1:2379", "http://10.0.0.1:2379"}
 	for peer, want := range map[string]int{"http://10.0.0.1:2380": 1, "http://10.0.0.9:2380": 3, "http://127.0.0.1:2380": 3} {
 		a := newTestAPI(t, longTimeout)
-		a.own = []string{"http://10.0.0.9:2380"}
+		a.ownPeerURLs = []string{"http://10.0.0.9:2380"}
 		m := joiner.Member{ID: 1, PeerURLs: []string{peer}, ClientURLs: advertises}
 		if got := a.remoteEndpoints([]joiner.Member{m}); len(got) != want+1 {
 			t.Errorf("of the member at %s these are asked: %v", peer, got)
 		}
-		if got := a.progressURLs(m); len(got) != want {
+		if got := a.usableClientURLs(m); len(got) != want {
 			t.Errorf("the leader at %s is asked for the progress at %q", peer, got)
 		}
 	}
@@ -105,9 +105,9 @@ func TestLoopbackIsNoMember(t *testing.T) {
 // http.
 func TestPlainLeader(t *testing.T) {
 	a := newTestAPI(t, longTimeout)
-	a.secured[clientPort] = true
+	a.requiresTLS[clientPort] = true
 	m := joiner.Member{ID: 1, PeerURLs: []string{"https://10.0.0.1:2380"}, ClientURLs: []string{"http://10.0.0.1:2378", "https://10.0.0.1:2379"}}
-	if got := a.progressURLs(m); len(got) != 1 || got[0] != "https://10.0.0.1:2379" {
+	if got := a.usableClientURLs(m); len(got) != 1 || got[0] != "https://10.0.0.1:2379" {
 		t.Errorf("it is asked at %q", got)
 	}
 }
@@ -117,10 +117,10 @@ func TestPlainLeader(t *testing.T) {
 func TestPlainPeerProvesNothing(t *testing.T) {
 	server := httptest.NewServer(say("c1", "false"))
 	defer server.Close()
-	b := belief{Belief: joiner.Belief{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}}, witnesses: []answer{{}}}
+	b := acceptedList{Belief: joiner.Belief{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}}, witnesses: []answer{{}}}
 	for _, secured := range []bool{false, true} {
 		a := newTestAPI(t, longTimeout)
-		a.secured[peerPort] = secured
+		a.requiresTLS[peerPort] = secured
 		if l := a.readLinearizable(t.Context(), b, true); l.quorumConfirmed[2] == secured {
 			t.Errorf("with TLS files: %t; it is proven to take part: %t", secured, l.quorumConfirmed[2])
 		}

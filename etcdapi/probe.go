@@ -20,7 +20,7 @@ const (
 
 // lookState is the state of a running Look. It asks an address as soon as an answer lists it, so an address
 // that times out delays only the end of the Look, and not the other requests.
-type probe struct {
+type lookState struct {
 	api    *API
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -31,24 +31,24 @@ type probe struct {
 
 	where                Where
 	explicit             map[endpoint]bool       // URLs that the operator gave with an explicit scheme
-	refused              map[endpoint]bool       // not asked because of plain http
+	skippedPlainHTTP     map[endpoint]bool       // not asked because of plain http
 	named                map[endpoint]bool       // given by the operator
 	guesses              map[endpoint][]endpoint // guessed client ports, with the peer ports they were guessed from
 	peerGuesses          map[endpoint]endpoint   // guessed peer ports, with the client port they were guessed from
-	stated               map[endpoint]bool       // given or listed, so not a guess
+	givenOrListed        map[endpoint]bool       // given or listed, so not a guess
 	depths               map[endpoint]int        // every asked endpoint, with its distance from a given address
-	asked                map[endpoint]time.Time  // when each endpoint was asked
-	learned              map[string]int          // number of addresses that a host was the first to list
+	requestTimes         map[endpoint]time.Time  // when each endpoint was asked
+	listedByHost         map[string]int          // number of addresses that a host was the first to list
 	resumeTimeoutExpired bool                    // resumeTimeout has expired
 	pending              map[endpoint]bool
 	answers              []answer
 	lateAnswers          []answer // late answers since the last Look; they only prove that a member is alive
 	unconfirmed          []answer // answers of guessed endpoints that no other answer confirms yet
 
-	beliefs  map[joiner.ID]belief
-	disputes []joiner.Dispute
-	gathered map[string]bool     // the accepted lists whose evidence has been requested, by Belief.Key
-	evidence map[string]evidence // by Belief.Key
+	acceptedLists     map[joiner.ID]acceptedList
+	disputes          []joiner.Dispute
+	evidenceRequested map[string]bool     // the accepted lists whose evidence has been requested, by Belief.Key
+	evidence          map[string]evidence // by Belief.Key
 }
 
 // evidenceResult is the evidence that was gathered for the accepted member list with this key.
@@ -57,31 +57,31 @@ type evidenceResult struct {
 	evidence
 }
 
-func newProbe(ctx context.Context, a *API, where Where) *probe {
+func newLookState(ctx context.Context, a *API, where Where) *lookState {
 	ctx, cancel := context.WithCancel(ctx)
-	return &probe{
+	return &lookState{
 		api: a, ctx: ctx, cancel: cancel,
-		results:         make(chan answer, maxEndpoints),
-		evidenceResults: make(chan evidenceResult, maxEndpoints),
-		where:           where,
-		explicit:        map[endpoint]bool{},
-		refused:         map[endpoint]bool{},
-		named:           map[endpoint]bool{},
-		guesses:         map[endpoint][]endpoint{},
-		peerGuesses:     map[endpoint]endpoint{},
-		stated:          map[endpoint]bool{},
-		depths:          map[endpoint]int{},
-		asked:           map[endpoint]time.Time{},
-		learned:         map[string]int{},
-		pending:         map[endpoint]bool{},
-		beliefs:         map[joiner.ID]belief{},
-		gathered:        map[string]bool{},
-		evidence:        map[string]evidence{},
+		results:           make(chan answer, maxEndpoints),
+		evidenceResults:   make(chan evidenceResult, maxEndpoints),
+		where:             where,
+		explicit:          map[endpoint]bool{},
+		skippedPlainHTTP:  map[endpoint]bool{},
+		named:             map[endpoint]bool{},
+		guesses:           map[endpoint][]endpoint{},
+		peerGuesses:       map[endpoint]endpoint{},
+		givenOrListed:     map[endpoint]bool{},
+		depths:            map[endpoint]int{},
+		requestTimes:      map[endpoint]time.Time{},
+		listedByHost:      map[string]int{},
+		pending:           map[endpoint]bool{},
+		acceptedLists:     map[joiner.ID]acceptedList{},
+		evidenceRequested: map[string]bool{},
+		evidence:          map[string]evidence{},
 	}
 }
 
 // seed asks all known addresses, those of the operator first.
-func (l *probe) seed(where Where) {
+func (l *lookState) seed(where Where) {
 	for _, c := range append(parseEndpoints(peerPort, where.Spelled), l.api.endpoints...) {
 		l.explicit[c] = true
 	}
@@ -89,48 +89,48 @@ func (l *probe) seed(where Where) {
 	l.askNamed(parseEndpoints(clientPort, where.Clients))
 	peers := parseEndpoints(peerPort, where.Peers)
 	l.askNamed(peers)
-	l.guess(peers)
-	own := parseEndpoints(peerPort, l.api.own)
+	l.askGuessedClients(peers)
+	own := parseEndpoints(peerPort, l.api.ownPeerURLs)
 	if l.api.thorough && len(l.named)+len(where.Registered) == 0 {
 		l.askNamed(own) // without any other address, the command is about this host
-		l.nameGuesses(own)
+		l.markGuessesNamed(own)
 	}
 	for _, c := range append(own, parseEndpoints(peerPort, where.Registered)...) {
 		l.ask(c, 0)
-		l.guess([]endpoint{c})
+		l.askGuessedClients([]endpoint{c})
 	}
-	l.guessPeers()
-	for _, c := range append(l.api.remembered(), parseEndpoints(clientPort, where.OwnClients)...) {
+	l.askGuessedPeers()
+	for _, c := range append(l.api.rememberedEndpoints(), parseEndpoints(clientPort, where.OwnClients)...) {
 		l.ask(c, 0)
 	}
 	if l.api.thorough || where.outdated || len(l.named)+len(where.Registered) == 0 {
-		l.askKnown()
+		l.askKnownMembers()
 	}
 }
 
-// askKnown asks the other members that this host's data directory lists. That finds the cluster even if no
+// askKnownMembers asks the other members that this host's data directory lists. That finds the cluster even if no
 // discovery source is available.
-func (l *probe) askKnown() {
+func (l *lookState) askKnownMembers() {
 	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self })
-	for _, c := range firstOf(l.api.remoteEndpoints(others), maxRemembered) {
+	for _, c := range sortedFirstN(l.api.remoteEndpoints(others), maxRemembered) {
 		l.ask(c, 0)
 		if c.port == peerPort {
-			l.guess([]endpoint{c})
+			l.askGuessedClients([]endpoint{c})
 		}
 	}
 }
 
-func (l *probe) askNamed(list []endpoint) {
+func (l *lookState) askNamed(list []endpoint) {
 	for _, c := range list {
-		l.named[c], l.stated[c] = true, true
+		l.named[c], l.givenOrListed[c] = true, true
 		l.ask(c, 0)
 	}
 }
 
-// guess asks the likely client ports of these peers.
-func (l *probe) guess(peers []endpoint) {
+// askGuessedClients asks the likely client ports of these peers.
+func (l *lookState) askGuessedClients(peers []endpoint) {
 	for _, peer := range peers {
-		guess := l.api.guess(peer)
+		guess := l.api.guessClient(peer)
 		onlyClientsUseTLS := l.named[peer] && l.api.verifies(guess)
 		if l.refusesPlain(peer) && !onlyClientsUseTLS {
 			continue
@@ -141,9 +141,9 @@ func (l *probe) guess(peers []endpoint) {
 }
 
 // ask starts a request to an endpoint, unless this Look has asked it already.
-func (l *probe) ask(c endpoint, depth int) {
+func (l *lookState) ask(c endpoint, depth int) {
 	if l.refusesPlain(c) {
-		l.refused[c] = true
+		l.skippedPlainHTTP[c] = true
 		return
 	}
 	if _, asked := l.depths[c]; asked || depth > maxDepth || len(l.depths) >= maxEndpoints || l.api.isRemoved(c) {
@@ -153,9 +153,9 @@ func (l *probe) ask(c endpoint, depth int) {
 	l.start(c)
 }
 
-func (l *probe) start(c endpoint) {
-	l.pending[c], l.asked[c] = true, time.Now()
-	l.tasks.Go(func() { l.results <- l.withMarker(l.ctx, l.api.askOrRetry(l.ctx, c)) })
+func (l *lookState) start(c endpoint) {
+	l.pending[c], l.requestTimes[c] = true, time.Now()
+	l.tasks.Go(func() { l.results <- l.withMarker(l.ctx, l.api.askOrContinueInBackground(l.ctx, c)) })
 }
 
 // ask asks one endpoint within the probe timeout.
@@ -171,7 +171,7 @@ func (a *API) askFor(ctx context.Context, c endpoint, listOnly bool) (ans answer
 	defer cancel()
 	defer func() {
 		took := time.Since(begin)
-		ans.slow, ans.timedOut = took >= a.probeTimeout/2, took >= a.probeTimeout && !ans.complete() && !ans.accessDenied()
+		ans.slow, ans.timedOut = took >= a.probeTimeout/2, took >= a.probeTimeout && !ans.isComplete() && !ans.accessDenied()
 	}()
 	if c.port == peerPort {
 		return a.askPeer(ctx, c)
@@ -184,10 +184,10 @@ func (a *API) withProbeTimeout(ctx context.Context) (context.Context, context.Ca
 }
 
 // run collects answers until the pending ones can no longer affect the result.
-func (l *probe) run() {
+func (l *lookState) run() {
 	late := time.NewTimer(resumeTimeout)
 	defer late.Stop()
-	for !l.done() {
+	for !l.isDone() {
 		select {
 		case <-late.C:
 			l.resumeTimeoutExpired = true
@@ -197,7 +197,7 @@ func (l *probe) run() {
 			l.evidence[v.key] = v.evidence
 		}
 	}
-	l.identify()
+	l.identifyPeerPorts()
 	l.addTimedOut()
 	l.cancel()
 	l.tasks.Wait()
@@ -206,24 +206,24 @@ func (l *probe) run() {
 	slices.SortFunc(l.answers, func(a, b answer) int { return compareEndpoints(a.endpoint, b.endpoint) })
 }
 
-func (l *probe) receive(ans answer) {
+func (l *lookState) receive(ans answer) {
 	delete(l.pending, ans.endpoint)
 	l.consider(ans)
 	l.api.recordTrusted(l, ans)
-	l.askAgain()
+	l.retryWithPassword()
 	l.evaluate()
 }
 
 // consider adds an answer to the results if it may be used (see mayUse), and otherwise sets it aside in
 // l.unconfirmed. Each added answer may confirm answers that were set aside, so they are checked again.
-func (l *probe) consider(ans answer) {
-	if !l.confirmed(ans) {
+func (l *lookState) consider(ans answer) {
+	if !l.mayUse(ans) {
 		l.unconfirmed = append(l.unconfirmed, ans)
 		return
 	}
-	l.use(ans)
+	l.addAnswer(ans)
 	for i, other := range l.unconfirmed {
-		if l.confirmed(other) {
+		if l.mayUse(other) {
 			l.unconfirmed = slices.Delete(l.unconfirmed, i, i+1)
 			l.consider(other)
 			return
@@ -231,28 +231,28 @@ func (l *probe) consider(ans answer) {
 	}
 }
 
-// use adds an answer to the results, and asks the addresses that it lists.
-func (l *probe) use(ans answer) {
+// addAnswer adds an answer to the results, and asks the addresses that it lists.
+func (l *lookState) addAnswer(ans answer) {
 	l.answers = append(l.answers, ans)
 	from := l.api.resolved.host(ans.url)
 	for _, c := range l.api.remoteEndpoints(ans.list) {
 		if !l.mayAskListed(c, ans) {
-			l.refused[c] = true
+			l.skippedPlainHTTP[c] = true
 			continue
 		}
-		if _, asked := l.depths[c]; !asked && l.learned[from] >= maxLearned {
+		if _, asked := l.depths[c]; !asked && l.listedByHost[from] >= maxLearned {
 			continue // a host that lists too many addresses must not crowd out the others
 		} else if !asked {
-			l.learned[from]++
+			l.listedByHost[from]++
 		}
-		l.stated[c] = true
+		l.givenOrListed[c] = true
 		l.ask(c, l.depths[ans.endpoint]+1)
 	}
 }
 
-// done reports whether the pending answers can no longer affect the result.
-func (l *probe) done() bool {
-	for id := range l.beliefs {
+// isDone reports whether the pending answers can no longer affect the result.
+func (l *lookState) isDone() bool {
+	for id := range l.acceptedLists {
 		if _, known := l.evidenceOn(id); !known {
 			return false
 		}
@@ -266,53 +266,53 @@ func (l *probe) done() bool {
 }
 
 // mustWaitFor reports whether a Look that is not thorough still needs the answer of an endpoint.
-func (l *probe) mustWaitFor(c endpoint) bool {
-	return !l.redundant(c) && !l.givenUp(c) && !l.waitedEnough(c)
+func (l *lookState) mustWaitFor(c endpoint) bool {
+	return !l.isRedundant(c) && !l.hasGivenUpOn(c) && !l.waitedEnough(c)
 }
 
 // hasGivenUpOn reports whether this Look need not wait for an endpoint, because an earlier Look has already
 // waited for it. That applies to an endpoint that timed out, and to a slow endpoint that is known only from
 // a discovery registration. The Look still waits if it has no accepted member list, or if a single host
 // could have forged one.
-func (l *probe) givenUp(c endpoint) bool {
-	for _, b := range l.beliefs {
+func (l *lookState) hasGivenUpOn(c endpoint) bool {
+	for _, b := range l.acceptedLists {
 		if !b.Certain() {
 			return false
 		}
 	}
 	switch {
-	case len(l.beliefs) == 0:
+	case len(l.acceptedLists) == 0:
 		return false
 	case l.api.timeoutOf(c) != nil:
 		return true
 	}
-	return l.api.wasSlow(c) && l.onlyRegistered(c)
+	return l.api.wasSlow(c) && l.isOnlyRegistered(c)
 }
 
-// onlyRegistered reports whether an endpoint is known only from a discovery registration: the operator did
+// isOnlyRegistered reports whether an endpoint is known only from a discovery registration: the operator did
 // not give it, and neither an accepted member list nor this host's data contains it.
-func (l *probe) onlyRegistered(c endpoint) bool {
+func (l *lookState) isOnlyRegistered(c endpoint) bool {
 	leads := func(m joiner.Member) bool { return l.leadsTo(c, m) }
-	for _, b := range l.beliefs {
+	for _, b := range l.acceptedLists {
 		if slices.ContainsFunc(b.Members, leads) {
 			return false
 		}
 	}
-	return !l.namedFor(c) && !slices.ContainsFunc(l.where.Known, leads)
+	return !l.isNamedOrGuessedFromNamed(c) && !slices.ContainsFunc(l.where.Known, leads)
 }
 
-// redundant reports whether an endpoint is just another address of a member that has already answered, in a
+// isRedundant reports whether an endpoint is just another address of a member that has already answered, in a
 // cluster whose evidence is complete. Such an endpoint is still needed in two cases:
 //
 //   - The member is not caught up, so its peer port may belong to another member.
 //   - The member has not confirmed the list, so it may still contradict it.
-func (l *probe) redundant(c endpoint) bool {
-	for id, b := range l.beliefs {
+func (l *lookState) isRedundant(c endpoint) bool {
+	for id, b := range l.acceptedLists {
 		if !l.clusterVersion(b).Known() {
 			continue
 		}
 		for _, m := range b.Members {
-			if l.leadsTo(c, m) && l.agrees(b, m, c) {
+			if l.leadsTo(c, m) && l.hasReturnedList(b, m, c) {
 				e, _ := l.evidenceOn(id)
 				identified := e.caughtUp(m.ID) || l.identifiesAs(id, m)
 				if e.err == nil && identified {
@@ -326,16 +326,16 @@ func (l *probe) redundant(c endpoint) bool {
 }
 
 // quorumConfirmed reports whether the member has given an answer that a quorum confirmed.
-func (l *probe) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
+func (l *lookState) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
 	e, _ := l.evidenceOn(cluster)
 	return e.quorumConfirmed[m.ID] ||
 		slices.ContainsFunc(l.answers, func(ans answer) bool { return ans.quorumConfirmed && l.isFrom(ans, cluster, m) })
 }
 
-// reached returns an answer of the member, or nil. That may be a late answer to an earlier Look. If this
+// answerFrom returns an answer of the member, or nil. That may be a late answer to an earlier Look. If this
 // host's member also answers on another host, the answer from the other host takes precedence, because the
 // etcd on this host may be running on a copy of its data, with the same member ID.
-func (l *probe) reached(cluster joiner.ID, m joiner.Member) (first *answer) {
+func (l *lookState) answerFrom(cluster joiner.ID, m joiner.Member) (first *answer) {
 	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
 		switch {
 		case !l.isFrom(ans, cluster, m):
@@ -350,7 +350,7 @@ func (l *probe) reached(cluster joiner.ID, m joiner.Member) (first *answer) {
 
 // isElsewhere reports whether an endpoint is on a host that the member's peer URLs name, and that host is
 // not this one.
-func (l *probe) isElsewhere(c endpoint, m joiner.Member) bool {
+func (l *lookState) isElsewhere(c endpoint, m joiner.Member) bool {
 	isOn := func(u string) bool { return l.api.resolved.host(u) == l.api.resolved.host(c.url) }
-	return slices.ContainsFunc(m.PeerURLs, isOn) && !slices.ContainsFunc(l.api.own, isOn)
+	return slices.ContainsFunc(m.PeerURLs, isOn) && !slices.ContainsFunc(l.api.ownPeerURLs, isOn)
 }

@@ -10,25 +10,25 @@ import (
 // If only the peer URL of a member is known, a Look guesses its client port: Config.ClientPort on the same
 // host. That port may belong to another etcd, whose answer must not lead this host into the wrong cluster.
 
-// guessed reports whether an endpoint is only a guess. A thorough Look accepts the
+// isOnlyGuessed reports whether an endpoint is only a guess. A thorough Look accepts the
 // guessed client port of this host, as etcdctl does.
-func (l *probe) guessed(c endpoint) bool {
-	acceptedAsOwn := l.api.thorough && l.guessedOwn(c)
-	return len(l.guesses[c]) > 0 && !l.stated[c] && !acceptedAsOwn
+func (l *lookState) isOnlyGuessed(c endpoint) bool {
+	acceptedAsOwn := l.api.thorough && l.isGuessedOwnPort(c)
+	return len(l.guesses[c]) > 0 && !l.givenOrListed[c] && !acceptedAsOwn
 }
 
-// confirmed reports whether an answer may be used. The answer of a guessed client port is used only if it
+// mayUse reports whether an answer may be used. The answer of a guessed client port is used only if it
 // lists a member at the peer port from which it was guessed, or if its cluster is known from this host's
 // data or from another answer. For a guessed peer port, see isSameEtcd.
-func (l *probe) confirmed(ans answer) bool {
-	if client, guessed := l.guessedPeer(ans.endpoint); guessed && ans.complete() && !l.isSameEtcd(ans, client) {
+func (l *lookState) mayUse(ans answer) bool {
+	if client, guessed := l.peerGuessOrigin(ans.endpoint); guessed && ans.isComplete() && !l.isSameEtcd(ans, client) {
 		return false
 	}
-	return !ans.complete() || !l.guessed(ans.endpoint) || l.guessedRight(ans) || ans.cluster == l.where.Data ||
+	return !ans.isComplete() || !l.isOnlyGuessed(ans.endpoint) || l.listsGuessOrigin(ans) || ans.cluster == l.where.Data ||
 		slices.ContainsFunc(l.answers, func(other answer) bool { return other.cluster == ans.cluster })
 }
 
-func (l *probe) guessedRight(ans answer) bool {
+func (l *lookState) listsGuessOrigin(ans answer) bool {
 	return slices.ContainsFunc(l.guesses[ans.endpoint], ans.lists)
 }
 
@@ -38,24 +38,24 @@ func (a answer) lists(c endpoint) bool {
 	return slices.ContainsFunc(a.listedEndpoints(), func(listed endpoint) bool { return listed.port == c.port && listed.address() == c.address() })
 }
 
-// byName reports whether the operator gave the address of an answer. A guessed client port counts too, if
+// isFromNamedAddress reports whether the operator gave the address of an answer. A guessed client port counts too, if
 // the operator gave the peer port from which it was guessed, and the answer lists that peer port.
-func (l *probe) byName(ans answer) bool {
+func (l *lookState) isFromNamedAddress(ans answer) bool {
 	return l.named[ans.endpoint] || slices.ContainsFunc(l.guesses[ans.endpoint], func(peer endpoint) bool {
 		return l.named[peer] && ans.lists(peer)
 	})
 }
 
-// nameGuesses treats the guessed client ports of these peers as given by the operator.
-func (l *probe) nameGuesses(peers []endpoint) {
+// markGuessesNamed treats the guessed client ports of these peers as given by the operator.
+func (l *lookState) markGuessesNamed(peers []endpoint) {
 	for _, peer := range peers {
-		l.named[l.api.guess(peer)] = true
+		l.named[l.api.guessClient(peer)] = true
 	}
 }
 
-// namedAt counts the addresses given by the operator at which a cluster answers,
+// countNamedAddresses counts the addresses given by the operator at which a cluster answers,
 // directly or at the guessed client port.
-func (l *probe) namedAt(cluster joiner.ID) int {
+func (l *lookState) countNamedAddresses(cluster joiner.ID) int {
 	n := 0
 	for c := range l.named {
 		if slices.ContainsFunc(l.answers, func(ans answer) bool {
@@ -68,16 +68,16 @@ func (l *probe) namedAt(cluster joiner.ID) int {
 	return n
 }
 
-// known reports whether an address, or the peer URL from which it was guessed, was given by the operator or
+// isNamedOrOwn reports whether an address, or the peer URL from which it was guessed, was given by the operator or
 // belongs to this host.
-func (l *probe) known(c endpoint) bool {
-	return slices.ContainsFunc(slices.Concat(l.guesses[c], []endpoint{c}), func(c endpoint) bool { return l.named[c] || slices.Contains(l.api.own, c.url) })
+func (l *lookState) isNamedOrOwn(c endpoint) bool {
+	return slices.ContainsFunc(slices.Concat(l.guesses[c], []endpoint{c}), func(c endpoint) bool { return l.named[c] || slices.Contains(l.api.ownPeerURLs, c.url) })
 }
 
-// guessedFor returns the peer URL from which a client port was guessed, or "" if it is
+// guessOrigin returns the peer URL from which a client port was guessed, or "" if it is
 // not a guess.
-func (l *probe) guessedFor(c endpoint) string {
-	if !l.guessed(c) {
+func (l *lookState) guessOrigin(c endpoint) string {
+	if !l.isOnlyGuessed(c) {
 		return ""
 	}
 	return l.guesses[c][0].url
@@ -85,10 +85,10 @@ func (l *probe) guessedFor(c endpoint) string {
 
 // clustersListing returns the clusters that have a member at an address. It uses accepted member lists,
 // lists from addresses that the operator gave, lists received over verified TLS, and this host's data.
-func (l *probe) clustersListing(c endpoint) []joiner.ID {
+func (l *lookState) clustersListing(c endpoint) []joiner.ID {
 	var ids []joiner.ID
 	for _, ans := range l.answers {
-		credible := l.trusts(ans) || l.byName(ans) || l.api.verifies(ans.endpoint)
+		credible := l.supportsAcceptedList(ans) || l.isFromNamedAddress(ans) || l.api.verifies(ans.endpoint)
 		if credible && slices.Contains(ans.listedEndpoints(), c) {
 			ids = append(ids, ans.cluster)
 		}
@@ -101,32 +101,32 @@ func (l *probe) clustersListing(c endpoint) []joiner.ID {
 }
 
 // leadsTo reports whether an endpoint is one of a member's addresses, or was guessed from one of them.
-func (l *probe) leadsTo(c endpoint, m joiner.Member) bool {
+func (l *lookState) leadsTo(c endpoint, m joiner.Member) bool {
 	known := endpointsOf(m)
 	return slices.Contains(known, c) || slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(known, peer) })
 }
 
-// wrongGuess reports whether a member list shows that a client port was guessed wrongly: the member from
+// isWrongGuess reports whether a member list shows that a client port was guessed wrongly: the member from
 // whose peer URL it was guessed does not advertise it.
-func (l *probe) wrongGuess(c endpoint) bool {
-	return !l.stated[c] && slices.ContainsFunc(l.answers, func(other answer) bool {
+func (l *lookState) isWrongGuess(c endpoint) bool {
+	return !l.givenOrListed[c] && slices.ContainsFunc(l.answers, func(other answer) bool {
 		return slices.ContainsFunc(other.list, func(m joiner.Member) bool {
 			return m.Started() && l.leadsTo(c, m) && !slices.Contains(endpointsOf(m), c)
 		})
 	})
 }
 
-// guessedOwn reports whether an endpoint is a client port that is known only because it was guessed from
+// isGuessedOwnPort reports whether an endpoint is a client port that is known only because it was guessed from
 // this host's own peer URL.
-func (l *probe) guessedOwn(c endpoint) bool {
-	return !l.stated[c] && slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(l.api.own, peer.url) })
+func (l *lookState) isGuessedOwnPort(c endpoint) bool {
+	return !l.givenOrListed[c] && slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(l.api.ownPeerURLs, peer.url) })
 }
 
 // ignoredGuesses returns a failure for each answer of a guessed endpoint that was not used.
-func (l *probe) ignoredGuesses() []joiner.Failure {
+func (l *lookState) ignoredGuesses() []joiner.Failure {
 	var list []joiner.Failure
 	for _, ans := range l.unconfirmed {
-		if l.wrongGuess(ans.endpoint) || len(l.guesses[ans.endpoint]) == 0 {
+		if l.isWrongGuess(ans.endpoint) || len(l.guesses[ans.endpoint]) == 0 {
 			continue
 		}
 		list = append(list, joiner.Failure{URL: ans.url, Error: fmt.Sprintf(

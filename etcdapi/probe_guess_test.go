@@ -79,7 +79,7 @@ func TestOwnGuess(t *testing.T) {
 		f := newFake(t, 1)
 		f.members = []joiner.Member{{ID: 1, PeerURLs: []string{"http://127.9.9.1:4"}, ClientURLs: []string{f.url}}}
 		a := newTestAPI(t, longTimeout)
-		a.clientPort, a.thorough, a.own = portOf(t, f.url), test.thorough, []string{test.own}
+		a.clientPort, a.thorough, a.ownPeerURLs = portOf(t, f.url), test.thorough, []string{test.own}
 		if s := a.Look(t.Context(), Where{Registered: []string{here}}); (len(s.Clusters) == 1) != test.counts {
 			t.Errorf("%+v: %+v", test, s)
 		}
@@ -99,7 +99,7 @@ func TestOwnGuessDeniesNothing(t *testing.T) {
 		bar       joiner.Reason
 	}{{here, nil, ""}, {elsewhere, nil, joiner.TLSFailed}, {here, []string{at}, joiner.TLSFailed}} {
 		a := newTestAPI(t, longTimeout, test.endpoints...)
-		a.clientPort, a.own = portOf(t, at), []string{test.own}
+		a.clientPort, a.ownPeerURLs = portOf(t, at), []string{test.own}
 		if s := a.Look(t.Context(), Where{Registered: []string{here}}); denialOf(s) != test.bar {
 			t.Errorf("%+v: %+v", test, s.Failures)
 		}

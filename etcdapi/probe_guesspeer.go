@@ -13,8 +13,8 @@ import (
 // not answer there. It answers on its peer port. So a thorough Look also asks the usual
 // peer ports on the hosts of the given client URLs.
 
-// guessPeers asks the likely peer ports of the client endpoints that the operator gave.
-func (l *probe) guessPeers() {
+// askGuessedPeers asks the likely peer ports of the client endpoints that the operator gave.
+func (l *lookState) askGuessedPeers() {
 	if !l.api.thorough {
 		return
 	}
@@ -35,18 +35,18 @@ func (a *API) guessPeer(client endpoint) endpoint {
 	return endpoint{peerPort, origin(u.Scheme, net.JoinHostPort(u.Hostname(), strconv.Itoa(a.peerPort)))}
 }
 
-// guessedPeer returns the client port from which a peer port was guessed. It returns false if the peer port
+// peerGuessOrigin returns the client port from which a peer port was guessed. It returns false if the peer port
 // was not guessed, or if an answer has listed it too.
-func (l *probe) guessedPeer(c endpoint) (client endpoint, guessed bool) {
+func (l *lookState) peerGuessOrigin(c endpoint) (client endpoint, guessed bool) {
 	client, guessed = l.peerGuesses[c]
-	return client, guessed && !l.stated[c]
+	return client, guessed && !l.givenOrListed[c]
 }
 
 // isSameEtcd reports whether the answer of a peer port comes from the same etcd as the given client port.
 // That is not obvious, because several etcd processes may run on one host. The answer must list a member
 // with that client URL. It is also enough if the member at this peer port advertises no client URL on that
 // host, for example only localhost, because then nothing contradicts the guess.
-func (l *probe) isSameEtcd(ans answer, client endpoint) bool {
+func (l *lookState) isSameEtcd(ans answer, client endpoint) bool {
 	return slices.ContainsFunc(ans.list, func(m joiner.Member) bool {
 		clients := parseEndpoints(clientPort, m.ClientURLs)
 		advertisesElsewhere := slices.Contains(endpointsOf(m), ans.endpoint) && !client.sameHost(clients)

@@ -309,7 +309,7 @@ func TestOwnIsNamed(t *testing.T) {
 	for _, where := range []Where{{}, {Registered: []string{"http://127.9.9.9:1"}}, {Peers: []string{"http://127.9.9.9:1"}}} {
 		f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 		a := newTestAPI(t, longTimeout)
-		a.clientPort, a.thorough, a.own = portOf(t, f.url), true, []string{"http://127.0.0.1:3"}
+		a.clientPort, a.thorough, a.ownPeerURLs = portOf(t, f.url), true, []string{"http://127.0.0.1:3"}
 		s := a.Look(t.Context(), where)
 		if want := len(where.Registered)+len(where.Peers) == 0; len(s.Clusters) != 1 || s.Clusters[0].Named != want {
 			t.Errorf("%+v: %+v", where, s)

@@ -71,10 +71,10 @@ func parseProgress(body []byte) (progress, error) {
 // members have replicated the newest entry. If that is unknown, err has the reason.
 type evidence struct {
 	progress
-	matched map[joiner.ID]time.Time // when the leader first reported each member's current match index
-	read    time.Time               // when the leader last reported the progress
-	newest  uint64                  // the index that a member must have reached to be caught up
-	err     error
+	matchedAt   map[joiner.ID]time.Time // when the leader first reported each member's current match index
+	reportedAt  time.Time               // when the leader last reported the progress
+	targetIndex uint64                  // the index that a member must have reached to be caught up
+	err         error
 	linearizableReads
 
 	alarms map[joiner.ID][]string
@@ -85,9 +85,9 @@ type evidence struct {
 	connections connections
 }
 
-// gather collects the evidence on a cluster, such as which members are caught up and which host holds the
+// gatherEvidence collects the evidence on a cluster, such as which members are caught up and which host holds the
 // membership lock. The parameter extraURLs lists additional URLs at which to ask for the leader's progress.
-func (a *API) gather(ctx context.Context, b belief, extraURLs []string) evidence {
+func (a *API) gatherEvidence(ctx context.Context, b acceptedList, extraURLs []string) evidence {
 	var storedLocks locks
 	var reading sync.WaitGroup
 	reading.Go(func() {
@@ -113,41 +113,41 @@ func (a *API) gather(ctx context.Context, b belief, extraURLs []string) evidence
 	if e.err != nil && !a.thorough {
 		e.linearizableReads = a.readLinearizable(ctx, b, true) // without the leader's report, this shows which members are part of the quorum
 	}
-	if lockDenial := a.accessDenial(storedLocks.failed); lockDenial != nil { // this can also happen to a user that was authorized earlier
+	if lockDenial := a.accessDenial(storedLocks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
 		denial, lockDenial.Intent = lockDenial, true
 	}
 	e.denial, e.locks, e.downSince, e.connections = denial, storedLocks, downSince, connected
 	return e
 }
 
-func (e evidence) caughtUp(id joiner.ID) bool { return e.match[id] >= e.newest }
+func (e evidence) caughtUp(id joiner.ID) bool { return e.match[id] >= e.targetIndex }
 
 // update records a new progress report of the leader.
 func (e *evidence) update(p progress, now time.Time) {
 	matched := map[joiner.ID]time.Time{}
 	for id, match := range p.match {
 		matched[id] = now
-		if e.match[id] == match && !e.read.IsZero() {
-			matched[id] = e.matched[id]
+		if e.match[id] == match && !e.reportedAt.IsZero() {
+			matched[id] = e.matchedAt[id]
 		}
 	}
-	e.progress, e.matched, e.read = p, matched, now
+	e.progress, e.matchedAt, e.reportedAt = p, matched, now
 }
 
 // awaitCatchUp asks the leader which members have the most recently committed entry. It polls until all
 // awaited members have it, for at most catchUpTime.
-func (a *API) awaitCatchUp(ctx context.Context, b belief, extraURLs []string) evidence {
+func (a *API) awaitCatchUp(ctx context.Context, b acceptedList, extraURLs []string) evidence {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	from, p, err := a.findLeader(ctx, b, extraURLs)
 	if err != nil {
 		return evidence{err: err}
 	}
-	e := evidence{newest: p.commit}
+	e := evidence{targetIndex: p.commit}
 	e.update(p, time.Now())
 	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the Look waits.
-	overdue := a.overdue(b.Cluster, p, e.read)
-	awaited := slices.DeleteFunc(a.awaited(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
+	overdue := a.overdueIndex(b.Cluster, p, e.reportedAt)
+	awaited := slices.DeleteFunc(a.membersToAwait(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
 	catchUpCtx, stop := context.WithTimeout(ctx, catchUpTime)
 	defer stop()
 	for wait := firstPoll; !e.allCaughtUp(awaited); wait = min(2*wait, longestPoll) {
@@ -162,12 +162,12 @@ func (a *API) awaitCatchUp(ctx context.Context, b belief, extraURLs []string) ev
 	return e
 }
 
-// awaited returns the members that a Look waits for until they have caught up. These are all members that
+// membersToAwait returns the members that a Look waits for until they have caught up. These are all members that
 // have started. Unless the Look is thorough, it leaves out this host's own member: either that member is
 // not running, as at boot, or it answers this host directly.
-func (a *API) awaited(list []joiner.Member) []joiner.Member {
+func (a *API) membersToAwait(list []joiner.Member) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(list), func(m joiner.Member) bool {
-		own := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(a.own, u) })
+		own := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(a.ownPeerURLs, u) })
 		skipOwn := own && !a.thorough
 		return !m.Started() || skipOwn
 	})
@@ -188,7 +188,7 @@ type commit struct {
 // overdueIndex returns the index of the newest entry that this leader is known to have committed at least
 // catchUpTime ago. Every healthy member has that entry by now. After an election it returns zero, because a
 // new leader does not immediately know the progress of the others.
-func (a *API) overdue(cluster joiner.ID, p progress, now time.Time) uint64 {
+func (a *API) overdueIndex(cluster joiner.ID, p progress, now time.Time) uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	c := a.commits[cluster]
@@ -213,10 +213,10 @@ func (e evidence) allCaughtUp(list []joiner.Member) bool {
 
 // findLeader asks the leader for its progress. It tries the leader's client URLs and other likely URLs on
 // its hosts, because the advertised URL may be localhost or may not answer.
-func (a *API) findLeader(ctx context.Context, b belief, extraURLs []string) (from string, p progress, err error) {
+func (a *API) findLeader(ctx context.Context, b acceptedList, extraURLs []string) (from string, p progress, err error) {
 	leader, _ := memberOf(b.Members, b.Leader)
-	urls := slices.Concat(a.progressURLs(leader), extraURLs)
-	for _, ans := range b.ofLeader {
+	urls := slices.Concat(a.usableClientURLs(leader), extraURLs)
+	for _, ans := range b.leaderAnswers {
 		urls = append(urls, ans.url)
 	}
 	slices.Sort(urls)
@@ -224,7 +224,7 @@ func (a *API) findLeader(ctx context.Context, b belief, extraURLs []string) (fro
 }
 
 // firstProgress asks all URLs in parallel and returns the first valid answer.
-func (a *API) firstProgress(ctx context.Context, b belief, urls []string) (from string, p progress, err error) {
+func (a *API) firstProgress(ctx context.Context, b acceptedList, urls []string) (from string, p progress, err error) {
 	type found struct {
 		from string
 		progress
@@ -243,12 +243,12 @@ func (a *API) firstProgress(ctx context.Context, b belief, urls []string) (from 
 	if len(errs) == 0 {
 		errs = append(errs, fmt.Errorf("the leader, member %s, has no usable client URL", b.Leader))
 	}
-	return "", progress{}, joined(errs)
+	return "", progress{}, joinErrors(errs)
 }
 
 // progressAt asks one URL for the progress. It accepts the answer only if it comes from the leader of the
 // accepted member list, and covers every listed member.
-func (a *API) progressAt(ctx context.Context, base string, b belief) (progress, error) {
+func (a *API) progressAt(ctx context.Context, base string, b acceptedList) (progress, error) {
 	where := base + "/debug/vars"
 	r, err := get(ctx, a.client, where)
 	if err != nil {
@@ -256,7 +256,7 @@ func (a *API) progressAt(ctx context.Context, base string, b belief) (progress, 
 	}
 	p, err := parseProgress(r.body)
 	if err == nil {
-		err = p.fits(b)
+		err = p.checkMatches(b)
 	}
 	if err != nil {
 		return progress{}, fmt.Errorf("GET %s: %w", where, err)
@@ -264,7 +264,7 @@ func (a *API) progressAt(ctx context.Context, base string, b belief) (progress, 
 	return p, nil
 }
 
-func (p progress) fits(b belief) error {
+func (p progress) checkMatches(b acceptedList) error {
 	switch {
 	case p.leader != b.Leader:
 		return fmt.Errorf("member %s leads, not %s", p.leader, b.Leader)

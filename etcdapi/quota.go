@@ -28,7 +28,7 @@ func (a *API) WithQuotas(ctx context.Context, members []joiner.Member) []joiner.
 }
 
 func (a *API) quotaOf(ctx context.Context, m joiner.Member) int64 {
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.progressURLs(m)...)) {
+	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
 		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the quota is unknown
 		if quota := parseQuota(r.body, m.ID); quota != 0 {
 			return quota

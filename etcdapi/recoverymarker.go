@@ -34,9 +34,9 @@ var errMarkerChanged = errors.New("another host has changed the key in the meant
 
 // withMarker adds the recovery marker to an answer, if the marker can affect what this host does. The read
 // does not require a quorum, because the other members of the recovered cluster may be down.
-func (l *probe) withMarker(ctx context.Context, ans answer) answer {
+func (l *lookState) withMarker(ctx context.Context, ans answer) answer {
 	ans = l.withSuccession(ctx, ans)
-	if ans.port == clientPort && len(ans.list) > 0 && l.servesOther(ans) {
+	if ans.port == clientPort && len(ans.list) > 0 && l.isFromOtherCluster(ans) {
 		ans.leftBehind, ans.markerErr = l.leftByRestore(ctx, ans)
 	}
 	if ans.port != clientPort || len(ans.list) == 0 || !l.needsMarker(ans) {
@@ -56,7 +56,7 @@ func (l *probe) withMarker(ctx context.Context, ans answer) answer {
 // cases. First, this host has data, but the cluster no longer lists its member, so a recovery may have left
 // it behind. Second, this host has no data, and the cluster does not have the ID that follows from this
 // host's list of initial members, and a marker may explain that.
-func (l *probe) needsMarker(ans answer) bool {
+func (l *lookState) needsMarker(ans answer) bool {
 	if l.where.Self == 0 {
 		return l.where.Discovery.Listed() && !l.where.Discovery.Founded(ans.cluster)
 	}
@@ -64,30 +64,30 @@ func (l *probe) needsMarker(ans answer) bool {
 	return !listed && ans.cluster == l.where.Data
 }
 
-// barredMembers returns the members that the recovery marker names as left behind.
-func (a answer) barredMembers() []joiner.ID {
+// leftBehindMembers returns the members that the recovery marker names as left behind.
+func (a answer) leftBehindMembers() []joiner.ID {
 	if a.marker == nil {
 		return nil
 	}
 	return a.marker.Barred
 }
 
-// withKnown returns the answers of the Look. It also asks the members that are known only from the data
+// answersWithKnownMembers returns the answers of the Look. It also asks the members that are known only from the data
 // directory, and appends their answers. It skips that step if this host's member is in an accepted list
 // that no single host could have forged (joiner.Belief.Certain).
-func (l *probe) withKnown(ctx context.Context) []answer {
+func (l *lookState) answersWithKnownMembers(ctx context.Context) []answer {
 	answers := slices.Clone(l.answers)
-	own := l.beliefs[l.where.Data]
+	own := l.acceptedLists[l.where.Data]
 	if _, listed := memberOf(own.Members, l.where.Self); !listed || !own.Certain() {
-		answers = l.askMore(ctx, answers, l.onlyKnown())
+		answers = l.askMore(ctx, answers, l.unaskedKnownEndpoints())
 	}
 	return answers
 }
 
 // recoveries returns the recovery markers, each with the member that returned it, followed by an entry for
 // each marker that could not be read.
-func (l *probe) recoveries(ctx context.Context, answers []answer) []joiner.Recovery {
-	if l.where.Self == 0 || l.beliefs[l.where.Data].Certain() {
+func (l *lookState) recoveries(ctx context.Context, answers []answer) []joiner.Recovery {
+	if l.where.Self == 0 || l.acceptedLists[l.where.Data].Certain() {
 		return l.markers(answers)
 	}
 	answers, unread := l.unreadableMarkers(ctx, answers)
@@ -95,7 +95,7 @@ func (l *probe) recoveries(ctx context.Context, answers []answer) []joiner.Recov
 }
 
 // askMore asks each of the given endpoints that has not answered yet, and appends their answers.
-func (l *probe) askMore(ctx context.Context, answers []answer, more []endpoint) []answer {
+func (l *lookState) askMore(ctx context.Context, answers []answer, more []endpoint) []answer {
 	var unheard []endpoint
 	for _, c := range more {
 		if !slices.Contains(unheard, c) && !slices.ContainsFunc(answers, func(ans answer) bool { return ans.endpoint == c }) {
@@ -103,11 +103,11 @@ func (l *probe) askMore(ctx context.Context, answers []answer, more []endpoint) 
 		}
 	}
 	ask := func(ctx context.Context, c endpoint) answer { return l.withMarker(ctx, l.api.ask(ctx, c)) }
-	return slices.AppendSeq(answers, askAll(ctx, firstOf(unheard, maxRemembered), ask))
+	return slices.AppendSeq(answers, askAll(ctx, sortedFirstN(unheard, maxRemembered), ask))
 }
 
 // markers returns the markers of recoveries and restores that client ports have returned.
-func (l *probe) markers(answers []answer) (list []joiner.Recovery) {
+func (l *lookState) markers(answers []answer) (list []joiner.Recovery) {
 	for _, ans := range answers {
 		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.quorumConfirmed, From: l.witness(ans)}
 		switch {
@@ -115,7 +115,7 @@ func (l *probe) markers(answers []answer) (list []joiner.Recovery) {
 			r.Restored, r.Barred = ans.cluster, []joiner.ID{l.where.Self}
 		case ans.marker != nil:
 			r.Recovered = *ans.marker
-		case ans.markerErr != nil && !l.servesOther(ans):
+		case ans.markerErr != nil && !l.isFromOtherCluster(ans):
 			r.Unread = ans.markerErr.Error()
 		default:
 			continue
@@ -126,17 +126,17 @@ func (l *probe) markers(answers []answer) (list []joiner.Recovery) {
 	return list
 }
 
-func (l *probe) witness(ans answer) joiner.Witness {
+func (l *lookState) witness(ans answer) joiner.Witness {
 	return joiner.Witness{
-		URL: ans.url, Member: ans.member, Verified: l.api.verifies(ans.endpoint), Named: l.namedFor(ans.endpoint), For: l.guessedPeers(ans.endpoint), IP: l.api.resolved.ip(ans.url),
+		URL: ans.url, Member: ans.member, Verified: l.api.verifies(ans.endpoint), Named: l.isNamedOrGuessedFromNamed(ans.endpoint), For: l.guessOrigins(ans.endpoint), IP: l.api.resolved.ip(ans.url),
 	}
 }
 
 func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From.URL) }
 
-// onlyKnown returns the addresses of the other members in this host's data that the Look has not asked, or
+// unaskedKnownEndpoints returns the addresses of the other members in this host's data that the Look has not asked, or
 // whose answer it has ignored because the address was a guess.
-func (l *probe) onlyKnown() (some []endpoint) {
+func (l *lookState) unaskedKnownEndpoints() (some []endpoint) {
 	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self && !l.where.Restores })
 	for _, c := range l.api.remoteEndpoints(others) {
 		_, asked := l.depths[c]
@@ -155,7 +155,7 @@ func (l *probe) onlyKnown() (some []endpoint) {
 func (c v3Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), Serializable: true})
 	switch {
-	case tooLong(err):
+	case isTooLong(err):
 		return parseMarker(nil), nil
 	case err != nil:
 		return nil, classifyLockError(ctx, err)

@@ -21,14 +21,14 @@ import (
 //
 // There is an exception if a quorum of the voters still lists this host's member. That quorum serves
 // whether or not this host starts, so only a verified server of this host's own cluster gets an entry.
-func (l *probe) unreadableMarkers(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
+func (l *lookState) unreadableMarkers(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
 	locked := l.peersOfLockedPorts(answers)
 	all = l.askMore(ctx, answers, slices.Collect(maps.Keys(locked)))
 	suspects := slices.DeleteFunc(slices.Clone(all), func(ans answer) bool { return !l.mayHideMarker(ans, locked) })
-	all = l.askMore(ctx, all, l.clientsOf(suspects, all))
-	listed := l.quorumLists(all)
+	all = l.askMore(ctx, all, l.clientPortsForMarkers(suspects, all))
+	listed := l.quorumListsOwnMember(all)
 	for _, ans := range suspects {
-		verifiedInOwnCluster := !l.servesOther(ans) && l.api.verifies(ans.endpoint)
+		verifiedInOwnCluster := !l.isFromOtherCluster(ans) && l.api.verifies(ans.endpoint)
 		relevant := !listed || verifiedInOwnCluster
 		if relevant && !l.markersKnown(ans, all) {
 			list = append(list, l.unreadableAt(ans, locked[ans.endpoint], all))
@@ -42,36 +42,36 @@ func (l *probe) unreadableMarkers(ctx context.Context, answers []answer) (all []
 // answer. A server that is still replaying its log returns an old member list. Such a list does not include
 // the server itself, and is ignored. A server of another cluster matters only at an address where this host
 // expects its own cluster. The parameter locked is the result of peersOfLockedPorts.
-func (l *probe) mayHideMarker(ans answer, locked map[endpoint]answer) bool {
+func (l *lookState) mayHideMarker(ans answer, locked map[endpoint]answer) bool {
 	client, isLocked := locked[ans.endpoint]
 	switch {
 	case len(ans.list) == 0:
 		return false
-	case !l.servesOther(ans):
-		mayBeCurrent := isLocked || ans.listedSelf() != nil
-		return ans.port == peerPort && !l.listsSelf(ans) && mayBeCurrent
+	case !l.isFromOtherCluster(ans):
+		mayBeCurrent := isLocked || ans.memberAtOwnAddress() != nil
+		return ans.port == peerPort && !l.listsOwnMember(ans) && mayBeCurrent
 	case ans.port == clientPort && ans.markerErr == nil, ans.server.Major == 2: // etcd 2 cannot be restored from a snapshot
 		return false
 	}
-	atExpectedClientPort := isLocked && l.expects(client.endpoint) && l.isSameEtcd(ans, client.endpoint)
-	return l.expects(ans.endpoint) || l.where.Discovery.Founded(ans.cluster) || atExpectedClientPort
+	atExpectedClientPort := isLocked && l.isExpectedAddress(client.endpoint) && l.isSameEtcd(ans, client.endpoint)
+	return l.isExpectedAddress(ans.endpoint) || l.where.Discovery.Founded(ans.cluster) || atExpectedClientPort
 }
 
-// expects reports whether an address is in this host's data, or was given by the operator.
-func (l *probe) expects(c endpoint) bool {
+// isExpectedAddress reports whether an address is in this host's data, or was given by the operator.
+func (l *lookState) isExpectedAddress(c endpoint) bool {
 	return l.named[c] || slices.ContainsFunc(l.where.Known, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), c) })
 }
 
-// listedSelf returns the member that an answer lists at the address from which the answer came, or nil.
-func (a answer) listedSelf() *joiner.Member {
+// memberAtOwnAddress returns the member that an answer lists at the address from which the answer came, or nil.
+func (a answer) memberAtOwnAddress() *joiner.Member {
 	if i := slices.IndexFunc(a.list, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), a.endpoint) }); i >= 0 {
 		return &a.list[i]
 	}
 	return nil
 }
 
-// clientsOf returns further client ports from which the markers of these servers might be read.
-func (l *probe) clientsOf(servers, answers []answer) (clients []endpoint) {
+// clientPortsForMarkers returns further client ports from which the markers of these servers might be read.
+func (l *lookState) clientPortsForMarkers(servers, answers []answer) (clients []endpoint) {
 	for _, ans := range servers {
 		for _, c := range l.api.remoteEndpoints(ans.list) {
 			if c.port == clientPort && !l.markersKnown(ans, answers) && l.mayAskListed(c, ans) && !l.refusesPlain(c) {
@@ -85,35 +85,37 @@ func (l *probe) clientsOf(servers, answers []answer) (clients []endpoint) {
 // markersKnown reports whether a client port has already returned the markers that apply to a server. For a
 // restored cluster, any member will do, because all have the same markers. A recovered cluster has the same
 // ID as the members that it left behind, so in that case the member lists must match too.
-func (l *probe) markersKnown(server answer, answers []answer) bool {
+func (l *lookState) markersKnown(server answer, answers []answer) bool {
 	return slices.ContainsFunc(answers, func(ans answer) bool {
 		if ans.port != clientPort || ans.cluster != server.cluster || len(ans.list) == 0 {
 			return false
 		}
-		if l.servesOther(ans) {
+		if l.isFromOtherCluster(ans) {
 			return ans.markerErr == nil
 		}
 		return slices.Equal(idsOf(ans.list), idsOf(server.list))
 	})
 }
 
-func (l *probe) listsSelf(ans answer) bool {
+func (l *lookState) listsOwnMember(ans answer) bool {
 	_, listed := memberOf(ans.list, l.where.Self)
 	return listed && ans.cluster == l.where.Data
 }
 
-// quorumLists reports whether a quorum of the voters in this host's data list this host's member
+// quorumListsOwnMember reports whether a quorum of the voters in this host's data list this host's member
 // at their peer ports.
-func (l *probe) quorumLists(peers []answer) bool {
+func (l *lookState) quorumListsOwnMember(peers []answer) bool {
 	return joiner.QuorumOf(l.where.Known, func(m joiner.Member) bool {
-		return slices.ContainsFunc(peers, func(ans answer) bool { return ans.port == peerPort && l.leadsTo(ans.endpoint, m) && l.listsSelf(ans) })
+		return slices.ContainsFunc(peers, func(ans answer) bool {
+			return ans.port == peerPort && l.leadsTo(ans.endpoint, m) && l.listsOwnMember(ans)
+		})
 	})
 }
 
 // peersOfLockedPorts returns the answers of the client ports that lock this host out (see locksOut). The
 // key is a peer port that probably belongs to the same server. If this host uses TLS, a plain http peer
 // port is included only if the client port is verified.
-func (l *probe) peersOfLockedPorts(answers []answer) map[endpoint]answer {
+func (l *lookState) peersOfLockedPorts(answers []answer) map[endpoint]answer {
 	locked := map[endpoint]answer{}
 	for _, ans := range answers {
 		if !ans.locksOut() {
@@ -131,13 +133,13 @@ func (l *probe) peersOfLockedPorts(answers []answer) map[endpoint]answer {
 // locksOut reports whether a client port is open, but reveals nothing. That also happens with the right
 // password, because a login needs a quorum.
 func (a answer) locksOut() bool {
-	isOpen := a.server.Known() || a.accessDenied() || a.wantedPassword()
+	isOpen := a.server.Known() || a.accessDenied() || a.passwordWasWithheld()
 	return a.port == clientPort && a.err != nil && isOpen
 }
 
 // peerPortsFor returns the peer ports that belong to a client port. If they are unknown, it returns the
 // peer ports that the data directory lists on the same host, and the default peer port.
-func (l *probe) peerPortsFor(client endpoint) []endpoint {
+func (l *lookState) peerPortsFor(client endpoint) []endpoint {
 	own := l.knownPeers(func(m joiner.Member) bool { return l.leadsTo(client, m) })
 	if own = append(own, l.guesses[client]...); len(own) > 0 {
 		return own
@@ -146,7 +148,7 @@ func (l *probe) peerPortsFor(client endpoint) []endpoint {
 	return append(near, l.api.guessPeer(client))
 }
 
-func (l *probe) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
+func (l *lookState) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
 	for _, m := range l.where.Known {
 		if of(m) {
 			peers = append(peers, parseEndpoints(peerPort, m.PeerURLs)...)
@@ -157,23 +159,23 @@ func (l *probe) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
 
 // unreadableAt returns the entry for a server whose marker cannot be read. The entry names the address in
 // server as its source, and not the client port, because the member list came from there.
-func (l *probe) unreadableAt(server, client answer, answers []answer) joiner.Recovery {
-	r := joiner.Recovery{From: l.witness(server), Lists: idsOf(server.list), Unread: whyUnread(server, client, answers)}
+func (l *lookState) unreadableAt(server, client answer, answers []answer) joiner.Recovery {
+	r := joiner.Recovery{From: l.witness(server), Lists: idsOf(server.list), Unread: whyUnreadable(server, client, answers)}
 	r.From.Peer, r.From.Named = server.port == peerPort, r.From.Named || l.named[client.endpoint]
-	if m := server.listedSelf(); m != nil && r.From.Peer {
+	if m := server.memberAtOwnAddress(); m != nil && r.From.Peer {
 		r.From.Member = m.ID
 	}
-	if l.servesOther(server) {
+	if l.isFromOtherCluster(server) {
 		r.Restored = server.cluster
 	}
 	return r
 }
 
-// whyUnread returns the error of the client port that belongs to a server.
-func whyUnread(server, locked answer, answers []answer) string {
+// whyUnreadable returns the error of the client port that belongs to a server.
+func whyUnreadable(server, locked answer, answers []answer) string {
 	why := cmp.Or(server.markerErr, locked.err)
 	for _, ans := range answers {
-		if m := server.listedSelf(); why == nil && m != nil && slices.Contains(endpointsOf(*m), ans.endpoint) {
+		if m := server.memberAtOwnAddress(); why == nil && m != nil && slices.Contains(endpointsOf(*m), ans.endpoint) {
 			why = cmp.Or(ans.markerErr, ans.err, ans.quorumErr)
 		}
 	}

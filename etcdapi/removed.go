@@ -17,11 +17,11 @@ const removedGrace = 15 * time.Second
 
 // recordMembers records which member answers at each client port, whether it speaks gRPC and is the leader,
 // and which ports are closed.
-func (a *API) recordMembers(l *probe) {
-	a.memberAt, a.grpc, a.leaders, a.closed = map[endpoint]joiner.ID{}, map[endpoint]bool{}, map[endpoint]bool{}, map[endpoint]bool{}
+func (a *API) recordMembers(l *lookState) {
+	a.memberAt, a.grpc, a.leaders, a.closedPorts = map[endpoint]joiner.ID{}, map[endpoint]bool{}, map[endpoint]bool{}, map[endpoint]bool{}
 	for _, ans := range l.answers {
-		a.closed[ans.endpoint] = errors.Is(ans.err, syscall.ECONNREFUSED)
-		if ans.port == clientPort && ans.complete() {
+		a.closedPorts[ans.endpoint] = errors.Is(ans.err, syscall.ECONNREFUSED)
+		if ans.port == clientPort && ans.isComplete() {
 			a.memberAt[ans.endpoint], a.grpc[ans.endpoint] = ans.member, ans.api == "v3"
 			a.leaders[ans.endpoint] = ans.member == ans.leader
 		}

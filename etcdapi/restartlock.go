@@ -29,7 +29,7 @@ func (a *API) processStart(ctx context.Context, members []joiner.Member, id join
 		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the time is unknown
 		return parseProcessStart(r.body, id)
 	}
-	for started := range askAll(ctx, a.progressURLs(m), ask) {
+	for started := range askAll(ctx, a.usableClientURLs(m), ask) {
 		if started != 0 {
 			return started
 		}
@@ -65,7 +65,7 @@ func restartedSince(lock joiner.Intent, started int64) bool {
 // checkRestartLock sets Restarted if the member that holds the restart lock has restarted. It does so only
 // in a thorough Look, because only the commands that may allow a host to stop need this, and they all set
 // Config.Thorough.
-func (a *API) checkRestartLock(ctx context.Context, b belief, lock *joiner.Intent) {
+func (a *API) checkRestartLock(ctx context.Context, b acceptedList, lock *joiner.Intent) {
 	if lock != nil && lock.Process != 0 && a.thorough {
 		lock.Restarted = restartedSince(*lock, a.processStart(ctx, b.Members, lock.Member))
 	}

@@ -10,8 +10,8 @@ import (
 // A cluster that was restored from a snapshot has a new cluster ID. To a host with data of the former
 // cluster it looks like an unrelated cluster, and only its markers show that this data was left behind.
 
-// servesOther reports whether an answer comes from a different cluster than the one in this host's data.
-func (l *probe) servesOther(ans answer) bool {
+// isFromOtherCluster reports whether an answer comes from a different cluster than the one in this host's data.
+func (l *lookState) isFromOtherCluster(ans answer) bool {
 	return l.where.Self != 0 && ans.cluster != l.where.Data
 }
 
@@ -19,7 +19,7 @@ func (l *probe) servesOther(ans answer) bool {
 // answering cluster was restored from a snapshot that contains this host's member, or from a snapshot of
 // this host's cluster. If this host's data was itself restored, it is also the case if both restores have
 // the same origin. It returns an error if the markers cannot be read.
-func (l *probe) leftByRestore(ctx context.Context, ans answer) (bool, error) {
+func (l *lookState) leftByRestore(ctx context.Context, ans answer) (bool, error) {
 	if ans.api != "v3" { // etcd 2 cannot be restored from a snapshot
 		return false, nil
 	}

@@ -15,18 +15,18 @@ import (
 // resumeTimeout is how long the Look of a resuming host waits for addresses that do not answer.
 const resumeTimeout = 200 * time.Millisecond
 
-// resumes reports whether an accepted member list has this host's member at its current peer URLs, and at
+// canResume reports whether an accepted member list has this host's member at its current peer URLs, and at
 // least one credible server confirms that list.
-func (l *probe) resumes() bool {
-	b := l.beliefs[l.where.Data]
+func (l *lookState) canResume() bool {
+	b := l.acceptedLists[l.where.Data]
 	m, listed := memberOf(b.Members, l.where.Self)
-	return l.where.Resumes && listed && identicalURLs(m.PeerURLs, l.api.own) && slices.ContainsFunc(b.witnesses, l.isCredible)
+	return l.where.Resumes && listed && identicalURLs(m.PeerURLs, l.api.ownPeerURLs) && slices.ContainsFunc(b.witnesses, l.isCredible)
 }
 
 // isCredible reports whether an answer came over verified TLS. If this host has no CA, the answer must
 // instead come from an address that the data directory lists for that member.
-func (l *probe) isCredible(ans answer) bool {
-	if l.api.verified[clientPort] {
+func (l *lookState) isCredible(ans answer) bool {
+	if l.api.hasCA[clientPort] {
 		return ans.port == clientPort && l.api.verifies(ans.endpoint)
 	}
 	m, known := memberOf(l.where.Known, ans.member)
@@ -36,13 +36,13 @@ func (l *probe) isCredible(ans answer) bool {
 // waitedEnough reports whether a resuming host has waited long enough for an endpoint. It keeps waiting for
 // a member that is caught up but has not answered yet, because the host needs to know that member's etcd
 // version.
-func (l *probe) waitedEnough(c endpoint) bool {
-	if !l.resumeTimeoutExpired || !l.resumes() {
+func (l *lookState) waitedEnough(c endpoint) bool {
+	if !l.resumeTimeoutExpired || !l.canResume() {
 		return false
 	}
 	e, _ := l.evidenceOn(l.where.Data)
-	return !slices.ContainsFunc(l.beliefs[l.where.Data].Members, func(m joiner.Member) bool {
+	return !slices.ContainsFunc(l.acceptedLists[l.where.Data].Members, func(m joiner.Member) bool {
 		mayBeCaughtUp := e.err != nil || e.caughtUp(m.ID)
-		return m.ID != l.where.Self && l.leadsTo(c, m) && mayBeCaughtUp && l.reached(l.where.Data, m) == nil
+		return m.ID != l.where.Self && l.leadsTo(c, m) && mayBeCaughtUp && l.answerFrom(l.where.Data, m) == nil
 	})
 }

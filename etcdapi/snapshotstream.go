@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// stalledAfter is how long a member may send nothing during a snapshot.
-const stalledAfter = 30 * time.Second
+// stallTimeout is how long a member may send nothing during a snapshot.
+const stallTimeout = 30 * time.Second
 
 // Stream is a snapshot of the database that a member is sending. The caller must close it.
 type Stream struct {
@@ -50,7 +50,7 @@ func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID)
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", ans.url, err))
 	}
-	return nil, joined(errs)
+	return nil, joinErrors(errs)
 }
 
 func (a *API) snapshotFrom(ctx context.Context, ans answer) (*Stream, error) {
@@ -58,7 +58,7 @@ func (a *API) snapshotFrom(ctx context.Context, ans answer) (*Stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.caughtUp(ctx, c, ans.cluster); err != nil {
+	if err := a.awaitLinearizableRead(ctx, c, ans.cluster); err != nil {
 		return nil, err
 	}
 	if err := a.logInAsRoot(ctx, c); err != nil {
@@ -77,9 +77,9 @@ func (a *API) snapshotFrom(ctx context.Context, ans answer) (*Stream, error) {
 	return s, nil
 }
 
-// caughtUp does a linearizable read, which returns only after the member has applied every write that the
+// awaitLinearizableRead does a linearizable read, which returns only after the member has applied every write that the
 // cluster has acknowledged.
-func (a *API) caughtUp(ctx context.Context, c v3Client, cluster joiner.ID) error {
+func (a *API) awaitLinearizableRead(ctx context.Context, c v3Client, cluster joiner.ID) error {
 	ctx, stop := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
 	defer stop()
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), KeysOnly: true})
@@ -96,7 +96,7 @@ func (a *API) caughtUp(ctx context.Context, c v3Client, cluster joiner.ID) error
 // a call that needs the role root, as a snapshot does. A plain read might not trigger a login, because the
 // user of the client certificate may be allowed to read.
 func (a *API) logInAsRoot(ctx context.Context, c v3Client) error {
-	if !a.as.given() {
+	if !a.credentials.hasUser() {
 		return nil
 	}
 	ctx, cancel := a.withProbeTimeout(ctx)
@@ -120,8 +120,8 @@ func (s *Stream) begin() error {
 
 // next returns the next part. It fails if the member stalls.
 func (s *Stream) next() (*pb.SnapshotResponse, error) {
-	stalled := time.AfterFunc(stalledAfter, func() {
-		s.cancel(fmt.Errorf("it sent nothing for %s", stalledAfter))
+	stalled := time.AfterFunc(stallTimeout, func() {
+		s.cancel(fmt.Errorf("it sent nothing for %s", stallTimeout))
 	})
 	defer stalled.Stop()
 	part, err := s.stream.Recv()

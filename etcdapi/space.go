@@ -30,7 +30,7 @@ func (a *API) Revision(ctx context.Context, cluster joiner.ID) (int64, error) {
 // deleted it. etcd waits for that even if the revision has been compacted already. The only time limit is
 // that of ctx.
 func (a *API) Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error {
-	c, _, err := a.reach(ctx, cluster, m)
+	c, _, err := a.connectTo(ctx, cluster, m)
 	if err == nil {
 		_, err = c.keys.Compact(ctx, &pb.CompactionRequest{Revision: revision, Physical: true})
 	}
@@ -110,4 +110,4 @@ func (a *API) EachKey(ctx context.Context, cluster joiner.ID, visit func(key str
 }
 
 // IsDenied reports whether etcd has refused a request for lack of a login or a permission.
-func IsDenied(err error) bool { return deniedBy(err) != "" }
+func IsDenied(err error) bool { return denialReason(err) != "" }

@@ -50,9 +50,9 @@ type Store interface {
 func (a *API) Store(cluster joiner.ID) Store { return &store{api: a, cluster: cluster} }
 
 type store struct {
-	api     *API
-	cluster joiner.ID
-	served  atomic.Pointer[answer] // the member to use after a request to another one has failed
+	api      *API
+	cluster  joiner.ID
+	fallback atomic.Pointer[answer] // the member to use after a request to another one has failed
 }
 
 // do sends a request to the leader or, after an earlier failure, to the member that was used instead. If
@@ -65,7 +65,7 @@ func (s *store) do(ctx context.Context, what string, request func(context.Contex
 	err = s.try(ctx, at, s.api.probeTimeout, request)
 	if retryMayHelp := err != nil && !errors.Is(err, ErrLeaseGone) && ctx.Err() == nil; retryMayHelp {
 		if other, findErr := s.api.quorumMember(ctx, s.cluster, at.member); findErr == nil {
-			s.served.Store(&other)
+			s.fallback.Store(&other)
 			err = s.try(ctx, other, changeTimeout, request)
 		}
 	}
@@ -76,10 +76,10 @@ func (s *store) do(ctx context.Context, what string, request func(context.Contex
 }
 
 func (s *store) server(ctx context.Context) (answer, error) {
-	if at := s.served.Load(); at != nil {
+	if at := s.fallback.Load(); at != nil {
 		return *at, nil
 	}
-	return s.api.server(ctx, s.cluster)
+	return s.api.preferredServer(ctx, s.cluster)
 }
 
 func (s *store) try(ctx context.Context, at answer, limit time.Duration, request func(context.Context, v3Client) error) error {

@@ -20,7 +20,7 @@ import (
 // members. Before a restore or a recovery, joiner.Former uses the answers to check whether the old cluster
 // still runs.
 func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) (seen []joiner.Sighting) {
-	of := a.surveyed(members, where)
+	of := a.surveyAddresses(members, where)
 	ask := func(ctx context.Context, c endpoint) *joiner.Sighting { return a.surveyOne(ctx, c, of[c]) }
 	for s := range askAll(ctx, slices.Collect(maps.Keys(of)), ask) {
 		if s != nil {
@@ -31,10 +31,10 @@ func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) 
 	return seen
 }
 
-// surveyed returns the addresses to ask, each with the peer URLs of the member to which it belongs. It
+// surveyAddresses returns the addresses to ask, each with the peer URLs of the member to which it belongs. It
 // includes plain http URLs even if this host uses TLS, because the worst that a forged answer can do here
 // is to make a command refuse to proceed.
-func (a *API) surveyed(members []joiner.Member, where Where) map[endpoint][]string {
+func (a *API) surveyAddresses(members []joiner.Member, where Where) map[endpoint][]string {
 	of := map[endpoint][]string{}
 	for _, c := range slices.Concat(a.endpoints, parseEndpoints(clientPort, where.Clients), parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))) {
 		of[c] = nil
@@ -44,7 +44,7 @@ func (a *API) surveyed(members []joiner.Member, where Where) map[endpoint][]stri
 			of[c] = m.PeerURLs
 		}
 	}
-	for _, c := range parseEndpoints(peerPort, a.own) {
+	for _, c := range parseEndpoints(peerPort, a.ownPeerURLs) {
 		delete(of, c)
 	}
 	return of
@@ -57,13 +57,13 @@ func (a *API) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *joi
 	s := &joiner.Sighting{URL: c.url, For: peerURLs, Cluster: ans.cluster, Members: ans.list}
 	var status statusError
 	switch {
-	case ans.complete():
+	case ans.isComplete():
 		return s
-	case etcdconn.FailedOnLoopback(c.address(), dialErr) && !c.sameHost(parseEndpoints(peerPort, a.own)): // the refusal came from this host, so it says nothing about the remote one
+	case etcdconn.FailedOnLoopback(c.address(), dialErr) && !c.sameHost(parseEndpoints(peerPort, a.ownPeerURLs)): // the refusal came from this host, so it says nothing about the remote one
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}
-	s.Error, s.Denied = ans.err.Error(), deniedBy(ans.err)
+	s.Error, s.Denied = ans.err.Error(), denialReason(ans.err)
 	s.Unreached = dialErr != nil && s.Denied == "" && ctx.Err() == nil
 	return s
 }

@@ -21,9 +21,9 @@ type timeouts struct {
 	lateAnswers []answer           // answers that arrived since the last Look
 }
 
-// askOrRetry asks an endpoint. If the endpoint timed out earlier, the request continues in the background
+// askOrContinueInBackground asks an endpoint. If the endpoint timed out earlier, the request continues in the background
 // after ctx is canceled.
-func (a *API) askOrRetry(ctx context.Context, c endpoint) answer {
+func (a *API) askOrContinueInBackground(ctx context.Context, c endpoint) answer {
 	if a.timeoutOf(c) == nil {
 		return a.ask(ctx, c)
 	}
@@ -48,7 +48,7 @@ func (a *API) askInBackground(c endpoint) <-chan answer {
 
 // retryTimedOut asks the endpoints that timed out in this Look again, so that an answer is also noticed
 // between two Looks.
-func (a *API) retryTimedOut(l *probe) {
+func (a *API) retryTimedOut(l *lookState) {
 	for _, ans := range l.answers {
 		if ans.timedOut && !l.pending[ans.endpoint] {
 			a.askInBackground(ans.endpoint)
@@ -71,7 +71,7 @@ func (a *API) recordLateAnswer(ans answer) {
 		return
 	}
 	delete(a.timeouts.why, ans.endpoint)
-	if ans.complete() || ans.accessDenied() {
+	if ans.isComplete() || ans.accessDenied() {
 		a.timeouts.lateAnswers = append(a.timeouts.lateAnswers, ans)
 	}
 }
@@ -89,7 +89,7 @@ func (a *API) listensAgain(ctx context.Context, m joiner.Member) bool {
 	if !m.Health.Refused {
 		return false
 	}
-	for up := range askAll(ctx, a.closedOf(m), func(ctx context.Context, c endpoint) bool { return a.listens(ctx, c.url) }) {
+	for up := range askAll(ctx, a.closedPortsOf(m), func(ctx context.Context, c endpoint) bool { return a.listens(ctx, c.url) }) {
 		if up {
 			return true
 		}
@@ -97,11 +97,11 @@ func (a *API) listensAgain(ctx context.Context, m joiner.Member) bool {
 	return false
 }
 
-// closedOf returns the endpoints of a member that refused the connection in the last Look.
-func (a *API) closedOf(m joiner.Member) []endpoint {
+// closedPortsOf returns the endpoints of a member that refused the connection in the last Look.
+func (a *API) closedPortsOf(m joiner.Member) []endpoint {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.DeleteFunc(endpointsOf(m), func(c endpoint) bool { return !a.closed[c] })
+	return slices.DeleteFunc(endpointsOf(m), func(c endpoint) bool { return !a.closedPorts[c] })
 }
 
 // takeLateAnswers returns and clears the late answers that have arrived since the last Look.
@@ -114,7 +114,7 @@ func (a *API) takeLateAnswers() []answer {
 }
 
 // recordTimeouts stores which endpoints have timed out as of this Look.
-func (a *API) recordTimeouts(l *probe) {
+func (a *API) recordTimeouts(l *lookState) {
 	maps.DeleteFunc(a.timeouts.why, func(c endpoint, _ error) bool { _, asked := l.depths[c]; return !asked })
 	for _, ans := range slices.Concat(l.answers, l.unconfirmed) {
 		if ans.timedOut {
@@ -127,7 +127,7 @@ func (a *API) recordTimeouts(l *probe) {
 
 // addTimedOut adds a failed answer for each endpoint that timed out earlier and that this Look did not wait
 // for.
-func (l *probe) addTimedOut() {
+func (l *lookState) addTimedOut() {
 	for c := range l.pending {
 		if why := l.api.timeoutOf(c); why != nil {
 			l.answers = append(l.answers, answer{endpoint: c, err: why, slow: true, timedOut: true})
@@ -136,11 +136,11 @@ func (l *probe) addTimedOut() {
 }
 
 // askedAt returns, for each member, the latest time at which one of its addresses was asked.
-func (l *probe) askedAt(members []joiner.Member) map[joiner.ID]time.Time {
+func (l *lookState) askedAt(members []joiner.Member) map[joiner.ID]time.Time {
 	at := map[joiner.ID]time.Time{}
 	for _, m := range members {
 		for _, c := range endpointsOf(m) {
-			if asked := l.asked[c]; asked.After(at[m.ID]) {
+			if asked := l.requestTimes[c]; asked.After(at[m.ID]) {
 				at[m.ID] = asked
 			}
 		}

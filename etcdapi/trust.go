@@ -16,19 +16,19 @@ import (
 // Package joiner decides the first question (joiner/trust.go), from the answers that the Look passes to it.
 
 // acceptedList is an accepted member list, with the answers that support it.
-type belief struct {
+type acceptedList struct {
 	joiner.Belief
-	witnesses []answer  // the answers that support the list
-	ofLeader  []answer  // the leader's answers from its own hosts; empty if it does not answer there
-	seen      time.Time // the timestamp of the evidence, by the wall clock
+	witnesses     []answer  // the answers that support the list
+	leaderAnswers []answer  // the leader's answers from its own hosts; empty if it does not answer there
+	observedAt    time.Time // the timestamp of the evidence, by the wall clock
 }
 
 // reporters returns the answers to use for facts that one member reports about the whole cluster. Normally
 // it returns only the leader's answer. If the leader has not answered, it returns all witnesses, and the
 // caller must check that they agree.
-func (b belief) reporters() []answer {
-	if len(b.ofLeader) > 0 {
-		return b.ofLeader[:1]
+func (b acceptedList) reporters() []answer {
+	if len(b.leaderAnswers) > 0 {
+		return b.leaderAnswers[:1]
 	}
 	return b.witnesses
 }
@@ -36,42 +36,42 @@ func (b belief) reporters() []answer {
 // evaluate decides which member lists are accepted, given the answers received so far. For each newly
 // accepted list, it starts to gather evidence as soon as the leader has answered, or immediately if no
 // request to the leader is pending.
-func (l *probe) evaluate() {
+func (l *lookState) evaluate() {
 	beliefs, disputes := joiner.Believe(l.testimonies(), l.where.Known, l.where.Discovery)
-	l.disputes, l.beliefs = disputes, map[joiner.ID]belief{}
+	l.disputes, l.acceptedLists = disputes, map[joiner.ID]acceptedList{}
 	for _, b := range beliefs {
 		found := l.withAnswers(b)
-		l.beliefs[b.Cluster] = found
-		ready := len(found.ofLeader) > 0 || !l.awaitsLeader(b)
-		if key := b.Key(); ready && !l.gathered[key] {
-			l.gathered[key] = true
+		l.acceptedLists[b.Cluster] = found
+		ready := len(found.leaderAnswers) > 0 || !l.awaitsLeader(b)
+		if key := b.Key(); ready && !l.evidenceRequested[key] {
+			l.evidenceRequested[key] = true
 			more := l.moreLeaderURLs(b)
-			l.tasks.Go(func() { l.evidenceResults <- evidenceResult{key, l.api.gather(l.ctx, found, more)} })
+			l.tasks.Go(func() { l.evidenceResults <- evidenceResult{key, l.api.gatherEvidence(l.ctx, found, more)} })
 		}
 	}
 }
 
 // testimonies returns all member lists that were received, whether or not a quorum confirmed them.
-func (l *probe) testimonies() []joiner.Testimony {
+func (l *lookState) testimonies() []joiner.Testimony {
 	var lists []joiner.Testimony
 	for _, ans := range l.answers {
 		if len(ans.list) > 0 {
 			lists = append(lists, joiner.Testimony{
-				Bars: ans.barredMembers(), URL: ans.url, Cluster: ans.cluster, Member: ans.member, Leader: ans.leader, Term: ans.term, Members: ans.list, Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
-				Verified: l.api.verifies(ans.endpoint), Named: l.namedFor(ans.endpoint), For: l.guessedPeers(ans.endpoint), IP: l.api.resolved.ip(ans.url),
+				Bars: ans.leftBehindMembers(), URL: ans.url, Cluster: ans.cluster, Member: ans.member, Leader: ans.leader, Term: ans.term, Members: ans.list, Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
+				Verified: l.api.verifies(ans.endpoint), Named: l.isNamedOrGuessedFromNamed(ans.endpoint), For: l.guessOrigins(ans.endpoint), IP: l.api.resolved.ip(ans.url),
 			})
 		}
 	}
 	return lists
 }
 
-// namedFor reports whether the operator gave this address, or the peer URL from which
+// isNamedOrGuessedFromNamed reports whether the operator gave this address, or the peer URL from which
 // it was guessed.
-func (l *probe) namedFor(c endpoint) bool {
+func (l *lookState) isNamedOrGuessedFromNamed(c endpoint) bool {
 	return l.named[c] || slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return l.named[peer] })
 }
 
-func (l *probe) guessedPeers(c endpoint) []string {
+func (l *lookState) guessOrigins(c endpoint) []string {
 	var urls []string
 	for _, peer := range l.guesses[c] {
 		urls = append(urls, peer.url)
@@ -79,8 +79,8 @@ func (l *probe) guessedPeers(c endpoint) []string {
 	return urls
 }
 
-func (l *probe) withAnswers(b joiner.Belief) belief {
-	found := belief{Belief: b}
+func (l *lookState) withAnswers(b joiner.Belief) acceptedList {
+	found := acceptedList{Belief: b}
 	leader, _ := memberOf(b.Members, b.Leader)
 	for _, ans := range l.answers {
 		isWitness := slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == ans.url })
@@ -89,7 +89,7 @@ func (l *probe) withAnswers(b joiner.Belief) belief {
 		}
 		found.witnesses = append(found.witnesses, ans)
 		if ans.member == b.Leader && l.isAt(ans.endpoint, leader) {
-			found.ofLeader = append(found.ofLeader, ans)
+			found.leaderAnswers = append(found.leaderAnswers, ans)
 		}
 	}
 	return found
@@ -97,12 +97,12 @@ func (l *probe) withAnswers(b joiner.Belief) belief {
 
 // isAt reports whether an endpoint belongs to a member or its host, or is verified by TLS. Any other
 // address may lead elsewhere, even if the operator gave it, so its answer does not prove who the leader is.
-func (l *probe) isAt(c endpoint, m joiner.Member) bool {
+func (l *lookState) isAt(c endpoint, m joiner.Member) bool {
 	return l.leadsTo(c, m) || c.sameHost(endpointsOf(m)) || l.api.verifies(c)
 }
 
 // awaitsLeader reports whether an answer of the leader is pending.
-func (l *probe) awaitsLeader(b joiner.Belief) bool {
+func (l *lookState) awaitsLeader(b joiner.Belief) bool {
 	leader, _ := memberOf(b.Members, b.Leader)
 	for c := range l.pending {
 		if c.port == clientPort && l.leadsTo(c, leader) {
@@ -114,7 +114,7 @@ func (l *probe) awaitsLeader(b joiner.Belief) bool {
 
 // moreLeaderURLs returns further client URLs on the leader's hosts: the ones that the operator gave, and
 // the guessed ones. They are needed because etcd may serve /debug/vars on a different port than gRPC.
-func (l *probe) moreLeaderURLs(b joiner.Belief) []string {
+func (l *lookState) moreLeaderURLs(b joiner.Belief) []string {
 	leader, _ := memberOf(b.Members, b.Leader)
 	var urls []string
 	for c := range l.named {
@@ -123,21 +123,21 @@ func (l *probe) moreLeaderURLs(b joiner.Belief) []string {
 		}
 	}
 	for _, peer := range parseEndpoints(peerPort, leader.PeerURLs) {
-		urls = append(urls, l.api.guess(peer).url)
+		urls = append(urls, l.api.guessClient(peer).url)
 	}
 	slices.Sort(urls)
 	return slices.Compact(urls)
 }
 
-// trusts reports whether an answer supports an accepted member list.
-func (l *probe) trusts(ans answer) bool {
-	return slices.ContainsFunc(l.beliefs[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
+// supportsAcceptedList reports whether an answer supports an accepted member list.
+func (l *lookState) supportsAcceptedList(ans answer) bool {
+	return slices.ContainsFunc(l.acceptedLists[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
 }
 
-// agrees reports whether the member itself has returned the accepted list, from the same host as endpoint
+// hasReturnedList reports whether the member itself has returned the accepted list, from the same host as endpoint
 // c. The addresses in the lists are compared too, because a forged list may have the real members with
 // other client URLs.
-func (l *probe) agrees(b belief, m joiner.Member, c endpoint) bool {
+func (l *lookState) hasReturnedList(b acceptedList, m joiner.Member, c endpoint) bool {
 	sameState := func(x, y joiner.Member) bool { return x.Learner == y.Learner && x.Started() == y.Started() }
 	return slices.ContainsFunc(l.answers, func(ans answer) bool {
 		sameList := sameMembers(ans.list, b.Members) && slices.EqualFunc(ans.list, b.Members, sameState)
@@ -146,8 +146,8 @@ func (l *probe) agrees(b belief, m joiner.Member, c endpoint) bool {
 }
 
 // evidenceOn returns the evidence on a cluster, if it is complete.
-func (l *probe) evidenceOn(cluster joiner.ID) (evidence, bool) {
-	b, accepted := l.beliefs[cluster]
+func (l *lookState) evidenceOn(cluster joiner.ID) (evidence, bool) {
+	b, accepted := l.acceptedLists[cluster]
 	e, known := l.evidence[b.Key()]
 	return e, accepted && known
 }
@@ -177,7 +177,7 @@ func (a *API) checkPasswordAllowed(base string) error {
 	switch {
 	case slices.Contains(a.endpoints, c), a.verifies(c):
 		return nil
-	case a.clientScheme == "https" && !https && !a.plain.Load():
+	case a.clientScheme == "https" && !https && !a.allowPlainHTTP.Load():
 		return errPlainHTTP
 	}
 	a.mu.Lock()
@@ -186,9 +186,9 @@ func (a *API) checkPasswordAllowed(base string) error {
 	switch {
 	case own && a.ownRuns:
 		return nil
-	case own, c.sameHost(parseEndpoints(peerPort, a.own)):
+	case own, c.sameHost(parseEndpoints(peerPort, a.ownPeerURLs)):
 		return errNotOwnEtcd
-	case !a.trusted[c]:
+	case !a.mayGetPassword[c]:
 		return errUntrusted
 	}
 	return nil
@@ -199,24 +199,24 @@ func (a *API) checkPasswordAllowed(base string) error {
 // user can also listen on any other port of this host.
 func (a *API) recordOwn(where Where) {
 	var ports []endpoint
-	for _, peer := range parseEndpoints(peerPort, a.own) {
-		ports = append(ports, a.guess(peer))
+	for _, peer := range parseEndpoints(peerPort, a.ownPeerURLs) {
+		ports = append(ports, a.guessClient(peer))
 	}
 	if self, known := memberOf(where.Known, where.Self); known && !where.Restores {
 		ports = parseEndpoints(clientPort, self.ClientURLs)
 	}
-	a.resolved.setOwn(a.runningHere(where))
+	a.resolved.setOwn(a.localMember(where))
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ownPorts, a.ownRuns = ports, where.Running
 }
 
-// runningHere returns the member whose etcd runs on this host, if the data directory and the settings agree
+// localMember returns the member whose etcd runs on this host, if the data directory and the settings agree
 // on its peer URLs. Otherwise it returns the zero Member, because the host has moved or has a copy of the
 // data, and the member with this ID may then run on another host.
-func (a *API) runningHere(where Where) joiner.Member {
+func (a *API) localMember(where Where) joiner.Member {
 	self, _ := memberOf(where.Known, where.Self)
-	if !where.Running || where.Restores || !identicalURLs(self.PeerURLs, a.own) {
+	if !where.Running || where.Restores || !identicalURLs(self.PeerURLs, a.ownPeerURLs) {
 		return joiner.Member{}
 	}
 	return self
@@ -224,24 +224,24 @@ func (a *API) runningHere(where Where) joiner.Member {
 
 // recordTrusted records the client ports to which the password may be sent: the ones that the operator
 // gave, and the ones that the latest answer lists, if two hosts have returned that same list.
-func (a *API) recordTrusted(l *probe, last answer) {
-	if !a.as.given() {
+func (a *API) recordTrusted(l *lookState, last answer) {
+	if !a.credentials.hasUser() {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for c := range l.depths {
-		if c.port == clientPort && l.namedFor(c) {
-			a.trusted[c] = true
+		if c.port == clientPort && l.isNamedOrGuessedFromNamed(c) {
+			a.mayGetPassword[c] = true
 		}
 	}
 	if l.listedOnTwoHosts(last) {
-		maps.Copy(a.trusted, l.clientPortsOf(last))
+		maps.Copy(a.mayGetPassword, l.clientPortsOf(last))
 	}
 }
 
 // clientPortsOf returns the client ports of the members that an answer lists.
-func (l *probe) clientPortsOf(ans answer) map[endpoint]bool {
+func (l *lookState) clientPortsOf(ans answer) map[endpoint]bool {
 	ports := map[endpoint]bool{}
 	for c := range l.depths {
 		listed := slices.ContainsFunc(ans.list, func(m joiner.Member) bool { return l.leadsTo(c, m) })
@@ -261,7 +261,7 @@ func sameMembers(a, b []joiner.Member) bool {
 }
 
 // listedOnTwoHosts reports whether members on two hosts return the same list.
-func (l *probe) listedOnTwoHosts(ans answer) bool {
+func (l *lookState) listedOnTwoHosts(ans answer) bool {
 	hosts := map[string]bool{}
 	for _, other := range l.answers {
 		listsItself := slices.ContainsFunc(other.list, func(m joiner.Member) bool { return l.leadsTo(other.endpoint, m) })
@@ -273,10 +273,10 @@ func (l *probe) listedOnTwoHosts(ans answer) bool {
 	return len(hosts) > 1
 }
 
-// askAgain repeats the requests that failed because the server asked for the password, as soon as the
+// retryWithPassword repeats the requests that failed because the server asked for the password, as soon as the
 // password may be sent to that server.
-func (l *probe) askAgain() {
-	again := func(ans answer) bool { return ans.wantedPassword() && l.api.checkPasswordAllowed(ans.url) == nil }
+func (l *lookState) retryWithPassword() {
+	again := func(ans answer) bool { return ans.passwordWasWithheld() && l.api.checkPasswordAllowed(ans.url) == nil }
 	for _, ans := range slices.Concat(l.answers, l.unconfirmed) {
 		if again(ans) {
 			l.start(ans.endpoint)
@@ -285,7 +285,7 @@ func (l *probe) askAgain() {
 	l.answers, l.unconfirmed = slices.DeleteFunc(l.answers, again), slices.DeleteFunc(l.unconfirmed, again)
 }
 
-func (a answer) wantedPassword() bool {
+func (a answer) passwordWasWithheld() bool {
 	return errors.Is(a.err, errUntrusted) || errors.Is(a.quorumErr, errUntrusted)
 }
 
@@ -295,27 +295,27 @@ func (a answer) wantedPassword() bool {
 // verifies reports whether TLS verifies an endpoint by a CA that the operator gave. The
 // system's CAs do not count, because they sign certificates for strangers too.
 func (a *API) verifies(c endpoint) bool {
-	return a.verified[c.port] && strings.HasPrefix(c.url, "https://")
+	return a.hasCA[c.port] && strings.HasPrefix(c.url, "https://")
 }
 
-func https(urls []string) bool {
+func anyHTTPS(urls []string) bool {
 	return slices.ContainsFunc(urls, func(u string) bool { return strings.HasPrefix(u, "https://") })
 }
 
 // refusesPlain reports whether an endpoint must be skipped because it uses plain http.
-func (l *probe) refusesPlain(c endpoint) bool { return l.api.refusesPlain(c) && !l.explicit[c] }
+func (l *lookState) refusesPlain(c endpoint) bool { return l.api.refusesPlain(c) && !l.explicit[c] }
 
 // refusesPlain reports whether a URL is plain http although this host has TLS.
 func (a *API) refusesPlain(c endpoint) bool {
-	return strings.HasPrefix(c.url, "http://") && a.secured[c.port] && !a.plain.Load()
+	return strings.HasPrefix(c.url, "http://") && a.requiresTLS[c.port] && !a.allowPlainHTTP.Load()
 }
 
 // mayAskListed reports whether an endpoint that an answer lists may be asked. If only the peers use TLS, a
 // plain http client port may be asked if a verified peer lists it. With --peer-auto-tls no peer can be
 // verified, so any peer with an auto-TLS certificate is enough.
-func (l *probe) mayAskListed(c endpoint, from answer) bool {
+func (l *lookState) mayAskListed(c endpoint, from answer) bool {
 	plain := c.port == clientPort && strings.HasPrefix(c.url, "http://") && !l.explicit[c]
-	return !plain || l.api.plain.Load() || !l.api.secured[peerPort] || l.api.verifies(from.endpoint) || from.autoTLS
+	return !plain || l.api.allowPlainHTTP.Load() || !l.api.requiresTLS[peerPort] || l.api.verifies(from.endpoint) || from.autoTLS
 }
 
 // remoteEndpoints returns the addresses of members, except for the loopback addresses of members on other
@@ -333,13 +333,13 @@ func (a *API) remoteEndpoints(list []joiner.Member) (some []endpoint) {
 
 // isForeignLoopback reports whether an address is a loopback address of a member that runs on another host.
 func (a *API) isForeignLoopback(c endpoint, m joiner.Member) bool {
-	onThisHost := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return joiner.Loopback(u) || slices.Contains(a.own, u) })
+	onThisHost := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return joiner.Loopback(u) || slices.Contains(a.ownPeerURLs, u) })
 	return joiner.Loopback(c.url) && !onThisHost
 }
 
 // usableClientURLs returns the advertised client URLs of a member that this host may ask. It leaves out the
 // loopback addresses of other hosts, and plain http if this host uses TLS.
-func (a *API) progressURLs(m joiner.Member) (urls []string) {
+func (a *API) usableClientURLs(m joiner.Member) (urls []string) {
 	for _, c := range parseEndpoints(clientPort, m.ClientURLs) {
 		if !a.isForeignLoopback(c, m) && !a.refusesPlain(c) {
 			urls = append(urls, c.url)
@@ -348,17 +348,17 @@ func (a *API) progressURLs(m joiner.Member) (urls []string) {
 	return urls
 }
 
-// maxRefusals bounds the reported endpoints that were not asked.
-const maxRefusals = 8
+// maxPlainHTTPFailures bounds the reported endpoints that were not asked.
+const maxPlainHTTPFailures = 8
 
-// refusals returns the endpoints that were not asked because of plain http.
-func (l *probe) refusals() []joiner.Failure {
+// plainHTTPFailures returns the endpoints that were not asked because of plain http.
+func (l *lookState) plainHTTPFailures() []joiner.Failure {
 	var list []joiner.Failure
-	for c := range l.refused {
+	for c := range l.skippedPlainHTTP {
 		if _, asked := l.depths[c]; !asked {
 			list = append(list, joiner.Failure{URL: c.url, Error: "not asked: plain http does not prove who answers, and this host uses TLS (to ask it anyway, add the URL to --endpoints or --initial-cluster)"})
 		}
 	}
 	slices.SortFunc(list, func(a, b joiner.Failure) int { return strings.Compare(a.URL, b.URL) })
-	return list[:min(len(list), maxRefusals)]
+	return list[:min(len(list), maxPlainHTTPFailures)]
 }

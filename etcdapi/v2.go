@@ -80,10 +80,10 @@ func (a *API) v2Quorum(ctx context.Context, base string) error {
 	}
 	_, err = clientv2.NewKeysAPI(c).Get(ctx, v2Probe, &clientv2.GetOptions{Quorum: true})
 	switch refused := (clientv2.Error{}); {
-	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized && a.as.given() && a.checkPasswordAllowed(base) != nil:
+	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized && a.credentials.hasUser() && a.checkPasswordAllowed(base) != nil:
 		return a.checkPasswordAllowed(base)
 	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized:
-		return cmp.Or(c.checkRootRole(ctx, a.as), error(refused))
+		return cmp.Or(c.checkRootRole(ctx, a.credentials), error(refused))
 	case err != nil && !clientv2.IsKeyNotFound(err):
 		return fmt.Errorf("no quorum: %w", cause(ctx, v2Detail(err)))
 	}
@@ -134,11 +134,11 @@ type v2Client struct{ clientv2.Client }
 func (a *API) v2Client(base string) (v2Client, error) {
 	cfg := clientv2.Config{
 		Endpoints:     []string{base},
-		Transport:     shortBodies{a.client.Transport},
+		Transport:     limitedBodies{a.client.Transport},
 		CheckRedirect: func(int) error { return errors.New("it redirects elsewhere") },
 	}
 	if a.checkPasswordAllowed(base) == nil {
-		as := a.as.current()
+		as := a.credentials.current()
 		cfg.Username, cfg.Password = as.User, as.Password
 	}
 	c, err := clientv2.New(cfg)
@@ -206,10 +206,10 @@ func v2Detail(err error) error {
 	return err
 }
 
-// shortBodies bounds response bodies, because client/v2 reads all of them.
-type shortBodies struct{ http.RoundTripper }
+// limitedBodies bounds response bodies, because client/v2 reads all of them.
+type limitedBodies struct{ http.RoundTripper }
 
-func (b shortBodies) RoundTrip(req *http.Request) (*http.Response, error) {
+func (b limitedBodies) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := b.RoundTripper.RoundTrip(req)
 	if err == nil {
 		res.Body = http.MaxBytesReader(nil, res.Body, maxBody)
@@ -218,4 +218,4 @@ func (b shortBodies) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // CancelRequest is required by the interface of client/v2, which never calls it.
-func (b shortBodies) CancelRequest(*http.Request) {}
+func (b limitedBodies) CancelRequest(*http.Request) {}

@@ -62,7 +62,7 @@ func hasLinearizableMemberList(v joiner.Version) bool {
 // and 20 s, because a booting machine can be slow. Errors name the binary. Use Passing to find out whether
 // an error is temporary.
 func LocalVersion(ctx context.Context, binary string) (joiner.Release, error) {
-	if v, ok := builtVersion(binary); ok {
+	if v, ok := versionFromBuildInfo(binary); ok {
 		return v, nil
 	}
 	return localVersion(ctx, binary, versionTimeout)
@@ -98,7 +98,7 @@ func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
 	out := &limitedBuffer{}
 	cmd := exec.CommandContext(ctx, binary, "--version")
 	cmd.Stdout = out
-	cmd.Env = withoutEtcd(os.Environ())
+	cmd.Env = withoutEtcdVariables(os.Environ())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(binary)}
 	cmd.WaitDelay = time.Second // child processes may keep the pipe open
 	if err := cmd.Run(); err != nil {
@@ -125,9 +125,9 @@ func versionLine(out []byte) (joiner.Release, error) {
 	return ParseRelease(string(m[1]))
 }
 
-// withoutEtcd removes the variables that etcd reads, because etcd exits on an invalid value even with
+// withoutEtcdVariables removes the variables that etcd reads, because etcd exits on an invalid value even with
 // --version. It also removes elastic-etcd's variables, which may include a password.
-func withoutEtcd(env []string) []string {
+func withoutEtcdVariables(env []string) []string {
 	var kept []string
 	for _, kv := range env {
 		if !strings.HasPrefix(kv, "ETCD_") && !strings.HasPrefix(kv, "ELASTIC_ETCD_") {

@@ -15,10 +15,10 @@ const (
 	apiModule    = "go.etcd.io/etcd/api/v3" // has the version that etcd --version prints
 )
 
-// builtVersion reads the release from the build information in an etcd binary, which is 50 times as fast as
+// versionFromBuildInfo reads the release from the build information in an etcd binary, which is 50 times as fast as
 // running it. etcd 3.5 and later have this information, although some distributions' builds lack it. A file
 // that other users can change is not read, because the parser is not designed for hostile input.
-func builtVersion(binary string) (joiner.Release, bool) {
+func versionFromBuildInfo(binary string) (joiner.Release, bool) {
 	if boundedfile.AsNobody(binary) != nil {
 		return joiner.Release{}, false
 	}

@@ -9,21 +9,21 @@ import (
 // request, and net/http would treat that as an unsolicited response and write it to the standard log.
 type writeFirstConn struct {
 	net.Conn
-	asked chan struct{}
-	once  sync.Once
+	written chan struct{}
+	once    sync.Once
 }
 
 func (c *writeFirstConn) Read(p []byte) (int, error) {
-	<-c.asked
+	<-c.written
 	return c.Conn.Read(p)
 }
 
 func (c *writeFirstConn) Write(p []byte) (int, error) {
-	c.once.Do(func() { close(c.asked) })
+	c.once.Do(func() { close(c.written) })
 	return c.Conn.Write(p)
 }
 
 func (c *writeFirstConn) Close() error {
-	c.once.Do(func() { close(c.asked) })
+	c.once.Do(func() { close(c.written) })
 	return c.Conn.Close()
 }

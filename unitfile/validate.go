@@ -35,7 +35,7 @@ func whyUnrepresentable(value string) string {
 		switch {
 		case unicode.IsControl(r):
 			return fmt.Sprintf("control character %U at byte %d", r, i)
-		case nonCharacter(r):
+		case isNonCharacter(r):
 			return fmt.Sprintf("noncharacter %U at byte %d", r, i)
 		case r == utf8.RuneError && !strings.HasPrefix(value[i:], string(r)):
 			return fmt.Sprintf("it is not valid UTF-8 at byte %d", i)
@@ -44,7 +44,7 @@ func whyUnrepresentable(value string) string {
 	return ""
 }
 
-func nonCharacter(r rune) bool {
+func isNonCharacter(r rune) bool {
 	inNonCharacterBlock := r >= 0xFDD0 && r <= 0xFDEF
 	return inNonCharacterBlock || r&0xFFFE == 0xFFFE
 }

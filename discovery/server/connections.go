@@ -16,9 +16,9 @@ type connections struct {
 	byAddr map[netip.Prefix]int
 }
 
-// changed is the ConnState hook of the http.Server. It closes connections over the limit.
-func (c *connections) changed(conn net.Conn, state http.ConnState) {
-	addr := network(conn.RemoteAddr().String())
+// onStateChange is the ConnState hook of the http.Server. It closes connections over the limit.
+func (c *connections) onStateChange(conn net.Conn, state http.ConnState) {
+	addr := addressKey(conn.RemoteAddr().String())
 	switch state {
 	case http.StateNew:
 		count := c.add(addr, 1)

@@ -41,7 +41,7 @@ func (s *Server) create(w http.ResponseWriter, r *http.Request, f form) error {
 	}
 	token := registry.NewToken()
 	secret, hash := newSecret()
-	if err := s.recordWrite(s.store.Create(r.Context(), token, NewToken{Size: size, By: creator(r.RemoteAddr), Secret: hash})); err != nil {
+	if err := s.recordWrite(s.store.Create(r.Context(), token, NewToken{Size: size, By: quotaAddress(r.RemoteAddr), Secret: hash})); err != nil {
 		return writeCreateError(w, err)
 	}
 	w.Header().Set(registry.SecretHeader, secret)

@@ -14,7 +14,7 @@ const expireBatch = 100
 // Expire implements Store.
 func (f *FileStore) Expire(ctx context.Context, open, idle time.Time) (n int, err error) {
 	isOld := func(b *bbolt.Bucket) (bool, error) { return isExpired(b, open, idle) }
-	old, err := f.expired(isOld)
+	old, err := f.listExpired(isOld)
 	for len(old) > 0 && err == nil && ctx.Err() == nil {
 		batch := old[:min(len(old), expireBatch)]
 		old = old[len(batch):]
@@ -33,8 +33,8 @@ func (f *FileStore) Expire(ctx context.Context, open, idle time.Time) (n int, er
 	return n, wrap("expire discovery tokens", err)
 }
 
-// expired lists the tokens that have expired.
-func (f *FileStore) expired(isOld func(*bbolt.Bucket) (bool, error)) (old []string, err error) {
+// listExpired lists the tokens that have expired.
+func (f *FileStore) listExpired(isOld func(*bbolt.Bucket) (bool, error)) (old []string, err error) {
 	err = f.commits.view(func(tx *bbolt.Tx) error {
 		root := tx.Bucket([]byte(rootBucket))
 		return root.ForEachBucket(func(token []byte) error {

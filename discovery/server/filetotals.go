@@ -15,7 +15,7 @@ func (f *FileStore) Totals(ctx context.Context) (t Totals, err error) {
 		return root.ForEachBucket(func(token []byte) error {
 			b := root.Bucket(token)
 			if size, ok := readSize(b); ok {
-				t.Count(size, registrations(b))
+				t.Count(size, countRegistrations(b))
 			}
 			return ctx.Err()
 		})
@@ -31,8 +31,8 @@ func readSize(b *bbolt.Bucket) (n int, ok bool) {
 	return n, err == nil
 }
 
-// registrations returns the number of registrations in a token's bucket.
-func registrations(b *bbolt.Bucket) (n int) {
+// countRegistrations returns the number of registrations in a token's bucket.
+func countRegistrations(b *bbolt.Bucket) (n int) {
 	_ = b.ForEach(func(k, _ []byte) error { // never fails
 		if k[0] != '_' {
 			n++

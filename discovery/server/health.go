@@ -27,7 +27,7 @@ const healthCacheTime = time.Second
 // health tracks whether the store can be read and written.
 type health struct {
 	mu             sync.Mutex
-	noSpace        time.Time // time of the last write, if that failed for lack of space
+	noSpaceAt      time.Time // time of the last write, if that failed for lack of space
 	fullReportedAt time.Time // time of the last report of a full store
 
 	reading sync.Mutex
@@ -41,9 +41,9 @@ func (h *health) recordWrite(err error) error {
 	defer h.mu.Unlock()
 	switch {
 	case errors.Is(err, ErrNoSpace):
-		h.noSpace = time.Now()
+		h.noSpaceAt = time.Now()
 	case err == nil:
-		h.noSpace = time.Time{}
+		h.noSpaceAt = time.Time{}
 	}
 	return err
 }
@@ -69,10 +69,10 @@ func (s *Server) recordWrite(err error) error {
 	return s.health.recordWrite(err)
 }
 
-func (h *health) space() error {
+func (h *health) checkSpace() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if time.Since(h.noSpace) < noSpaceTime {
+	if time.Since(h.noSpaceAt) < noSpaceTime {
 		return ErrNoSpace
 	}
 	return nil
@@ -81,9 +81,9 @@ func (h *health) space() error {
 // checkHealth serves /health. The service is healthy if the store can be read, and no recent write
 // has failed for lack of space.
 func (s *Server) checkHealth(w http.ResponseWriter, r *http.Request) error {
-	err := s.health.space()
+	err := s.health.checkSpace()
 	if err == nil {
-		err = s.health.read(func() error { return s.readStore(context.WithoutCancel(r.Context())) })
+		err = s.health.cachedRead(func() error { return s.readStore(context.WithoutCancel(r.Context())) })
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -92,9 +92,9 @@ func (s *Server) checkHealth(w http.ResponseWriter, r *http.Request) error {
 	return writeText(w, "OK")
 }
 
-// read runs check, or returns its previous result if that is less than healthCacheTime old. The
+// cachedRead runs check, or returns its previous result if that is less than healthCacheTime old. The
 // cache protects the store, because health checks are not rate-limited.
-func (h *health) read(check func() error) error {
+func (h *health) cachedRead(check func() error) error {
 	h.reading.Lock()
 	defer h.reading.Unlock()
 	if time.Since(h.checked) > healthCacheTime {

@@ -56,7 +56,7 @@ func TestHealthOfAFullStore(t *testing.T) {
 	store.err = fmt.Errorf("%w: %w", ErrNoRoom, ErrNoSpace) // an etcd with the alarm NOSPACE
 	get("/new", 507)
 	get("/health", 503)
-	s.health.noSpace = time.Now().Add(-noSpaceTime)
+	s.health.noSpaceAt = time.Now().Add(-noSpaceTime)
 	get("/health", 200)
 	store.err = ErrNoRoom
 	get("/new", 507)

@@ -33,9 +33,9 @@ func newMetrics(s *Server) metrics {
 	})}
 	r.MustRegister(m.requests, m.seconds, m.expired, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		gauge("waiting_clients", "Number of open long polls.", nil, s.waiters.count),
-		fixed("build_info", "The version of the service. The value is 1.", prometheus.Labels{"version": s.options.Version, "goversion": runtime.Version()}, 1),
-		fixed("expire_seconds", expireHelp, prometheus.Labels{"tokens": "incomplete"}, s.options.Ages.Open.Seconds()),
-		fixed("expire_seconds", expireHelp, prometheus.Labels{"tokens": "complete"}, s.options.Ages.Idle.Seconds()),
+		constantGauge("build_info", "The version of the service. The value is 1.", prometheus.Labels{"version": s.options.Version, "goversion": runtime.Version()}, 1),
+		constantGauge("expire_seconds", expireHelp, prometheus.Labels{"tokens": "incomplete"}, s.options.Ages.Open.Seconds()),
+		constantGauge("expire_seconds", expireHelp, prometheus.Labels{"tokens": "complete"}, s.options.Ages.Idle.Seconds()),
 		storeCollector{s.cachedTotals})
 	m.handler = promhttp.HandlerFor(r, promhttp.HandlerOpts{})
 	return m
@@ -47,7 +47,7 @@ func gauge(name, help string, labels prometheus.Labels, value func() float64) pr
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "elastic_etcd_discovery_" + name, Help: help, ConstLabels: labels}, value)
 }
 
-func fixed(name, help string, labels prometheus.Labels, value float64) prometheus.Collector {
+func constantGauge(name, help string, labels prometheus.Labels, value float64) prometheus.Collector {
 	return gauge(name, help, labels, func() float64 { return value })
 }
 

@@ -76,9 +76,9 @@ func (s *Server) browse(w http.ResponseWriter, r *http.Request, t target) {
 	}
 	p := s.page(r, t, base)
 	text := s.render(p, base)
-	end, ok := s.responses.begin(network(r.RemoteAddr), len(text))
+	end, ok := s.responses.begin(addressKey(r.RemoteAddr), len(text))
 	if !ok {
-		p = busy()
+		p = busyPage()
 		text, end = s.render(p, base), func() {}
 	}
 	defer end()
@@ -99,23 +99,23 @@ func (s *Server) render(p *page, base string) []byte {
 	return b.Bytes()
 }
 
-func busy() *page {
+func busyPage() *page {
 	return errorPage(http.StatusServiceUnavailable, "Too many requests", "Load the page again in a moment.")
 }
 
 func (s *Server) page(r *http.Request, t target, base string) *page {
 	switch {
 	case !s.rates.allow(r.RemoteAddr, time.Now()):
-		return busy()
+		return busyPage()
 	case t.kind == kindDir:
 		return s.tokenPage(r, t.token, base)
 	case r.URL.EscapedPath() == "/":
 		return &page{kind: "about", status: http.StatusOK, Title: "Bootstrap an etcd cluster", Secret: s.options.MayCreate != nil}
 	}
-	return noToken()
+	return unknownTokenPage()
 }
 
-func noToken() *page {
+func unknownTokenPage() *page {
 	return errorPage(http.StatusNotFound, "No such token", "The URL is incomplete, or its token expired or was deleted.")
 }
 
@@ -124,7 +124,7 @@ func noToken() *page {
 func (s *Server) tokenPage(r *http.Request, token, base string) *page {
 	dir, err := s.store.Load(r.Context(), token)
 	if errors.Is(err, ErrUnknownToken) {
-		return noToken()
+		return unknownTokenPage()
 	}
 	if err != nil {
 		s.options.Report(err)

@@ -50,7 +50,7 @@ const (
 	tokenBytes         = 4 << 10 // a page for the token itself
 	entryBytes         = 64      // key and index of an entry
 	initialMemberBytes = 2 * (maxValue + entryBytes)
-	lateStep           = 4 << 10 // registrations after the initial members are charged in steps of this size
+	laterEntryStep     = 4 << 10 // registrations after the initial members are charged in steps of this size
 )
 
 // Charge returns the number of bytes that a token counts against the quota. The slots of the
@@ -61,8 +61,8 @@ func (d Directory) Charge() int64 {
 	for _, e := range d.Entries[min(d.Size, len(d.Entries)):] {
 		late += len(e.Value) + entryBytes
 	}
-	steps := late/lateStep + 1
-	return int64(tokenBytes + d.Size*initialMemberBytes + 2*steps*lateStep)
+	steps := late/laterEntryStep + 1
+	return int64(tokenBytes + d.Size*initialMemberBytes + 2*steps*laterEntryStep)
 }
 
 // Grows returns the amount by which adding e would increase the token's charge.
@@ -80,10 +80,10 @@ func (d Directory) Shrinks(e Entry) int64 {
 	return less.Charge() - d.Charge()
 }
 
-// creator returns the address whose quota applies to a client. All clients without an IP address,
+// quotaAddress returns the address whose quota applies to a client. All clients without an IP address,
 // such as those on a Unix socket, share one quota.
-func creator(remote string) string {
-	if of := network(remote); of != (netip.Prefix{}) {
+func quotaAddress(remote string) string {
+	if of := addressKey(remote); of != (netip.Prefix{}) {
 		return of.String()
 	}
 	return "local"

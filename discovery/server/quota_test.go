@@ -60,7 +60,7 @@ func TestCharge(t *testing.T) {
 	for range 40 {
 		d.Entries = append(d.Entries, Entry{Value: strings.Repeat("x", 1000)})
 		late += 2 * 1000
-		if got := d.Charge(); got < empty+int64(late)-2*lateStep || got > empty+int64(late)*2 {
+		if got := d.Charge(); got < empty+int64(late)-2*laterEntryStep || got > empty+int64(late)*2 {
 			t.Errorf("%d late bytes are counted as %d", late, got-empty)
 		}
 	}
@@ -71,7 +71,7 @@ func TestCreator(t *testing.T) {
 		"10.0.0.1:80": "10.0.0.1/32", "[::ffff:10.0.0.1]:80": "10.0.0.1/32",
 		"[2001:db8:1:2:3::4]:80": "2001:db8:1:2::/64", "[fe80::1%eth0]:80": "fe80::/64", "@": "local", "": "local",
 	} {
-		if got := creator(remote); got != want {
+		if got := quotaAddress(remote); got != want {
 			t.Errorf("%q: %q", remote, got)
 		}
 	}

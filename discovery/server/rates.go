@@ -57,7 +57,7 @@ func (r *rates) take(remote string, now time.Time, n int) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.bucket(network(remote), now).AllowN(now, min(n, r.burst))
+	return r.bucket(addressKey(remote), now).AllowN(now, min(n, r.burst))
 }
 
 func (r *rates) bucket(of netip.Prefix, now time.Time) *rate.Limiter {
@@ -76,10 +76,10 @@ func (r *rates) bucket(of netip.Prefix, now time.Time) *rate.Limiter {
 	return b
 }
 
-// network returns the key under which a remote address is limited: an IPv4 address, or the /64
+// addressKey returns the key under which a remote address is limited: an IPv4 address, or the /64
 // network of an IPv6 address, since a single host may own a whole /64. All other addresses, such as
 // the path of a socket, share one key.
-func network(remote string) netip.Prefix {
+func addressKey(remote string) netip.Prefix {
 	at, err := netip.ParseAddrPort(remote)
 	if err != nil {
 		return netip.Prefix{}

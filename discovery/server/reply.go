@@ -165,7 +165,7 @@ func (s *Server) writeEvent(w http.ResponseWriter, r *http.Request, status int, 
 	if err != nil {
 		return err
 	}
-	end, ok := s.responses.begin(network(r.RemoteAddr), len(body))
+	end, ok := s.responses.begin(addressKey(r.RemoteAddr), len(body))
 	if !ok {
 		w.Header().Set("Retry-After", "1")
 		return unavailable("too many large responses are being sent")

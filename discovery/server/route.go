@@ -101,6 +101,6 @@ func (k kind) methods() []string {
 	}
 }
 
-// limited reports whether requests for the target are rate-limited. Health checks and metrics are
+// isRateLimited reports whether requests for the target are rate-limited. Health checks and metrics are
 // not.
-func (t target) limited() bool { return t.kind != kindHealth && t.kind != kindMetrics }
+func (t target) isRateLimited() bool { return t.kind != kindHealth && t.kind != kindMetrics }

@@ -18,10 +18,10 @@ func newSecret() (secret string, hash []byte) {
 	b := make([]byte, secretBytes)
 	rand.Read(b) // never fails: crypto/rand crashes the process instead
 	secret = hex.EncodeToString(b)
-	return secret, hashed(secret)
+	return secret, hashSecret(secret)
 }
 
-func hashed(secret string) []byte {
+func hashSecret(secret string) []byte {
 	sum := sha256.Sum256([]byte(secret))
 	return sum[:]
 }
@@ -29,7 +29,7 @@ func hashed(secret string) []byte {
 // Opens reports whether secret is the token's admin secret. A token that an older version created
 // has none.
 func (d Directory) Opens(secret string) bool {
-	return len(d.Secret) == sha256.Size && subtle.ConstantTimeCompare(d.Secret, hashed(secret)) == 1
+	return len(d.Secret) == sha256.Size && subtle.ConstantTimeCompare(d.Secret, hashSecret(secret)) == 1
 }
 
 // bearer returns the bearer token of a request.

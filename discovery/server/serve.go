@@ -39,7 +39,7 @@ func serve(ctx context.Context, l net.Listener, s *Server, limits timeouts) erro
 		ErrorLog:          newErrorLog(s.options.Report),
 	}
 	if s.options.Rate > 0 {
-		server.ConnState = (&connections{limit: s.options.MaxWaitersPerAddress}).changed
+		server.ConnState = (&connections{limit: s.options.MaxWaitersPerAddress}).onStateChange
 	}
 	// End the long polls only after the listener is closed, because their clients reconnect
 	// immediately, and back off only if the connection fails.

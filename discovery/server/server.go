@@ -219,7 +219,7 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, t target) {
 		http.Error(w, "method not allowed", http.StatusMethodNotAllowed)
 		return
 	}
-	if t.limited() && !s.rates.allow(r.RemoteAddr, time.Now()) {
+	if t.isRateLimited() && !s.rates.allow(r.RemoteAddr, time.Now()) {
 		w.Header().Set("Retry-After", "1")
 		s.writeError(w, unavailable("too many requests from this address"))
 		return

@@ -17,9 +17,9 @@ const (
 	// touchTimeout limits the write that records a use.
 	touchTimeout = 10 * time.Second
 
-	// maxUses limits how many such writes run concurrently. If one is skipped, the next read of the
+	// maxConcurrentTouches limits how many such writes run concurrently. If one is skipped, the next read of the
 	// token records the use.
-	maxUses = 64
+	maxConcurrentTouches = 64
 )
 
 // UseDay truncates a time to its day in UTC, which is how the last use is stored.
@@ -53,7 +53,7 @@ func newUses() *uses {
 func (u *uses) begin(token string) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if len(u.inProgress) >= maxUses || u.inProgress[token] {
+	if len(u.inProgress) >= maxConcurrentTouches || u.inProgress[token] {
 		return false
 	}
 	u.inProgress[token] = true

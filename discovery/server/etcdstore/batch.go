@@ -25,13 +25,13 @@ const (
 
 // change is a change to one token. It applies only if all its comparisons are true.
 type change struct {
-	cmps []clientv3.Cmp
-	ops  []clientv3.Op
-	by   string       // the address whose usage changes, or ""
-	more server.Usage // the amount by which that usage grows
+	cmps       []clientv3.Cmp
+	ops        []clientv3.Op
+	by         string       // the address whose usage changes, or ""
+	usageDelta server.Usage // the amount by which that usage grows
 }
 
-func (c change) and(ops ...clientv3.Op) change {
+func (c change) withOps(ops ...clientv3.Op) change {
 	c.ops = append(ops, c.ops...)
 	return c
 }
@@ -69,7 +69,7 @@ func (s *Store) writeBatches(ctx context.Context) {
 			written := make(chan struct{})
 			s.running.Go(func() {
 				defer close(written)
-				if parts := s.parts(s.gather(first)); len(parts) > 0 {
+				if parts := s.splitBatch(s.collectBatch(first)); len(parts) > 0 {
 					s.send(ctx, parts)
 				}
 			})
@@ -83,8 +83,8 @@ func (s *Store) writeBatches(ctx context.Context) {
 	}
 }
 
-// gather returns the given change and the other changes that are waiting, at most batchSize in all.
-func (s *Store) gather(first write) []write {
+// collectBatch returns the given change and the other changes that are waiting, at most batchSize in all.
+func (s *Store) collectBatch(first write) []write {
 	runtime.Gosched() // let requests that have already arrived add their changes
 	all := []write{first}
 	for len(all) < batchSize {
@@ -106,23 +106,23 @@ type part struct {
 	usage  addressUsage // the address's usage after the change
 }
 
-// parts splits a batch into one part for each address whose usage changes, and one for each
+// splitBatch splits a batch into one part for each address whose usage changes, and one for each
 // remaining change.
-func (s *Store) parts(all []write) (parts []part) {
+func (s *Store) splitBatch(all []write) (splitBatch []part) {
 	byAddress := map[string][]write{}
 	for _, w := range all {
 		if w.by == "" {
-			parts = append(parts, part{change: w.change, writes: []write{w}})
+			splitBatch = append(splitBatch, part{change: w.change, writes: []write{w}})
 			continue
 		}
 		byAddress[w.by] = append(byAddress[w.by], w)
 	}
 	for by, writes := range byAddress {
 		if p := s.partForAddress(by, writes); len(p.writes) > 0 {
-			parts = append(parts, p)
+			splitBatch = append(splitBatch, p)
 		}
 	}
-	return parts
+	return splitBatch
 }
 
 func (p part) op() clientv3.Op { return clientv3.OpTxn(p.cmps, p.ops, nil) }

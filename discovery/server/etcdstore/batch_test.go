@@ -19,7 +19,7 @@ func TestGather(t *testing.T) {
 		}
 		synctest.Wait()
 		for _, want := range []int{batchSize, 5} {
-			all := s.gather(<-s.writes)
+			all := s.collectBatch(<-s.writes)
 			if len(all) != want {
 				t.Errorf("%d changes in a group, want %d", len(all), want)
 			}
@@ -38,12 +38,12 @@ func TestParts(t *testing.T) {
 	token := func(by string) write {
 		c := change{ops: []clientv3.Op{clientv3.OpPut("k", "v")}, by: by}
 		if by != "" {
-			c.more = server.Usage{Tokens: 1}
+			c.usageDelta = server.Usage{Tokens: 1}
 		}
 		return write{c, make(chan result, 1)}
 	}
 	unknown, late := token("b"), token("a")
-	parts := s.parts([]write{token(""), token("a"), unknown, token("a"), token(""), late})
+	parts := s.splitBatch([]write{token(""), token("a"), unknown, token("a"), token(""), late})
 	if len(parts) != 3 || len(parts[0].writes) != 1 || len(parts[1].writes) != 1 || len(parts[2].writes) != 2 {
 		t.Fatalf("%d parts: %+v", len(parts), parts)
 	}

@@ -45,7 +45,7 @@ func (s *Store) create(ctx context.Context, token string, b tokenRecord, n serve
 	if err != nil {
 		return err
 	}
-	index, err := s.commit(ctx, token, 0, c.and(clientv3.OpPut(tokenKey(token), b.String()), o.put(token)))
+	index, err := s.commit(ctx, token, 0, c.withOps(clientv3.OpPut(tokenKey(token), b.String()), o.put(token)))
 	if err == nil {
 		s.cacheState(token, state{Directory: server.Directory{Index: index, Size: n.Size}, record: b, owner: o, ownerMod: int64(index)})
 	}
@@ -83,7 +83,7 @@ func (s *Store) register(ctx context.Context, token string, st state, e server.E
 	if err != nil {
 		return e, st.Index, err
 	}
-	e.Index, err = s.commit(ctx, token, st.Index, c.and(clientv3.OpPut(memberKey(token, e.ID), withNonce(nonce, e.Value)),
+	e.Index, err = s.commit(ctx, token, st.Index, c.withOps(clientv3.OpPut(memberKey(token, e.ID), withNonce(nonce, e.Value)),
 		clientv3.OpPut(tokenKey(token), st.record.String())))
 	if err == nil && len(c.ops) == 0 { // the owner is unchanged
 		st.Index, st.Entries = e.Index, append(slices.Clip(st.Entries), e)
@@ -114,7 +114,7 @@ func (s *Store) updateOwner(ctx context.Context, token string, st state, extraBy
 	o := st.owner
 	o.charge, o.used = o.charge+extraBytes, today
 	c.cmps = append(c.cmps, st.ownerUnchanged(token))
-	return c.and(o.put(token)), nil
+	return c.withOps(o.put(token)), nil
 }
 
 // Remove implements server.Store.
@@ -138,7 +138,7 @@ func (s *Store) Remove(ctx context.Context, token, id string) (e server.Entry, i
 		if err != nil {
 			return err
 		}
-		index, err = s.commit(ctx, token, st.Index, c.and(clientv3.OpDelete(memberKey(token, id)), clientv3.OpPut(tokenKey(token), st.record.String())))
+		index, err = s.commit(ctx, token, st.Index, c.withOps(clientv3.OpDelete(memberKey(token, id)), clientv3.OpPut(tokenKey(token), st.record.String())))
 		if !errors.Is(err, errConflict) {
 			tried = e
 		}

@@ -24,10 +24,10 @@ func (s *Store) Expire(ctx context.Context, open, idle time.Time) (n int, err er
 		return err
 	}
 	if !open.IsZero() {
-		err = s.each(ctx, tokenKey(""), func(kv *mvccpb.KeyValue) error { return count(s.expireOpen(ctx, kv, open)) })
+		err = s.forEachKey(ctx, tokenKey(""), func(kv *mvccpb.KeyValue) error { return count(s.expireIncomplete(ctx, kv, open)) })
 	}
 	if err == nil && !idle.IsZero() {
-		err = s.each(ctx, ownerKey(""), func(kv *mvccpb.KeyValue) error { return count(s.expireIdle(ctx, kv, idle)) })
+		err = s.forEachKey(ctx, ownerKey(""), func(kv *mvccpb.KeyValue) error { return count(s.expireIdle(ctx, kv, idle)) })
 	}
 	if err == nil {
 		err = s.sweep(ctx)
@@ -37,7 +37,7 @@ func (s *Store) Expire(ctx context.Context, open, idle time.Time) (n int, err er
 
 // forEachKey calls the function for every key with the prefix. After an error, it finishes the
 // current page and stops.
-func (s *Store) each(ctx context.Context, prefix string, do func(*mvccpb.KeyValue) error) (err error) {
+func (s *Store) forEachKey(ctx context.Context, prefix string, do func(*mvccpb.KeyValue) error) (err error) {
 	for from, more := prefix, true; more && err == nil; {
 		var list []*mvccpb.KeyValue
 		if list, more, err = s.list(ctx, from, prefix); err != nil {
@@ -66,9 +66,9 @@ func (s *Store) list(ctx context.Context, from, prefix string) (kvs []*mvccpb.Ke
 	return resp.Kvs, resp.More, nil
 }
 
-// expireOpen deletes a token if it is incomplete, and was created before the given time. A token
+// expireIncomplete deletes a token if it is incomplete, and was created before the given time. A token
 // whose age cannot be read is kept.
-func (s *Store) expireOpen(ctx context.Context, kv *mvccpb.KeyValue, before time.Time) (gone bool, err error) {
+func (s *Store) expireIncomplete(ctx context.Context, kv *mvccpb.KeyValue, before time.Time) (gone bool, err error) {
 	b, err := parseTokenRecord(string(kv.Value))
 	if err != nil || !b.created.Before(before) {
 		return false, nil
@@ -109,7 +109,7 @@ func (s *Store) drop(ctx context.Context, token string, st state) error {
 		return err
 	}
 	c.cmps = append(c.cmps, st.ownerUnchanged(token))
-	_, err = s.commit(ctx, token, st.Index, c.and(clientv3.OpDelete(tokenKey(token)), clientv3.OpDelete(memberPrefix(token), clientv3.WithPrefix()), clientv3.OpDelete(ownerKey(token))))
+	_, err = s.commit(ctx, token, st.Index, c.withOps(clientv3.OpDelete(tokenKey(token)), clientv3.OpDelete(memberPrefix(token), clientv3.WithPrefix()), clientv3.OpDelete(ownerKey(token))))
 	return err
 }
 

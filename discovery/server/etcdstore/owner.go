@@ -19,8 +19,8 @@ type owner struct {
 	used   time.Time // day of the last use, zero = unknown
 }
 
-// none is stored in place of an empty field.
-const none = "-"
+// emptyField is stored in place of an empty field.
+const emptyField = "-"
 
 func (o owner) String() string {
 	used := ""
@@ -32,13 +32,13 @@ func (o owner) String() string {
 
 func encodeField(s string) string {
 	if s == "" {
-		return none
+		return emptyField
 	}
 	return s
 }
 
 func decodeField(s string) string {
-	if s == none {
+	if s == emptyField {
 		return ""
 	}
 	return s

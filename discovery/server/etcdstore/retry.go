@@ -47,14 +47,14 @@ func retry(ctx context.Context, f func(context.Context) error) error {
 func (s *Store) retry(ctx context.Context, f func(context.Context) error) error {
 	err := retry(ctx, f)
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = s.explain(ctx, err)
+		err = s.explainTimeoutCause(ctx, err)
 	}
 	return err
 }
 
-// explain adds the cause to a timeout error. To find it, it sends a request that does not wait for
+// explainTimeoutCause adds the cause to a timeout error. To find it, it sends a request that does not wait for
 // a connection, and whose error therefore says what is wrong with the connections.
-func (s *Store) explain(ctx context.Context, err error) error {
+func (s *Store) explainTimeoutCause(ctx context.Context, err error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), explainTimeout)
 	defer cancel()
 	client, _, _ := s.login.state()

@@ -77,7 +77,7 @@ func (s *Store) sweepOne(ctx context.Context, kv *mvccpb.KeyValue) error {
 		return err
 	}
 	c.cmps = append(c.cmps, clientv3.Compare(clientv3.ModRevision(string(kv.Key)), "=", kv.ModRevision))
-	_, err = s.commit(ctx, tokenOf(kv), 0, c.and(clientv3.OpDelete(string(kv.Key))))
+	_, err = s.commit(ctx, tokenOf(kv), 0, c.withOps(clientv3.OpDelete(string(kv.Key))))
 	if errors.Is(err, errConflict) {
 		return nil // the next sweep checks it again
 	}

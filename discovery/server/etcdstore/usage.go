@@ -53,7 +53,7 @@ func (s *Store) charge(ctx context.Context, by string, delta server.Usage) (chan
 	}
 	u, known := s.usages.get(by)
 	if known && s.admits(u, delta) {
-		return change{by: by, more: delta}, nil
+		return change{by: by, usageDelta: delta}, nil
 	}
 	u, err := s.readUsage(ctx, by) // never reject a request because of a cached value
 	if err != nil {
@@ -63,7 +63,7 @@ func (s *Store) charge(ctx context.Context, by string, delta server.Usage) (chan
 	if !s.admits(u, delta) {
 		return change{}, server.ErrQuota
 	}
-	return change{by: by, more: delta}, nil
+	return change{by: by, usageDelta: delta}, nil
 }
 
 func (s *Store) admits(u addressUsage, delta server.Usage) bool {
@@ -76,11 +76,11 @@ func (s *Store) admits(u addressUsage, delta server.Usage) bool {
 func (s *Store) partForAddress(by string, writes []write) (p part) {
 	u, known := s.usages.get(by)
 	for _, w := range writes {
-		if !known || !s.admits(u, w.more) {
+		if !known || !s.admits(u, w.usageDelta) {
 			w.result <- result{err: errConflict}
 			continue
 		}
-		u.used = u.used.Plus(w.more)
+		u.used = u.used.Plus(w.usageDelta)
 		p.cmps, p.ops, p.writes = append(p.cmps, w.cmps...), append(p.ops, w.ops...), append(p.writes, w)
 	}
 	c := u.change()

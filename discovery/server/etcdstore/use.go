@@ -33,7 +33,7 @@ func (s *Store) Alive(ctx context.Context, now time.Time) (since time.Time, err 
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	err = s.retry(ctx, func(ctx context.Context) error {
-		span, err := s.span(ctx)
+		span, err := s.readUptime(ctx)
 		if err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (s *Store) Alive(ctx context.Context, now time.Time) (since time.Time, err 
 	return since, wrap("record the uptime of the service", err)
 }
 
-func (s *Store) span(ctx context.Context) (server.Span, error) {
+func (s *Store) readUptime(ctx context.Context) (server.Span, error) {
 	client, err := s.login.get(ctx)
 	if err != nil {
 		return server.Span{}, err

@@ -12,10 +12,10 @@ import (
 // deletes checks that a deleted token has no entries left, and no longer counts against the quota.
 // It also checks that the secret is stored unchanged.
 func deletes(s *suite) {
-	by, secret := s.address(), bytes.Repeat([]byte{0, 'x', 0xff, '\n'}, 8)
+	by, secret := s.unusedAddress(), bytes.Repeat([]byte{0, 'x', 0xff, '\n'}, 8)
 	var list []string
 	for range Quota().Tokens {
-		token := s.unused()
+		token := s.unusedToken()
 		if err := s.Create(s.ctx, token, server.NewToken{Size: 1, By: by, Secret: secret}); err != nil {
 			s.Fatal(err)
 		}
@@ -26,7 +26,7 @@ func deletes(s *suite) {
 	if dir := s.load(list[0]); !bytes.Equal(dir.Secret, secret) || dir.By != by {
 		s.Errorf("kept: %q, by %q", dir.Secret, dir.By)
 	}
-	if dir := s.load(s.token(1)); len(dir.Secret) != 0 || dir.By != "" {
+	if dir := s.load(s.createToken(1)); len(dir.Secret) != 0 || dir.By != "" {
 		s.Errorf("a token without a secret has %q, by %q", dir.Secret, dir.By)
 	}
 	waiting := make(chan error, 1)
@@ -38,7 +38,7 @@ func deletes(s *suite) {
 	if err := <-waiting; !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("who waited: %v", err)
 	}
-	for what, err := range map[string]error{"load": s.err(s.Load(s.ctx, list[0])), "again": s.Delete(s.ctx, list[0]), "no such": s.Delete(s.ctx, s.unused())} {
+	for what, err := range map[string]error{"load": s.err(s.Load(s.ctx, list[0])), "again": s.Delete(s.ctx, list[0]), "no such": s.Delete(s.ctx, s.unusedToken())} {
 		if !errors.Is(err, server.ErrUnknownToken) {
 			s.Errorf("%s: %v", what, err)
 		}
@@ -46,7 +46,7 @@ func deletes(s *suite) {
 	if dir := s.load(list[1]); len(dir.Entries) != 2 {
 		s.Errorf("another token: %+v", dir)
 	}
-	if _, err := s.tokenBy(s, by, 1); err != nil {
+	if _, err := s.createTokenAs(s, by, 1); err != nil {
 		s.Errorf("a token in its place: %v", err)
 	}
 }
@@ -56,9 +56,9 @@ func (s *suite) err(_ server.Directory, err error) error { return err }
 // deleteRaces deletes a token while members register. No entries may be left, and the deletion must
 // succeed, and release the quota, exactly once.
 func deleteRaces(s *suite) {
-	by := s.address()
+	by := s.unusedAddress()
 	for range 10 {
-		token, err := s.tokenBy(s, by, 1)
+		token, err := s.createTokenAs(s, by, 1)
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -73,7 +73,7 @@ func deleteRaces(s *suite) {
 				}
 			})
 			all.Go(func() {
-				if err := s.late(token, i+1); err != nil && !errors.Is(err, server.ErrUnknownToken) {
+				if err := s.registerLater(token, i+1); err != nil && !errors.Is(err, server.ErrUnknownToken) {
 					s.Error(err)
 				}
 			})
@@ -84,7 +84,7 @@ func deleteRaces(s *suite) {
 		}
 	}
 	for i := range Quota().Tokens + 1 {
-		if _, err := s.tokenBy(s, by, 1); errors.Is(err, server.ErrQuota) != (i == Quota().Tokens) {
+		if _, err := s.createTokenAs(s, by, 1); errors.Is(err, server.ErrQuota) != (i == Quota().Tokens) {
 			s.Errorf("token %d: %v", i+1, err)
 		}
 	}

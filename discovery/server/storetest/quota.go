@@ -22,23 +22,23 @@ func Quota() server.Quota {
 
 var addresses atomic.Uint64
 
-// address returns an unused address.
-func (s *suite) address() string {
+// unusedAddress returns an unused address.
+func (s *suite) unusedAddress() string {
 	return fmt.Sprintf("2001:db8:%x:%x::/64", uint16(time.Now().UnixNano()), addresses.Add(1))
 }
 
-// tokenBy creates a token on behalf of an address, on the given instance.
-func (s *suite) tokenBy(at server.Store, by string, size int) (string, error) {
-	token := s.unused()
+// createTokenAs creates a token on behalf of an address, on the given instance.
+func (s *suite) createTokenAs(at server.Store, by string, size int) (string, error) {
+	token := s.unusedToken()
 	return token, at.Create(s.ctx, token, server.NewToken{Size: size, By: by})
 }
 
 // quotaOfTokens checks that the number of tokens per address is limited, and that expired tokens no
 // longer count.
 func quotaOfTokens(s *suite) {
-	by := s.address()
+	by := s.unusedAddress()
 	for i := range Quota().Tokens + 1 {
-		token, err := s.tokenBy(s.all[i%len(s.all)], by, 1)
+		token, err := s.createTokenAs(s.all[i%len(s.all)], by, 1)
 		if full := i == Quota().Tokens; errors.Is(err, server.ErrQuota) != full || (err != nil) != full {
 			s.Errorf("token %d: %v", i+1, err)
 		}
@@ -46,13 +46,13 @@ func quotaOfTokens(s *suite) {
 			s.Errorf("it is of %q, want %q", s.load(token).By, by)
 		}
 	}
-	if _, err := s.tokenBy(s, s.address(), 1); err != nil {
+	if _, err := s.createTokenAs(s, s.unusedAddress(), 1); err != nil {
 		s.Errorf("another address: %v", err)
 	}
 	if _, err := s.Expire(s.ctx, time.Now().Add(time.Hour), time.Time{}); err != nil {
 		s.Fatal(err)
 	}
-	if _, err := s.tokenBy(s, by, 1); err != nil {
+	if _, err := s.createTokenAs(s, by, 1); err != nil {
 		s.Errorf("when the others have expired: %v", err)
 	}
 }
@@ -60,12 +60,12 @@ func quotaOfTokens(s *suite) {
 // quotaRaces checks that an address cannot exceed its quota by sending concurrent requests to
 // several instances.
 func quotaRaces(s *suite) {
-	by := s.address()
+	by := s.unusedAddress()
 	var all sync.WaitGroup
 	var made atomic.Int64
 	for i := range 12 {
 		all.Go(func() {
-			_, err := s.tokenBy(s.all[i%len(s.all)], by, 1)
+			_, err := s.createTokenAs(s.all[i%len(s.all)], by, 1)
 			if err == nil {
 				made.Add(1)
 			} else if !errors.Is(err, server.ErrQuota) {
@@ -82,13 +82,13 @@ func quotaRaces(s *suite) {
 // quotaOfBytes checks that initial members are charged when the token is created, and are never
 // rejected. Later entries are charged from their registration until their removal.
 func quotaOfBytes(s *suite) {
-	by := s.address()
-	if _, err := s.tokenBy(s, by, 99); !errors.Is(err, server.ErrQuota) {
+	by := s.unusedAddress()
+	if _, err := s.createTokenAs(s, by, 99); !errors.Is(err, server.ErrQuota) {
 		s.Errorf("a token of 99: %v", err)
 	}
 	var list []string
 	for range 3 {
-		token, err := s.tokenBy(s, by, 1)
+		token, err := s.createTokenAs(s, by, 1)
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -99,12 +99,12 @@ func quotaOfBytes(s *suite) {
 	for _, token := range list[1:] {
 		s.put(token, "1")
 	}
-	other, err := s.tokenBy(s, s.address(), 1)
+	other, err := s.createTokenAs(s, s.unusedAddress(), 1)
 	if err != nil {
 		s.Fatal(err)
 	}
 	s.put(other, "1")
-	if err := s.late(other, 2); err != nil {
+	if err := s.registerLater(other, 2); err != nil {
 		s.Errorf("a token of another address: %v", err)
 	}
 	for id := range last {
@@ -122,7 +122,7 @@ func (s *suite) fill(token string) (n int) {
 	s.Helper()
 	before := s.load(token).Index
 	for ; n < 1000; n++ {
-		err := s.late(token, n+2)
+		err := s.registerLater(token, n+2)
 		if errors.Is(err, server.ErrQuota) {
 			break
 		}
@@ -138,7 +138,7 @@ func (s *suite) fill(token string) (n int) {
 	return n
 }
 
-func (s *suite) late(token string, id int) error {
+func (s *suite) registerLater(token string, id int) error {
 	value := fmt.Sprintf("late%d=http://h%d.%s:1", id, id, strings.Repeat("x", 1000))
 	_, _, err := s.Register(s.ctx, token, fmt.Sprintf("%x", id), value, limit)
 	return err

@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// patience limits every wait. It is reached only if a test fails.
-const patience = 30 * time.Second
+// testTimeout limits every wait. It is reached only if a test fails.
+const testTimeout = 30 * time.Second
 
 // Run runs all tests against a store that is configured with Quota. Each test uses new tokens. If
 // several stores are given, they must be instances that share their data.
@@ -28,7 +28,7 @@ func Run(t *testing.T, stores ...server.Store) {
 		"Delete": deletes, "DeleteRaces": deleteRaces, "Idle": idle, "Touch": touches, "Alive": alive, "Totals": totals,
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 			defer cancel()
 			test(&suite{t, stores[0], stores, ctx})
 		})
@@ -44,17 +44,17 @@ type suite struct {
 
 var tokens atomic.Uint64
 
-// token creates a new token.
-func (s *suite) token(size int) string {
+// createToken creates a new token.
+func (s *suite) createToken(size int) string {
 	s.Helper()
-	token := s.unused()
+	token := s.unusedToken()
 	if err := s.Create(s.ctx, token, server.NewToken{Size: size}); err != nil {
 		s.Fatal(err)
 	}
 	return token
 }
 
-func (s *suite) unused() string {
+func (s *suite) unusedToken() string {
 	return fmt.Sprintf("%016x%016x", time.Now().UnixNano(), tokens.Add(1))
 }
 
@@ -82,7 +82,7 @@ func (s *suite) load(token string) server.Directory {
 }
 
 func register(s *suite) {
-	token := s.token(3)
+	token := s.createToken(3)
 	empty := s.load(token)
 	if empty.Size != 3 || len(empty.Entries) != 0 || empty.Index == 0 || empty.Created == 0 || empty.Created > empty.Index || empty.Complete() {
 		s.Errorf("a fresh token: %+v", empty)
@@ -98,7 +98,7 @@ func register(s *suite) {
 }
 
 func places(s *suite) {
-	token := s.token(3)
+	token := s.createToken(3)
 	ids := []string{"ff", "1", "b", "0", "ffffffffffffffff"}
 	for _, id := range ids {
 		s.put(token, id)
@@ -116,7 +116,7 @@ func places(s *suite) {
 }
 
 func refused(s *suite) {
-	token := s.token(2)
+	token := s.createToken(2)
 	a := s.put(token, "a")
 	before := s.load(token)
 	for _, c := range []struct {
@@ -149,7 +149,7 @@ func refused(s *suite) {
 }
 
 func remove(s *suite) {
-	token := s.token(2)
+	token := s.createToken(2)
 	s.put(token, "a")
 	for _, full := range []bool{false, true} {
 		if _, index, err := s.Remove(s.ctx, token, "a"); !errors.Is(err, server.ErrFounder) || index != s.load(token).Index {
@@ -174,7 +174,7 @@ func remove(s *suite) {
 
 // removeRaces checks that exactly one of several concurrent removals succeeds.
 func removeRaces(s *suite) {
-	token := s.token(1)
+	token := s.createToken(1)
 	s.put(token, "1")
 	for range 20 {
 		s.put(token, "2")
@@ -198,7 +198,7 @@ func removeRaces(s *suite) {
 }
 
 func unknown(s *suite) {
-	for _, token := range []string{"", strings.Repeat("0", 32), s.token(1)[:31]} {
+	for _, token := range []string{"", strings.Repeat("0", 32), s.createToken(1)[:31]} {
 		_, load := s.Load(s.ctx, token)
 		_, _, register := s.Register(s.ctx, token, "1", value("1"), limit)
 		_, _, remove := s.Remove(s.ctx, token, "1")
@@ -211,7 +211,7 @@ func unknown(s *suite) {
 }
 
 func waits(s *suite) {
-	token, other := s.token(3), s.token(3)
+	token, other := s.createToken(3), s.createToken(3)
 	before := s.load(token).Index
 	if err := s.Wait(s.ctx, token, before-1); err != nil {
 		s.Errorf("for the past: %v", err)
@@ -235,7 +235,7 @@ func waits(s *suite) {
 }
 
 func waitEnds(s *suite) {
-	token := s.token(3)
+	token := s.createToken(3)
 	ctx, cancel := context.WithCancel(s.ctx)
 	ended := make(chan error)
 	go func() { ended <- s.Wait(ctx, token, s.load(token).Index) }()
@@ -270,7 +270,7 @@ func (s *suite) race(n int, want error, token string, of func(id string) (as, va
 }
 
 func oneIsCreated(s *suite) {
-	token := s.token(3)
+	token := s.createToken(3)
 	won := s.race(20, server.ErrExists, token, func(id string) (string, string) { return "1", value(id) })
 	if dir := s.load(token); len(won) != 1 || len(dir.Entries) != 1 || dir.Entries[0].Value != value(won[0]) {
 		s.Errorf("%v won: %+v", won, dir)
@@ -278,7 +278,7 @@ func oneIsCreated(s *suite) {
 }
 
 func oneName(s *suite) {
-	token := s.token(3)
+	token := s.createToken(3)
 	won := s.race(20, server.ErrClash, token, func(id string) (string, string) { return id, "same=http://h" + id + ":1" })
 	if dir := s.load(token); len(won) != 1 || len(dir.Entries) != 1 || dir.Entries[0].ID != won[0] {
 		s.Errorf("%v won: %+v", won, dir)
@@ -287,7 +287,7 @@ func oneName(s *suite) {
 
 func together(s *suite) {
 	const members = 40
-	token := s.token(3)
+	token := s.createToken(3)
 	won := s.race(members, nil, token, func(id string) (string, string) { return id, value(id) })
 	dir := s.load(token)
 	if len(won) != members || len(dir.Entries) != members || dir.Index != dir.Entries[members-1].Index {
@@ -298,7 +298,7 @@ func together(s *suite) {
 func expire(s *suite) {
 	fresh := time.Now().Add(-time.Hour)
 	late := time.Now().Add(time.Hour)
-	full, open := s.token(1), s.token(2)
+	full, open := s.createToken(1), s.createToken(2)
 	s.put(full, "1")
 	s.put(full, "2")
 	s.put(open, "1")
@@ -325,7 +325,7 @@ func expire(s *suite) {
 // expireRaces checks that a token which becomes complete during Expire keeps all its entries.
 func expireRaces(s *suite) {
 	for range 10 {
-		token := s.token(2)
+		token := s.createToken(2)
 		s.put(token, "1")
 		var all sync.WaitGroup
 		var registered error
@@ -347,7 +347,7 @@ func expireRaces(s *suite) {
 
 // long checks that long values are stored unchanged.
 func long(s *suite) {
-	token := s.token(1)
+	token := s.createToken(1)
 	odd := strings.Repeat("a\"\\<&>\u00e9\u2028 %41+\x00\n", 200) + "=http://h:1"
 	if _, _, err := s.Register(s.ctx, token, "1", odd, limit); err != nil {
 		s.Fatal(err)

@@ -14,7 +14,7 @@ func totals(s *suite) {
 		return t
 	}
 	before := count()
-	full, open := s.token(1), s.token(5)
+	full, open := s.createToken(1), s.createToken(5)
 	for _, id := range []string{"1", "2", "3"} { // the initial member, and two later hosts
 		s.put(full, id)
 	}
@@ -22,7 +22,7 @@ func totals(s *suite) {
 	s.put(open, "2")
 	var rest []string
 	for range 150 { // more than fit into one etcd transaction
-		rest = append(rest, s.token(2))
+		rest = append(rest, s.createToken(2))
 	}
 	after := count()
 	if after.Complete != before.Complete+1 || after.Incomplete != before.Incomplete+151 || after.Awaited != before.Awaited+3+300 {

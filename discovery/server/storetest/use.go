@@ -12,7 +12,7 @@ const day = 24 * time.Hour
 // touches checks that the last use is stored with the precision of a day, and does not change the
 // index. A registration counts as a use.
 func touches(s *suite) {
-	token := s.token(1)
+	token := s.createToken(1)
 	today := server.UseDay(time.Now())
 	s.put(token, "1")
 	before := s.load(token)
@@ -32,7 +32,7 @@ func touches(s *suite) {
 	if after := s.load(token); after.Used.Before(today) {
 		s.Errorf("a registration is no use: %v", after.Used)
 	}
-	if err := s.Touch(s.ctx, s.unused(), old); !errors.Is(err, server.ErrUnknownToken) {
+	if err := s.Touch(s.ctx, s.unusedToken(), old); !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("no such token: %v", err)
 	}
 }
@@ -41,10 +41,10 @@ func touches(s *suite) {
 // count against the quota.
 func idle(s *suite) {
 	now := time.Now()
-	by := s.address()
+	by := s.unusedAddress()
 	var list []string
 	for range Quota().Tokens {
-		token, err := s.tokenBy(s, by, 1)
+		token, err := s.createTokenAs(s, by, 1)
 		if err != nil {
 			s.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func idle(s *suite) {
 	}
 	s.load(used)
 	s.load(open)
-	if _, err := s.tokenBy(s, by, 1); err != nil {
+	if _, err := s.createTokenAs(s, by, 1); err != nil {
 		s.Errorf("a token in its place: %v", err)
 	}
 }
