@@ -67,7 +67,7 @@ func isOff(value string) bool {
 	return false
 }
 
-// secretPattern matches the part of an option from which on it may contain a secret. "user" is included
+// secretPattern matches a word that suggests a secret, and the rest of the option after it. "user" is included
 // because the value of --user may contain a password.
 var secretPattern = regexp.MustCompile(`(?i)(password|user|secret).*`)
 

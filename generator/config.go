@@ -31,8 +31,8 @@ type Config struct {
 	Vars  map[string]string // variables of all files; the last assignment wins
 	Lines []Assignment      // the assignments of all files, in order
 	Slips []Slip            // lines that are valid, but that systemd probably does not read as their author intended
-	// Lost reports that systemd would drop settings, because it cannot read or parse a file. A bad line
-	// that leaves the others intact does not set it.
+	// Lost reports that systemd would drop settings, because it cannot read or parse a file. It is false if systemd
+	// would skip only the invalid lines.
 	Lost bool
 }
 

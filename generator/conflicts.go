@@ -22,7 +22,8 @@ var preservedFlags = []string{"name", "data-dir", "wal-dir", "initial-advertise-
 
 // Check returns an error that explains why a drop-in for the unit would have no effect on its etcd, or nil
 // if the drop-in would work. A flag on etcd's command line overrides the variable of the same name. Since
-// 3.4, etcd refuses to start if both are set.
+// 3.4, etcd refuses to start if both are set. Here and in the other methods of Unit, ownFile is the environment file
+// that elastic-etcd itself writes for the unit, which is ignored.
 func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
 	if err := u.checkComments(ownFile); err != nil {
 		return err
@@ -143,7 +144,7 @@ func etcdVariablesIn(env map[string]string) map[string]string {
 	return vars
 }
 
-// Beaten lists the variables of c that an EnvironmentFile= of the unit overrides with a different value.
+// Beaten returns the overridden variables: those of c that an EnvironmentFile= of the unit sets to a different value.
 // An EnvironmentFile= takes precedence over the Environment= lines of a drop-in.
 func (u Unit) Beaten(c joiner.EtcdConfig, ownFile string) []string {
 	files := u.fromFiles(ownFile)
@@ -168,8 +169,8 @@ func (u Unit) Beats(c joiner.EtcdConfig, ownFile string) bool {
 }
 
 // Outranked reports whether a drop-in that sorts after elastic-etcd's, such as the override.conf of
-// systemctl edit, mentions variables of etcd. Only an EnvironmentFile= can override the Environment= lines
-// of such a drop-in.
+// systemctl edit, mentions variables of etcd. elastic-etcd must then write its settings to an environment file, because
+// only an EnvironmentFile= can override the Environment= lines of such a drop-in.
 func (u Unit) Outranked() bool {
 	return slices.ContainsFunc(u.DropIns, func(path string) bool {
 		if filepath.Base(path) <= DropInName {

@@ -13,11 +13,11 @@ type State struct {
 	File              string    // as systemctl is-enabled prints it
 	Status            string    // the line "Status:" of systemctl status
 	Queued            bool      // the unit has a job, which may be waiting for other units
-	Since             time.Time // when it entered this state
-	Invocation        string    // systemd's ID of its last start
-	MainStarted       uint64    // when its ExecStart= last began, in microseconds since the boot
+	Since             time.Time // when the unit entered this state
+	Invocation        string    // systemd's ID of the unit's last start
+	MainStarted       uint64    // when ExecStart= last began, in microseconds since the boot
 	MainStatus        int32     // the exit status of ExecStart=, or the signal that killed it
-	Outcome           Outcome   // of its last start
+	Outcome           Outcome   // the result of the last start
 }
 
 // Masked reports whether the unit is masked, either permanently or until the next boot.

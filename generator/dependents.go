@@ -168,8 +168,9 @@ func startedBefore(p properties) []string {
 	return slices.DeleteFunc(p.list("After"), func(unit string) bool { return !slices.Contains(pulledIn, unit) })
 }
 
-// wouldStart reports whether the next start of the unit with the properties own would also start other. A
-// target that is only wanted, such as network-online.target, is ignored because it matters only at boot.
+// wouldStart reports whether the next start of a unit would also start the unit named other. The parameter own holds
+// the properties of the first unit. A target that is only wanted, such as network-online.target, is ignored because it
+// matters only at boot.
 func (g *unitGraph) wouldStart(own properties, other string) bool {
 	required := slices.Contains(slices.Concat(own.list("Requires"), own.list("BindsTo")), other)
 	if !required && !runsWorkload(other) {

@@ -14,7 +14,7 @@ import (
 
 // If a mount that a unit requires fails, systemd cancels the start of the unit, and does not retry it:
 // neither because of Restart=, nor when the disk appears. systemd does start the unit's OnFailure= unit,
-// so the generator points that to a unit that waits for the disk. Using Wants= in place of
+// so the generator sets OnFailure= to a unit that waits for the disk and then starts etcd. Using Wants= in place of
 // RequiresMountsFor= would not help, because StateDirectory= and WorkingDirectory= also require their
 // mounts.
 

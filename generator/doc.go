@@ -2,7 +2,8 @@
 //
 // Generate is the systemd.generator(7), which runs at each boot and each reload. It reads the host's
 // configuration (ReadConfig, ReadCmdline) and writes the drop-in that makes etcd's unit run elastic-etcd
-// before every start. The exported API calls this drop-in the "wiring".
+// before every start. The exported API calls this drop-in the "wiring". In that run, elastic-etcd makes its "decision":
+// whether etcd bootstraps a cluster, joins one, resumes with its data, or must not start.
 //
 // Manager talks to systemd over D-Bus to query, start, stop and reload units.
 //

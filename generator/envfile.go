@@ -12,7 +12,7 @@ import (
 
 // environment returns the variables of the unit's process, as far as they can be determined from files. An
 // EnvironmentFile= overrides Environment=, and a later file overrides an earlier one (systemd.exec(5)).
-// The file except, and files that cannot be read, are skipped.
+// It skips files that cannot be read, and the file that the parameter except names.
 func (u Unit) environment(except string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, u.Environment)
@@ -22,7 +22,7 @@ func (u Unit) environment(except string) map[string]string {
 	return all
 }
 
-// fromFiles returns the variables that a drop-in cannot override.
+// fromFiles returns the variables from the unit's environment files, which a drop-in's Environment= cannot override.
 func (u Unit) fromFiles(except string) map[string]string {
 	files := u
 	files.Environment = nil

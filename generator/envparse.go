@@ -195,7 +195,8 @@ func isBlank(c byte) bool { return c == ' ' || c == '\t' }
 func isNewline(c byte) bool { return c == '\n' || c == '\r' }
 
 // parseEnvFile returns the variables that systemd reads from an EnvironmentFile=. It returns nil if
-// systemd would reject the file, and omits variables with invalid names. For joined, see envParser.
+// systemd would reject the file, and omits variables with invalid names. The parameter joined sets
+// envParser.joinsComments.
 func parseEnvFile(text string, joined bool) map[string]string {
 	p := envParser{joinsComments: joined}
 	p.read(text)

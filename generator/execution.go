@@ -10,19 +10,19 @@ import (
 type Execution struct {
 	Before     [][]string // the ExecStartPre= commands, without those of elastic-etcd
 	Privileged bool       // file permissions do not restrict the process
-	OwnRoot    bool       // RootDirectory= or RootImage=
+	OwnRoot    bool       // it has a root directory of its own (RootDirectory= or RootImage=)
 	OwnNetwork bool       // it has a network namespace of its own
-	OwnDomain  bool       // SELinuxContext=
+	OwnDomain  bool       // it has an SELinux domain of its own (SELinuxContext=)
 
-	Decider     string   // the path of the elastic-etcd that systemd runs before each start, or ""
+	Decider     string   // the path of the elastic-etcd binary that systemd runs before each start, or ""
 	Credentials []string // the files of LoadCredential=, which systemd reads
 
 	EnvironmentFiles []string // the environment files without the prefix -, which must exist
 
 	Managed  []string // StateDirectory= and similar directories, which systemd creates for the unit's user
 	Mounted  []string // paths at which the process sees other files than the host does
-	Hidden   []string // ProtectHome= and InaccessiblePaths=
-	ReadOnly bool     // ProtectSystem=strict
+	Hidden   []string // paths that ProtectHome= or InaccessiblePaths= hides from the process
+	ReadOnly bool     // the file system is read-only for the process (ProtectSystem=strict)
 	Writable []string // ReadWritePaths= and other exceptions to ReadOnly
 }
 

@@ -20,7 +20,7 @@ var unitDirs = []string{
 }
 
 // quadletDirs hold the files that Podman's generator turns into units. All generators
-// run at the same time, so its units may not exist yet.
+// run at the same time, so those units may not exist yet when our generator runs.
 var quadletDirs = []string{"/etc/containers/systemd", "/run/containers/systemd", "/usr/share/containers/systemd"}
 
 // searchPath returns the unit directories of the manager that runs the generator.

@@ -21,8 +21,8 @@ type Host struct {
 // without a configuration, in the initrd, or if the kernel command line disables it.
 //
 // An invalid or unreadable configuration is an error, and so is a missing unit. The drop-in then prevents
-// etcd from starting, because etcd must not start with its default settings. A Slip is an error too, but
-// the normal drop-in is still written, so that a member with data can resume.
+// etcd from starting, because etcd must not start with its default settings. A likely syntax error (a Slip) is reported
+// too, but the normal drop-in is still written, so that a member with data can resume.
 func Generate(h Host, normal string, others ...string) error {
 	initrd, _ := exists(filepath.Join(h.Root, "/etc/initrd-release"))
 	if initrd || slices.Contains(h.Environ, "SYSTEMD_IN_INITRD=1") {

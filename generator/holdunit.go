@@ -8,8 +8,8 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 )
 
-// HoldUnit is the unit that takes the restart lock. It delays a shutdown until this host's etcd can stop
-// safely.
+// HoldUnit is the unit that runs "elastic-etcd hold", which takes the restart lock. It delays a shutdown until this
+// host's etcd can stop safely.
 const HoldUnit = "elastic-etcd-hold.service"
 
 // HoldStopsAlone reports whether HoldUnit is being stopped on its own: this process belongs to it, and

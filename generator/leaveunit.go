@@ -11,7 +11,8 @@ import (
 	"github.com/coreos/go-systemd/v22/unit"
 )
 
-// LeaveUnit is the unit that removes the member of a group host from its cluster when the host powers off.
+// LeaveUnit is the unit that removes this host's member from the cluster when the host powers off. It is only used on
+// the hosts of a group (--group), which a cloud creates and destroys.
 const LeaveUnit = "elastic-etcd-leave.service"
 
 // leaveName is the drop-in that pulls in LeaveUnit.
@@ -27,8 +28,8 @@ func inGroup(setting func(flag string) string) bool {
 // which starts it on a host where --group was set while etcd was already running.
 //
 // The drop-in also restarts etcd after exit status 0. etcd exits with that status when it learns that its
-// member was removed: after an eviction, or after a power-off that left no departure record. The host only
-// rejoins at the next start of etcd, and nobody logs in to a group host to start it.
+// member was removed: after an eviction, or after a power-off at which the host removed the member but could not record
+// that on its disk. The host only rejoins at the next start of etcd, and nobody logs in to a group host to start it.
 func (j generatorRun) writeLeaveDropIns() error {
 	if !inGroup(j.setting) {
 		return nil

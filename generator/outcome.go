@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Outcome is what systemd has recorded about the last start of a service. Some fields may be left over
-// from an earlier start, which their timestamps reveal.
+// Outcome is what systemd has recorded about the last start of a service. Some fields may be left over from an earlier
+// start. Compare their timestamps to find out.
 type Outcome struct {
 	Result string // such as "exit-code", "timeout" or "oom-kill": see $SERVICE_RESULT in systemd.exec(5)
 	Main   Exit   // of ExecStart=

@@ -17,16 +17,16 @@ const etcdNice = -10
 // permissions records which priorities the kernel allows a child of systemd to set.
 type permissions struct{ nice, ioPriority bool }
 
-// These match the lines with which a unit sets its own priority for a resource.
+// These patterns match the lines with which a unit sets its own priority for a resource.
 var (
 	ownCPUPriority    = regexp.MustCompile(`(?m)^\s*(Nice|CPUWeight|CPUShares|CPUSchedulingPolicy)\s*=`)
 	ownIOPriority     = regexp.MustCompile(`(?m)^\s*(IOSchedulingClass|IOSchedulingPriority|IOWeight|BlockIOWeight)\s*=`)
 	ownMemoryPriority = regexp.MustCompile(`(?m)^\s*OOMScoreAdjust\s*=`)
 )
 
-// priorities returns the settings that give etcd priority over other processes. texts are the unit file
-// and its drop-ins. If they contain any setting for a resource, that resource is left alone, because a
-// weight would take precedence over the unit's own Nice=.
+// priorities returns the settings that give etcd priority over other processes. The parameter texts holds the contents
+// of the unit file and of its drop-ins. If these contain any setting for a resource, that resource is left alone,
+// because a weight would take precedence over the unit's own Nice=.
 //
 // No setting may prevent etcd from starting. If systemd is not allowed to set a weight or OOMScoreAdjust=,
 // it only logs that. But it can fail the start because of Nice= or the I/O class, so these two are only
@@ -55,8 +55,8 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 	return options
 }
 
-// writePriorityDropIn writes the priority drop-in if the configuration asks for it. file is the unit file.
-// The permissions are probed at each boot, because the same image may later run in a container.
+// writePriorityDropIn writes the priority drop-in if the configuration asks for it. The parameter file is the path of
+// the unit file. The permissions are probed at each boot, because the same image may later run in a container.
 func (j generatorRun) writePriorityDropIn(file string) error {
 	if j.setting("priority") != "yes" {
 		return nil

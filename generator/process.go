@@ -9,7 +9,8 @@ type Process struct {
 	Files   map[string]string // maps each variable that an EnvironmentFile= sets to that file
 }
 
-// Process returns what systemd would start if the unit did not have these environment files.
+// Process returns what systemd would start if the unit did not have the environment files in ownFiles, which are those
+// that elastic-etcd writes.
 func (u Unit) Process(ownFiles ...string) Process {
 	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return slices.Contains(ownFiles, file) })
 	p := Process{Environ: u.environment(""), Files: map[string]string{}}
@@ -22,7 +23,8 @@ func (u Unit) Process(ownFiles ...string) Process {
 	return p
 }
 
-// OnlyRoots returns the unit without the environment files that a user other than root can modify.
+// OnlyRoots returns a copy of the unit with only the trusted environment files: those that no user other than root can
+// modify.
 func (u Unit) OnlyRoots() Unit { return u.trusted() }
 
 // Expand returns the words to which systemd expands one word of a command.

@@ -39,7 +39,7 @@ func (u Unit) wrappedCommand() []string {
 	return nil
 }
 
-// assignment matches NAME=value without white space, at which words are split.
+// assignment matches a word of the form NAME=value. Commands are split at white space, so the value cannot contain any.
 var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=([^()"']*|\$\([^()"']*\))$`)
 
 func firstEtcd(words []string) (etcd string, found bool) {

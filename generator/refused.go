@@ -19,10 +19,11 @@ RestartForceExitStatus=
 `
 
 // KeepDown prevents systemd from restarting the unit after its ExecCondition= has failed, and reports
-// whether it has done so. It does nothing unless the unit is running its ExecCondition= now.
+// whether it has done so. It is meant for a refusal that needs an operator, and does nothing unless the unit is running
+// its ExecCondition= now.
 //
-// An exit status that makes systemd skip the unit would also leave it stopped. But systemctl start would
-// then return 0, and neither systemctl --failed nor OnFailure= would notice.
+// ExecCondition= could instead exit with a status that makes systemd skip the unit, which would also leave it stopped.
+// But systemctl start would then return 0, and neither systemctl --failed nor OnFailure= would notice.
 func KeepDown(ctx context.Context, unit string) (bool, error) {
 	m, err := Connect(ctx)
 	if err != nil {

@@ -38,7 +38,8 @@ func (w Written) mkdir() string {
 
 const snapshotUnit = "elastic-etcd-snapshot.service"
 
-// Sandboxes returns the sandboxed units that read the configuration. setting returns the value of a flag.
+// Sandboxes returns the sandboxed units that read the configuration. The function setting must return the configured
+// value of a flag.
 func Sandboxes(setting func(flag string) string) []Sandbox {
 	dir := func(flag string) Written { return Written{Flag: flag, Dir: setting(flag)} }
 	parent := func(flag string) Written {

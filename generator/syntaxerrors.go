@@ -18,11 +18,11 @@ type Slip struct {
 	Line int
 	Name string // of the variable
 	Why  string // the cause, and what to do. It never quotes the value, which may be a secret
-	// Doubtful marks a mere warning: the line may be intentional, or cannot harm the cluster. If etcd
+	// Doubtful is set if the Slip is only a warning: the line may be intentional, or cannot harm the cluster. If etcd
 	// would exit because of the value, the check of etcd's settings reports that.
 	Doubtful bool
-	Assigns  bool // systemd sets the variable, and does not ignore the line
-	Swallows bool // the value has absorbed the assignment of the member's name, of a path or of a URL
+	Assigns  bool // systemd sets the variable, instead of ignoring the line
+	Swallows bool // the value includes what was meant as a separate assignment of the member's name, a path or a URL
 }
 
 func (s Slip) Error() string { return fmt.Sprintf("%s:%d: %s %s", s.File, s.Line, s.Name, s.Why) }
@@ -100,8 +100,8 @@ type sourceLine struct {
 	line     int
 	name     string
 	assigns  bool   // the line has a "="
-	bare     []byte // the value, where both kinds of quotes protect
-	expanded []byte // the value, where only single quotes protect, as for expansion in a shell
+	bare     []byte // the value, with text in either kind of quotes replaced
+	expanded []byte // the value, with only text in single quotes replaced: what a shell would expand is left
 }
 
 // sourceLines returns the lines of a file as they were written, by tracing the states of systemd's parser.

@@ -19,7 +19,7 @@ type Beside struct {
 	Command     []string // absolute path first
 	Environment []string // NAME=value
 	// Again is an exit status after which systemd runs the command again, and does not mark the unit as
-	// failed. Without Again and Final, systemd does so only after a crash.
+	// failed. Without Again and Final, systemd runs the command again only after a crash.
 	//
 	// Deprecated: systemd 239 refuses a transient unit with a list of exit statuses. Let the command retry
 	// by itself.
@@ -112,7 +112,7 @@ func statuses(codes []int) exitStatuses {
 	return s
 }
 
-// BesideName returns the name of the transient unit for another unit.
+// BesideName returns the name of a helper unit that belongs to another unit: PREFIX-UNIT.service.
 func BesideName(prefix, unit string) string {
 	return prefix + "-" + strings.ReplaceAll(strings.TrimSuffix(unit, ".service"), "@", "-") + ".service"
 }

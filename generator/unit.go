@@ -12,9 +12,9 @@ type Unit struct {
 	Loaded           bool              // the unit file exists
 	Up               bool              // running or starting
 	Enabled          bool              // it starts at boot
-	Environment      map[string]string // of Environment= lines
+	Environment      map[string]string // from the Environment= lines
 	EnvironmentFiles []string          // in the order in which systemd reads them
-	Unset            []string          // of UnsetEnvironment=
+	Unset            []string          // the variables in UnsetEnvironment=
 	Decision         []string          // the command of elastic-etcd that runs before etcd, if the unit has one
 	Command          []string          // of the first ExecStart=, unexpanded; starts with the path of the program
 	Before           [][]string        // the commands of ExecStartPre=, in the same form
@@ -28,7 +28,7 @@ type Unit struct {
 	Execution        Execution
 	Stale            bool   // a file of the unit has changed since systemd read it
 	Wired            bool   // the unit runs elastic-etcd before each start
-	Deciding         bool   // systemd runs its ExecCondition= now
+	Deciding         bool   // systemd is running the unit's ExecCondition= now
 	MainPID          uint32 // 0 if it does not run
 	Invocation       string // systemd's ID of its last start
 

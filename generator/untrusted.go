@@ -65,8 +65,8 @@ func (u Unit) trusted() Unit {
 // Trusted returns the variables of the unit's process that only root can set.
 func (u Unit) Trusted() map[string]string { return u.trusted().environment("") }
 
-// Distrusted returns those of the named etcd flags whose value a user other than root may have set.
-// Setting ignores such values.
+// Distrusted filters a list of etcd flags. It returns the flags whose value a user other than root may have set.
+// Unit.Setting ignores such values.
 func (u Unit) Distrusted(names []string, ownFile string) []string {
 	var set []string
 	trusted := u.trusted()

@@ -23,10 +23,10 @@ const RetryPause = 5 * time.Second
 type Wiring struct {
 	Binary  string   // absolute path of elastic-etcd
 	Unit    string   // the unit of the drop-in
-	Patient bool     // extend the start timeout
+	Patient bool     // give etcd a longer start timeout than systemd's default
 	Dirs    []string // absolute paths that must be mounted before the start
 	Files   []string // EnvironmentFile= lines
-	Flags   []string // of elastic-etcd apply
+	Flags   []string // additional flags for elastic-etcd apply
 	Source  string   // origin of the configuration, for the comment in the file
 }
 
@@ -42,21 +42,22 @@ func (w Wiring) render() ([]byte, error) {
 
 // renderCommands returns the drop-in that makes a unit run elastic-etcd. The reasons for its settings are:
 //
-// The decision runs in ExecCondition=. Even if KeepDown has no effect, an exit status of 1 to 254 then
-// leaves etcd stopped after a refusal. systemd would always retry a failed ExecStartPre=.
+// elastic-etcd apply, which decides whether etcd starts, runs in ExecCondition=. If it refuses the start and KeepDown
+// has no effect, it can still leave etcd stopped by exiting with a status from 1 to 254. In ExecStartPre=, systemd
+// would retry every failure.
 //
-// The start limit is disabled. Each attempt that ends in waiting counts as a start, so a limit would stop
-// the retries permanently.
+// The start limit is disabled. An attempt counts as a start even if it only finds that the host must wait, so a limit
+// would stop the retries permanently.
 //
-// etcd waits until its disks are mounted. An empty data directory looks like a lost disk, and the member
-// would be replaced.
+// etcd waits until its disks are mounted. Otherwise the empty data directory would look like a lost disk, and the
+// member would be replaced.
 //
 // The start timeout is extended. A joining etcd is only ready once it has applied the leader's snapshot.
 // That may take longer than systemd's default of 90 s, and each new start would download the snapshot
 // again.
 //
-// The promotion needs a running etcd. It continues in a separate unit, because a failed ExecStartPost=
-// would stop etcd.
+// A learner can only be promoted once its etcd runs, so ExecStartPost= starts the promotion. That continues in a
+// separate unit, because a failed ExecStartPost= would stop etcd.
 func (w Wiring) renderCommands() ([]byte, error) {
 	decide := []string{"+" + w.Binary, "apply", "--gate", "--promotes", "--unit=" + w.Unit}
 	promote := []string{"-+" + w.Binary, "promote", "--no-block", "--unit=" + w.Unit}
@@ -102,7 +103,7 @@ func (w Wiring) renderCommands() ([]byte, error) {
 // onlyApply are the flags of apply that promote does not have.
 var onlyApply = []string{"runtime-dir", "root", "no-reload", "env-file", "standby", "promotes", "retry", "metrics-dir", "gate", "await-mounts"}
 
-// forPromote removes the flags that only apply accepts. Given one of them, promote would exit immediately,
+// forPromote removes the flags that only the command apply accepts. Given one of them, promote would exit immediately,
 // and this host would remain a learner.
 func forPromote(flags []string) []string {
 	return slices.DeleteFunc(slices.Clone(flags), func(flag string) bool {

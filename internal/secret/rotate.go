@@ -31,7 +31,7 @@ func (all CAs) IDs() (ids []string) {
 	return ids
 }
 
-// after is the prefix of the organizational unit that names a member's previous secret.
+// after is the prefix of a certificate's organizational unit (OU) that names the member's previous secret.
 const after = "after "
 
 // After records in the certificate which secret the member signed with before. This is the only way to find out which

@@ -20,7 +20,7 @@ const (
 	family      = "elastic-etcd-"
 	prefix      = family + "1-"
 	keySize     = 32
-	checksumLen = 3 // bytes; with them, the text needs no padding
+	checksumLen = 3 // bytes; with this length, the base32 text needs no padding
 )
 
 // encoding uses neither capital letters nor digits that look like letters.

@@ -5,7 +5,8 @@ import (
 	"crypto/sha256"
 )
 
-// DownSinceKeys returns the keys that sign the down-since records of unreachable members, one key for each secret.
+// DownSinceKeys returns the keys that sign the records of how long a member has been unreachable. There is one key for
+// each secret.
 func (all CAs) DownSinceKeys() [][]byte { return all.keysFor("elastic-etcd 1 silence") }
 
 // SuccessionKeys returns the keys that sign the statement that a restored cluster succeeds another, one key for each

@@ -24,11 +24,12 @@ type Config struct {
 	ForChange bool   // the command may change the membership, or data
 	// Overridden lists the flags that the command line or the environment sets.
 	Overridden []string
-	// Secret replaces the secret file while setup checks a draft, because setup installs that file later.
+	// Secret is used in place of the secret file while setup checks a configuration that it has not installed yet (a draft).
 	Secret *secret.Source
-	// PlannedUnit likewise replaces the unit, on a host that has none yet.
+	// PlannedUnit is likewise used in place of etcd's unit, on a host that has none yet.
 	PlannedUnit *generator.Unit
-	// Provisional makes the checks accept whatever a start of etcd would wait for, as setup does.
+	// Provisional makes the checks accept a missing address or DNS record, for which a start of etcd would wait. setup
+	// sets it.
 	Provisional bool
 
 	files     generator.Config

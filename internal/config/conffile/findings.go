@@ -87,7 +87,7 @@ func checkKernel(k generator.Cmdline, known []string) []Finding {
 
 func locationOf(l generator.Assignment) string { return fmt.Sprintf("%s:%d", l.File, l.Line) }
 
-// Names are the settings that elastic-etcd has.
+// Names lists the valid names of elastic-etcd's settings.
 type Names struct {
 	Variables []string
 	// KernelFlags are the flags that the kernel command line may set.
@@ -96,7 +96,8 @@ type Names struct {
 
 // Typos returns a message for each environment variable that has no effect because it is a misspelling of a variable of
 // elastic-etcd. It leaves out the variables that c sets, because those are reported with their file and line. c may be
-// nil. Most environments have no candidates, so known is only called on demand.
+// nil. Most environments have no candidates, so the function known, which lists the valid names, is only called on
+// demand.
 func Typos(env environ.Vars, c *Config, known func() []string) (messages []string) {
 	known = sync.OnceValue(known)
 	for _, kv := range env {

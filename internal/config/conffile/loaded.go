@@ -36,7 +36,8 @@ func (c *Config) CheckListed(u generator.Unit) error {
 	return nil
 }
 
-// decidesByVariables reports whether a command is apply, with no setting on its command line.
+// decidesByVariables reports whether a command is elastic-etcd apply with no setting on its command line, so that all
+// its settings come from variables.
 func decidesByVariables(command []string) bool {
 	isSetting := func(word string) bool {
 		return word != "--gate" && word != "--promotes" && !strings.HasPrefix(word, "--unit=")

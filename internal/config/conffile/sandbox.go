@@ -49,7 +49,7 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 	return all
 }
 
-// readOnlyBy maps a unit to the flags that name files which only some units read.
+// readOnlyBy maps a unit to the flags that name the files which it reads in addition to Paths.Reads.
 var readOnlyBy = map[string][]string{
 	"elastic-etcd-maintain.service": {"endpoints-run"},
 	"elastic-etcd-snapshot.service": {"snapshot-run", "snapshot-recipient"},

@@ -61,7 +61,7 @@ func (c *Config) completeEnv(env environ.Vars, u generator.Unit) environ.Vars {
 		complete = slices.DeleteFunc(complete, func(kv string) bool { return strings.HasPrefix(kv, name+"=") })
 		complete = append(complete, name+"="+configured.Get(name))
 	}
-	if other := complete.Get(unit); other != "" && other != c.Unit { // a copy of the unit for another etcd
+	if other := complete.Get(unit); other != "" && other != c.Unit { // this unit is a copy that serves another etcd on the host
 		return env
 	}
 	return complete

@@ -17,12 +17,12 @@ import (
 // addressHistory describes the addresses that this host's member had before. It is zero for a host without data.
 type addressHistory struct {
 	entry    address.Host    // the member's peer URL in its data
-	resolved address.Host    // entry with the addresses of its name, and with its name in the list
+	resolved address.Host    // the same host, with its addresses from DNS and its member name from the host list
 	others   []joiner.Member // the other members in its data
-	peers    []address.Host  // their hosts, if this one lacks its address and so needs a route to them
+	peers    []address.Host  // the hosts of those members. Only set if this host has lost its address, to choose a new one
 	move     statedir.Move
-	// signed is the first address in the member's certificate. On a host without data, it comes from an earlier attempt to
-	// start.
+	// signed is the address that was in use when the member's certificate was signed. On a host without data, it comes
+	// from an earlier attempt to start.
 	signed netip.Addr
 }
 
@@ -55,9 +55,9 @@ func (f facts) moveFile() statedir.MoveFile {
 type addressChoice struct {
 	address netip.Addr
 	former  netip.Addr // the address at which the cluster knows the member, if that is known
-	missing bool       // the host does not have former, and address would replace it
+	missing bool       // the host no longer has the former address, so the member would have to move
 	err     error      // why there is no address
-	awaited string     // why address is a placeholder
+	awaited string     // if the address is only a placeholder, the reason: see provisional.go
 }
 
 // chooseAddress chooses the address. A member keeps its current address, unless a setting selects another one.
@@ -98,7 +98,8 @@ func (f facts) setsOwnURLs() bool {
 	return f.explicitPeerURLs() != "" && f.etcd.Explicit("listen-peer-urls") != "" && f.etcd.Explicit("listen-client-urls") != ""
 }
 
-// selector returns --address. Without that flag, it returns the address in an explicit peer URL, if this host has it.
+// selector returns the value of --address. Without that flag, it returns the address in a peer URL that the operator
+// has set, provided that this host has that address.
 func (f facts) selector() string {
 	if f.Options.Fleet.Address != "" || len(f.explicit) == 0 {
 		return f.Options.Fleet.Address
@@ -131,9 +132,9 @@ func (f facts) formerAddress() netip.Addr {
 	return f.past.signed
 }
 
-// destinations returns the hosts that help to choose this host's address: either one of them is this host, or the route to
-// them has a source address. For a member, the other hosts come from its data, because a configured list may be out of
-// date.
+// destinations returns the hosts that help to choose this host's address: if one of them is this host, its address is
+// used, and otherwise the source address of the route to them. For a member, the other hosts come from its data,
+// because a configured list may be out of date.
 func (f facts) destinations() []address.Host {
 	all := slices.Concat(f.explicit, f.known, f.services)
 	if f.past.entry.Host == "" {
@@ -158,8 +159,8 @@ func (f facts) hasRouteTo(h address.Host) bool {
 	return routed
 }
 
-// moveTo returns the record of the address change for a start at p. It is zero if the member's data already has the
-// address at which etcd listens.
+// moveTo returns the record of the address change for a start at the address chosen in p. It is zero if the member's
+// data already has the address at which etcd listens.
 func (f facts) moveTo(p addressChoice) statedir.Move {
 	left := f.past.move.Left
 	if p.missing {
@@ -176,8 +177,8 @@ func (f facts) moveTo(p addressChoice) statedir.Move {
 	return statedir.Move{Left: left, Current: p.address}
 }
 
-// returnsTo returns the address that the running member gave up while it was missing, if the host has that address again
-// and the next start would use it. Otherwise it returns zero.
+// returnsTo handles a running member that has moved because its address had disappeared. It returns that old address if
+// the host has it again and the next start would use it. Otherwise it returns zero.
 func (f facts) returnsTo() netip.Addr {
 	m := f.past.move
 	kept, _ := f.machine.Keep(f.selector(), address.Past{InData: f.formerAddress(), Left: m.Left})

@@ -56,8 +56,8 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 }
 
 // quorumAnswers reports whether enough other voters to form a quorum on their own accept a connection from the given
-// address. This only proves that the network works, so it is only used to stop waiting. Package joiner decides whether
-// the member's peer URL is updated.
+// address. That proves no more than that the network works, so the result is only used to end the wait for the old
+// address. Package joiner decides whether the member's peer URL is updated.
 func quorumAnswers(ctx context.Context, from netip.Addr, others []joiner.Member) bool {
 	var answers atomic.Int32
 	var dials sync.WaitGroup

@@ -76,7 +76,7 @@ func (c completed) readToStart() (settings.Settings, error) {
 	return s, nil
 }
 
-// nextEtcd describes the etcd that starts after the decision.
+// nextEtcd describes the etcd that is about to start, for the checks of package startcheck.
 func (c completed) nextEtcd(p joiner.Policy) startcheck.Etcd {
 	e := startcheck.Of(c.Unit.Unit, c.confOrEnviron())
 	e.DataDir, e.WALDir, e.Certs = p.DataDir, p.WALDir, c.self.certs
@@ -167,7 +167,7 @@ func EtcdRelease(ctx context.Context, o settings.Options, unit *etcdunit.Target)
 }
 
 // OwnClientURLs returns the client URLs of this host's etcd, or nil if they are unknown. In order of preference, it takes
-// them from etcd's settings, from the only endpoint that is on this host, or from -client-port if portGiven is set.
+// them from etcd's settings, from the only endpoint that is on this host, or from --client-port if portGiven is set.
 func OwnClientURLs(s settings.Settings, portGiven bool) []string {
 	if len(s.OwnClientURLs) > 0 {
 		return s.OwnClientURLs

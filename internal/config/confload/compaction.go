@@ -16,8 +16,8 @@ import (
 const compactionMode, compactionRetention = "auto-compaction-mode", "auto-compaction-retention"
 
 // compaction returns the etcd settings for --auto-compaction, unless etcd's compaction is already configured. They are
-// passed to etcd together with the result of the decision, because an etcd with a configuration file ignores environment
-// variables.
+// passed to etcd in the same way as the settings for a bootstrap or a join. A plain variable in the configuration would
+// not be enough, because an etcd with a configuration file ignores variables.
 func compaction(etcd etcdconf.Config, retention time.Duration) []joiner.Setting {
 	if retention == 0 || etcd.Explicit(compactionRetention) != "" || etcd.Explicit(compactionMode) == "revision" {
 		return nil

@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// completed is the result of the first three stages, from which the fourth builds the settings.
+// completed is the result of the stages read, derive and check (see the package comment). The last stage builds the
+// settings from it.
 type completed struct {
 	facts
 	self      identity
@@ -44,8 +45,8 @@ func hasToken(o settings.Options) bool {
 	return o.Sources.DiscoveryURL != "" || o.Sources.V3.Token != ""
 }
 
-// hasBootstrapPermit reports whether the --new that was given to setup still applies. It does not if the data directory cannot
-// be read, because that may contain the data of a member.
+// hasBootstrapPermit reports whether the --new that was given to setup still applies. It returns false if the data
+// directory cannot be read, because the directory may contain the data of a member.
 func (f facts) hasBootstrapPermit(o settings.Options) bool {
 	founders := cmp.Or(f.Options.Fleet.Hosts, f.Options.Sources.InitialCluster, f.Options.Sources.SRVDomain)
 	if !f.UseBootstrapPermit || hasToken(o) || !statedir.BootstrapPermitOf(f.Root, f.Unit.Name).Allows(founders) {
@@ -88,7 +89,8 @@ func withListOfFile(o settings.Options, etcd etcdconf.Config) settings.Options {
 	return o
 }
 
-// scheme returns https if etcd has a certificate for the client port (prefix "") or the peer port.
+// scheme returns https if etcd has a certificate for a port, and http otherwise. The prefix of etcd's flags selects the
+// port: "" for clients, "peer-" for peers.
 func (c completed) scheme(o settings.Options, prefix string) string {
 	hasSecret := o.Fleet.SecretFile != ""
 	peerCertGiven := prefix != "" && o.Peer.Cert != ""

@@ -31,7 +31,8 @@ func (i identity) named(o settings.Options) settings.Options {
 	return o
 }
 
-// derive is the second stage: it chooses the member's identity. An observer needs none, unless --address is given.
+// derive is the second stage: it chooses the member's identity. For the purpose Observer, it is no error if no address
+// can be chosen, unless --address is given.
 func (f facts) derive() (self identity, err error) {
 	o := f.Options
 	if !o.Fleet.Given() || !f.mayBeMember() {

@@ -43,8 +43,8 @@ func (in Input) disksOf(dataDir, walDir string) disks {
 	return disks{in, dataDir, statedir.MountRecordOf(dir, dataDir, walDir)}
 }
 
-// missing returns a disk that is not mounted, although it was mounted at the last start or systemd has a mount unit for
-// it. It returns nil if there is none.
+// missing returns a disk that should be mounted but is not, or nil. A disk should be mounted if it was at etcd's last
+// start, or if systemd has a mount unit for it.
 func (d disks) missing(ctx context.Context) *joiner.Unmounted {
 	if u := d.record.Missing(mounts.Own); u != nil {
 		u.HasUnit = d.Unit.Unmounted(ctx, u.Point) == u.Point

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// ignoreDropped stops using the secrets that this host knows the cluster has dropped. It returns an error if the secret
-// file contains no other secret.
+// ignoreDropped stops using secrets that the cluster has dropped at the end of a rotation, as far as this host has
+// recorded them. It returns an error if the secret file contains no other secret.
 func (c completed) ignoreDropped(certs *membercerts.Host) error {
 	dropped := certs.Dir.Dropped()
 	if len(certs.CAs.Except(dropped)) == 0 {
@@ -30,8 +30,8 @@ func (c completed) ignoreDropped(certs *membercerts.Host) error {
 	return nil
 }
 
-// followMissedRotation lets a member start with a secret that it has never seen, if the other members
-// have replaced its own by that one. That happens to a machine that was reverted to a snapshot.
+// followMissedRotation lets a member start with a secret that it has never used, if the other members have rotated from
+// the member's old secret to that new one. This happens to a machine that was reverted to a snapshot.
 func (c completed) followMissedRotation(certs *membercerts.Host) {
 	if !c.purpose.starts() || certs.CheckSecret() == nil {
 		return

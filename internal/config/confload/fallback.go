@@ -27,8 +27,8 @@ func (c completed) addFallbacks(s settings.TLS) {
 	fallBack(s.PeerTLS, peers)
 }
 
-// fallBack makes c also trust the CAs in these files, and present one of their certificates to a server that accepts none
-// of the secrets' CAs. It skips files that cannot be read.
+// fallBack makes c also trust the CAs in these files, and present a certificate from these files to a server that
+// accepts none of the secrets' CAs. It skips files that cannot be read.
 func fallBack(c *tls.Config, files []etcdapi.TLSFiles) {
 	if c == nil {
 		return

@@ -14,7 +14,7 @@ import (
 // hostList is the value of --hosts, with its names resolved at one point in time.
 type hostList struct {
 	listed   []address.Host
-	openList bool // the hosts come from DNS, so their number is not the cluster size
+	openList bool // a DNS name stands for a group of hosts, so the number of hosts is not the cluster size
 	mayGrow  bool // see address.Machine.MayGrow
 }
 

@@ -22,10 +22,10 @@ import (
 // from another CA. The operator migrates by removing these settings from the configuration. A removed setting that the
 // cluster still depends on is retained.
 type migration struct {
-	own      rotation.Settings // the TLS files of another CA in the configuration
+	own      rotation.Settings // the configured TLS files that come from the operator's own CA, and not from the secret
 	retained rotation.Settings // settings that were removed from the configuration, but are retained
 	early    string            // a warning, if they were removed too early
-	last     rotation.Settings // the settings of this kind with which etcd last started
+	last     rotation.Settings // the settings from before the secret with which etcd last started
 }
 
 func (m migration) has(flags ...string) bool {

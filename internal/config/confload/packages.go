@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// withPackages enables the choice among the packaged etcd versions, if the unit has a record of which etcd it runs. The
-// first choice uses only local information, and is revised after each observation of the cluster.
+// withPackages enables the choice among the packaged etcd versions, if the unit has a record of which etcd it runs. It
+// makes a first choice from local information only. That choice is revised each time the cluster has been queried.
 func (c completed) withPackages(ctx context.Context, s settings.Settings) (settings.Settings, error) {
 	if c.Unit.Name == "" || c.Unit.Manager == nil {
 		return s, nil

@@ -49,7 +49,7 @@ func peerAutoTLS(etcd etcdconf.Config) bool {
 	return on && etcd.Get("peer-cert-file") == "" && etcd.Get("peer-key-file") == ""
 }
 
-// dialer returns how etcd connects to its peers. If etcd's settings name no certificate, the -peer-* flags are used. -cert
+// dialer returns how etcd connects to its peers. If etcd's settings name no certificate, the --peer-* flags are used. --cert
 // is not, because it may be a certificate for elastic-etcd only.
 func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdapi.PeerDialer {
 	d := etcdapi.PeerDialer{From: sourceAddress(etcd, peerURLs)}
@@ -93,8 +93,8 @@ func cipherSuites(etcd etcdconf.Config) (ids []uint16) {
 	return ids
 }
 
-// allowed returns the names that a setting may stand for. Older releases of etcd read the whole value as one name, commas
-// included.
+// allowed returns the names that --peer-cert-allowed-cn or --peer-cert-allowed-hostname may allow with this value.
+// Older releases of etcd read the whole value as one name, commas included.
 func allowed(setting string) []string {
 	if !strings.Contains(setting, ",") {
 		return settings.SplitList(setting)

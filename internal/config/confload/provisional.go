@@ -7,9 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// User data runs setup only once, perhaps before the host has an address or DNS has a record. All other
-// settings must be checked at that time, so Input.Provisional fills in placeholders, and
-// Settings.Awaited says what is missing. No etcd starts with a placeholder: each start resolves again.
+// A cloud's user data script runs setup only once, perhaps before the host has an address or DNS has a record. setup
+// must still check all other settings, so Input.Provisional fills in placeholders, and Settings.Awaited says what is
+// missing. No etcd starts with a placeholder: each start resolves again.
 
 // withPlaceholderList uses the DNS name in --hosts as the list if that name does not resolve yet.
 func (f facts) withPlaceholderList() facts {
@@ -21,8 +21,8 @@ func (f facts) withPlaceholderList() facts {
 	return f
 }
 
-// orPlaceholder uses the unspecified address as a placeholder for an address that the host may still get. Unlike a
-// loopback address, it keeps etcd's ports in the firewall check.
+// orPlaceholder uses the unspecified address as a placeholder for an address that the host may still get. A loopback
+// address would not do, because the firewall check skips ports on loopback.
 func (f facts) orPlaceholder(p addressChoice) addressChoice {
 	if !f.Provisional || !exit.Retryable(p.err) {
 		return p

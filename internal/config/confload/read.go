@@ -30,10 +30,10 @@ type facts struct {
 	secretErr error // not fatal for every purpose
 
 	hostList
-	awaited  string         // why listed is a placeholder
+	awaited  string         // if the host list is only a placeholder, the reason: see provisional.go
 	known    []address.Host // the hosts in --hosts or, without that flag, in --initial-cluster
 	explicit []address.Host // the hosts in the peer URLs that the operator has set
-	services []address.Host // the hosts of the other discovery sources, if known and explicit are empty
+	services []address.Host // the hosts of the other discovery sources; only set if both lists above are empty
 
 	machine    address.Machine
 	machineErr error
@@ -119,7 +119,7 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	return f, nil
 }
 
-// mayBeMember returns false for an observer on a host that shows no sign of an etcd.
+// mayBeMember returns false for a read-only command on a host that shows no sign of an etcd.
 func (f facts) mayBeMember() bool {
 	o := f.Options
 	flagsNameMember := o.Given.Name || o.Given.DataDir || o.Fleet.Address != ""

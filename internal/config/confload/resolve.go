@@ -24,8 +24,8 @@ import (
 type Purpose int
 
 const (
-	// Start is for a decision after which etcd starts. Only this purpose waits for a missing address and writes files:
-	// the settings refer to the host's certificates, so any that are due are renewed first.
+	// Start is for the run that decides how etcd starts, right before it does. Only this purpose waits for a missing
+	// address and writes files: the settings refer to the host's certificates, so any that are due are renewed first.
 	Start Purpose = iota
 	// DryRun returns the settings of the next start to a command that does not start etcd.
 	DryRun

@@ -27,7 +27,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// minLifetime is the shortest -cert-lifetime. The dates in a certificate have a resolution of one second.
+// minLifetime is the shortest --cert-lifetime. The dates in a certificate have a resolution of one second.
 const minLifetime = 2 * time.Second
 
 // authTokenTTL is the TTL of auth tokens: one year. etcd's default is five minutes.
@@ -82,8 +82,8 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 	return s, nil
 }
 
-// withIdentity lets this command sign its own certificates in memory, unless settings name files. The command therefore
-// needs no write permission, and works even if the certificates on disk have expired.
+// withIdentity lets this command sign its own client certificates in memory, unless certificate files are configured.
+// The command therefore needs no write permission, and works even if the certificates on disk have expired.
 func (c completed) withIdentity(s settings.TLS) (settings.TLS, error) {
 	o := c.options
 	admin, member := c.filesOfSecret()

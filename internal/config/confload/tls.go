@@ -98,8 +98,9 @@ func Renew(certs *membercerts.Host) error {
 	return nil
 }
 
-// temporaryIfExpired returns why, the reason that no certificate can be signed. It marks the error as temporary if the
-// current certificate has expired, because the clock may be ahead.
+// temporaryIfExpired takes the error that explains why no certificate can be signed. If the current certificate has
+// expired, it makes that error temporary, because the clock may only be ahead. Otherwise it returns the error
+// unchanged.
 func temporaryIfExpired(dir membercerts.Dir, now time.Time, why error) error {
 	cert := dir.Certificate(membercerts.MemberFile)
 	if cert == nil || !now.After(cert.NotAfter) {

@@ -52,9 +52,9 @@ func Header(by string) string {
 
 var author = regexp.MustCompile(`(?i)written by the command (\w+) of elastic-etcd`)
 
-// WrittenBy reports whether the text of a file was written by the given command, allowing for later edits. signs are
-// the line prefixes that this command always writes. If the header was removed, the text must contain all of them. A
-// text that starts with a different comment was written by someone else.
+// WrittenBy reports whether the text of a file was written by the given command, allowing for later edits. The header
+// normally says so. If it was removed, the text must contain a line for each prefix in signs, which lists the lines
+// that the command always writes. A text that starts with a different comment was written by someone else.
 func WrittenBy(command, text string, signs ...string) bool {
 	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 	var words, lines []string

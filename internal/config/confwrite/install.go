@@ -143,7 +143,7 @@ func (c Change) remove(made []string) error {
 }
 
 // Undo returns the shell command that reverts a change, including the drop-ins that later starts of etcd have written.
-// text is the content of the change's configuration file.
+// The parameter text is the content of the configuration file that the change wrote.
 func Undo(unit, text string) string {
 	words := []string{"rm", "-f", Path}
 	if strings.Contains(text, linkComment) {

@@ -57,7 +57,7 @@ func (t *Target) CheckDefaultUnit(ctx context.Context, conf *conffile.Config) []
 }
 
 // checkSecondUnit warns if u starts an etcd at boot without elastic-etcd. An alias of the
-// configured unit causes no warning, because it is wired to elastic-etcd.
+// configured unit causes no warning, because it runs elastic-etcd too.
 func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
 	if !u.Loaded || !u.Enabled || u.Wired {
 		return nil

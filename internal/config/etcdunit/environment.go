@@ -16,9 +16,10 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
 
-// DropUntrustedEnv rejects or drops the variables that a non-root user could have set, if this
-// process runs as root in a service. They determine what it runs, reads and writes. It returns the
-// variables that remain, and makes them the environment of the process.
+// DropUntrustedEnv protects a process that runs as root in a service from variables that another user could have set,
+// because variables determine what the process runs, reads and writes. Such a variable of elastic-etcd is an error, and
+// most others are dropped. DropUntrustedEnv returns the variables that remain, and makes them the environment of the
+// process.
 //
 // systemd passes on the EnvironmentFile= files of a unit, even those that the unit's user can
 // write. Reading such a file now would prove nothing, because it may have changed since this
@@ -118,8 +119,8 @@ func remedies(unsafeFiles []error) string {
 }
 
 // trustedOnly returns the environment for this process and its children: the variables that root
-// wrote, and safe values for PATH and NOTIFY_SOCKET. ETCD_* is kept so that it can be checked for
-// conflicts with the output.
+// wrote, and safe values for PATH and NOTIFY_SOCKET. ETCD_* is kept so that it can be checked for conflicts with the
+// settings that elastic-etcd passes to etcd.
 func trustedOnly(env environ.Vars, trusted map[string]string) environ.Vars {
 	all := map[string]string{"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
 	maps.Copy(all, trusted)

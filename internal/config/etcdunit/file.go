@@ -16,7 +16,7 @@ func OfFile(path string) *Target {
 	return &Target{Etcd: etcdconf.OfFile(path)}
 }
 
-// UseFile handles -config-file when a unit is given too. The unit itself determines whether its etcd has a configuration
+// UseFile handles --config-file when a unit is given too. The unit itself determines whether its etcd has a configuration
 // file.
 func (t *Target) UseFile(path string) error {
 	switch {

@@ -25,8 +25,8 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// CheckLoaded refuses a start for which systemd has not loaded the settings. inherited is the
-// environment with which this process was started.
+// CheckLoaded refuses a start for which systemd has not loaded the settings. The parameter inherited is the environment
+// with which this process was started.
 func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error {
 	if t.Manager == nil {
 		return nil
@@ -94,7 +94,8 @@ func (t *Target) loadFindings(conf *conffile.Config) []conffile.Finding {
 	return nil
 }
 
-// checkOwnFiles returns an error if the drop-in of the last decision requires a file that was deleted.
+// checkOwnFiles returns an error if the drop-in that elastic-etcd wrote for the last start requires a file that was
+// deleted.
 func checkOwnFiles(u generator.Unit) error {
 	if !slices.Contains(u.DropIns, generator.DropInPath(generator.RuntimeDir, u.Name, generator.DropInName)) {
 		return nil
@@ -113,7 +114,7 @@ type settingsFile struct {
 	vars map[string]string
 }
 
-// settingsFiles returns the environment files of a unit that have such variables, in systemd's order.
+// settingsFiles returns the environment files of a unit that set variables of etcd or elastic-etcd, in systemd's order.
 func settingsFiles(u generator.Unit) (all []settingsFile) {
 	for _, pattern := range u.EnvironmentFiles {
 		paths, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
@@ -162,7 +163,7 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 	if err != nil { // no evidence of harm
 		return nil
 	}
-	if why := u.Refusal(); why != "" && t.Gates { // its command replaces this one, so systemd runs neither again
+	if why := u.Refusal(); why != "" && t.Gates { // the generator's refusing ExecCondition= has replaced ours, but systemd does not run it in this start
 		return withoutSettings(errors.New(why))
 	}
 	if name := undelivered(variables, u.Process().Environ); name != "" {

@@ -18,7 +18,8 @@ func (e notMounted) Error() string {
 func (notMounted) Unwrap() error { return syscall.EAGAIN }
 
 // checkMounted returns an error while one of etcd's disks is not mounted, because the empty mount point would look like
-// lost data. The generator orders the unit after the mounts only for the directories in our own configuration.
+// lost data. The generator makes the unit wait for its disks too, but it only knows the directories in elastic-etcd's
+// configuration.
 func (t *Target) checkMounted(c joiner.EtcdConfig) error {
 	for _, dir := range []string{c.DataDir, c.WALDir} {
 		if point := t.Unmounted(context.Background(), dir); point != "" {

@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 )
 
-// AtNextStart returns the unit as elastic-etcd will see it at the next start: without the variables from the last
-// decision, and with the files of conf, which may be nil. The result shares the connection of t.
+// AtNextStart returns the unit as elastic-etcd will see it at the next start: without the variables that it wrote for
+// the last start, and with the files of conf, which may be nil. The result shares the connection of t.
 func (t *Target) AtNextStart(conf *conffile.Config) *Target {
 	next, u := *t, t.Unit
 	next.EnvFile = cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")

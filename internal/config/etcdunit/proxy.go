@@ -47,7 +47,7 @@ func (t *Target) defaults() map[string]string {
 	if t.Manager == nil {
 		return nil
 	}
-	defaults, _ := t.Manager.DefaultEnvironment() // no reason to keep etcd down
+	defaults, _ := t.Manager.DefaultEnvironment() // an error here is no reason to keep etcd down
 	return defaults
 }
 

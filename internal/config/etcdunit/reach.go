@@ -10,13 +10,15 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 )
 
-// CheckReach returns findings if the settings from a decision would not reach etcd, or if etcd might not reach its peers.
+// CheckReach returns findings if etcd would not receive the settings that elastic-etcd writes for a bootstrap or a
+// join, or if etcd might not reach its peers.
 func (t *Target) CheckReach(s settings.Settings) []conffile.Finding {
 	return append(t.checkDecision(s), t.checkProxy(s)...)
 }
 
-// checkDecision returns a finding if the settings from a decision would not reach etcd. The finding is only a warning on a
-// host with data, because that host resumes, and for a wrapper script that cannot be read.
+// checkDecision returns a finding if etcd would not receive the settings for a bootstrap or a join. The finding is only
+// a warning in two cases: the host has data, and so resumes without these settings, or etcd is started by a script that
+// cannot be read.
 func (t *Target) checkDecision(s settings.Settings) []conffile.Finding {
 	if doubt := t.Etcd.DeliveryWarning(s.BootstrapConfig()); doubt != "" {
 		return []conffile.Finding{{Text: doubt, Warning: true}}

@@ -18,8 +18,8 @@ import (
 )
 
 // Reloadable returns an error if the host's configuration has become invalid since systemd last
-// read it. A reload would then drop the command that gates the start, and systemd would start etcd
-// without its settings.
+// read it. A reload would then remove the ExecCondition= that is running now from the unit, and systemd would go on to
+// start etcd without its settings.
 func (t *Target) Reloadable() error {
 	if !t.Gates || !t.Unit.Generated() {
 		return nil
@@ -30,7 +30,7 @@ func (t *Target) Reloadable() error {
 	return nil
 }
 
-// MinReloadTimeout is the time that a reload gets even if the run has used up its -timeout.
+// MinReloadTimeout is the time that a reload gets even if the run has used up its --timeout.
 const MinReloadTimeout = 10 * time.Second
 
 // reloadWithRetry makes systemd read the drop-in. systemd 253 and later can limit the rate of

@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 )
 
-// syntaxErrors returns the mistyped lines in the unit's files. It includes those in conf, which may be nil, even if another unit
-// such as elastic-etcd.service reads that configuration.
+// syntaxErrors returns the mistyped lines in the unit's files. It also checks the files of conf, even if they are read
+// by another unit such as elastic-etcd.service. conf may be nil.
 func (t *Target) syntaxErrors(conf *conffile.Config) []generator.Slip {
 	u := t.Unit
 	if conf != nil && conf.Unit == t.Name {
@@ -24,7 +24,7 @@ func (t *Target) syntaxErrors(conf *conffile.Config) []generator.Slip {
 	}
 	pointer := etcdconf.FilesOf("", u.Name).Pointer // it overrides the line with ETCD_CONFIG_FILE
 	u.EnvironmentFiles = slices.DeleteFunc(slices.Clone(u.EnvironmentFiles), func(file string) bool { return file == pointer })
-	own := cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env") // it repeats their values
+	own := cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env") // our own file, which only repeats values from the others
 	all, env := u.Slips(own), u.Process(own).Environ
 	for i, s := range all {
 		overridden := env["ELASTIC_"+s.Name] != "" || t.Etcd.Overrides(s.Name)
@@ -52,8 +52,8 @@ func (t *Target) configFileError() error {
 	return t.Etcd.ReadErr
 }
 
-// SyntaxErrors describes the syntax errors in the unit's files. harmful lists those that would start the member with the wrong
-// settings, and doubtful the other lines that look mistyped.
+// SyntaxErrors describes the syntax errors in the unit's files. The first result lists the errors that would start the
+// member with the wrong settings. The second lists the other lines that look mistyped.
 func (t *Target) SyntaxErrors(conf *conffile.Config) (harmful, doubtful []string) {
 	for _, s := range t.syntaxErrors(conf) {
 		if s.Doubtful {

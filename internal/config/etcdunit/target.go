@@ -32,7 +32,7 @@ type Target struct {
 	DropIn  string         // the path of the drop-in
 	EnvFile string         // the path of the environment file, for when a drop-in is not enough
 	Files   etcdconf.Files // for an etcd with a configuration file, or with a proxy
-	NoProxy string         // what Write sets NO_PROXY to: see PlanProxy
+	NoProxy string         // the value that Write gives to NO_PROXY: see PlanProxy
 
 	Gates         bool          // this process is an ExecCondition= of the unit
 	HostRoot      string        // the root directory of the host's configuration
@@ -100,9 +100,9 @@ func Named(ctx context.Context, name string) (*Target, error) {
 	return t, nil
 }
 
-// Configured returns the unit that the host's configuration names. If systemd cannot be asked, the
-// configuration files stand in for what the unit would set. That is an error only if the unit was
-// named explicitly, or if systemd runs and the command changes something.
+// Configured returns the unit that the host's configuration names. If systemd cannot be asked, etcd's settings are
+// taken from the configuration files instead. The failure is only returned as an error if the unit was named
+// explicitly, or if systemd runs and the command changes something.
 func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 	t := &Target{CertsDir: certsDirOf(conf.Root, conf.Unit), Name: conf.Unit, EnvFile: conf.Variables().Get(environ.OfFlag("env-file"))}
 	if conf.Root == "" {
@@ -176,8 +176,8 @@ func (t *Target) Close() {
 	}
 }
 
-// StartsEtcd reports whether the unit starts an etcd right after this run. A container does not
-// count, because podman or a command of the unit replaces one that was left running.
+// StartsEtcd reports whether the unit starts an etcd right after this run. It returns false if etcd runs in a
+// container, because podman or a command of the unit replaces a container that was left running.
 func (t *Target) StartsEtcd() bool {
 	return t.Gates && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }

@@ -21,9 +21,9 @@ import (
 )
 
 // Packages and playbooks often make etcd's user the owner of etcd's settings. Anyone who can change those settings
-// already has the permissions of that user. Root therefore follows them only within those permissions: it reads the
-// files that they name as that user, and works only in directories that the user owns. Member names and URLs need no
-// check, because they grant no access to this host.
+// already has the permissions of that user. When elastic-etcd acts on these settings as root, it therefore limits
+// itself to the permissions of etcd's user: it reads the files that the settings name as that user, and works only in
+// directories that the user owns. Member names and URLs need no check, because they grant no access to this host.
 
 // CheckSettings returns an error if etcd's settings cannot be read. It applies the rule above to the settings that a user
 // other than root may have written, and must be called before any of them is used.
@@ -78,7 +78,7 @@ func (t *Target) untrustedFiles() []error {
 }
 
 // author returns the user whose permissions limit the untrusted settings. That is etcd's user. If etcd runs as root or
-// its user is unknown, it is the user who owns all of the files, or "nobody" if there is no such user.
+// its user is unknown, it is the user who owns all of the untrusted files, or "nobody" if there is no such user.
 func (t *Target) author() (user account.Account, runsEtcd bool) {
 	if user, err := t.Etcd.User.Account(); err == nil && user.UID != 0 {
 		return user, true
@@ -136,7 +136,8 @@ func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 // checkDirOf returns an error unless the directory belongs to the user, or would be created in a directory that does.
 //
 // The user can insert a symbolic link into the path after this check. Package datadir follows such a link only to files
-// that the user owns. It would not notice a ".." after the link, nor the links in /proc, whose owner changes.
+// that the user owns. But datadir would not notice a ".." after the link, nor the links in /proc, whose owner changes,
+// so such paths are rejected here.
 func checkDirOf(user account.Account, path string) error {
 	if slices.Contains(strings.Split(path, "/"), "..") {
 		return fmt.Errorf("%q contains \"..\"", path)

@@ -122,8 +122,9 @@ func (t *Target) commandDropIn() string {
 	return filepath.Join(filepath.Dir(t.DropIn), etcdconf.CommandName)
 }
 
-// writeCommand writes or removes that drop-in, and reports whether systemd has already loaded it in this form. It
-// repeats the content of the other drop-in, because without its variables the command would bootstrap a new cluster.
+// writeCommand writes or removes the drop-in that replaces the unit's command, and reports whether systemd has already
+// loaded it in this form. The file includes a copy of dropIn, the drop-in with etcd's variables, because without those
+// variables the command would bootstrap a new cluster.
 func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, ...any)) (loaded bool, err error) {
 	path := t.commandDropIn()
 	listed := slices.Contains(t.Unit.DropIns, path)

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 )
 
-// endpoints returns -endpoints as URLs. A bare address gets -client-port if it has no port, and
+// endpoints returns --endpoints as URLs. A bare address gets --client-port if it has no port, and
 // https if client TLS files are given or this host's etcd advertises https.
 func (o Options) endpoints() []string {
 	secure := func(u string) bool { return strings.HasPrefix(u, "https://") }
@@ -51,7 +51,7 @@ func (s Settings) peerScheme() string {
 }
 
 // peerFiles returns the files for requests to peer ports. If a certificate is given for them and no
-// CA, -cacert verifies them.
+// CA, --cacert verifies them.
 func (o Options) peerFiles() etcdapi.TLSFiles {
 	files := o.Peer
 	if files.Cert != "" {

@@ -69,7 +69,7 @@ type SourceOptions struct {
 	InitialCluster, InitialClusterState, InitialClusterToken string
 	SRVDomain, SRVName, SRVServer                            string
 
-	// V3 configures the discovery protocol of etcd 3.6. It is incomplete: the endpoints and the
+	// V3 configures the discovery protocol of etcd 3.6. The struct is not ready for use: the endpoints and the
 	// password file are in the two fields below, and its User may still be NAME:PASSWORD.
 	V3                          discovery.V3Config
 	V3Endpoints, V3PasswordFile string
@@ -99,7 +99,8 @@ func (f FleetOptions) ReadSecret() (secret.Source, error) {
 	return secret.Source{Name: f.SecretFile, CAs: cas}, err
 }
 
-// Given reports whether any flag asks for derived settings.
+// Given reports whether --secret-file, --address or --hosts is set. Each of them makes elastic-etcd derive etcd's
+// settings.
 func (f FleetOptions) Given() bool { return f.SecretFile != "" || f.Address != "" || f.Hosts != "" }
 
 // Login is the user of an etcd with auth enabled. User is NAME or, as for etcdctl, NAME:PASSWORD.
@@ -116,7 +117,7 @@ func (o Options) Files() []string {
 }
 
 // WithoutDeadAfter returns the options for a command that never declares a member dead, so that its
-// -timeout may be shorter than the -dead-after configured on the host.
+// --timeout may be shorter than the --dead-after configured on the host.
 func (o Options) WithoutDeadAfter() Options {
 	o.DeadAfter = time.Nanosecond
 	return o

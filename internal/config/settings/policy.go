@@ -49,7 +49,7 @@ func readPolicy(o Options) (joiner.Policy, error) {
 	if p.Strategy, err = joiner.ParseStrategy(o.Strategy); err != nil {
 		return p, exit.Usagef("--join-strategy: %w", err).About("join-strategy")
 	}
-	if p.Group && p.Strategy == joiner.Replace { // a group is rarely full, and only then would a dead member be replaced
+	if p.Group && p.Strategy == joiner.Replace { // Replace removes a dead member only from a full cluster, and a group is rarely full
 		p.Strategy = joiner.Prune
 	}
 	if p.Learner, err = joiner.ParseLearnerMode(o.Learner); err != nil {

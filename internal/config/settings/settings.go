@@ -30,12 +30,12 @@ import (
 type Settings struct {
 	Policy     joiner.Policy
 	Sources    Sources
-	Endpoints  []string // client URLs from -endpoints
+	Endpoints  []string // client URLs from --endpoints
 	ClientPort int
 	TLS
 	EtcdConf        etcdconf.Config  // etcd's settings, with the derived ones
-	OwnClientURLs   []string         // what it advertises to clients, if known
-	Next            startcheck.Etcd  // the etcd that starts after the decision; zero if none does
+	OwnClientURLs   []string         // the client URLs that etcd advertises, if known
+	Next            startcheck.Etcd  // the etcd that is about to start; zero if the command starts none
 	Derived         []joiner.Setting // the settings of etcd that are derived from the address and the secret
 	Warnings        []string         // errors that do not prevent a host with data from starting
 	Credentials     etcdapi.Credentials
@@ -47,20 +47,20 @@ type Settings struct {
 	LastStart       statedir.LastStart
 	Mounts          statedir.MountRecord
 	Unmounted       *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
-	Awaited         string            // why the list or the address of this host is a placeholder; only for setup
+	Awaited         string            // only for setup: why the host list or this host's address is not known yet
 	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
 	SyntaxErrors    []string          // mistyped lines in the files of the unit
 	Ignored         []string          // settings of this member that another setting overrides
 	StartWarnings   []string          // warnings about how etcd is started, which may be intentional
 	CipherSuites    []uint16          // etcd's --cipher-suites
-	Thorough        bool              // wait for every address to answer
+	Thorough        bool              // when querying the cluster, wait for an answer from every address
 	NoDataDir       string            // why the data dir is unknown, if this host should have one
 	DeclinesAuth    bool              // --auth=no
 	Prioritized     bool              // --priority=yes
 	PeerProxy       proxyenv.Mode     // --peer-proxy
 	TrustsUnsigned  bool              // --trust-unsigned-records
 	CheckAddress    func() error      // fails if a host without data would now derive another address; may be nil
-	ReturnsTo       netip.Addr        // the running member's former address, if it was missing and is now back
+	ReturnsTo       netip.Addr        // an address that the running member had to give up, and that the host now has again
 	SkipsDeniedData bool              // continue without the data dir if this user may not read it
 }
 
@@ -71,7 +71,7 @@ type TLS struct {
 	OwnCerts           preflight.Files     // the TLS files that this host's etcd presents to its peers
 	PeerAutoTLS        bool                // the peer ports have self-signed certificates
 	Dialer             *etcdapi.PeerDialer // how this host's etcd connects to its peers; nil unless it is about to start
-	Secret             bool                // -secret-file is given
+	Secret             bool                // --secret-file is given
 	SecretFile         string              // the name of that file in messages
 	CAs                secret.CAs          // from that file, without dropped secrets; nil if there is no usable file
 	IgnoredSecret      IgnoredSecret       // a dropped secret that is still in the file
@@ -150,8 +150,8 @@ func CheckYesOrNo(flag, value string) error {
 	return nil
 }
 
-// ReadEtcd returns how to find the version of this host's etcd. anyVersion reports
-// -etcd-version=any, which turns the version checks off.
+// ReadEtcd returns how to find the version of this host's etcd. anyVersion is true for --etcd-version=any, which turns
+// the version checks off.
 func ReadEtcd(o Options) (e etcdbin.Source, anyVersion bool, err error) {
 	version, binary := o.EtcdVersion, o.EtcdBinary
 	switch {
@@ -191,8 +191,9 @@ func (s Settings) BootstrapConfig() joiner.EtcdConfig {
 }
 
 // ReadOnly returns the settings for a command that changes nothing. Such a command waits for every
-// member to answer. If --endpoints names the cluster, or another source together with the secret, it
-// does not also probe the default peer URL on this host, which may be any machine.
+// member to answer. It can run on any machine, so an etcd on localhost may belong to another cluster. The default peer
+// URL is therefore not probed if the cluster is identified by --endpoints, or by the secret together with another
+// discovery source.
 func (s Settings) ReadOnly() Settings {
 	s.Thorough = true
 	hasSource := s.Sources.Bootstrap.Flag != "" || len(s.Sources.Hints) > 0
@@ -204,7 +205,7 @@ func (s Settings) ReadOnly() Settings {
 	return s
 }
 
-// CheckLandlock rejects an unknown value of -landlock. It is called for commands without a sandbox,
+// CheckLandlock rejects an unknown value of --landlock. It is called for commands without a sandbox,
 // too.
 func CheckLandlock(mode string) error {
 	switch mode {

@@ -85,7 +85,7 @@ func (s *Sources) add(src *source) error {
 	return nil
 }
 
-// Connect opens the sources. It sends no request yet.
+// Connect creates the clients for the sources. It sends no request yet.
 func (s Sources) Connect() (discovery.Several, error) {
 	several := discovery.Several{Hints: s.Hints}
 	if s.Bootstrap.Flag == "" {
@@ -98,7 +98,7 @@ func (s Sources) Connect() (discovery.Several, error) {
 	return several, nil
 }
 
-// readV2 reads -discovery, the URL of a v2 discovery token.
+// readV2 reads --discovery, the URL of a v2 discovery token.
 func readV2(o SourceOptions, s Settings) (*source, error) {
 	url := o.DiscoveryURL
 	if url == "" {
@@ -159,7 +159,7 @@ func readSRV(o SourceOptions, s Settings) (*source, error) {
 	return &source{BootstrapSource: BootstrapSource{"--discovery-srv", token, open}, hint: records, bootstraps: isNew(o)}, nil
 }
 
-// readCommand reads -discovery-command, which only supplies addresses and never bootstraps a cluster.
+// readCommand reads --discovery-command, which only supplies addresses and never bootstraps a cluster.
 func readCommand(o SourceOptions, s Settings) (*source, error) {
 	line := o.Command
 	if line == "" {

@@ -29,7 +29,7 @@ func readV3(o SourceOptions, _ Settings) (*source, error) {
 	return &source{BootstrapSource: BootstrapSource{"--discovery-token", conf.Token, open}, bootstraps: true}, nil
 }
 
-// readDiscoveryUser reads -discovery-user, as NAME or as etcd's NAME:PASSWORD, and its
+// readDiscoveryUser reads --discovery-user, as NAME or as etcd's NAME:PASSWORD, and its
 // password.
 func readDiscoveryUser(o SourceOptions) (etcdapi.Credentials, error) {
 	name, inUser, inline := strings.Cut(o.V3.User, ":")

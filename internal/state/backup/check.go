@@ -60,7 +60,7 @@ func (s Snapshot) MemberIDs() []joiner.ID {
 	return ids
 }
 
-// Hosts counts the members with distinct peer URLs. That can be fewer than the members: after a
+// Hosts counts the members with distinct peer URLs. The count can be lower than len(s.Members): after a
 // restore by etcdctl 3.4, the database also lists the former members at the same addresses.
 func (s Snapshot) Hosts() int {
 	urls := map[string]bool{}

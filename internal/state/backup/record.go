@@ -11,7 +11,7 @@ import (
 const RecordKey = "_elastic-etcd/snapshot"
 
 // Record says when a member of a group last saved a snapshot and, if it has an upload program, uploaded it. The hosts of a
-// group may live for less than a day, so their local files cannot provide this information.
+// group may live for less than a day, so this time is stored in etcd instead of in their local files.
 //
 // It is a stored format. It is not signed, because a forged record can only suppress the snapshots that are taken in
 // addition to each host's daily snapshot.

@@ -38,7 +38,7 @@ type Store struct {
 	Meter      *Meter     // shows the progress of Save
 	DataDir    string     // of this host's etcd, which may share the disk
 
-	followsDir bool  // refuse to add a plain snapshot to encrypted ones
+	followsDir bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
 	maxSize    int64 // in bytes; 0 means no limit
 	spare      int64 // disk space that must stay free, as a multiple of the snapshot's size
 
@@ -56,8 +56,8 @@ const (
 	// maxBeforeRemoval is the size of the largest database, in bytes, for which the removal of a
 	// member waits until a snapshot is saved.
 	maxBeforeRemoval = 1_000_000_000
-	// joinSize is the disk space that a joining etcd needs, as a multiple of the database's size. It
-	// may use the same disk, and it receives the leader's database in a file beside its own.
+	// joinSize is the disk space that a joining etcd needs, as a multiple of the database's size. That etcd may use the
+	// same disk as the snapshots, and it stores the database that it receives from the leader next to its own.
 	joinSize = 2
 )
 
@@ -65,7 +65,7 @@ const (
 const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snapshot.timer"
 
 // BeforeRemoval returns the Store in which this host saves a snapshot before it removes a member.
-// It reads the variables of snapshot save. Dir is empty if no directory is configured and the
+// It is configured by the same variables as the command snapshot save. Dir is empty if no directory is configured and the
 // snapshot timer is not enabled.
 func BeforeRemoval(env environ.Vars, root string) Store {
 	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, spare: joinSize, followsDir: true}

@@ -103,8 +103,8 @@ func statedBinarySize(head []byte, ids []age.Identity) (int64, error) {
 	return size, nil
 }
 
-// spool replaces the file by a copy of r, because a database cannot be checked as a stream. A valid
-// r has between least and most bytes.
+// spool replaces the file by a copy of r, because a database cannot be checked as a stream. The parameters least and
+// most are the size limits of a valid r, in bytes.
 func (in *input) spool(r io.Reader, least, most int64) error {
 	dir := cmp.Or(in.TempDir, "/var/tmp")
 	room := roomIn(dir)

@@ -17,8 +17,8 @@ const (
 	Ends    = "ends"    // the last decision of each run
 )
 
-// ring returns one part of the history. The number of files is kept small, because each write reads the sizes of all
-// files, and a join writes seven times.
+// ring returns the file store for one part of the history, Changes or Ends. The number of files is kept small, because
+// each write reads the sizes of all files, and a join writes seven times.
 func ring(dir, part string) history.Ring {
 	return history.Ring{Dir: filepath.Join(dir, part), Files: 60, Bytes: MaxBytes}
 }

@@ -1,5 +1,5 @@
-// Package decisionlog records the decisions of this host together with the observations that led to them, and reads
-// them back for elastic-etcd explain.
+// Package decisionlog records the decisions of package joiner on this host, such as to join or to remove a member,
+// together with the observations of the cluster that led to them, and reads them back for elastic-etcd explain.
 //
 // It defines the content of a record. Package history, one layer below, stores the files.
 package decisionlog

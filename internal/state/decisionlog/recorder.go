@@ -35,7 +35,7 @@ type recordFile struct {
 	Record
 }
 
-// NewRecorder returns a Recorder for a run that starts now. dir is the value of -history-dir.
+// NewRecorder returns a Recorder for a run that starts now. The parameter dir is the value of --history-dir.
 func NewRecorder(dir, version string, log *logrus.Logger) *Recorder {
 	return &Recorder{Dir: statedir.HistoryDir(dir), version: version, Started: time.Now(), Log: log}
 }

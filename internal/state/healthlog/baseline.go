@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 )
 
-// baseline holds the rates per second of some counters during the last quiet spans. What a host shows every day, such
-// as 2% of steal time, is no evidence of a fault.
+// baseline holds the rates per second of some counters during the latest spans in which nothing unusual happened. What
+// a host shows every day, such as 2% of steal time, is no evidence of a fault.
 type baseline struct {
 	Unanswered []float64 `json:"unanswered,omitempty"`
 	IOWait     []float64 `json:"io_wait,omitempty"`

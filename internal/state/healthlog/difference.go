@@ -200,8 +200,8 @@ func missedKeepalives(last, now etcdapi.Vitals, elapsed time.Duration) joiner.Du
 	return joiner.Duration(missed.Round(time.Second))
 }
 
-// disconnects returns the peers that have disconnected or reconnected since the last sample, and since when the
-// currently disconnected peers have been so. A peer that is down for days thus appears in only two spans.
+// disconnects returns the peers that have disconnected or reconnected since the last sample, and the time at which each
+// peer that is still disconnected lost its connection. A peer that is down for days thus appears in only two spans.
 func (s Source) disconnects(last sample, now etcdapi.Vitals, from time.Time) (lost []incident.Disconnect, since map[joiner.ID]time.Time) {
 	since = map[joiner.ID]time.Time{}
 	for _, id := range slices.Sorted(maps.Keys(now.Peers)) {

@@ -18,7 +18,7 @@ import (
 )
 
 // Dir is the directory in which a host stores its health history. If it is empty, there is no local history, and
-// Recall reads only the shared history in etcd.
+// Dir.Read reads only the shared history in etcd.
 type Dir string
 
 // The files in that directory.
@@ -38,10 +38,10 @@ type state struct {
 	// Since is the time of the first sample.
 	Since time.Time `json:"since"`
 	Last  sample    `json:"last"`
-	// Open is the unfinished span during which etcd hangs. Last is not updated until etcd answers again.
+	// Open is the span that is still in progress because etcd hangs, or nil. Last is not updated until etcd answers again.
 	Open *incident.Span `json:"open,omitempty"`
 	// Quiet has the most recent spans without an event. They are kept because another host may still report an event
-	// for the same time.
+	// for the same time, and they then show that this member was not affected.
 	Quiet []incident.Span `json:"quiet,omitempty"`
 	baseline
 	// Unsent has the spans that have not been uploaded to etcd yet.

@@ -112,7 +112,7 @@ func (k *kernel) addProcess(root procfs, process string) {
 	}
 }
 
-// cgroupOf returns the cgroup directory for a controller. groups is the content of /proc/PID/cgroup.
+// cgroupOf returns the cgroup directory for a controller. The parameter groups is the content of /proc/PID/cgroup.
 func cgroupOf(groups, controller string) (dir string, unified bool) {
 	for line := range strings.Lines(groups) {
 		switch parts := strings.SplitN(strings.TrimSpace(line), ":", 3); {

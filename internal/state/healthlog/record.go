@@ -43,8 +43,8 @@ func (m Dir) Record(ctx context.Context, src Source) (uploadErr, err error) {
 	return uploadErr, err
 }
 
-// Annotate annotates the history with a planned action of elastic-etcd, which would otherwise look like an incident. The
-// next call of Record uploads the annotation.
+// Annotate records a planned action of elastic-etcd in the history, such as a restart, which would otherwise look like
+// an incident. The next call of Record uploads the annotation.
 func (m Dir) Annotate(src Source, action incident.Cause) error {
 	if !src.hasMember() {
 		return nil

@@ -87,8 +87,8 @@ func addLog(span *incident.Span, lines []incident.Line) {
 	}
 }
 
-// latestExit returns the latest time at which etcd can have exited. That is bound, unless the log shows that etcd was
-// still alive after it.
+// latestExit returns the latest time at which etcd can have exited. It returns the parameter bound, unless the log
+// shows that etcd was still alive at or after that time. In that case it returns the parameter otherwise.
 func latestExit(bound, otherwise, alive time.Time) time.Time {
 	if bound.After(alive) {
 		return bound

@@ -21,11 +21,11 @@ const Protocol = 1
 // timer has never run.
 type Info struct {
 	Version string `json:"version"` // of elastic-etcd
-	Orders  int    `json:"orders"`  // Protocol
+	Orders  int    `json:"orders"`  // the host's Protocol
 	// Restart lists the reasons why the host's etcd needs a restart. It is empty if none is needed, and nil if the host
 	// does not know.
 	Restart []string `json:"restart"`
-	Size    int      `json:"size,omitempty"` // the size of the cluster in its own configuration
+	Size    int      `json:"size,omitempty"` // the cluster size in the host's configuration
 	Host
 }
 
@@ -45,7 +45,8 @@ type Host struct {
 	Dependents string `json:"dependents,omitempty"`
 	// DroppedSecret is the ID of a secret that the cluster has dropped, but that is still in the secret file.
 	DroppedSecret string `json:"dropped_secret,omitempty"`
-	// LeftArchives counts the archives from power-offs. ArchivesFillDisk reports that they take more space than is free.
+	// LeftArchives counts the data directories that the host archived after its member left the cluster at a power-off.
+	// ArchivesFillDisk reports that they take more space than is free.
 	LeftArchives     int  `json:"left_archives,omitempty"`
 	ArchivesFillDisk bool `json:"archives_fill_disk,omitempty"`
 }

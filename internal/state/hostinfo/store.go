@@ -28,8 +28,8 @@ func ReadAll(ctx context.Context, store etcdapi.Store) (map[joiner.ID]Info, erro
 }
 
 // Publish stores a member's host info if it has changed, and deletes the host info of removed members. If there is
-// nothing to do, it makes one read request and no write. next receives the stored host info, or the zero value, and
-// returns the new one.
+// nothing to do, it makes one read request and no write. The function next receives the stored host info, or the zero
+// value, and returns the new one.
 func Publish(ctx context.Context, store etcdapi.Store, members []joiner.Member, self joiner.ID, next func(before Info) Info) error {
 	keys, err := store.List(ctx, Prefix)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // earliest is a date before this program was written. A clock that shows an earlier time has not been set.
 var earliest = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// slack is how far a clock can be set back before a certificate's remaining lifetime counts as too long.
+// slack is how far the clock can be set back before a certificate's remaining lifetime counts as too long.
 const slack = time.Minute
 
 // validity is the validity period of a certificate. It is zero if there is no certificate.

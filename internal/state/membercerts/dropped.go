@@ -17,8 +17,8 @@ type droppedFile struct {
 	Prepared secret.Dropped `json:"prepared,omitempty"`
 }
 
-// readDropped returns an empty record if the file is missing or damaged. The record is then rebuilt from the members and
-// from the key in the cluster.
+// readDropped returns an empty record if the file is missing or damaged. The record is then rebuilt from what the other
+// members report, and from the list of dropped secrets that is stored in etcd.
 func (d Dir) readDropped() (f droppedFile) {
 	if d == "" {
 		return f

@@ -52,13 +52,15 @@ type Host struct {
 	Drop []string
 	// Dropped are the secrets that the cluster has dropped permanently. See Ignore.
 	Dropped secret.Dropped
-	// Before are etcd's settings from before the secret, for RecordStart.
+	// Before holds the etcd settings that remain from the time before the cluster had a secret, such as http URLs.
+	// RecordStart saves them.
 	Before map[string]string
 
 	timeConfirmed bool
 }
 
-// AtConfirmedTime returns h for a caller that passes Due and Renew a time on which most members agree.
+// AtConfirmedTime returns h with a note that the clock is known to be right. Use it if most members agree on the time
+// that is passed to Due and Renew.
 func (h Host) AtConfirmedTime() Host {
 	h.timeConfirmed = true
 	return h
@@ -70,8 +72,8 @@ type Renewal struct{ File, Why string }
 // ErrOtherSecret is wrapped by the error for a directory whose certificates come from another secret.
 var ErrOtherSecret = errors.New("the secret belongs to another cluster")
 
-// CheckSecret returns an error if the directory trusts none of the secrets. With certificates from those secrets, this
-// host could no longer talk to its cluster.
+// CheckSecret returns an error if the CA file in the directory contains none of the secrets in h.CAs. With certificates
+// from h.CAs, this host could no longer talk to its cluster.
 func (h Host) CheckSecret() error {
 	trusted := h.Dir.certificates(CAFile)
 	ofSecrets := slices.DeleteFunc(trusted, func(cert *x509.Certificate) bool {

@@ -20,8 +20,8 @@ func (h Host) Trusted() (ids []string) {
 	return ids
 }
 
-// trusted returns the CAs of the secrets, and of those that were removed from the secret file but
-// are not to be dropped yet. They are sorted by ID.
+// trusted returns the CAs of the secrets, and of secrets that were removed from the secret file but must still be
+// trusted. They are sorted by ID.
 func (h Host) trusted() (all []*x509.Certificate) {
 	for _, ca := range h.CAs {
 		all = append(all, ca.Cert)
@@ -80,8 +80,8 @@ func (h Host) former() string {
 	return h.After
 }
 
-// Before returns the settings of etcd's last start that date from before the secret, keyed by flag. started is false if
-// etcd has never started with the secret.
+// Before returns the settings of etcd's last start that remain from the time before the cluster had a secret, keyed by
+// flag. The result started is false if etcd has never started with the secret.
 func (d Dir) Before() (settings map[string]string, started bool) {
 	text, err := boundedfile.Read(d.Path(statedir.BeforeFile))
 	if err != nil || json.Unmarshal(text, &settings) != nil {

@@ -9,10 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AuthDue is the path of a file next to the certificates of an initial member. It contains the ID of the new cluster
-// until it has been decided whether authentication is enabled there. The file is needed because nothing in a cluster
-// shows whether it was created before or with its secret. The ID prevents the file from applying to another cluster
-// that this host joins or restores later.
+// AuthDue is the path of a file next to the certificates of an initial member. The file contains the ID of the new
+// cluster, and exists until it has been decided whether to enable authentication in that cluster. It is needed because
+// nothing in a cluster shows whether it was bootstrapped with a secret, or got the secret later. The ID prevents the
+// file from applying to another cluster that this host joins or restores later.
 //
 // It is "" on a host that is not a member.
 type AuthDue string

@@ -9,10 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// BootstrapPermit is the path of the bootstrap permit: a file that records the --new of setup until this host has bootstrapped
-// or joined a cluster. It is a file because the initial members may reboot while they wait for each other. It is not
-// part of the configuration, because there it would remain after the bootstrap, and a host that has lost its disk could
-// bootstrap a second cluster.
+// BootstrapPermit is the path of the bootstrap permit: a file which records that setup was run with --new. It exists
+// until this host has bootstrapped or joined a cluster. It is a file because the initial members may reboot while they
+// wait for each other. It is not part of the configuration, because there it would remain after the bootstrap, and a
+// host that has lost its disk could bootstrap a second cluster.
 type BootstrapPermit string
 
 // BootstrapPermitOf returns the bootstrap permit of a unit, below a root directory.

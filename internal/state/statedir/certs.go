@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
-// BeforeFile is a file in the certificate directory. It contains a JSON object with the settings of etcd's last start that
-// date from before the secret.
+// BeforeFile is a file in the certificate directory. It contains a JSON object with the settings of etcd's last start
+// that remain from the time before the cluster had a secret, such as http URLs.
 const BeforeFile = "before.json"
 
 // DroppedFile is a file in the certificate directory. It lists the secrets that the cluster has dropped.

@@ -43,7 +43,8 @@ func SamplesDir(setting string) string {
 	return ""
 }
 
-// Comparisons is the directory with the last hash comparison of each cluster. The zero value stores nothing.
+// Comparisons is the directory that records, for each cluster, the last comparison of the members' data hashes. The
+// zero value stores nothing.
 type Comparisons string
 
 // ComparisonsOf returns the directory for a value of --history-dir.
@@ -79,9 +80,9 @@ func (c Comparisons) file(cluster joiner.ID) string {
 	return filepath.Join(string(c), cluster.String()+".json")
 }
 
-// RecordConsentRequest stores the text with which a defragmentation asks for the operator's consent. setting is the value
-// of --history-dir. It reports whether the text differs from that of the last request. On a host that cannot store the
-// text, it reports a change every time.
+// RecordConsentRequest stores the text with which a defragmentation asks for the operator's consent. The parameter
+// setting is the value of --history-dir. It reports whether the text differs from that of the last request. On a host
+// that cannot store the text, it reports a change every time.
 func RecordConsentRequest(setting, text string) (changed bool) {
 	dir := HistoryDir(setting)
 	if dir == "" {

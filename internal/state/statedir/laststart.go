@@ -19,7 +19,7 @@ import (
 // its path is unchanged, the disk was lost. If the path has changed, a wrong setting is more likely. The zero value
 // records nothing.
 type LastStart struct {
-	// Moved says where the data was, if etcd would now use another directory that has no data.
+	// Moved is set if etcd would now use another directory, which has no data. It says where the data was.
 	Moved *joiner.Moved
 
 	file string

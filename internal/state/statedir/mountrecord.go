@@ -42,7 +42,7 @@ type mountedDir struct {
 	Written time.Time `json:"written"`
 }
 
-// MountRecordOf returns the record of a data dir, below dir. Without dir nothing is stored.
+// MountRecordOf returns the record for a data directory. The record is stored below dir, or not at all if dir is "".
 func MountRecordOf(dir, dataDir, walDir string) (r MountRecord) {
 	if dataDir == "" {
 		return r
@@ -67,7 +67,7 @@ func (r MountRecord) Missing(table func() mounts.Table) *joiner.Unmounted {
 		if !recorded {
 			continue
 		}
-		written := d.lastWrite() // before the table is read, because it makes autofs mount the disk
+		written := d.lastWrite() // must come before reading the mount table, because this access makes autofs mount the disk
 		point := table().Missing(last.Points, d.parts...)
 		lacksCurrentData := written.IsZero() || written.Before(last.Written)
 		if point != "" && lacksCurrentData {

@@ -14,7 +14,8 @@ import (
 // Move records that etcd was started at an address other than its previous one. It is a stored format.
 type Move struct {
 	Current netip.Addr `json:"address"`
-	// Left is the address that was missing at that start. The member returns to it when it is back.
+	// Left is the previous address, if the member gave it up because the host no longer had it. The member moves back
+	// when the host has that address again.
 	Left netip.Addr `json:"left,omitzero"`
 }
 

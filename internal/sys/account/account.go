@@ -111,8 +111,8 @@ func output(program string, args ...string) string {
 }
 
 // Do runs f with the account's file permissions, so that the kernel checks modes, ACLs and links. f must not hand its work
-// to another goroutine. Only root can assume another user's permissions, so for any other user f runs with that user's
-// own.
+// to another goroutine. Only root can assume another user's permissions, so if this process is not root, f runs with
+// the permissions of the process.
 func (a Account) Do(f func() error) error {
 	if os.Geteuid() != 0 || a.UID == 0 {
 		return f()

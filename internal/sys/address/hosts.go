@@ -26,7 +26,7 @@ const PeerPort = 2380
 type Host struct {
 	Name  string // of its member, "" if the list gives none
 	Host  string // an address or a DNS name
-	Port  int    // for peers
+	Port  int    // the peer port
 	Addrs []netip.Addr
 	// OwnName is set if the entry is a name of this host, and other hosts may resolve it to addresses other than Addrs.
 	OwnName bool

@@ -8,12 +8,12 @@ import (
 // Past are the addresses that a member has had. Each may be zero.
 type Past struct {
 	InData netip.Addr // the address at which the cluster knows the member
-	Left   netip.Addr // the address that the member gave up because it was missing
+	Left   netip.Addr // an address that the member gave up because the host no longer had it
 }
 
-// Keep returns the address that a member keeps, or zero if it needs a new one. In that case, missing reports whether
-// the address in its data may still appear, and is therefore worth waiting for. selector has the same meaning as for
-// Own, and takes precedence over earlier addresses.
+// Keep returns the address that a member keeps, or zero if it needs a new one. In that case, the result missing reports
+// whether the address in the member's data may still appear, and is therefore worth waiting for. selector has the same
+// meaning as for Own, and takes precedence over earlier addresses.
 func (m Machine) Keep(selector string, p Past) (kept netip.Addr, missing bool) {
 	allowed, _ := m.selected(selector) // Own reports a mistake
 	switch {

@@ -127,7 +127,7 @@ func (m Machine) kindOf(ip netip.Addr) kind {
 }
 
 // floats reports whether an address looks like one that keepalived or Pacemaker moves between hosts:
-// it was added by hand, beside the address that gives the interface its subnet.
+// it is not from DHCP, and was added to an interface that already has an address with a subnet.
 func (m Machine) floats(l Local) bool {
 	if l.Flags&Leased != 0 {
 		return false

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Localize removes from resolved names the addresses that only this host gets for them, and sets OwnName. For example,
-// Debian's /etc/hosts resolves the host name to a loopback address, and systemd-resolved resolves it to all of the
-// host's addresses.
+// Localize corrects the result of Resolve. It removes the addresses that a name has only on this host, and sets
+// OwnName. For example, Debian's /etc/hosts resolves the host name to a loopback address, and systemd-resolved resolves
+// it to all of the host's addresses.
 func (m Machine) Localize(hosts []Host) []Host {
 	all := slices.Clone(hosts)
 	for i, h := range hosts {
@@ -60,7 +60,7 @@ func (m Machine) preferStable(addrs []netip.Addr) []netip.Addr {
 	return addrs
 }
 
-// hasSeveral reports whether Expand would find several addresses here, all of which belong to this host.
+// hasSeveral reports whether Expand would take addrs for several hosts, although they all belong to this host.
 func (m Machine) hasSeveral(addrs []netip.Addr) bool {
 	counted := ofFirstFamily(addrs)
 	return len(counted) > 1 && len(intersect(counted, m.Addrs())) == len(counted)

@@ -12,10 +12,10 @@ import (
 // DHCP.
 var ErrNone = errors.New("this host has no address")
 
-// Own chooses the address of a host that has no earlier address to keep. selector limits the candidates to an address,
-// a subnet or an interface, and "" allows all. Own prefers the address that appears in hosts, then the source address
-// of the route to those hosts, and then the only stable address. before breaks a tie: it is the address that an earlier
-// attempt chose, or zero.
+// Own chooses the address of a host that has no earlier address to keep. The parameter selector limits the candidates
+// to an address, a subnet or an interface, and "" allows all. Own prefers the address that appears in hosts, then the
+// source address of the route to those hosts, and then the only stable address. Among equally good addresses, it
+// prefers the one that an earlier attempt chose. That is the parameter before, which may be zero.
 func (m Machine) Own(selector string, hosts []Host, before netip.Addr) (netip.Addr, error) {
 	allowed, err := m.selected(selector)
 	if err != nil {

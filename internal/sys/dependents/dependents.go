@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// Warning says what the dependency costs, and how to remove it. It is empty without dependents. root is
-// the file system of the host.
+// Warning says which units systemd stops together with etcd, when it does so, and how to remove the dependency. It is
+// empty without dependents. The parameter root is the file system of the host.
 func Warning(root fs.FS, d generator.Dependents) string {
 	if len(d.Running) == 0 {
 		return ""

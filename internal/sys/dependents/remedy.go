@@ -114,8 +114,8 @@ func padded(pattern, line string) string {
 	return `\s*` + pattern + `\s*`
 }
 
-// rewrite returns sed's replacement for a line with these units, and whether one is needed. head is empty
-// if the line continues another.
+// rewrite returns sed's replacement for a line with these units, and whether one is needed. The parameter head is the
+// start of the line, such as "Requires=", and is empty if the line continues the previous one.
 func rewrite(head, setting string, units []string, continued bool, d generator.Dependents) (replacement string, needed bool) {
 	kept := slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return isCause(setting, unit, d) })
 	if len(kept) == len(units) {

@@ -42,8 +42,8 @@ type Finding struct {
 	// Closed are the ports that at least one peer cannot reach. Temporary are the ports that are open now, but that a
 	// reload or a reboot will close.
 	Closed, Temporary []int
-	// Commands open these ports, except those that one of the Denials closes. Denials are rules that the administrator
-	// wrote.
+	// Denials are the administrator's rules that explicitly block a port. Commands open the other ports in Closed and
+	// Temporary.
 	Commands [][]string
 	Denials  []string
 	// Unread is set if the firewall is active, but its rules are unknown. Commands then open all ports.

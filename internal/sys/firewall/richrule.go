@@ -42,8 +42,8 @@ func (r richRule) has(key string) bool {
 	return found
 }
 
-// firstRichRule returns the rule that firewalld applies to a connection: that with the lowest
-// priority, and among equals one that rejects.
+// firstRichRule returns the rule that firewalld applies to a connection: the matching rule with the lowest priority
+// number. If several have that number, a rule that rejects wins.
 func firstRichRule(texts []string, c connection) (richRule, bool) {
 	var matching []richRule
 	for _, text := range texts {

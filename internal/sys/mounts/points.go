@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// Points returns the mount points on which absolute paths depend, apart from the root: that of the
-// file system of each path, those of the symbolic links that lead to it, and the source of a bind mount.
-// The paths need not exist.
+// Points returns the mount points on which absolute paths depend, apart from the root. A path depends on its own file
+// system, on the file systems of the symbolic links that lead to it, and on the source of a bind mount. The paths need
+// not exist.
 func (t Table) Points(paths ...string) (points []string) {
 	for _, l := range t.locations(paths) {
 		if l.point != "/" {
@@ -20,8 +20,8 @@ func (t Table) Points(paths ...string) (points []string) {
 	return slices.Compact(points)
 }
 
-// Missing returns one of the points from an earlier call of Points at which nothing is mounted now, although the paths
-// still lead through it. It returns "" if there is none.
+// Missing takes the mount points from an earlier call of Points. It returns a mount point that the paths still lead
+// through, but at which nothing is mounted now. It returns "" if there is none.
 func (t Table) Missing(points []string, paths ...string) string {
 	if len(t) == 0 {
 		return ""

@@ -59,7 +59,7 @@ func unescape(field string) string {
 // diskOf returns the mount that provides a path without symbolic links. It descends from the root as the kernel does, so a
 // mount that a later one hides is ignored.
 //
-// Two kinds of mounts do not count as disks. An autofs mount is only a placeholder for one. A sandbox, such as that of
+// Two kinds of mounts do not count as disks. An autofs mount is only a placeholder for a disk. A sandbox, such as that of
 // ReadWritePaths=, binds a directory onto itself whether or not the disk is mounted.
 func (t Table) diskOf(path string) (disk mount) {
 	i := slices.IndexFunc(t, func(m mount) bool { return m.point == "/" && !t.hasParent(m) })

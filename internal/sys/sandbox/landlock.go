@@ -21,7 +21,7 @@ const (
 	// writeDirAccess includes symbolic links, because a WAL directory that is a link can be archived.
 	writeDirAccess = writeAccess | kernel.AccessFSMakeDir | kernel.AccessFSMakeReg | kernel.AccessFSMakeSym | kernel.AccessFSRemoveDir | kernel.AccessFSRemoveFile
 
-	// neverNeeded is what no command does.
+	// neverNeeded covers creating devices, pipes and sockets, which no command does.
 	neverNeeded = kernel.AccessFSMakeChar | kernel.AccessFSMakeBlock | kernel.AccessFSMakeFifo | kernel.AccessFSMakeSock
 )
 

@@ -13,14 +13,14 @@ import (
 
 // Rights lists the access to files and the network that a command needs once it has read its
 // settings. After Restrict, the kernel denies the rest. There is no right to listen on a port,
-// because no command opens one after that.
+// because no command starts to listen after Restrict.
 type Rights struct {
 	Reads    []string // files, and directories with all that is below them
 	Writes   []string // files to replace, and directories with all that is below them
 	Connects bool     // whether it opens TCP connections
 }
 
-// Everywhere is the path of a command that needs all files.
+// Everywhere is the entry in Reads or Writes for a command that needs access to all files.
 const Everywhere = "/"
 
 // AlsoWriting returns r with more paths to write. Empty paths are ignored.
@@ -62,9 +62,8 @@ func SystemFiles(env environ.Vars) []string {
 	}, strings.Split(dirs, ":")...)
 }
 
-// RenewalDirs returns the directories in which the renewal of a file, such as a certificate, may
-// put the new one: the file's own directory, and those of the targets of symbolic links in its
-// path.
+// RenewalDirs returns the directories in which a new version of a file, such as a renewed certificate, may appear: the
+// file's own directory, and those of the targets of symbolic links in its path.
 func RenewalDirs(file string) []string {
 	file = absolute(file)
 	dirs := []string{filepath.Dir(file)}

@@ -43,7 +43,7 @@ type Problem struct {
 
 func (p *Problem) Error() string { return p.Text }
 
-// String returns the problem and its cure in one line.
+// String returns the problem and its fix in one line.
 func (p *Problem) String() string { return p.Text + ": run " + p.Fix }
 
 // Unreadable returns a problem if SELinux is enforcing and prevents systemd from reading a file, such as that of

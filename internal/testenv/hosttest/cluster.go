@@ -29,7 +29,7 @@ func healthy(m joiner.Member) joiner.Health {
 	return joiner.Health{Reached: m.ClientURLs[0], QuorumConfirmed: true, Following: true, Match: 5}
 }
 
-// Member returns the member with this ID. That of this host has the ID 1.
+// Member returns the member with this ID. This host's member has the ID 1.
 func (w *World) Member(id joiner.ID) *joiner.Member { return &w.Cluster.Members[id-1] }
 
 // Down makes a member refuse connections.

@@ -36,13 +36,14 @@ type World struct {
 	Keys     Store
 	Loaded   generator.Unit    // the unit of etcd, as systemd reports it
 	State    generator.State   // of that unit
-	Next     settings.Settings // of the next start
+	Next     settings.Settings // the settings of the next start
 
 	Dependents generator.Dependents // of the unit of etcd
 
-	// On has what happens at the start of a call, by the name of its event. An error fails the call.
+	// On holds hooks that run at the start of a call to the cluster or to systemd. If a hook returns an error, the call
+	// fails with it.
 	On map[Event]func() error
-	// Boot is what systemd makes of a request to restart. The default is Started.
+	// Boot simulates what happens when systemd is asked to restart the unit. The default is Started.
 	Boot func()
 	Log  strings.Builder
 

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 )
 
-// Started makes a new etcd run in the unit, with a healthy member.
+// Started simulates a successful start of etcd's unit, after which the member is healthy.
 func (w *World) Started() {
 	n := w.State.MainStarted + 1
 	w.State = generator.State{Load: "loaded", Active: "active", Sub: "running", Invocation: fmt.Sprint("start-", n), MainStarted: n}
@@ -16,14 +16,14 @@ func (w *World) Started() {
 	w.Up(1)
 }
 
-// Crashed makes a new etcd run in the unit, and exit.
+// Crashed simulates a start of the unit after which etcd exits with an error.
 func (w *World) Crashed() {
 	w.Started()
 	w.Stopped()
 	w.State.Active, w.State.Sub, w.State.MainStatus = "failed", "failed", 1
 }
 
-// Stopped stops the unit.
+// Stopped simulates a stop of the unit.
 func (w *World) Stopped() {
 	w.State.Active, w.State.Sub, w.Loaded.Up, w.Disk.Running = "inactive", "dead", false, false
 	w.Down(1)

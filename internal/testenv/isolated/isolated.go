@@ -42,8 +42,8 @@ func Run(m *testing.M) int {
 	return m.Run()
 }
 
-// refuseEtcdPorts makes etcd's default ports look closed. Samples of data dirs have members at those, and
-// an etcd of this machine may listen on all addresses. The servers of tests have ports of their own.
+// refuseEtcdPorts makes etcd's default ports look closed. The sample data directories list members with these ports,
+// and a real etcd on this machine may listen on all addresses. The servers that tests start use other ports.
 func refuseEtcdPorts(address string) error {
 	if _, port, _ := net.SplitHostPort(address); port != "2379" && port != "2380" {
 		return nil

@@ -43,8 +43,8 @@ func readOutcomes() (map[string][]outcome, error) {
 	return seen, nil
 }
 
-// sample returns the outcome that illustrates a reason: the first of those that are most like
-// a host from setup. If the reason can end a run, it is one that does.
+// sample returns the outcome that illustrates a reason: the first one whose text is closest to what a host logs if it
+// was configured by the command setup. If the reason can end a run, only outcomes that end a run are considered.
 func (r *reason) sample(outcomes []outcome) (outcome, bool) {
 	var fitting []outcome
 	for _, o := range outcomes {
@@ -61,7 +61,7 @@ func (r *reason) sample(outcomes []outcome) (outcome, bool) {
 }
 
 var (
-	// notFromSetup matches the words that a host from setup does not log.
+	// notFromSetup matches the words that a host does not log if it was configured by the command setup.
 	notFromSetup = regexp.MustCompile(`token|disco|founders registered|http://|--initial-cluster|SRV|ELASTIC_ETCD_(DISCOVERY|ENDPOINTS|INITIAL)`)
 	// plainAddress matches the start of a URL with http and an IP address.
 	plainAddress = regexp.MustCompile(`http(://[\d\[])`)
@@ -70,7 +70,7 @@ var (
 )
 
 // withTLS gives the addresses in a text the scheme of the README's cluster. Most cases use http,
-// which makes no difference to a text unless that is about schemes.
+// and the scheme only matters in a text that is about schemes, which is left unchanged.
 func withTLS(text string) string {
 	if aboutScheme.MatchString(text) {
 		return text

@@ -27,8 +27,8 @@ func (v Vars) Get(name string) string {
 // Prefix starts the name of every variable of elastic-etcd.
 const Prefix = "ELASTIC_ETCD_"
 
-// Password is the variable with the password of -user. It exists because other users can read a
-// command line such as -user=NAME:PASSWORD.
+// Password is the variable with the password of --user. It exists because other users can read a
+// command line such as --user=NAME:PASSWORD.
 const Password = "ELASTIC_ETCD_PASSWORD"
 
 // DiscoverySecret is the variable with the admin secret of a token, an alternative to

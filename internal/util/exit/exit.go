@@ -19,8 +19,8 @@ const (
 	CodeFragile = 3
 	// CodeFindings means that doctor has found an incident, or a risk that needs action.
 	CodeFindings = 4
-	// CodeGate makes an ExecCondition= fail the unit instead of skipping it, so that Restart=
-	// tries again.
+	// CodeGate is for apply --gate, which runs as the ExecCondition= of etcd's unit. This status makes systemd fail the
+	// unit instead of skipping it, so that Restart= tries again.
 	CodeGate = 255
 )
 

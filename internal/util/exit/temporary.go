@@ -15,8 +15,9 @@ var errnos = []error{
 	syscall.ETXTBSY, // a program that is being installed
 }
 
-// IsTransient reports whether err wraps an error of the operating system that may go away by itself, or one of
-// more, which the caller knows to be temporary. After such an error, a run exits with status 75 and is retried.
+// IsTransient reports whether err wraps an error of the operating system that may go away by itself, or one of the
+// errors in the parameter more, which the caller knows to be temporary. After such an error, a run exits with status 75
+// and is retried.
 func IsTransient(err error, more ...error) bool {
 	return slices.ContainsFunc(slices.Concat(errnos, more), func(known error) bool { return errors.Is(err, known) })
 }
