@@ -24,7 +24,7 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 		env[name] = "${" + name + "}" // -e ETCD_NAME=${ETCD_NAME} uses the value from the drop-in
 	}
 	engine, options := u.container(env)
-	if engine == "" || passesAll.MatchString(options) {
+	if engine == "" || allVariablesOption.MatchString(options) {
 		return nil
 	}
 	var missing []string
@@ -72,16 +72,16 @@ func (u Unit) container(env map[string]string) (engine, options string) {
 }
 
 var (
-	// passesAll matches options that may pass on all variables.
-	passesAll = regexp.MustCompile(` --env-(host|file)\b`)
-	// passesOne matches the option for one variable.
-	passesOne = regexp.MustCompile(` (?:--env[= ]|-e[= ]?)(\S+)`)
+	// allVariablesOption matches options that may pass on all variables.
+	allVariablesOption = regexp.MustCompile(` --env-(host|file)\b`)
+	// oneVariableOption matches the option for one variable.
+	oneVariableOption = regexp.MustCompile(` (?:--env[= ]|-e[= ]?)(\S+)`)
 )
 
 // passesVariable reports whether the options pass a variable of the drop-in to the container, or set it to
 // the correct value.
 func passesVariable(engine, options, name, right string) bool {
-	return slices.ContainsFunc(passesOne.FindAllStringSubmatch(options, -1), func(found []string) bool {
+	return slices.ContainsFunc(oneVariableOption.FindAllStringSubmatch(options, -1), func(found []string) bool {
 		given, value, assigned := strings.Cut(strings.Trim(found[1], `"'`), "=")
 		prefix, all := strings.CutSuffix(given, "*")
 		switch {

@@ -156,7 +156,9 @@ func flag(arguments []string, name string) (value string, found bool) {
 
 // Setting returns the value that the unit gives an etcd flag, on the command line or in the environment,
 // or "" if it gives none. It ignores ownFile, and files that a user other than root can modify.
-func (u Unit) Setting(name, ownFile string) string { return u.trusted().setting(name, ownFile) }
+func (u Unit) Setting(name, ownFile string) string {
+	return u.withTrustedFiles().setting(name, ownFile)
+}
 
 func (u Unit) setting(name, ownFile string) string {
 	env := u.environment(ownFile)

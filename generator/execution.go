@@ -28,7 +28,7 @@ type Execution struct {
 
 var managedDirRoots = [][2]string{{"StateDirectory", "/var/lib"}, {"RuntimeDirectory", "/run"}, {"LogsDirectory", "/var/log"}, {"CacheDirectory", "/var/cache"}}
 
-var homes = []string{"/home", "/root", "/run/user"}
+var homeDirs = []string{"/home", "/root", "/run/user"}
 
 func readExecution(props map[string]any) (e Execution) {
 	for _, c := range rows(props["ExecStartPre"]) {
@@ -63,11 +63,11 @@ func readExecution(props map[string]any) (e Execution) {
 	}
 	e.Hidden, e.Writable = paths(props["InaccessiblePaths"]), paths(props["ReadWritePaths"])
 	if props["ProtectHome"] == "yes" || props["ProtectHome"] == "tmpfs" {
-		e.Hidden = append(e.Hidden, homes...)
+		e.Hidden = append(e.Hidden, homeDirs...)
 	}
 	e.ReadOnly = props["ProtectSystem"] == "strict"
 	if e.ReadOnly && props["ProtectHome"] == "no" {
-		e.Writable = append(e.Writable, homes...)
+		e.Writable = append(e.Writable, homeDirs...)
 	}
 	return e
 }

@@ -41,7 +41,7 @@ func Generate(h Host, normal string, others ...string) error {
 		return lineErr
 	}
 	j := generatorRun{host: h, config: config, cmdline: cmdline, outputDir: normal}
-	j.unit, j.named = UnitOf(config, cmdline)
+	j.unit, j.unitIsExplicit = UnitOf(config, cmdline)
 	if bad := errors.Join(lineErr, fileErr, CheckUnit(j.unit)); bad != nil {
 		bad = errors.Join(config.syntaxErrors(), bad)
 		return errors.Join(bad, j.blockAllEtcdUnits(bad))
@@ -73,7 +73,7 @@ type generatorRun struct {
 	config         Config
 	cmdline        Cmdline
 	unit           string
-	named          bool
+	unitIsExplicit bool
 	extendsTimeout bool // etcd gets more time to start
 	outputDir      string
 }
@@ -129,7 +129,7 @@ func (j generatorRun) blockAllEtcdUnits(why error) error {
 // real unit would then start etcd with its default settings.
 func (j generatorRun) blockOtherEtcdUnits(err error) error {
 	units := j.host.etcdUnits()
-	if j.named {
+	if j.unitIsExplicit {
 		units = append(units, DefaultUnit)
 	}
 	units = slices.DeleteFunc(units, func(unit string) bool { return unit == j.unit })

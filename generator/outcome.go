@@ -50,7 +50,7 @@ func readOutcome(props map[string]any) (o Outcome) {
 	}
 	for _, kind := range []string{"Assert", "Condition"} { // systemd checks no assertion after a failed condition
 		if at := timeOf(props[kind+"Timestamp"]); props[kind+"Result"] == false && at.After(o.UnmetAt) {
-			o.Unmet, o.UnmetAt = unmet(kind, rows(props[kind+"s"])), at
+			o.Unmet, o.UnmetAt = firstUnmetCondition(kind, rows(props[kind+"s"])), at
 		}
 	}
 	o.Needs = strings.Join(slices.Concat(unitsIn(props["Requires"]), unitsIn(props["Requisite"]), unitsIn(props["BindsTo"])), " ")
@@ -63,9 +63,9 @@ func exitOf(started, code, status any) (e Exit) {
 	return e
 }
 
-// unmet returns the first condition that has failed. A row has the directive, the prefixes | and !, the
+// firstUnmetCondition returns the first condition that has failed. A row has the directive, the prefixes | and !, the
 // argument, and the result.
-func unmet(kind string, conditions [][]any) string {
+func firstUnmetCondition(kind string, conditions [][]any) string {
 	for _, c := range conditions {
 		if len(c) < 5 {
 			continue

@@ -15,7 +15,7 @@ const priorityName = "10-elastic-etcd-priority.conf"
 const etcdNice = -10
 
 // permissions records which priorities the kernel allows a child of systemd to set.
-type permissions struct{ nice, ioPriority bool }
+type permissions struct{ maySetNice, maySetIOPriority bool }
 
 // These patterns match the lines with which a unit sets its own priority for a resource.
 var (
@@ -38,13 +38,13 @@ func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
 	if !slices.ContainsFunc(texts, ownCPUPriority.Match) {
 		add("CPUWeight", "1000")
-		if may.nice {
+		if may.maySetNice {
 			add("Nice", strconv.Itoa(etcdNice))
 		}
 	}
 	if !slices.ContainsFunc(texts, ownIOPriority.Match) {
 		add("IOWeight", "1000")
-		if may.ioPriority {
+		if may.maySetIOPriority {
 			add("IOSchedulingClass", "best-effort")
 			add("IOSchedulingPriority", "0")
 		}

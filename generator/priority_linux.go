@@ -15,7 +15,7 @@ func probePermissions() permissions {
 		runtime.LockOSThread() // never unlocked, so that no other goroutine gets the thread
 		err := syscall.Setpriority(syscall.PRIO_PROCESS, 0, etcdNice)
 		_, _, errno := syscall.Syscall(syscall.SYS_IOPRIO_SET, ioprioWhoProcess, 0, bestEffortHighest)
-		result <- permissions{nice: err == nil, ioPriority: errno == 0}
+		result <- permissions{maySetNice: err == nil, maySetIOPriority: errno == 0}
 	}()
 	return <-result
 }

@@ -8,14 +8,14 @@ import (
 
 func TestPriorities(t *testing.T) {
 	const cpu, io, memory = "CPUWeight Nice ", "IOWeight IOSchedulingClass IOSchedulingPriority ", "OOMScoreAdjust "
-	all := permissions{nice: true, ioPriority: true}
+	all := permissions{maySetNice: true, maySetIOPriority: true}
 	for _, c := range []struct {
 		may        permissions
 		unit, want string
 	}{
 		{all, "#Nice=5\nLimitNICE=5\n", cpu + io + memory},
 		{permissions{}, "", "CPUWeight IOWeight " + memory},
-		{permissions{ioPriority: true}, "", "CPUWeight " + io + memory},
+		{permissions{maySetIOPriority: true}, "", "CPUWeight " + io + memory},
 		{all, "[Service]\n Nice = 5\n", io + memory},
 		{all, "IOSchedulingClass=realtime\nOOMScoreAdjust=0\n", cpu},
 	} {

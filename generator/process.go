@@ -25,7 +25,7 @@ func (u Unit) Process(ownFiles ...string) Process {
 
 // OnlyRoots returns a copy of the unit with only the trusted environment files: those that no user other than root can
 // modify.
-func (u Unit) OnlyRoots() Unit { return u.trusted() }
+func (u Unit) OnlyRoots() Unit { return u.withTrustedFiles() }
 
 // Expand returns the words to which systemd expands one word of a command.
 func (p Process) Expand(word string) []string { return Unit{Command: []string{word}}.words(p.Environ) }

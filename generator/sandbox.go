@@ -98,7 +98,7 @@ func (j generatorRun) accessOptions(s Sandbox) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
 	takesSnapshots := s.Unit == snapshotUnit || s.Unit == LeaveUnit
 	uploads := takesSnapshots && j.setting("snapshot-run") != "" // the upload's credentials are usually in /root
-	if uploads || j.namesPathBelow(homes...) {
+	if uploads || j.namesPathBelow(homeDirs...) {
 		add("ProtectHome", "read-only")
 	}
 	if j.namesPathBelow("/tmp", "/var/tmp") {

@@ -147,10 +147,10 @@ func (t *sourceLine) add(c byte, from, to envState) {
 
 // mistake is a common mistake in a value: syntax that systemd takes literally.
 type mistake struct {
-	pattern  *regexp.Regexp
-	inQuotes bool // it is a mistake inside double quotes, too
-	anywhere bool // it is suspicious even in free text
-	why      string
+	pattern        *regexp.Regexp
+	inQuotes       bool // it is a mistake inside double quotes, too
+	evenInFreeText bool // it is suspicious even in free text
+	why            string
 }
 
 const orQuote = ", or put the value in single quotes if it is meant so"
@@ -184,7 +184,7 @@ func (t sourceLine) whyMisread() string {
 		if h.inQuotes {
 			value = t.expanded
 		}
-		applies := h.anywhere || !isFreeText(t.name)
+		applies := h.evenInFreeText || !isFreeText(t.name)
 		if applies && h.pattern.Match(value) {
 			return h.why
 		}

@@ -65,7 +65,7 @@ func (b Beside) properties(u Unit) []dbus.Property {
 		dbus.PropBindsTo(b.Unit),
 		dbus.PropAfter(b.Unit),
 		property("Environment", b.Environment),
-		property("EnvironmentFiles", optional(u.EnvironmentFiles)),
+		property("EnvironmentFiles", optionalFiles(u.EnvironmentFiles)),
 		property("NotifyAccess", "main"),
 		property("RestartUSec", uint64(RetryPause.Microseconds())),
 	}, b.restartProperties()...)
@@ -93,7 +93,7 @@ type optionalFile struct {
 	Ignore bool
 }
 
-func optional(files []string) []optionalFile {
+func optionalFiles(files []string) []optionalFile {
 	list := make([]optionalFile, 0, len(files))
 	for _, f := range files {
 		list = append(list, optionalFile{f, true})

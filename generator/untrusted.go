@@ -32,7 +32,7 @@ func checkTrusted(pattern string) error {
 		if err != nil {
 			return err
 		}
-		for _, path := range append(matches, literal(pattern[:i])...) {
+		for _, path := range append(matches, pathIfNoWildcards(pattern[:i])...) {
 			if err := boundedfile.OnlyRoot("/", path); err != nil {
 				return err
 			}
@@ -41,17 +41,17 @@ func checkTrusted(pattern string) error {
 	return nil
 }
 
-// literal returns the pattern itself if it has no wildcards. Glob would omit such a file if it does not
+// pathIfNoWildcards returns the pattern itself if it has no wildcards. Glob would omit such a file if it does not
 // exist.
-func literal(pattern string) []string {
+func pathIfNoWildcards(pattern string) []string {
 	if strings.ContainsAny(pattern, `*?[\`) {
 		return nil
 	}
 	return []string{pattern}
 }
 
-// trusted returns the unit without the files that other users can change.
-func (u Unit) trusted() Unit {
+// withTrustedFiles returns the unit without the files that other users can change.
+func (u Unit) withTrustedFiles() Unit {
 	var files []string
 	for _, pattern := range u.EnvironmentFiles {
 		if checkTrusted(pattern) == nil {
@@ -63,13 +63,13 @@ func (u Unit) trusted() Unit {
 }
 
 // Trusted returns the variables of the unit's process that only root can set.
-func (u Unit) Trusted() map[string]string { return u.trusted().environment("") }
+func (u Unit) Trusted() map[string]string { return u.withTrustedFiles().environment("") }
 
 // Distrusted filters a list of etcd flags. It returns the flags whose value a user other than root may have set.
 // Unit.Setting ignores such values.
 func (u Unit) Distrusted(names []string, ownFile string) []string {
 	var set []string
-	trusted := u.trusted()
+	trusted := u.withTrustedFiles()
 	for _, name := range names {
 		if u.setting(name, ownFile) != trusted.setting(name, ownFile) {
 			set = append(set, name)

@@ -90,7 +90,7 @@ func (w Wiring) renderCommands() ([]byte, error) {
 	for _, command := range []struct {
 		name  string
 		words []string
-	}{{"ExecCondition", append(decide, w.Flags...)}, {"ExecStartPost", append(promote, forPromote(w.Flags)...)}} {
+	}{{"ExecCondition", append(decide, w.Flags...)}, {"ExecStartPost", append(promote, flagsForPromote(w.Flags)...)}} {
 		line, err := commandLine(command.words)
 		if err != nil {
 			return nil, err
@@ -103,9 +103,9 @@ func (w Wiring) renderCommands() ([]byte, error) {
 // onlyApply are the flags of apply that promote does not have.
 var onlyApply = []string{"runtime-dir", "root", "no-reload", "env-file", "standby", "promotes", "retry", "metrics-dir", "gate", "await-mounts"}
 
-// forPromote removes the flags that only the command apply accepts. Given one of them, promote would exit immediately,
+// flagsForPromote removes the flags that only the command apply accepts. Given one of them, promote would exit immediately,
 // and this host would remain a learner.
-func forPromote(flags []string) []string {
+func flagsForPromote(flags []string) []string {
 	return slices.DeleteFunc(slices.Clone(flags), func(flag string) bool {
 		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
 		return slices.Contains(onlyApply, name)

@@ -31,14 +31,14 @@ func (all CAs) IDs() (ids []string) {
 	return ids
 }
 
-// after is the prefix of a certificate's organizational unit (OU) that names the member's previous secret.
-const after = "after "
+// formerPrefix is the prefix of a certificate's organizational unit (OU) that names the member's previous secret.
+const formerPrefix = "after "
 
 // After records in the certificate which secret the member signed with before. This is the only way to find out which
 // of two secrets is the new one.
 func (s Subject) After(id string) Subject {
 	if id != "" {
-		s.name.OrganizationalUnit = []string{after + id}
+		s.name.OrganizationalUnit = []string{formerPrefix + id}
 	}
 	return s
 }
@@ -46,7 +46,7 @@ func (s Subject) After(id string) Subject {
 // FormerOf returns the ID that After has recorded in a certificate, or "" if there is none.
 func FormerOf(cert *x509.Certificate) string {
 	for _, unit := range cert.Subject.OrganizationalUnit {
-		if id, is := strings.CutPrefix(unit, after); is && IsID(id) {
+		if id, is := strings.CutPrefix(unit, formerPrefix); is && IsID(id) {
 			return id
 		}
 	}

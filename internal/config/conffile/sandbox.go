@@ -41,7 +41,7 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 			continue
 		}
 		reads := slices.Clone(p.Reads)
-		for _, flag := range readOnlyBy[s.Unit] {
+		for _, flag := range extraReadFlags[s.Unit] {
 			reads = append(reads, strings.Split(setting(flag), ",")...)
 		}
 		all = append(all, c.checkSandbox(s, u.Execution, reads)...)
@@ -49,8 +49,8 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 	return all
 }
 
-// readOnlyBy maps a unit to the flags that name the files which it reads in addition to Paths.Reads.
-var readOnlyBy = map[string][]string{
+// extraReadFlags maps a unit to the flags that name the files which it reads in addition to Paths.Reads.
+var extraReadFlags = map[string][]string{
 	"elastic-etcd-maintain.service": {"endpoints-run"},
 	"elastic-etcd-snapshot.service": {"snapshot-run", "snapshot-recipient"},
 	generator.LeaveUnit:             {"snapshot-run", "snapshot-recipient"},
@@ -78,7 +78,7 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 		case cure != "":
 			warn(w.Flag, closed("write to", w.Dir, cure))
 		case e.ReadOnly && !isBelow(w.Dir, slices.Concat(e.Writable, e.Managed)):
-			warn(w.Flag, closed("write to", w.Dir, "ReadWritePaths="+format.ShellWord(resolved(w.Dir))))
+			warn(w.Flag, closed("write to", w.Dir, "ReadWritePaths="+format.ShellWord(resolveLinks(w.Dir))))
 		}
 	}
 	return all
@@ -99,20 +99,20 @@ func settingToExpose(e generator.Execution, path string) string {
 
 // isBelow reports whether a path leads into one of the directories.
 func isBelow(path string, dirs []string) bool {
-	path = resolved(path) + "/"
+	path = resolveLinks(path) + "/"
 	return slices.ContainsFunc(dirs, func(dir string) bool {
-		return strings.HasPrefix(path, strings.TrimSuffix(resolved(dir), "/")+"/")
+		return strings.HasPrefix(path, strings.TrimSuffix(resolveLinks(dir), "/")+"/")
 	})
 }
 
-// resolved follows the symbolic links in an absolute path, as far as the path exists.
-func resolved(path string) string {
+// resolveLinks follows the symbolic links in an absolute path, as far as the path exists.
+func resolveLinks(path string) string {
 	path = filepath.Clean(path)
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		return target
 	}
 	if parent := filepath.Dir(path); parent != path {
-		return filepath.Join(resolved(parent), filepath.Base(path))
+		return filepath.Join(resolveLinks(parent), filepath.Base(path))
 	}
 	return path
 }

@@ -21,18 +21,18 @@ type addressHistory struct {
 	others   []joiner.Member // the other members in its data
 	peers    []address.Host  // the hosts of those members. Only set if this host has lost its address, to choose a new one
 	move     statedir.Move
-	// signed is the address that was in use when the member's certificate was signed. On a host without data, it comes
+	// inCertificate is the address that was in use when the member's certificate was signed. On a host without data, it comes
 	// from an earlier attempt to start.
-	signed netip.Addr
+	inCertificate netip.Addr
 }
 
-// byName reports whether the cluster knows the member by a DNS name.
-func (p addressHistory) byName() bool {
+// isKnownByName reports whether the cluster knows the member by a DNS name.
+func (p addressHistory) isKnownByName() bool {
 	return p.entry.Host != "" && len(p.entry.Addrs) == 0 && !joiner.Loopback("http://"+p.entry.Host)
 }
 
 func (f facts) readAddressHistory() (p addressHistory) {
-	p.signed, _ = netip.ParseAddr(f.certsDir(f.Options).Address())
+	p.inCertificate, _ = netip.ParseAddr(f.certsDir(f.Options).Address())
 	if !f.hasData(f.Options) {
 		return p
 	}
@@ -53,11 +53,11 @@ func (f facts) moveFile() statedir.MoveFile {
 
 // addressChoice is the address at which etcd listens, and how it relates to the member's earlier address.
 type addressChoice struct {
-	address netip.Addr
-	former  netip.Addr // the address at which the cluster knows the member, if that is known
-	missing bool       // the host no longer has the former address, so the member would have to move
-	err     error      // why there is no address
-	awaited string     // if the address is only a placeholder, the reason: see provisional.go
+	address           netip.Addr
+	former            netip.Addr // the address at which the cluster knows the member, if that is known
+	formerMissing     bool       // the host no longer has the former address, so the member would have to move
+	err               error      // why there is no address
+	placeholderReason string     // if the address is only a placeholder, the reason: see provisional.go
 }
 
 // chooseAddress chooses the address. A member keeps its current address, unless a setting selects another one.
@@ -70,13 +70,13 @@ func (f facts) chooseAddress() addressChoice {
 		return addressChoice{address: running}
 	}
 	p := addressChoice{former: f.formerAddress()}
-	p.address, p.missing = f.machine.Keep(selector, address.Past{InData: p.former, Left: f.past.move.Left})
+	p.address, p.formerMissing = f.machine.AddressToKeep(selector, address.PastAddresses{InData: p.former, GivenUp: f.past.move.GivenUp})
 	if p.address.IsValid() {
 		return p
 	}
-	ip, err := f.machine.Own(selector, f.destinations(), f.past.signed)
+	ip, err := f.machine.ChooseAddress(selector, f.destinations(), f.past.inCertificate)
 	cutOff := len(f.past.peers) > 0 && !slices.ContainsFunc(f.past.peers, f.hasRouteTo)
-	if err == nil && p.missing && cutOff {
+	if err == nil && p.formerMissing && cutOff {
 		err = fmt.Errorf("%w with a route to the other members, or DNS does not know them", address.ErrNone)
 	}
 	switch {
@@ -84,12 +84,12 @@ func (f facts) chooseAddress() addressChoice {
 		p.address = ip
 	case f.setsOwnURLs() && f.Options.Fleet.Address == "": // the address only goes into the certificate
 		p.address = netip.MustParseAddr("127.0.0.1")
-	case errors.Is(err, address.ErrNone) || p.missing:
+	case errors.Is(err, address.ErrNone) || p.formerMissing:
 		p.err = exit.NotNow(err).About("address")
 	default:
 		p.err = exit.Usagef("%w", err).About("address")
 	}
-	p.missing = p.missing && !f.setsOwnURLs()
+	p.formerMissing = p.formerMissing && !f.setsOwnURLs()
 	return p
 }
 
@@ -101,12 +101,12 @@ func (f facts) setsOwnURLs() bool {
 // selector returns the value of --address. Without that flag, it returns the address in a peer URL that the operator
 // has set, provided that this host has that address.
 func (f facts) selector() string {
-	if f.Options.Fleet.Address != "" || len(f.explicit) == 0 {
+	if f.Options.Fleet.Address != "" || len(f.explicitHosts) == 0 {
 		return f.Options.Fleet.Address
 	}
-	h := f.explicit[0]
-	if i := slices.IndexFunc(f.known, h.SamePlace); i >= 0 { // a name is only recognized as local in the context of the whole list
-		h = f.known[i]
+	h := f.explicitHosts[0]
+	if i := slices.IndexFunc(f.knownHosts, h.SamePlace); i >= 0 { // a name is only recognized as local in the context of the whole list
+		h = f.knownHosts[i]
 	}
 	isOwn := func(ip netip.Addr) bool { return ip.IsLoopback() || f.machine.Has(ip) }
 	isLocal := len(h.Addrs) > 0 && isOwn(h.Addrs[0])
@@ -123,20 +123,20 @@ func (f facts) formerAddress() netip.Addr {
 	switch {
 	case entry.Host == "":
 		return netip.Addr{}
-	case len(entry.Addrs) > 0 && len(f.explicit) == 0:
+	case len(entry.Addrs) > 0 && len(f.explicitHosts) == 0:
 		return entry.Addrs[0]
 	}
 	if h := f.past.resolved; len(h.Addrs) > 0 && !h.OwnName && f.machine.Has(h.Addrs[0]) {
 		return h.Addrs[0]
 	}
-	return f.past.signed
+	return f.past.inCertificate
 }
 
 // destinations returns the hosts that help to choose this host's address: if one of them is this host, its address is
 // used, and otherwise the source address of the route to them. For a member, the other hosts come from its data,
 // because a configured list may be out of date.
 func (f facts) destinations() []address.Host {
-	all := slices.Concat(f.explicit, f.known, f.services)
+	all := slices.Concat(f.explicitHosts, f.knownHosts, f.sourceHosts)
 	if f.past.entry.Host == "" {
 		return all
 	}
@@ -159,14 +159,14 @@ func (f facts) hasRouteTo(h address.Host) bool {
 	return routed
 }
 
-// moveTo returns the record of the address change for a start at the address chosen in p. It is zero if the member's
+// moveRecord returns the record of the address change for a start at the address chosen in p. It is zero if the member's
 // data already has the address at which etcd listens.
-func (f facts) moveTo(p addressChoice) statedir.Move {
-	left := f.past.move.Left
-	if p.missing {
+func (f facts) moveRecord(p addressChoice) statedir.Move {
+	left := f.past.move.GivenUp
+	if p.formerMissing {
 		left = cmp.Or(left, p.former)
 	}
-	chosenBySetting := p.address != p.former && p.address != left && !p.missing
+	chosenBySetting := p.address != p.former && p.address != left && !p.formerMissing
 	if p.address == left || chosenBySetting {
 		left = netip.Addr{}
 	}
@@ -174,15 +174,15 @@ func (f facts) moveTo(p addressChoice) statedir.Move {
 	if !left.IsValid() && !moved {
 		return statedir.Move{}
 	}
-	return statedir.Move{Left: left, Current: p.address}
+	return statedir.Move{GivenUp: left, Current: p.address}
 }
 
-// returnsTo handles a running member that has moved because its address had disappeared. It returns that old address if
-// the host has it again and the next start would use it. Otherwise it returns zero.
-func (f facts) returnsTo() netip.Addr {
+// addressToReturnTo handles a running member that has moved because its address had disappeared. It returns that old
+// address if the host has it again and the next start would use it. Otherwise it returns zero.
+func (f facts) addressToReturnTo() netip.Addr {
 	m := f.past.move
-	kept, _ := f.machine.Keep(f.selector(), address.Past{InData: f.formerAddress(), Left: m.Left})
-	if !m.Left.IsValid() || kept != m.Left {
+	kept, _ := f.machine.AddressToKeep(f.selector(), address.PastAddresses{InData: f.formerAddress(), GivenUp: m.GivenUp})
+	if !m.GivenUp.IsValid() || kept != m.GivenUp {
 		return netip.Addr{}
 	}
 	return kept

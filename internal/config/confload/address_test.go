@@ -62,17 +62,17 @@ func TestMoveAndReturn(t *testing.T) {
 		f := memberAt(c.inData, c.has...)
 		f.past.move = record
 		p := f.chooseAddress()
-		if p.address != ip(c.want) || p.missing != c.missing || (p.err == nil) != p.address.IsValid() {
+		if p.address != ip(c.want) || p.formerMissing != c.missing || (p.err == nil) != p.address.IsValid() {
 			t.Fatalf("%s: %+v", c.what, p)
 		}
 		if p.err != nil {
 			continue
 		}
-		record = f.moveTo(p)
+		record = f.moveRecord(p)
 		running := memberAt(c.inData, other+"/24", old+"/24")
 		running.purpose, running.past.move = Member, record
-		if got := running.chooseAddress().address; got != p.address || running.returnsTo() != ip(c.returnsTo) {
-			t.Fatalf("%s: commands take %s, and it returns to %s", c.what, got, running.returnsTo())
+		if got := running.chooseAddress().address; got != p.address || running.addressToReturnTo() != ip(c.returnsTo) {
+			t.Fatalf("%s: commands take %s, and it returns to %s", c.what, got, running.addressToReturnTo())
 		}
 	}
 	if record != (statedir.Move{}) {
@@ -84,10 +84,10 @@ func TestMoveAndReturn(t *testing.T) {
 // while DNS is down.
 func TestNeverMissing(t *testing.T) {
 	named, behindNAT := memberAt("db1", "192.168.1.1/24", "10.0.0.1/24"), memberAt("203.0.113.1", "10.0.0.1/24")
-	behindNAT.explicit = []address.Host{behindNAT.past.entry}
+	behindNAT.explicitHosts = []address.Host{behindNAT.past.entry}
 	for want, f := range map[string]facts{"db1": named, "203.0.113.1": behindNAT} {
-		f.past.signed = ip("10.0.0.1")
-		if p := f.chooseAddress(); p.address != f.past.signed || p.missing || f.entry(p.address).Host != want {
+		f.past.inCertificate = ip("10.0.0.1")
+		if p := f.chooseAddress(); p.address != f.past.inCertificate || p.formerMissing || f.entry(p.address).Host != want {
 			t.Errorf("%s: %+v as %+v", want, p, f.entry(p.address))
 		}
 	}
@@ -97,7 +97,7 @@ func TestNeverMissing(t *testing.T) {
 func TestListedByNameLater(t *testing.T) {
 	for has, want := range map[string]string{"10.0.0.4": "10.0.0.4", "10.0.0.9": "db4"} {
 		f := memberAt("10.0.0.4", has+"/24")
-		f.known = []address.Host{{Host: "db4", Port: address.PeerPort, Addrs: []netip.Addr{ip(has)}}}
+		f.knownHosts = []address.Host{{Host: "db4", Port: address.PeerPort, Addrs: []netip.Addr{ip(has)}}}
 		if got := f.entry(ip(has)); got.Host != want || got.MemberName() != "db4" {
 			t.Errorf("with the address %s, the entry is %+v, want db4 at %s", has, got, want)
 		}
@@ -112,7 +112,7 @@ func TestListedByNameLater(t *testing.T) {
 func TestStaysWhileDNSIsDown(t *testing.T) {
 	f := memberAt("10.0.0.1", "192.168.1.1/24")
 	f.past.peers = parseURLs([]string{"https://db2:2380"})
-	if p := f.chooseAddress(); p.address.IsValid() || !p.missing || p.err == nil {
+	if p := f.chooseAddress(); p.address.IsValid() || !p.formerMissing || p.err == nil {
 		t.Errorf("%+v", p)
 	}
 }

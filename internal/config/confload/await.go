@@ -27,12 +27,12 @@ const (
 // --dead-after.
 func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 	first := f.chooseAddress()
-	if !first.missing {
+	if !first.formerMissing {
 		return f, nil
 	}
 	f.Logf("this host does not have the address %s of its member: waiting for it for up to %s, unless a quorum is reachable from another address", first.former, f.Options.DeadAfter)
 	end := time.Now().Add(min(f.Options.DeadAfter, f.Options.Timeout))
-	for p := first; p.missing; p = f.chooseAddress() {
+	for p := first; p.formerMissing; p = f.chooseAddress() {
 		mayMove := p.err == nil
 		switch {
 		case mayMove && quorumAnswers(ctx, p.address, f.past.others):
@@ -68,7 +68,7 @@ func quorumAnswers(ctx context.Context, from netip.Addr, others []joiner.Member)
 		}
 		voters++
 		dials.Go(func() {
-			if accepts(ctx, from, parseURLs(m.PeerURLs)) {
+			if acceptsConnection(ctx, from, parseURLs(m.PeerURLs)) {
 				answers.Add(1)
 			}
 		})
@@ -77,7 +77,7 @@ func quorumAnswers(ctx context.Context, from netip.Addr, others []joiner.Member)
 	return int(answers.Load()) > voters/2
 }
 
-func accepts(ctx context.Context, from netip.Addr, places []address.Host) bool {
+func acceptsConnection(ctx context.Context, from netip.Addr, places []address.Host) bool {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	dialer := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}

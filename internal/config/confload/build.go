@@ -31,17 +31,17 @@ func (c completed) forStart() (settings.Settings, error) {
 	}
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
-	s.Next, s.Ignored = c.nextEtcd(s.Policy), c.ignored(s.Policy)
-	s.Awaited = cmp.Or(c.awaited, c.self.awaited)
-	if c.self.known() && !c.hasData(c.options) {
+	s.Next, s.Ignored = c.nextEtcd(s.Policy), c.ignoredSettings(s.Policy)
+	s.Awaited = cmp.Or(c.listPlaceholderReason, c.self.placeholderReason)
+	if c.self.isKnown() && !c.hasData(c.options) {
 		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
 		if err := c.checkInitialMembers(); err != nil {
 			return s, err
 		}
 	}
 	s, err = c.withTLSToStart(s)
-	if err == nil && c.self.known() && c.purpose == Start {
-		if err := c.moveFile().Save(c.moveTo(c.self.addressChoice)); err != nil {
+	if err == nil && c.self.isKnown() && c.purpose == Start {
+		if err := c.moveFile().Save(c.moveRecord(c.self.addressChoice)); err != nil {
 			c.Logf("cannot record the address at which etcd starts: %v", err)
 		}
 	}
@@ -101,7 +101,7 @@ func (c completed) forMember() (settings.Settings, error) {
 		return s, err
 	}
 	s = c.withDerived(s)
-	s.ReturnsTo = c.returnsTo()
+	s.ReturnsTo = c.addressToReturnTo()
 	s.Policy.DataDirOfUnit = c.conf.Get("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd is already running
 	s.Thorough = true                    // the decision needs to know all learners and possible leaders

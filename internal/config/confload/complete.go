@@ -26,8 +26,8 @@ type completed struct {
 // completed fills in the options for which no flag was given, and etcd's settings.
 func (f facts) completed(self identity, m migration) completed {
 	c := completed{facts: f, self: self, migration: m, conf: f.etcd}
-	o := self.named(f.Options)
-	if self.known() {
+	o := self.addName(f.Options)
+	if self.isKnown() {
 		derivedURL := address.URL(c.scheme(o, "peer-"), self.entry.Host, self.entry.Port)
 		o.PeerURLs, o.Given.PeerURLs = cmp.Or(f.explicitPeerURLs(), m.retained["initial-advertise-peer-urls"], derivedURL), true
 		derived := append(c.listeners(o), tlsSettings(self.certs)...)
@@ -95,7 +95,7 @@ func (c completed) scheme(o settings.Options, prefix string) string {
 	hasSecret := o.Fleet.SecretFile != ""
 	peerCertGiven := prefix != "" && o.Peer.Cert != ""
 	etcdHasCert := c.etcd.Get(prefix+"cert-file") != "" || peerCertGiven
-	observerWithCA := !c.self.known() && o.Client.CA != ""
+	observerWithCA := !c.self.isKnown() && o.Client.CA != ""
 	hasTLS := hasSecret || etcdHasCert || observerWithCA
 	if hasTLS && !c.staysPlain(o, prefix) {
 		return "https"

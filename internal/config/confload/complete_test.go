@@ -26,7 +26,7 @@ func TestOwnAliasSelectsNoLoopback(t *testing.T) {
 	alias := address.Host{Host: "etcd1", Port: address.PeerPort, Addrs: []netip.Addr{netip.MustParseAddr("127.0.1.1")}}
 	other := address.Host{Host: "etcd2", Port: address.PeerPort, Addrs: []netip.Addr{netip.MustParseAddr("10.0.0.2")}}
 	var f facts
-	f.explicit, f.known = f.machine.Localize([]address.Host{alias}), f.machine.Localize([]address.Host{alias, other})
+	f.explicitHosts, f.knownHosts = f.machine.Localize([]address.Host{alias}), f.machine.Localize([]address.Host{alias, other})
 	if got := f.selector(); got != "" {
 		t.Errorf("etcd would listen only at %s", got)
 	}

@@ -21,11 +21,11 @@ type identity struct {
 	certs membercerts.Dir // "" without a secret
 }
 
-func (i identity) known() bool { return i.address.IsValid() }
+func (i identity) isKnown() bool { return i.address.IsValid() }
 
-// named adds the member's name to the options. The default data directory depends on that name.
-func (i identity) named(o settings.Options) settings.Options {
-	if i.known() {
+// addName adds the member's name to the options. The default data directory depends on that name.
+func (i identity) addName(o settings.Options) settings.Options {
+	if i.isKnown() {
 		o.Name, o.Given.Name = i.name, true
 	}
 	return o
@@ -47,27 +47,27 @@ func (f facts) derive() (self identity, err error) {
 	}
 	self.entry = f.entry(self.address)
 	self.name = f.name(self.entry)
-	self.certs = f.certsDir(self.named(o))
+	self.certs = f.certsDir(self.addName(o))
 	return self, nil
 }
 
 // entry returns this host's entry among the known hosts, or a new one.
 func (f facts) entry(own netip.Addr) address.Host {
-	if len(f.explicit) > 0 {
-		if i := slices.IndexFunc(f.known, f.explicit[0].SamePlace); i >= 0 {
-			return f.known[i]
+	if len(f.explicitHosts) > 0 {
+		if i := slices.IndexFunc(f.knownHosts, f.explicitHosts[0].SamePlace); i >= 0 {
+			return f.knownHosts[i]
 		}
-		return f.explicit[0]
+		return f.explicitHosts[0]
 	}
-	if i := address.Entry(f.known, own, cmp.Or(f.Options.Name, f.etcd.Get("name"))); i >= 0 {
-		return f.past.keepAddress(f.known[i], own)
+	if i := address.Entry(f.knownHosts, own, cmp.Or(f.Options.Name, f.etcd.Get("name"))); i >= 0 {
+		return f.past.keepAddress(f.knownHosts[i], own)
 	}
-	if h := f.past.resolved; f.past.byName() && mayResolveTo(h, own) {
+	if h := f.past.resolved; f.past.isKnownByName() && mayResolveTo(h, own) {
 		return h
 	}
 	self := address.Host{Host: own.String(), Port: address.PeerPort}
-	if len(f.known) > 0 {
-		self.Port = f.known[0].Port
+	if len(f.knownHosts) > 0 {
+		self.Port = f.knownHosts[0].Port
 	}
 	return self
 }

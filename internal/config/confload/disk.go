@@ -43,9 +43,9 @@ func (in Input) disksOf(dataDir, walDir string) disks {
 	return disks{in, dataDir, statedir.MountRecordOf(dir, dataDir, walDir)}
 }
 
-// missing returns a disk that should be mounted but is not, or nil. A disk should be mounted if it was at etcd's last
+// findUnmounted returns a disk that should be mounted but is not, or nil. A disk should be mounted if it was at etcd's last
 // start, or if systemd has a mount unit for it.
-func (d disks) missing(ctx context.Context) *joiner.Unmounted {
+func (d disks) findUnmounted(ctx context.Context) *joiner.Unmounted {
 	if u := d.record.Missing(mounts.Own); u != nil {
 		u.HasUnit = d.Unit.Unmounted(ctx, u.Point) == u.Point
 		return u
@@ -60,7 +60,7 @@ func (d disks) missing(ctx context.Context) *joiner.Unmounted {
 
 // await waits up to --timeout for a missing disk to be mounted, and returns the disk if it is still missing.
 func (d disks) await(ctx context.Context) *joiner.Unmounted {
-	u := d.missing(ctx)
+	u := d.findUnmounted(ctx)
 	if u == nil {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 			break
 		}
 		hostHasIt := mountedOnHost(u.Point)
-		u = d.missing(ctx)
+		u = d.findUnmounted(ctx)
 		if hostHasIt { // if our mount namespace still lacks the disk, only a new start of the unit will see it
 			break
 		}

@@ -17,7 +17,7 @@ func (c completed) addFallbacks(s settings.TLS) {
 		admin, member = etcdapi.TLSFiles{}, etcdapi.TLSFiles{}
 	}
 	clients, peers := []etcdapi.TLSFiles{admin}, []etcdapi.TLSFiles{member, o.Peer, o.Client}
-	if m := c.migration; len(m.own)+len(m.retained) > 0 {
+	if m := c.migration; len(m.ownTLSFiles)+len(m.retained) > 0 {
 		peers = append(peers, dialFiles(c.conf, c.conf.Path))
 		for _, prefix := range []string{"client-", "", "peer-"} {
 			clients = append(clients, etcdapi.TLSFiles{CA: c.conf.Path("trusted-ca-file"), Cert: c.conf.Path(prefix + "cert-file"), Key: c.conf.Path(prefix + "key-file")})

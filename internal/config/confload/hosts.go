@@ -72,7 +72,7 @@ func (c completed) resolveAgain(ctx context.Context, scheme string) (string, err
 func (c completed) initialCluster(hosts []address.Host, scheme string) string {
 	var entries []string
 	for _, h := range hosts {
-		if c.self.known() && h.SamePlace(c.self.entry) {
+		if c.self.isKnown() && h.SamePlace(c.self.entry) {
 			h.Name = c.self.name
 		}
 		entries = append(entries, h.MemberName()+"="+address.URL(scheme, h.Host, h.Port))

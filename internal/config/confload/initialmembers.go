@@ -15,7 +15,7 @@ import (
 // checkInitialMembers returns an error if this host might bootstrap with a different list of initial members than the other
 // hosts.
 func (c completed) checkInitialMembers() error {
-	own, ambiguous := c.machine.Ambiguous(c.listed)
+	own, ambiguous := c.machine.AmbiguousEntry(c.listed)
 	if !ambiguous || c.options.Sources.InitialClusterState != joiner.StateNew {
 		return nil
 	}

@@ -22,15 +22,15 @@ import (
 // from another CA. The operator migrates by removing these settings from the configuration. A removed setting that the
 // cluster still depends on is retained.
 type migration struct {
-	own      rotation.Settings // the configured TLS files that come from the operator's own CA, and not from the secret
-	retained rotation.Settings // settings that were removed from the configuration, but are retained
-	early    string            // a warning, if they were removed too early
-	last     rotation.Settings // the settings from before the secret with which etcd last started
+	ownTLSFiles  rotation.Settings // the configured TLS files that come from the operator's own CA, and not from the secret
+	retained     rotation.Settings // settings that were removed from the configuration, but are retained
+	earlyWarning string            // a warning, if they were removed too early
+	lastStart    rotation.Settings // the settings from before the secret with which etcd last started
 }
 
 func (m migration) has(flags ...string) bool {
 	return slices.ContainsFunc(flags, func(flag string) bool {
-		_, own := m.own[flag]
+		_, own := m.ownTLSFiles[flag]
 		_, held := m.retained[flag]
 		return own || held
 	})
@@ -73,14 +73,14 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	if self.certs == "" {
 		return migration{}
 	}
-	o := self.named(f.Options)
-	m := migration{own: f.ownFiles(), retained: rotation.Settings{}}
+	o := self.addName(f.Options)
+	m := migration{ownTLSFiles: f.ownFiles(), retained: rotation.Settings{}}
 	var started bool
-	m.last, started = self.certs.Before()
+	m.lastStart, started = self.certs.Before()
 	if f.purpose.starts() && !f.hasData(o) {
 		return m
 	}
-	m.retained = f.removedSettings(m.last, m.own)
+	m.retained = f.removedSettings(m.lastStart, m.ownTLSFiles)
 	nothingToAsk := started && !m.canRelease(m.retained, o)
 	if !f.purpose.starts() || f.secretErr != nil || nothingToAsk {
 		return m
@@ -92,16 +92,16 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	}
 	others := trustprobe.Members(ctx, etcdconn.Dialer{}, f.secret.CAs, slices.Delete(slices.Clone(disk.Members), own, own+1))
 	if !started {
-		m.retained = f.removedSettings(beforeSecret(disk.Members[own], self.address, others, m.own), m.own)
+		m.retained = f.removedSettings(settingsBeforeSecret(disk.Members[own], self.address, others, m.ownTLSFiles), m.ownTLSFiles)
 		if _, plain := m.retained["listen-client-urls"]; plain && f.derivesNoURLs() {
 			m.retained["advertise-client-urls"], m.retained["listen-client-urls"] = "", "" // a script sets them, or etcd's default does
 		}
 	}
 	unknown := m.mustStayUnset(m.retained)
 	maps.DeleteFunc(m.retained, func(flag, _ string) bool { _, is := unknown[flag]; return is })
-	m.retained, m.early = rotation.RetainedSettings(rotation.Migration{
+	m.retained, m.earlyWarning = rotation.RetainedSettings(rotation.Migration{
 		Secrets: f.secret.CAs.IDs(), Gone: m.retained, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
-		OwnCertificate: migration{own: m.own}.has(rotation.Certificates...),
+		OwnCertificate: migration{ownTLSFiles: m.ownTLSFiles}.has(rotation.Certificates...),
 	}, others)
 	maps.Copy(m.retained, unknown)
 	return m
@@ -118,7 +118,7 @@ func (f facts) derivesNoURLs() bool {
 func (m migration) mustStayUnset(gone rotation.Settings) rotation.Settings {
 	unknown := rotation.Settings{}
 	for _, flag := range rotation.CAs {
-		if value, is := gone[flag]; is && value == "" && len(m.own) > 0 {
+		if value, is := gone[flag]; is && value == "" && len(m.ownTLSFiles) > 0 {
 			unknown[flag] = ""
 		}
 	}
@@ -158,8 +158,9 @@ func (f facts) removedSettings(last, own rotation.Settings) rotation.Settings {
 	return gone
 }
 
-// beforeSecret reconstructs the settings of etcd's last start, as far as its data and the other members reveal them.
-func beforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, own rotation.Settings) rotation.Settings {
+// settingsBeforeSecret reconstructs the settings of etcd's last start, as far as its data and the other members reveal
+// them.
+func settingsBeforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, own rotation.Settings) rotation.Settings {
 	last := rotation.Settings{}
 	peer, client := strings.Join(self.PeerURLs, ","), strings.Join(self.ClientURLs, ",")
 	if isPlain(peer) && peer != settings.DefaultPeerURL {
@@ -168,7 +169,7 @@ func beforeSecret(self joiner.Member, ip netip.Addr, others rotation.Members, ow
 	if isPlain(client) && peer != settings.DefaultPeerURL {
 		last["advertise-client-urls"], last["listen-client-urls"] = client, withHTTPS(listenersAt(ip, self.ClientURLs))
 	}
-	hasOwn := migration{own: own}.has
+	hasOwn := migration{ownTLSFiles: own}.has
 	signOwn := slices.ContainsFunc(others, func(m rotation.Member) bool { return !m.PlainPeers && slices.Contains(m.Signs, rotation.OwnCA) })
 	for _, prefix := range []string{"", "peer-"} {
 		if len(own) == 0 && signOwn && !isPlain(peer) {
@@ -260,14 +261,14 @@ func (c completed) legacySettings(s settings.Settings) rotation.Settings {
 	if peer := strings.Join(s.Policy.PeerURLs, ","); isPlain(peer) {
 		all["initial-advertise-peer-urls"], all["listen-peer-urls"] = peer, c.conf.Get("listen-peer-urls")
 	}
-	_, hadPlainClients := c.migration.last["listen-client-urls"]
+	_, hadPlainClients := c.migration.lastStart["listen-client-urls"]
 	keepsPlainClients := hadPlainClients && isPlain(c.conf.Get("listen-client-urls"))
 	if len(all) > 0 || keepsPlainClients {
 		for _, flag := range rotation.ClientURLs {
 			all[flag] = c.conf.Get(flag)
 		}
 	}
-	maps.Copy(all, c.migration.own)
+	maps.Copy(all, c.migration.ownTLSFiles)
 	maps.Copy(all, c.migration.retained)
 	return all
 }

@@ -61,7 +61,7 @@ func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdap
 		if etcd.Get("peer-client-cert-file") != "" {
 			d.ServerCert, d.ServerKey = etcd.OnHost("peer-cert-file"), etcd.OnHost("peer-key-file")
 		}
-		d.AllowedCNs, d.AllowedHostnames = allowed(etcd.Get("peer-cert-allowed-cn")), allowed(etcd.Get("peer-cert-allowed-hostname"))
+		d.AllowedCNs, d.AllowedHostnames = allowedNames(etcd.Get("peer-cert-allowed-cn")), allowedNames(etcd.Get("peer-cert-allowed-hostname"))
 	case o.PeerAutoTLS:
 		d.AutoTLS = true
 	default:
@@ -70,9 +70,9 @@ func dialer(etcd etcdconf.Config, o settings.Options, peerURLs []string) *etcdap
 	return &d
 }
 
-// offerAs configures a dialer with etcd's TLS versions and cipher suites. If etcd's settings are not fully known, the
-// dialer offers all suites: a refusal must not be based on a guess, and a peer-port probe sends no secret.
-func offerAs(d *etcdapi.PeerDialer, etcd etcdconf.Config) {
+// useEtcdCiphers configures a dialer with etcd's TLS versions and cipher suites. If etcd's settings are not fully
+// known, the dialer offers all suites: a refusal must not be based on a guess, and a peer-port probe sends no secret.
+func useEtcdCiphers(d *etcdapi.PeerDialer, etcd etcdconf.Config) {
 	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
 	d.MinVersion, d.MaxVersion = versions[etcd.Get("tls-min-version")], versions[etcd.Get("tls-max-version")]
 	d.CipherSuites = cipherSuites(etcd)
@@ -93,9 +93,9 @@ func cipherSuites(etcd etcdconf.Config) (ids []uint16) {
 	return ids
 }
 
-// allowed returns the names that --peer-cert-allowed-cn or --peer-cert-allowed-hostname may allow with this value.
+// allowedNames returns the names that --peer-cert-allowed-cn or --peer-cert-allowed-hostname may allow with this value.
 // Older releases of etcd read the whole value as one name, commas included.
-func allowed(setting string) []string {
+func allowedNames(setting string) []string {
 	if !strings.Contains(setting, ",") {
 		return settings.SplitList(setting)
 	}

@@ -49,7 +49,7 @@ func TestDialer(t *testing.T) {
 
 func TestOfferAs(t *testing.T) {
 	offer := func(command []string, env map[string]string) (d etcdapi.PeerDialer) {
-		offerAs(&d, etcdconf.OfUnit(generator.Unit{Command: command, Environment: env}, ""))
+		useEtcdCiphers(&d, etcdconf.OfUnit(generator.Unit{Command: command, Environment: env}, ""))
 		return d
 	}
 	const rsa = tls.TLS_RSA_WITH_AES_256_GCM_SHA384

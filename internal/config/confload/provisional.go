@@ -17,7 +17,7 @@ func (f facts) withPlaceholderList() facts {
 		return f
 	}
 	f.listed, _ = address.ParseHosts(f.Options.Fleet.Hosts) // listedHosts has rejected a wrong list
-	f.awaited = f.errNoAddress().Error()
+	f.listPlaceholderReason = f.errNoAddress().Error()
 	return f
 }
 
@@ -27,5 +27,5 @@ func (f facts) orPlaceholder(p addressChoice) addressChoice {
 	if !f.Provisional || !exit.Retryable(p.err) {
 		return p
 	}
-	return addressChoice{address: netip.IPv4Unspecified(), awaited: p.err.Error()}
+	return addressChoice{address: netip.IPv4Unspecified(), placeholderReason: p.err.Error()}
 }

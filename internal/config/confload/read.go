@@ -30,10 +30,10 @@ type facts struct {
 	secretErr error // not fatal for every purpose
 
 	hostList
-	awaited  string         // if the host list is only a placeholder, the reason: see provisional.go
-	known    []address.Host // the hosts in --hosts or, without that flag, in --initial-cluster
-	explicit []address.Host // the hosts in the peer URLs that the operator has set
-	services []address.Host // the hosts of the other discovery sources; only set if both lists above are empty
+	listPlaceholderReason string         // if the host list is only a placeholder, the reason: see provisional.go
+	knownHosts            []address.Host // the hosts in --hosts or, without that flag, in --initial-cluster
+	explicitHosts         []address.Host // the hosts in the peer URLs that the operator has set
+	sourceHosts           []address.Host // the hosts of the other discovery sources; only set if both lists above are empty
 
 	machine    address.Machine
 	machineErr error
@@ -99,20 +99,20 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 	if !f.mayBeMember() {
 		return f, nil
 	}
-	f.known, f.explicit, f.services = f.listed, f.hostsOf(ctx, f.explicitPeerURLs()), nil
-	if len(f.known) == 0 {
-		f.known = f.hostsOf(ctx, o.Sources.InitialCluster)
+	f.knownHosts, f.explicitHosts, f.sourceHosts = f.listed, f.hostsOf(ctx, f.explicitPeerURLs()), nil
+	if len(f.knownHosts) == 0 {
+		f.knownHosts = f.hostsOf(ctx, o.Sources.InitialCluster)
 	}
-	if i := slices.IndexFunc(f.known, f.past.entry.SamePlace); i >= 0 {
-		f.past.resolved = f.known[i]
-	} else if f.past.byName() {
+	if i := slices.IndexFunc(f.knownHosts, f.past.entry.SamePlace); i >= 0 {
+		f.past.resolved = f.knownHosts[i]
+	} else if f.past.isKnownByName() {
 		f.past.resolved = f.lookUp(ctx, []address.Host{f.past.entry})[0]
 	}
 	if !f.machine.Has(f.formerAddress()) {
 		f.past.peers = f.lookUp(ctx, peersOf(f.past.others))
 	}
-	if len(f.known)+len(f.explicit) == 0 {
-		f.services = slices.DeleteFunc(f.hostsOf(ctx, o.Sources.Endpoints+","+o.Sources.DiscoveryURL+","+o.Sources.V3Endpoints), func(h address.Host) bool {
+	if len(f.knownHosts)+len(f.explicitHosts) == 0 {
+		f.sourceHosts = slices.DeleteFunc(f.hostsOf(ctx, o.Sources.Endpoints+","+o.Sources.DiscoveryURL+","+o.Sources.V3Endpoints), func(h address.Host) bool {
 			return len(h.Addrs) > 0 && h.Addrs[0].IsLoopback() // a local service says nothing about the route to the members
 		})
 	}

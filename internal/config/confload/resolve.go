@@ -57,7 +57,7 @@ type Input struct {
 // Many values are derived from etcd's data, so a start first waits for the data's disk to be mounted.
 func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings, error) {
 	d := in.disks()
-	findUnmounted := d.missing
+	findUnmounted := d.findUnmounted
 	if purpose == Start {
 		findUnmounted = d.await
 	}
@@ -72,7 +72,7 @@ func Resolve(ctx context.Context, in Input, purpose Purpose) (settings.Settings,
 	}
 	if d.dataDir != s.Policy.DataDir && unmounted == nil {
 		d = in.disksOf(s.Policy.DataDir, s.Policy.WALDir)
-		unmounted = d.missing(ctx)
+		unmounted = d.findUnmounted(ctx)
 	}
 	s.Mounts, s.Unmounted, s.UnderSystemd = d.record, unmounted, in.Unit.Manager != nil
 	return s, err

@@ -82,9 +82,9 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 	return s, nil
 }
 
-// withIdentity lets this command sign its own client certificates in memory, unless certificate files are configured.
+// withInMemoryCerts lets this command sign its own client certificates in memory, unless certificate files are configured.
 // The command therefore needs no write permission, and works even if the certificates on disk have expired.
-func (c completed) withIdentity(s settings.TLS) (settings.TLS, error) {
+func (c completed) withInMemoryCerts(s settings.TLS) (settings.TLS, error) {
 	o := c.options
 	admin, member := c.filesOfSecret()
 	if o.Client.Cert == "" {
@@ -144,8 +144,8 @@ func (c completed) certNames(s settings.Settings) []string {
 			names = append(names, u.Hostname())
 		}
 	}
-	if i := address.Entry(c.known, c.self.address, c.self.name); i >= 0 && len(c.explicit) == 0 { // new hosts dial this entry
-		names = append(names, c.known[i].Host)
+	if i := address.Entry(c.knownHosts, c.self.address, c.self.name); i >= 0 && len(c.explicitHosts) == 0 { // new hosts dial this entry
+		names = append(names, c.knownHosts[i].Host)
 	}
 	for _, ip := range append(c.machine.Addrs(), netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()) {
 		names = append(names, ip.String())

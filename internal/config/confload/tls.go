@@ -18,7 +18,7 @@ func (c completed) withTLS(s settings.Settings) (_ settings.Settings, err error)
 	if s, err = c.withSecret(s); err != nil {
 		return s, err
 	}
-	if s.TLS, err = c.access(s.TLS); err != nil {
+	if s.TLS, err = c.withClientCerts(s.TLS); err != nil {
 		return s, err
 	}
 	return s, c.checkPrivate()
@@ -27,8 +27,8 @@ func (c completed) withTLS(s settings.Settings) (_ settings.Settings, err error)
 // withTLSToStart is like withTLS, for a start. A member with data starts with its existing certificates, even if the
 // secret is unusable.
 func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error) {
-	if c.migration.early != "" {
-		s.Warnings = append(s.Warnings, c.migration.early)
+	if c.migration.earlyWarning != "" {
+		s.Warnings = append(s.Warnings, c.migration.earlyWarning)
 	}
 	s, wrong := c.withSecret(s)
 	if wrong == nil {
@@ -52,24 +52,24 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 		}
 	}
 	var err error
-	if s.TLS, err = c.access(s.TLS); err != nil {
+	if s.TLS, err = c.withClientCerts(s.TLS); err != nil {
 		return s, err
 	}
 	s.OwnCerts, s.Dialer = c.peerFilesToCheck(), dialer(c.conf, c.options, s.Policy.PeerURLs)
-	offerAs(s.Dialer, c.confOrEnviron())
+	useEtcdCiphers(s.Dialer, c.confOrEnviron())
 	if s.Certs != nil && s.PeerTLS != nil && len(s.Certs.Due(time.Now())) > 0 { // the start replaces the files
 		s.OwnCerts, s.Dialer = preflight.Files{}, &etcdapi.PeerDialer{Unsigned: true, From: s.Dialer.From}
 	}
 	return s, nil
 }
 
-// access selects the client certificates for this command's requests. In order of preference, they come from the flags,
-// from the secret, or from etcd's own files.
-func (c completed) access(t settings.TLS) (settings.TLS, error) {
+// withClientCerts selects the client certificates for this command's requests. In order of preference, they come from
+// the flags, from the secret, or from etcd's own files.
+func (c completed) withClientCerts(t settings.TLS) (settings.TLS, error) {
 	t = withPeerAccess(t, c.conf, c.options)
 	if t.CAs != nil {
 		var err error
-		if t, err = c.withIdentity(t); err != nil {
+		if t, err = c.withInMemoryCerts(t); err != nil {
 			return t, err
 		}
 		c.addFallbacks(t)

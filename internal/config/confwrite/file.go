@@ -82,17 +82,17 @@ func (f File) Text() (string, error) {
 	lines := strings.Split(strings.TrimSuffix(strings.ReplaceAll(earlier, "\r\n", "\n"), "\n"), "\n")
 	before := slices.Clone(lines)
 	for _, name := range f.Drop {
-		lines = slices.DeleteFunc(lines, sets(name))
+		lines = slices.DeleteFunc(lines, lineSets(name))
 	}
 	for _, v := range f.Variables {
 		if !utf8.ValidString(v.Value) || strings.ContainsFunc(v.Value, unicode.IsControl) {
 			return "", exit.Usagef("%s=%q: a value of the configuration must be UTF-8 without control characters", v.Name, v.Value)
 		}
-		at := slices.IndexFunc(lines, sets(v.Name))
+		at := slices.IndexFunc(lines, lineSets(v.Name))
 		if at < 0 {
 			at = len(lines)
 		}
-		lines = slices.Insert(slices.DeleteFunc(lines, sets(v.Name)), at, v.String())
+		lines = slices.Insert(slices.DeleteFunc(lines, lineSets(v.Name)), at, v.String())
 	}
 	sameLine := func(a, b string) bool { return strings.TrimSpace(a) == strings.TrimSpace(b) }
 	if f.Earlier != "" && slices.EqualFunc(lines, before, sameLine) {
@@ -101,7 +101,7 @@ func (f File) Text() (string, error) {
 	return strings.Join(lines, "\n") + "\n", nil
 }
 
-func sets(name string) func(line string) bool {
+func lineSets(name string) func(line string) bool {
 	return func(line string) bool { return strings.HasPrefix(strings.TrimSpace(line), name+"=") }
 }
 

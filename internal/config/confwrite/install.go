@@ -81,7 +81,7 @@ func checkOnlyRootCanChange(root, path string) error {
 // configuration would keep etcd down at its next start.
 func (c Change) Install(ctx context.Context, check func(context.Context) error) error {
 	file, link := c.host.path(Path), c.host.path(etcdunit.GeneratorLink)
-	made := missing(filepath.Dir(file), file, filepath.Dir(link), link)
+	made := missingPaths(filepath.Dir(file), file, filepath.Dir(link), link)
 	err := c.write()
 	if err == nil {
 		err = c.host.Reload(ctx)
@@ -92,13 +92,13 @@ func (c Change) Install(ctx context.Context, check func(context.Context) error) 
 	if err == nil {
 		return nil
 	}
-	if stuck := c.remove(made); stuck != nil {
+	if stuck := c.rollBack(made); stuck != nil {
 		return exit.Refused(fmt.Errorf("%w; the change could not be rolled back (%w): run %s", err, stuck, Undo(c.host.Target.Name, c.Text)))
 	}
 	return exit.With(exit.Code(err), fmt.Errorf("%w; this host was left unchanged", err))
 }
 
-func missing(paths ...string) []string {
+func missingPaths(paths ...string) []string {
 	return slices.DeleteFunc(paths, func(path string) bool {
 		_, err := os.Lstat(path)
 		return !errors.Is(err, fs.ErrNotExist)
@@ -118,8 +118,9 @@ func (c Change) write() error {
 	return nil
 }
 
-// remove restores the earlier file, deletes the created files and empty directories in reverse order, and reloads systemd.
-func (c Change) remove(made []string) error {
+// rollBack restores the earlier file, deletes the created files and empty directories in reverse order, and reloads
+// systemd.
+func (c Change) rollBack(made []string) error {
 	removed := false
 	if c.earlier != "" {
 		var err error

@@ -36,10 +36,10 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 		conf = nil
 	}
 	if conf != nil && conf.Lost() {
-		return withoutSettings(errors.New(format.OneLine(mistakes)))
+		return errNoSettings(errors.New(format.OneLine(mistakes)))
 	}
 	if err := t.CheckLoadable(conf); err != nil {
-		return withoutSettings(err)
+		return errNoSettings(err)
 	}
 	own := generator.OwnUnit()
 	if own == "" || inherited.Get("INVOCATION_ID") == "" { // the environment is not that of a unit
@@ -49,13 +49,13 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 	if own != t.Name { // a oneshot unit that runs before etcd
 		u, _ = t.Manager.Unit(ctx, own) // the zero value has no files
 	}
-	if files := skipped(settingsFiles(u), u, inherited); len(files) > 0 {
-		return withoutSettings(fmt.Errorf("systemd has not passed on the variables of %s: make sure that it can read that file", strings.Join(files, ", ")))
+	if files := skippedFiles(settingsFiles(u), u, inherited); len(files) > 0 {
+		return errNoSettings(fmt.Errorf("systemd has not passed on the variables of %s: make sure that it can read that file", strings.Join(files, ", ")))
 	}
 	return nil
 }
 
-func withoutSettings(cause error) error {
+func errNoSettings(cause error) error {
 	return exit.Refused(fmt.Errorf("etcd would start without its settings: %w", cause))
 }
 
@@ -131,12 +131,12 @@ func settingsFiles(u generator.Unit) (all []settingsFile) {
 	return all
 }
 
-// skipped returns the environment files that systemd did not load for a process of the unit.
+// skippedFiles returns the environment files that systemd did not load for a process of the unit.
 //
 // systemd loads a file either completely or not at all. A file therefore counts as skipped if one of its values is missing
 // from the environment, and the environment has no value that only this file can have set. This way, a single edited line,
 // or a wrapper that changes one variable, is not mistaken for a skipped file.
-func skipped(files []settingsFile, u generator.Unit, got environ.Vars) (paths []string) {
+func skippedFiles(files []settingsFile, u generator.Unit, got environ.Vars) (paths []string) {
 	for i, file := range files {
 		var missing, loaded bool
 		for name, value := range file.vars {
@@ -164,17 +164,17 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 		return nil
 	}
 	if why := u.Refusal(); why != "" && t.Gates { // the generator's refusing ExecCondition= has replaced ours, but systemd does not run it in this start
-		return withoutSettings(errors.New(why))
+		return errNoSettings(errors.New(why))
 	}
-	if name := undelivered(variables, u.Process().Environ); name != "" {
-		return withoutSettings(fmt.Errorf("%s does not get %s from %s, because another drop-in masks that file or has an empty Environment= or EnvironmentFile=. To find it, run: systemctl cat %s", t.Name, name, t.DropIn, format.ShellWord(t.Name)))
+	if name := undeliveredVariable(variables, u.Process().Environ); name != "" {
+		return errNoSettings(fmt.Errorf("%s does not get %s from %s, because another drop-in masks that file or has an empty Environment= or EnvironmentFile=. To find it, run: systemctl cat %s", t.Name, name, t.DropIn, format.ShellWord(t.Name)))
 	}
 	return nil
 }
 
-// undelivered returns a variable from the decision that is missing in env, and without which etcd would bootstrap a
+// undeliveredVariable returns a variable from the decision that is missing in env, and without which etcd would bootstrap a
 // cluster of its own, listen at another address, or run without TLS. A member that only resumes needs none of them.
-func undelivered(variables joiner.EtcdConfig, env map[string]string) string {
+func undeliveredVariable(variables joiner.EtcdConfig, env map[string]string) string {
 	for _, s := range variables.Settings() {
 		name := unitfile.Variable(s.Flag)
 		matters := s.Flag == "initial-cluster" || strings.HasPrefix(s.Flag, "listen-") || strings.HasSuffix(s.Flag, "cert-file")

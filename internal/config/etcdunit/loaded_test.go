@@ -27,7 +27,7 @@ func TestSkipped(t *testing.T) {
 		"etcd's own file":               {"ETCD_NAME=n1 ETCD_DATA_DIR=d ETCD_LOG_LEVEL=info ELASTIC_ETCD_HOSTS=h", "default"},
 		"both":                          {"ETCD_DATA_DIR=d", "default conf"},
 	} {
-		if got := skipped(files, u, strings.Fields(c.env)); !slices.Equal(got, strings.Fields(c.want)) {
+		if got := skippedFiles(files, u, strings.Fields(c.env)); !slices.Equal(got, strings.Fields(c.want)) {
 			t.Errorf("%s: skipped %q, want %q", name, got, c.want)
 		}
 	}
@@ -100,10 +100,10 @@ func TestUndelivered(t *testing.T) {
 	join.InitialCluster = []joiner.Peer{{Name: "n1", URLs: []string{"http://10.0.0.1:2380"}}}
 	secured.More = []joiner.Setting{{Flag: "peer-cert-file", Value: "/c"}}
 	for want, decision := range map[string]joiner.EtcdConfig{"": resume, "ETCD_INITIAL_CLUSTER": join, "ETCD_PEER_CERT_FILE": secured} {
-		if got := undelivered(decision, nil); got != want {
+		if got := undeliveredVariable(decision, nil); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if got := undelivered(decision, map[string]string{want: "set"}); got != "" {
+		if got := undeliveredVariable(decision, map[string]string{want: "set"}); got != "" {
 			t.Errorf("with %s: got %q", want, got)
 		}
 	}

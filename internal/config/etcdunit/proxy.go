@@ -37,13 +37,13 @@ type Proxy struct {
 // PlanProxy decides how etcd reaches its peers and itself. It uses the network only if a proxy is
 // set that etcd would use, and --peer-proxy is auto.
 func (t *Target) PlanProxy(ctx context.Context, s settings.Settings, o joiner.Observation, c joiner.EtcdConfig) Proxy {
-	p := t.planProxy(s.ProxyFacts(o, c), func(f proxyenv.Facts) proxyenv.Verdict { return f.Probe(ctx) }, t.defaults())
+	p := t.planProxy(s.ProxyFacts(o, c), func(f proxyenv.Facts) proxyenv.Verdict { return f.Probe(ctx) }, t.defaultEnvironment())
 	p.dials = slices.DeleteFunc(p.dials, func(url string) bool { return slices.Contains(s.Policy.PeerURLs, url) }) // etcd never dials them
 	return p
 }
 
-// defaults returns the variables that systemd passes to every service, or nil if they are unknown.
-func (t *Target) defaults() map[string]string {
+// defaultEnvironment returns the variables that systemd passes to every service, or nil if they are unknown.
+func (t *Target) defaultEnvironment() map[string]string {
 	if t.Manager == nil {
 		return nil
 	}
@@ -65,17 +65,17 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 	switch {
 	case p.NoProxy != "" && p.vars.NoProxy != p.NoProxy && len(proxied) > 0:
 		p.fix = "the command of " + t.Name + " does not pass the NO_PROXY of elastic-etcd on to etcd, so set NO_PROXY='*' for etcd in that command"
-		p.Warning = p.uses(proxied[0]) + ": " + p.fix
+		p.Warning = p.describeUse(proxied[0]) + ": " + p.fix
 	case f.Mode.Chosen():
 	case len(proxied) > 0:
-		p.Warning = p.uses(proxied[0]) + ": " + p.fix + ", and otherwise ELASTIC_ETCD_PEER_PROXY=yes"
+		p.Warning = p.describeUse(proxied[0]) + ": " + p.fix + ", and otherwise ELASTIC_ETCD_PEER_PROXY=yes"
 	case f.Verdict == proxyenv.Broken:
 		p.Warning = "etcd bypasses the proxy from " + p.source + ", because the proxy cannot reach the members: " + p.fix
 	}
 	return p
 }
 
-func (p Proxy) uses(target string) string {
+func (p Proxy) describeUse(target string) string {
 	return fmt.Sprintf("etcd would dial %s through %s from %s", target, p.vars.Describe(target), p.source)
 }
 
@@ -84,13 +84,13 @@ func (p Proxy) Check(ctx context.Context) error {
 	if proxyenv.Probe(ctx, p.vars, p.dials, true) != proxyenv.Broken {
 		return nil
 	}
-	return fmt.Errorf("%s, but that proxy cannot connect to it: %s", p.uses(p.vars.Proxied(p.dials)[0]), p.fix)
+	return fmt.Errorf("%s, but that proxy cannot connect to it: %s", p.describeUse(p.vars.Proxied(p.dials)[0]), p.fix)
 }
 
 // checkProxy warns if the next etcd would use a proxy. It does not use the network.
 func (t *Target) checkProxy(s settings.Settings) []conffile.Finding {
 	offline := func(proxyenv.Facts) proxyenv.Verdict { return proxyenv.Unknown }
-	if p := t.planProxy(s.ProxyFacts(joiner.Observation{}, s.BootstrapConfig()), offline, t.defaults()); p.Warning != "" {
+	if p := t.planProxy(s.ProxyFacts(joiner.Observation{}, s.BootstrapConfig()), offline, t.defaultEnvironment()); p.Warning != "" {
 		return []conffile.Finding{{Text: p.Warning, Warning: true}}
 	}
 	return nil
@@ -132,7 +132,7 @@ func restoreNoProxy(ctx context.Context, env environ.Vars, u generator.Unit) env
 	original := map[string]string{}
 	if m, err := generator.Connect(ctx); err == nil {
 		defer m.Close()
-		maps.Copy(original, (&Target{Manager: m}).defaults())
+		maps.Copy(original, (&Target{Manager: m}).defaultEnvironment())
 	}
 	maps.Copy(original, u.OnlyRoots().Process(u.EnvironmentFiles[i]).Environ)
 	for _, name := range proxyenv.NoProxyNames {

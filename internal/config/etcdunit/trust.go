@@ -31,12 +31,12 @@ func (t *Target) CheckSettings(o settings.Options) error {
 	if t.Etcd.ReadErr != nil {
 		return exit.Refused(t.configFileError())
 	}
-	if !slices.ContainsFunc(t.Etcd.Flags(), t.untrusted) {
+	if !slices.ContainsFunc(t.Etcd.Flags(), t.isUntrusted) {
 		return nil
 	}
-	user, runsEtcd := t.author()
+	user, runsEtcd := t.limitingUser()
 	for _, flag := range t.Etcd.Flags() {
-		if path := t.Etcd.Path(flag); t.untrusted(flag) && strings.HasSuffix(flag, "-file") && !slices.Contains(o.Files(), path) {
+		if path := t.Etcd.Path(flag); t.isUntrusted(flag) && strings.HasSuffix(flag, "-file") && !slices.Contains(o.Files(), path) {
 			boundedfile.ReadAs(path, user.Do)
 		}
 	}
@@ -61,7 +61,7 @@ func chownAdvice(user account.Account, path string) string {
 	return fmt.Sprintf("if the path is right and its disk is mounted, run install -d -o %d -g %d -m 700 %s", user.UID, user.GID, format.ShellWord(path))
 }
 
-func (t *Target) untrusted(flag string) bool {
+func (t *Target) isUntrusted(flag string) bool {
 	v, _ := t.Etcd.Lookup(flag)
 	return v.Untrusted
 }
@@ -77,9 +77,10 @@ func (t *Target) untrustedFiles() []error {
 	return all
 }
 
-// author returns the user whose permissions limit the untrusted settings. That is etcd's user. If etcd runs as root or
-// its user is unknown, it is the user who owns all of the untrusted files, or "nobody" if there is no such user.
-func (t *Target) author() (user account.Account, runsEtcd bool) {
+// limitingUser returns the user whose permissions limit the untrusted settings. That is etcd's user. If etcd runs as
+// root or its user is unknown, it is the user who owns all of the untrusted files, or "nobody" if there is no such
+// user.
+func (t *Target) limitingUser() (user account.Account, runsEtcd bool) {
 	if user, err := t.Etcd.User.Account(); err == nil && user.UID != 0 {
 		return user, true
 	}
@@ -115,8 +116,8 @@ type etcdDir struct{ flag, path string }
 func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 	var dirs []etcdDir
 	name := t.Etcd.Get("name")
-	untrustedName := t.untrusted("name") && !o.Given.Name
-	untrustedDefault := t.untrusted("data-dir") || untrustedName
+	untrustedName := t.isUntrusted("name") && !o.Given.Name
+	untrustedDefault := t.isUntrusted("data-dir") || untrustedName
 	switch {
 	case o.Given.DataDir:
 	case t.Etcd.Get("data-dir") == "" && untrustedDefault:
@@ -124,10 +125,10 @@ func (t *Target) untrustedDirs(o settings.Options) []etcdDir {
 			name = o.Name
 		}
 		dirs = append(dirs, etcdDir{"data-dir", t.Unit.Path(name + ".etcd")}) // etcd's default
-	case t.untrusted("data-dir"):
+	case t.isUntrusted("data-dir"):
 		dirs = append(dirs, etcdDir{"data-dir", t.Etcd.Path("data-dir")})
 	}
-	if path := t.Etcd.Path("wal-dir"); path != "" && t.untrusted("wal-dir") && !o.Given.WALDir {
+	if path := t.Etcd.Path("wal-dir"); path != "" && t.isUntrusted("wal-dir") && !o.Given.WALDir {
 		dirs = append(dirs, etcdDir{"wal-dir", path})
 	}
 	return dirs

@@ -88,8 +88,8 @@ func WriteText(w io.Writer, s Snapshot) error {
 	return err
 }
 
-// notSaved adds an exit code to an error that kept a snapshot from being saved.
-func notSaved(err error) *exit.Error {
+// errNotSaved adds an exit code to an error that kept a snapshot from being saved.
+func errNotSaved(err error) *exit.Error {
 	if errors.Is(err, snapshot.ErrBusy) {
 		return exit.NotNow(err)
 	}

@@ -25,12 +25,12 @@ var (
 	errNoIdentity    = errors.New("is encrypted: give the file with its secret key as --identity=FILE")
 	errWrongIdentity = errors.New("is encrypted for another key: --identity is the wrong identity")
 	errPassphrase    = errors.New("is encrypted with a passphrase: decrypt it with age --decrypt")
-	errCut           = errors.New("is truncated: its end is missing")
+	errTruncated     = errors.New("is truncated: its end is missing")
 	errChanged       = errors.New("is damaged: it has changed since it was encrypted")
 )
 
-// whole returns a new reader of all of r.
-func whole(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r, 0, r.Size()) }
+// readerOfAll returns a new reader of all of r.
+func readerOfAll(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r, 0, r.Size()) }
 
 const peekSize = 2048
 
@@ -63,7 +63,7 @@ func armorFault(r *io.SectionReader) error {
 	if bytes.Contains(peek(r, r.Size()-1024), []byte(armor.Footer)) {
 		return errChanged
 	}
-	return errCut
+	return errTruncated
 }
 
 // decrypt returns the content of an encrypted file, which is decrypted as it is read.
@@ -78,7 +78,7 @@ func decrypt(file *io.SectionReader, ids []age.Identity) (*io.SectionReader, err
 	case keyFault(err) != nil:
 		return nil, keyFault(err)
 	case isTruncated(file, ids):
-		return nil, chunkFault(err, errCut)
+		return nil, chunkFault(err, errTruncated)
 	}
 	return nil, chunkFault(err, errChanged)
 }
@@ -125,7 +125,7 @@ const (
 // isTruncated reports whether an encrypted snapshot is truncated. age cannot distinguish a truncated last chunk from a modified
 // one. But a snapshot consists of whole pages and a hash, and its first page states the number of pages.
 func isTruncated(file *io.SectionReader, ids []age.Identity) bool {
-	header, err := age.ExtractHeader(whole(file))
+	header, err := age.ExtractHeader(readerOfAll(file))
 	if err != nil {
 		return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 	}
@@ -147,7 +147,7 @@ func databaseSize(file *io.SectionReader, ids []age.Identity) (size int64, known
 		_        [28]byte
 		Pages    int64
 	}
-	plain, err := age.Decrypt(whole(file), ids...)
+	plain, err := age.Decrypt(readerOfAll(file), ids...)
 	if err == nil {
 		err = binary.Read(plain, binary.LittleEndian, &meta)
 	}

@@ -38,9 +38,9 @@ type Store struct {
 	Meter      *Meter     // shows the progress of Save
 	DataDir    string     // of this host's etcd, which may share the disk
 
-	followsDir bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
-	maxSize    int64 // in bytes; 0 means no limit
-	spare      int64 // disk space that must stay free, as a multiple of the snapshot's size
+	staysEncrypted  bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
+	maxSize         int64 // in bytes; 0 means no limit
+	freeSpaceFactor int64 // disk space that must stay free, as a multiple of the snapshot's size
 
 	// TimerEnabled is when the snapshot timer was enabled, or zero. Only BeforeRemoval sets it.
 	TimerEnabled time.Time
@@ -68,7 +68,7 @@ const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snap
 // It is configured by the same variables as the command snapshot save. Dir is empty if no directory is configured and the
 // snapshot timer is not enabled.
 func BeforeRemoval(env environ.Vars, root string) Store {
-	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, spare: joinSize, followsDir: true}
+	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, freeSpaceFactor: joinSize, staysEncrypted: true}
 	if to := env.Get(environ.OfFlag("snapshot-recipient")); to != "" {
 		s.Recipients = Recipients{to} // Save reads them: a mistake must not keep etcd down
 	}
@@ -98,7 +98,7 @@ func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 	}
 	dir, err := snapshot.Open(s.Dir)
 	if err != nil {
-		return none, notSaved(err)
+		return none, errNotSaved(err)
 	}
 	defer dir.Close()
 	for from := status.SnapshotSources(); ; {
@@ -114,7 +114,7 @@ func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 // recipients returns the keys to encrypt for. A command that removes a member may run without the
 // settings of the timer, so it refuses to save a plain snapshot if the last one is encrypted.
 func (s Store) recipients(cluster joiner.ID) ([]age.Recipient, error) {
-	if s.followsDir && len(s.Recipients) == 0 {
+	if s.staysEncrypted && len(s.Recipients) == 0 {
 		if last, _ := snapshot.Latest(s.Dir, cluster); last.Encrypted {
 			return nil, fmt.Errorf("the snapshots in %s are encrypted, and %s is not set", s.Dir, environ.OfFlag("snapshot-recipient"))
 		}
@@ -137,13 +137,13 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 	}
 	f, err := dir.Create(stream.Size, s.roomForEtcd(stream.Size))
 	if err != nil {
-		return saved, 0, notSaved(err)
+		return saved, 0, errNotSaved(err)
 	}
 	defer f.Drop()
 	key, err := receive(stream, timeoutWriter{f, writeTimeout, stream.Close}, to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
-			return saved, 0, notSaved(err)
+			return saved, 0, errNotSaved(err)
 		}
 		return saved, 0, exit.NotNow(err)
 	}
@@ -159,9 +159,9 @@ func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.D
 // disk is full, and it needs space to grow and to copy its database during a defragmentation.
 func (s Store) roomForEtcd(size int64) int64 {
 	if sameDisk(s.Dir, s.DataDir) {
-		return max(s.spare, joinSize) * size
+		return max(s.freeSpaceFactor, joinSize) * size
 	}
-	return s.spare * size
+	return s.freeSpaceFactor * size
 }
 
 func sameDisk(a, b string) bool {
@@ -242,7 +242,7 @@ func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, name snapshot.Name, found
 	name.At = time.Now().UTC().Truncate(time.Second)
 	path, err := f.Keep(name)
 	if err != nil {
-		return saved, notSaved(err)
+		return saved, errNotSaved(err)
 	}
 	saved = describeSnapshot(path, found, name.Encrypted)
 	if saved.Deleted, err = dir.Prune(name, keep); err != nil {

@@ -43,7 +43,7 @@ func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 	found, err := exit.OnSignal(ctx, func() (Snapshot, error) {
 		found, err := in.check()
 		if err == nil && found.Encrypted {
-			err = in.spool(whole(in.content), in.content.Size(), in.content.Size())
+			err = in.spool(readerOfAll(in.content), in.content.Size(), in.content.Size())
 		}
 		if err != nil {
 			in.close()

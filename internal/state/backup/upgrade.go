@@ -12,6 +12,6 @@ import (
 // first attempt.
 func BeforeUpgrade(env environ.Vars) Store {
 	s := BeforeRemoval(env, "")
-	s.Dir, s.Keep, s.maxSize, s.spare = cmp.Or(s.Dir, DefaultDir), math.MaxInt32, 0, 0
+	s.Dir, s.Keep, s.maxSize, s.freeSpaceFactor = cmp.Or(s.Dir, DefaultDir), math.MaxInt32, 0, 0
 	return s
 }

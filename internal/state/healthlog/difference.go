@@ -15,8 +15,8 @@ import (
 // walFileSize is the size of one file of etcd's write-ahead log. etcd exits if there is no space for the next one.
 const walFileSize = 64_000_000
 
-// between returns the span between two samples of one member. It also sets now.LostSince.
-func (s Source) between(last sample, now *sample) incident.Span {
+// spanBetween returns the span between two samples of one member. It also sets now.LostSince.
+func (s Source) spanBetween(last sample, now *sample) incident.Span {
 	span := incident.Span{
 		Cluster: now.Cluster, Member: now.Member, Name: s.Policy.Name, Period: incident.Period{From: last.Time, To: now.Time},
 		Timeout: joiner.Duration(s.Timeout), Leader: last.Leader, NextLeader: now.Leader,
@@ -58,7 +58,7 @@ func (s Source) between(last sample, now *sample) incident.Span {
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
 	case answeredBefore:
 		span.Hung, span.Open, span.Stopped, span.Failure = true, true, now.Kernel.Stopped, now.failure
-		if now.closed {
+		if now.portClosed {
 			span.Closed = incident.Period{From: now.Time, To: now.Time}
 		}
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)

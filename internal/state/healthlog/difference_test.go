@@ -94,7 +94,7 @@ func TestBetween(t *testing.T) {
 	} {
 		now := sampleAt(2)
 		c.change(&now)
-		if span := (Source{}).between(sampleAt(1), &now); !c.holds(span) {
+		if span := (Source{}).spanBetween(sampleAt(1), &now); !c.holds(span) {
 			t.Errorf("%s: %+v, end %+v", name, span, span.Exit)
 		}
 	}
@@ -105,7 +105,7 @@ func TestLongLossIsReportedTwice(t *testing.T) {
 	for minute := 1; minute < 10; minute++ {
 		now := sampleAt(minute)
 		now.Etcd.Peers[3] = etcdapi.PeerVitals{Connected: minute >= 8, Disconnects: 1}
-		reported, last = append(reported, Source{}.between(last, &now).Lost...), now
+		reported, last = append(reported, Source{}.spanBetween(last, &now).Lost...), now
 	}
 	if want := []incident.Disconnect{{Peer: 3, Still: true}, {Peer: 3, Since: noon}}; !slices.Equal(reported, want) {
 		t.Errorf("got %+v, want %+v", reported, want)

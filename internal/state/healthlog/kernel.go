@@ -57,7 +57,7 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &uptime) // in LXC, /proc/uptime differs inside the timer's sandbox
 	k.Uptime, k.NoPressure = time.Duration(uptime.Nano()), root.text("/proc/pressure/io") == ""
 	_, k.Init = root.process("/proc/1")
-	k.Stolen = root.stolen()
+	k.Stolen = root.stealTime()
 	k.Memory, k.IOWait = root.pressure("memory", "full"), root.pressure("io", "some")
 	k.DiskBusy = root.diskBusy(dataDir)
 	k.HostOOMKills = root.count("/proc/vmstat", "oom_kill")
@@ -69,7 +69,7 @@ func readKernel(root procfs, pid int, dataDir string, last kernel) kernel {
 		process = fmt.Sprintf("/proc/%d", pid)
 		k.addProcess(root, process)
 	}
-	k.Unanswered = root.unanswered(process)
+	k.Unanswered = root.unansweredPackets(process)
 	return k
 }
 
@@ -161,7 +161,7 @@ func (root procfs) pressure(resource, share string) time.Duration {
 	return time.Duration(number(root.line("/proc/pressure/"+resource, share), 4)) * time.Microsecond
 }
 
-func (root procfs) stolen() time.Duration {
+func (root procfs) stealTime() time.Duration {
 	stat := root.text("/proc/stat")
 	all, _, _ := strings.Cut(stat, "\n")
 	processors := max(strings.Count(stat, "\ncpu"), 1)
@@ -179,9 +179,9 @@ func (root procfs) diskBusy(dir string) time.Duration {
 	return time.Duration(number(strings.Fields(root.text(path)), 9)) * time.Millisecond
 }
 
-// unanswered counts the packets that were not acknowledged in time or had no route, in the network namespace of a
+// unansweredPackets counts the packets that were not acknowledged in time or had no route, in the network namespace of a
 // process. A paused peer does not increase the count, because its kernel still acknowledges packets.
-func (root procfs) unanswered(process string) int64 {
+func (root procfs) unansweredPackets(process string) int64 {
 	// The last two counters cover the packets that this host's own firewall dropped.
 	return root.columns(process+"/net/snmp", "OutNoRoutes") + root.columns(process+"/net/netstat", "TCPTimeouts", "TCPRetransFail", "TCPWinProbe")
 }

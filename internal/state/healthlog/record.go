@@ -65,7 +65,7 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 		*s = state{Since: now.Time, Last: now, baseline: baselineSinceBoot(now.Kernel)}
 		return span, false
 	}
-	span, before := src.between(s.Last, &now), s.Open
+	span, before := src.spanBetween(s.Last, &now), s.Open
 	if before != nil {
 		span.From, span.Hung, span.Stopped, span.Failure = before.From, true, span.Stopped || before.Stopped, before.Failure
 		span.Closed = incident.Period{From: cmp.Or(before.Closed.From, span.Closed.From), To: cmp.Or(span.Closed.To, before.Closed.To)}

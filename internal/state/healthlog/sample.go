@@ -51,7 +51,7 @@ func (s Source) member(id joiner.ID) joiner.Member {
 	return joiner.Member{ID: id}
 }
 
-func (s Source) removed(id joiner.ID) bool {
+func (s Source) isRemoved(id joiner.ID) bool {
 	return len(s.Cluster.Members) > 0 && !slices.ContainsFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == id })
 }
 
@@ -62,11 +62,11 @@ type sample struct {
 	Member  joiner.ID `json:"member"`
 	Running bool      `json:"running"`
 	// Etcd is nil if etcd did not answer.
-	Etcd    *etcdapi.Vitals `json:"etcd,omitempty"`
-	Kernel  kernel          `json:"kernel"`
-	LogFile string          `json:"log_file,omitempty"` // the last known one
-	closed  bool            // the client port refused the connection or timed out
-	failure string          // why etcd did not answer, unless the request timed out
+	Etcd       *etcdapi.Vitals `json:"etcd,omitempty"`
+	Kernel     kernel          `json:"kernel"`
+	LogFile    string          `json:"log_file,omitempty"` // the last known one
+	portClosed bool            // the client port refused the connection or timed out
+	failure    string          // why etcd did not answer, unless the request timed out
 
 	Leader  joiner.ID   `json:"leader,omitempty"` // the last known one
 	NoSpace []joiner.ID `json:"nospace,omitempty"`
@@ -90,14 +90,14 @@ func (s Source) takeSample(ctx context.Context, last sample) sample {
 	if r.Running {
 		v, err := s.Vitals(ctx, s.member(r.Member))
 		timedOut := errors.Is(err, context.DeadlineExceeded)
-		r.closed = timedOut || strings.Contains(fmt.Sprint(err), "connection refused")
+		r.portClosed = timedOut || strings.Contains(fmt.Sprint(err), "connection refused")
 		if err != nil && !timedOut {
 			r.failure = shortened(err.Error())
 		}
 		if err == nil {
 			r.Etcd = &v
 			// etcd keeps the counters of removed members.
-			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.removed(id) || s.isJoining(id) })
+			maps.DeleteFunc(v.Peers, func(id joiner.ID, _ etcdapi.PeerVitals) bool { return s.isRemoved(id) || s.isJoining(id) })
 		}
 	}
 	r.Time, r.Kernel = time.Now().UTC().Round(time.Millisecond), readKernel("/", pid, s.Policy.DataDir, last.Kernel)
@@ -108,7 +108,7 @@ func (s Source) takeSample(ctx context.Context, last sample) sample {
 		r.Leader = s.Cluster.Leader
 	}
 	if s.Store != nil {
-		r.NoSpace = withoutSpace(s.Cluster)
+		r.NoSpace = membersWithNoSpaceAlarm(s.Cluster)
 	}
 	if spares, known := datadir.Spares(s.Policy.DataDir, s.Policy.WALDir); known {
 		r.Spares = append([]string{}, spares...)
@@ -120,7 +120,7 @@ func (s Source) takeSample(ctx context.Context, last sample) sample {
 	return r
 }
 
-func withoutSpace(c joiner.Cluster) (members []joiner.ID) {
+func membersWithNoSpaceAlarm(c joiner.Cluster) (members []joiner.ID) {
 	for _, m := range c.Members {
 		if slices.Contains(m.Alarms, "NOSPACE") {
 			members = append(members, m.ID)

@@ -82,7 +82,7 @@ func Key(member joiner.ID) string { return Prefix + member.String() }
 
 // Value returns the host info in its stored form.
 func (n Info) Value() []byte {
-	value, _ := json.Marshal(n.bounded()) // cannot fail: it has only strings, numbers and a time that was parsed
+	value, _ := json.Marshal(n.truncated()) // cannot fail: it has only strings, numbers and a time that was parsed
 	return value
 }
 
@@ -91,10 +91,10 @@ func Parse(value []byte) (n Info, valid bool) {
 	if len(value) > maxValue || json.Unmarshal(value, &n) != nil {
 		return Info{}, false
 	}
-	return n.bounded(), true
+	return n.truncated(), true
 }
 
-func (n Info) bounded() Info {
+func (n Info) truncated() Info {
 	n.Version, n.Dependents, n.DroppedSecret = shortened(n.Version), shortened(n.Dependents), shortened(n.DroppedSecret)
 	if n.Restart != nil {
 		reasons := []string{}

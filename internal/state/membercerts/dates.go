@@ -32,15 +32,15 @@ type clock struct {
 // seemsBehind reports whether the clock shows a time before this host created its key, and no majority confirms it.
 func (c clock) seemsBehind() bool { return !c.confirmed && c.now.Before(c.keyMade) }
 
-// unset reports whether the clock is certainly behind.
-func (c clock) unset() bool { return c.seemsBehind() && c.now.Before(earliest) }
+// isUnset reports whether the clock is certainly behind.
+func (c clock) isUnset() bool { return c.seemsBehind() && c.now.Before(earliest) }
 
 // whyRenew says why a certificate with these dates must be renewed, or returns "" if it can be kept.
 func (c clock) whyRenew(present validity, lifetime time.Duration) string {
 	switch left := present.until.Sub(c.now); {
 	case left <= lifetime/2:
 		return "half of its lifetime is over"
-	case c.unset():
+	case c.isUnset():
 		return ""
 	case c.now.Before(present.from.Add(secret.Backdate)):
 		return "it was signed at a time that is in the future according to the system clock"
@@ -50,8 +50,8 @@ func (c clock) whyRenew(present validity, lifetime time.Duration) string {
 	return ""
 }
 
-// next returns the validity period of the certificate that replaces the current one.
-func (c clock) next(present validity, lifetime time.Duration) validity {
+// nextValidity returns the validity period of the certificate that replaces the current one.
+func (c clock) nextValidity(present validity, lifetime time.Duration) validity {
 	next := validity{c.now.Add(-secret.Backdate), c.now.Add(lifetime)}
 	if present == (validity{}) {
 		return next

@@ -29,7 +29,7 @@ func TestDatesUnderWrongClocks(t *testing.T) {
 	} {
 		var got validity
 		if c.clock.whyRenew(c.present, year) != "" {
-			got = c.clock.next(c.present, year)
+			got = c.clock.nextValidity(c.present, year)
 			if why := c.clock.whyRenew(got, year); why != "" {
 				t.Errorf("%s: the new certificate is due at once: %s", name, why)
 			}

@@ -95,7 +95,7 @@ type identity struct {
 
 func (h Host) identities() []identity {
 	return []identity{
-		{MemberFile, MemberKeyFile, secret.Member(h.memberNames()...).After(h.former()), h.Names, &h.Owner},
+		{MemberFile, MemberKeyFile, secret.Member(h.memberNames()...).After(h.formerSecretID()), h.Names, &h.Owner},
 		{AdminFile, AdminKeyFile, secret.Admin(), nil, nil},
 	}
 }
@@ -122,15 +122,15 @@ func (h Host) Due(now time.Time) (due []Renewal) {
 		return due
 	}
 	for _, id := range h.identities() {
-		if why := h.outdated(id, h.Dir.key(id.keyFile), signer, now); why != "" {
+		if why := h.renewalReason(id, h.Dir.key(id.keyFile), signer, now); why != "" {
 			due = append(due, Renewal{id.certFile, why})
 		}
 	}
 	return due
 }
 
-// outdated says why a certificate must be renewed, or returns "" if it can be kept.
-func (h Host) outdated(id identity, key *ecdsa.PrivateKey, signer *secret.CA, now time.Time) string {
+// renewalReason says why a certificate must be renewed, or returns "" if it can be kept.
+func (h Host) renewalReason(id identity, key *ecdsa.PrivateKey, signer *secret.CA, now time.Time) string {
 	cert := h.Dir.Certificate(id.certFile)
 	if cert == nil || key == nil || !key.PublicKey.Equal(cert.PublicKey) {
 		return "it is missing, or does not match its key"
@@ -186,7 +186,7 @@ func (h Host) Renew(now time.Time) ([]Renewal, error) {
 		key, err := dir.ensureKey(id.keyFile, id.owner)
 		if err == nil && isDue(id.certFile) {
 			var cert *x509.Certificate
-			dates := h.clock(now).next(h.Dir.validity(id.certFile), h.Lifetime)
+			dates := h.clock(now).nextValidity(h.Dir.validity(id.certFile), h.Lifetime)
 			if cert, err = signer.IssueBetween(id.subject, &key.PublicKey, dates.from, dates.until); err == nil {
 				err = dir.write(id.certFile, secret.CertificatePEM(cert), 0o644)
 			}

@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// maxGathered limits the names that accumulate in a certificate on a host whose name keeps changing.
-const maxGathered = 16
+// maxExtraNames limits the names that accumulate in a certificate on a host whose name keeps changing.
+const maxExtraNames = 16
 
 // missingHostName returns a name of this host that must be added to the member's certificate, or "" if there is none.
 func (h Host) missingHostName(cert *x509.Certificate) string {
 	n := slices.IndexFunc(h.HostNames, func(name string) bool { return cert.VerifyHostname(name) != nil })
-	if n < 0 || len(cert.DNSNames) >= len(h.Names)+maxGathered {
+	if n < 0 || len(cert.DNSNames) >= len(h.Names)+maxExtraNames {
 		return ""
 	}
 	return h.HostNames[n]

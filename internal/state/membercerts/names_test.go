@@ -23,7 +23,7 @@ func TestHostNameComesAndGoes(t *testing.T) {
 	if renews() || renews("a") || renews("b") {
 		t.Error("a name that comes back causes a renewal")
 	}
-	for i := range 2 * maxGathered {
+	for i := range 2 * maxExtraNames {
 		renews(fmt.Sprint("host", i))
 	}
 	if renews("last") {

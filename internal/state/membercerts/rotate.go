@@ -14,15 +14,15 @@ import (
 
 // Trusted returns the IDs of the secrets that will be in the CA file after a renewal.
 func (h Host) Trusted() (ids []string) {
-	for _, cert := range h.trusted() {
+	for _, cert := range h.trustedCAs() {
 		ids = append(ids, secret.IssuerOf(cert))
 	}
 	return ids
 }
 
-// trusted returns the CAs of the secrets, and of secrets that were removed from the secret file but must still be
+// trustedCAs returns the CAs of the secrets, and of secrets that were removed from the secret file but must still be
 // trusted. They are sorted by ID.
-func (h Host) trusted() (all []*x509.Certificate) {
+func (h Host) trustedCAs() (all []*x509.Certificate) {
 	for _, ca := range h.CAs {
 		all = append(all, ca.Cert)
 	}
@@ -40,7 +40,7 @@ func (h Host) trusted() (all []*x509.Certificate) {
 }
 
 func (h Host) caFile() (text []byte) {
-	for _, cert := range h.trusted() {
+	for _, cert := range h.trustedCAs() {
 		text = append(text, secret.CertificatePEM(cert)...)
 	}
 	return text
@@ -69,8 +69,8 @@ func (d Dir) Former() string {
 	return ""
 }
 
-// former returns the ID of the previous secret to record in the member's next certificate.
-func (h Host) former() string {
+// formerSecretID returns the ID of the previous secret to record in the member's next certificate.
+func (h Host) formerSecretID() string {
 	cert := h.Dir.Certificate(MemberFile)
 	isSigner := func(id string) bool { return h.Signer == nil || h.Signer.ID == id }
 	keepsSigner := cert != nil && isSigner(secret.IssuerOf(cert))

@@ -20,7 +20,7 @@ const (
 const (
 	startsDir   = "starts"
 	hashesDir   = "hashes"
-	vitalsDir   = "vitals"
+	samplesDir  = "vitals"
 	consentFile = "defrag-consent"
 )
 
@@ -38,7 +38,7 @@ func HistoryDir(setting string) string {
 // SamplesDir returns the directory of the health samples for a value of --history-dir, or "" if no history is kept.
 func SamplesDir(setting string) string {
 	if dir := HistoryDir(setting); dir != "" {
-		return filepath.Join(dir, vitalsDir)
+		return filepath.Join(dir, samplesDir)
 	}
 	return ""
 }

@@ -14,9 +14,9 @@ import (
 // Move records that etcd was started at an address other than its previous one. It is a stored format.
 type Move struct {
 	Current netip.Addr `json:"address"`
-	// Left is the previous address, if the member gave it up because the host no longer had it. The member moves back
+	// GivenUp is the previous address, if the member gave it up because the host no longer had it. The member moves back
 	// when the host has that address again.
-	Left netip.Addr `json:"left,omitzero"`
+	GivenUp netip.Addr `json:"left,omitzero"`
 }
 
 // MoveFile is the path of a Move record. The zero value stores nothing.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestMoveFile(t *testing.T) {
-	want := Move{Current: netip.MustParseAddr("10.0.0.7"), Left: netip.MustParseAddr("10.0.0.1")}
+	want := Move{Current: netip.MustParseAddr("10.0.0.7"), GivenUp: netip.MustParseAddr("10.0.0.1")}
 	if got := MoveFile("testdata/move-1.json").Read(); got != want {
 		t.Errorf("format 1 reads as %+v", got)
 	}

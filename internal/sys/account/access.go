@@ -70,7 +70,7 @@ func (a Account) deniedAt(path string, want Right) (*Denial, error) {
 		return nil, err
 	}
 	s, known := info.Sys().(*syscall.Stat_t)
-	if !known || a.UID == 0 || a.may(want, s.Uid, s.Gid, info.Mode(), aclOf(path)) || serverDecides(path) {
+	if !known || a.UID == 0 || a.hasRight(want, s.Uid, s.Gid, info.Mode(), aclOf(path)) || serverDecides(path) {
 		return nil, nil
 	}
 	return &Denial{Path: path, Right: want, UID: s.Uid, GID: s.Gid, Mode: info.Mode()}, nil
@@ -89,9 +89,9 @@ type aclEntry struct {
 	ID     uint32
 }
 
-// may implements the access check of acl(5). If there is an access control list, the group bits of the mode are its mask,
-// and Linux ignores the list if they are all clear.
-func (a Account) may(want Right, uid, gid uint32, mode fs.FileMode, acl []aclEntry) bool {
+// hasRight implements the access check of acl(5). If there is an access control list, the group bits of the mode are
+// its mask, and Linux ignores the list if they are all clear.
+func (a Account) hasRight(want Right, uid, gid uint32, mode fs.FileMode, acl []aclEntry) bool {
 	owner, mask, other := Right(mode>>6&7), Right(mode>>3&7), Right(mode&7)
 	if a.UID == int(uid) {
 		return owner&want == want
@@ -104,7 +104,7 @@ func (a Account) may(want Right, uid, gid uint32, mode fs.FileMode, acl []aclEnt
 		switch {
 		case e.Tag == aclUser && int(e.ID) == a.UID:
 			return granted
-		case e.Tag == aclOwningGroup && a.in(gid), e.Tag == aclGroup && a.in(e.ID):
+		case e.Tag == aclOwningGroup && a.isInGroup(gid), e.Tag == aclGroup && a.isInGroup(e.ID):
 			if granted {
 				return true
 			}
@@ -119,6 +119,6 @@ func (d Denial) String() string {
 	return fmt.Sprintf("owner %d:%d, mode %04o", d.UID, d.GID, d.Mode.Perm())
 }
 
-func (a Account) in(group uint32) bool {
+func (a Account) isInGroup(group uint32) bool {
 	return int(group) == a.GID || slices.Contains(a.Groups, int(group))
 }

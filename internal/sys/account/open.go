@@ -18,7 +18,7 @@ func Open(path string, flag int) (f *os.File, err error) {
 	if os.Geteuid() != 0 {
 		return os.OpenFile(path, flag, 0)
 	}
-	fd, err := openByRootsLinks(path, flag)
+	fd, err := openFollowingRootLinks(path, flag)
 	if err == nil {
 		return os.NewFile(uintptr(fd), path), nil
 	}
@@ -50,15 +50,15 @@ func (l foreignLink) Error() string {
 	return fmt.Sprintf("%q may be a link of user %d", l.name, l.uid)
 }
 
-// openByRootsLinks follows a path one component at a time. It holds each directory open, so that no link can appear
+// openFollowingRootLinks follows a path one component at a time. It holds each directory open, so that no link can appear
 // between the check of a component and its use.
-func openByRootsLinks(path string, flag int) (int, error) {
+func openFollowingRootLinks(path string, flag int) (int, error) {
 	dir, err := unix.Open(".", unix.O_PATH|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return -1, err
 	}
 	defer func() { _ = unix.Close(dir) }()
-	for rest, links := names(path), 0; links <= maxLinks; {
+	for rest, links := splitPath(path), 0; links <= maxLinks; {
 		name := rest[0]
 		rest = rest[1:]
 		next, target, err := step(dir, name)
@@ -66,10 +66,10 @@ func openByRootsLinks(path string, flag int) (int, error) {
 		case err != nil:
 			return -1, err
 		case target != "":
-			rest, links = append(names(target), rest...), links+1
+			rest, links = append(splitPath(target), rest...), links+1
 		case len(rest) == 0:
 			_ = unix.Close(next)
-			return openUnlinked(dir, name, flag)
+			return openUnlessHardLink(dir, name, flag)
 		default:
 			_ = unix.Close(dir)
 			dir = next
@@ -78,8 +78,8 @@ func openByRootsLinks(path string, flag int) (int, error) {
 	return -1, unix.ELOOP
 }
 
-// names splits a path. An absolute one starts with the name "/".
-func names(path string) []string {
+// splitPath splits a path. An absolute one starts with the name "/".
+func splitPath(path string) []string {
 	all := strings.Split(path, "/")
 	all[0] = cmp.Or(all[0], "/")
 	for i := range all {
@@ -106,9 +106,9 @@ func step(dir int, name string) (fd int, target string, err error) {
 	return -1, string(buf[:n]), nil
 }
 
-// openUnlinked opens a file, unless it is a hard link in a directory that other users can write. There is no way to find
-// out who created such a link.
-func openUnlinked(dir int, name string, flag int) (int, error) {
+// openUnlessHardLink opens a file, unless it is a hard link in a directory that other users can write. There is no way
+// to find out who created such a link.
+func openUnlessHardLink(dir int, name string, flag int) (int, error) {
 	var parent unix.Stat_t
 	if err := unix.Fstat(dir, &parent); err != nil {
 		return -1, err

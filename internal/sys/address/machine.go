@@ -118,7 +118,7 @@ func (m Machine) kindOf(ip netip.Addr) kind {
 		return deprecated
 	case guestBridge.MatchString(l.Interface):
 		return bridge
-	case m.floats(l):
+	case m.isFloating(l):
 		return floating
 	case l.Flags&Tunnel != 0:
 		return tunnel
@@ -126,9 +126,9 @@ func (m Machine) kindOf(ip netip.Addr) kind {
 	return stable
 }
 
-// floats reports whether an address looks like one that keepalived or Pacemaker moves between hosts:
+// isFloating reports whether an address looks like one that keepalived or Pacemaker moves between hosts:
 // it is not from DHCP, and was added to an interface that already has an address with a subnet.
-func (m Machine) floats(l Local) bool {
+func (m Machine) isFloating(l Local) bool {
 	if l.Flags&Leased != 0 {
 		return false
 	}

@@ -15,19 +15,21 @@ func (m Machine) Localize(hosts []Host) []Host {
 		if h.isAddress() || len(h.Addrs) == 0 {
 			continue
 		}
-		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
+		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.isHostLocal)
 		if len(shared) > 0 {
 			all[i].Addrs = m.preferStable(shared)
-			namesOneHost := len(hosts) > 1 || m.isNamed(h.Host)
+			namesOneHost := len(hosts) > 1 || m.isOwnName(h.Host)
 			all[i].OwnName = m.hasSeveral(all[i].Addrs) && namesOneHost
 			continue
 		}
-		if !m.isNamed(h.Host) && m.isListed(hosts, h.Port) { // as in the /etc/hosts of a cloned machine
+		if !m.isOwnName(h.Host) && m.isListed(hosts, h.Port) { // as in the /etc/hosts of a cloned machine
 			all[i].Addrs = nil
 			continue
 		}
-		elsewhere := func(other Host) bool { return len(other.Addrs) == 0 || !slices.ContainsFunc(other.Addrs, m.onlyHere) }
-		all[i].OwnName = m.isNamed(h.Host) || slices.ContainsFunc(hosts, elsewhere)
+		elsewhere := func(other Host) bool {
+			return len(other.Addrs) == 0 || !slices.ContainsFunc(other.Addrs, m.isHostLocal)
+		}
+		all[i].OwnName = m.isOwnName(h.Host) || slices.ContainsFunc(hosts, elsewhere)
 	}
 	return all
 }
@@ -37,8 +39,8 @@ func (m Machine) Localize(hosts []Host) []Host {
 func (m Machine) isListed(hosts []Host, port int) (listed bool) {
 	spansMachines := false
 	for _, h := range hosts {
-		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere)
-		isOwn := m.isNamed(h.Host) || len(intersect(shared, m.Addrs())) > 0
+		shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.isHostLocal)
+		isOwn := m.isOwnName(h.Host) || len(intersect(shared, m.Addrs())) > 0
 		isOwnEntry := isOwn && h.Port == port
 		listed = listed || isOwnEntry
 		spansMachines = spansMachines || len(shared) > 0
@@ -46,8 +48,8 @@ func (m Machine) isListed(hosts []Host, port int) (listed bool) {
 	return listed && spansMachines
 }
 
-// onlyHere reports whether another host that connects to this address would reach itself.
-func (m Machine) onlyHere(ip netip.Addr) bool {
+// isHostLocal reports whether another host that connects to this address would reach itself.
+func (m Machine) isHostLocal(ip netip.Addr) bool {
 	k := m.kindOf(ip)
 	return k == loopback || k == linkLocal || k == bridge
 }
@@ -66,18 +68,18 @@ func (m Machine) hasSeveral(addrs []netip.Addr) bool {
 	return len(counted) > 1 && len(intersect(counted, m.Addrs())) == len(counted)
 }
 
-// isNamed reports whether a DNS name is the host's, with or without a domain.
-func (m Machine) isNamed(name string) bool {
+// isOwnName reports whether a DNS name is the host's, with or without a domain.
+func (m Machine) isOwnName(name string) bool {
 	short, _, _ := strings.Cut(name, ".")
 	own, _, _ := strings.Cut(m.Name, ".")
 	return short != "localhost" && strings.EqualFold(short, own)
 }
 
-// Ambiguous returns an entry from the result of Localize that the other hosts may interpret either as several hosts or as
-// one, because DNS may give them all of its addresses or only one.
-func (m Machine) Ambiguous(hosts []Host) (Host, bool) {
+// AmbiguousEntry returns an entry from the result of Localize that the other hosts may interpret either as several
+// hosts or as one, because DNS may give them all of its addresses or only one.
+func (m Machine) AmbiguousEntry(hosts []Host) (Host, bool) {
 	for _, h := range hosts {
-		if shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.onlyHere); h.OwnName && h.Name == "" && m.hasSeveral(shared) {
+		if shared := slices.DeleteFunc(slices.Clone(h.Addrs), m.isHostLocal); h.OwnName && h.Name == "" && m.hasSeveral(shared) {
 			return h, true
 		}
 	}
@@ -90,7 +92,7 @@ func (m Machine) Ambiguous(hosts []Host) (Host, bool) {
 func (m Machine) MayGrow(hosts []Host) bool {
 	bare := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return h.isAddress() || h.Name != "" || h.Host == "localhost" })
 	hasSeveral := slices.ContainsFunc(bare, Host.hasSeveralHosts)
-	listsHostNames := slices.ContainsFunc(bare, func(h Host) bool { return m.isNamed(h.Host) })
+	listsHostNames := slices.ContainsFunc(bare, func(h Host) bool { return m.isOwnName(h.Host) })
 	mayBeGroup := len(bare) > 0 && !listsHostNames
 	return hasSeveral || mayBeGroup
 }

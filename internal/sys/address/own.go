@@ -12,12 +12,12 @@ import (
 // DHCP.
 var ErrNone = errors.New("this host has no address")
 
-// Own chooses the address of a host that has no earlier address to keep. The parameter selector limits the candidates
-// to an address, a subnet or an interface, and "" allows all. Own prefers the address that appears in hosts, then the
-// source address of the route to those hosts, and then the only stable address. Among equally good addresses, it
-// prefers the one that an earlier attempt chose. That is the parameter before, which may be zero.
-func (m Machine) Own(selector string, hosts []Host, before netip.Addr) (netip.Addr, error) {
-	allowed, err := m.selected(selector)
+// ChooseAddress chooses the address of a host that has no earlier address to keep. The parameter selector limits the
+// candidates to an address, a subnet or an interface, and "" allows all. ChooseAddress prefers the address that appears
+// in hosts, then the source address of the route to those hosts, and then the only stable address. Among equally good
+// addresses, it prefers the one that an earlier attempt chose. That is the parameter before, which may be zero.
+func (m Machine) ChooseAddress(selector string, hosts []Host, before netip.Addr) (netip.Addr, error) {
+	allowed, err := m.allowedBy(selector)
 	if err != nil {
 		return netip.Addr{}, err
 	}
@@ -96,11 +96,11 @@ func (m Machine) alternativesTo(source netip.Addr) []netip.Addr {
 	return sameLink
 }
 
-// selected returns the addresses that a selector allows, and at which etcd can listen.
-func (m Machine) selected(selector string) (found []netip.Addr, err error) {
+// allowedBy returns the addresses that a selector allows, and at which etcd can listen.
+func (m Machine) allowedBy(selector string) (found []netip.Addr, err error) {
 	ip, notIP := netip.ParseAddr(strings.Trim(selector, "[]"))
 	subnet, notSubnet := netip.ParsePrefix(selector)
-	if selector != "" && notIP != nil && notSubnet != nil && !interfaceName(selector) {
+	if selector != "" && notIP != nil && notSubnet != nil && !isInterfaceName(selector) {
 		return nil, fmt.Errorf("--address=%.80q is not an address, a subnet such as 10.0.0.0/24, or an interface such as eth1", selector)
 	}
 	if ip.IsLoopback() { // all of 127.0.0.0/8 is this host
@@ -125,7 +125,7 @@ func isAddress(selector string) bool {
 	return err == nil
 }
 
-func interfaceName(s string) bool {
+func isInterfaceName(s string) bool {
 	return len(s) < 16 && !strings.ContainsAny(s, "/: \t\r\n,") && strings.Trim(s, "0123456789.") != ""
 }
 

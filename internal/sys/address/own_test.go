@@ -81,7 +81,7 @@ func TestOwn(t *testing.T) {
 		{"a source that may float", machine("eth0 10.0.0.99/24", "eth0 10.0.0.4/24 alias leased"), "", "10.0.0.1", "", "could be 10.0.0.99 (eth0), 10.0.0.4 (eth0):"},
 		{"two leases", machine("eth0 fd00::4/64 leased", "eth0 fd00::5/128 leased"), "", "fd00::1", "", "fd00::4"},
 	} {
-		got, err := c.m.Own(c.selector, listed(t, c.m, c.hosts), ip(c.before))
+		got, err := c.m.ChooseAddress(c.selector, listed(t, c.m, c.hosts), ip(c.before))
 		says, later := strings.CutPrefix(c.want, "later: ")
 		rightError := err != nil && strings.Contains(err.Error(), says) && errors.Is(err, ErrNone) == later
 		if got != ip(c.want) || (!got.IsValid() && !rightError) {
@@ -110,7 +110,7 @@ func TestKeep(t *testing.T) {
 		{"the one that it left is back", "", "192.168.1.4", "10.0.0.4", "10.0.0.4", false},
 		{"the one that it left floats now", "", "192.168.1.4", "10.0.0.99", "192.168.1.4", false},
 	} {
-		if got, missing := m.Keep(c.selector, Past{ip(c.inData), ip(c.left)}); got != ip(c.want) || missing != c.missing {
+		if got, missing := m.AddressToKeep(c.selector, PastAddresses{ip(c.inData), ip(c.left)}); got != ip(c.want) || missing != c.missing {
 			t.Errorf("%s: %s, missing: %t", c.what, got, missing)
 		}
 	}
@@ -125,12 +125,12 @@ func TestOwnName(t *testing.T) {
 		"10.0.0.1 172.17.0.1 192.168.1.1": true,
 	} {
 		hosts := lookUp(t, m, dns{"db1": resolved, "db2": "10.0.0.2"}, "db1,db2")
-		own, err := m.Own("", hosts, netip.Addr{})
-		_, doubts := m.Ambiguous(hosts)
+		own, err := m.ChooseAddress("", hosts, netip.Addr{})
+		_, doubts := m.AmbiguousEntry(hosts)
 		if len(hosts) != 2 || own != ip("10.0.0.1") || Entry(hosts, own, "") != 0 || doubts != ambiguous {
 			t.Errorf("%s: %v, at %s (%v), ambiguous: %t", resolved, hosts, own, err, doubts)
 		}
-		if _, doubts := m.Ambiguous(lookUp(t, m, dns{"db1": resolved}, "db1=db1,db2=db2")); doubts {
+		if _, doubts := m.AmbiguousEntry(lookUp(t, m, dns{"db1": resolved}, "db1=db1,db2=db2")); doubts {
 			t.Errorf("%s: the cure is ambiguous too", resolved)
 		}
 	}

@@ -16,10 +16,10 @@ import (
 const adminDir = "/etc/systemd/system"
 
 var (
-	// editable matches the files that no package update and no reload overwrites.
-	editable = regexp.MustCompile(`^/(etc/systemd/system[/.]|run/systemd/system/)`)
-	// packaged matches the directories of packages' units.
-	packaged = regexp.MustCompile(`^(/usr|/usr/local)?/lib/systemd/system/`)
+	// editableFile matches the files that no package update and no reload overwrites.
+	editableFile = regexp.MustCompile(`^/(etc/systemd/system[/.]|run/systemd/system/)`)
+	// packagedFile matches the directories of packages' units.
+	packagedFile = regexp.MustCompile(`^(/usr|/usr/local)?/lib/systemd/system/`)
 	// specialInSed matches the characters that have a meaning in a basic regular expression, and its delimiter.
 	specialInSed = regexp.MustCompile(`[][\\.*^$/]`)
 )
@@ -73,10 +73,10 @@ func editCommand(root fs.FS, file string, d generator.Dependents) string {
 	}
 	edit := "sed -i " + format.ShellWord(script) + " "
 	switch {
-	case editable.MatchString(file):
+	case editableFile.MatchString(file):
 		return edit + format.ShellWord(file)
-	case packaged.MatchString(file):
-		override := format.ShellWord(packaged.ReplaceAllLiteralString(file, adminDir+"/"))
+	case packagedFile.MatchString(file):
+		override := format.ShellWord(packagedFile.ReplaceAllLiteralString(file, adminDir+"/"))
 		return fmt.Sprintf("install -D -m 644 %s %s && %s%[2]s", format.ShellWord(file), override, edit)
 	}
 	return ""

@@ -63,7 +63,7 @@ func readZones(ctx context.Context, run Runner) (runtime, permanent zones, defau
 	}
 	wg.Wait()
 	runtime, permanent, defaultZone = parseSections(out[0]), parseSections(out[1]), strings.TrimSpace(out[2])
-	if err = cmp.Or(errs[:]...); err == nil && runtime.named(defaultZone).fields == nil {
+	if err = cmp.Or(errs[:]...); err == nil && runtime.byName(defaultZone).fields == nil {
 		err = errors.New("firewall-cmd does not list its default zone")
 	}
 	return runtime, permanent, defaultZone, err
@@ -130,8 +130,8 @@ var stockServices = []string{"cockpit", "dhcpv6-client", "mdns", "samba-client",
 // maxIncludes bounds the depth of services that include others.
 const maxIncludes = 4
 
-// cover reports whether one of the named services has a port.
-func (s *services) cover(names []string, port, depth int) bool {
+// includePort reports whether one of the named services has a port.
+func (s *services) includePort(names []string, port, depth int) bool {
 	if s.known == nil {
 		s.known = map[string][]section{}
 	}
@@ -141,7 +141,7 @@ func (s *services) cover(names []string, port, depth int) bool {
 			s.known[name] = parseSections(text)
 		}
 		return slices.ContainsFunc(s.known[name], func(service section) bool {
-			return service.listsPort(port) || s.cover(service.fields["includes"], port, depth+1)
+			return service.listsPort(port) || s.includePort(service.fields["includes"], port, depth+1)
 		})
 	})
 }
@@ -163,7 +163,7 @@ type verdict struct {
 // zones is the runtime or the permanent configuration.
 type zones []section
 
-func (all zones) named(name string) section {
+func (all zones) byName(name string) section {
 	if i := slices.IndexFunc(all, func(z section) bool { return z.name == name }); i >= 0 {
 		return all[i]
 	}
@@ -196,7 +196,7 @@ func (all zones) judge(c connection, interfaceZone string) verdict {
 			}
 		}
 	}
-	return all.named(interfaceZone).judge(c)
+	return all.byName(interfaceZone).judge(c)
 }
 
 func (s section) judge(c connection) verdict {
@@ -212,5 +212,5 @@ func (s section) judge(c connection) verdict {
 }
 
 func (s section) admits(c connection) bool {
-	return s.listsPort(c.port) || c.services.cover(s.fields["services"], c.port, 0)
+	return s.listsPort(c.port) || c.services.includePort(s.fields["services"], c.port, 0)
 }

@@ -85,7 +85,7 @@ func (r richRule) matchesPort(c connection) bool {
 	case r.has("port"):
 		return r.values["port protocol"] == "tcp" && inRange(r.values["port port"], "-", c.port)
 	case r.has("service"):
-		return c.services.cover([]string{r.values["service name"]}, c.port, 0)
+		return c.services.includePort([]string{r.values["service name"]}, c.port, 0)
 	case r.has("protocol"):
 		return r.values["protocol value"] == "tcp"
 	}

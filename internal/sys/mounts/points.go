@@ -41,7 +41,7 @@ type location struct{ path, point string }
 
 func (t Table) locations(paths []string) (all []location) {
 	for _, start := range paths {
-		for _, path := range follow(start) {
+		for _, path := range followLinks(start) {
 			disk := t.diskOf(path)
 			all = append(all, location{path, disk.point})
 			// A bind mount succeeds even if its source disk is not mounted yet, and then shows the empty mount point.
@@ -56,9 +56,9 @@ func (t Table) locations(paths []string) (all []location) {
 // maxLinks is the kernel's limit for one lookup.
 const maxLinks = 40
 
-// follow returns the symbolic links in a path, followed by the resolved path. Unlike filepath.EvalSymlinks, it follows a
-// link whose target is missing, which is the case while the target's disk is not mounted.
-func follow(path string) (visited []string) {
+// followLinks returns the symbolic links in a path, followed by the resolved path. Unlike filepath.EvalSymlinks, it
+// follows a link whose target is missing, which is the case while the target's disk is not mounted.
+func followLinks(path string) (visited []string) {
 	done, rest := "/", strings.Split(path, "/")
 	for len(rest) > 0 {
 		next := filepath.Join(done, rest[0])

@@ -68,7 +68,7 @@ func (t Table) diskOf(path string) (disk mount) {
 		disk = t[i]
 	}
 	for at, steps := disk, 0; steps < len(t); steps++ {
-		next, found := t.below(at, path)
+		next, found := t.nextMount(at, path)
 		if !found {
 			break
 		}
@@ -85,8 +85,8 @@ func (t Table) hasParent(m mount) bool {
 	return slices.ContainsFunc(t, func(other mount) bool { return other.id == m.parent && other.id != m.id })
 }
 
-// below returns the first mount that a lookup of path enters from parent.
-func (t Table) below(parent mount, path string) (first mount, found bool) {
+// nextMount returns the first mount that a lookup of path enters from parent.
+func (t Table) nextMount(parent mount, path string) (first mount, found bool) {
 	for _, m := range t {
 		belowChroot := parent.id == "" && !t.hasParent(m)
 		isChild := m.parent == parent.id || belowChroot

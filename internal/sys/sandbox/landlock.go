@@ -36,18 +36,18 @@ func Restrict(r Rights) error {
 	var rules []landlock.Rule
 	if !slices.Contains(r.Reads, Everywhere) {
 		config.HandledAccessFS |= readAccess
-		rules = append(rules, landlock.PathAccess(kernel.AccessFSReadFile, existing(r.Reads)...))
+		rules = append(rules, landlock.PathAccess(kernel.AccessFSReadFile, existingPaths(r.Reads)...))
 	}
 	if dirs := directories(r.Writes); !slices.Contains(dirs, Everywhere) {
 		config.HandledAccessFS |= writeDirAccess | neverNeeded
 		dirs = append(dirs, "/dev/shm") // for long messages to the journal
-		rules = append(rules, landlock.PathAccess(writeDirAccess, existing(dirs)...), landlock.PathAccess(writeAccess, existing([]string{os.DevNull})...))
+		rules = append(rules, landlock.PathAccess(writeDirAccess, existingPaths(dirs)...), landlock.PathAccess(writeAccess, existingPaths([]string{os.DevNull})...))
 	}
 	return config.BestEffort().Restrict(rules...)
 }
 
-// existing returns the paths that exist and that this user can reach.
-func existing(paths []string) []string {
+// existingPaths returns the paths that exist and that this user can reach.
+func existingPaths(paths []string) []string {
 	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
 		_, err := os.Stat(path)
 		return !isDir(path) && err != nil

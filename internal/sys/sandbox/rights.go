@@ -38,7 +38,7 @@ const reachTimeout = time.Second
 func (r Rights) Reachable() bool {
 	answered := make(chan struct{})
 	go func() {
-		existing(slices.Concat(r.Reads, r.Writes))
+		existingPaths(slices.Concat(r.Reads, r.Writes))
 		close(answered)
 	}()
 	select {

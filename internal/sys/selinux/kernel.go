@@ -33,11 +33,11 @@ func (h Host) Denies(process, object Label, class string, permissions ...string)
 			wanted |= 1 << (bit - 1)
 		}
 	}
-	return denied(h.ask("access", process, object, class), wanted)
+	return isDenied(h.ask("access", process, object, class), wanted)
 }
 
-// denied reads an answer of the file access, as security_compute_av_flags(3) does.
-func denied(answer string, wanted uint32) bool {
+// isDenied reads an answer of the file access, as security_compute_av_flags(3) does.
+func isDenied(answer string, wanted uint32) bool {
 	var allowed, decided, auditAllow, auditDeny, sequence, flags uint32
 	if _, err := fmt.Sscanf(answer, "%x %x %x %x %d %x", &allowed, &decided, &auditAllow, &auditDeny, &sequence, &flags); err != nil {
 		return false

@@ -34,7 +34,7 @@ func TestDenied(t *testing.T) {
 		"10 ffffffff 0 ffffffff 12 1":   false, // a permissive domain
 		"":                              false,
 	} {
-		if got := denied(answer, read|open); got != want {
+		if got := isDenied(answer, read|open); got != want {
 			t.Errorf("%q: got %t", answer, got)
 		}
 	}

@@ -29,9 +29,9 @@ func Update(path string, content []byte, mode fs.FileMode) (changed bool, err er
 	case errors.Is(err, fs.ErrNotExist):
 		return Write(path, content, mode)
 	case err != nil:
-		return false, notWritten(path, err)
+		return false, writeError(path, err)
 	case !old.Mode().IsRegular():
-		return false, notWritten(path, errors.New("it is not a regular file"))
+		return false, writeError(path, errors.New("it is not a regular file"))
 	}
 	owner := old.Sys().(*syscall.Stat_t)
 	return write(path, content, func(f *os.File) error {
@@ -51,13 +51,13 @@ func write(path string, content []byte, setRights func(*os.File) error) (changed
 		return false, nil
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return false, notWritten(path, err)
+		return false, writeError(path, err)
 	}
 	if err := MakeDirs(filepath.Dir(path)); err != nil {
-		return false, notWritten(path, err)
+		return false, writeError(path, err)
 	}
 	if err := replace(path, content, setRights); err != nil {
-		return false, notWritten(path, err)
+		return false, writeError(path, err)
 	}
 	return true, nil
 }
@@ -66,39 +66,39 @@ func write(path string, content []byte, setRights func(*os.File) error) (changed
 // directories, but no file.
 func CanWrite(path string, size int) error {
 	if _, err := boundedfile.Read(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return notWritten(path, err)
+		return writeError(path, err)
 	}
 	if err := MakeDirs(filepath.Dir(path)); err != nil {
-		return notWritten(path, err)
+		return writeError(path, err)
 	}
-	f, err := temporary(path)
+	f, err := createTemp(path)
 	if err != nil {
-		return notWritten(path, err)
+		return writeError(path, err)
 	}
 	_, err = f.Write(make([]byte, size))
 	if err = errors.Join(os.Remove(f.Name()), err, f.Sync(), f.Close()); err != nil {
-		return notWritten(path, err)
+		return writeError(path, err)
 	}
 	return nil
 }
 
-// notWritten returns the error of Write, without the name of the temporary file.
-func notWritten(path string, err error) error {
+// writeError returns the error of Write, without the name of the temporary file.
+func writeError(path string, err error) error {
 	if p := (*fs.PathError)(nil); errors.As(err, &p) {
 		err = p.Err
 	}
 	return fmt.Errorf("write %s: %w", path, err)
 }
 
-// temporary creates a file beside another one. Its name is hidden and does not end in
+// createTemp creates a file beside another one. Its name is hidden and does not end in
 // .conf, so systemd never reads a partial file.
-func temporary(path string) (*os.File, error) {
+func createTemp(path string) (*os.File, error) {
 	return os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
 }
 
 // replace writes a temporary file and renames it.
 func replace(path string, content []byte, setRights func(*os.File) error) error {
-	f, err := temporary(path)
+	f, err := createTemp(path)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-var errnos = []error{
+var transientErrnos = []error{
 	syscall.ENOSPC, syscall.EDQUOT, // a full disk
 	syscall.EIO, syscall.ESTALE, syscall.ETIMEDOUT, // a failing disk or network file system
 	syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.EAGAIN, // exhausted resources
@@ -19,5 +19,5 @@ var errnos = []error{
 // errors in the parameter more, which the caller knows to be temporary. After such an error, a run exits with status 75
 // and is retried.
 func IsTransient(err error, more ...error) bool {
-	return slices.ContainsFunc(slices.Concat(errnos, more), func(known error) bool { return errors.Is(err, known) })
+	return slices.ContainsFunc(slices.Concat(transientErrnos, more), func(known error) bool { return errors.Is(err, known) })
 }

@@ -117,15 +117,15 @@ func (f fields) resolve(now time.Time) (time.Time, error) {
 	for back := range 366 {
 		date = time.Date(y, m, d-back, 0, 0, 0, 0, time.UTC)
 		stillToCome := f.date == "" && on(date).After(now)
-		if f.names(date, back) && !stillToCome {
+		if f.matchesDate(date, back) && !stillToCome {
 			return on(date), nil
 		}
 	}
 	return time.Time{}, errSyntax
 }
 
-// names reports whether a timestamp without a year matches date, which is back days in the past.
-func (f fields) names(date time.Time, back int) bool {
+// matchesDate reports whether a timestamp without a year matches date, which is back days in the past.
+func (f fields) matchesDate(date time.Time, back int) bool {
 	switch f.date {
 	case "":
 		return f.weekday == "" || strings.EqualFold(f.weekday, date.Format("Mon"))
