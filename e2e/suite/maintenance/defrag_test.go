@@ -51,7 +51,12 @@ func TestDefragInTurn(t *testing.T) {
 				runs = append(runs, defrag(s, h))
 			}
 			for i, run := range runs {
-				if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") {
+				r := run.Wait()
+				if r.Code == 0 && strings.Contains(r.Stdout, "nothing to do") {
+					// If a busy member does not report its size or quota in time, the next run of the timer has to do the work.
+					r = defrag(s, hosts[i]).Wait()
+				}
+				if r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") {
 					t.Fatal(r)
 				}
 				if size := dbSize(t, hosts[i]); size > quota/4 {
