@@ -89,7 +89,7 @@ func (w harm) play(t *testing.T, version string, leads, logged bool) outageScore
 func (p *patient) wantDiagnosis(e examination, w harm, done injectedFault) {
 	found := false
 	for _, d := range slices.Concat(e.Incidents, e.Upkeep) {
-		named := append(d.Peers, d.Member)
+		named := append(slices.Clone(d.Peers), d.Member)
 		slices.Sort(named)
 		right := d.Cause == done.cause && slices.Equal(named, done.members)
 		found = found || (right && d.Time.Sub(done.from).Abs() < time.Minute)

@@ -28,14 +28,7 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 		own, f := e.views[id], a.addFinding(id, cmp.Or(e.faultPeriods[id], e.Period))
 		a.extendScope(f, e.Period)
 		f.Peers, explained = a.membersByName(peers), append(append(explained, id), peers...)
-		f.conclude(LostLink, "%s was cut off from %s", f.Member, joinNames(f.Peers))
-		if len(peers) == 1 {
-			f.Summary = "the link between " + joinNames(a.membersByName([]joiner.ID{id, peers[0]})) + " was lost"
-		}
-		if !slices.ContainsFunc(e.members, func(m joiner.ID) bool { return e.views[m].leaderlessFor() < MinStall }) {
-			f.Member, f.Peers = Member{}, a.membersByName(e.members)
-			f.Summary = joinNames(f.Peers) + " could not reach each other"
-		}
+		a.concludePartition(e, f, id, peers)
 		f.addEvidence("%s", evidence)
 		if own.hasUnackedPackets() {
 			f.addEvidence("the host of %s sent %d packets that got no answer", a.member(id), own.Unanswered)
@@ -50,6 +43,30 @@ func (a *analyzer) findPartitions(e *episode, silent map[joiner.ID]time.Duration
 		}
 	}
 	return len(explained) > 0
+}
+
+// concludePartition says which members were separated, given that the member id could not reach peers.
+func (a *analyzer) concludePartition(e *episode, f *finding, id joiner.ID, peers []joiner.ID) {
+	f.conclude(LostLink, "%s was cut off from %s", f.Member, joinNames(f.Peers))
+	anyKeptLeader := slices.ContainsFunc(e.members, func(m joiner.ID) bool { return e.views[m].leaderlessFor() < MinStall })
+	switch {
+	case !anyKeptLeader && e.separatedAlone(id):
+		// Without pre-vote, a member that returns with a higher term deposes the leader, and can do so repeatedly.
+		f.Summary += ", which also lost their leader"
+	case !anyKeptLeader:
+		f.Member, f.Peers = Member{}, a.membersByName(e.members)
+		f.Summary = joinNames(f.Peers) + " could not reach each other"
+	case len(peers) == 1:
+		f.Summary = "the link between " + joinNames(a.membersByName([]joiner.ID{id, peers[0]})) + " was lost"
+	}
+}
+
+// separatedAlone reports whether the member id lost its connections to all peers, and they lost none to each other.
+func (e *episode) separatedAlone(id joiner.ID) bool {
+	lostAnother := func(s Span) bool {
+		return slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Peer != id })
+	}
+	return id == e.isolatedMember() && len(e.membersWhere(id, lostAnother)) == 0
 }
 
 // lostLinks returns the running peers that a member could not reach, and the evidence for that.
