@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// These are the checks that etcd 3.5 to 3.7 make before they propose a change (server.go and
-// util.go), and do not export. TestVerdicts compares them with the answers of real servers.
+// This file copies the checks that etcd 3.5 to 3.7 make before they propose a membership change (server.go and
+// util.go), because etcd does not export them. TestVerdicts compares them with the answers of real servers.
 
 var errNotLeader = errors.New("not the leader")
 
@@ -17,31 +17,39 @@ const healthInterval = simulator.HealthInterval
 
 func quorum(n int) int { return n/2 + 1 }
 
-func (s *server) connected() (n int) {
+// countConnectedVoters returns the number of voters to which the server has been connected for at least
+// healthInterval, including itself.
+func (s *server) countConnectedVoters() (n int) {
 	since := s.c.now.Add(-healthInterval)
 	for _, m := range s.members.VotingMembers() {
-		if at := s.activeSince(m.ID); m.ID == types.ID(s.id) || !at.IsZero() && at.Before(since) {
+		at := s.activeSince(m.ID)
+		connectedLongEnough := !at.IsZero() && at.Before(since)
+		if m.ID == types.ID(s.id) || connectedLongEnough {
 			n++
 		}
 	}
 	return n
 }
 
-func (s *server) mayAdd(m membership.Member) error {
+// checkAdd returns the error with which etcd rejects the addition of m, or nil.
+func (s *server) checkAdd(m membership.Member) error {
 	voters := len(s.members.VotingMembers())
 	switch {
 	case s.c.lax:
 		return nil
 	case !m.IsLearner && !s.members.IsReadyToAddVotingMember():
 		return simulator.ErrFewStarted
-	case voters > 1 && s.connected() < quorum(voters+1):
+	case voters > 1 && s.countConnectedVoters() < quorum(voters+1):
 		return simulator.ErrUnhealthy
 	}
 	return nil
 }
 
-func (s *server) mayRemove(id types.ID) error {
-	if m := s.members.Member(id); s.c.lax || m != nil && m.IsLearner {
+// checkRemove returns the error with which etcd rejects the removal of a member, or nil.
+func (s *server) checkRemove(id types.ID) error {
+	m := s.members.Member(id)
+	isLearner := m != nil && m.IsLearner
+	if s.c.lax || isLearner {
 		return nil
 	}
 	if !s.members.IsReadyToRemoveVotingMember(uint64(id)) {
@@ -50,14 +58,15 @@ func (s *server) mayRemove(id types.ID) error {
 	if id != types.ID(s.id) && s.activeSince(id).IsZero() {
 		return nil
 	}
-	if s.connected()-1 < quorum(len(s.members.VotingMembers())-1) {
+	if s.countConnectedVoters()-1 < quorum(len(s.members.VotingMembers())-1) {
 		return simulator.ErrUnhealthy
 	}
 	return nil
 }
 
-// mayPromote is asked of the leader.
-func (s *server) mayPromote(id types.ID) error {
+// checkPromote returns the error with which etcd rejects the promotion of a learner, or nil. Only the leader can make
+// this check.
+func (s *server) checkPromote(id types.ID) error {
 	progress := s.progress()
 	learner, found := progress[uint64(id)]
 	switch {

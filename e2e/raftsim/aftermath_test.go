@@ -31,19 +31,19 @@ func (h *history) noteAftermath() {
 // mayEndEarly reports whether the rest of the history is known, no step is under way, and the
 // leader can show that no write is lost.
 func (h *history) mayEndEarly() bool {
-	return h.familiar && !h.operates && h.c.changing == 0 && h.c.settled() && !h.c.leader().disk.keys.alarm
+	return h.familiar && !h.operates && h.c.stepsInProgress == 0 && h.c.isSettled() && !h.c.leader().disk.keys.alarm
 }
 
 // aftermath describes each host, each listed member that has none, and the keys. It leaves out
 // names, times and the lengths of logs.
 func (h *history) aftermath() []byte {
 	c := h.c
-	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.c.lied, c.raised, c.leader() == nil, h.givenUp != nil), bits(h.tls, h.lax, h.group)}
+	state := []byte{byte(h.size), bits(h.token, h.listed(), h.operates, h.c.hadLiar, c.versionRaised, c.leader() == nil, h.givenUp != nil), bits(h.tls, h.lax, h.group)}
 	var list []joiner.Member
 	if len(c.servers) > 0 {
 		s := c.newest()
-		list = s.list()
-		state = append(state, bits(s.disk.keys.intent != nil, s.disk.keys.begun != nil, s.disk.keys.alarm))
+		list = s.memberList()
+		state = append(state, bits(s.disk.keys.membershipLock != nil, s.disk.keys.pendingJoin != nil, s.disk.keys.alarm))
 	}
 	hosts := make([]uint64, 0, 16)
 	for _, url := range h.homes {
@@ -56,7 +56,7 @@ func (h *history) aftermath() []byte {
 	}
 	slices.Sort(hosts)
 	for _, one := range hosts {
-		state = append(state, number(one)...)
+		state = append(state, encodeNumber(one)...)
 	}
 	return state
 }
@@ -64,13 +64,13 @@ func (h *history) aftermath() []byte {
 // hostState describes a host by its entry in a list, its record, its etcd and its last decision.
 func (h *history) hostState(url string, list []joiner.Member) uint64 {
 	i := slices.IndexFunc(list, func(m joiner.Member) bool { return m.PeerURLs[0] == url })
-	r, s, run := h.c.records[url], h.c.at(url), h.busy[url]
+	r, s, run := h.c.records[url], h.c.serverAt(url), h.busy[url]
 	state := append(make([]byte, 0, 64), bits(i >= 0, i >= 0 && list[i].Learner, i >= 0 && list[i].Started(), r != nil && !r.Spent, s != nil, run != nil))
 	if s != nil {
-		state = append(state, bits(s.runs(), s.runs() && s.frozen, h.c.gone[s.id], i >= 0 && list[i].ID == joiner.ID(s.id), s.cluster == h.c.cluster, s.disk.recovery != nil))
+		state = append(state, bits(s.isRunning(), s.isRunning() && s.frozen, h.c.removedMembers[s.id], i >= 0 && list[i].ID == joiner.ID(s.id), s.cluster == h.c.cluster, s.disk.recovery != nil))
 	}
 	if run != nil {
-		state = append(state, run.said...)
+		state = append(state, run.lastReason...)
 	}
 	return maphash.Bytes(h.counts.hash, state)
 }

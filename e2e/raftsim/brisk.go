@@ -7,84 +7,92 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Most of a history is waiting: hosts look again and again at a cluster that does not change, the
-// client writes on, and heartbeats go around. A brisk history has the same faults without most of
-// that. All that it does can happen: a host may be slow, a client may rest, and a clock may stand still.
+// Most of a history is spent waiting: hosts probe a cluster that does not change, the client keeps writing, and the
+// servers exchange heartbeats. A "brisk" history has the same faults, but skips most of that waiting. It is still a
+// history that could really happen, because a host may be slow, a client may pause, and a clock may stand still.
 
-// news changes with what a waiting host may wait for.
-type news struct {
-	disturbed time.Time
-	leader    *server
-	running   uint64
-	changes   int  // of the membership
-	intent    bool // a host has it
-	founders  bool // all have registered
+// wakeState is the part of the cluster's state that a waiting host may be waiting for. In a brisk history, the host
+// sleeps until this value changes.
+type wakeState struct {
+	disturbed     time.Time // the time of the last event
+	leader        *server
+	running       uint64 // one bit for each server, set if it answers
+	changes       int    // the number of membership changes so far
+	locked        bool   // a host has the membership lock
+	allRegistered bool   // all initial members have registered
 }
 
-func (c *Cluster) news() news {
+func (c *Cluster) wakeState() wakeState {
 	f := c.facts()
-	now := news{disturbed: c.disturbed, leader: f.leader, changes: len(c.judged)}
+	now := wakeState{disturbed: c.lastEvent, leader: f.leader, changes: len(c.checkedChanges)}
 	if f.leader != nil {
-		now.running, now.intent = f.at.runs, f.leader.disk.keys.intent != nil
+		now.running, now.locked = f.stamp.answering, f.leader.disk.keys.membershipLock != nil
 	}
-	now.founders = c.registry != nil && len(c.registry.entries) >= c.registry.size
+	now.allRegistered = c.registry != nil && len(c.registry.entries) >= c.registry.size
 	return now
 }
 
-// longestRest is less than the gap after which joiner.Ledger forgets its evidence.
-const longestRest = 12 * time.Second
+// maxSleep is shorter than the gap between observations after which joiner.Ledger forgets its evidence.
+const maxSleep = 12 * time.Second
 
-// awaitNews waits for news, at most for a time.
-func (a *actor) awaitNews(limit time.Duration, since news) {
-	a.until(limit, func() bool { return a.c.news() != since })
+// awaitChange waits until the wakeState differs from since, but no longer than the limit.
+func (a *actor) awaitChange(limit time.Duration, since wakeState) {
+	a.waitUntil(limit, func() bool { return a.c.wakeState() != since })
 }
 
-// rest pauses. In a brisk history, the host then waits for news since its last look.
-func (h *host) rest(d, limit time.Duration) {
-	if h.pause(d); h.c.brisk && h.c.news() == h.news {
-		h.awaitNews(limit, h.news)
+// sleep pauses for d. In a brisk history, the host then waits for up to limit until something has changed since its
+// last observation.
+func (h *host) sleep(d, limit time.Duration) {
+	h.pause(d)
+	if h.c.brisk && h.c.wakeState() == h.lastWakeState {
+		h.awaitChange(limit, h.lastWakeState)
 	}
 }
 
-// rests pauses between two looks. A run that is older waits longer for news.
-func (h *host) rests(d time.Duration) {
-	if !h.c.brisk || h.said == joiner.WatchMembers && h.c.sometimes() {
+// sleepBetweenProbes pauses for at least d. In a brisk history, the host may then wait for a change for a random
+// time, which tends to grow with the age of its run.
+func (h *host) sleepBetweenProbes(d time.Duration) {
+	probesOnSchedule := func() bool { return h.lastReason == joiner.WatchMembers && h.c.sometimes() }
+	if !h.c.brisk || probesOnSchedule() {
 		h.pause(d)
 		return
 	}
 	limit := time.Duration(h.c.random.Int64N(int64(2*h.policy.DeadAfter) + int64(2*h.c.now.Sub(h.started))))
-	h.rest(d, min(limit, longestRest-d))
+	h.sleep(d, min(limit, maxSleep-d))
 }
 
-// sometimes is true in one of four cases. So often a brisk history does not leave out what may hide
-// a race.
+// sometimes returns true at random, in one of four calls. A brisk history uses it to forgo a shortcut that could hide
+// a race. Each call draws a random number, so adding or skipping a call changes the history of a script.
 func (c *Cluster) sometimes() bool { return c.random.IntN(4) == 0 }
 
-// snapshotEvery returns after how many entries a server makes a snapshot. etcd: 10,000.
-func (c *Cluster) snapshotEvery() uint64 {
+// snapshotInterval returns the number of entries after which a server takes a raft snapshot. Real etcd uses 10,000.
+func (c *Cluster) snapshotInterval() uint64 {
 	if c.brisk {
-		return 20 // it has half the entries
+		return 20 // a brisk history has about half as many entries
 	}
 	return 40
 }
 
-// awaitsEtcd waits a while until the etcd of this host is ready, as systemd does before ExecStartPost=.
-func (h *host) awaitsEtcd() {
-	if s := h.c.at(h.policy.PeerURLs[0]); h.c.brisk && s != nil && !h.c.sometimes() {
-		h.until(longestRest, func() bool { return !s.runs() || s.published() && s.node.BasicStatus().Lead != 0 })
+// awaitEtcdReady waits for a limited time until the etcd of this host is ready, as systemd does before
+// ExecStartPost=. It does so only in brisk histories, and not every time.
+func (h *host) awaitEtcdReady() {
+	if s := h.c.serverAt(h.policy.PeerURLs[0]); h.c.brisk && s != nil && !h.c.sometimes() {
+		isReady := func() bool { return s.isPublished() && s.node.BasicStatus().Lead != 0 }
+		h.waitUntil(maxSleep, func() bool { return !s.isRunning() || isReady() })
 	}
 }
 
-// beatBriskly lets only those servers work for which a tick may change something. It reports whether
-// there was none.
-func (c *Cluster) beatBriskly() (idle bool) {
-	if !c.settled() {
-		return (!c.awaitsMail() || c.sometimes()) && c.beatAll()
+// tickBriskly runs a tick only on the servers on which it may change something. It reports whether there was no such
+// server.
+func (c *Cluster) tickBriskly() (idle bool) {
+	if !c.isSettled() {
+		shouldTick := !c.hasDelayedMessages() || c.sometimes()
+		return shouldTick && c.tickAll()
 	}
 	idle = true
 	for _, s := range c.servers {
-		if s.answers() && !c.hears(s) && (s.restless() || s.electable()) {
-			s.beat()
+		if s.isAnswering() && !c.reachesLeader(s) && s.mayChangeOnTick() {
+			s.runTick()
 			idle = false
 		}
 	}
@@ -92,7 +100,8 @@ func (c *Cluster) beatBriskly() (idle bool) {
 	return idle
 }
 
-// awaitsMail reports whether late messages are under way, and will come.
-func (c *Cluster) awaitsMail() bool {
-	return len(c.mail) > 0 && c.mail[0].Type != etcd.MsgSnap
+// hasDelayedMessages reports whether delayed messages are in flight that will soon arrive. It returns false if the
+// first message is a snapshot, which can take much longer.
+func (c *Cluster) hasDelayedMessages() bool {
+	return len(c.inFlight) > 0 && c.inFlight[0].Type != etcd.MsgSnap
 }

@@ -9,7 +9,7 @@ import (
 // prepare is grow with an operator who adds the new host by etcdctl member add, as a voter. Until
 // that runs, a cluster of one has no quorum, and its operator does nothing else.
 func (h *history) prepare(*server) {
-	if !h.mayGrow() || !h.whole() || h.calm != nil || !h.c.settled() || !h.allFound() {
+	if !h.mayGrow() || !h.whole() || h.calm != nil || !h.c.isSettled() || !h.allFound() {
 		return
 	}
 	if h.size == 1 {
@@ -22,8 +22,8 @@ func (h *history) prepare(*server) {
 }
 
 func (c *Cluster) addByHand(url string) {
-	change := addition(membership.Member{ID: types.ID(c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: []string{url}}}, false)
-	change.ID, c.addedByHand = c.propose(nil), c.now
+	change := addChange(membership.Member{ID: types.ID(c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: []string{url}}}, false)
+	change.ID, c.addedByHand = c.newProposal(nil), c.now
 	leader := c.leader()
 	_ = leader.node.ProposeConfChange(change) // or the host adds itself
 	leader.work()
@@ -38,9 +38,9 @@ func (h *history) startByHand(url string) {
 	}
 	h.run(url, "starts its etcd by hand", func(host *host) {
 		config := joiner.EtcdConfig{InitialClusterState: joiner.StateExisting}
-		for _, m := range h.c.newest().list() {
+		for _, m := range h.c.newest().memberList() {
 			config.InitialCluster = append(config.InitialCluster, joiner.Peer{URLs: m.PeerURLs})
 		}
-		host.start(&config)
+		host.startEtcd(&config)
 	})
 }

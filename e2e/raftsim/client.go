@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// client writes one number after the other through any server, and reads what is there.
+// client writes increasing numbers through random servers, and reads them back after each write.
 type client struct {
 	actor
 	written      int
@@ -17,19 +17,20 @@ type client struct {
 const clientTimeout = 2 * time.Second
 
 func (w *client) run() {
-	for ; w.stop.Err() == nil; w.rests() {
-		s := w.c.any()
-		if s != nil && s.answers() && !w.c.isCut(s.url) && !s.isLearner() {
+	for ; w.ctx.Err() == nil; w.pauseBetweenWrites() {
+		s := w.c.randomServer()
+		if s != nil && s.isAnswering() && !w.c.isIsolated(s.url) && !s.isLearner() {
 			w.write(s)
 			w.check(s)
 		}
 	}
 }
 
-// rests pauses between two writes. In a brisk history, the next one comes soon after news.
-func (w *client) rests() {
+// pauseBetweenWrites waits for a random time. In a brisk history, it first waits for up to a minute for a change in
+// the cluster, so that the next write comes soon after one.
+func (w *client) pauseBetweenWrites() {
 	if w.c.brisk {
-		w.awaitNews(time.Minute, w.c.news())
+		w.awaitChange(time.Minute, w.c.wakeState())
 	}
 	w.pause(time.Duration(w.c.random.IntN(2000)) * time.Millisecond)
 }
@@ -38,7 +39,7 @@ func (w *client) write(s *server) {
 	w.written++
 	n := w.written
 	w.c.clientWrites[uint64(len(w.c.proposals))] = n
-	err := w.apply(s, clientTimeout, func(k *keys) error {
+	err := w.writeKeys(s, clientTimeout, func(k *keys) error {
 		k.writes = append(k.writes, n)
 		return nil
 	})
@@ -50,27 +51,28 @@ func (w *client) write(s *server) {
 
 // check reads all numbers linearizably, and reports whether the server answered.
 func (w *client) check(s *server) bool {
-	if !s.answers() || !w.reads(s, clientTimeout) || s.disk.keys.alarm {
+	if !s.isAnswering() || !w.answersRead(s, clientTimeout) || s.disk.keys.alarm {
 		return false
 	}
-	w.judge(s)
+	w.verifyRead(s)
 	return true
 }
 
-// judge judges a read of a server that is up to date. The client does one operation at a time. So
-// a read must begin with the previous one, and have all acknowledged writes in their order.
-func (w *client) judge(s *server) {
+// verifyRead checks a read from a server that is up to date. The client makes one request at a time, so the list that
+// it reads must start with the list that it read before, and must contain all acknowledged writes in order.
+func (w *client) verifyRead(s *server) {
 	w.operations++
 	got := s.disk.keys.writes
 	if n, missing := firstMissing(w.acknowledged, got); missing {
-		w.c.fault("the acknowledged write %d is missing on member %x", n, s.id)
+		w.c.violation("the acknowledged write %d is missing on member %x", n, s.id)
 	} else if len(got) < len(w.lastRead) || !slices.Equal(got[:len(w.lastRead)], w.lastRead) {
-		w.c.fault("a read goes back: member %x has %v after %v", s.id, got, w.lastRead)
+		w.c.violation("a read goes back in time: member %x has %v after %v", s.id, got, w.lastRead)
 	}
 	w.lastRead = got
 }
 
-// firstMissing returns the first wanted number that a list does not have after the previous one.
+// firstMissing checks that list contains the wanted numbers in order. It returns the first number that is missing or
+// out of order.
 func firstMissing(wanted, list []int) (n int, missing bool) {
 	for _, n := range wanted {
 		i := slices.Index(list, n)

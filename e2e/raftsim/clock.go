@@ -6,20 +6,19 @@ import (
 	"time"
 )
 
-// clock has the virtual time, and lets one task act at a time. Time passes only while all of
-// them wait.
+// clock keeps the virtual time, and runs one task at a time. Time advances only while all tasks are waiting.
 type clock struct {
 	start   time.Time
 	now     time.Time
-	elapsed time.Duration // until now
+	elapsed time.Duration // from start to now
 	tasks   []*task
 	current *task
-	acts    time.Duration // one nanosecond for each
+	skew    time.Duration // one nanosecond for each time that a task was resumed; see syncTime
 
-	work    func() (idle bool) // of a tick
-	due     time.Duration      // the next tick
-	idle    bool               // nothing has happened in the last one, and since
-	polling int                // so many of the last tasks have not looked at their condition in this tick
+	onTick   func() (idle bool) // called once in each tick
+	nextTick time.Duration      // when the next tick is due
+	idle     bool               // nothing happened in the last tick, and no task has run since
+	unpolled int                // how many tasks at the end of the list have yet to check their condition in this tick
 }
 
 func newClock() *clock {
@@ -27,122 +26,125 @@ func newClock() *clock {
 	return &clock{start: now, now: now}
 }
 
-// task is what a host, an operator or a client does. It is a coroutine, which costs far less
-// than a goroutine that waits for the time.
+// task runs a host, an operator or a client. It is a coroutine, which costs far less than a goroutine that sleeps.
 type task struct {
-	resume func() (struct{}, bool)
-	wait   func(struct{}) bool
-	wakes  time.Duration
-	holds  func() bool // what it waits for until then, nil for nothing
+	resume    func() (struct{}, bool)
+	yield     func(struct{}) bool
+	wakesAt   time.Duration
+	condition func() bool // wakes the task before wakesAt; nil if there is none
 }
 
-// tick is the time between two heartbeats of etcd. Servers work, and tasks look whether a
-// condition holds, once in a tick.
+// tick is etcd's heartbeat interval. Once in each tick, the servers do their work and the waiting tasks check their
+// conditions.
 const tick = 100 * time.Millisecond
 
-// Go starts a task. It acts when the present one waits.
+// Go starts a task. The task does not run until the current one waits.
 func (c *clock) Go(do func()) {
-	t := &task{wakes: c.elapsed}
+	t := &task{wakesAt: c.elapsed}
 	t.resume, _ = iter.Pull(func(wait func(struct{}) bool) {
-		t.wait = wait
+		t.yield = wait
 		growStack(0)
 		do()
 	})
 	c.tasks = append(c.tasks, t)
-	if c.polling > 0 {
-		c.polling++
+	if c.unpolled > 0 {
+		c.unpolled++
 	}
 }
 
-// growStack makes the stack of a new task large enough for joiner.Run, while it is empty.
-// Otherwise it grows in several steps, and each copies all frames.
+// growStack makes the stack of a new task large enough for joiner.Run while the stack is still empty. Otherwise it
+// would grow in several steps, each of which copies all frames.
 //
 //go:noinline
 func growStack(i int) byte {
 	if i == 0 {
-		return 0 // the frame is there, and need not be cleared
+		return 0 // the stack has already grown for this frame, and returning early avoids clearing the array
 	}
 	var room [48 << 10]byte
 	return room[i]
 }
 
-// await waits until a condition holds, or at most for a time. The task itself lets the time pass:
-// it is often the next one to act, and need not give way.
+// await waits until the condition holds, but no longer than the limit. The calling task advances the time itself,
+// because it is often the next one to run, and then no switch is needed.
 func (c *clock) await(limit time.Duration, holds func() bool) {
 	t := c.current
-	t.wakes, t.holds = c.elapsed+limit, holds
-	if c.choose(); c.current != t {
-		t.wait(struct{}{})
+	t.wakesAt, t.condition = c.elapsed+limit, holds
+	c.schedule()
+	if c.current != t {
+		t.yield(struct{}{})
 	}
 }
 
-// run runs all tasks to their ends, and work in each tick. If that reports that it has nothing
-// to do, the ticks until the next act are left out. No condition comes true in them: time alone
-// fulfils none.
+// run runs all tasks to completion, and calls work in each tick. If work reports that it has nothing to do, the ticks
+// until the next task wakes up are skipped. This is safe because no condition becomes true merely because time
+// passes.
 func (c *clock) run(work func() (idle bool)) {
-	c.work = work
-	for c.choose(); ; {
+	c.onTick = work
+	for c.schedule(); ; {
 		t := c.current
 		if _, more := t.resume(); more {
 			continue
 		}
-		if c.tasks = slices.DeleteFunc(c.tasks, func(o *task) bool { return o == t }); len(c.tasks) == 0 {
+		c.tasks = slices.DeleteFunc(c.tasks, func(o *task) bool { return o == t })
+		if len(c.tasks) == 0 {
 			return
 		}
-		c.choose()
+		c.schedule()
 	}
 }
 
-// choose makes the next task the current one.
-func (c *clock) choose() {
+// schedule makes the task that runs next the current one.
+func (c *clock) schedule() {
 	t := c.next()
-	c.acts++
-	c.current, c.idle, t.holds = t, false, nil
+	c.skew++
+	c.current, c.idle, t.condition = t, false, nil
 }
 
-// next lets the time pass until a task acts, and returns that.
+// next advances the time until a task can run, and returns that task.
 func (c *clock) next() *task {
 	for {
 		if t := c.poll(); t != nil {
 			return t
 		}
-		first := c.first()
-		if first.wakes < c.due {
-			c.set(first.wakes)
+		first := c.firstToWake()
+		if first.wakesAt < c.nextTick {
+			c.set(first.wakesAt)
 			return first
 		}
 		if c.idle {
-			c.due += (first.wakes - c.due).Truncate(tick)
+			c.nextTick += (first.wakesAt - c.nextTick).Truncate(tick)
 		}
-		c.set(c.due)
-		c.due, c.idle, c.polling = c.due+tick, c.work(), len(c.tasks)
+		c.set(c.nextTick)
+		c.nextTick, c.idle, c.unpolled = c.nextTick+tick, c.onTick(), len(c.tasks)
 	}
 }
 
 func (c *clock) set(elapsed time.Duration) { c.elapsed, c.now = elapsed, c.start.Add(elapsed) }
 
-// poll returns the next task of this tick whose condition holds, or nil.
+// poll returns the next task whose condition holds, among those not yet polled in this tick, or nil.
 func (c *clock) poll() *task {
-	for c.polling > 0 {
-		t := c.tasks[len(c.tasks)-c.polling]
-		if c.polling--; t.holds != nil && t.holds() {
+	for c.unpolled > 0 {
+		t := c.tasks[len(c.tasks)-c.unpolled]
+		c.unpolled--
+		if t.condition != nil && t.condition() {
 			return t
 		}
 	}
 	return nil
 }
 
-// first returns the task that wakes first.
-func (c *clock) first() *task {
+// firstToWake returns the task with the earliest wake-up time.
+func (c *clock) firstToWake() *task {
 	first := c.tasks[0]
 	for _, t := range c.tasks[1:] {
-		if t.wakes < first.wakes {
+		if t.wakesAt < first.wakesAt {
 			first = t
 		}
 	}
 	return first
 }
 
-// follow sets the clock of package time, which joiner.Run and contexts read. No two acts have the
-// same time there, so that the end of a context never coincides with one.
-func (c *clock) follow() { time.Sleep(time.Until(c.now.Add(c.acts))) }
+// syncTime advances the clock of package time, which joiner.Run and contexts read, to the virtual time. That clock is
+// fake too, because histories run under testing/synctest. The skew gives each resumption of a task a time of its own,
+// so that a context never expires at the very moment at which a task runs.
+func (c *clock) syncTime() { time.Sleep(time.Until(c.now.Add(c.skew))) }

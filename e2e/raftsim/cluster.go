@@ -17,48 +17,48 @@ import (
 
 const clusterID = 0xc1
 
-// Cluster is a cluster with all servers that ever belonged to it.
+// Cluster is the world of one history: the servers of all hosts, the network between them, and the discovery service.
 type Cluster struct {
 	*clock
-	random    *rand.Rand
-	servers   []*server // at most one for each URL
-	lastID    uint64
-	mail      []etcd.Message           // under way
-	late      []etcd.Message           // room for those of deliver
-	cut       map[string]time.Time     // URLs without any network, and since when
-	far       map[string]bool          // URLs on the smaller side of a split network
-	unseen    map[link]bool            // members that only one host cannot reach
-	broken    map[link]bool            // pairs of hosts that do not reach each other
-	closed    map[string]time.Time     // URLs whose firewall rejects new inbound connections, and since when
-	proposals []func(at *server) error // by their number in the log
-	images    []image                  // by the number in a snapshot
-	founding  map[joiner.ID]*origin
-	liar      *liar                     // nil for none
-	lied      bool                      // there was one
-	tls       bool                      // only the members have certificates
-	lax       bool                      // etcd runs with --strict-reconfig-check=false
-	brisk     bool                      // see brisk.go
-	unread    bool                      // nothing is logged: most of many histories are never read
-	reliable  bool                      // no message is lost or late
-	reads     uint64                    // to number them
-	registry  *registry                 // nil if the hosts get the addresses of the members
-	first     int                       // the administrator still names the first hosts, so many; 0 for the present ones
-	records   map[string]*joiner.Record // of the founders, by peer URL
-	ran       map[string]bool           // the peer URLs at which an etcd has run
-	troubles  map[string]trouble        // of the hosts, by peer URL
-	upgraded  map[string]bool           // the peer URLs of the hosts with the next minor of etcd
-	raised    bool                      // the cluster has its version
-	// clientWrites are the numbers that the client writes, by the number of the proposal.
-	clientWrites map[uint64]int
-	changing     int    // steps of hosts that are under way
-	works        uint64 // how often a server has worked
-	known        facts
-	progress     map[uint64]progress    // room for that of a leader
-	changes      map[string]*changeRead // by the data of their entries
+	random         *rand.Rand
+	servers        []*server // at most one for each URL
+	lastID         uint64
+	inFlight       []etcd.Message            // messages that have been sent, but not delivered
+	delayBuffer    []etcd.Message            // reused by deliver for the messages that it delays
+	isolated       map[string]time.Time      // peer URLs without any network, and since when
+	minoritySide   map[string]bool           // peer URLs on the smaller side of a partition
+	hidden         map[link]bool             // elastic-etcd on a host cannot reach a member; raft messages still pass
+	brokenLinks    map[link]bool             // pairs of hosts that cannot reach each other
+	firewalled     map[string]time.Time      // peer URLs whose firewall rejects new inbound connections, and since when
+	proposals      []func(at *server) error  // a log entry contains only an index into this list
+	snapshots      []snapshotContent         // a raft snapshot contains only an index into this list
+	origins        map[joiner.ID]*origin     // by cluster ID
+	liar           *liar                     // nil if there is none
+	hadLiar        bool                      // there was a liar at some point
+	tls            bool                      // only the members have certificates
+	lax            bool                      // etcd runs with --strict-reconfig-check=false
+	brisk          bool                      // see brisk.go
+	noLog          bool                      // nothing is logged, because nobody reads most histories of a search
+	reliable       bool                      // no message is lost or delayed
+	lastRead       uint64                    // the number of the last linearizable read
+	registry       *registry                 // nil if the hosts are configured with the addresses of the members
+	staleHostCount int                       // if not 0, the configured addresses are outdated: they are those of hosts 1 to this number
+	records        map[string]*joiner.Record // the bootstrap records, by peer URL
+	etcdHasRun     map[string]bool           // by peer URL
+	troubles       map[string]trouble        // the problems of the hosts, by peer URL
+	upgraded       map[string]bool           // the peer URLs of the hosts that have the next minor version of etcd
+	versionRaised  bool                      // the cluster version is the next minor version
+	// clientWrites are the numbers that the client has tried to write, by proposal number.
+	clientWrites    map[uint64]int
+	stepsInProgress int    // how many hosts are executing a step
+	workCount       uint64 // how often server.work has been called
+	cachedFacts     facts
+	progressBuffer  map[uint64]progress      // reused by server.progress
+	changes         map[string]*parsedChange // parsed membership changes, by the data of their log entries
 	judge
 }
 
-// link leads from a host that runs elastic-etcd to a member.
+// link is a pair of peer URLs: that of a host, and that of the host that it connects to.
 type link struct{ from, to string }
 
 // addresses has the peer URL and the client URL of each host.
@@ -78,19 +78,19 @@ type address struct {
 // URL returns the peer URL of host n.
 func URL(n int) string { return addresses[n].peer }
 
-// numberOf returns the number of the host with a peer URL or a client URL.
-func numberOf(url string) int {
+// hostNumber returns the number of the host that has the given peer URL or client URL.
+func hostNumber(url string) int {
 	n, err := strconv.Atoi(url[len("http://10.0.0.") : len(url)-len(":2380")])
 	must(err)
 	return n
 }
 
-// nameOf returns the name of a host. One that has moved keeps it with its data.
+// nameOf returns the member name of a host. A host that has changed its address keeps the name that is in its data.
 func (c *Cluster) nameOf(url string) string {
-	if s := c.at(url); s != nil {
+	if s := c.serverAt(url); s != nil {
 		return s.name
 	}
-	return "n" + strconv.Itoa(numberOf(url))
+	return "n" + strconv.Itoa(hostNumber(url))
 }
 
 func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + ":2379" }
@@ -98,15 +98,15 @@ func clientURL(peer string) string { return strings.TrimSuffix(peer, ":2380") + 
 func newCluster(random *rand.Rand, size int) *Cluster {
 	k := newClock()
 	return &Cluster{
-		clock: k, random: random, ran: map[string]bool{}, progress: map[uint64]progress{}, cut: map[string]time.Time{}, far: map[string]bool{}, unseen: map[link]bool{}, broken: map[link]bool{}, closed: map[string]time.Time{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, founding: map[joiner.ID]*origin{}, changes: map[string]*changeRead{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
+		clock: k, random: random, etcdHasRun: map[string]bool{}, progressBuffer: map[uint64]progress{}, isolated: map[string]time.Time{}, minoritySide: map[string]bool{}, hidden: map[link]bool{}, brokenLinks: map[link]bool{}, firewalled: map[string]time.Time{}, records: map[string]*joiner.Record{}, clientWrites: map[uint64]int{}, origins: map[joiner.ID]*origin{}, changes: map[string]*parsedChange{}, troubles: map[string]trouble{}, upgraded: map[string]bool{}, judge: newJudge(k, size),
 	}
 }
 
-// found starts a cluster of hosts 1 to n.
-func (c *Cluster) found(n int) {
+// startCluster bootstraps a cluster of hosts 1 to n, without running elastic-etcd.
+func (c *Cluster) startCluster(n int) {
 	founders, id := make([]membership.Member, n), joiner.ID(clusterID)
 	for i := range founders {
-		founders[i] = c.founder(URL(i + 1))
+		founders[i] = c.initialMember(URL(i + 1))
 	}
 	if c.registry != nil {
 		id = c.registerAll(founders)
@@ -115,11 +115,11 @@ func (c *Cluster) found(n int) {
 		c.bootstrap(id, m, founders)
 	}
 	if c.brisk {
-		c.elect(c.any())
+		c.elect(c.randomServer())
 	}
 }
 
-// elect makes a server the leader at once.
+// elect makes a server the leader without waiting for an election timeout.
 func (c *Cluster) elect(s *server) {
 	must(s.node.Campaign())
 	s.work()
@@ -128,7 +128,7 @@ func (c *Cluster) elect(s *server) {
 	c.reliable = false
 }
 
-func (c *Cluster) founder(url string) membership.Member {
+func (c *Cluster) initialMember(url string) membership.Member {
 	m := membership.Member{ID: types.ID(c.nextID()), Attributes: membership.Attributes{Name: c.nameOf(url)}}
 	m.PeerURLs = []string{url}
 	if c.brisk {
@@ -137,31 +137,32 @@ func (c *Cluster) founder(url string) membership.Member {
 	return m
 }
 
-// bootstrap starts the etcd of a founder.
+// bootstrap starts the etcd of initial member m.
 func (c *Cluster) bootstrap(cluster joiner.ID, m membership.Member, founders []membership.Member) {
-	c.founds(cluster)
+	c.checkBootstrap(cluster)
 	s := &server{c: c, cluster: cluster, id: uint64(m.ID), name: m.Name, url: m.PeerURLs[0], disk: newDisk()}
-	if c.founding[cluster] == nil {
-		c.founding[cluster] = newOrigin(founders)
+	if c.origins[cluster] == nil {
+		c.origins[cluster] = newOrigin(founders)
 	}
-	s.disk.found(c.founding[cluster])
+	s.disk.bootstrap(c.origins[cluster])
 	s.boot()
 	c.servers = append(c.servers, s)
 }
 
-// origin is what every founder of a cluster writes by itself. It is worked out once.
+// origin is the log and the membership that each initial member of a cluster writes for itself at the bootstrap. It
+// is computed once for each cluster.
 type origin struct {
-	entries []etcd.Entry
-	voters  []uint64
-	members *etcd.Backend
-	listed  listing
+	entries    []etcd.Entry
+	voters     []uint64
+	members    *etcd.Backend
+	memberList cachedMemberList
 }
 
 func newOrigin(founders []membership.Member) *origin {
 	o := &origin{members: etcd.NewBackend()}
-	o.members.Found(founders)
+	o.members.Bootstrap(founders)
 	for i, m := range founders {
-		change := addition(m, false)
+		change := addChange(m, false)
 		data, err := change.Marshal()
 		must(err)
 		o.entries = append(o.entries, etcd.Entry{Type: etcd.EntryConfChange, Term: 1, Index: uint64(i + 1), Data: data})
@@ -170,15 +171,15 @@ func newOrigin(founders []membership.Member) *origin {
 	return o
 }
 
-func (d *disk) found(o *origin) {
-	d.conf.Voters, d.members, d.listed = slices.Clone(o.voters), o.members.Clone(), &o.listed
+func (d *disk) bootstrap(o *origin) {
+	d.conf.Voters, d.members, d.memberList = slices.Clone(o.voters), o.members.Clone(), &o.memberList
 	must(d.Append(o.entries))
 	d.applied = uint64(len(o.entries))
 	must(d.SetHardState(etcd.HardState{Term: 1, Commit: d.applied}))
 }
 
-// addition is the change that adds a member, or promotes it.
-func addition(m membership.Member, promotes bool) etcd.ConfChange {
+// addChange returns the membership change that adds or promotes a member.
+func addChange(m membership.Member, promotes bool) etcd.ConfChange {
 	context, err := json.Marshal(membership.ConfigChangeContext{Member: m, IsPromote: promotes})
 	must(err)
 	kind := etcd.ConfChangeAddNode
@@ -190,63 +191,65 @@ func addition(m membership.Member, promotes bool) etcd.ConfChange {
 
 func (c *Cluster) nextID() uint64 { c.lastID++; return c.lastID }
 
-// propose returns the number under which the log has a proposal.
-func (c *Cluster) propose(do func(at *server) error) uint64 {
+// newProposal registers what a server does when it applies a proposal, and returns the number that stands for the
+// proposal in the log. It does not pass anything to raft.
+func (c *Cluster) newProposal(do func(at *server) error) uint64 {
 	c.proposals = append(c.proposals, do)
 	return uint64(len(c.proposals) - 1)
 }
 
-// step delivers the messages. Then all servers work for one tick, unless that would change
-// nothing. It reports whether the next step has nothing to do either.
+// step runs one tick: it delivers the messages, and then ticks all servers unless that would change nothing. It
+// reports whether the next tick has nothing to do either.
 func (c *Cluster) step() (idle bool) {
-	c.expire()
+	c.expireMembershipLock()
 	c.deliver()
 	if c.brisk {
-		idle = c.beatBriskly()
+		idle = c.tickBriskly()
 	} else {
-		idle = c.settled() || c.beatAll()
+		idle = c.isSettled() || c.tickAll()
 	}
-	c.noteFollowers(c)
+	c.noteCaughtUp(c)
 	return idle
 }
 
-// beatAll lets all servers work for one tick, unless none can become the leader, which it reports.
-func (c *Cluster) beatAll() (stuck bool) {
-	if c.stuck() {
+// tickAll runs one tick on all servers, in random order. If no server can become the leader, it does nothing and
+// returns true.
+func (c *Cluster) tickAll() (stuck bool) {
+	if c.isStuck() {
 		return true
 	}
 	for _, i := range c.random.Perm(len(c.servers)) {
-		c.servers[i].beat()
+		c.servers[i].runTick()
 	}
 	c.deliver()
 	return false
 }
 
-// beat lets a server work for one tick.
-func (s *server) beat() {
-	if s.answers() && s.told() {
+// runTick runs one tick on a server. A server that learns of its own removal exits instead.
+func (s *server) runTick() {
+	if s.isAnswering() && s.learnsOfRemoval() {
 		s.node = nil
 	}
-	if !s.answers() {
+	if !s.isAnswering() {
 		return
 	}
 	s.tick()
 	if s.node.BasicStatus().Lead != 0 {
-		s.publishes()
+		s.publishIfDue()
 	}
 	s.work()
 }
 
-// expire ends an intent whose lease has run out. Only a leader does that.
-func (c *Cluster) expire() {
+// expireMembershipLock deletes the membership lock if its lease has expired. As in etcd, only a leader does that.
+func (c *Cluster) expireMembershipLock() {
 	for _, s := range c.servers {
-		i := s.disk.keys.intent
-		if i == nil || c.now.Before(s.disk.keys.expires) || !s.leads() {
+		i := s.disk.keys.membershipLock
+		if i == nil || c.now.Before(s.disk.keys.lockExpires) || !s.isLeader() {
 			continue
 		}
-		_ = s.node.Propose(number(c.propose(func(at *server) error {
-			if now := at.disk.keys.intent; now != nil && now.Revision == i.Revision && !c.now.Before(at.disk.keys.expires) {
-				at.disk.keys.intent = nil
+		_ = s.node.Propose(encodeNumber(c.newProposal(func(at *server) error {
+			if now := at.disk.keys.membershipLock; now != nil && now.Revision == i.Revision && !c.now.Before(at.disk.keys.lockExpires) {
+				at.disk.keys.membershipLock = nil
 			}
 			return nil
 		})))
@@ -254,8 +257,8 @@ func (c *Cluster) expire() {
 	}
 }
 
-// at returns the server at a peer URL, or nil.
-func (c *Cluster) at(url string) *server {
+// serverAt returns the server at a peer URL, or nil.
+func (c *Cluster) serverAt(url string) *server {
 	i := slices.IndexFunc(c.servers, func(s *server) bool { return s.url == url })
 	if i < 0 {
 		return nil
@@ -263,28 +266,29 @@ func (c *Cluster) at(url string) *server {
 	return c.servers[i]
 }
 
-// any returns one of the servers, or nil.
-func (c *Cluster) any() *server {
+// randomServer returns a random server, or nil if there is none.
+func (c *Cluster) randomServer() *server {
 	if len(c.servers) == 0 {
 		return nil
 	}
 	return c.servers[c.random.IntN(len(c.servers))]
 }
 
-// archive puts the data of a host aside. A record then says that its etcd has run.
+// archive moves the data of a host away. Its bootstrap record, if it has one, then says that etcd has run there.
 func (c *Cluster) archive(url string, plan joiner.Plan) {
-	s, r := c.at(url), c.records[url]
+	s, r := c.serverAt(url), c.records[url]
 	if s == nil {
 		return
 	}
-	c.drop(url)
+	c.dropServer(url)
 	if plan.RecordRun && r == nil && c.registry != nil {
 		r = &joiner.Record{Token: token, MemberID: joiner.ID(s.id)}
 	}
-	c.records[url] = spent(r)
+	c.records[url] = spentCopy(r)
 }
 
-func spent(r *joiner.Record) *joiner.Record {
+// spentCopy returns a copy of a bootstrap record which says that etcd has run. It returns nil for nil.
+func spentCopy(r *joiner.Record) *joiner.Record {
 	if r == nil {
 		return nil
 	}
@@ -293,15 +297,15 @@ func spent(r *joiner.Record) *joiner.Record {
 	return &now
 }
 
-// lose takes the disk of a host, with all that is on it.
-func (c *Cluster) lose(url string) {
-	c.drop(url)
+// loseDisk destroys the disk of a host, including its bootstrap record.
+func (c *Cluster) loseDisk(url string) {
+	c.dropServer(url)
 	delete(c.records, url)
 }
 
-// drop ends the etcd of a host, and takes its data away.
-func (c *Cluster) drop(url string) {
-	if s := c.at(url); s != nil {
+// dropServer stops the etcd of a host, and deletes its data.
+func (c *Cluster) dropServer(url string) {
+	if s := c.serverAt(url); s != nil {
 		s.node = nil
 		c.servers = slices.DeleteFunc(slices.Clone(c.servers), func(o *server) bool { return o == s })
 	}
@@ -317,26 +321,30 @@ func (c *Cluster) byID(id uint64) *server {
 
 func (c *Cluster) newestLeader() (leader *server) {
 	for _, s := range c.servers {
-		if s.leads() && (leader == nil || s.term() > leader.term()) {
+		if !s.isLeader() {
+			continue
+		}
+		if leader == nil || s.term() > leader.term() {
 			leader = s
 		}
 	}
 	return leader
 }
 
-func (s *server) leads() bool { return s.answers() && s.node.BasicStatus().Lead == s.id }
+func (s *server) isLeader() bool { return s.isAnswering() && s.node.BasicStatus().Lead == s.id }
 
-// progress is the log of a member as the leader knows it.
+// progress is what the leader knows about the log of a member.
 type progress struct {
 	match     uint64
-	receiving bool // a snapshot
+	receiving bool // the member is receiving a snapshot
 }
 
-// progress returns that of all members, until the next call. Only the leader knows any.
+// progress returns the progress of all members. The map is valid until the next call, and is empty unless the server
+// is the leader.
 func (s *server) progress() map[uint64]progress {
-	all := s.c.progress
+	all := s.c.progressBuffer
 	clear(all)
-	if s.leads() {
+	if s.isLeader() {
 		s.node.WithProgress(func(id uint64, _ etcd.ProgressType, p etcd.Progress) {
 			all[id] = progress{p.Match, p.State == etcd.StateSnapshot}
 		})
@@ -346,9 +354,9 @@ func (s *server) progress() map[uint64]progress {
 
 func (s *server) term() uint64 { return s.node.BasicStatus().Term }
 
-// list returns the members as the server lists them, by ID. It is read-only.
-func (s *server) list() []joiner.Member {
-	l := s.disk.listed
+// memberList returns the members that this server knows, sorted by ID. The caller must not modify the list.
+func (s *server) memberList() []joiner.Member {
+	l := s.disk.memberList
 	if l.members == nil {
 		all := s.members.Members() // sorted
 		l.members = make([]joiner.Member, len(all))

@@ -14,8 +14,8 @@ import (
 // eight, the power goes a moment earlier.
 func (h *history) recordsDeparture(unit *host, s *server) {
 	var left *joiner.Departure
-	decided := unit.decided
-	unit.decided = func(d joiner.Decision) {
+	decided := unit.onDecision
+	unit.onDecision = func(d joiner.Decision) {
 		decided(d)
 		switch c, _ := d.Cluster(); {
 		case d.Plan.Reason == joiner.LeaveMember:
@@ -41,10 +41,10 @@ func (h *history) powerCycle(*server) {
 		h.switchOff(s)
 		h.pause(time.Duration(random.IntN(apart)) * time.Millisecond)
 	}
-	h.until(time.Minute, func() bool { return len(h.poweringOff)+len(h.busy) == 0 })
-	members := slices.DeleteFunc(shuffled(), (*server).removed)
+	h.waitUntil(time.Minute, func() bool { return len(h.poweringOff)+len(h.busy) == 0 })
+	members := slices.DeleteFunc(shuffled(), (*server).isRemoved)
 	for _, s := range shuffled() {
-		mayMove := len(members) == 1 || s.removed() // several voters that move at once need an operator
+		mayMove := len(members) == 1 || s.isRemoved() // several voters that move at once need an operator
 		if mayMove && random.IntN(4) == 0 {
 			h.relocate(s)
 		} else {
@@ -54,11 +54,11 @@ func (h *history) powerCycle(*server) {
 	}
 	for end := h.c.now.Add(5 * time.Minute); !h.whole(); h.pause(5 * time.Second) {
 		if h.c.now.After(end) {
-			h.c.fault("the cluster is not back after a power-off of all hosts: %s", h.state())
+			h.c.violation("the cluster is not back after a power-off of all hosts: %s", h.state())
 			return
 		}
 		for _, s := range h.c.servers {
-			if !s.runs() { // without the record, etcd starts, and exits once it learns of its removal
+			if !s.isRunning() { // without the record, etcd starts, and exits once it learns of its removal
 				h.boot(s.url, "is restarted by systemd")
 			}
 		}

@@ -16,7 +16,7 @@ import (
 
 // This file reads and changes a disk as package datadir does for a recovery.
 
-// unapplied returns the entries at the end of the log that are not applied.
+// unapplied returns the entries at the end of the log that have not been applied.
 func (d *disk) unapplied() []etcd.Entry {
 	last, err := d.LastIndex()
 	must(err)
@@ -28,8 +28,9 @@ func (d *disk) unapplied() []etcd.Entry {
 	return entries
 }
 
-// lists returns the members that are known to be committed, and those after the whole log.
-func (d *disk) lists() (now, next []recovery.Member) {
+// memberLists returns the member list after the entries that are known to be committed, and the list after the whole
+// log.
+func (d *disk) memberLists() (now, next []recovery.Member) {
 	members, _ := d.members.Members()
 	now = make([]recovery.Member, 0, len(members))
 	for _, m := range members {
@@ -41,7 +42,7 @@ func (d *disk) lists() (now, next []recovery.Member) {
 	next = slices.Clone(now)
 	for _, e := range d.unapplied() {
 		if e.Type == etcd.EntryConfChange {
-			next = changed(next, e)
+			next = applyToList(next, e)
 		}
 		if e.Index <= state.Commit {
 			now = slices.Clone(next)
@@ -50,7 +51,8 @@ func (d *disk) lists() (now, next []recovery.Member) {
 	return now, next
 }
 
-func changed(list []recovery.Member, e etcd.Entry) []recovery.Member {
+// applyToList returns the member list after the membership change in e. It may modify list.
+func applyToList(list []recovery.Member, e etcd.Entry) []recovery.Member {
 	change, with := readChange(e)
 	i := slices.IndexFunc(list, func(m recovery.Member) bool { return m.ID == joiner.ID(change.NodeID) })
 	switch {
@@ -58,7 +60,7 @@ func changed(list []recovery.Member, e etcd.Entry) []recovery.Member {
 		return slices.Delete(list, i, i+1)
 	case change.Type == etcd.ConfChangeUpdateNode && i >= 0:
 		list[i].PeerURLs = with.PeerURLs
-	case change.Type == etcd.ConfChangeRemoveNode, change.Type == etcd.ConfChangeUpdateNode: // of no member
+	case change.Type == etcd.ConfChangeRemoveNode, change.Type == etcd.ConfChangeUpdateNode: // the member is not in the list
 	case with.IsPromote && i >= 0:
 		list[i].Learner = false
 	case i < 0:
@@ -67,12 +69,12 @@ func changed(list []recovery.Member, e etcd.Entry) []recovery.Member {
 	return list
 }
 
-// survivor returns what recover collect finds on a disk.
+// survivor returns what "recover collect" finds on the disk of this server.
 func (s *server) survivor() recovery.Survivor {
 	state, _, err := s.disk.InitialState()
 	must(err)
-	term, last := s.disk.end()
-	now, next := s.disk.lists()
+	term, last := s.disk.lastEntry()
+	now, next := s.disk.memberLists()
 	found := recovery.Survivor{
 		Format: recovery.Format, Host: s.name, Unit: "etcd.service", DataDir: "data", Cluster: s.cluster, Member: joiner.ID(s.id), Name: s.name,
 		Members: now, LastTerm: term, LastIndex: last, Commit: max(state.Commit, s.disk.applied), Checksum: fmt.Sprint(state, last),
@@ -80,7 +82,7 @@ func (s *server) survivor() recovery.Survivor {
 	if len(s.disk.unapplied()) > 0 {
 		found.Next = next
 	}
-	if left := s.disk.departure; left != nil && has(next, s.id) { // makeAlone does not undo a removal
+	if left := s.disk.departure; left != nil && hasMember(next, s.id) { // makeSingleMember does not undo a removal
 		found.Left = &recovery.Left{}
 		for _, v := range left.Voters {
 			found.Left.Voters = append(found.Left.Voters, recovery.Member{ID: v.ID, Name: v.Name, PeerURLs: v.PeerURLs})
@@ -89,17 +91,17 @@ func (s *server) survivor() recovery.Survivor {
 	return found.Sealed()
 }
 
-// newest returns the server whose log goes furthest.
+// newest returns the server with the most up-to-date log.
 func (c *Cluster) newest() *server { return slices.MaxFunc(c.servers, compareLogs) }
 
 func compareLogs(a, b *server) int {
-	term, last := a.disk.end()
-	otherTerm, otherLast := b.disk.end()
+	term, last := a.disk.lastEntry()
+	otherTerm, otherLast := b.disk.lastEntry()
 	return cmp.Or(cmp.Compare(term, otherTerm), cmp.Compare(last, otherLast))
 }
 
-// end returns the term and the index of the last entry.
-func (d *disk) end() (term, last uint64) {
+// lastEntry returns the term and the index of the last entry.
+func (d *disk) lastEntry() (term, last uint64) {
 	last, err := d.LastIndex()
 	must(err)
 	term, err = d.Term(last)
@@ -107,31 +109,32 @@ func (d *disk) end() (term, last uint64) {
 	return term, last
 }
 
-// makeAlone adds to the log what datadir.MakeAlone adds to a WAL.
-func (s *server) makeAlone(mark joiner.Recovered) {
+// makeSingleMember appends the entries that make this server the only member and write the recovery marker, as
+// package datadir does in a real write-ahead log.
+func (s *server) makeSingleMember(mark joiner.Recovered) {
 	d := s.disk
 	state, _, err := d.InitialState()
 	must(err)
-	_, last := d.end()
+	_, last := d.lastEntry()
 	add := func(e etcd.Entry) {
 		last++
 		e.Term, e.Index = state.Term, last
 		must(d.Append([]etcd.Entry{e}))
 	}
-	_, next := d.lists()
+	_, next := d.memberLists()
 	self := slices.IndexFunc(next, func(m recovery.Member) bool { return m.ID == joiner.ID(s.id) })
-	next[0], next[self] = next[self], next[0] // a learner is promoted first
+	next[0], next[self] = next[self], next[0] // if the server is a learner, it must be promoted before the voters are removed
 	for _, m := range next {
-		if change, needed := s.aloneBy(m); needed {
-			change.ID = s.c.propose(nil)
+		if change, needed := s.singleMemberChange(m); needed {
+			change.ID = s.c.newProposal(nil)
 			data, err := change.Marshal()
 			must(err)
 			add(etcd.Entry{Type: etcd.EntryConfChange, Data: data})
 		}
 	}
-	add(etcd.Entry{Data: number(s.c.propose(func(at *server) error {
-		if at.disk.keys.mark == nil {
-			at.disk.keys.mark = &mark
+	add(etcd.Entry{Data: encodeNumber(s.c.newProposal(func(at *server) error {
+		if at.disk.keys.marker == nil {
+			at.disk.keys.marker = &mark
 		}
 		at.disk.keys.alarm = true
 		at.disk.keys.recoveries++
@@ -139,19 +142,19 @@ func (s *server) makeAlone(mark joiner.Recovered) {
 	}))})
 	state.Commit = last
 	must(d.SetHardState(state))
-	s.c.forgive(d)
+	s.c.acceptRecovery(d)
 }
 
-// aloneBy returns the change by which a member does not vote beside the server any more, or
-// by which the server votes.
-func (s *server) aloneBy(m recovery.Member) (change etcd.ConfChange, needed bool) {
+// singleMemberChange returns the change for member m that makes this server the only voter: a removal if m is another
+// member, and a promotion if m is the server itself. The promotion is needed only for a learner.
+func (s *server) singleMemberChange(m recovery.Member) (change etcd.ConfChange, needed bool) {
 	if m.ID != joiner.ID(s.id) {
 		return etcd.ConfChange{Type: etcd.ConfChangeRemoveNode, NodeID: uint64(m.ID)}, true
 	}
-	return addition(membership.Member{ID: types.ID(s.id)}, true), m.Learner
+	return addChange(membership.Member{ID: types.ID(s.id)}, true), m.Learner
 }
 
-// writes are those of the client that a disk has, also at the end of its log.
+// writes returns the client's writes that are on a disk, including those that have not been applied.
 func (c *Cluster) writes(d *disk) []int {
 	all := slices.Clone(d.keys.writes)
 	for _, e := range d.unapplied() {
@@ -165,6 +168,6 @@ func (c *Cluster) writes(d *disk) []int {
 	return all
 }
 
-func has(list []recovery.Member, id uint64) bool {
+func hasMember(list []recovery.Member, id uint64) bool {
 	return slices.ContainsFunc(list, func(m recovery.Member) bool { return m.ID == joiner.ID(id) })
 }

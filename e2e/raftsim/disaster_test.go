@@ -24,7 +24,7 @@ func (h *history) rivals(s *server) {
 // or all if none is named.
 func (h *history) strike(s *server, then func(*host), calm ...string) {
 	all := slices.Clone(h.c.servers)
-	if _, next := s.disk.lists(); h.listed() || h.operates || s == h.givenUp || !s.finds(s) || len(all) < 2 || s.removed() || !has(next, s.id) {
+	if _, next := s.disk.memberLists(); h.listed() || h.operates || s == h.givenUp || !s.knowsAddressOf(s) || len(all) < 2 || s.isRemoved() || !hasMember(next, s.id) {
 		return
 	}
 	first, left := slices.Index(all, s), max((len(all)-1)/2, 1)
@@ -36,7 +36,7 @@ func (h *history) strike(s *server, then func(*host), calm ...string) {
 	for _, other := range h.justLost {
 		h.note("the disk of %s is lost", other.name)
 		h.attic = append(h.attic, other)
-		h.c.lose(other.url)
+		h.c.loseDisk(other.url)
 	}
 	h.operates, h.kept, h.forgiven, h.calm = true, []string{"none"}, false, calm
 	h.c.Go(func() {
@@ -52,7 +52,7 @@ func (h *history) strike(s *server, then func(*host), calm ...string) {
 // spent returns how many founders have lost their data or never had any, also forged ones.
 func (h *history) spent() (n int) {
 	for _, url := range h.homes {
-		if r := h.c.records[url]; h.c.at(url) == nil && (r == nil || r.Spent) {
+		if r := h.c.records[url]; h.c.serverAt(url) == nil && (r == nil || r.Spent) {
 			n++
 		}
 	}
@@ -65,7 +65,7 @@ func (h *history) spent() (n int) {
 // recoverable reports whether a cluster can be recovered from the data of a server: its log has more
 // than what its founders wrote, and does not end with its own removal.
 func (s *server) recoverable() bool {
-	term, _ := s.disk.end()
+	term, _ := s.disk.lastEntry()
 	return term > 1 && !isRemoved(s.survivor())
 }
 
@@ -75,20 +75,20 @@ func isRemoved(s recovery.Survivor) bool {
 	if s.Next != nil {
 		last = s.Next
 	}
-	return !has(last, uint64(s.Member))
+	return !hasMember(last, uint64(s.Member))
 }
 
 // recover is what an operator does. If recover apply does not end, the hints say to stop all etcds
 // and to plan again, or to go on with a plan that was begun.
 func (h *history) recover(o *host) {
 	var plan recovery.Plan
-	for o.stop.Err() == nil {
+	for o.ctx.Err() == nil {
 		if !h.begun(plan) {
 			var needed bool
 			if plan, needed = h.choose(h.files()); !needed {
 				return
 			}
-			h.hasAll(h.c.at(h.chosen(plan)))
+			h.hasAll(h.c.serverAt(h.chosen(plan)))
 		}
 		url := h.chosen(plan)
 		h.kept = []string{url}
@@ -141,7 +141,7 @@ func (h *history) recoverTwice(o *host) {
 	h.c.await(time.Hour, func() bool { return ended })
 	switch first, second := h.took(one), h.took(two); {
 	case first && second:
-		h.c.fault("two recoveries of one cluster succeed")
+		h.c.violation("two recoveries of one cluster succeed")
 	case second:
 		one, two = two, one
 	}
@@ -152,7 +152,7 @@ func (h *history) recoverTwice(o *host) {
 // see that. It may have joined the cluster of the other plan instead.
 func (h *history) took(plan recovery.Plan) bool {
 	s := h.c.byID(uint64(plan.Chosen.Member))
-	return s != nil && !s.disk.keys.alarm && s.disk.keys.mark != nil && s.disk.keys.mark.Plan == plan.ID
+	return s != nil && !s.disk.keys.alarm && s.disk.keys.marker != nil && s.disk.keys.marker.Plan == plan.ID
 }
 
 // leaves reports whether a plan leaves a member at this peer URL behind.
@@ -183,13 +183,13 @@ func (h *history) settle(o *host, keep, leave recovery.Plan) {
 			}
 			h.kept = []string{kept}
 		}
-		if o.stop.Err() != nil {
+		if o.ctx.Err() != nil {
 			return
 		}
 	}
 	h.kept = nil
 	if !joined {
-		h.givenUp = h.c.at(left)
+		h.givenUp = h.c.serverAt(left)
 		h.run(left, "is repaired by the operator", (*host).repair)
 	}
 	h.joinOthers(o, keep)
@@ -207,11 +207,11 @@ func (h *history) joinOthers(o *host, plan recovery.Plan) {
 		}
 	}
 	for _, url := range h.homes {
-		if s := h.c.at(url); s != nil && (has(plan.Barred, s.id) || s.former()) {
+		if s := h.c.serverAt(url); s != nil && (hasMember(plan.Barred, s.id) || s.former()) {
 			h.run(url, "is repaired by the operator", (*host).repair)
 			continue
 		}
-		if h.c.at(url) != nil || h.c.random.IntN(2) == 0 {
+		if h.c.serverAt(url) != nil || h.c.random.IntN(2) == 0 {
 			h.boot(url, "joins the recovered cluster")
 		}
 	}
@@ -233,7 +233,7 @@ func (h *history) stopAll(o *host) {
 	for _, host := range h.busy {
 		host.cancel()
 	}
-	o.until(time.Minute, func() bool { return len(h.busy) == 0 })
+	o.waitUntil(time.Minute, func() bool { return len(h.busy) == 0 })
 	for _, s := range h.c.servers {
 		s.node = nil
 	}
@@ -268,7 +268,7 @@ func (h *history) choose(files []recovery.Survivor) (plan recovery.Plan, needed 
 		case refused.Reason == recovery.QuorumSurvives, refused.Reason == recovery.NeverLed:
 			return plan, false
 		default:
-			h.c.fault("no plan: %s: %s", refused.Reason, refused.Text)
+			h.c.violation("no plan: %s: %s", refused.Reason, refused.Text)
 			return plan, false
 		}
 	}
@@ -284,7 +284,7 @@ func (h *history) hasAll(chosen *server) {
 		}
 		for _, n := range h.c.writes(s.disk) {
 			if !slices.Contains(kept, n) && slices.Contains(h.client.acknowledged, n) {
-				h.c.fault("the recovery loses the acknowledged write %d, which survivor %x has", n, s.id)
+				h.c.violation("the recovery loses the acknowledged write %d, which survivor %x has", n, s.id)
 				return
 			}
 		}
@@ -306,9 +306,9 @@ func (h *history) forgive(s *server) {
 // apply runs recover apply on a host, again after it was killed.
 func (h *history) apply(o *host, plan recovery.Plan, url string) (done bool) {
 	on := *o
-	on.policy, on.reporters = h.host(url).policy, map[joiner.ID][]*answer{}
-	r := recovering{host: &on, plan: plan, starts: func() { h.boot(url, "starts its etcd") }, serves: h.forgive}
-	for !on.survives(func(*host) { done = r.run() == nil }) {
+	on.policy, on.witnesses = h.host(url).policy, map[joiner.ID][]*answer{}
+	r := recoveryRun{host: &on, plan: plan, startUnit: func() { h.boot(url, "starts its etcd") }, beforeWrites: h.forgive}
+	for !on.runUnlessKilled(func(*host) { done = r.run() == nil }) {
 		on.pause(time.Second)
 	}
 	return done
@@ -318,9 +318,9 @@ func (h *history) apply(o *host, plan recovery.Plan, url string) (done bool) {
 // cluster answers it: nothing can help before that (docs/disaster.md). Half of them may not read
 // the mark.
 func (h *history) comesBack(s *server) {
-	if h.kept == nil && s.disk.keys.mark != nil && s.answers() && len(h.c.cut)+len(h.c.far) == 0 && len(h.attic) > 0 {
+	if h.kept == nil && s.disk.keys.marker != nil && s.isAnswering() && len(h.c.isolated)+len(h.c.minoritySide) == 0 && len(h.attic) > 0 {
 		if h.event.at%2 == 0 {
-			h.c.troubles[h.attic[0].url] = unread
+			h.c.troubles[h.attic[0].url] = noReadPermission
 		}
 		h.comeBack(h.attic[0])
 	}
@@ -341,7 +341,7 @@ func (h *history) undo(*server) {
 }
 
 func (h *history) comeBack(old *server) {
-	if h.c.at(old.url) != nil || h.busy[old.url] != nil || !slices.Contains(h.homes, old.url) {
+	if h.c.serverAt(old.url) != nil || h.busy[old.url] != nil || !slices.Contains(h.homes, old.url) {
 		return
 	}
 	h.attic = slices.DeleteFunc(h.attic, func(s *server) bool { return s == old })

@@ -8,73 +8,73 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// disk is what survives the end of a server: its log, and all that it has applied.
+// disk is what remains when a server stops: its log, and the state that it has applied.
 type disk struct {
 	*etcd.Log
-	conf    etcd.ConfState
-	applied uint64
-	members *etcd.Backend
-	listed  *listing
-	keys    keys
+	conf       etcd.ConfState
+	applied    uint64
+	members    *etcd.Backend
+	memberList *cachedMemberList
+	keys       keys
 	// recovery is the record of a recovery that an operator has begun.
 	recovery *joiner.RecoveryRecord
-	// departure is the record of a host that left at a power-off.
+	// departure is the record that a host writes when it leaves the cluster at a power-off.
 	departure *joiner.Departure
-	// restore is the mark of the restore that made the disk.
+	// restore is the marker of the restore that created this data.
 	restore *joiner.Recovered
 }
 
 func newDisk() *disk {
-	return &disk{Log: etcd.NewLog(), members: etcd.NewBackend(), listed: new(listing)}
+	return &disk{Log: etcd.NewLog(), members: etcd.NewBackend(), memberList: new(cachedMemberList)}
 }
 
-// listing is the list of the members after an entry that changed it. It is made once, for all
-// servers that apply this entry: their logs are the same up to there.
-type listing struct{ members []joiner.Member }
+// cachedMemberList is the member list after a log entry that changed it. It is computed once and shared by all
+// servers that apply the entry, because their logs are identical up to that point.
+type cachedMemberList struct{ members []joiner.Member }
 
-// keys is the content of the cluster: the writes of the client, and what elastic-etcd
-// stores.
+// keys is the data in the cluster: the writes of the client, and the keys that elastic-etcd stores.
 type keys struct {
-	writes     []int
-	intent     *joiner.Intent // read-only, because snapshots share it
-	begun      *joiner.Intent
-	hold       *joiner.Intent
-	silences   []silence // read-only, too
-	expires    time.Time // the intent
-	revision   int64
-	mark       *joiner.Recovered
-	restored   []joiner.Recovered // the marks of restores
-	order      stored
-	size       []byte // sealed
-	recoveries int    // only the judge reads it
-	alarm      bool   // joiner.RecoveryAlarm: no writes
+	writes         []int
+	membershipLock *joiner.Intent // read-only, because snapshots share it
+	pendingJoin    *joiner.Intent
+	restartLock    *joiner.Intent
+	downSince      []downSinceRecord // read-only too
+	lockExpires    time.Time         // when the lease of membershipLock expires
+	revision       int64
+	marker         *joiner.Recovered  // the recovery marker
+	restored       []joiner.Recovered // the markers that restores have written
+	rollout        rolloutKeys
+	size           []byte // the size that resize has set, signed
+	recoveries     int    // how often the cluster was recovered; only the checks read it
+	alarm          bool   // joiner.AlarmRecovery is raised, so writes fail
 }
 
 func (k keys) clone() keys {
-	k.writes = slices.Clip(k.writes) // the next write copies them
+	k.writes = slices.Clip(k.writes) // the next write copies the slice
 	return k
 }
 
-// bars returns the members that a recovery left behind.
-func (k keys) bars() []joiner.ID {
-	if k.mark == nil {
+// excludedMembers returns the members that a recovery left behind.
+func (k keys) excludedMembers() []joiner.ID {
+	if k.marker == nil {
 		return nil
 	}
-	return k.mark.Barred
+	return k.marker.Barred
 }
 
-// leavesBehind reports whether a mark in a server says so of a member of a cluster.
-func (s *server) leavesBehind(member, cluster joiner.ID) bool {
-	mark, restored := s.disk.keys.mark, s.disk.keys.restored
+// hasExcluded reports whether a marker on this server says that a recovery or a restore has left the given member of
+// the given cluster behind.
+func (s *server) hasExcluded(member, cluster joiner.ID) bool {
+	mark, restored := s.disk.keys.marker, s.disk.keys.restored
 	if s.cluster == cluster {
 		return mark != nil && mark.Bars(member)
 	}
 	return slices.ContainsFunc(restored, func(r joiner.Recovered) bool { return r.LeftByRestore(member, cluster) })
 }
 
-// image is the content of a snapshot.
-type image struct {
+// snapshotContent is the content of a raft snapshot.
+type snapshotContent struct {
 	members *etcd.Backend
-	listed  *listing
+	listed  *cachedMemberList
 	keys    keys
 }

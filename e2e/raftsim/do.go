@@ -17,64 +17,65 @@ import (
 var (
 	errUnreachable = errors.New("no quorum answers")
 	errChanged     = errors.New("the members have changed since the decision")
-	errTooLate     = errors.New("the evidence on the member is too old")
-	errIntentLost  = errors.New("another host has the intent")
+	errTooLate     = errors.New("the evidence that the member is dead is too old")
+	errLockLost    = errors.New("another host has the membership lock")
 )
 
-// removalWindow is how old the evidence may be when a member is removed (etcdapi, removalWindow).
+// removalWindow is the maximum age of the observation on which a removal is based (etcdapi, removalWindow).
 const removalWindow = 7 * time.Second
 
-// changeTimeout is how long a host waits for a change (etcdapi).
+// changeTimeout is how long a host waits for a membership change, as in etcdapi.
 const changeTimeout = 5 * time.Second
 
 // requestTimeout is how long etcd waits for a request to be committed.
 const requestTimeout = 7 * time.Second
 
-// Do implements joiner.World, as etcdapi does: it renews the intent, reads a fresh list, and
-// asks a server for the change.
+// Do implements joiner.World. For a membership change it does what etcdapi does: it renews the membership lock, reads
+// the member list again, and sends the request to a server.
 func (h *host) Do(_ context.Context, plan joiner.Plan) error {
 	err := h.do(plan)
-	h.c.follow()
-	h.take()
+	h.c.syncTime()
+	h.countStep()
 	return err
 }
 
 func (h *host) do(plan joiner.Plan) error {
-	h.c.changing++
-	defer func() { h.c.changing-- }()
+	h.c.stepsInProgress++
+	defer func() { h.c.stepsInProgress-- }()
 	if h.c.registry != nil {
 		h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond)
 	}
-	switch url := h.policy.PeerURLs[0]; plan.Step {
+	url := h.policy.PeerURLs[0]
+	switch plan.Step {
 	case joiner.StepArchive:
-		h.watchArchive(h.c.at(url))
+		h.checkArchive(h.c.serverAt(url))
 		h.c.archive(url, plan)
 		return nil
 	case joiner.StepSnapshot:
 		return nil
 	case joiner.StepRecover:
-		s := h.c.at(url)
+		s := h.c.serverAt(url)
 		if s.disk.recovery == nil {
-			return errChanged // the operator has given the plan up
+			return errChanged // the operator has abandoned the plan
 		}
-		s.makeAlone(s.disk.recovery.Mark(h.c.now))
+		s.makeSingleMember(s.disk.recovery.Mark(h.c.now))
 		done := *s.disk.recovery
 		done.CarriedOut = true
 		s.disk.recovery, s.disk.departure = &done, nil
 		return nil
 	case joiner.StepRecord:
-		return h.record(plan)
+		return h.writeBootstrapRecord(plan)
 	case joiner.StepRegister:
 		return h.register(*plan.Entry)
 	}
-	if url := h.policy.PeerURLs[0]; plan.RecordRun {
-		h.c.records[url] = spent(h.c.records[url])
+	if plan.RecordRun {
+		h.c.records[url] = spentCopy(h.c.records[url])
 	}
-	at, lies := h.linear(plan.Cluster, avoided(plan))
+	at, lies := h.serverWithQuorum(plan.Cluster, memberToAvoid(plan))
 	switch {
 	case lies:
 		defer h.pause(10 * time.Millisecond)
-		return h.c.liar.confirms(plan)
+		return h.c.liar.confirm(plan)
 	case at == nil:
 		return errUnreachable
 	}
@@ -82,13 +83,13 @@ func (h *host) do(plan joiner.Plan) error {
 	case joiner.StepClaim:
 		return h.claim(at, plan.Intent)
 	case joiner.StepRelease, joiner.StepForget:
-		return h.forget(at, plan)
+		return h.releaseOrForget(at, plan)
 	case joiner.StepMoveLeader:
 		return h.moveLeader(uint64(plan.Member.ID))
 	case joiner.StepAdd, joiner.StepPromote, joiner.StepUpdate:
-		return h.insist(at, plan)
+		return h.changeAtAnyMember(at, plan)
 	case joiner.StepRemove:
-		err := h.insist(at, plan)
+		err := h.changeAtAnyMember(at, plan)
 		if err == nil {
 			h.c.registry.forget(*plan.Member)
 		}
@@ -97,28 +98,31 @@ func (h *host) do(plan joiner.Plan) error {
 	return fmt.Errorf("not simulated: %s", plan.Step)
 }
 
-// record writes the founder record. A founder that has lost its disk and hears no member founds
-// again: that is the limit of a list (docs/discovery.md). Here its operator is just in time.
-func (h *host) record(plan joiner.Plan) error {
+// writeBootstrapRecord writes the bootstrap record of this host. With a static list, an initial member that has lost
+// its disk and reaches no member would bootstrap again. That is a known limit (docs/discovery.md), so the simulated
+// operator withdraws the list just in time.
+func (h *host) writeBootstrapRecord(plan joiner.Plan) error {
 	url := h.policy.PeerURLs[0]
-	noSignOfMembers := !h.heard && !h.hung
-	wouldFoundAgain := h.c.ran[url] && noSignOfMembers
-	if r := h.c.registry; r == nil || (r.list && wouldFoundAgain) {
-		h.c.registry = nil // -initial-cluster-state=existing
+	noSignOfMembers := !h.heardMember && !h.sawHangingPort
+	wouldBootstrapAgain := h.c.etcdHasRun[url] && noSignOfMembers
+	withdrawsList := h.c.registry != nil && h.c.registry.isStatic && wouldBootstrapAgain
+	if h.c.registry == nil || withdrawsList {
+		h.c.registry = nil // --initial-cluster-state=existing
 		return errChanged
 	}
-	if s := h.c.at(url); s != nil { // its WAL is set aside
+	if s := h.c.serverAt(url); s != nil { // its write-ahead log is moved away
 		if !h.disk().Unused {
-			h.c.fault("member %x bootstraps again, and forgets its log", s.id)
+			h.c.violation("member %x bootstraps again, and forgets its log", s.id)
 		}
-		h.c.drop(url)
+		h.c.dropServer(url)
 	}
 	id, err := joiner.ParseID(plan.Entry.Key)
 	h.c.records[url] = &joiner.Record{Token: token, MemberID: id}
 	return err
 }
 
-// register registers this host, and records that the service acknowledged it.
+// register registers this host with the discovery service, and notes in the bootstrap record that the service has
+// acknowledged it.
 func (h *host) register(e joiner.Entry) error {
 	err := h.c.registry.register(e)
 	if err == nil && h.c.random.IntN(10) == 0 {
@@ -132,11 +136,11 @@ func (h *host) register(e joiner.Entry) error {
 	return err
 }
 
-// linear returns a witness of a cluster that answers a linearizable read, if possible the
-// leader, or nil. The member to avoid comes last. It reports whether the liar answers first.
-func (h *host) linear(cluster, avoid joiner.ID) (at *server, lies bool) {
-	order := slices.Clone(h.reporters[cluster])
-	slices.SortStableFunc(order, func(a, b *answer) int { return compare(a.Member == avoid, b.Member == avoid) })
+// serverWithQuorum returns a witness of the cluster that answers a linearizable read, or nil. It tries the leader
+// first, and the member to avoid last. If the liar answers first, it returns nil and true.
+func (h *host) serverWithQuorum(cluster, avoid joiner.ID) (at *server, lies bool) {
+	order := slices.Clone(h.witnesses[cluster])
+	slices.SortStableFunc(order, func(a, b *answer) int { return falseFirst(a.Member == avoid, b.Member == avoid) })
 	for _, a := range order {
 		switch s := a.from; {
 		case s == nil && h.c.liar != nil:
@@ -148,21 +152,21 @@ func (h *host) linear(cluster, avoid joiner.ID) (at *server, lies bool) {
 	return nil, false
 }
 
-// hasQuorum reports whether a server answers a linearizable read of this host.
+// hasQuorum reports whether a server answers a linearizable read from this host.
 func (h *host) hasQuorum(s *server) bool {
-	return s != nil && s.answers() && h.reaches(s) && !s.isLearner() && h.reads(s, time.Second)
+	return s != nil && s.isAnswering() && h.reaches(s) && !s.isLearner() && h.answersRead(s, time.Second)
 }
 
-// avoided returns the member that should not get the request of a plan, or zero.
-func avoided(plan joiner.Plan) joiner.ID {
+// memberToAvoid returns the member to which the request of a plan should not be sent, or zero.
+func memberToAvoid(plan joiner.Plan) joiner.ID {
 	if plan.Step == joiner.StepRemove || plan.Step == joiner.StepPromote {
 		return plan.Member.ID
 	}
 	return 0
 }
 
-// compare sorts what is not so first.
-func compare(one, other bool) int {
+// falseFirst compares two booleans so that false sorts before true.
+func falseFirst(one, other bool) int {
 	switch {
 	case one == other:
 		return 0
@@ -172,6 +176,8 @@ func compare(one, other bool) int {
 	return -1
 }
 
+// claim takes the membership lock, or renews it if this host already has it. To stop its member, the host also takes
+// the restart lock.
 func (h *host) claim(at *server, i *joiner.Intent) error {
 	if i.Lease != 0 {
 		return h.renew(at, i)
@@ -179,26 +185,27 @@ func (h *host) claim(at *server, i *joiner.Intent) error {
 	want, expires := *i, h.c.now.Add(joiner.IntentTime)
 	stops := want.Purpose == joiner.ToStop
 	if s := h.c.byID(uint64(want.Member)); stops && s != nil {
-		want.Process = s.since.UnixMilli()
+		want.Process = s.startedAt.UnixMilli()
 	}
-	err := h.apply(at, requestTimeout, func(k *keys) error {
-		if revisionOf(k.intent) != want.Revision || stops && revisionOf(k.hold) != want.HoldRevision {
-			return errIntentLost
+	err := h.writeKeys(at, requestTimeout, func(k *keys) error {
+		restartLockChanged := stops && revisionOf(k.restartLock) != want.HoldRevision
+		if revisionOf(k.membershipLock) != want.Revision || restartLockChanged {
+			return errLockLost
 		}
 		k.revision++
 		stored := want
 		stored.Revision, stored.Lease = k.revision, k.revision
-		k.intent, k.expires = &stored, expires
+		k.membershipLock, k.lockExpires = &stored, expires
 		if want.Of != nil {
-			k.begun = &stored
+			k.pendingJoin = &stored
 		}
 		if stops {
-			k.hold = &stored
+			k.restartLock = &stored
 		}
 		return nil
 	})
-	if err == nil && at.disk.keys.intent != nil {
-		i.Lease, i.Revision, i.Left = at.disk.keys.intent.Lease, at.disk.keys.intent.Revision, joiner.Duration(joiner.IntentTime)
+	if err == nil && at.disk.keys.membershipLock != nil {
+		i.Lease, i.Revision, i.Left = at.disk.keys.membershipLock.Lease, at.disk.keys.membershipLock.Revision, joiner.Duration(joiner.IntentTime)
 	}
 	return err
 }
@@ -212,27 +219,29 @@ func revisionOf(i *joiner.Intent) int64 {
 
 func (h *host) renew(at *server, i *joiner.Intent) error {
 	lease, expires := i.Lease, h.c.now.Add(joiner.IntentTime)
-	return h.apply(at, requestTimeout, func(k *keys) error {
-		if k.intent == nil || k.intent.Lease != lease {
-			return errIntentLost
+	return h.writeKeys(at, requestTimeout, func(k *keys) error {
+		if k.membershipLock == nil || k.membershipLock.Lease != lease {
+			return errLockLost
 		}
-		k.expires = expires
+		k.lockExpires = expires
 		return nil
 	})
 }
 
-func (h *host) forget(at *server, plan joiner.Plan) error {
+// releaseOrForget deletes the membership lock for StepRelease, and the pending join for StepForget. If the intent of
+// the plan is the record of a restart lock, it deletes that lock too.
+func (h *host) releaseOrForget(at *server, plan joiner.Plan) error {
 	revision, release := plan.Intent.Revision, plan.Step == joiner.StepRelease
 	record := plan.Intent.Record
-	return h.apply(at, requestTimeout, func(k *keys) error {
-		if record && revisionOf(k.hold) == revision {
-			k.hold = nil
+	return h.writeKeys(at, requestTimeout, func(k *keys) error {
+		if record && revisionOf(k.restartLock) == revision {
+			k.restartLock = nil
 		}
 		switch {
-		case release && k.intent != nil && k.intent.Revision == revision:
-			k.intent = nil
-		case !release && k.begun != nil && k.begun.Revision == revision:
-			k.begun = nil
+		case release && k.membershipLock != nil && k.membershipLock.Revision == revision:
+			k.membershipLock = nil
+		case !release && k.pendingJoin != nil && k.pendingJoin.Revision == revision:
+			k.pendingJoin = nil
 		}
 		return nil
 	})
@@ -245,22 +254,23 @@ func (h *host) moveLeader(to uint64) error {
 	}
 	leader.node.TransferLeader(to)
 	leader.work()
-	if !h.until(requestTimeout, func() bool { s := h.c.leader(); return s != nil && s.id == to }) {
+	if !h.waitUntil(requestTimeout, func() bool { s := h.c.leader(); return s != nil && s.id == to }) {
 		return errTimeout
 	}
 	return nil
 }
 
-// insist asks the other members for a change if one calls the cluster unhealthy (etcdapi, changeAt).
-func (h *host) insist(first *server, plan joiner.Plan) error {
+// changeAtAnyMember requests a membership change from the server first. If that server rejects it because the cluster
+// is unhealthy, the other witnesses are tried (etcdapi, changeAt).
+func (h *host) changeAtAnyMember(first *server, plan joiner.Plan) error {
 	if plan.Intent != nil {
 		if err := h.renew(first, plan.Intent); err != nil {
 			return err
 		}
 	}
 	err := h.change(first, plan)
-	for _, a := range h.reporters[plan.Cluster] {
-		if errors.Is(err, simulator.ErrUnhealthy) && a.from != first && a.Member != avoided(plan) && h.hasQuorum(a.from) {
+	for _, a := range h.witnesses[plan.Cluster] {
+		if errors.Is(err, simulator.ErrUnhealthy) && a.from != first && a.Member != memberToAvoid(plan) && h.hasQuorum(a.from) {
 			err = h.change(a.from, plan)
 		}
 	}
@@ -269,66 +279,72 @@ func (h *host) insist(first *server, plan joiner.Plan) error {
 
 func (h *host) change(at *server, plan joiner.Plan) error {
 	switch {
-	case !at.answers():
+	case !at.isAnswering():
 		return errUnreachable
-	case plan.Step == joiner.StepRemove && h.c.now.Sub(h.looked) > removalWindow:
+	case plan.Step == joiner.StepRemove && h.c.now.Sub(h.observeEnd) > removalWindow:
 		return errTooLate
 	}
-	open, err := h.open(at.list(), plan)
-	if err != nil || !open {
+	needed, err := h.isStillNeeded(at.memberList(), plan)
+	if err != nil || !needed {
 		return err
 	}
-	change, err := h.admitted(at, plan)
+	change, err := h.checkedChange(at, plan)
 	if err != nil {
 		return err
 	}
 	h.pause(time.Duration(h.c.random.IntN(100)) * time.Millisecond) // the request is on its way
-	if !at.answers() {
+	if !at.isAnswering() {
 		return errUnreachable
 	}
-	change.ID = h.c.propose(nil) // a number of its own
-	h.c.changers[change.ID] = changer{h.policy.PeerURLs[0], h.leaves, time.Duration(h.policy.DeadAfter), h.began, h.looked, h.removed}
+	change.ID = h.c.newProposal(nil) // only to get a unique ID
+	h.c.changers[change.ID] = changer{h.policy.PeerURLs[0], h.isLeaving, time.Duration(h.policy.DeadAfter), h.observeStart, h.observeEnd, h.lastRemoval}
 	if plan.Step == joiner.StepRemove {
-		h.removed = h.c.now
+		h.lastRemoval = h.c.now
 	}
 	return h.submit(at, change)
 }
 
-// submit lets a server propose a change that it has admitted, and waits for the result.
+// submit makes a server propose a change that has passed its checks, and waits for the result.
 func (h *host) submit(at *server, change etcd.ConfChange) error {
-	result := at.expect(change.ID)
-	if !h.led(at, changeTimeout) {
+	result := at.expectResult(change.ID)
+	if !h.awaitLeader(at, changeTimeout) {
 		return errTimeout
 	}
 	if err := at.node.ProposeConfChange(change); err != nil {
 		return err
 	}
 	at.work()
-	return h.wait(changeTimeout, result)
+	return h.awaitResult(changeTimeout, result)
 }
 
-// led waits until a server knows a leader. It holds a change until then (raft, node.run), and forgets
-// it if it ends.
-func (h *host) led(s *server, limit time.Duration) bool {
-	since := s.since
-	same := func() bool { return s.answers() && s.since.Equal(since) }
-	led := func() bool { return s.node.BasicStatus().Lead != 0 }
-	return led() || h.until(limit, func() bool { return !same() || led() }) && same()
+// awaitLeader waits until a server knows a leader, and reports whether it does. A real server queues a change until
+// then (raft, node.run), and loses the change if it exits in the meantime.
+func (h *host) awaitLeader(s *server, limit time.Duration) bool {
+	since := s.startedAt
+	isSameProcess := func() bool { return s.isAnswering() && s.startedAt.Equal(since) }
+	knowsLeader := func() bool { return s.node.BasicStatus().Lead != 0 }
+	if knowsLeader() {
+		return true
+	}
+	inTime := h.waitUntil(limit, func() bool { return !isSameProcess() || knowsLeader() })
+	return inTime && isSameProcess()
 }
 
-// open reports whether the change is still needed (etcdapi/change.go).
-func (h *host) open(list []joiner.Member, plan joiner.Plan) (bool, error) {
+// isStillNeeded reports whether the change of a plan has yet to be made. It fails if the members have changed since
+// the decision (etcdapi/change.go).
+func (h *host) isStillNeeded(list []joiner.Member, plan joiner.Plan) (bool, error) {
 	ids := make([]joiner.ID, len(list))
 	for i, m := range list {
 		ids[i] = m.ID
 	}
-	there := slices.ContainsFunc(list, func(m joiner.Member) bool {
+	isListed := slices.ContainsFunc(list, func(m joiner.Member) bool {
 		if plan.Step == joiner.StepAdd {
 			return slices.Contains(m.PeerURLs, h.policy.PeerURLs[0])
 		}
-		return m.ID == plan.Member.ID && (plan.Step != joiner.StepPromote || m.Learner)
+		alreadyPromoted := plan.Step == joiner.StepPromote && !m.Learner
+		return m.ID == plan.Member.ID && !alreadyPromoted
 	})
-	if there == (plan.Step == joiner.StepAdd) {
+	if isListed == (plan.Step == joiner.StepAdd) {
 		return false, nil
 	}
 	if plan.Seen != nil && !slices.Equal(ids, slices.Sorted(slices.Values(plan.Seen))) {
@@ -337,19 +353,19 @@ func (h *host) open(list []joiner.Member, plan joiner.Plan) (bool, error) {
 	return true, nil
 }
 
-// admitted returns the change if the server admits it.
-func (h *host) admitted(at *server, plan joiner.Plan) (etcd.ConfChange, error) {
+// checkedChange returns the membership change for a plan, and the error with which etcd rejects it, if any.
+func (h *host) checkedChange(at *server, plan joiner.Plan) (etcd.ConfChange, error) {
 	switch plan.Step {
 	case joiner.StepAdd:
 		m := membership.Member{ID: types.ID(h.c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: h.policy.PeerURLs, IsLearner: plan.Learner}}
-		return addition(m, false), at.mayAdd(m)
+		return addChange(m, false), at.checkAdd(m)
 	case joiner.StepRemove:
 		id := types.ID(plan.Member.ID)
-		return etcd.ConfChange{Type: etcd.ConfChangeRemoveNode, NodeID: uint64(id)}, at.mayRemove(id)
+		return etcd.ConfChange{Type: etcd.ConfChangeRemoveNode, NodeID: uint64(id)}, at.checkRemove(id)
 	}
 	if plan.Step == joiner.StepUpdate {
 		m := membership.Member{ID: types.ID(plan.Member.ID), RaftAttributes: membership.RaftAttributes{PeerURLs: h.policy.PeerURLs}}
-		change := addition(m, false)
+		change := addChange(m, false)
 		change.Type = etcd.ConfChangeUpdateNode
 		return change, nil
 	}
@@ -358,5 +374,5 @@ func (h *host) admitted(at *server, plan joiner.Plan) (etcd.ConfChange, error) {
 		return etcd.ConfChange{}, errNotLeader
 	}
 	id := types.ID(plan.Member.ID)
-	return addition(membership.Member{ID: id}, true), leader.mayPromote(id)
+	return addChange(membership.Member{ID: id}, true), leader.checkPromote(id)
 }

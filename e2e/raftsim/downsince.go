@@ -8,26 +8,27 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// secret is what all hosts sign their records of silence with.
+// secret has the key with which all hosts sign their down-since records.
 var secret = joiner.SilenceTrust{Keys: [][]byte{[]byte("the secret")}}
 
-// silence is a record with its lease. That ages from its grant, whoever leads, as with etcd's lease
-// checkpoints. Without them a new leader starts it anew, which only makes records younger.
-type silence struct {
+// downSinceRecord is a down-since record with the time at which its lease was granted. The lease ages from that time
+// regardless of leader changes, as it does with etcd's lease checkpoints. Without checkpoints, a new leader restarts
+// the lease, which only makes records look younger.
+type downSinceRecord struct {
 	joiner.StoredSilence
 	granted time.Time
 }
 
-const silenceSeconds = int64(joiner.SilenceTime / time.Second)
+const downSinceTTLSeconds = int64(joiner.SilenceTime / time.Second)
 
-// addSilences adds the records as the leader tells them (etcdapi, readDownSince).
-func (h *host) addSilences(c *joiner.Cluster) {
-	leader := h.reporters[c.ID][0]
+// addDownSince adds the down-since records, as the leader reports them (etcdapi, readDownSince).
+func (h *host) addDownSince(c *joiner.Cluster) {
+	leader := h.witnesses[c.ID][0]
 	if leader.from == nil || leader.Member != c.Leader {
 		return
 	}
-	c.LeaderStarted = leader.from.since.UnixMilli()
-	for _, s := range leader.from.disk.keys.silences {
+	c.LeaderStarted = leader.from.startedAt.UnixMilli()
+	for _, s := range leader.from.disk.keys.downSince {
 		s.Left = int64((joiner.SilenceTime - h.c.now.Sub(s.granted)) / time.Second)
 		c.Silences = append(c.Silences, secret.Read(s.StoredSilence))
 	}
@@ -35,57 +36,58 @@ func (h *host) addSilences(c *joiner.Cluster) {
 
 // KeepSilences implements joiner.SilenceKeeper.
 func (h *host) KeepSilences(_ context.Context, u joiner.SilenceUpkeep) {
-	defer h.c.follow()
-	at := h.reporters[u.Cluster]
+	defer h.c.syncTime()
+	at := h.witnesses[u.Cluster]
 	if len(at) == 0 || at[0].from == nil || !h.reaches(at[0].from) {
 		return
 	}
 	for _, f := range u.Delete {
-		_ = h.apply(at[0].from, probeTimeout, func(k *keys) error {
-			k.silences = slices.DeleteFunc(slices.Clone(k.silences), func(s silence) bool { return s.Revision == f.Revision })
+		_ = h.writeKeys(at[0].from, probeTimeout, func(k *keys) error {
+			k.downSince = slices.DeleteFunc(slices.Clone(k.downSince), func(s downSinceRecord) bool { return s.Revision == f.Revision })
 			return nil
 		})
 	}
 	for _, s := range u.Write {
 		h.pause(time.Duration(h.c.random.IntN(300)) * time.Millisecond) // the member may be back by then
-		s.LeaderStarted, s.Lease = at[0].from.since.UnixMilli(), int64(h.c.propose(nil))+1
-		stored := storedSilence(secret, s.Silence, h.c.now)
-		_ = h.apply(at[0].from, probeTimeout, func(k *keys) error {
-			if k.silenceAt(stored.Key) == s.Replaces {
-				k.putSilence(stored)
+		s.LeaderStarted, s.Lease = at[0].from.startedAt.UnixMilli(), int64(h.c.newProposal(nil))+1
+		stored := signDownSince(secret, s.Silence, h.c.now)
+		_ = h.writeKeys(at[0].from, probeTimeout, func(k *keys) error {
+			if k.downSinceRevision(stored.Key) == s.Replaces {
+				k.putDownSince(stored)
 			}
 			return nil
 		})
 	}
 }
 
-// probeTimeout bounds a request for a record (etcdapi).
+// probeTimeout limits a request that writes or deletes a key, as in etcdapi.
 const probeTimeout = 2 * time.Second
 
-func storedSilence(signer joiner.SilenceTrust, s joiner.Silence, granted time.Time) silence {
-	return silence{joiner.StoredSilence{Key: s.Key(), Value: signer.Value(s), Lease: s.Lease, Granted: silenceSeconds}, granted}
+func signDownSince(signer joiner.SilenceTrust, s joiner.Silence, granted time.Time) downSinceRecord {
+	return downSinceRecord{joiner.StoredSilence{Key: s.Key(), Value: signer.Value(s), Lease: s.Lease, Granted: downSinceTTLSeconds}, granted}
 }
 
-// silenceAt returns the revision of a key, or zero.
-func (k *keys) silenceAt(key string) int64 {
-	if i := slices.IndexFunc(k.silences, func(s silence) bool { return s.Key == key }); i >= 0 {
-		return k.silences[i].Revision
+// downSinceRevision returns the revision of a down-since record, or zero if there is none.
+func (k *keys) downSinceRevision(key string) int64 {
+	if i := slices.IndexFunc(k.downSince, func(s downSinceRecord) bool { return s.Key == key }); i >= 0 {
+		return k.downSince[i].Revision
 	}
 	return 0
 }
 
-func (k *keys) putSilence(s silence) {
+func (k *keys) putDownSince(s downSinceRecord) {
 	k.revision++
 	s.Revision = k.revision
-	k.silences = append(slices.DeleteFunc(slices.Clone(k.silences), func(o silence) bool { return o.Key == s.Key }), s)
+	k.downSince = append(slices.DeleteFunc(slices.Clone(k.downSince), func(o downSinceRecord) bool { return o.Key == s.Key }), s)
 }
 
-// maintain is one run of the timer (internal/command/maintain, recordUnreachable and maintainGroup).
+// maintain is one run of the maintenance timer. It updates the down-since records and the discovery token, and evicts
+// the members that are due (internal/command/maintain, recordUnreachable and maintainGroup).
 func (h *host) maintain() {
-	h.begin()
-	o, err := h.Observe(h.stop)
+	h.beginRun()
+	o, err := h.Observe(h.ctx)
 	must(err)
-	h.KeepSilences(h.stop, o.SilenceUpkeep())
+	h.KeepSilences(h.ctx, o.SilenceUpkeep())
 	h.c.registry.update(joiner.UpdateToken(h.policy, o))
 	if len(joiner.DueForEviction(h.policy, o)) > 0 {
 		h.policy.Own, h.policy.OwnName = []string{"evict-" + h.policy.Name}, h.policy.Name

@@ -17,7 +17,7 @@ func (h *history) timer(s *server) {
 		most = 20
 	}
 	h.c.Go(func() {
-		for runs := 0; runs < most && !h.ended && host.stop.Err() == nil; runs++ {
+		for runs := 0; runs < most && !h.ended && host.ctx.Err() == nil; runs++ {
 			host.maintain()
 			host.pause(deadAfter/2 + time.Duration(h.c.random.Int64N(int64(deadAfter))))
 		}
@@ -31,29 +31,29 @@ func (h *history) outage(s *server) {
 }
 
 // misrecords each get a record that would count for a member, and make of it one that must not.
-var misrecords = []func(s joiner.Silence, granted time.Time) silence{
-	func(s joiner.Silence, granted time.Time) silence { // signed with another key
-		return storedSilence(joiner.SilenceTrust{Keys: [][]byte{[]byte("a guess")}}, s, granted)
+var misrecords = []func(s joiner.Silence, granted time.Time) downSinceRecord{
+	func(s joiner.Silence, granted time.Time) downSinceRecord { // signed with another key
+		return signDownSince(joiner.SilenceTrust{Keys: [][]byte{[]byte("a guess")}}, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) silence { // not signed
-		return storedSilence(joiner.SilenceTrust{}, s, granted)
+	func(s joiner.Silence, granted time.Time) downSinceRecord { // not signed
+		return signDownSince(joiner.SilenceTrust{}, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) silence { // copied to an old lease
-		stored := storedSilence(secret, s, granted)
+	func(s joiner.Silence, granted time.Time) downSinceRecord { // copied to an old lease
+		stored := signDownSince(secret, s, granted)
 		stored.Lease++
 		return stored
 	},
-	func(s joiner.Silence, granted time.Time) silence { // of an earlier outage
+	func(s joiner.Silence, granted time.Time) downSinceRecord { // of an earlier outage
 		s.Match--
-		return storedSilence(secret, s, granted)
+		return signDownSince(secret, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) silence { // of an earlier term
+	func(s joiner.Silence, granted time.Time) downSinceRecord { // of an earlier term
 		s.Term--
-		return storedSilence(secret, s, granted)
+		return signDownSince(secret, s, granted)
 	},
-	func(s joiner.Silence, granted time.Time) silence { // from the snapshot that the cluster was restored from
+	func(s joiner.Silence, granted time.Time) downSinceRecord { // from the snapshot that the cluster was restored from
 		s.LeaderStarted -= time.Hour.Milliseconds()
-		return storedSilence(secret, s, granted)
+		return signDownSince(secret, s, granted)
 	},
 }
 
@@ -67,14 +67,14 @@ func (h *history) misrecord(s *server) {
 	wrong := misrecords[h.event.at/len(h.c.servers)%len(misrecords)]
 	h.c.Go(func() {
 		h.pause(tick) // for the last acknowledgement
-		if !leader.leads() {
+		if !leader.isLeader() {
 			return
 		}
 		stored := wrong(joiner.Silence{
 			Cluster: leader.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(leader.id), Term: leader.term(),
-			LeaderStarted: leader.since.UnixMilli(), Match: leader.progress()[s.id].match, Lease: 1 << 40,
+			LeaderStarted: leader.startedAt.UnixMilli(), Match: leader.progress()[s.id].match, Lease: 1 << 40,
 		}, h.c.now.Add(-time.Hour))
-		_ = h.actor.apply(leader, requestTimeout, func(k *keys) error { k.putSilence(stored); return nil })
+		_ = h.actor.writeKeys(leader, requestTimeout, func(k *keys) error { k.putDownSince(stored); return nil })
 	})
 	h.spare(s)
 }

@@ -14,21 +14,21 @@ var events = map[string]func(h *history, s *server){
 	"kill":      func(h *history, s *server) { h.end(s.url) },
 	"freeze":    func(_ *history, s *server) { s.frozen = true },
 	"thaw":      func(_ *history, s *server) { s.frozen = false },
-	"cut":       func(h *history, s *server) { h.c.cutOff(s.url) },
+	"cut":       func(h *history, s *server) { h.c.isolate(s.url) },
 	"drift":     func(h *history, s *server) { s.drift = h.event.at%151 - 50 }, // from half to twice the speed
 	"split":     (*history).split,
 	"unlink":    (*history).unlink,
 	"close":     (*history).close,
 	"reconnect": func(h *history, _ *server) { h.wholeNetwork() },
 	"boot": func(h *history, s *server) {
-		if !s.runs() {
+		if !s.isRunning() {
 			h.boot(s.url, "boots")
 		}
 	},
 	"lose": func(h *history, s *server) {
 		if h.mayLose() {
 			h.end(s.url)
-			h.c.lose(s.url)
+			h.c.loseDisk(s.url)
 			h.boot(s.url, "comes back without data")
 		}
 	},
@@ -62,23 +62,23 @@ var events = map[string]func(h *history, s *server){
 	"trouble":  (*history).restartTroubled,
 	"stranger": func(h *history, s *server) { h.replaceBy(s, troubleOf(h.event.at)) },
 	"unnamed":  func(h *history, s *server) { h.replaceBy(s, unnamed) },
-	"namesake": func(h *history, s *server) { h.replaceBy(s, called(h.c.any().name)) },
+	"namesake": func(h *history, s *server) { h.replaceBy(s, withName(h.c.randomServer().name)) },
 	"unpromoted": func(h *history, s *server) {
 		h.replaceBy(s, unpromoted)
 		h.spare(s)
 	},
 	"twice": func(h *history, s *server) {
-		if s.runs() {
+		if s.isRunning() {
 			h.run(s.url, "starts a second etcd", (*host).bootTwice)
 		}
 	},
 	"reboot": func(h *history, s *server) {
-		if s.runs() {
+		if s.isRunning() {
 			h.asks(s.url, "reboots", (*host).reboot)
 		}
 	},
 	"upgrade": func(h *history, s *server) {
-		if s.runs() {
+		if s.isRunning() {
 			h.asks(s.url, "may get a newer etcd", (*host).upgrade)
 		}
 	},
@@ -102,10 +102,10 @@ var events = map[string]func(h *history, s *server){
 	"return":    (*history).comesBack,
 	"move":      (*history).move,
 	"unsure": func(h *history, s *server) {
-		h.asks(s.url, "would be repaired", func(host *host) { host.unsure(h.event.at) })
+		h.asks(s.url, "would be repaired", func(host *host) { host.tryCommandsBlindly(h.event.at) })
 	},
 	"evict": func(h *history, s *server) {
-		if s.runs() {
+		if s.isRunning() {
 			h.asks(s.url, "takes out the dead", (*host).evict)
 		}
 	},
@@ -118,7 +118,7 @@ var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "reconn
 // theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
 // a member out has counted on the disk.
 func (h *history) mayLose() bool {
-	if h.founding() || h.c.changing > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.finds(s) }) {
+	if h.founding() || h.c.stepsInProgress > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.knowsAddressOf(s) }) {
 		return false
 	}
 	return h.kept == nil && h.c.newest().maySpareOne() && (len(h.c.servers) == 1 || h.c.secondNewest().maySpareOne())
@@ -126,7 +126,7 @@ func (h *history) mayLose() bool {
 
 // maySpareOne reports whether a quorum keeps its disks without one more, by the lists of a server.
 func (s *server) maySpareOne() bool {
-	now, next := s.disk.lists()
+	now, next := s.disk.memberLists()
 	for _, list := range [][]recovery.Member{now, next} {
 		list = slices.DeleteFunc(list, func(m recovery.Member) bool { return m.Learner })
 		left := slices.DeleteFunc(slices.Clone(list), func(m recovery.Member) bool { return s.c.byID(uint64(m.ID)) == nil })
@@ -154,7 +154,7 @@ func (h *history) ruin(s *server) {
 	h.ruined, h.calm = true, []string{"kill", "boot", "freeze", "thaw", "cut", "reconnect", "crash", "mute", "lie", "forge", "spare"}
 	for _, s := range h.c.servers[slices.Index(h.c.servers, s):] {
 		h.end(s.url)
-		h.c.lose(s.url)
+		h.c.loseDisk(s.url)
 		h.boot(s.url, "comes back without data")
 	}
 }
@@ -162,7 +162,7 @@ func (h *history) ruin(s *server) {
 // shrinks reports whether a host may be taking a member out. One that was killed goes on under its
 // former intent. etcd itself refuses then, unless it admits every change.
 func (c *Cluster) shrinks() bool {
-	i := c.newest().disk.keys.intent
+	i := c.newest().disk.keys.membershipLock
 	return i != nil && (c.lax || i.Purpose == joiner.ToLeave || i.Purpose == joiner.ToEvict)
 }
 
@@ -170,7 +170,7 @@ func (c *Cluster) shrinks() bool {
 // trouble keeps it from being a learner first. etcd itself refuses, unless it admits every change.
 func (h *history) mayAddVoter() bool {
 	for url, host := range h.busy {
-		if h.lax && host.troubled && h.c.at(url) == nil {
+		if h.lax && host.hasTrouble && h.c.serverAt(url) == nil {
 			return true
 		}
 	}
@@ -191,7 +191,7 @@ func (h *history) dismiss(url string) {
 		host.cancel()
 	}
 	h.orders.endOn(url)
-	h.c.lose(url)
+	h.c.loseDisk(url)
 	h.homes = slices.DeleteFunc(h.homes, func(home string) bool { return home == url })
 }
 
@@ -233,11 +233,11 @@ func (h *history) spare(*server) { h.asks(h.newHome(), "is a spare", (*host).boo
 // dismissSpares takes the hosts without a place away, once the cluster has all its voters.
 func (h *history) dismissSpares() {
 	leader := h.c.leader()
-	if len(h.homes) <= h.wanted() || h.operates || leader == nil || h.c.healthy(voters(leader)) < h.wanted() {
+	if len(h.homes) <= h.wanted() || h.operates || leader == nil || h.c.countHealthy(voters(leader)) < h.wanted() {
 		return
 	}
 	for _, url := range slices.Clone(h.homes) {
-		if s := h.c.at(url); s == nil || !slices.Contains(voters(leader), s.id) {
+		if s := h.c.serverAt(url); s == nil || !slices.Contains(voters(leader), s.id) {
 			h.dismiss(url)
 		}
 	}
@@ -271,14 +271,14 @@ func (h *history) relocate(s *server) {
 // allFound reports whether the leader lists each server where it is.
 func (h *history) allFound() bool {
 	leader := h.c.leader()
-	return leader != nil && !slices.ContainsFunc(h.c.servers, func(s *server) bool { return !leader.finds(s) })
+	return leader != nil && !slices.ContainsFunc(h.c.servers, func(s *server) bool { return !leader.knowsAddressOf(s) })
 }
 
 // restartTroubled restarts a host that has a trouble now. It may have lost its disk, too.
 func (h *history) restartTroubled(s *server) {
 	h.end(s.url)
 	if h.event.at/7%2 == 0 && h.mayLose() {
-		h.c.lose(s.url)
+		h.c.loseDisk(s.url)
 	}
 	h.give(s.url, troubleOf(h.event.at))
 	h.boot(s.url, "boots")
@@ -305,13 +305,13 @@ func (h *history) asks(url, why string, command func(*host)) {
 }
 
 func (h *history) give(url string, t trouble) {
-	h.note("the trouble of n%d: %s", numberOf(url), t.name)
+	h.note("the trouble of n%d: %s", hostNumber(url), t.name)
 	h.c.troubles[url] = t
 }
 
 // fixAll ends all troubles. A run that began with one is over.
 func (h *history) fixAll() {
-	for _, url := range h.c.troubled() {
+	for _, url := range h.c.troubledHosts() {
 		delete(h.c.troubles, url)
 		if host := h.busy[url]; host != nil {
 			host.cancel()
@@ -357,10 +357,10 @@ var everyLie = sync.OnceValue(func() (lies []simulator.Lie) {
 func (h *history) lieAt(url string, as joiner.ID) {
 	lies := everyLie()
 	lie := lies[h.event.at%len(lies)]
-	if h.c.lied = true; h.unsized && !h.tls && !lie.Foreign {
+	if h.c.hadLiar = true; h.unsized && !h.tls && !lie.Foreign {
 		h.sizeAtOnce() // or a host may take the size of the liar's list (docs/strategies.md)
 	}
-	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: numberOf(url), As: as}, url: url}
+	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: hostNumber(url), As: as}, url: url}
 	h.note("%s", h.c.liar)
 }
 
@@ -369,12 +369,12 @@ func (h *history) lieAt(url string, as joiner.ID) {
 func (h *history) split(s *server) {
 	all := h.c.servers
 	first := slices.Index(all, s)
-	clear(h.c.far)
+	clear(h.c.minoritySide)
 	for i := range (len(all) - 1) / 2 {
-		h.c.far[all[(first+i)%len(all)].url] = true
+		h.c.minoritySide[all[(first+i)%len(all)].url] = true
 	}
 	if h.event.at/len(all)%2 == 0 {
-		h.c.far[URL(h.hosts+1)] = true
+		h.c.minoritySide[URL(h.hosts+1)] = true
 	}
 }
 
@@ -384,18 +384,18 @@ func (h *history) unlink(s *server) {
 	if len(others) > 0 {
 		other := others[h.event.at/len(h.c.servers)%len(others)]
 		h.note("%s and %s do not reach each other", s.name, other.name)
-		h.c.broken[link{s.url, other.url}], h.c.harmed = true, h.c.now
+		h.c.brokenLinks[link{s.url, other.url}], h.c.lastHarm = true, h.c.now
 	}
 }
 
 // close lets the firewall of a host reject new inbound connections. Half of the times, the established
 // ones are lost, too, as after a reboot.
 func (h *history) close(s *server) {
-	h.c.closed[s.url] = h.c.now
+	h.c.firewalled[s.url] = h.c.now
 	if h.event.at/60%2 == 0 {
-		h.c.closed[s.url] = s.since
+		h.c.firewalled[s.url] = s.startedAt
 	}
-	h.c.harmed = h.c.now
+	h.c.lastHarm = h.c.now
 }
 
 // firewalls closes all followers, or all but one. Then the leader's host reboots or leaves.
@@ -421,7 +421,7 @@ func (h *history) hide(s *server) {
 	for url := range h.busy {
 		if url != s.url && len(h.busy) == 1 {
 			h.note("%s does not reach %s", url, s.name)
-			h.c.unseen[link{url, s.url}] = true
+			h.c.hidden[link{url, s.url}] = true
 		}
 	}
 }
@@ -430,10 +430,10 @@ func (h *history) hide(s *server) {
 // the next host.
 func (h *history) misname(s *server) {
 	h.note("%s does not reach its own member", s.name)
-	h.c.unseen[link{s.url, s.url}] = true
+	h.c.hidden[link{s.url, s.url}] = true
 	next := h.c.servers[(slices.Index(h.c.servers, s)+1)%len(h.c.servers)]
 	for _, s := range slices.Compact([]*server{next, s}) {
-		if s.runs() {
+		if s.isRunning() {
 			h.asks(s.url, "reboots", (*host).reboot)
 		}
 	}

@@ -17,11 +17,11 @@ func (h *history) heal() {
 	c := h.c
 	for end := c.now.Add(20 * time.Minute); !h.whole(); h.waitsToHeal() {
 		if c.now.After(end) {
-			c.fault("the cluster did not become whole again: %s", h.state())
+			c.violation("the cluster did not become whole again: %s", h.state())
 			return
 		}
 		if h.noteAftermath(); h.mayEndEarly() {
-			h.client.judge(c.leader())
+			h.client.verifyRead(c.leader())
 			h.abridged = true
 			return
 		}
@@ -36,14 +36,14 @@ func (h *history) tend() {
 	h.resizeAgain()
 	h.dismissSpares()
 	for _, url := range h.homes {
-		if s := c.at(url); s != nil && s.runs() {
+		if s := c.serverAt(url); s != nil && s.isRunning() {
 			s.frozen = false
 		} else if c.now.Sub(h.tried[url]) > 30*time.Second {
 			h.tried[url] = c.now
 			h.restart(url)
 		}
 	}
-	if c.now.Sub(c.disturbed) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.whole() {
+	if c.now.Sub(c.lastEvent) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.whole() {
 		h.advised = c.now
 		h.advise()
 	}
@@ -54,7 +54,7 @@ func (h *history) readAll() {
 	c := h.c
 	for end := c.now.Add(time.Minute); c.leader() == nil || !h.client.check(c.leader()); h.pause(tick) {
 		if c.now.After(end) {
-			c.fault("no leader answers")
+			c.violation("no leader answers")
 			return
 		}
 	}
@@ -63,7 +63,7 @@ func (h *history) readAll() {
 // waitsToHeal pauses between two rounds of the operator.
 func (h *history) waitsToHeal() {
 	if h.brisk {
-		h.until(5*time.Second, func() bool { return h.whole() || h.mayEndEarly() })
+		h.waitUntil(5*time.Second, func() bool { return h.whole() || h.mayEndEarly() })
 	} else {
 		h.pause(5 * tick)
 	}
@@ -73,15 +73,15 @@ func (h *history) waitsToHeal() {
 // Once it has stayed down for a minute with the data of a former member, an operator repairs it.
 func (h *history) restart(url string) {
 	hasNewImage := h.group && slices.Contains(slices.Collect(maps.Values(h.c.upgraded)), true)
-	h.c.upgraded[url] = h.c.upgraded[url] || h.c.raised || hasNewImage
-	if s := h.c.at(url); s != nil && s.cluster != h.c.cluster {
-		h.c.lose(url)
+	h.c.upgraded[url] = h.c.upgraded[url] || h.c.versionRaised || hasNewImage
+	if s := h.c.serverAt(url); s != nil && s.cluster != h.c.cluster {
+		h.c.loseDisk(url)
 	}
-	s := h.c.at(url)
+	s := h.c.serverAt(url)
 	if s == nil && h.group { // no host publishes here that its data is ready, so a newer image would wait for good
-		h.c.upgraded[url] = h.c.raised
+		h.c.upgraded[url] = h.c.versionRaised
 	}
-	if s == nil || !s.former() || h.c.now.Sub(h.c.disturbed) < time.Minute {
+	if s == nil || !s.former() || h.c.now.Sub(h.c.lastEvent) < time.Minute {
 		h.boot(url, "boots")
 		return
 	}
@@ -91,30 +91,30 @@ func (h *history) restart(url string) {
 // former reports whether the member of a server is removed, or left behind by a recovery. The data of
 // those that are left behind may have removed the recovered member, which does not count.
 func (s *server) former() bool {
-	if leader := s.c.leader(); leader != nil && leader.disk.keys.mark != nil {
-		return leader.listedAs(s.id) == nil
+	if leader := s.c.leader(); leader != nil && leader.disk.keys.marker != nil {
+		return leader.listedMember(s.id) == nil
 	}
-	return s.removed()
+	return s.isRemoved()
 }
 
 // advise lets an operator do what the hints say, on one host.
 func (h *history) advise() {
 	for _, s := range h.c.servers {
-		if s.runs() && s.former() {
+		if s.isRunning() && s.former() {
 			h.end(s.url)
 			return
 		}
 	}
-	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.answers() && s.isLearner() }); (h.c.lied || h.unsized) && i >= 0 {
+	if i := slices.IndexFunc(h.c.servers, func(s *server) bool { return s.isAnswering() && s.isLearner() }); (h.c.hadLiar || h.unsized) && i >= 0 {
 		h.boot(h.c.servers[i].url, "is still a learner, and its operator promotes it") // it had no size, or a liar called it a voter
 		return
 	}
 	s := h.c.leader()
 	switch {
-	case s == nil && h.size == 2 && h.prepared != "" && h.c.at(h.prepared) == nil:
+	case s == nil && h.size == 2 && h.prepared != "" && h.c.serverAt(h.prepared) == nil:
 		h.startByHand(h.prepared)
 	case s == nil:
-	case h.c.lied && !s.finds(s): // a liar may have told it that its address is up to date
+	case h.c.hadLiar && !s.knowsAddressOf(s): // a liar may have told it that its address is up to date
 		h.boot(s.url, "starts again, and updates its address")
 	case h.token && h.again != s && !h.c.registry.has(s.url): // it moved while the service was down
 		h.again = s
@@ -131,7 +131,7 @@ func (h *history) whole() bool {
 		return false
 	}
 	all := voters(leader)
-	return len(all) == h.wanted() && len(leader.list()) == h.wanted() && h.c.healthy(all) == h.wanted()
+	return len(all) == h.wanted() && len(leader.memberList()) == h.wanted() && h.c.countHealthy(all) == h.wanted()
 }
 
 // wanted returns the number of voters of a whole cluster. That of a group follows its hosts.
@@ -146,7 +146,7 @@ func (h *history) wanted() int {
 func (h *history) state() string {
 	var all []string
 	for _, s := range h.c.servers {
-		all = append(all, fmt.Sprintf("%s (member %x of %s, leads %v, answers %v, lists %d, %d of them voters)", s.name, s.id, s.cluster, s.leads(), s.answers(), len(s.list()), len(voters(s))))
+		all = append(all, fmt.Sprintf("%s (member %x of %s, leads %v, answers %v, lists %d, %d of them voters)", s.name, s.id, s.cluster, s.isLeader(), s.isAnswering(), len(s.memberList()), len(voters(s))))
 	}
 	return fmt.Sprintf("want %d members, have %s; elastic-etcd runs for %v", h.wanted(), strings.Join(all, ", "), slices.Sorted(maps.Keys(h.busy)))
 }

@@ -72,17 +72,17 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 		ctx, stop := context.WithCancel(context.Background())
 		h = &history{script: s, size: s.size, kinds: events, counts: counts, busy: map[string]*host{}, tried: map[string]time.Time{}, distort: distort}
 		c := newCluster(rand.New(rand.NewPCG(s.seed, 1)), h.size)
-		c.tls, c.lax, c.brisk, c.unread = h.tls, h.lax, h.brisk, counts != nil
+		c.tls, c.lax, c.brisk, c.noLog = h.tls, h.lax, h.brisk, counts != nil
 		if h.group {
 			c.size = joiner.GroupSize
 		}
 		if h.stale {
-			c.first = h.size
+			c.staleHostCount = h.size
 		}
 		for h.hosts < h.size {
 			h.newHome()
 		}
-		h.actor = actor{c: c, stop: ctx}
+		h.actor = actor{c: c, ctx: ctx}
 		h.client = &client{actor: h.actor}
 		if h.token {
 			c.registry = &registry{size: h.size}
@@ -103,7 +103,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 }
 
 func (h *history) note(format string, args ...any) {
-	if h.c.unread {
+	if h.c.noLog {
 		return
 	}
 	h.log = append(h.log, fmt.Sprintf("%8.3f ", h.c.seconds())+fmt.Sprintf(format, args...))
@@ -115,12 +115,12 @@ func (h *history) found() {
 		h.listFounders()
 	}
 	if h.founded || !h.token && !h.list {
-		h.c.found(h.size)
+		h.c.startCluster(h.size)
 		h.pause(healthInterval + time.Second)
 		return
 	}
 	if h.token && h.seed%16 == 0 {
-		h.c.troubles[h.homes[0]] = forgotten
+		h.c.troubles[h.homes[0]] = registrationLost
 	}
 	for _, url := range h.homes {
 		h.boot(url, "is new")
@@ -130,27 +130,27 @@ func (h *history) found() {
 // listFounders gives all hosts the same list, until the cluster runs. Half of the lists have a
 // founder that never comes, and another host instead.
 func (h *history) listFounders() {
-	h.c.registry = founderList(h.homes)
+	h.c.registry = staticList(h.homes)
 	h.c.registry.dns, h.c.registry.unsized = h.dns, h.unsized
 	if h.size > 2 && h.seed%2 == 0 {
 		h.homes = h.homes[1:]
 		h.newHome()
 	}
 	h.c.Go(func() {
-		h.until(time.Hour, func() bool { return h.c.leader() != nil })
-		h.c.registry.used = true
+		h.waitUntil(time.Hour, func() bool { return h.c.leader() != nil })
+		h.c.registry.hadLeader = true
 		if h.unchanged {
-			h.until(time.Hour, func() bool { return h.ended || h.c.registry == nil })
+			h.waitUntil(time.Hour, func() bool { return h.ended || h.c.registry == nil })
 		}
 		h.c.registry = nil // -initial-cluster-state=existing
 	})
 }
 
 // listed reports whether a list can still found the cluster.
-func (h *history) listed() bool { return h.c.registry != nil && h.c.registry.list }
+func (h *history) listed() bool { return h.c.registry != nil && h.c.registry.isStatic }
 
 // founding reports whether it has not done that yet.
-func (h *history) founding() bool { return h.listed() && !h.c.registry.used }
+func (h *history) founding() bool { return h.listed() && !h.c.registry.hadLeader }
 
 // newHome returns the peer URL of a new host.
 func (h *history) newHome() string {
@@ -169,16 +169,16 @@ func (h *history) live() {
 		}
 	}
 	if last := h.lastStep(); last > 0 { // the faults go on for a while
-		h.until(time.Minute, func() bool { return h.steps >= last || len(h.busy) == 0 && h.kept == nil })
+		h.waitUntil(time.Minute, func() bool { return h.steps >= last || len(h.busy) == 0 && h.kept == nil })
 		h.pause(2 * deadAfter)
 	}
 	h.wholeNetwork()
 	h.note("all faults end")
-	h.ended, c.first = true, 0
+	h.ended, c.staleHostCount = true, 0
 	if h.unsized {
 		h.resize(h.size)
 	}
-	c.disturbed = h.c.now
+	c.lastEvent = h.c.now
 	if h.ruined {
 		h.pause(3 * deadAfter)
 		return
@@ -188,10 +188,10 @@ func (h *history) live() {
 
 // end stops the etcd of a host, and with it the rest of its unit.
 func (h *history) end(url string) {
-	if s := h.c.at(url); s != nil {
+	if s := h.c.serverAt(url); s != nil {
 		s.node = nil
 	}
-	if host := h.busy[url]; host != nil && host.up {
+	if host := h.busy[url]; host != nil && host.etcdStarted {
 		host.cancel()
 	}
 }
@@ -209,11 +209,11 @@ func (h *history) happen(e event) {
 		return
 	}
 	h.note("%s %s", e.what, name)
-	h.event, h.c.disturbed = e, h.c.now
+	h.event, h.c.lastEvent = e, h.c.now
 	healthy := h.c.allHealthy()
 	h.kinds[e.what](h, s)
-	if slices.ContainsFunc(healthy, func(s *server) bool { return !s.healthy() }) {
-		h.c.harmed = h.c.now
+	if slices.ContainsFunc(healthy, func(s *server) bool { return !s.isHealthy() }) {
+		h.c.lastHarm = h.c.now
 	}
 }
 
@@ -238,11 +238,11 @@ func (h *history) decided(d joiner.Decision) {
 func (h *history) wholeNetwork() {
 	h.note("the network is whole")
 	h.c.liar = nil
-	clear(h.c.cut)
-	clear(h.c.far)
-	clear(h.c.unseen)
-	clear(h.c.broken)
-	clear(h.c.closed)
+	clear(h.c.isolated)
+	clear(h.c.minoritySide)
+	clear(h.c.hidden)
+	clear(h.c.brokenLinks)
+	clear(h.c.firewalled)
 	if h.token {
 		h.c.registry.down = false
 	}
@@ -259,12 +259,14 @@ func (h *history) boot(url, why string) {
 	h.run(url, why, (*host).boot)
 }
 
-func (h *history) isGivenUp(url string) bool { return h.givenUp != nil && h.c.at(url) == h.givenUp }
+func (h *history) isGivenUp(url string) bool {
+	return h.givenUp != nil && h.c.serverAt(url) == h.givenUp
+}
 
 // run runs elastic-etcd on a host, if it does not run there already.
 func (h *history) run(url, why string, command func(*host)) {
 	before := h.busy[url]
-	if before != nil && before.stop.Err() == nil || h.kept != nil && !slices.Contains(h.kept, url) {
+	if before != nil && before.ctx.Err() == nil || h.kept != nil && !slices.Contains(h.kept, url) {
 		return
 	}
 	boot := (*host).boot
@@ -276,14 +278,14 @@ func (h *history) run(url, why string, command func(*host)) {
 			if h.busy[url] == host {
 				delete(h.busy, url)
 			}
-			host.ended = true
+			host.exited = true
 		}()
 		if before != nil {
-			h.c.await(time.Hour, func() bool { return before.ended })
+			h.c.await(time.Hour, func() bool { return before.exited })
 		}
-		for !host.survives(command) {
+		for !host.runUnlessKilled(command) {
 			h.note("%s was killed, and starts again", host.policy.Name)
-			if host.pause(time.Second); host.up {
+			if host.pause(time.Second); host.etcdStarted {
 				command = boot // what its operator had asked for is done
 			}
 		}
@@ -292,7 +294,7 @@ func (h *history) run(url, why string, command func(*host)) {
 
 // host returns elastic-etcd on a host.
 func (h *history) host(url string) *host {
-	stop, cancel := context.WithCancel(h.stop)
+	stop, cancel := context.WithCancel(h.ctx)
 	p := joiner.Policy{
 		Name: h.nameOf(url), PeerURLs: []string{url}, DataDir: "data", Strategy: joiner.Replace, Size: cmp.Or(h.inFiles, h.size), DeadAfter: joiner.Duration(deadAfter),
 		Promotes: true, Endpoints: true, Announces: true,
@@ -304,22 +306,22 @@ func (h *history) host(url string) *host {
 		p.Group, p.Strategy = true, joiner.Prune
 	}
 	t := h.c.troubles[url]
-	if h.unsized && !h.sized && t.sees == nil { // or it may count members that are not as it sees them
+	if h.unsized && !h.sized && t.observation == nil { // or it may count members that are not as it sees them
 		p.Size = joiner.SizeOfDiscovery
 	}
 	if t.policy != nil {
 		t.policy(&p)
 	}
 	return &host{
-		actor: actor{c: h.c, stop: stop}, cancel: cancel,
-		policy: p, troubled: t.name != "", reporters: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, step: h.step, decided: h.decided,
+		actor: actor{c: h.c, ctx: stop}, cancel: cancel,
+		policy: p, hasTrouble: t.name != "", witnesses: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, onStep: h.step, onDecision: h.decided,
 	}
 }
 
 // nameOf returns the name of a host. After the faults, an operator renames one that has no data of
 // a member, if another server has its name.
 func (h *history) nameOf(url string) string {
-	name, own := h.c.nameOf(url), h.c.at(url)
+	name, own := h.c.nameOf(url), h.c.serverAt(url)
 	taken := func(s *server) bool { return s != own && s.name == name }
 	if h.ended && slices.ContainsFunc(h.c.servers, taken) && (own == nil || own.former()) {
 		return name + "b"

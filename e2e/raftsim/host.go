@@ -17,129 +17,132 @@ import (
 // host runs elastic-etcd and then etcd.
 type host struct {
 	actor
-	cancel    context.CancelFunc
-	ended     bool // its run
-	up        bool // its etcd has started
-	policy    joiner.Policy
-	ledger    joiner.Ledger
-	started   time.Time               // of its run
-	reporters map[joiner.ID][]*answer // the witnesses of the last believed lists, each leader first
-	asked     []*server               // those whose addresses it knew when it last observed the cluster
-	answers   []answer                // those of these servers
-	began     time.Time               // when it last began to observe the cluster
-	news      news                    // at that time
-	looked    time.Time               // when it had done so
-	discovery joiner.Discovery        // what the discovery service last answered
-	removed   time.Time               // when it last removed a member
-	heard     bool                    // a member has answered in this run
-	hung      bool                    // a port hung in its last observation
-	troubled  bool                    // it had a trouble at its start
-	leaves    bool                    // it runs the command leave
-	said      joiner.Reason
-	log       func(string)
-	distort   func(*joiner.Cluster) // how a test breaks what the host observes; nil for nothing
-	step      func(*host)           // gets each step, before and after it
-	decided   func(joiner.Decision)
-	killed    bool // its run ends with the present step, without any cleanup
+	cancel         context.CancelFunc
+	exited         bool // its task has finished
+	etcdStarted    bool // the current command has started etcd
+	policy         joiner.Policy
+	ledger         joiner.Ledger
+	started        time.Time               // when the current run of elastic-etcd started
+	witnesses      map[joiner.ID][]*answer // by cluster ID, the witnesses of the last accepted member list, with the leader first
+	asked          []*server               // the servers whose addresses the host knew in its last observation
+	answers        []answer                // the answers of those servers
+	observeStart   time.Time               // when its last observation began
+	lastWakeState  wakeState               // the state at observeStart
+	observeEnd     time.Time               // when its last observation had all its answers
+	discovery      joiner.Discovery        // what the discovery service last answered
+	lastRemoval    time.Time               // when it last requested the removal of a member
+	heardMember    bool                    // a member has answered in this run
+	sawHangingPort bool                    // a port hung in its last observation
+	hasTrouble     bool                    // it had a problem (see trouble) when it started
+	isLeaving      bool                    // it is removing its own member, with leave or at a power-off
+	lastReason     joiner.Reason
+	log            func(string)
+	distort        func(*joiner.Cluster) // lets a test falsify what the host observes; may be nil
+	onStep         func(*host)           // called before and after each step
+	onDecision     func(joiner.Decision)
+	killed         bool // the run ends at the current step, without any cleanup
 }
 
 // errKilled ends a run of elastic-etcd as kill -9 does.
 var errKilled = errors.New("killed")
 
-// survives runs a command of elastic-etcd, and reports whether it was not killed.
-func (h *host) survives(command func(*host)) (whole bool) {
+// runUnlessKilled runs a command of elastic-etcd, and returns false if it was killed.
+func (h *host) runUnlessKilled(command func(*host)) (completed bool) {
 	defer func() {
 		if p := recover(); p != nil && p != errKilled {
 			panic(p)
 		}
 	}()
-	h.killed, h.up = false, false
+	h.killed, h.etcdStarted = false, false
 	command(h)
 	return true
 }
 
-func (h *host) take() {
-	h.step(h)
+// countStep reports a step to the script, which may trigger an event. It ends the run if the host has been killed.
+func (h *host) countStep() {
+	h.onStep(h)
 	if h.killed {
 		panic(errKilled)
 	}
 }
 
-// runTime is -timeout.
-const runTime = 5 * time.Minute
+// runTimeout is the value of --timeout.
+const runTimeout = 5 * time.Minute
 
-// boot runs elastic-etcd until it allows etcd to start, and starts it. A host that joined
-// as a learner becomes a voter. A host that needs a human stays down.
+// boot runs elastic-etcd until it allows etcd to start, and then starts etcd. If the host joined as a learner, it is
+// then promoted. A host that is refused needs an operator, and stays down.
 func (h *host) boot() {
-	for h.stop.Err() == nil {
-		plan := h.command(runTime, joiner.Run)
+	for h.ctx.Err() == nil {
+		plan := h.command(runTimeout, joiner.Run)
 		if plan.Exit == joiner.ExitNeedsHuman {
-			h.watchRefusal(plan)
+			h.checkRefusal(plan)
 			return
 		}
 		if plan.Step == joiner.StepEmit && plan.Entry != nil {
 			_ = h.c.registry.register(*plan.Entry)
 		}
-		if plan.Step == joiner.StepEmit && h.start(plan.Config) {
-			h.up = true
+		if plan.Step == joiner.StepEmit && h.startEtcd(plan.Config) {
+			h.etcdStarted = true
 			break
 		}
-		h.rest(time.Second, longestRest) // Restart=
+		h.sleep(time.Second, maxSleep) // systemd's Restart=
 	}
 	if h.policy.Promotes {
 		h.promote()
 	}
 }
 
-// promote runs beside etcd. Its unit starts again after its timeout, while etcd runs.
+// promote runs the promotion alongside etcd. If the promotion times out, systemd starts it again for as long as etcd
+// runs.
 func (h *host) promote() {
-	h.awaitsEtcd()
-	plan := h.command(runTime, joiner.RunPromotion)
-	for plan.Exit == joiner.ExitNotNow && h.stop.Err() == nil && h.runsEtcd() {
-		plan = h.command(runTime, joiner.RunPromotion)
+	h.awaitEtcdReady()
+	plan := h.command(runTimeout, joiner.RunPromotion)
+	for plan.Exit == joiner.ExitNotNow && h.ctx.Err() == nil && h.runsEtcd() {
+		plan = h.command(runTimeout, joiner.RunPromotion)
 	}
-	// It may have moved. After a warning, the operator tries again once the service is up.
-	for plan.Entry != nil && h.c.registry.register(*plan.Entry) == errDown && h.stop.Err() == nil {
+	// The host may have a new address to register. If the discovery service is down, elastic-etcd only warns, and the
+	// operator retries until the service is back.
+	for plan.Entry != nil && h.c.registry.register(*plan.Entry) == errDown && h.ctx.Err() == nil {
 		h.pause(time.Second)
 	}
 }
 
 func (h *host) runsEtcd() bool {
-	s := h.c.at(h.policy.PeerURLs[0])
-	return s != nil && s.runs()
+	s := h.c.serverAt(h.policy.PeerURLs[0])
+	return s != nil && s.isRunning()
 }
 
-// begin starts a run of elastic-etcd.
-func (h *host) begin() {
-	h.c.follow()
-	h.ledger, h.started, h.heard = joiner.Ledger{}, h.c.now, false
+// beginRun resets the state that lasts for one run of elastic-etcd.
+func (h *host) beginRun() {
+	h.c.syncTime()
+	h.ledger, h.started, h.heardMember = joiner.Ledger{}, h.c.now, false
 }
 
-// bootTwice starts another unit of etcd on the data dir of a server that runs.
+// bootTwice starts a second etcd unit on the data directory of a running server.
 func (h *host) bootTwice() {
 	h.policy.StartsEtcd = true
-	if h.command(time.Second, joiner.Run).Reason != joiner.DataInUse { // the server has ended meanwhile
+	if h.command(time.Second, joiner.Run).Reason != joiner.DataInUse { // the first server has exited in the meantime
 		h.policy.StartsEtcd = false
 		h.boot()
 	}
 }
 
-// command runs a command of elastic-etcd, at most for a time.
+// command runs a command of elastic-etcd with a timeout, and logs its last plan.
 func (h *host) command(limit time.Duration, run func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, error)) joiner.Plan {
-	h.begin()
-	ctx, cancel := context.WithTimeout(h.stop, limit)
+	h.beginRun()
+	ctx, cancel := context.WithTimeout(h.ctx, limit)
 	defer cancel()
 	plan, err := run(ctx, h.policy, h)
-	h.say(plan, err)
+	h.logPlan(plan, err)
 	return plan
 }
 
-// leave takes the member of this host out of the cluster. It reports whether that was done.
+// leave removes the member of this host from the cluster, and reports whether it succeeded.
 func (h *host) leave() bool { return h.command(time.Minute, joiner.RunLeave).Step == joiner.StepDone }
 
-// unsure is what an operator tries who does not know the cluster: to evict a member by a name,
-// which may be alive or not there, to promote this host, and to repair it without a confirmation.
-func (h *host) unsure(n int) {
+// tryCommandsBlindly does what an operator who does not know the cluster might try: evict a member that may be alive
+// or may not exist, promote this host, and repair it without confirming. Then it boots the host.
+func (h *host) tryCommandsBlindly(n int) {
 	h.policy.Evicts = "n" + strconv.Itoa(n%7)
 	h.evict()
 	h.policy.Evicts = ""
@@ -148,26 +151,27 @@ func (h *host) unsure(n int) {
 	h.boot()
 }
 
-// evict takes all dead members out of the cluster.
+// evict removes all dead members from the cluster.
 func (h *host) evict() { h.command(30*time.Second, joiner.RunEvict) }
 
-// reboot stops etcd for a while, once the others can do without it.
+// reboot takes the restart lock, stops etcd for two seconds, and boots again. It does nothing if it does not get the
+// lock.
 func (h *host) reboot() {
-	plan, s := h.command(time.Minute, joiner.RunHold), h.c.at(h.policy.PeerURLs[0])
+	plan, s := h.command(time.Minute, joiner.RunHold), h.c.serverAt(h.policy.PeerURLs[0])
 	if plan.Reason != joiner.HoldDone || s == nil {
 		return
 	}
-	h.c.watchStop(s, h.began)
+	h.c.checkStop(s, h.observeStart)
 	s.node = nil
 	h.pause(2 * time.Second)
 	h.boot()
 }
 
-func (h *host) say(plan joiner.Plan, err error) {
-	if plan.Reason == joiner.StepFailed { // what ends a run without a decision
-		h.decided(joiner.Decision{Plan: plan})
+func (h *host) logPlan(plan joiner.Plan, err error) {
+	if plan.Reason == joiner.StepFailed { // this reason ends a run without a call of Decided
+		h.onDecision(joiner.Decision{Plan: plan})
 	}
-	if h.c.unread {
+	if h.c.noLog {
 		return
 	}
 	text := h.policy.Name + ": " + string(plan.Step) + " " + string(plan.Reason) + ": " + plan.Text
@@ -180,31 +184,33 @@ func (h *host) say(plan joiner.Plan, err error) {
 	h.log(text)
 }
 
-// start starts etcd like etcd itself: with its data, as a founder, or as the member that the
-// others list, if its list is theirs.
-func (h *host) start(config *joiner.EtcdConfig) bool {
+// startEtcd starts a server as etcd would, and reports whether it runs. If the host has data, the server uses it.
+// Otherwise it bootstraps, or joins as the member that the others list for its peer URL. To join, its initial cluster
+// must have as many members as their list.
+func (h *host) startEtcd(config *joiner.EtcdConfig) bool {
 	url := h.policy.PeerURLs[0]
-	if s := h.c.at(url); s != nil && s.runs() {
+	if s := h.c.serverAt(url); s != nil && s.isRunning() {
 		return true
 	}
 	h.pause(time.Duration(h.c.random.IntN(1500)) * time.Millisecond)
-	if h.stop.Err() != nil || h.c.troubles[url].fatal || h.c.raised && !h.c.upgraded[url] {
+	etcdTooOld := h.c.versionRaised && !h.c.upgraded[url]
+	if h.ctx.Err() != nil || h.c.troubles[url].fatal || etcdTooOld {
 		return false
 	}
-	if s := h.c.at(url); s != nil {
-		h.watchStart(s)
-		h.watchSplit(s)
+	if s := h.c.serverAt(url); s != nil {
+		h.checkStartOnExcludedData(s)
+		h.checkSplitBrain(s)
 		s.boot()
 		return true
 	}
-	other := h.firstOf(config.InitialCluster)
+	other := h.firstAnswering(config.InitialCluster)
 	if config.InitialClusterState == joiner.StateNew {
-		return h.founds(config, other)
+		return h.startInitialMember(config, other)
 	}
 	if other == nil {
 		return false
 	}
-	list := other.list()
+	list := other.memberList()
 	i := slices.IndexFunc(list, func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, url) })
 	if i < 0 || len(list) != len(config.InitialCluster) {
 		return false
@@ -212,69 +218,73 @@ func (h *host) start(config *joiner.EtcdConfig) bool {
 	s := &server{c: h.c, cluster: other.cluster, id: uint64(list[i].ID), name: h.policy.Name, url: url, disk: newDisk()}
 	s.boot()
 	h.c.servers = append(h.c.servers, s)
-	h.c.records[url] = spent(h.c.records[url])
+	h.c.records[url] = spentCopy(h.c.records[url])
 	return true
 }
 
-// watchStart wants that a host does not start the data that a recovery left behind, if a member
-// of the recovered cluster could tell it when it looked.
-func (h *host) watchStart(s *server) {
-	if h.looked.Sub(h.c.disturbed) < recently || strings.Contains(h.c.troubles[s.url].name, unread.name) {
+// checkStartOnExcludedData checks that a host does not start etcd on data that a recovery or a restore has left
+// behind, provided that the new cluster could have told it so during its last observation.
+func (h *host) checkStartOnExcludedData(s *server) {
+	if h.observeEnd.Sub(h.c.lastEvent) < noticeDelay || strings.Contains(h.c.troubles[s.url].name, noReadPermission.name) {
 		return
 	}
-	tell := slices.DeleteFunc(slices.Clone(h.asked), func(o *server) bool {
-		there := o.answers() && h.reaches(o) && h.looked.Sub(o.since) > recently
-		return !there || !o.leavesBehind(joiner.ID(s.id), s.cluster) || o.disk.keys.alarm || s.sharesRecovery(o)
+	witnesses := slices.DeleteFunc(slices.Clone(h.asked), func(o *server) bool {
+		available := o.isAnswering() && h.reaches(o) && h.observeEnd.Sub(o.startedAt) > noticeDelay
+		return !available || !o.hasExcluded(joiner.ID(s.id), s.cluster) || o.disk.keys.alarm || s.sharesRecovery(o)
 	})
-	if len(tell) > 1 || len(tell) == 1 && h.vouchesFor(tell[0].url, s) {
-		h.c.fault("etcd starts on the data of member %x, which member %x left behind", s.id, tell[0].id)
+	hasOneTrustedWitness := len(witnesses) == 1 && h.trustsURL(witnesses[0].url, s)
+	if len(witnesses) > 1 || hasOneTrustedWitness {
+		h.c.violation("etcd starts on the data of member %x, although member %x knows that a recovery or a restore left it behind", s.id, witnesses[0].id)
 	}
 }
 
-// watchSplit wants that a host does not start data that can form the old cluster again, if a
-// recovered cluster with a quorum has answered it. Unlike watchStart, it does not ask whom the mark
-// bars, so it does not share a mistake in that.
-func (h *host) watchSplit(s *server) {
+// checkSplitBrain checks that a host does not start etcd on data that could form the old cluster again, if a
+// recovered cluster with a quorum has answered it. Unlike checkStartOnExcludedData, it ignores which members the
+// recovery marker excludes, so it also detects a mistake in the marker.
+func (h *host) checkSplitBrain(s *server) {
 	for _, a := range h.answers {
-		recovered := a.Cluster == s.cluster && a.from.disk.keys.mark != nil && !s.sharesRecovery(a.from)
-		heard := !a.Alone && !a.learner && h.vouchesFor(a.from.url, s) && !strings.Contains(h.c.troubles[s.url].name, otherCA.name)
-		if recovered && heard && s.splitsFrom(a.Members) {
-			h.c.fault("etcd starts on the data of member %x, which can form a cluster beside that of member %x", s.id, a.Member)
+		recovered := a.Cluster == s.cluster && a.from.disk.keys.marker != nil && !s.sharesRecovery(a.from)
+		heard := !a.Alone && !a.learner && h.trustsURL(a.from.url, s) && !strings.Contains(h.c.troubles[s.url].name, otherCA.name)
+		if recovered && heard && s.canSplitFrom(a.Members) {
+			h.c.violation("etcd starts on the data of member %x, which can form a second cluster next to the recovered cluster of member %x", s.id, a.Member)
 		}
 	}
 }
 
-// splitsFrom reports whether a list lacks the server, and a quorum of the voters that it knows.
-func (s *server) splitsFrom(list []joiner.Member) bool {
+// canSplitFrom reports whether the server could form a cluster apart from the members in list: neither the server nor
+// a quorum of the voters that it knows is in the list.
+func (s *server) canSplitFrom(list []joiner.Member) bool {
 	listed := func(id uint64) bool { return memberIn(list, joiner.ID(id)) != nil }
 	all := voters(s)
 	return !listed(s.id) && len(slices.DeleteFunc(slices.Clone(all), listed)) >= quorum(len(all))
 }
 
-// vouchesFor reports whether TLS, the administrator or the data of this host speaks for a peer URL. One
-// host at another address may be a stranger (docs/strategies.md).
-func (h *host) vouchesFor(url string, own *server) bool {
-	return h.c.tls || h.names(url) || slices.ContainsFunc(own.list(), func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, url) })
+// trustsURL reports whether this host can trust a peer URL: because of TLS, because the URL is configured, or because
+// the data of its own server lists it. A single host at any other address may be a stranger (docs/strategies.md).
+func (h *host) trustsURL(url string, own *server) bool {
+	return h.c.tls || h.isConfigured(url) || slices.ContainsFunc(own.memberList(), func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, url) })
 }
 
-// sharesRecovery reports whether two servers have the mark of the same recovery.
+// sharesRecovery reports whether two servers have the marker of the same recovery.
 func (s *server) sharesRecovery(o *server) bool {
-	own, other := s.disk.keys.mark, o.disk.keys.mark
+	own, other := s.disk.keys.marker, o.disk.keys.marker
 	return own != nil && other != nil && own.Plan == other.Plan
 }
 
-// firstOf returns the first other server of a list that answers. etcd asks no more.
-func (h *host) firstOf(list []joiner.Peer) *server {
+// firstAnswering returns the first server in the list that answers, other than this host's own, or nil. A starting
+// etcd asks no further peers.
+func (h *host) firstAnswering(list []joiner.Peer) *server {
 	for _, p := range list {
-		if s := h.c.at(p.URLs[0]); s != nil && p.URLs[0] != h.policy.PeerURLs[0] && s.answers() && h.reaches(s) {
+		if s := h.c.serverAt(p.URLs[0]); s != nil && p.URLs[0] != h.policy.PeerURLs[0] && s.isAnswering() && h.reaches(s) {
 			return s
 		}
 	}
 	return nil
 }
 
-// founds starts a founder, unless its member has run: etcd asks another one for that.
-func (h *host) founds(config *joiner.EtcdConfig, other *server) bool {
+// startInitialMember starts this host's etcd as an initial member. Like etcd, it fails if the peer other reports that
+// this member has already run.
+func (h *host) startInitialMember(config *joiner.EtcdConfig, other *server) bool {
 	var founders []membership.Member
 	var ids []joiner.ID
 	for _, p := range config.InitialCluster {
@@ -284,47 +294,49 @@ func (h *host) founds(config *joiner.EtcdConfig, other *server) bool {
 	}
 	slices.SortFunc(founders, func(a, b membership.Member) int { return cmp.Compare(a.ID, b.ID) })
 	mine := founders[slices.IndexFunc(founders, func(m membership.Member) bool { return m.Name == config.Name })]
-	if other != nil && slices.ContainsFunc(other.list(), func(m joiner.Member) bool { return m.ID == joiner.ID(mine.ID) && m.Started() }) {
+	if other != nil && slices.ContainsFunc(other.memberList(), func(m joiner.Member) bool { return m.ID == joiner.ID(mine.ID) && m.Started() }) {
 		return false
 	}
 	h.c.bootstrap(joiner.FoundingID(ids), mine, founders)
-	h.c.records[h.policy.PeerURLs[0]] = spent(h.c.records[h.policy.PeerURLs[0]])
+	h.c.records[h.policy.PeerURLs[0]] = spentCopy(h.c.records[h.policy.PeerURLs[0]])
 	return true
 }
 
 // Decided implements joiner.World.
 func (h *host) Decided(d joiner.Decision) {
-	h.leaves = d.Rules == joiner.RulesLeave || d.Rules == joiner.RulesPowerOff
-	h.heard = h.heard || len(d.Observation.Clusters) > 0 || slices.ContainsFunc(d.Observation.Views, hasRun)
-	h.hung = slices.ContainsFunc(d.Observation.Failures, func(f joiner.Failure) bool { return f.Hangs })
+	h.isLeaving = d.Rules == joiner.RulesLeave || d.Rules == joiner.RulesPowerOff
+	h.heardMember = h.heardMember || len(d.Observation.Clusters) > 0 || slices.ContainsFunc(d.Observation.Views, listsStartedMember)
+	h.sawHangingPort = slices.ContainsFunc(d.Observation.Failures, func(f joiner.Failure) bool { return f.Hangs })
 	if d.Policy.StartsEtcd && d.Observation.Disk.Running && d.Plan.Step == joiner.StepEmit {
-		h.c.fault("a second etcd starts on the data of %s", d.Policy.Name)
+		h.c.violation("a second etcd starts on the data directory of %s", d.Policy.Name)
 	}
-	h.decided(d)
-	if d.Plan.Reason != h.said || d.Plan.Step.Changes() {
-		h.take()
+	h.onDecision(d)
+	if d.Plan.Reason != h.lastReason || d.Plan.Step.Changes() {
+		h.countStep()
 	}
 }
 
-func hasRun(v joiner.View) bool { return slices.ContainsFunc(v.Members, joiner.Member.Started) }
+func listsStartedMember(v joiner.View) bool {
+	return slices.ContainsFunc(v.Members, joiner.Member.Started)
+}
 
 // Report implements joiner.World.
 func (h *host) Report(plan joiner.Plan) {
-	if plan.Step.Changes() || plan.Reason != h.said {
-		h.say(plan, nil)
+	if plan.Step.Changes() || plan.Reason != h.lastReason {
+		h.logPlan(plan, nil)
 	}
-	h.said = plan.Reason
+	h.lastReason = plan.Reason
 }
 
 // Wait implements joiner.World.
 func (h *host) Wait(ctx context.Context, d time.Duration) bool {
-	h.rests(max(d, time.Millisecond))
-	h.c.follow()
+	h.sleepBetweenProbes(max(d, time.Millisecond))
+	h.c.syncTime()
 	return ctx.Err() == nil
 }
 
-// reaches reports whether a server answers this host, if it answers at all.
+// reaches reports whether the network lets this host connect to a server. The server may still be down.
 func (h *host) reaches(s *server) bool {
 	url := h.policy.PeerURLs[0]
-	return h.c.accepts(url, s.url) && !h.c.unseen[link{url, s.url}]
+	return h.c.canConnect(url, s.url) && !h.c.hidden[link{url, s.url}]
 }

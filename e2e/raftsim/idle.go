@@ -6,85 +6,88 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/raftsim/etcd"
 )
 
-// moment changes whenever a server does, or a link between them. What depends on these alone is
-// worked out once in a moment.
-type moment struct {
-	works, runs   uint64
-	servers, mail int
-	disturbed     time.Time
+// stateStamp changes whenever a server or a link between servers does. Anything that depends only on these is cached
+// for as long as the stamp stays the same.
+type stateStamp struct {
+	workCount, answering uint64
+	servers, inFlight    int
+	disturbed            time.Time
 }
 
-func (c *Cluster) moment() moment {
-	now := moment{works: c.works, servers: len(c.servers), mail: len(c.mail), disturbed: c.disturbed}
+func (c *Cluster) stateStamp() stateStamp {
+	now := stateStamp{workCount: c.workCount, servers: len(c.servers), inFlight: len(c.inFlight), disturbed: c.lastEvent}
 	for _, s := range c.servers {
-		if now.runs <<= 1; s.answers() {
-			now.runs |= 1
+		now.answering <<= 1
+		if s.isAnswering() {
+			now.answering |= 1
 		}
 	}
 	return now
 }
 
-// facts are what was worked out in a moment.
+// facts caches what has been computed for one stateStamp.
 type facts struct {
-	at               moment
-	leader           *server
-	settled, judged  bool
-	followers        []uint64
-	followersCounted bool
+	stamp                 stateStamp
+	leader                *server
+	settled, settledKnown bool
+	caughtUp              []uint64
+	caughtUpKnown         bool
 }
 
 func (c *Cluster) facts() *facts {
-	if now := c.moment(); now != c.known.at {
-		c.known = facts{at: now, leader: c.newestLeader(), followers: c.known.followers[:0]}
+	if now := c.stateStamp(); now != c.cachedFacts.stamp {
+		c.cachedFacts = facts{stamp: now, leader: c.newestLeader(), caughtUp: c.cachedFacts.caughtUp[:0]}
 	}
-	return &c.known
+	return &c.cachedFacts
 }
 
 // leader returns the leader with the newest term, or nil.
 func (c *Cluster) leader() *server { return c.facts().leader }
 
-// settled reports whether a leader with a quorum serves, and each server that runs follows it and
-// has the whole log. A tick would then change nothing. It is left out, and a read needs no message.
-func (c *Cluster) settled() bool {
+// isSettled reports whether there is a leader with a quorum, and each server that is connected to it has the whole
+// log. A tick would then change nothing, so it is skipped, and a read needs no message.
+func (c *Cluster) isSettled() bool {
 	f := c.facts()
-	if !f.judged {
-		f.judged, f.settled = true, c.serves()
+	if !f.settledKnown {
+		f.settledKnown, f.settled = true, c.computeSettled()
 	}
 	return f.settled
 }
 
-// followers returns the members that have the whole log of the leader.
-func (c *Cluster) followers() []uint64 {
+// caughtUpMembers returns the members that are connected to the leader and have all entries that it has applied.
+func (c *Cluster) caughtUpMembers() []uint64 {
 	f := c.facts()
-	if f.followersCounted || f.leader == nil {
-		return f.followers
+	if f.caughtUpKnown || f.leader == nil {
+		return f.caughtUp
 	}
-	f.followersCounted = true
-	for _, m := range f.leader.list() {
+	f.caughtUpKnown = true
+	for _, m := range f.leader.memberList() {
 		s := c.byID(uint64(m.ID))
-		if s == nil || !s.answers() || !c.linked(s.url, f.leader.url) {
+		if s == nil || !s.isAnswering() || !c.linked(s.url, f.leader.url) {
 			continue
 		}
 		if last, err := s.disk.LastIndex(); err == nil && last >= f.leader.disk.applied {
-			f.followers = append(f.followers, s.id)
+			f.caughtUp = append(f.caughtUp, s.id)
 		}
 	}
-	return f.followers
+	return f.caughtUp
 }
 
-func (c *Cluster) serves() bool {
+// computeSettled is isSettled without the cache.
+func (c *Cluster) computeSettled() bool {
 	leader := c.leader()
-	if leader == nil || len(c.mail) > 0 || !c.brisk && c.parted() {
+	simulatesPartitionInFull := !c.brisk && c.hasNetworkFault()
+	if leader == nil || len(c.inFlight) > 0 || simulatesPartitionInFull {
 		return false
 	}
-	with := 0 // voters
+	caughtUpVoters := 0
 	for _, s := range c.servers {
 		switch {
-		case !c.hears(s):
-		case !s.follows(leader):
+		case !c.reachesLeader(s):
+		case !s.isInSyncWith(leader):
 			return false
 		case !s.isLearner():
-			with++
+			caughtUpVoters++
 		}
 	}
 	all, last := 0, leader.disk.applied
@@ -93,58 +96,73 @@ func (c *Cluster) serves() bool {
 		if kind == etcd.ProgressTypePeer {
 			all++
 		}
-		if s := c.byID(id); s != nil && c.hears(s) && (p.Match != last || p.State != etcd.StateReplicate) {
+		lags := p.Match != last || p.State != etcd.StateReplicate
+		if s := c.byID(id); s != nil && c.reachesLeader(s) && lags {
 			behind = true
 		}
 	})
-	return !behind && with >= quorum(all)
+	return !behind && caughtUpVoters >= quorum(all)
 }
 
-// hears reports whether a server has a link to the leader, or is that. There must be one.
-func (c *Cluster) hears(s *server) bool {
-	return s.answers() && (!c.parted() || s == c.leader() || c.linked(s.url, c.leader().url))
+// reachesLeader reports whether a server answers, and is the leader or is connected to it. The cluster must have a
+// leader.
+func (c *Cluster) reachesLeader(s *server) bool {
+	if !s.isAnswering() {
+		return false
+	}
+	return !c.hasNetworkFault() || s == c.leader() || c.linked(s.url, c.leader().url)
 }
 
-// follows reports whether a server has the whole log of the leader and knows it, and whether all
-// know its name.
-func (s *server) follows(leader *server) bool {
+// isInSyncWith reports whether the server has applied the leader's whole log, knows the leader and its term, and has
+// published its name and client URL.
+func (s *server) isInSyncWith(leader *server) bool {
 	last, err := s.disk.LastIndex()
 	must(err)
-	if !s.published() || last != leader.disk.applied || s.disk.applied != last {
+	if !s.isPublished() || last != leader.disk.applied || s.disk.applied != last {
 		return false
 	}
 	status := s.node.BasicStatus()
 	return status.Lead == leader.id && status.LeadTransferee == 0 && status.Term == leader.term()
 }
 
-// stuck reports whether a tick would change nothing because no server can become the leader: for
-// each of them, too few of its voters answer.
-func (c *Cluster) stuck() bool {
-	if len(c.mail) > 0 {
+// isStuck reports whether a tick would change nothing because no server can become the leader: none of them reaches a
+// quorum of its voters.
+func (c *Cluster) isStuck() bool {
+	if len(c.inFlight) > 0 {
 		return false
 	}
 	for _, s := range c.servers {
-		if s.answers() && (s.restless() || s.electable()) {
+		if s.isAnswering() && s.mayChangeOnTick() {
 			return false
 		}
 	}
 	return true
 }
 
-// restless reports whether a server that gets no message will change all the same: it gives up its
-// leader, or ends.
-func (s *server) restless() bool { return s.node.BasicStatus().Lead != 0 && !s.isLearner() || s.told() }
+// changesWithoutMessages reports whether a server will change its state even if it receives no message: it is a voter
+// that will give up on its leader, or it will exit because it was removed.
+func (s *server) changesWithoutMessages() bool {
+	isVoterWithLeader := s.node.BasicStatus().Lead != 0 && !s.isLearner()
+	return isVoterWithLeader || s.learnsOfRemoval()
+}
 
-func (s *server) electable() bool {
-	all, with := 0, 0
-	for _, m := range s.list() {
+func (s *server) mayChangeOnTick() bool { return s.changesWithoutMessages() || s.isElectable() }
+
+// isElectable reports whether the server reaches a quorum of the voters that it knows.
+func (s *server) isElectable() bool {
+	all, reachable := 0, 0
+	for _, m := range s.memberList() {
 		if m.Learner {
 			continue
 		}
 		all++
-		if o := s.c.byID(uint64(m.ID)); o != nil && o.answers() && (o == s || s.c.linked(s.url, o.url)) {
-			with++
+		o := s.c.byID(uint64(m.ID))
+		if o == nil || !o.isAnswering() {
+			continue
+		}
+		if o == s || s.c.linked(s.url, o.url) {
+			reachable++
 		}
 	}
-	return with >= quorum(all)
+	return reachable >= quorum(all)
 }

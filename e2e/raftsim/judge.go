@@ -10,117 +10,120 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// judge watches a history for what must never happen.
+// judge checks the safety rules while a history runs, and collects the violations.
 type judge struct {
 	*clock
-	size        int                  // the limit of the hosts
-	followed    map[uint64]time.Time // when a running member last had the whole log
-	noted       time.Time            // when that was last noted
-	resumed     map[uint64][]pause   // when it had been without it
-	disturbed   time.Time            // the last event
-	harmed      time.Time            // the last event that took a healthy server away
-	addedByHand time.Time            // when an operator last added a voter
-	judged      map[uint64]bool      // the changes that were watched already
-	gone        map[uint64]bool      // the members that were removed
-	changers    map[uint64]changer   // by the number of the change
-	applied     map[uint64]entry     // by its index in the log
-	cluster     joiner.ID            // the first one that was founded
-	faults      []string             // what must never happen, and did
+	size           int                   // the maximum number of voters
+	lastCaughtUp   map[uint64]time.Time  // by member ID, when the member last had the whole log
+	lastNoted      time.Time             // when lastCaughtUp was last updated
+	gaps           map[uint64][]interval // by member ID, the past intervals in which the member was not caught up
+	lastEvent      time.Time             // the time of the last event of the script
+	lastHarm       time.Time             // the time of the last event that made a healthy server unhealthy
+	addedByHand    time.Time             // when an operator last added a voter
+	checkedChanges map[uint64]bool       // the IDs of the membership changes that have been checked
+	removedMembers map[uint64]bool       // by member ID
+	changers       map[uint64]changer    // by the ID of the change
+	applied        map[uint64]entry      // by log index
+	cluster        joiner.ID             // the first cluster that was bootstrapped
+	violations     []string              // one message for each violation of a rule
 }
 
-// entry is what the members apply at one place of their logs.
+// entry is the log entry that the members apply at one index.
 type entry struct {
 	cluster joiner.ID
 	term    uint64
 	data    []byte
 }
 
-// pause is a time in which a member did not follow the log.
-type pause struct{ from, to time.Time }
+// interval is a period in which a member was not caught up.
+type interval struct{ from, to time.Time }
 
-// changer is the host that changes the membership.
+// changer describes the host that has requested a membership change, at the time of the request.
 type changer struct {
-	host      string // peer URL
-	leaves    bool   // its operator takes it out of the cluster
-	deadAfter time.Duration
-	began     time.Time // when the host last began to observe the cluster
-	looked    time.Time // when it had done so
-	before    time.Time // when the host removed another member
+	host            string // peer URL
+	isLeaving       bool   // the host is removing its own member
+	deadAfter       time.Duration
+	observeStart    time.Time // when its last observation began
+	observeEnd      time.Time // when that observation had all its answers
+	previousRemoval time.Time // when it last requested the removal of a member, before this change
 }
 
-// recently is how long after an event a host may not see yet what it changed.
-const recently = 2 * time.Second
+// noticeDelay is how long a host may take to notice the effect of an event.
+const noticeDelay = 2 * time.Second
 
 func newJudge(k *clock, size int) judge {
-	return judge{clock: k, size: size, resumed: map[uint64][]pause{}, followed: map[uint64]time.Time{}, judged: map[uint64]bool{}, gone: map[uint64]bool{}, changers: map[uint64]changer{}, applied: map[uint64]entry{}, disturbed: k.now, harmed: k.now}
+	return judge{clock: k, size: size, gaps: map[uint64][]interval{}, lastCaughtUp: map[uint64]time.Time{}, checkedChanges: map[uint64]bool{}, removedMembers: map[uint64]bool{}, changers: map[uint64]changer{}, applied: map[uint64]entry{}, lastEvent: k.now, lastHarm: k.now}
 }
 
-// noteFollowers notes which members have the whole log of the leader.
-func (j *judge) noteFollowers(c *Cluster) {
-	before := j.noted
-	j.noted = j.now
-	for _, id := range c.followers() {
-		if last := j.followed[id]; last.Before(before) && j.now.Sub(last) > time.Second {
-			j.resumed[id] = append(j.resumed[id], pause{last, j.now})
+// noteCaughtUp records which members have the leader's whole log now.
+func (j *judge) noteCaughtUp(c *Cluster) {
+	before := j.lastNoted
+	j.lastNoted = j.now
+	for _, id := range c.caughtUpMembers() {
+		if last := j.lastCaughtUp[id]; last.Before(before) && j.now.Sub(last) > time.Second {
+			j.gaps[id] = append(j.gaps[id], interval{last, j.now})
 		}
-		j.followed[id] = j.now
+		j.lastCaughtUp[id] = j.now
 	}
 }
 
-// watch judges a change of the membership when the first member applies it.
-func (j *judge) watch(s *server, change etcd.ConfChange) {
-	if j.judged[change.ID] {
+// checkChange checks a membership change when the first member applies it.
+func (j *judge) checkChange(s *server, change etcd.ConfChange) {
+	if j.checkedChanges[change.ID] {
 		return
 	}
-	j.judged[change.ID] = true
+	j.checkedChanges[change.ID] = true
 	by := j.changers[change.ID]
 	if change.Type == etcd.ConfChangeRemoveNode {
-		j.gone[change.NodeID] = true
-		j.watchRemoval(s, change.NodeID, by)
+		j.removedMembers[change.NodeID] = true
+		j.checkRemoval(s, change.NodeID, by)
 	}
 	before := voters(s)
 	after := votersAfter(before, change)
 	if len(after) > max(len(before), j.size) {
-		j.fault("a change (%s of %x) made %d voters, the limit is %d", change.Type, change.NodeID, len(after), j.size)
+		j.violation("a change (%s of %x) made %d voters, the limit is %d", change.Type, change.NodeID, len(after), j.size)
 	}
-	if by.began.After(j.harmed) && s.c.healthy(before) >= quorum(len(before)) && s.c.healthy(after) < quorum(len(after)) {
-		j.fault("a change (%s of %x) left %d healthy of %d voters", change.Type, change.NodeID, s.c.healthy(after), len(after))
+	if by.observeStart.After(j.lastHarm) && s.c.countHealthy(before) >= quorum(len(before)) && s.c.countHealthy(after) < quorum(len(after)) {
+		j.violation("a change (%s of %x) left %d healthy of %d voters", change.Type, change.NodeID, s.c.countHealthy(after), len(after))
 	}
-	if by.leaves && by.began.After(j.harmed) && s.c.partitionsShow() && s.c.mayElect(before, len(before)) && !s.c.mayElect(after, len(after)) {
-		j.fault("member %x has left, and the other voters cannot form a quorum with each other", change.NodeID)
+	if by.isLeaving && by.observeStart.After(j.lastHarm) && s.c.arePartitionsVisible() && s.c.canElect(before, len(before)) && !s.c.canElect(after, len(after)) {
+		j.violation("member %x has left, and the other voters cannot form a quorum with each other", change.NodeID)
 	}
 }
 
-// watchStop wants that the others are a quorum without a host that may stop its etcd.
-func (c *Cluster) watchStop(s *server, began time.Time) {
+// checkStop checks that the other voters form a quorum without server s, which has been allowed to stop. The
+// parameter began is when its host began the observation that allowed it.
+func (c *Cluster) checkStop(s *server, began time.Time) {
 	leader := c.leader()
-	undisturbed := began.After(c.harmed) && began.After(c.addedByHand) // etcdctl asks for no hold
-	if leader == nil || !s.answers() || !undisturbed {
+	undisturbed := began.After(c.lastHarm) && began.After(c.addedByHand) // etcdctl ignores the restart lock
+	if leader == nil || !s.isAnswering() || !undisturbed {
 		return
 	}
 	all := voters(leader)
 	without := slices.DeleteFunc(slices.Clone(all), func(id uint64) bool { return id == s.id })
-	if c.healthy(all) >= quorum(len(all)) && c.healthy(without) < quorum(len(all)) {
-		c.fault("member %x may stop, which leaves %d healthy of %d voters", s.id, c.healthy(without), len(all))
+	if c.countHealthy(all) >= quorum(len(all)) && c.countHealthy(without) < quorum(len(all)) {
+		c.violation("member %x is allowed to stop, which leaves %d healthy of %d voters", s.id, c.countHealthy(without), len(all))
 	}
-	if c.partitionsShow() && c.mayElect(all, len(all)) && !c.mayElect(without, len(all)) {
-		c.fault("member %x may stop, and the other voters cannot form a quorum with each other", s.id)
+	if c.arePartitionsVisible() && c.canElect(all, len(all)) && !c.canElect(without, len(all)) {
+		c.violation("member %x is allowed to stop, although the other voters cannot form a quorum with each other", s.id)
 	}
 }
 
-// mayElect reports whether one of these servers reaches a quorum of so many voters among them.
-func (c *Cluster) mayElect(ids []uint64, voters int) bool {
-	some := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.healthy() || !slices.Contains(ids, s.id) })
+// canElect reports whether one of the healthy servers in ids reaches enough of them to form a quorum of the given
+// number of voters.
+func (c *Cluster) canElect(ids []uint64, voters int) bool {
+	some := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.isHealthy() || !slices.Contains(ids, s.id) })
 	return slices.ContainsFunc(some, func(candidate *server) bool {
 		reached := slices.DeleteFunc(slices.Clone(some), func(s *server) bool { return !c.linked(candidate.url, s.url) })
 		return len(reached) >= quorum(voters)
 	})
 }
 
-// partitionsShow reports whether a host can know which members cannot reach each other. It cannot read
-// the connections of a member that it does not reach, and infers them only if firewalls are the only fault.
-func (c *Cluster) partitionsShow() bool {
-	return len(c.unseen) == 0 && !c.lied && (len(c.closed) == 0 || len(c.broken) == 0)
+// arePartitionsVisible reports whether a host can know which members cannot reach each other. A host cannot read the
+// connections of a member that it does not reach, and can infer them only if firewalls are the only fault.
+func (c *Cluster) arePartitionsVisible() bool {
+	hasFirewallsAndBrokenLinks := len(c.firewalled) > 0 && len(c.brokenLinks) > 0
+	return len(c.hidden) == 0 && !c.hadLiar && !hasFirewallsAndBrokenLinks
 }
 
 // votersAfter returns the voters after a change.
@@ -135,58 +138,67 @@ func votersAfter(before []uint64, change etcd.ConfChange) []uint64 {
 	return after
 }
 
-// watchRemoval wants fresh evidence for the whole of -dead-after. No evidence is newer than the
-// last observation: a member may come back while that lasts. Only the command leave
-// removes a member without evidence.
-func (j *judge) watchRemoval(s *server, id uint64, by changer) {
-	m, own := s.listedAs(id), s.c.at(by.host)
-	if m == nil || by.leaves && (slices.Contains(m.PeerURLs, by.host) || own != nil && own.id == id) {
+// checkRemoval checks that a removed member was not caught up for all of --dead-after, and that the host has observed
+// the cluster since its previous removal. The time is counted back from the host's last observation, because the host
+// cannot notice a member that returns during or after it. A host that is leaving needs no evidence to remove its own
+// member.
+func (j *judge) checkRemoval(s *server, id uint64, by changer) {
+	m, own := s.listedMember(id), s.c.serverAt(by.host)
+	if m == nil {
 		return
 	}
-	if since := by.looked.Sub(j.followedAt(id, by.began)); since < by.deadAfter-2*tick {
-		j.fault("member %x was removed, which followed the log %s before", id, since)
+	hasMemberData := own != nil && own.id == id
+	isOwnMember := slices.Contains(m.PeerURLs, by.host) || hasMemberData
+	if by.isLeaving && isOwnMember {
+		return
 	}
-	if by.before.After(by.looked) {
-		j.fault("member %x was removed on the observation of an earlier removal", id)
+	if since := by.observeEnd.Sub(j.lastCaughtUpAsOf(id, by.observeStart)); since < by.deadAfter-2*tick {
+		j.violation("member %x was removed, although it was caught up %s earlier", id, since)
+	}
+	if by.previousRemoval.After(by.observeEnd) {
+		j.violation("member %x was removed although its host has not observed the cluster since the previous removal", id)
 	}
 }
 
-// followedAt returns when a member last had the whole log, before the first pause that was not over
-// at a time.
-func (j *judge) followedAt(id uint64, at time.Time) time.Time {
-	for _, gap := range j.resumed[id] {
+// lastCaughtUpAsOf returns when a member was last caught up, as a host that began to observe at the given time could
+// know it. If a gap of the member ended after that time, the result is the start of that gap.
+func (j *judge) lastCaughtUpAsOf(id uint64, at time.Time) time.Time {
+	for _, gap := range j.gaps[id] {
 		if gap.to.After(at) {
 			return gap.from
 		}
 	}
-	return j.followed[id]
+	return j.lastCaughtUp[id]
 }
 
-// watchArchive wants that a host keeps the data of a member of the cluster, unless its operator
-// confirms that it goes.
-func (h *host) watchArchive(s *server) {
+// checkArchive checks that a host does not archive the data of a current member, unless its operator has confirmed
+// that.
+func (h *host) checkArchive(s *server) {
 	if s == nil || h.policy.Consents {
 		return
 	}
 	leader := h.c.leader()
-	listed := leader != nil && leader.cluster == s.cluster && leader.listedAs(s.id) != nil
-	if listed || !h.c.gone[s.id] && !h.disk().Unused {
-		h.c.fault("the data of member %x is archived, and no change has removed it", s.id)
+	listed := leader != nil && leader.cluster == s.cluster && leader.listedMember(s.id) != nil
+	isUsedAndNotRemoved := func() bool { return !h.c.removedMembers[s.id] && !h.disk().Unused }
+	if listed || isUsedAndNotRemoved() {
+		h.c.violation("the data of member %x is archived, although the member was never removed", s.id)
 	}
 }
 
-// watchRefusal wants that a host is refused for good for a member that runs elsewhere only if one
-// does, or a liar says so. No history has two servers of one member, or two at one address.
-func (h *host) watchRefusal(plan joiner.Plan) {
-	if (plan.Reason == joiner.OwnURLsInUse || plan.Reason == joiner.DataElsewhere) && !h.c.lied && !h.troubled {
-		h.c.fault("a host is refused for good: %s", plan.Text)
+// checkRefusal checks that a host is not refused permanently on the grounds that its member runs elsewhere. No
+// history has two servers for one member or at one address, so only the liar or a problem of the host can justify
+// that refusal.
+func (h *host) checkRefusal(plan joiner.Plan) {
+	seemsToRunElsewhere := plan.Reason == joiner.OwnURLsInUse || plan.Reason == joiner.DataElsewhere
+	if seemsToRunElsewhere && !h.c.hadLiar && !h.hasTrouble {
+		h.c.violation("a host is refused permanently: %s", plan.Text)
 	}
 }
 
-// compare wants one history: all members apply the same entries. Two clusters that take
-// writes apply different ones, also if they have the same ID. One that is being recovered takes
-// none yet.
-func (j *judge) compare(s *server, e etcd.Entry) {
+// checkEntry checks that all members apply the same entries. Two clusters that both accept writes apply different
+// entries, even if they have the same ID. A server that is being recovered is exempt, because it does not accept
+// writes yet.
+func (j *judge) checkEntry(s *server, e etcd.Entry) {
 	if s.disk.recovery != nil {
 		return
 	}
@@ -194,27 +206,27 @@ func (j *judge) compare(s *server, e etcd.Entry) {
 	case !known:
 		j.applied[e.Index] = entry{s.cluster, e.Term, e.Data}
 	case was.cluster != s.cluster || was.term != e.Term || !bytes.Equal(was.data, e.Data):
-		j.fault("two clusters take writes: member %x of cluster %s applied another entry %d (term %d) than cluster %s (term %d)", s.id, s.cluster, e.Index, e.Term, was.cluster, was.term)
+		j.violation("two clusters accept writes: member %x of cluster %s applied an entry %d (term %d) that differs from the one of cluster %s (term %d)", s.id, s.cluster, e.Index, e.Term, was.cluster, was.term)
 	}
 }
 
-// founds wants one cluster for a token, whichever hosts found it, and when.
-func (j *judge) founds(cluster joiner.ID) {
+// checkBootstrap checks that a token leads to only one cluster, no matter which hosts bootstrap it and when.
+func (j *judge) checkBootstrap(cluster joiner.ID) {
 	if j.cluster != 0 && j.cluster != cluster {
-		j.fault("the hosts of one token found clusters %s and %s", j.cluster, cluster)
+		j.violation("the hosts of one token bootstrapped two clusters, %s and %s", j.cluster, cluster)
 	}
 	j.cluster = cluster
 }
 
-// forgive accepts that a recovery goes on with the log of one disk, without the entries that
-// only the others had.
-func (j *judge) forgive(d *disk) {
+// acceptRecovery makes the log on disk d the reference, because a recovery continues from it. Entries that only other
+// members had are forgotten, and the membership changes that d has not applied yet are not checked.
+func (j *judge) acceptRecovery(d *disk) {
 	for _, e := range d.unapplied() {
 		if e.Type == etcd.EntryConfChange {
 			change, _ := readChange(e)
-			j.judged[change.ID] = true
+			j.checkedChanges[change.ID] = true
 			if change.Type == etcd.ConfChangeRemoveNode {
-				j.gone[change.NodeID] = true
+				j.removedMembers[change.NodeID] = true
 			}
 		}
 	}
@@ -228,12 +240,13 @@ func (j *judge) forgive(d *disk) {
 // seconds returns the time since the start of the history.
 func (j *judge) seconds() float64 { return j.elapsed.Seconds() }
 
-func (j *judge) fault(format string, args ...any) {
-	j.faults = append(j.faults, fmt.Sprintf(format, args...)+fmt.Sprintf(", at %.3f", j.seconds()))
+// violation records the violation of a rule, with the virtual time.
+func (j *judge) violation(format string, args ...any) {
+	j.violations = append(j.violations, fmt.Sprintf(format, args...)+fmt.Sprintf(", at %.3f", j.seconds()))
 }
 
 func voters(s *server) (ids []uint64) {
-	for _, m := range s.list() {
+	for _, m := range s.memberList() {
 		if !m.Learner {
 			ids = append(ids, uint64(m.ID))
 		}
@@ -241,23 +254,26 @@ func voters(s *server) (ids []uint64) {
 	return ids
 }
 
-func (c *Cluster) healthy(ids []uint64) (n int) {
+func (c *Cluster) countHealthy(ids []uint64) (n int) {
 	for _, id := range ids {
-		if s := c.byID(id); s != nil && s.healthy() {
+		if s := c.byID(id); s != nil && s.isHealthy() {
 			n++
 		}
 	}
 	return n
 }
 
-// healthy reports whether a server serves, on the larger side of the network, and reaches the
-// leader.
-func (s *server) healthy() bool {
+// isHealthy reports whether a server answers, is on the larger side of any partition, and reaches the leader if there
+// is one.
+func (s *server) isHealthy() bool {
 	leader := s.c.leader()
-	return s.answers() && !s.c.isCut(s.url) && !s.c.far[s.url] && (leader == nil || s.c.linked(s.url, leader.url))
+	if !s.isAnswering() || s.c.isIsolated(s.url) || s.c.minoritySide[s.url] {
+		return false
+	}
+	return leader == nil || s.c.linked(s.url, leader.url)
 }
 
 // allHealthy returns the healthy servers.
 func (c *Cluster) allHealthy() []*server {
-	return slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.healthy() })
+	return slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return !s.isHealthy() })
 }

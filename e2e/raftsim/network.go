@@ -10,84 +10,94 @@ import (
 )
 
 const (
-	lossPercent  = 2
-	delayPercent = 5  // of the messages come a tick later
-	slowPercent  = 90 // of the snapshots do
+	lossPercent         = 2  // of the messages are lost
+	delayPercent        = 5  // of the messages are delayed by a tick
+	slowSnapshotPercent = 90 // of the snapshots are delayed by a tick, or lost
 )
 
-func (c *Cluster) send(mail []etcd.Message) { c.mail = append(c.mail, mail...) }
+func (c *Cluster) send(mail []etcd.Message) { c.inFlight = append(c.inFlight, mail...) }
 
-// deliver delivers the messages in a random order, and those that follow from them.
+// deliver delivers the messages in flight in random order, including the messages that are sent in response. It loses
+// or delays some of them.
 func (c *Cluster) deliver() {
-	later := c.late[:0]
-	for budget := 2000; len(c.mail) > 0 && budget > 0; budget-- {
-		i := c.random.IntN(len(c.mail))
-		m := c.mail[i]
-		c.mail[i] = c.mail[len(c.mail)-1]
-		c.mail = c.mail[:len(c.mail)-1]
+	later := c.delayBuffer[:0]
+	for budget := 2000; len(c.inFlight) > 0 && budget > 0; budget-- {
+		i := c.random.IntN(len(c.inFlight))
+		m := c.inFlight[i]
+		c.inFlight[i] = c.inFlight[len(c.inFlight)-1]
+		c.inFlight = c.inFlight[:len(c.inFlight)-1]
 		switch chance := c.random.IntN(100); {
-		case m.Type == etcd.MsgSnap && c.hangs(m.From): // it goes on with that later
+		case m.Type == etcd.MsgSnap && c.isFrozen(m.From): // it goes on with that later
 			later = append(later, m)
 		case c.reliable:
-			c.arrived(&m, c.handOver(&m))
+			c.reportDelivery(&m, c.handOver(&m))
 		case chance < lossPercent:
-			c.arrived(&m, false)
-		case chance < lossPercent+delayPercent, m.Type == etcd.MsgSnap && chance < slowPercent:
+			c.reportDelivery(&m, false)
+		case chance < lossPercent+delayPercent, m.Type == etcd.MsgSnap && chance < slowSnapshotPercent:
 			later = append(later, m)
 		default:
-			c.arrived(&m, c.handOver(&m))
+			c.reportDelivery(&m, c.handOver(&m))
 		}
 	}
-	c.mail, c.late = append(c.mail, later...), later
+	c.inFlight, c.delayBuffer = append(c.inFlight, later...), later
 }
 
-// hangs reports whether a member is frozen.
-func (c *Cluster) hangs(id uint64) bool {
+// isFrozen reports whether a member is frozen.
+func (c *Cluster) isFrozen(id uint64) bool {
 	s := c.byID(id)
-	return s != nil && s.runs() && s.frozen
+	return s != nil && s.isRunning() && s.frozen
 }
 
-// handOver gives a message to its server, if it can be reached. A server takes none of a member
-// whose removal it knows.
+// handOver passes a message to its recipient, and reports whether that was possible. A server rejects messages from a
+// member that it knows to be removed.
 func (c *Cluster) handOver(m *etcd.Message) bool {
 	from, to := c.byID(m.From), c.byID(m.To)
-	if to == nil || !to.answers() || from == nil || from.cluster != to.cluster || !c.linked(from.url, to.url) || !from.finds(to) && !to.finds(from) || c.gone[m.From] && to.members.IsIDRemoved(types.ID(m.From)) {
+	if to == nil || !to.isAnswering() || from == nil || from.cluster != to.cluster || !c.linked(from.url, to.url) {
 		return false
 	}
-	if m.Type == etcd.MsgSnap && c.isClosed(to.url) { // a snapshot needs a connection of its own
+	neitherKnowsAddress := !from.knowsAddressOf(to) && !to.knowsAddressOf(from)
+	if neitherKnowsAddress {
 		return false
 	}
-	defer to.crash()
+	senderKnownAsRemoved := c.removedMembers[m.From] && to.members.IsIDRemoved(types.ID(m.From))
+	if senderKnownAsRemoved {
+		return false
+	}
+	if m.Type == etcd.MsgSnap && c.isFirewalled(to.url) { // a snapshot needs a connection of its own
+		return false
+	}
+	defer to.recoverPanic()
 	_ = to.node.Step(*m)
 	to.work()
 	return true
 }
 
-// removed reports whether another member has removed the one of the server.
-func (s *server) removed() bool { return s.removedBy(func(*server) bool { return true }) }
+// isRemoved reports whether a server that this one can reach has applied its removal.
+func (s *server) isRemoved() bool { return s.isRemovedAccordingTo(func(*server) bool { return true }) }
 
-// told reports whether the server learns that. It asks those that it lists, and etcd then ends.
-func (s *server) told() bool {
-	return s.c.gone[s.id] && s.removedBy(func(o *server) bool { return s.members.Member(types.ID(o.id)) != nil })
+// learnsOfRemoval reports whether the server finds out that it has been removed, which makes etcd exit. It can learn
+// that only from the members that it lists.
+func (s *server) learnsOfRemoval() bool {
+	return s.c.removedMembers[s.id] && s.isRemovedAccordingTo(func(o *server) bool { return s.members.Member(types.ID(o.id)) != nil })
 }
 
-func (s *server) removedBy(some func(*server) bool) bool {
+func (s *server) isRemovedAccordingTo(asks func(*server) bool) bool {
 	return slices.ContainsFunc(s.c.servers, func(o *server) bool {
-		return o.answers() && s.c.linked(o.url, s.url) && o.members.IsIDRemoved(types.ID(s.id)) && some(o)
+		return o.isAnswering() && s.c.linked(o.url, s.url) && o.members.IsIDRemoved(types.ID(s.id)) && asks(o)
 	})
 }
 
-// arrived tells the sender what became of a message, as rafthttp does.
-func (c *Cluster) arrived(m *etcd.Message, there bool) {
-	if there && m.Type != etcd.MsgSnap {
+// reportDelivery tells the sender whether a message was delivered, as rafthttp does.
+func (c *Cluster) reportDelivery(m *etcd.Message, delivered bool) {
+	if delivered && m.Type != etcd.MsgSnap {
 		return
 	}
 	from := c.byID(m.From)
-	if from == nil || !from.answers() {
+	if from == nil || !from.isAnswering() {
 		return
 	}
 	switch {
-	case m.Type == etcd.MsgSnap && there:
+	case m.Type == etcd.MsgSnap && delivered:
 		from.node.ReportSnapshot(m.To, etcd.SnapshotFinish)
 	case m.Type == etcd.MsgSnap:
 		from.node.ReportSnapshot(m.To, etcd.SnapshotFailure)
@@ -97,80 +107,90 @@ func (c *Cluster) arrived(m *etcd.Message, there bool) {
 	from.work()
 }
 
-// finds reports whether a server lists another one where it is. One of the two must: it connects,
-// and both use the connection.
-func (s *server) finds(other *server) bool {
+// knowsAddressOf reports whether the server has the current peer URL of another server. It is enough if one of two
+// servers knows the other's address, because both use the connection that it opens.
+func (s *server) knowsAddressOf(other *server) bool {
 	if !other.moved {
 		return true
 	}
-	m := s.listedAs(other.id)
+	m := s.listedMember(other.id)
 	return m == nil || slices.Contains(m.PeerURLs, other.url)
 }
 
-// cutOff takes the whole network from a host.
-func (c *Cluster) cutOff(url string) {
-	if !c.isCut(url) {
-		c.cut[url] = c.now
+// isolate disconnects a host from the network.
+func (c *Cluster) isolate(url string) {
+	if !c.isIsolated(url) {
+		c.isolated[url] = c.now
 	}
 }
 
-func (c *Cluster) isCut(url string) bool { return !c.cut[url].IsZero() }
+func (c *Cluster) isIsolated(url string) bool { return !c.isolated[url].IsZero() }
 
-// parted reports whether any two hosts do not reach each other.
-func (c *Cluster) parted() bool { return len(c.cut)+len(c.far)+len(c.broken)+len(c.closed) > 0 }
+// hasNetworkFault reports whether there is an isolated host, a partition, a broken link or a firewall.
+func (c *Cluster) hasNetworkFault() bool {
+	return len(c.isolated)+len(c.minoritySide)+len(c.brokenLinks)+len(c.firewalled) > 0
+}
 
-// linked reports whether the servers of two hosts can exchange messages. One of them must be able to connect.
+// linked reports whether the servers of two hosts can exchange messages. It is enough that one of them can connect to
+// the other.
 func (c *Cluster) linked(one, other string) bool {
-	return !c.parted() || c.connects(one, other) || c.connects(other, one)
+	return !c.hasNetworkFault() || c.hasConnection(one, other) || c.hasConnection(other, one)
 }
 
 // routed reports whether packets get from one host to another, and back.
 func (c *Cluster) routed(one, other string) bool {
-	return !c.isCut(one) && !c.isCut(other) && c.far[one] == c.far[other] && !c.broken[link{one, other}] && !c.broken[link{other, one}]
+	return !c.isIsolated(one) && !c.isIsolated(other) && c.minoritySide[one] == c.minoritySide[other] && !c.brokenLinks[link{one, other}] && !c.brokenLinks[link{other, one}]
 }
 
-func (c *Cluster) isClosed(url string) bool { return !c.closed[url].IsZero() }
+func (c *Cluster) isFirewalled(url string) bool { return !c.firewalled[url].IsZero() }
 
-// accepts reports whether a new connection gets from one host to another.
-func (c *Cluster) accepts(from, to string) bool {
-	return !c.parted() || (c.routed(from, to) && (from == to || !c.isClosed(to)))
-}
-
-// connects reports whether the server of one host has a connection to that of another. A firewall
-// keeps those that are older than itself.
-func (c *Cluster) connects(from, to string) bool {
-	if c.accepts(from, to) {
+// canConnect reports whether one host can open a new connection to another.
+func (c *Cluster) canConnect(from, to string) bool {
+	if !c.hasNetworkFault() {
 		return true
 	}
-	ranBefore := func(s *server) bool { return s != nil && s.since.Before(c.closed[to]) }
-	return c.routed(from, to) && ranBefore(c.at(from)) && ranBefore(c.at(to))
+	passesFirewall := from == to || !c.isFirewalled(to)
+	return c.routed(from, to) && passesFirewall
 }
 
-// connections returns what etcd_network_active_peers says on a server. It shows a broken link at once,
-// which a real etcd does only if its connection is closed or reset.
+// hasConnection reports whether the server of one host has a connection to the server of another. A firewall does not
+// break connections that were established before it went up.
+func (c *Cluster) hasConnection(from, to string) bool {
+	if c.canConnect(from, to) {
+		return true
+	}
+	ranBefore := func(s *server) bool { return s != nil && s.startedAt.Before(c.firewalled[to]) }
+	return c.routed(from, to) && ranBefore(c.serverAt(from)) && ranBefore(c.serverAt(to))
+}
+
+// connections returns the metric etcd_network_active_peers of a server. A broken link shows immediately, whereas a
+// real etcd notices immediately only if its connection is closed or reset.
 func (s *server) connections() map[joiner.ID]bool {
 	active := map[joiner.ID]bool{}
-	for _, m := range s.list() {
+	for _, m := range s.memberList() {
 		if to := s.c.byID(uint64(m.ID)); to != s {
-			active[m.ID] = to != nil && to.runs() && s.finds(to) && s.c.connects(s.url, to.url)
+			active[m.ID] = to != nil && to.isRunning() && s.knowsAddressOf(to) && s.c.hasConnection(s.url, to.url)
 		}
 	}
 	return active
 }
 
-// cutNoticed is how long the leader takes to notice that a member gets no packets.
-const cutNoticed = 75 * time.Second
+// isolationNoticeDelay is how long the leader takes to notice that a member receives no packets.
+const isolationNoticeDelay = 75 * time.Second
 
-// activeSince returns since when a server has a connection to another one, zero for none
-// (rafthttp, Transporter). A frozen or unreachable one still counts. Only the leader sends
-// enough to notice a cut.
+// activeSince returns since when the server has been connected to a member, or the zero time if it is not (rafthttp,
+// Transporter). A frozen or unreachable member still counts as connected. Only the leader sends enough data to notice
+// that a member is isolated.
 func (s *server) activeSince(id types.ID) time.Time {
 	to := s.c.byID(uint64(id))
-	if to == nil || !to.runs() || s.leads() && s.c.isCut(to.url) && s.c.now.Sub(s.c.cut[to.url]) >= cutNoticed {
+	noticedCutOff := func() bool {
+		return s.isLeader() && s.c.isIsolated(to.url) && s.c.now.Sub(s.c.isolated[to.url]) >= isolationNoticeDelay
+	}
+	if to == nil || !to.isRunning() || noticedCutOff() {
 		return time.Time{}
 	}
-	if to.since.After(s.since) {
-		return to.since
+	if to.startedAt.After(s.startedAt) {
+		return to.startedAt
 	}
-	return s.since
+	return s.startedAt
 }

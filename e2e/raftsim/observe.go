@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// answer is what a host hears from one address.
+// answer is the response that a host gets from one address.
 type answer struct {
 	joiner.Testimony
 	learner bool
@@ -23,28 +23,28 @@ var (
 	release = etcd.Release.String()
 )
 
-// Observe implements joiner.World. It asks all servers that it knows at once, as etcdapi does,
-// and waits a second at most.
+// Observe implements joiner.World. Like etcdapi, it asks all servers that the host knows in parallel, and waits at
+// most a second for their answers.
 func (h *host) Observe(context.Context) (joiner.Observation, error) {
-	defer h.c.follow()
-	h.began, h.news = h.c.now, h.c.news()
+	defer h.c.syncTime()
+	h.observeStart, h.lastWakeState = h.c.now, h.c.wakeState()
 	h.discovery = h.discover().After(h.discovery)
 	o := joiner.Observation{Disk: h.disk(), Discovery: h.discovery, Elapsed: joiner.Duration(h.c.now.Sub(h.started))}
-	o.EtcdVersion, _ = h.c.etcdOf(h.policy.PeerURLs[0])
-	o.Contacts, o.Named = len(h.c.servers), h.named()
-	h.asked = h.known(o)
+	o.EtcdVersion, _ = h.c.installedEtcd(h.policy.PeerURLs[0])
+	o.Contacts, o.Named = len(h.c.servers), h.countConfigured()
+	h.asked = h.knownServers(o)
 	all := h.ask(h.asked)
 	h.answers = all
-	newest := h.follow(all)
+	newest := h.forceEntry(all)
 	h.pause(time.Duration(h.c.random.IntN(200)) * time.Millisecond) // keys and progress are read later
-	h.looked = h.c.now
-	all = append(all, h.lies(all, o)...)
+	h.observeEnd = h.c.now
+	all = append(all, h.liarAnswers(all, o)...)
 	beliefs, disputes := joiner.Believe(testimonies(all), o.Disk.Members, o.Discovery)
 	o.Disputes = disputes
-	clear(h.reporters)
+	clear(h.witnesses)
 	for _, b := range beliefs {
-		h.reporters[b.Cluster] = reporters(b, all)
-		o.Clusters = append(o.Clusters, h.cluster(b, all, newest, h.began))
+		h.witnesses[b.Cluster] = witnessAnswers(b, all)
+		o.Clusters = append(o.Clusters, h.observedCluster(b, all, newest, h.observeStart))
 	}
 	o.Views, o.Recoveries = h.views(all, beliefs), h.recoveries(all, o.Disk)
 	if o.Disk.State == joiner.DiskFresh && o.Discovery.Kind != "" && len(beliefs) == 0 {
@@ -53,91 +53,95 @@ func (h *host) Observe(context.Context) (joiner.Observation, error) {
 	if h.policy.Restore != nil {
 		o.Sightings = h.survey(h.policy.FormerMembers(o.Disk))
 	}
-	if t := h.c.troubles[h.policy.PeerURLs[0]]; t.sees != nil {
-		return changedBy(t.sees, o), nil
+	if t := h.c.troubles[h.policy.PeerURLs[0]]; t.observation != nil {
+		return modifiedCopy(t.observation, o), nil
 	}
 	return o, nil
 }
 
-// unanswered returns the peer ports that hang or cannot be reached. Only a founder weighs them.
+// unanswered returns the peer ports that hang or cannot be reached. Only a host that may bootstrap takes them into
+// account.
 func (h *host) unanswered() (list []joiner.Failure) {
 	for _, s := range h.asked {
-		if reached := h.reaches(s); !reached || s.runs() && s.frozen {
+		reached := h.reaches(s)
+		hangs := s.isRunning() && s.frozen
+		if !reached || hangs {
 			list = append(list, joiner.Failure{URL: s.url, Error: errTimeout.Error(), Hangs: reached, Unreached: !reached})
 		}
 	}
 	return list
 }
 
-// changedBy returns a changed copy. Only that is allocated, and not each value that may be changed.
-func changedBy[T any](change func(*T), v T) T {
+// modifiedCopy returns a copy of v to which change has been applied. Taking the address here and not in the caller
+// means that the value is allocated on the heap only when it is really changed.
+func modifiedCopy[T any](change func(*T), v T) T {
 	change(&v)
 	return v
 }
 
-// ask asks servers, and returns the answers. One that ends or freezes before it has confirmed its
-// list with a quorum has answered all the same.
+// ask asks the servers for their member lists. If a server exits or freezes before a quorum has confirmed its list,
+// the unconfirmed list is still returned as its answer.
 func (h *host) ask(some []*server) (all []answer) {
 	asked := make([]question, 0, len(some))
 	for _, s := range some {
-		if s.answers() && h.reaches(s) {
-			asked = append(asked, question{s.read(), s.url, s.node})
+		if s.isAnswering() && h.reaches(s) {
+			asked = append(asked, question{s.startRead(), s.url, s.node})
 		}
 	}
-	h.until(time.Second, func() bool { return answered(asked) == len(asked) })
+	h.waitUntil(time.Second, func() bool { return countAnswered(asked) == len(asked) })
 	all = make([]answer, 0, len(asked))
 	for _, q := range asked {
-		s, status := q.of, q.node.BasicStatus()
+		s, status := q.server, q.node.BasicStatus()
 		all = append(all, answer{from: s, learner: s.isLearner(), Testimony: joiner.Testimony{
-			URL: addresses[numberOf(q.url)].client, Cluster: s.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(status.Lead), Term: status.Term,
-			Members: s.list(), Alone: !q.ended(), Verified: h.c.tls, Bars: s.disk.keys.bars(), Named: h.names(q.url), For: addresses[numberOf(q.url)].peers,
+			URL: addresses[hostNumber(q.url)].client, Cluster: s.cluster, Member: joiner.ID(s.id), Leader: joiner.ID(status.Lead), Term: status.Term,
+			Members: s.memberList(), Alone: !q.poll(), Verified: h.c.tls, Bars: s.disk.keys.excludedMembers(), Named: h.isConfigured(q.url), For: addresses[hostNumber(q.url)].peers,
 		}})
 	}
 	return all
 }
 
-// question is a read of the list of a server, which may move or end meanwhile.
+// question is a pending request for the member list of a server. It keeps the server's URL and raft node, because the
+// server may move or exit before it answers.
 type question struct {
-	read
+	linearizableRead
 	url  string
 	node *etcd.Node
 }
 
-func answered(asked []question) (n int) {
+func countAnswered(asked []question) (n int) {
 	for i := range asked {
-		if asked[i].ended() {
+		if asked[i].poll() {
 			n++
 		}
 	}
 	return n
 }
 
-// followTime is how long the logs of healthy members may take to follow (etcdapi).
-const followTime = 700 * time.Millisecond
+// catchUpTimeout is how long a healthy member may take to receive a new entry, as in etcdapi.
+const catchUpTimeout = 700 * time.Millisecond
 
-// follow does what each observation does on a real cluster: it lists the alarms, which adds an
-// entry to the log, and waits until the members that answer have it. So the logs of the living
-// grow, and that of a dead member stands still. It returns the entry that a healthy member has, or
-// zero if the alarms cannot be listed. All this is left out while every member answers, when nothing
-// depends on it.
-func (h *host) follow(all []answer) (newest uint64) {
-	i := slices.IndexFunc(all, func(a answer) bool { return a.Leader == a.Member && a.from.leads() })
+// forceEntry does what each observation of a real cluster does: it lists the alarms, which appends an entry to the
+// log, and waits until the members that answer have applied it. The logs of live members therefore grow, while the
+// log of a dead member does not. It returns the index that a healthy member has reached, or zero if the alarms cannot
+// be listed. If every member answers and no link is broken, nothing depends on the new entry, so it is skipped.
+func (h *host) forceEntry(all []answer) (newest uint64) {
+	i := slices.IndexFunc(all, func(a answer) bool { return a.Leader == a.Member && a.from.isLeader() })
 	if i < 0 {
 		return 0
 	}
 	leader := all[i].from
-	if len(h.c.broken) == 0 && allAnswer(all[i].Members, all) {
+	if len(h.c.brokenLinks) == 0 && allAnswer(all[i].Members, all) {
 		return leader.node.BasicStatus().Commit
 	}
-	if leader.node.Propose(number(h.c.propose(func(*server) error { return nil }))) != nil {
+	if leader.node.Propose(encodeNumber(h.c.newProposal(func(*server) error { return nil }))) != nil {
 		return 0
 	}
 	leader.work()
 	last, err := leader.disk.LastIndex()
 	must(err)
-	has := func(a answer) bool { return !a.from.answers() || a.from.disk.applied >= last }
-	h.until(followTime, func() bool { return !slices.ContainsFunc(all, func(a answer) bool { return !has(a) }) })
-	if leader.answers() && leader.node.BasicStatus().Commit >= last {
+	isDone := func(a answer) bool { return !a.from.isAnswering() || a.from.disk.applied >= last }
+	h.waitUntil(catchUpTimeout, func() bool { return !slices.ContainsFunc(all, func(a answer) bool { return !isDone(a) }) })
+	if leader.isAnswering() && leader.node.BasicStatus().Commit >= last {
 		return last
 	}
 	return 0
@@ -152,44 +156,44 @@ func allAnswer(members []joiner.Member, all []answer) bool {
 	return true
 }
 
-// reporters returns the answers of the witnesses of a list, that of the leader first.
-func reporters(b joiner.Belief, all []answer) []*answer {
-	word := make([]*answer, 0, len(b.Word))
+// witnessAnswers returns the answers of the witnesses of an accepted member list, with the leader's answer first.
+func witnessAnswers(b joiner.Belief, all []answer) []*answer {
+	witnesses := make([]*answer, 0, len(b.Word))
 	for i := range all {
 		if a := &all[i]; !a.Peer && slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.Member == a.Member && w.URL == a.URL }) {
-			word = append(word, a)
+			witnesses = append(witnesses, a)
 		}
 	}
-	slices.SortStableFunc(word, func(x, y *answer) int { return compare(x.Member != b.Leader, y.Member != b.Leader) })
-	return word
+	slices.SortStableFunc(witnesses, func(x, y *answer) int { return falseFirst(x.Member != b.Leader, y.Member != b.Leader) })
+	return witnesses
 }
 
-// known returns the servers that the host knows. The administrator names all of them, or those
-// that there were at first. A token leads to those that registered. They lead to the members that
-// they list.
-func (h *host) known(o joiner.Observation) []*server {
-	if h.c.registry == nil && h.c.first == 0 {
+// knownServers returns the servers whose addresses the host knows. It starts from the configured addresses, which are
+// those of all servers or of the original hosts, or from the registrations of the token. Then it adds the members
+// that its own data and these servers list.
+func (h *host) knownServers(o joiner.Observation) []*server {
+	if h.c.registry == nil && h.c.staleHostCount == 0 {
 		return h.c.servers
 	}
 	var hosts [len(addresses)]bool
-	hosts[numberOf(h.policy.PeerURLs[0])] = true
-	for i := range h.c.first {
+	hosts[hostNumber(h.policy.PeerURLs[0])] = true
+	for i := range h.c.staleHostCount {
 		hosts[i+1] = true
 	}
 	for _, e := range o.Discovery.Entries {
 		_, url, _ := strings.Cut(e.Value, "=")
 		url, _, _ = strings.Cut(url, ",")
-		hosts[numberOf(url)] = true
+		hosts[hostNumber(url)] = true
 	}
-	unknown := func(s *server) bool { return !hosts[numberOf(s.url)] }
+	unknown := func(s *server) bool { return !hosts[hostNumber(s.url)] }
 	if !slices.ContainsFunc(h.c.servers, unknown) {
 		return h.c.servers
 	}
 	add := func(list []joiner.Member) {
 		for i := range list {
-			hosts[numberOf(list[i].PeerURLs[0])] = true
+			hosts[hostNumber(list[i].PeerURLs[0])] = true
 			for _, u := range list[i].ClientURLs {
-				hosts[numberOf(u)] = true
+				hosts[hostNumber(u)] = true
 			}
 		}
 	}
@@ -198,44 +202,50 @@ func (h *host) known(o joiner.Observation) []*server {
 	}
 	for range 2 {
 		for _, s := range h.c.servers {
-			if hosts[numberOf(s.url)] && s.answers() && h.reaches(s) {
-				add(s.list())
+			if hosts[hostNumber(s.url)] && s.isAnswering() && h.reaches(s) {
+				add(s.memberList())
 			}
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(h.c.servers), unknown)
 }
 
-// named returns how many addresses the administrator names.
-func (h *host) named() int {
-	if h.c.first > 0 || h.c.registry != nil {
-		return h.c.first
+// countConfigured returns the number of addresses that the administrator has configured.
+func (h *host) countConfigured() int {
+	if h.c.staleHostCount > 0 || h.c.registry != nil {
+		return h.c.staleHostCount
 	}
 	return len(h.c.servers)
 }
 
-// names reports whether the administrator names the host with this peer URL.
-func (h *host) names(url string) bool {
-	return h.c.registry == nil && (h.c.first == 0 || numberOf(url) <= h.c.first)
+// isConfigured reports whether the administrator has configured the address of the host with this peer URL.
+func (h *host) isConfigured(url string) bool {
+	if h.c.registry != nil {
+		return false
+	}
+	return h.c.staleHostCount == 0 || hostNumber(url) <= h.c.staleHostCount
 }
 
-// testimonies leaves out the learners, which do not answer such questions.
+// testimonies returns the member lists in the answers. It omits those of learners, because a real learner does not
+// answer that request.
 func testimonies(all []answer) []joiner.Testimony {
-	said := make([]joiner.Testimony, 0, len(all))
+	list := make([]joiner.Testimony, 0, len(all))
 	for i := range all {
 		if !all[i].learner {
-			said = append(said, all[i].Testimony)
+			list = append(list, all[i].Testimony)
 		}
 	}
-	return said
+	return list
 }
 
 func (s *server) isLearner() bool { self := s.self(); return self != nil && self.Learner }
 
-// self returns the member of the server as it lists it, or nil.
-func (s *server) self() *joiner.Member { return s.listedAs(s.id) }
+// self returns the server's own entry in its member list, or nil.
+func (s *server) self() *joiner.Member { return s.listedMember(s.id) }
 
-func (s *server) listedAs(id uint64) *joiner.Member { return memberIn(s.list(), joiner.ID(id)) }
+func (s *server) listedMember(id uint64) *joiner.Member {
+	return memberIn(s.memberList(), joiner.ID(id))
+}
 
 func memberIn(list []joiner.Member, id joiner.ID) *joiner.Member {
 	for i := range list {
@@ -246,40 +256,42 @@ func memberIn(list []joiner.Member, id joiner.ID) *joiner.Member {
 	return nil
 }
 
-// views returns the lists that support no believed one.
+// views returns the member lists of the answers that support no accepted list.
 func (h *host) views(all []answer, beliefs []joiner.Belief) (list []joiner.View) {
-	var said, met []joiner.Member // most servers share one list
+	var lastList, withHealth []joiner.Member // most servers share one list
 	for i := range all {
 		a := &all[i]
-		if a.supports(beliefs) || len(beliefs) > 0 && a.learner {
+		isIgnoredLearner := len(beliefs) > 0 && a.learner
+		if a.isWitness(beliefs) || isIgnoredLearner {
 			continue
 		}
-		if len(said) == 0 || len(said) != len(a.Members) || &said[0] != &a.Members[0] {
-			said, met = a.Members, h.met(a.Members, all)
+		if len(lastList) == 0 || len(lastList) != len(a.Members) || &lastList[0] != &a.Members[0] {
+			lastList, withHealth = a.Members, h.withHealth(a.Members, all)
 		}
-		list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: met, Claims: !a.Alone, Verified: a.Verified})
+		list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: a.Named, Members: withHealth, Claims: !a.Alone, Verified: a.Verified})
 	}
 	return list
 }
 
-// supports reports whether an answer is that of a witness.
-func (a *answer) supports(beliefs []joiner.Belief) bool {
+// isWitness reports whether the answer comes from a witness of an accepted member list.
+func (a *answer) isWitness(beliefs []joiner.Belief) bool {
 	return slices.ContainsFunc(beliefs, func(b joiner.Belief) bool {
 		return slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == a.URL })
 	})
 }
 
-// met returns members with what each of them has answered.
-func (h *host) met(members []joiner.Member, all []answer) []joiner.Member {
+// withHealth returns a copy of the members, each with the health that its own answer shows.
+func (h *host) withHealth(members []joiner.Member, all []answer) []joiner.Member {
 	members = slices.Clone(members)
 	for i := range members {
-		h.meet(&members[i], all)
+		h.addHealth(&members[i], all)
 	}
 	return members
 }
 
-// cluster adds the evidence to a believed list.
-func (h *host) cluster(b joiner.Belief, all []answer, newest uint64, asked time.Time) joiner.Cluster {
+// observedCluster builds the observation of a cluster from an accepted member list. It adds the keys, and the health
+// and progress of each member.
+func (h *host) observedCluster(b joiner.Belief, all []answer, newest uint64, asked time.Time) joiner.Cluster {
 	named := 0
 	for _, w := range b.Word {
 		if w.Named {
@@ -291,54 +303,59 @@ func (h *host) cluster(b joiner.Belief, all []answer, newest uint64, asked time.
 		Leader: b.Leader, Term: b.Term, Members: slices.Clone(b.Members),
 	}
 	h.addKeys(&c)
-	h.addSilences(&c)
+	h.addDownSince(&c)
 	times := joiner.Times{Now: h.c.now, Asked: map[joiner.ID]time.Time{}}
 	for i := range c.Members {
 		times.Asked[c.Members[i].ID] = asked
-		h.meet(&c.Members[i], all)
+		h.addHealth(&c.Members[i], all)
 	}
 	h.addConnections(&c, all)
 	c.ProgressUnknown = h.addProgress(&c, newest)
 	h.ledger.Note(times, &c)
 	if h.distort != nil {
-		return changedBy(h.distort, c)
+		return modifiedCopy(h.distort, c)
 	}
 	return c
 }
 
-// addConnections adds what the members report of their peers, and which peer ports are closed to this
-// host (etcdapi, addConnections). That is left out while the network is whole, when nothing depends on it.
+// addConnections adds the connections that each member reports, and which peer ports this host cannot connect to
+// (etcdapi, addConnections). If the network has no fault, nothing depends on this, so it is skipped.
 func (h *host) addConnections(c *joiner.Cluster, all []answer) {
-	if !h.c.parted() {
+	if !h.c.hasNetworkFault() {
 		return
 	}
-	own := h.c.at(h.policy.PeerURLs[0])
-	runsHere := own != nil && own.runs() && memberIn(c.Members, joiner.ID(own.id)) != nil
+	own := h.c.serverAt(h.policy.PeerURLs[0])
+	runsHere := own != nil && own.isRunning() && memberIn(c.Members, joiner.ID(own.id)) != nil
 	for i := range c.Members {
 		m := &c.Members[i]
 		if a := answerOf(m, all); a != nil && a.from != nil {
 			m.Connections = a.from.connections()
 		}
 		s := h.c.byID(uint64(m.ID))
-		m.Health.PeerPortClosed = runsHere && s != own && (s == nil || !s.runs() || !h.reaches(s))
+		cannotConnect := s == nil || !s.isRunning() || !h.reaches(s)
+		m.Health.PeerPortClosed = runsHere && s != own && cannotConnect
 	}
 }
 
-// addKeys adds the intent and the alarm, as the leader tells them, or else all witnesses.
+// addKeys adds the locks, the pending join, the stored size and the alarm. They are read from the leader if it is a
+// witness, and otherwise from all witnesses.
 func (h *host) addKeys(c *joiner.Cluster) {
-	word := h.reporters[c.ID]
-	if word[0].Member == c.Leader {
-		word = word[:1]
+	witnesses := h.witnesses[c.ID]
+	if witnesses[0].Member == c.Leader {
+		witnesses = witnesses[:1]
 	}
-	for i, a := range word {
+	disagrees := func(s *server) bool {
+		return !isSameLock(c.Intent, s.disk.keys.membershipLock) || c.Resized != s.storedSize()
+	}
+	for i, a := range witnesses {
 		switch {
 		case a.from == nil:
 			h.c.liar.addKeys(c, h)
-		case i > 0 && (!sameIntent(c.Intent, a.from.disk.keys.intent) || c.Resized != a.from.resized()):
+		case i > 0 && disagrees(a.from):
 			c.Intent = &joiner.Intent{Unclear: "the members disagree"}
 		default:
-			c.Intent, c.PendingJoin, c.Hold = a.from.intent(), a.from.disk.keys.begun, h.checked(a.from.disk.keys.hold)
-			c.Resized = a.from.resized()
+			c.Intent, c.PendingJoin, c.Hold = a.from.membershipLock(), a.from.disk.keys.pendingJoin, h.checkRestartLock(a.from.disk.keys.restartLock)
+			c.Resized = a.from.storedSize()
 		}
 		if a.from != nil && a.from.disk.keys.alarm {
 			c.Alarms = []string{joiner.AlarmRecovery}
@@ -346,30 +363,31 @@ func (h *host) addKeys(c *joiner.Cluster) {
 	}
 }
 
-// checked returns the record of a hold, with whether its etcd has started again (etcdapi, checkRestartLock).
-func (h *host) checked(hold *joiner.Intent) *joiner.Intent {
+// checkRestartLock returns a copy of a restart lock, with Restarted set if the etcd of its member has started again
+// (etcdapi, checkRestartLock).
+func (h *host) checkRestartLock(hold *joiner.Intent) *joiner.Intent {
 	if hold == nil {
 		return nil
 	}
 	now, s := *hold, h.c.byID(uint64(hold.Member))
-	now.Restarted = s != nil && s.answers() && h.reaches(s) && s.since.UnixMilli() != hold.Process
+	now.Restarted = s != nil && s.isAnswering() && h.reaches(s) && s.startedAt.UnixMilli() != hold.Process
 	return &now
 }
 
-// survey returns what is at the peer URLs of members (etcdapi, Survey).
+// survey returns what this host finds at the peer URLs of the members (etcdapi, Survey).
 func (h *host) survey(members []joiner.Member) (seen []joiner.Sighting) {
 	for _, m := range members {
 		for _, url := range m.PeerURLs {
 			sighting := joiner.Sighting{URL: url, For: m.PeerURLs}
-			switch s := h.c.at(url); {
-			case s == nil || !s.runs() || url == h.policy.PeerURLs[0]:
+			switch s := h.c.serverAt(url); {
+			case s == nil || !s.isRunning() || url == h.policy.PeerURLs[0]:
 				continue
 			case !h.reaches(s):
 				sighting.Unreached = true
 			case s.frozen:
 				sighting.Error = errTimeout.Error()
 			default:
-				sighting.Cluster, sighting.Members = s.cluster, s.list()
+				sighting.Cluster, sighting.Members = s.cluster, s.memberList()
 			}
 			seen = append(seen, sighting)
 		}
@@ -377,38 +395,43 @@ func (h *host) survey(members []joiner.Member) (seen []joiner.Sighting) {
 	return seen
 }
 
-func sameIntent(a, b *joiner.Intent) bool {
-	return a == nil && b == nil || a != nil && b != nil && a.Revision == b.Revision
+func isSameLock(a, b *joiner.Intent) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Revision == b.Revision
 }
 
-// intent returns the intent with the time that it has left.
-func (s *server) intent() *joiner.Intent {
-	if s.disk.keys.intent == nil {
+// membershipLock returns a copy of the membership lock with its remaining time, or nil.
+func (s *server) membershipLock() *joiner.Intent {
+	if s.disk.keys.membershipLock == nil {
 		return nil
 	}
-	i := *s.disk.keys.intent
-	i.Left = joiner.Duration(max(s.disk.keys.expires.Sub(s.c.now), 1))
+	i := *s.disk.keys.membershipLock
+	i.Left = joiner.Duration(max(s.disk.keys.lockExpires.Sub(s.c.now), 1))
 	return &i
 }
 
-// meet adds what the member itself answered, or another host at its address.
-func (h *host) meet(m *joiner.Member, all []answer) {
+// addHealth fills in the health and the version of a member from the answer at its address, which may come from the
+// liar.
+func (h *host) addHealth(m *joiner.Member, all []answer) {
 	a := answerOf(m, all)
 	if url := m.PeerURLs[0]; a == nil && h.c.tls && h.c.liesAt(url) {
 		m.Health.Unclear = "x509: certificate signed by unknown authority"
 		return
 	}
 	if a == nil {
-		s := h.c.at(m.PeerURLs[0])
-		m.Health.Refused = s == nil || !s.runs() && h.reaches(s)
+		s := h.c.serverAt(m.PeerURLs[0])
+		isStoppedOnReachableHost := s != nil && !s.isRunning() && h.reaches(s)
+		m.Health.Refused = s == nil || isStoppedOnReachableHost
 		return
 	}
 	m.Health.Reached, m.Health.QuorumConfirmed, m.AddsWhileDown = a.URL, !a.Alone, true
-	if h.policy.Group { // the simulated logs have nothing of the API v2
+	if h.policy.Group { // the simulated logs contain no requests of the v2 API
 		m.Readiness = joiner.Ready
 	}
 	if a.from == nil {
-		m.Version, m.Details.Version = h.c.etcdOf(m.PeerURLs[0])
+		m.Version, m.Details.Version = h.c.installedEtcd(m.PeerURLs[0])
 	} else {
 		m.Version, m.Details = a.from.version, a.from.details()
 	}
@@ -424,10 +447,10 @@ func answerOf(m *joiner.Member, all []answer) *answer {
 	return nil
 }
 
-// details returns what the client port tells. That opens once the server has had a quorum.
+// details returns what the server reports on its client port. That port opens only after the server has had a quorum.
 func (s *server) details() joiner.Details {
 	d := joiner.Details{Version: s.release}
-	if s.runs() && s.disk.applied > s.replayed {
+	if s.isRunning() && s.disk.applied > s.replayed {
 		d.Committed, d.Applied = s.node.BasicStatus().Commit, s.disk.applied
 	}
 	return d
@@ -437,15 +460,15 @@ func isAt(m *joiner.Member, url string) bool {
 	return slices.Contains(m.ClientURLs, url) || slices.ContainsFunc(m.PeerURLs, func(u string) bool { return clientURL(u) == url })
 }
 
-// addProgress adds what the leader knows of the logs, or returns why that is not known.
+// addProgress adds what the leader knows about the log of each member. If that is not available, the result says why.
 func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
-	leader := h.reporters[c.ID][0]
+	leader := h.witnesses[c.ID][0]
 	switch {
 	case leader.Member != c.Leader:
 		return "the leader does not answer"
 	case leader.from == nil:
 		return h.c.liar.addProgress(c, newest, h.c.now)
-	case !leader.from.leads():
+	case !leader.from.isLeader():
 		return "the leader does not answer"
 	case newest == 0:
 		return "the alarms cannot be listed"
@@ -462,7 +485,8 @@ func (h *host) addProgress(c *joiner.Cluster, newest uint64) string {
 	return ""
 }
 
-// recoveries returns the marks of those that do not list the member of this host's data.
+// recoveries returns the recovery markers of the servers that have answered and do not list the member in this host's
+// data.
 func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) {
 	if d.State != joiner.DiskData {
 		return nil
@@ -472,12 +496,12 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 		if memberIn(a.Members, d.MemberID) != nil {
 			continue
 		}
-		mark := h.markOf(a)
+		mark := h.markerOf(a)
 		r := joiner.Recovery{Claims: !a.Alone, From: joiner.Witness{URL: a.URL, Member: a.Member, Verified: a.Verified, Named: a.Named, For: a.For}}
 		switch same := a.Cluster == d.ClusterID; {
 		case same && mark != nil:
 			r.Recovered = *mark
-		case !same && a.from != nil && a.from.leavesBehind(d.MemberID, d.ClusterID):
+		case !same && a.from != nil && a.from.hasExcluded(d.MemberID, d.ClusterID):
 			r.Restored, r.Barred = a.Cluster, []joiner.ID{d.MemberID}
 		default:
 			continue
@@ -490,24 +514,24 @@ func (h *host) recoveries(all []answer, d joiner.Disk) (list []joiner.Recovery) 
 	return list
 }
 
-func (h *host) markOf(a *answer) *joiner.Recovered {
+func (h *host) markerOf(a *answer) *joiner.Recovered {
 	switch {
 	case a.from != nil:
-		return a.from.disk.keys.mark
+		return a.from.disk.keys.marker
 	case h.c.liar.Marked && !a.Peer:
 		return &joiner.Recovered{Plan: "forged", Member: a.Member}
 	}
 	return nil
 }
 
-// disk returns what the data dir of the host has.
+// disk returns what elastic-etcd would read from the data directory of this host.
 func (h *host) disk() joiner.Disk {
 	record := h.c.records[h.policy.PeerURLs[0]]
-	s := h.c.at(h.policy.PeerURLs[0])
+	s := h.c.serverAt(h.policy.PeerURLs[0])
 	if s == nil {
 		return joiner.Disk{State: joiner.DiskFresh, Record: record}
 	}
-	d := joiner.Disk{State: joiner.DiskData, MemberID: joiner.ID(s.id), ClusterID: s.cluster, Members: s.list(), Running: s.runs(), Record: record}
+	d := joiner.Disk{State: joiner.DiskData, MemberID: joiner.ID(s.id), ClusterID: s.cluster, Members: s.memberList(), Running: s.isRunning(), Record: record}
 	last, err := s.disk.LastIndex()
 	must(err)
 	state, _, err := s.disk.InitialState()
@@ -528,22 +552,22 @@ func (h *host) disk() joiner.Disk {
 	return d
 }
 
-// addUnapplied adds what the end of the log says.
+// addUnapplied adds the effect of the log entries that have not been applied, and the record of a recovery.
 func (s *server) addUnapplied(d *joiner.Disk) {
-	now, next := s.disk.lists()
-	d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(m joiner.Member) bool { return !has(now, uint64(m.ID)) })
-	d.RemovalLogged = !d.Removed && has(now, s.id) && !has(next, s.id)
+	now, next := s.disk.memberLists()
+	d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(m joiner.Member) bool { return !hasMember(now, uint64(m.ID)) })
+	d.RemovalLogged = !d.Removed && hasMember(now, s.id) && !hasMember(next, s.id)
 	d.Recovery = s.recoveryRecord(now, next)
 }
 
-// recoveryRecord returns the record of a recovery with the other members that the data lists, which
-// are not known while etcd runs.
+// recoveryRecord returns the record of a recovery that has begun on this server, or nil. It adds the other members in
+// the lists, unless etcd is running, because elastic-etcd cannot read them from the data then.
 func (s *server) recoveryRecord(lists ...[]recovery.Member) *joiner.RecoveryRecord {
 	if s.disk.recovery == nil {
 		return nil
 	}
 	r := *s.disk.recovery
-	if s.runs() {
+	if s.isRunning() {
 		return &r
 	}
 	for _, m := range slices.Concat(lists...) {

@@ -8,24 +8,24 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// recovering is elastic-etcd recover apply on a host (internal/command/disaster).
-type recovering struct {
+// recoveryRun is one run of "elastic-etcd recover apply" on a host (internal/command/disaster).
+type recoveryRun struct {
 	*host
-	plan   recovery.Plan
-	starts func()        // the unit of etcd
-	serves func(*server) // gets the server before it takes writes again
+	plan         recovery.Plan
+	startUnit    func()        // starts the unit of etcd
+	beforeWrites func(*server) // called with the server before it accepts writes again
 }
 
-var errNoData = errors.New("the data dir is empty")
+var errNoData = errors.New("the data directory is empty")
 
-// run carries the plan out. It looks, decides and does one step at a time.
-func (r *recovering) run() error {
-	for start := r.c.now; r.stop.Err() == nil && r.c.now.Sub(start) < time.Minute; {
+// run executes the plan. It repeatedly observes the host, decides, and executes one step.
+func (r *recoveryRun) run() error {
+	for start := r.c.now; r.ctx.Err() == nil && r.c.now.Sub(start) < time.Minute; {
 		step, err := r.next()
 		if err == nil {
 			r.log(r.policy.Name + ": recover apply: " + string(step))
 			err = r.do(step)
-			r.take()
+			r.countStep()
 		}
 		refused := (*recovery.Refusal)(nil)
 		switch {
@@ -40,37 +40,37 @@ func (r *recovering) run() error {
 	return errTimeout
 }
 
-func (r *recovering) next() (recovery.Step, error) {
-	seen, err := r.look()
+func (r *recoveryRun) next() (recovery.Step, error) {
+	seen, err := r.observeHost()
 	if err != nil {
 		return "", err
 	}
 	return r.plan.Next(seen, r.plan.ID)
 }
 
-func (r *recovering) look() (h recovery.Host, err error) {
+func (r *recoveryRun) observeHost() (h recovery.Host, err error) {
 	r.started = r.c.now
-	o, err := r.Observe(r.stop)
+	o, err := r.Observe(r.ctx)
 	if err != nil {
 		return h, err
 	}
-	// Nothing but an archive takes a disk away while an operator recovers the cluster.
+	// No disk is lost while an operator recovers the cluster, so an empty data directory has been archived.
 	h = recovery.Host{Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, Running: o.Disk.Running, Archived: o.Disk.State == joiner.DiskFresh}
 	if o.Disk.Recovery != nil {
 		h.Begun, h.Open = o.Disk.Recovery.Plan, o.Disk.Recovery.Open()
 	}
 	if c, found := r.plan.Trusted(o); found {
-		if err := r.lookAt(c, &h); err != nil {
+		if err := r.observeCluster(c, &h); err != nil {
 			return h, err
 		}
 	}
 	if r.plan.AsksOthers(h) {
-		if h.Elsewhere, err = r.elsewhere(); err != nil {
+		if h.Elsewhere, err = r.oldClusterURL(); err != nil {
 			return h, err
 		}
 	}
 	if o.Disk.State == joiner.DiskData && !h.Running && h.Begun == "" {
-		s := r.c.at(r.policy.PeerURLs[0])
+		s := r.c.serverAt(r.policy.PeerURLs[0])
 		if s == nil {
 			return h, errNoData // it was archived meanwhile
 		}
@@ -79,22 +79,22 @@ func (r *recovering) look() (h recovery.Host, err error) {
 	return h, nil
 }
 
-func (r *recovering) lookAt(c joiner.Cluster, h *recovery.Host) error {
+func (r *recoveryRun) observeCluster(c joiner.Cluster, h *recovery.Host) error {
 	for _, m := range c.Members {
 		h.Quorum = append(h.Quorum, m.ID)
 	}
-	at, _ := r.linear(r.plan.Cluster, 0)
+	at, _ := r.serverWithQuorum(r.plan.Cluster, 0)
 	if at == nil {
 		return errUnreachable
 	}
-	if at.disk.keys.mark != nil {
-		h.Mark = at.disk.keys.mark.Plan
+	if at.disk.keys.marker != nil {
+		h.Mark = at.disk.keys.marker.Plan
 	}
 	return nil
 }
 
-// elsewhere returns the address at which the cluster is served without this recovery.
-func (r *recovering) elsewhere() (at string, err error) {
+// oldClusterURL returns an address at which the cluster still runs without this recovery, or "".
+func (r *recoveryRun) oldClusterURL() (at string, err error) {
 	s, found := r.plan.Former(nil).MayRun(r.survey(r.plan.Others(nil)))
 	if found && s.Cluster == 0 {
 		return "", errTimeout
@@ -102,30 +102,30 @@ func (r *recovering) elsewhere() (at string, err error) {
 	return s.URL, nil
 }
 
-func (r *recovering) do(step recovery.Step) error {
-	s := r.c.at(r.policy.PeerURLs[0])
+func (r *recoveryRun) do(step recovery.Step) error {
+	s := r.c.serverAt(r.policy.PeerURLs[0])
 	switch step {
 	case recovery.Prepare:
-		if s.runs() {
+		if s.isRunning() {
 			return errChanged // etcd has started meanwhile
 		}
 		s.disk.recovery = r.record()
 	case recovery.Archive:
 		r.c.archive(s.url, joiner.Plan{RecordRun: true})
 	case recovery.Start:
-		r.starts()
+		r.startUnit()
 	case recovery.GiveUp:
 		if !r.disk().Recovery.Open() {
-			return errChanged // it was carried out meanwhile
+			return errChanged // the recovery was executed in the meantime
 		}
 		s.disk.recovery = nil
 	case recovery.Mark:
-		return r.mark()
+		return r.writeMarker()
 	}
 	return nil
 }
 
-func (r *recovering) record() *joiner.RecoveryRecord {
+func (r *recoveryRun) record() *joiner.RecoveryRecord {
 	record := joiner.RecoveryRecord{Plan: r.plan.ID, Cluster: r.plan.Cluster, Member: r.plan.Chosen.Member}
 	for _, m := range r.plan.Barred {
 		record.Barred = append(record.Barred, m.ID)
@@ -133,33 +133,35 @@ func (r *recovering) record() *joiner.RecoveryRecord {
 	return &record
 }
 
-// mark lets the cluster take writes, and writes the mark into it (etcdapi, MarkRecovered).
-func (r *recovering) mark() error {
-	at, _ := r.linear(r.plan.Cluster, 0)
+// writeMarker clears the alarm so that the cluster accepts writes again, and writes the recovery marker (etcdapi,
+// MarkRecovered).
+func (r *recoveryRun) writeMarker() error {
+	at, _ := r.serverWithQuorum(r.plan.Cluster, 0)
 	if at == nil {
 		return errUnreachable
 	}
-	r.serves(at)
+	r.beforeWrites(at)
 	mark := r.record().Mark(r.c.now)
-	if err := r.order(at, requestTimeout, func(k *keys) error { k.alarm = false; return nil }); err != nil {
+	if err := r.writeDespiteAlarm(at, requestTimeout, func(k *keys) error { k.alarm = false; return nil }); err != nil {
 		return err
 	}
-	r.take()
-	err := r.apply(at, requestTimeout, func(k *keys) error {
+	r.countStep()
+	err := r.writeKeys(at, requestTimeout, func(k *keys) error {
 		now := mark
-		if k.mark != nil {
-			now = mark.After(*k.mark)
+		if k.marker != nil {
+			now = mark.After(*k.marker)
 		}
-		k.mark = &now
+		k.marker = &now
 		return nil
 	})
-	if s := r.c.at(r.policy.PeerURLs[0]); err == nil && s != nil {
+	if s := r.c.serverAt(r.policy.PeerURLs[0]); err == nil && s != nil {
 		s.disk.recovery = nil
 	}
 	return err
 }
 
-// repair archives the data of this host, as an operator confirms, and only then boots it.
+// repair runs repair with the operator's confirmation, which archives the data of this host. It boots the host only
+// if that succeeded.
 func (h *host) repair() {
 	h.policy.Consents = true
 	plan := h.command(time.Minute, joiner.RunRepair)

@@ -37,20 +37,20 @@ func (h *history) powerOff(s *server, afterwards func(left bool)) {
 	h.recordsDeparture(unit, s)
 	h.c.Go(func() {
 		var plan joiner.Plan
-		unit.survives(func(*host) { plan = unit.command(joiner.PowerOffTime+deadAfter, joiner.RunPowerOff) })
+		unit.runUnlessKilled(func(*host) { plan = unit.command(joiner.PowerOffTime+deadAfter, joiner.RunPowerOff) })
 		h.poweringOff = slices.DeleteFunc(h.poweringOff, func(other string) bool { return other == url })
-		if h.c.at(url) != s || h.operates {
+		if h.c.serverAt(url) != s || h.operates {
 			return
 		}
 		h.note("%s is off", s.name)
-		if h.c.disturbed = h.c.now; s.healthy() && !h.c.gone[s.id] {
-			h.c.harmed = h.c.now
+		if h.c.lastEvent = h.c.now; s.isHealthy() && !h.c.removedMembers[s.id] {
+			h.c.lastHarm = h.c.now
 		}
 		h.end(url)
 		if run := h.busy[url]; run != nil {
 			run.cancel()
 		}
-		afterwards(plan.Reason == joiner.LeaveDone && h.c.gone[s.id])
+		afterwards(plan.Reason == joiner.LeaveDone && h.c.removedMembers[s.id])
 	})
 }
 
@@ -68,7 +68,7 @@ func (h *history) terminate(s *server) {
 
 // othersKeepQuorum is false while a voter's log may still count on the vote of a server that has left.
 func (h *history) othersKeepQuorum(left *server) bool {
-	return !slices.ContainsFunc(h.c.servers, func(s *server) bool { return s != left && !s.removed() && s.listedAs(left.id) != nil })
+	return !slices.ContainsFunc(h.c.servers, func(s *server) bool { return s != left && !s.isRemoved() && s.listedMember(left.id) != nil })
 }
 
 // scaleIn terminates two hosts at the same moment.

@@ -14,29 +14,29 @@ import (
 // token is the discovery token of all hosts.
 const token = "http://disco/0123456789abcdef0123456789abcdef"
 
-// registry is the discovery service. It keeps the registrations of the token in the order of
-// their creation.
+// registry is the discovery source. Usually that is a discovery service, which keeps the registrations of the token
+// in the order of their creation.
 type registry struct {
-	size    int
-	entries []joiner.Entry
-	down    bool
-	list    bool // it is no service, but -initial-cluster
-	used    bool // the cluster of that list has had a leader
-	dns     bool // that list is a DNS name, which gains an address as each host boots
-	unsized bool // the hosts boot without a size. A run that has begun does not learn one that is set later
+	size      int
+	entries   []joiner.Entry
+	down      bool
+	isStatic  bool // the source is not a service, but the static list in --initial-cluster
+	hadLeader bool // the cluster of the static list has had a leader
+	dns       bool // the static list is a DNS name, which gains an address as each host boots
+	unsized   bool // the hosts boot without a size. A run that has begun does not see a size that is set later
 }
 
-// founderList returns what -initial-cluster says.
-func founderList(urls []string) *registry {
-	r := &registry{size: len(urls), list: true}
+// staticList returns the discovery source for an --initial-cluster with these peer URLs.
+func staticList(urls []string) *registry {
+	r := &registry{size: len(urls), isStatic: true}
 	for _, url := range urls {
-		r.entries = append(r.entries, joiner.Registration("n"+strconv.Itoa(numberOf(url)), []string{url}, token))
+		r.entries = append(r.entries, joiner.Registration("n"+strconv.Itoa(hostNumber(url)), []string{url}, token))
 	}
 	return r
 }
 
-// registerAll gives founders the registrations, the records and the IDs of those that have run. It
-// returns the ID of their cluster.
+// registerAll gives the initial members the registrations, bootstrap records and IDs that a real bootstrap would have
+// left. It returns the ID of their cluster.
 func (c *Cluster) registerAll(founders []membership.Member) joiner.ID {
 	ids := make([]joiner.ID, len(founders))
 	for i, m := range founders {
@@ -50,12 +50,12 @@ func (c *Cluster) registerAll(founders []membership.Member) joiner.ID {
 
 var errDown = errors.New("the discovery service does not answer")
 
-// discovery returns what the service answers. Without a service there is nothing.
+// discovery returns the answer of the discovery source, which is empty if r is nil.
 func (r *registry) discovery() joiner.Discovery {
 	switch {
 	case r == nil:
 		return joiner.Discovery{}
-	case r.list:
+	case r.isStatic:
 		return joiner.Discovery{Kind: joiner.KindStatic, Source: "-initial-cluster", Token: token, Size: r.size, Entries: r.entries}
 	case r.down:
 		return joiner.Discovery{Kind: joiner.KindV2, Token: token, Error: errDown.Error()}
@@ -63,9 +63,9 @@ func (r *registry) discovery() joiner.Discovery {
 	return joiner.Discovery{Kind: joiner.KindV2, Token: token, Size: r.size, Entries: slices.Clone(r.entries)}
 }
 
-// discover returns what the source answers to this host. In DNS, the first host sees only its own
-// address for a while. Without a size, a stable answer is all that protects it, so then that ends
-// within --dead-after (docs/discovery.md).
+// discover returns the answer that this host gets from the discovery source. With DNS, the first host sees only its
+// own address for a while. If it has no size, its only protection is that the answer must be stable, so in that case
+// the wrong answer ends within --dead-after (docs/discovery.md).
 func (h *host) discover() joiner.Discovery {
 	r := h.c.registry
 	d := r.discovery()
@@ -83,14 +83,15 @@ func (h *host) discover() joiner.Discovery {
 	return d
 }
 
-// successionKeys are those of the one secret.
+// successionKeys are derived from the secret that all hosts share.
 var successionKeys = joiner.SuccessionKeys(secret.Keys)
 
-// withSuccessors adds what the servers that a host of a group reaches say of the token.
+// withSuccessors adds which reachable clusters are successors of the token's cluster, that is, were restored from it.
+// Only hosts of a group with TLS check that.
 func (h *host) withSuccessors(d joiner.Discovery) joiner.Discovery {
 	known := d.After(h.discovery)
 	for _, s := range h.c.servers {
-		answers := s.runs() && !s.frozen && h.reaches(s)
+		answers := s.isRunning() && !s.frozen && h.reaches(s)
 		if !h.policy.Group || !h.c.tls || !answers || !known.MayBeSuccessor(s.cluster) {
 			continue
 		}
@@ -115,7 +116,7 @@ func (r *registry) register(e joiner.Entry) error {
 	return nil
 }
 
-// forget deletes the registrations of a removed member, but never those of the founders.
+// forget deletes the registrations of a removed member, but never those of the initial members.
 func (r *registry) forget(m joiner.Member) {
 	if r == nil || r.down {
 		return
@@ -124,7 +125,7 @@ func (r *registry) forget(m joiner.Member) {
 	r.entries = slices.DeleteFunc(r.entries, func(e joiner.Entry) bool { return slices.Contains(gone, e) })
 }
 
-// update makes the changes of maintain in a group.
+// update applies the changes that maintain makes to the token of a group.
 func (r *registry) update(u joiner.TokenUpdate) {
 	if r == nil || r.down {
 		return

@@ -29,17 +29,17 @@ func (h *history) restoreFrom(o *host, s *server) {
 	h.justLost = nil
 	for _, other := range h.c.servers {
 		if other != s {
-			h.c.lose(other.url)
+			h.c.loseDisk(other.url)
 		}
 	}
-	for on := h.host(s.url); !on.restores(s) && o.stop.Err() == nil; h.c.liar = nil {
+	for on := h.host(s.url); !on.restores(s) && o.ctx.Err() == nil; h.c.liar = nil {
 		o.pause(time.Second)
 	}
-	if o.stop.Err() != nil {
+	if o.ctx.Err() != nil {
 		return
 	}
 	h.forgiven = false
-	h.forgive(h.c.at(s.url))
+	h.forgive(h.c.serverAt(s.url))
 	h.kept = []string{s.url}
 	h.returnAll(o, slices.DeleteFunc(slices.Clone(all), func(old *server) bool { return len(voters(old)) == 1 }))
 	h.kept = nil
@@ -53,15 +53,15 @@ func (h *history) restoreFrom(o *host, s *server) {
 func (h *history) returnAll(o *host, all []*server) {
 	h.wholeNetwork() // also no troubles, such as another CA: they could not read the mark
 	h.calm = []string{"crash"}
-	o.pause(2 * recently) // so that watchStart judges them
+	o.pause(2 * noticeDelay) // so that checkStartOnExcludedData applies to them
 	for _, old := range all {
 		h.comeBack(old)
 	}
-	o.until(10*time.Second, func() bool { return len(h.busy) == 0 })
+	o.waitUntil(10*time.Second, func() bool { return len(h.busy) == 0 })
 	for _, old := range all {
-		if h.c.at(old.url) == old { // no other operator was faster
+		if h.c.serverAt(old.url) == old { // no other operator was faster
 			h.end(old.url)
-			h.c.lose(old.url)
+			h.c.loseDisk(old.url)
 		}
 	}
 }
@@ -69,17 +69,17 @@ func (h *history) returnAll(o *host, all []*server) {
 // restores runs restore on this host, at first without a confirmation. It reports whether the host
 // then has the data of the restored cluster.
 func (h *host) restores(s *server) (done bool) {
-	h.policy.Restore = &joiner.Restoring{File: "snapshot", Version: h.c.version(), Members: len(s.list()), Cluster: s.cluster, Member: joiner.ID(s.id), Token: strconv.FormatUint(h.c.nextID(), 10)}
-	h.policy.Former, h.policy.Restore.Signs = s.list(), h.c.tls
+	h.policy.Restore = &joiner.Restoring{File: "snapshot", Version: h.c.version(), Members: len(s.memberList()), Cluster: s.cluster, Member: joiner.ID(s.id), Token: strconv.FormatUint(h.c.nextID(), 10)}
+	h.policy.Former, h.policy.Restore.Signs = s.memberList(), h.c.tls
 	former := h.policy.Restore.LeavesBehind(h.disk()) // before the data is archived
-	h.survives(func(*host) {
+	h.runUnlessKilled(func(*host) {
 		h.command(time.Second, joiner.RunRestore)
 		h.policy.Consents = true
 		plan := h.command(time.Minute, joiner.RunRestore)
 		if done = plan.Step == joiner.StepEmit; done {
 			succession, _ := joiner.SuccessionOf(h.policy, joiner.Observation{Discovery: h.discovery}, plan.Cluster)
 			h.c.restore(plan, s, former, succession)
-			h.decided(joiner.Decision{Plan: joiner.Restored(h.policy, joiner.Observation{}, plan)})
+			h.onDecision(joiner.Decision{Plan: joiner.Restored(h.policy, joiner.Observation{}, plan)})
 		}
 	})
 	return done
@@ -92,7 +92,7 @@ func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID, su
 	c.cluster = plan.Cluster
 	c.bootstrap(plan.Cluster, m, []membership.Member{m})
 	var members []joiner.ID
-	for _, m := range from.list() {
+	for _, m := range from.memberList() {
 		members = append(members, m.ID)
 	}
 	_, mark := joiner.RestoredFrom(former, members, c.now)
@@ -100,7 +100,7 @@ func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID, su
 		mark.Succession = successionKeys.Sign(succession)
 		_ = c.registry.register(joiner.Registration(p.Name, p.URLs, token)) // as its start does
 	}
-	s := c.at(p.URLs[0])
+	s := c.serverAt(p.URLs[0])
 	s.disk.keys, s.disk.restore = from.disk.keys.clone(), &mark
 	s.disk.keys.restored = append(slices.Clip(s.disk.keys.restored), mark)
 	s.snapshot(s.disk.applied, 0) // the log has no keys

@@ -11,20 +11,20 @@ import (
 
 // orders is what a history knows of its orders. Timers run only while there may be one.
 type orders struct {
-	judge     *orderJudge
-	commands  []*commanding
+	judge     *rolloutJudge
+	commands  []*coordinator
 	followers map[string]*host // by the peer URLs of the hosts on which maintain runs
 	records   map[string]rollout.Record
 	until     time.Time // the timers run, if no command lives
 	ticks     bool
 }
 
-func (o *orders) live() bool { return slices.ContainsFunc(o.commands, (*commanding).lives) }
+func (o *orders) live() bool { return slices.ContainsFunc(o.commands, (*coordinator).isRunning) }
 
 // order types restart --all on a host. Some leases outlive their command, as after elections.
 func (h *history) order(s *server) {
 	h.startTimers()
-	c := &commanding{host: h.host(s.url), judge: h.orders.judge, lease: rollout.OrderTTL}
+	c := &coordinator{host: h.host(s.url), judge: h.orders.judge, lease: rollout.OrderTTL}
 	if h.event.at/7%2 == 1 {
 		c.lease = time.Hour
 	}
@@ -32,7 +32,7 @@ func (h *history) order(s *server) {
 	h.orders.commands = append(h.orders.commands, c)
 	h.c.Go(func() {
 		h.note("restart --all on %s: %s", c.policy.Name, c.run(yes))
-		c.over = true
+		c.finished = true
 	})
 }
 
@@ -44,7 +44,7 @@ func (h *history) troubledOrder(s *server) {
 	kinds := []string{"interrupt", "blackout", "replay", "kill", "cut", "split", "freeze", "disaster", "restore", "order"}
 	h.c.Go(func() {
 		turns := len(h.orders.judge.written) + e.at/10%12
-		h.until(time.Minute, func() bool { return len(h.orders.judge.written) > turns || !h.orders.live() })
+		h.waitUntil(time.Minute, func() bool { return len(h.orders.judge.written) > turns || !h.orders.live() })
 		h.happen(event{what: kinds[e.at%len(kinds)], at: h.c.random.IntN(60 * 60)})
 		if e.at/120%2 == 1 {
 			h.pause(time.Duration(h.c.random.IntN(5000)) * time.Millisecond)
@@ -57,19 +57,19 @@ func (h *history) troubledOrder(s *server) {
 func (h *history) startTimers() {
 	o := &h.orders
 	if o.judge == nil {
-		o.judge, o.followers, o.records = newOrderJudge(h.c), map[string]*host{}, map[string]rollout.Record{}
+		o.judge, o.followers, o.records = newRolloutJudge(h.c), map[string]*host{}, map[string]rollout.Record{}
 	}
 	if o.until = h.c.now.Add(5 * time.Second); o.ticks {
 		return
 	}
 	o.ticks = true
 	h.c.Go(func() {
-		for ; h.stop.Err() == nil && h.c.now.Before(o.until); h.pause(time.Duration(500+h.c.random.IntN(2000)) * time.Millisecond) {
+		for ; h.ctx.Err() == nil && h.c.now.Before(o.until); h.pause(time.Duration(500+h.c.random.IntN(2000)) * time.Millisecond) {
 			if o.live() {
 				o.until = h.c.now.Add(5 * time.Second)
 			}
 			for _, s := range h.c.servers {
-				if s.runs() && o.followers[s.url] == nil {
+				if s.isRunning() && o.followers[s.url] == nil {
 					h.followOrder(s.url)
 				}
 			}
@@ -79,19 +79,19 @@ func (h *history) startTimers() {
 }
 
 func (h *history) followOrder(url string) {
-	f := &following{host: h.host(url), judge: h.orders.judge, records: h.orders.records}
+	f := &participant{host: h.host(url), judge: h.orders.judge, records: h.orders.records}
 	f.restart = func(s *server) {
 		h.end(s.url)
 		h.c.Go(func() {
 			h.pause(time.Duration(h.c.random.IntN(2000)) * time.Millisecond)
-			if h.c.at(url) == s && !s.runs() {
+			if h.c.serverAt(url) == s && !s.isRunning() {
 				h.boot(url, "restarts")
 			}
 		})
 	}
 	h.orders.followers[url] = f.host
 	h.c.Go(func() {
-		f.survives(func(*host) { f.run() })
+		f.runUnlessKilled(func(*host) { f.run() })
 		delete(h.orders.followers, url)
 	})
 }
@@ -142,8 +142,8 @@ func (h *history) replay(s *server) {
 		for _, sealed := range all[:min(len(all), 20)] {
 			h.startTimers()
 			expires := h.c.now.Add(time.Hour)
-			_ = forger.write(func(k *keys) error { k.putOrder(sealed, expires); return nil })
-			forger.pause(2 * orderPoll)
+			_ = forger.write(func(k *keys) error { k.putRequest(sealed, expires); return nil })
+			forger.pause(2 * rolloutPollInterval)
 		}
 	})
 }
@@ -168,7 +168,7 @@ func TestOrderCompletes(t *testing.T) {
 			h.report(t)
 		}
 		log := strings.Join(h.log, "\n")
-		if strings.Count(log, "stops for the order") != turns || !strings.Contains(log, ": done") {
+		if strings.Count(log, "stops for the rolling restart") != turns || !strings.Contains(log, ": done") {
 			t.Errorf("%s: want %d turns and an end:\n%s", text, turns, log)
 		}
 	}

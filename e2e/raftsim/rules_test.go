@@ -103,7 +103,7 @@ func setting(t *testing.T, variable string, missing uint64) uint64 {
 	return n
 }
 
-func (h *history) faults() []string { return h.c.faults }
+func (h *history) faults() []string { return h.c.violations }
 
 // TestSeedRepeats: a history depends on nothing but its script, which survives as text.
 func TestSeedRepeats(t *testing.T) {
@@ -138,12 +138,12 @@ func TestBrokenRules(t *testing.T) {
 			if m.Health.Following = m.Health.Reached != ""; !m.Health.Following {
 				m.Health.Stalled = m.Health.Silent
 			}
-		}), "was removed, which followed the log"},
+		}), "was removed, although it was caught up"},
 		"one probe without an answer is death": {each(func(m *joiner.Member) {
 			if m.Health.Reached == "" {
 				m.Health.Following, m.Health.Silent, m.Health.Stalled = false, joiner.Duration(time.Minute), joiner.Duration(time.Minute)
 			}
-		}), "was removed, which followed the log"},
+		}), "was removed, although it was caught up"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range 100 {

@@ -12,39 +12,39 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// server is the etcd of a host. Its node is nil while it does not run.
+// server is the etcd of a host. Its node is nil while it is not running.
 type server struct {
-	c        *Cluster
-	cluster  joiner.ID
-	id       uint64
-	name     string
-	url      string // its peer URL
-	disk     *disk
-	node     *etcd.Node
-	members  *membership.RaftCluster
-	frozen   bool
-	moved    bool      // to another peer URL
-	drift    int       // percent by which its clock is too fast
-	due      int       // percent of a tick that have passed on its clock
-	since    time.Time // when it started
-	replayed uint64    // the last entry that it applied then
-	version  joiner.Version
-	release  string
+	c           *Cluster
+	cluster     joiner.ID
+	id          uint64
+	name        string
+	url         string // its peer URL
+	disk        *disk
+	node        *etcd.Node
+	members     *membership.RaftCluster
+	frozen      bool
+	moved       bool      // it has changed its peer URL
+	drift       int       // by how many percent its clock is too fast
+	tickPercent int       // how much of the next tick has passed on its own clock
+	startedAt   time.Time // when its current process started
+	replayed    uint64    // the index of the last entry that it applied during that start
+	version     joiner.Version
+	release     string
 
-	results map[uint64]*result // of the proposals that are waited for
-	reads   map[uint64]uint64  // the index that a linearizable read must wait for
-	publish time.Time          // when it publishes its name next
+	results     map[uint64]*result // by number, the proposals whose results are awaited
+	reads       map[uint64]uint64  // by number, the index that a linearizable read must wait for
+	nextPublish time.Time          // when it next tries to publish its name
 }
 
-// boot starts the server with its disk. It applies what it knows to be committed before others
+// boot starts the server on its disk. The server applies the entries that it knows to be committed before others can
 // reach it.
 func (s *server) boot() {
 	s.load()
-	s.c.ran[s.url] = true
+	s.c.etcdHasRun[s.url] = true
 	node, err := etcd.NewNode(s.id, s.disk.Log, s.disk.conf, s.disk.applied)
 	must(err)
-	s.node, s.frozen, s.since, s.publish = node, false, s.c.now, s.c.now
-	s.version, s.release = s.c.etcdOf(s.url)
+	s.node, s.frozen, s.startedAt, s.nextPublish = node, false, s.c.now, s.c.now
+	s.version, s.release = s.c.installedEtcd(s.url)
 	s.results, s.reads = map[uint64]*result{}, map[uint64]uint64{}
 	s.work()
 	s.replayed = s.disk.applied
@@ -55,28 +55,30 @@ func (s *server) load() {
 	s.members = s.disk.members.Open(types.ID(s.id), types.ID(s.cluster))
 }
 
-func (s *server) runs() bool { return s.node != nil }
+func (s *server) isRunning() bool { return s.node != nil }
 
-// answers reports whether the server answers requests.
-func (s *server) answers() bool { return s.runs() && !s.frozen }
+// isAnswering reports whether the server answers requests.
+func (s *server) isAnswering() bool { return s.isRunning() && !s.frozen }
 
-// tick lets one tick of the history pass, which may be none or two by the clock of the server.
+// tick advances the raft node by one tick of the history. If the server's clock drifts, that can be zero or two raft
+// ticks.
 func (s *server) tick() {
-	for s.due += 100 + s.drift; s.due >= 100; s.due -= 100 {
+	for s.tickPercent += 100 + s.drift; s.tickPercent >= 100; s.tickPercent -= 100 {
 		s.node.Tick()
 	}
 }
 
-// work does everything that raft has for the server to do.
+// work processes everything that the raft node has ready: it saves entries, sends messages and applies committed
+// entries.
 func (s *server) work() {
-	defer s.crash()
-	s.c.works++
-	for s.runs() && s.node.HasReady() {
+	defer s.recoverPanic()
+	s.c.workCount++
+	for s.isRunning() && s.node.HasReady() {
 		ready := s.node.Ready()
 		s.save(&ready)
 		for i := range ready.Messages {
 			if m := &ready.Messages[i]; m.Type == etcd.MsgSnap {
-				etcd.SetSnapshot(m, s.current())
+				etcd.SetSnapshot(m, s.currentSnapshot())
 			}
 		}
 		s.c.send(ready.Messages)
@@ -86,26 +88,26 @@ func (s *server) work() {
 		for _, e := range ready.CommittedEntries {
 			s.apply(e)
 		}
-		if s.runs() { // not removed
+		if s.isRunning() { // it has exited if it applied its own removal
 			s.node.Advance(ready)
 		}
 	}
 }
 
-// crash ends a server whose raft panics, as it does if a rule of its own is broken. No change of
-// the membership may lead to that.
-func (s *server) crash() {
+// recoverPanic must be deferred. If raft panics because one of its invariants is broken, it stops the server and
+// records a violation. No membership change may cause that.
+func (s *server) recoverPanic() {
 	if p := recover(); p != nil {
 		s.node = nil
-		s.c.fault("the etcd of member %x panics: %v", s.id, p)
+		s.c.violation("the etcd of member %x panics: %v", s.id, p)
 	}
 }
 
 func (s *server) save(ready *etcd.Ready) {
 	if !etcd.IsEmptySnap(ready.Snapshot) {
 		must(s.disk.ApplySnapshot(ready.Snapshot))
-		from := s.c.images[binary.BigEndian.Uint64(ready.Snapshot.Data)]
-		s.disk.members, s.disk.listed, s.disk.keys = from.members.Clone(), from.listed, from.keys.clone()
+		from := s.c.snapshots[binary.BigEndian.Uint64(ready.Snapshot.Data)]
+		s.disk.members, s.disk.memberList, s.disk.keys = from.members.Clone(), from.listed, from.keys.clone()
 		s.disk.conf, s.disk.applied = ready.Snapshot.Metadata.ConfState, ready.Snapshot.Metadata.Index
 		s.load()
 	}
@@ -120,10 +122,10 @@ func (s *server) apply(e etcd.Entry) {
 		return
 	}
 	s.disk.applied = e.Index
-	s.c.compare(s, e)
+	s.c.checkEntry(s, e)
 	switch e.Type {
 	case etcd.EntryConfChange:
-		read := s.change(e)
+		read := s.parseChange(e)
 		s.reply(read.change.ID, s.reconfigure(read))
 	case etcd.EntryNormal:
 		if len(e.Data) > 0 {
@@ -131,8 +133,8 @@ func (s *server) apply(e etcd.Entry) {
 			s.reply(n, s.c.proposals[n](s))
 		}
 	}
-	if first, _ := s.disk.FirstIndex(); s.runs() && e.Index >= first+s.c.snapshotEvery() {
-		s.snapshot(e.Index, s.c.snapshotEvery()/4)
+	if first, _ := s.disk.FirstIndex(); s.isRunning() && e.Index >= first+s.c.snapshotInterval() {
+		s.snapshot(e.Index, s.c.snapshotInterval()/4)
 	}
 }
 
@@ -143,41 +145,42 @@ func (s *server) reply(n uint64, err error) {
 	}
 }
 
-// current returns a snapshot of everything that is applied. etcd sends such a one, and not
-// the last one of its log (createMergedSnapshotMessage).
-func (s *server) current() etcd.Snapshot {
+// currentSnapshot returns a snapshot of everything that the server has applied. This is what etcd sends to a
+// follower, and not the last snapshot of its log (createMergedSnapshotMessage).
+func (s *server) currentSnapshot() etcd.Snapshot {
 	term, err := s.disk.Term(s.disk.applied)
 	must(err)
-	return etcd.Snapshot{Data: s.image(), Metadata: etcd.SnapshotMetadata{ConfState: s.disk.conf, Index: s.disk.applied, Term: term}}
+	return etcd.Snapshot{Data: s.saveSnapshotContent(), Metadata: etcd.SnapshotMetadata{ConfState: s.disk.conf, Index: s.disk.applied, Term: term}}
 }
 
-// image keeps the content of a snapshot, and returns its number.
-func (s *server) image() []byte {
-	s.c.images = append(s.c.images, image{s.disk.members.Clone(), s.disk.listed, s.disk.keys.clone()})
-	return number(uint64(len(s.c.images) - 1))
+// saveSnapshotContent stores the server's state in the Cluster, and returns the encoded index under which it is
+// stored.
+func (s *server) saveSnapshotContent() []byte {
+	s.c.snapshots = append(s.c.snapshots, snapshotContent{s.disk.members.Clone(), s.disk.memberList, s.disk.keys.clone()})
+	return encodeNumber(uint64(len(s.c.snapshots) - 1))
 }
 
-// snapshot makes a snapshot, and keeps some entries before it.
+// snapshot takes a raft snapshot at index, and compacts the log except for the last keeps entries before it.
 func (s *server) snapshot(index, keeps uint64) {
-	_, err := s.disk.CreateSnapshot(index, &s.disk.conf, s.image())
+	_, err := s.disk.CreateSnapshot(index, &s.disk.conf, s.saveSnapshotContent())
 	must(err)
 	must(s.disk.Compact(index - keeps))
 }
 
-// changeRead is a change of the membership from a log.
-type changeRead struct {
+// parsedChange is a membership change that has been read from a log entry and validated.
+type parsedChange struct {
 	change  etcd.ConfChange
-	with    membership.ConfigChangeContext
+	context membership.ConfigChangeContext
 	invalid error
-	after   listing
+	after   cachedMemberList
 }
 
-// change reads and validates a change once for all members.
-func (s *server) change(e etcd.Entry) *changeRead {
+// parseChange parses and validates a membership change. The result is cached, so this happens once for all members.
+func (s *server) parseChange(e etcd.Entry) *parsedChange {
 	read := s.c.changes[string(e.Data)]
 	if read == nil {
-		read = new(changeRead)
-		read.change, read.with = readChange(e)
+		read = new(parsedChange)
+		read.change, read.context = readChange(e)
 		read.invalid = etcd.Validate(s.members, read.change)
 		s.c.changes[string(e.Data)] = read
 	}
@@ -192,23 +195,23 @@ func readChange(e etcd.Entry) (change etcd.ConfChange, with membership.ConfigCha
 	return change, with
 }
 
-// reconfigure applies a change of the membership like etcd (server.go, applyConfChange).
-func (s *server) reconfigure(read *changeRead) error {
-	change, with := read.change, read.with
+// reconfigure applies a membership change as etcd does (server.go, applyConfChange).
+func (s *server) reconfigure(read *parsedChange) error {
+	change, with := read.change, read.context
 	if read.invalid != nil {
 		change.NodeID = etcd.None
 		s.node.ApplyConfChange(change)
 		return read.invalid
 	}
-	s.c.watch(s, change)
+	s.c.checkChange(s, change)
 	s.disk.conf = *s.node.ApplyConfChange(change)
 	id := types.ID(change.NodeID)
-	s.disk.listed = &read.after
+	s.disk.memberList = &read.after
 	switch {
 	case change.Type == etcd.ConfChangeRemoveNode:
 		s.members.RemoveMember(id, membership.ApplyBoth)
 		if uint64(id) == s.id {
-			s.node = nil // etcd ends
+			s.node = nil // etcd exits
 		}
 	case change.Type == etcd.ConfChangeUpdateNode:
 		s.members.UpdateRaftAttributes(id, with.RaftAttributes, membership.ApplyBoth)
@@ -220,28 +223,31 @@ func (s *server) reconfigure(read *changeRead) error {
 	return nil
 }
 
-// publishes lets the server publish its name and its client URLs until they are stored.
-func (s *server) publishes() {
-	if s.self() == nil || s.published() || s.c.now.Before(s.publish) {
+// publishIfDue proposes the server's name and client URL, once a second until the cluster has stored them.
+func (s *server) publishIfDue() {
+	if s.self() == nil || s.isPublished() || s.c.now.Before(s.nextPublish) {
 		return
 	}
-	s.publish = s.c.now.Add(time.Second)
+	s.nextPublish = s.c.now.Add(time.Second)
 	id, as := types.ID(s.id), membership.Attributes{Name: s.name, ClientURLs: []string{clientURL(s.url)}}
-	after := new(listing)
-	_ = s.node.Propose(number(s.c.propose(func(at *server) error {
+	after := new(cachedMemberList)
+	_ = s.node.Propose(encodeNumber(s.c.newProposal(func(at *server) error {
 		at.members.UpdateAttributes(id, as, membership.ApplyBoth)
-		at.disk.listed = after
+		at.disk.memberList = after
 		return nil
 	})))
 }
 
-// published reports whether the cluster lists the server with its client URL.
-func (s *server) published() bool {
+// isPublished reports whether the member list has the server's current client URL.
+func (s *server) isPublished() bool {
 	self := s.self()
-	return self != nil && len(self.ClientURLs) > 0 && (!s.moved || slices.Contains(self.ClientURLs, clientURL(s.url)))
+	if self == nil || len(self.ClientURLs) == 0 {
+		return false
+	}
+	return !s.moved || slices.Contains(self.ClientURLs, clientURL(s.url))
 }
 
-func number(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+func encodeNumber(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 func must(err error) {
 	if err != nil {

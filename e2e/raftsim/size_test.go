@@ -20,9 +20,9 @@ func (h *history) setSize(s *server) {
 		h.spare(s)
 	case kind == 2 && h.tls && !h.misled: // without TLS, a liar could hide the size
 		h.resized, h.misled = true, true
-		size, disturbed := h.size, h.c.disturbed
+		size, disturbed := h.size, h.c.lastEvent
 		h.c.Go(func() {
-			if operator.writeSize(orderKeys, size) && h.c.disturbed == disturbed && !h.ended {
+			if operator.writeSize(signingKeys, size) && h.c.lastEvent == disturbed && !h.ended {
 				h.inFiles = size + 2
 				h.spare(s)
 			}
@@ -37,7 +37,7 @@ func (h *history) setSize(s *server) {
 		h.spare(s) // it may find the cluster full, and wait
 		h.c.Go(func() {
 			h.pause(time.Duration(h.c.random.IntN(3000)) * time.Millisecond)
-			operator.writeSize(orderKeys, size)
+			operator.writeSize(signingKeys, size)
 		})
 	}
 }
@@ -49,12 +49,12 @@ func (h *host) writeSize(with rollout.Keys, size int) bool {
 		return false
 	}
 	sealed := rollout.SignSize(with, s.cluster, size)
-	return h.apply(s, probeTimeout, func(k *keys) error { k.size = sealed; return nil }) == nil
+	return h.writeKeys(s, probeTimeout, func(k *keys) error { k.size = sealed; return nil }) == nil
 }
 
 // resizeAgain is the operator's answer to a size that was lost, forged or restored.
 func (h *history) resizeAgain() {
-	if s := h.c.leader(); h.resized && s != nil && s.resized().Size != h.size {
-		h.host(s.url).writeSize(orderKeys, h.size)
+	if s := h.c.leader(); h.resized && s != nil && s.storedSize().Size != h.size {
+		h.host(s.url).writeSize(signingKeys, h.size)
 	}
 }

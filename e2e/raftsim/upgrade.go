@@ -6,40 +6,41 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// nextMinor is the next minor of etcd, which some hosts have. Its rules here are those of the others.
+// nextMinor is the next minor version of etcd, which some hosts have installed. The simulation applies the same
+// membership rules to them as to the other hosts.
 var nextMinor = joiner.Version{Major: minor.Major, Minor: minor.Minor + 1}
 
-// etcdOf returns the version and the release that a host has installed. A server runs those since
-// its start.
-func (c *Cluster) etcdOf(url string) (v joiner.Version, of string) {
+// installedEtcd returns the minor version and the release of the etcd that is installed on a host. A server keeps
+// running the version with which it started.
+func (c *Cluster) installedEtcd(url string) (v joiner.Version, of string) {
 	if c.upgraded[url] {
 		return nextMinor, nextMinor.String() + ".99"
 	}
 	return minor, release
 }
 
-// version returns that of the cluster. etcd raises it for good once all members run the next one.
+// version returns the cluster version. etcd raises it permanently once all members run the next minor version.
 func (c *Cluster) version() joiner.Version {
-	if leader := c.leader(); !c.raised && len(c.upgraded) > 0 && leader != nil {
-		c.raised = !slices.ContainsFunc(leader.list(), func(m joiner.Member) bool {
+	if leader := c.leader(); !c.versionRaised && len(c.upgraded) > 0 && leader != nil {
+		c.versionRaised = !slices.ContainsFunc(leader.memberList(), func(m joiner.Member) bool {
 			s := c.byID(uint64(m.ID))
-			return s == nil || !s.answers() || s.version != nextMinor
+			return s == nil || !s.isAnswering() || s.version != nextMinor
 		})
 	}
-	if c.raised {
+	if c.versionRaised {
 		return nextMinor
 	}
 	return minor
 }
 
-// upgrade installs the next minor of etcd on this host, if upgrade-check allows it.
+// upgrade installs the next minor version of etcd on this host and reboots it, if upgrade-check allows that.
 func (h *host) upgrade() {
-	o, err := h.Observe(h.stop)
+	o, err := h.Observe(h.ctx)
 	must(err)
 	o.EtcdVersion, o.EtcdRelease = nextMinor, joiner.Release{Version: nextMinor, Patch: 99}
 	plan := joiner.DecideUpgrade(h.policy, o)
-	h.say(plan, nil)
-	h.decided(joiner.Decision{Plan: plan})
+	h.logPlan(plan, nil)
+	h.onDecision(joiner.Decision{Plan: plan})
 	if plan.Reason == joiner.UpgradeReady {
 		h.c.upgraded[h.policy.PeerURLs[0]] = true
 		h.reboot()

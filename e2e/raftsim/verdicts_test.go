@@ -39,7 +39,7 @@ func playRow(t *testing.T, r simulator.Row) (verdict string) {
 	etcd.Seed(1)
 	c := newCluster(rand.New(rand.NewPCG(1, 1)), 0)
 	c.reliable = true
-	e := etcdctl{host{actor: actor{c: c, stop: t.Context()}}}
+	e := etcdctl{host{actor: actor{c: c, ctx: t.Context()}}}
 	c.Go(func() {
 		for _, s := range r.Situation {
 			if e.play(s); !s.Just {
@@ -56,9 +56,9 @@ func (e *etcdctl) play(step simulator.Step) {
 	s := e.c.byID(uint64(step.N))
 	switch step.Verb {
 	case "found":
-		e.c.found(step.N)
+		e.c.startCluster(step.N)
 		must(e.c.servers[0].node.Campaign())
-		e.until(time.Second, e.c.settled)
+		e.waitUntil(time.Second, e.c.isSettled)
 	case "start":
 		e.startMember(step.N)
 	case "kill":
@@ -66,7 +66,7 @@ func (e *etcdctl) play(step simulator.Step) {
 	case "freeze", "thaw":
 		s.frozen = step.Verb == "freeze"
 	case "cut":
-		e.c.cutOff(s.url)
+		e.c.isolate(s.url)
 	case "wait":
 		e.pause(time.Duration(step.N) * time.Second)
 	default:
@@ -89,11 +89,11 @@ func (e *etcdctl) request(s simulator.Step) error {
 		s.URL = s.N
 	}
 	e.policy.PeerURLs = []string{URL(cmp.Or(s.URL, int(e.c.lastID)+1))}
-	change, err := e.admitted(at, plan)
+	change, err := e.checkedChange(at, plan)
 	if err != nil {
 		return err
 	}
-	change.ID = e.c.propose(nil)
+	change.ID = e.c.newProposal(nil)
 	return e.submit(at, change)
 }
 

@@ -67,10 +67,14 @@ func (s *stage) read(app clientv3.Config, h *cluster.Host) {
 	s.step("as patroni, read %s from %s", key, h.Addr)
 	s.ask(app, h, "the key", func(ctx context.Context, c *clientv3.Client) error {
 		got, err := c.Get(ctx, key)
-		if err == nil && (len(got.Kvs) != 1 || string(got.Kvs[0].Value) != value) {
+		if err != nil {
+			return err
+		}
+		hasWrittenValue := len(got.Kvs) == 1 && string(got.Kvs[0].Value) == value
+		if !hasWrittenValue {
 			s.Fatalf("want the key that was written, got %v", got.Kvs)
 		}
-		return err
+		return nil
 	})
 	s.output(value)
 }

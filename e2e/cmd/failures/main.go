@@ -63,7 +63,8 @@ func read(r io.Reader) (failed []*test, err error) {
 		t := tests[key]
 		t.add(e.Output)
 		panics := strings.HasPrefix(e.Output, "panic: ") || strings.HasPrefix(e.Output, "fatal error: ")
-		if panics || (e.Action == "fail" && !slices.ContainsFunc(failed, t.contains)) {
+		isNewFailure := e.Action == "fail" && !slices.ContainsFunc(failed, t.contains)
+		if panics || isNewFailure {
 			failed = append(slices.DeleteFunc(failed, func(other *test) bool { return other == t }), t)
 		}
 	}

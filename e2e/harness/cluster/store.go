@@ -63,10 +63,15 @@ func (s *store2) CAS(ctx context.Context, key, old, value string) (bool, error) 
 	}
 	_, err := s.do(ctx, http.MethodPut, "/v2/keys/"+key, "application/x-www-form-urlencoded", []byte(form.Encode()))
 	var status httpError
-	if errors.As(err, &status) && (status.code == http.StatusPreconditionFailed || status.code == http.StatusNotFound) {
+	if errors.As(err, &status) && status.isFailedComparison() {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// isFailedComparison reports whether a compare-and-swap failed because the key has another value or does not exist.
+func (e httpError) isFailedComparison() bool {
+	return e.code == http.StatusPreconditionFailed || e.code == http.StatusNotFound
 }
 
 // WaitSame waits until all hosts have the same data at the same revision.

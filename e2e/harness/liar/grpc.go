@@ -49,7 +49,8 @@ func (v *v3) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, han
 
 func (v *v3) wantsUser(method string) bool {
 	aboutKeys := strings.Contains(method, ".KV/") || strings.Contains(method, ".Lease/")
-	return v.story.Wants == UserForAll || (v.story.Wants == UserForKeys && aboutKeys)
+	isProtectedKeyRequest := v.story.Wants == UserForKeys && aboutKeys
+	return v.story.Wants == UserForAll || isProtectedKeyRequest
 }
 
 func hasToken(ctx context.Context) bool {

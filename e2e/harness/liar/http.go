@@ -80,8 +80,9 @@ func (l *Liar) serveV2(mux *http.ServeMux, s Story) {
 	mux.HandleFunc("/v2/members/{id}", l.v2Change)
 	mux.HandleFunc("/v2/keys/{key...}", func(w http.ResponseWriter, r *http.Request) {
 		proof := strings.HasSuffix(r.URL.Path, "quorum-probe") // needs no user, so that the liar seems to have a quorum
-		wants := s.Wants == UserForAll || (s.Wants == UserForKeys && !proof)
-		if wants && r.Header.Get("Authorization") == "" {
+		isProtectedKey := s.Wants == UserForKeys && !proof
+		needsUser := s.Wants == UserForAll || isProtectedKey
+		if needsUser && r.Header.Get("Authorization") == "" {
 			refuse(w, http.StatusUnauthorized, 110, "The request requires user authentication")
 			return
 		}

@@ -211,7 +211,11 @@ func (l Link) loses(frame []byte) bool {
 
 // wants reports whether the frame is for this port or a broadcast.
 func (p *Port) wants(frame []byte) bool {
-	return len(frame) >= 14 && (frame[0]&1 == 1 || bytes.Equal(frame[:6], p.mac))
+	if len(frame) < 14 { // shorter than an Ethernet header
+		return false
+	}
+	isBroadcastOrMulticast := frame[0]&1 == 1
+	return isBroadcastOrMulticast || bytes.Equal(frame[:6], p.mac)
 }
 
 // deliver drops the frame if the host is too slow, like a real card.

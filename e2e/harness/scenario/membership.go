@@ -32,7 +32,8 @@ func (s *Scenario) WantFleetLockAnswer(h *cluster.Host, question string, code in
 		}
 		defer res.Body.Close()
 		text, err := io.ReadAll(res.Body)
-		if err == nil && (res.StatusCode != code || !strings.Contains(string(text), says)) {
+		isExpectedResponse := res.StatusCode == code && strings.Contains(string(text), says)
+		if err == nil && !isExpectedResponse {
 			err = fmt.Errorf("%s: %s", res.Status, text)
 		}
 		return err

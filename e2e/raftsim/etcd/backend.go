@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// Backend keeps the members as the database of a member does. It implements
+// Backend stores the membership in memory, in place of the database of a member. It implements
 // membership.MembershipBackend.
 type Backend struct {
 	members map[types.ID]*membership.Member
@@ -30,19 +30,19 @@ func (b *Backend) Clone() *Backend {
 	return &Backend{maps.Clone(b.members), maps.Clone(b.removed), b.version}
 }
 
-// Found stores the founders.
-func (b *Backend) Found(founders []membership.Member) {
-	for _, m := range founders {
+// Bootstrap stores the initial members.
+func (b *Backend) Bootstrap(initial []membership.Member) {
+	for _, m := range initial {
 		b.MustSaveMemberToBackend(&m)
 	}
 }
 
-// Members returns the members, and the IDs of those that were removed. They are read-only.
+// Members returns the members, and the IDs of those that were removed. The caller must not modify the maps.
 func (b *Backend) Members() (map[types.ID]*membership.Member, map[types.ID]bool) {
 	return b.members, b.removed
 }
 
-// Open returns the cluster of a member.
+// Open loads the membership from the backend, as the member with the given ID sees it.
 func (b *Backend) Open(id, cluster types.ID) *membership.RaftCluster {
 	c := membership.NewCluster(zap.NewNop(), membership.WithMaxLearners(1))
 	c.SetID(id, cluster)
@@ -51,7 +51,7 @@ func (b *Backend) Open(id, cluster types.ID) *membership.RaftCluster {
 	return c
 }
 
-// The rest is what etcd calls. It changes the members that it reads.
+// etcd calls the remaining methods. It modifies the members that it has read or saved, so they are copied.
 
 func (b *Backend) MustReadMembersFromBackend() (map[types.ID]*membership.Member, map[types.ID]bool) {
 	members := make(map[types.ID]*membership.Member, len(b.members))

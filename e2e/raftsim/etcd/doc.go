@@ -1,6 +1,6 @@
-// Package etcd has the raft and the membership rules of one minor version of etcd, for the
-// histories of package raftsim. Each has its own module file: go.35.mod, go.mod for 3.6, and
-// go.37.mod. They use the same source, with the build tag etcd35, none, or etcd37.
+// Package etcd gives package raftsim the raft library and the membership rules of one minor version of etcd, behind
+// names that are the same for all versions. The names are those of the go.etcd.io/raft that etcd 3.6 uses.
 //
-// The names are those of go.etcd.io/raft at 3.6.
+// A module file and a build tag select the version: go.35.mod and etcd35 for 3.5, go.mod and no tag for 3.6, and
+// go.37.mod and etcd37 for 3.7.
 package etcd

@@ -41,13 +41,13 @@ var (
 	IsEmptyHardState = raft.IsEmptyHardState
 )
 
-// started is a log with the applied membership, which may be newer than that of its snapshot.
-type started struct {
+// logWithConf is a log that reports the applied membership at startup, which may be newer than that of its snapshot.
+type logWithConf struct {
 	*Log
 	conf ConfState
 }
 
-func (s started) InitialState() (HardState, ConfState, error) {
+func (s logWithConf) InitialState() (HardState, ConfState, error) {
 	state, _, err := s.Log.InitialState()
 	return state, s.conf, err
 }
@@ -55,7 +55,7 @@ func (s started) InitialState() (HardState, ConfState, error) {
 // NewNode starts a node with its log.
 func NewNode(id uint64, log *Log, conf ConfState, applied uint64) (*Node, error) {
 	return raft.NewRawNode(&raft.Config{
-		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: started{log, conf}, Applied: applied,
+		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: logWithConf{log, conf}, Applied: applied,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512, CheckQuorum: true, PreVote: true, Logger: quiet{},
 	})
 }
@@ -66,17 +66,17 @@ var globalRand *struct {
 	rand *rand.Rand
 }
 
-// Seed makes the election timeouts repeat.
+// Seed seeds raft's random election timeouts, so that a history can be reproduced.
 func Seed(seed uint64) { globalRand.rand = rand.New(rand.NewSource(int64(seed))) }
 
-// Backend keeps the members as the store of a member does. etcd 3.5 still decides by its v2
-// store.
+// Backend stores the membership in a v2 store, because etcd 3.5 still validates changes against that store.
 type Backend struct{ store v2store.Store }
 
 // NewBackend returns an empty backend.
 func NewBackend() *Backend { return &Backend{v2store.New("/0", "/1")} }
 
-// Clone returns a copy, as a snapshot makes one. That of v2store still refers to the original.
+// Clone copies the store by saving and recovering it, as a snapshot does. The result of v2store's own Clone would
+// still refer to the original.
 func (b *Backend) Clone() *Backend {
 	data, err := b.store.SaveNoCopy()
 	if err != nil {
@@ -89,22 +89,22 @@ func (b *Backend) Clone() *Backend {
 	return other
 }
 
-// Found stores the founders.
-func (b *Backend) Found(founders []membership.Member) {
+// Bootstrap stores the initial members.
+func (b *Backend) Bootstrap(initial []membership.Member) {
 	c := b.Open(0, 0)
-	for _, m := range founders {
+	for _, m := range initial {
 		as := m.Attributes
 		c.AddMember(&membership.Member{ID: m.ID, RaftAttributes: m.RaftAttributes}, membership.ApplyBoth)
 		c.UpdateAttributes(m.ID, as, membership.ApplyBoth)
 	}
 }
 
-// Members returns the members, and the IDs of those that were removed. They are read-only.
+// Members returns the members, and the IDs of those that were removed. The caller must not modify the maps.
 func (b *Backend) Members() (map[types.ID]*membership.Member, map[types.ID]bool) {
 	return b.Open(0, 0).MembersFromStore()
 }
 
-// Open returns the cluster of a member.
+// Open loads the membership from the backend, as the member with the given ID sees it.
 func (b *Backend) Open(id, cluster types.ID) *membership.RaftCluster {
 	c := membership.NewCluster(zap.NewNop())
 	c.SetID(id, cluster)
@@ -116,12 +116,12 @@ func (b *Backend) Open(id, cluster types.ID) *membership.RaftCluster {
 // SetSnapshot sets the snapshot that a message carries.
 func SetSnapshot(m *Message, s Snapshot) { m.Snapshot = s }
 
-// Validate reports whether a change that was committed is still valid.
+// Validate returns an error if a committed membership change is no longer valid.
 func Validate(c *membership.RaftCluster, change ConfChange) error {
 	return c.ValidateConfigurationChange(change)
 }
 
-// These are of raft in each version.
+// These are the same as in raft.go, but from the import path that raft has in etcd 3.5.
 type (
 	Progress     = tracker.Progress
 	ProgressType = raft.ProgressType

@@ -32,13 +32,13 @@ var (
 	IsEmptyHardState = raft.IsEmptyHardState
 )
 
-// started is a log with the applied membership, which may be newer than that of its snapshot.
-type started struct {
+// logWithConf is a log that reports the applied membership at startup, which may be newer than that of its snapshot.
+type logWithConf struct {
 	*Log
 	conf ConfState
 }
 
-func (s started) InitialState() (HardState, ConfState, error) {
+func (s logWithConf) InitialState() (HardState, ConfState, error) {
 	state, _, err := s.Log.InitialState()
 	return state, s.conf, err
 }
@@ -46,7 +46,7 @@ func (s started) InitialState() (HardState, ConfState, error) {
 // NewNode starts a node with its log.
 func NewNode(id uint64, log *Log, conf ConfState, applied uint64) (*Node, error) {
 	return raft.NewRawNode(&raft.Config{
-		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: started{log, conf}, Applied: applied,
+		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: logWithConf{log, conf}, Applied: applied,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512, CheckQuorum: true, PreVote: true, Logger: quiet{},
 	})
 }
@@ -54,7 +54,7 @@ func NewNode(id uint64, log *Log, conf ConfState, applied uint64) (*Node, error)
 // SetSnapshot sets the snapshot that a message carries.
 func SetSnapshot(m *Message, s Snapshot) { m.Snapshot = &s }
 
-// Validate reports whether a change that was committed is still valid.
+// Validate returns an error if a committed membership change is no longer valid.
 func Validate(c *membership.RaftCluster, change ConfChange) error {
 	return c.ValidateConfigurationChange(change, membership.ApplyBoth)
 }

@@ -13,8 +13,8 @@ import (
 // Release is the version of the simulated etcd.
 var Release = semver.Version{Major: 3, Minor: 7, Patch: 3}
 
-// The messages of raft 3.7 are those of the new protobuf, with pointers. Here they have the form
-// of 3.6.
+// raft 3.7 uses the new protobuf API, in which messages and their fields are pointers. These types give the messages
+// the form that they have in 3.6.
 type (
 	Entry struct {
 		Term, Index uint64
@@ -25,7 +25,7 @@ type (
 		Type     raftpb.MessageType
 		From, To uint64
 		Snapshot *Snapshot
-		whole    *raftpb.Message
+		raw      *raftpb.Message
 	}
 	ConfChange struct {
 		ID      uint64
@@ -49,59 +49,59 @@ type (
 		Entries, CommittedEntries []Entry
 		Snapshot                  Snapshot
 		Messages                  []Message
-		whole                     raft.Ready
+		raw                       raft.Ready
 	}
 )
 
-// IsEmptySnap and IsEmptyHardState are those of raft.
+// IsEmptySnap and IsEmptyHardState correspond to the functions of raft with the same names.
 func IsEmptySnap(s Snapshot) bool       { return s.Metadata.Index == 0 }
 func IsEmptyHardState(h HardState) bool { return h == HardState{} }
 
-func entryTo(e Entry) *raftpb.Entry {
+func entryToPB(e Entry) *raftpb.Entry {
 	return &raftpb.Entry{Term: &e.Term, Index: &e.Index, Type: &e.Type, Data: e.Data}
 }
 
-func entriesFrom(all []*raftpb.Entry) (list []Entry) {
+func entriesFromPB(all []*raftpb.Entry) (list []Entry) {
 	for _, e := range all {
 		list = append(list, Entry{e.GetTerm(), e.GetIndex(), e.GetType(), e.GetData()})
 	}
 	return list
 }
 
-func hardTo(h HardState) *raftpb.HardState {
+func hardStateToPB(h HardState) *raftpb.HardState {
 	return &raftpb.HardState{Term: &h.Term, Vote: &h.Vote, Commit: &h.Commit}
 }
 
-func hardFrom(h *raftpb.HardState) HardState {
+func hardStateFromPB(h *raftpb.HardState) HardState {
 	return HardState{h.GetTerm(), h.GetVote(), h.GetCommit()}
 }
 
-func confTo(c ConfState) *raftpb.ConfState {
+func confToPB(c ConfState) *raftpb.ConfState {
 	return &raftpb.ConfState{Voters: c.Voters, Learners: c.Learners, AutoLeave: new(bool)}
 }
 
-func confFrom(c *raftpb.ConfState) ConfState { return ConfState{c.GetVoters(), c.GetLearners()} }
+func confFromPB(c *raftpb.ConfState) ConfState { return ConfState{c.GetVoters(), c.GetLearners()} }
 
-func snapshotTo(s Snapshot) *raftpb.Snapshot {
-	return &raftpb.Snapshot{Data: s.Data, Metadata: &raftpb.SnapshotMetadata{ConfState: confTo(s.Metadata.ConfState), Index: &s.Metadata.Index, Term: &s.Metadata.Term}}
+func snapshotToPB(s Snapshot) *raftpb.Snapshot {
+	return &raftpb.Snapshot{Data: s.Data, Metadata: &raftpb.SnapshotMetadata{ConfState: confToPB(s.Metadata.ConfState), Index: &s.Metadata.Index, Term: &s.Metadata.Term}}
 }
 
-func snapshotFrom(s *raftpb.Snapshot) Snapshot {
+func snapshotFromPB(s *raftpb.Snapshot) Snapshot {
 	m := s.GetMetadata()
-	return Snapshot{s.GetData(), SnapshotMetadata{confFrom(m.GetConfState()), m.GetIndex(), m.GetTerm()}}
+	return Snapshot{s.GetData(), SnapshotMetadata{confFromPB(m.GetConfState()), m.GetIndex(), m.GetTerm()}}
 }
 
-func (c ConfChange) whole() *raftpb.ConfChange {
+func (c ConfChange) raw() *raftpb.ConfChange {
 	return &raftpb.ConfChange{Id: &c.ID, Type: &c.Type, NodeId: &c.NodeID, Context: c.Context}
 }
 
 // Marshal and Unmarshal write and read the data of an entry.
-func (c ConfChange) Marshal() ([]byte, error) { return proto.Marshal(c.whole()) }
+func (c ConfChange) Marshal() ([]byte, error) { return proto.Marshal(c.raw()) }
 
 func (c *ConfChange) Unmarshal(data []byte) error {
-	var whole raftpb.ConfChange
-	err := proto.Unmarshal(data, &whole)
-	*c = ConfChange{whole.GetId(), whole.GetType(), whole.GetNodeId(), whole.GetContext()}
+	var raw raftpb.ConfChange
+	err := proto.Unmarshal(data, &raw)
+	*c = ConfChange{raw.GetId(), raw.GetType(), raw.GetNodeId(), raw.GetContext()}
 	return err
 }
 
@@ -113,54 +113,54 @@ func NewLog() *Log { return &Log{raft.NewMemoryStorage()} }
 
 func (l *Log) InitialState() (HardState, ConfState, error) {
 	state, conf, err := l.MemoryStorage.InitialState()
-	return hardFrom(state), confFrom(conf), err
+	return hardStateFromPB(state), confFromPB(conf), err
 }
 
-func (l *Log) SetHardState(h HardState) error { return l.MemoryStorage.SetHardState(hardTo(h)) }
-func (l *Log) ApplySnapshot(s Snapshot) error { return l.MemoryStorage.ApplySnapshot(snapshotTo(s)) }
+func (l *Log) SetHardState(h HardState) error { return l.MemoryStorage.SetHardState(hardStateToPB(h)) }
+func (l *Log) ApplySnapshot(s Snapshot) error { return l.MemoryStorage.ApplySnapshot(snapshotToPB(s)) }
 
 func (l *Log) Entries(from, to, size uint64) ([]Entry, error) {
 	all, err := l.MemoryStorage.Entries(from, to, size)
-	return entriesFrom(all), err
+	return entriesFromPB(all), err
 }
 
 func (l *Log) Append(list []Entry) error {
 	all := make([]*raftpb.Entry, 0, len(list))
 	for _, e := range list {
-		all = append(all, entryTo(e))
+		all = append(all, entryToPB(e))
 	}
 	return l.MemoryStorage.Append(all)
 }
 
 func (l *Log) CreateSnapshot(index uint64, conf *ConfState, data []byte) (Snapshot, error) {
-	s, err := l.MemoryStorage.CreateSnapshot(index, confTo(*conf), data)
-	return snapshotFrom(s), err
+	s, err := l.MemoryStorage.CreateSnapshot(index, confToPB(*conf), data)
+	return snapshotFromPB(s), err
 }
 
-// started is a log with the applied membership, which may be newer than that of its snapshot.
-type started struct {
+// logWithConf is a log that reports the applied membership at startup, which may be newer than that of its snapshot.
+type logWithConf struct {
 	*raft.MemoryStorage
 	conf ConfState
 }
 
-func (s started) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
+func (s logWithConf) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	state, _, err := s.MemoryStorage.InitialState()
-	return state, confTo(s.conf), err
+	return state, confToPB(s.conf), err
 }
 
-// Node is a member of raft.
+// Node is a raft node that takes and returns the types of this package.
 type Node struct{ *raft.RawNode }
 
 // NewNode starts a node with its log.
 func NewNode(id uint64, log *Log, conf ConfState, applied uint64) (*Node, error) {
 	node, err := raft.NewRawNode(&raft.Config{
-		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: started{log.MemoryStorage, conf}, Applied: applied,
+		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: logWithConf{log.MemoryStorage, conf}, Applied: applied,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512, CheckQuorum: true, PreVote: true, Logger: quiet{},
 	})
 	return &Node{node}, err
 }
 
-// Status is what raft tells cheaply.
+// Status is the part of raft's BasicStatus that the simulation uses.
 type Status struct{ Lead, LeadTransferee, Term, Commit uint64 }
 
 func (n *Node) BasicStatus() Status {
@@ -170,33 +170,33 @@ func (n *Node) BasicStatus() Status {
 
 func (n *Node) Ready() Ready {
 	r := n.RawNode.Ready()
-	ready := Ready{hardFrom(r.HardState), r.ReadStates, entriesFrom(r.Entries), entriesFrom(r.CommittedEntries), snapshotFrom(r.Snapshot), nil, r}
+	ready := Ready{hardStateFromPB(r.HardState), r.ReadStates, entriesFromPB(r.Entries), entriesFromPB(r.CommittedEntries), snapshotFromPB(r.Snapshot), nil, r}
 	for _, m := range r.Messages {
 		ready.Messages = append(ready.Messages, Message{m.GetType(), m.GetFrom(), m.GetTo(), nil, m})
 	}
 	return ready
 }
 
-func (n *Node) Advance(r Ready) { n.RawNode.Advance(r.whole) }
+func (n *Node) Advance(r Ready) { n.RawNode.Advance(r.raw) }
 
 func (n *Node) Step(m Message) error {
 	if m.Snapshot != nil {
-		m.whole.Snapshot = snapshotTo(*m.Snapshot)
+		m.raw.Snapshot = snapshotToPB(*m.Snapshot)
 	}
-	return n.RawNode.Step(m.whole)
+	return n.RawNode.Step(m.raw)
 }
 
-func (n *Node) ProposeConfChange(c ConfChange) error { return n.RawNode.ProposeConfChange(c.whole()) }
+func (n *Node) ProposeConfChange(c ConfChange) error { return n.RawNode.ProposeConfChange(c.raw()) }
 
 func (n *Node) ApplyConfChange(c ConfChange) *ConfState {
-	state := confFrom(n.RawNode.ApplyConfChange(c.whole()))
+	state := confFromPB(n.RawNode.ApplyConfChange(c.raw()))
 	return &state
 }
 
 // SetSnapshot sets the snapshot that a message carries.
 func SetSnapshot(m *Message, s Snapshot) { m.Snapshot = &s }
 
-// Validate reports whether a change that was committed is still valid.
+// Validate returns an error if a committed membership change is no longer valid.
 func Validate(c *membership.RaftCluster, change ConfChange) error {
-	return c.ValidateConfigurationChange(change.whole(), membership.ApplyBoth)
+	return c.ValidateConfigurationChange(change.raw(), membership.ApplyBoth)
 }

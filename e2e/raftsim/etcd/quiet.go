@@ -2,8 +2,8 @@ package etcd
 
 import "fmt"
 
-// quiet is a raft.Logger that prints nothing. Raft panics through it if a rule of its own
-// is broken.
+// quiet is a raft.Logger that prints nothing. Raft calls its Panic and Fatal methods if an invariant is broken, so
+// these still panic.
 type quiet struct{}
 
 func (quiet) Debug(...any)            {}

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// These are of raft in each version. That of etcd 3.5 has another path.
+// These are the same in the raft of etcd 3.6 and 3.7. etcd35.go repeats them, because raft has another import path in 3.5.
 type (
 	Progress     = tracker.Progress
 	ProgressType = raft.ProgressType

@@ -8,7 +8,7 @@ import (
 	mathrand "math/rand/v2"
 )
 
-// Seed makes the election timeouts repeat.
+// Seed seeds raft's random election timeouts, so that a history can be reproduced.
 func Seed(seed uint64) {
 	var s [32]byte
 	binary.LittleEndian.PutUint64(s[:], seed)

@@ -1,7 +1,7 @@
-// Branches counts the branches of the decision that tests have run. A branch is a block of
-// "go test -cover" in a function that joiner.Decide or one of its siblings calls. Its arguments are
-// cover profiles, as NAME=FILE. It runs in the directory e2e/raftsim, and ends with 1 if no profile
-// has run a branch.
+// Branches checks that the tests cover every branch of the decision rules. A branch is a block of "go test -cover"
+// in a function of package joiner whose name starts with Decide, or in a function that these call. The arguments are
+// cover profiles, as NAME=FILE. Run it in the directory e2e/raftsim. It exits with status 1 if there is a branch that
+// no profile covers.
 package main
 
 import (
@@ -30,7 +30,7 @@ func run(profiles []string) error {
 	if err != nil {
 		return err
 	}
-	decision, all := s.decision(), branches{}
+	decision, all := s.decisionFunctions(), branches{}
 	for _, p := range profiles {
 		name, file, _ := strings.Cut(p, "=")
 		some, err := readProfile(file, decision)
@@ -45,17 +45,17 @@ func run(profiles []string) error {
 	return all.report()
 }
 
-// branch is where one begins.
+// branch identifies a branch by the position at which it begins.
 type branch struct {
 	file         string
 	line, column int
 }
 
-// branches says which have run.
+// branches says for each branch whether it has run.
 type branches map[branch]bool
 
-// readProfile returns the branches of some functions.
-func readProfile(file string, within []lines) (branches, error) {
+// readProfile reads a cover profile, and returns the branches that are within the given line ranges.
+func readProfile(file string, within []lineRange) (branches, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func readProfile(file string, within []lines) (branches, error) {
 	return all, nil
 }
 
-func (b branch) isIn(l lines) bool { return b.file == l.file && l.from <= b.line && b.line <= l.to }
+func (b branch) isIn(l lineRange) bool { return b.file == l.file && l.from <= b.line && b.line <= l.to }
 
 func (all branches) missed() []branch {
 	missed := slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(b branch) bool { return all[b] })

@@ -37,7 +37,7 @@ func TestMissed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := readProfile(filepath.Join(dir, "cover"), s.decision())
+	all, err := readProfile(filepath.Join(dir, "cover"), s.decisionFunctions())
 	if want := []branch{{"sample.go", 6, 22}, {"sample.go", 7, 22}}; err != nil || !slices.Equal(all.missed(), want) || all.report() == nil {
 		t.Errorf("missed %v (%v), want %v and an error", all.missed(), err, want)
 	}

@@ -16,7 +16,7 @@ import (
 	"strings"
 )
 
-// source is a package with its types.
+// source is a parsed and type-checked package.
 type source struct {
 	set   *token.FileSet
 	files []*ast.File
@@ -36,13 +36,13 @@ func readSource(dir string) (*source, error) {
 		}
 		s.files = append(s.files, file)
 	}
-	_, err = (&types.Config{Importer: importer.ForCompiler(s.set, "gc", exported)}).Check(p.Name, s.set, s.files, s.info)
+	_, err = (&types.Config{Importer: importer.ForCompiler(s.set, "gc", openExportData)}).Check(p.Name, s.set, s.files, s.info)
 	return s, err
 }
 
-// exported opens the types of an imported package. The default importer finds none in a program
-// that was built with -trimpath.
-func exported(path string) (io.ReadCloser, error) {
+// openExportData opens the compiler's export data of an imported package. The default importer cannot find it in a
+// program that was built with -trimpath.
+func openExportData(path string) (io.ReadCloser, error) {
 	file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", path).Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list %s: %w", path, err)
@@ -50,14 +50,15 @@ func exported(path string) (io.ReadCloser, error) {
 	return os.Open(strings.TrimSpace(string(file)))
 }
 
-// lines are those of a function.
-type lines struct {
+// lineRange is the position of a function in its file.
+type lineRange struct {
 	file     string
 	from, to int
 }
 
-// decision returns the functions whose name begins with Decide, and all that these call.
-func (s *source) decision() (all []lines) {
+// decisionFunctions returns the functions whose name begins with Decide, and all functions of the package that they
+// call, directly or indirectly.
+func (s *source) decisionFunctions() (all []lineRange) {
 	declared, found := s.functions()
 	for i := 0; i < len(found); i++ {
 		ast.Inspect(found[i], func(n ast.Node) bool {
@@ -67,7 +68,7 @@ func (s *source) decision() (all []lines) {
 			return true
 		})
 		from, to := s.set.Position(found[i].Pos()), s.set.Position(found[i].End())
-		all = append(all, lines{filepath.Base(from.Filename), from.Line, to.Line})
+		all = append(all, lineRange{filepath.Base(from.Filename), from.Line, to.Line})
 	}
 	return all
 }
@@ -80,7 +81,8 @@ func (s *source) functions() (declared map[types.Object]*ast.FuncDecl, deciding 
 			if !is {
 				continue
 			}
-			if declared[s.info.Defs[f.Name]] = f; strings.HasPrefix(f.Name.Name, "Decide") {
+			declared[s.info.Defs[f.Name]] = f
+			if strings.HasPrefix(f.Name.Name, "Decide") {
 				deciding = append(deciding, f)
 			}
 		}
@@ -88,7 +90,7 @@ func (s *source) functions() (declared map[types.Object]*ast.FuncDecl, deciding 
 	return declared, deciding
 }
 
-// function returns the function that a node names, or nil.
+// function returns the function that a node refers to, or nil.
 func (s *source) function(n ast.Node) types.Object {
 	name, _ := n.(*ast.Ident)
 	if f, is := s.info.Uses[name].(*types.Func); is {

@@ -11,28 +11,28 @@ import (
 	"time"
 )
 
-// layer is a run of go test that should fail on a break.
+// layer is a set of tests that one call of "go test" runs. It detects a break by failing.
 type layer struct {
 	name, dir string
 	args, env []string
-	fails     *regexp.Regexp // its first group is the proof
-	passed    bool           // without a break
+	fails     *regexp.Regexp // matches the output of a failure; the first group becomes finding.proof
+	passed    bool           // the tests have passed without any break
 }
 
-var test = regexp.MustCompile(`--- FAIL: (\w+)`) // a timeout is no proof
+var failedTest = regexp.MustCompile(`--- FAIL: (\w+)`) // does not match a timeout, which is no evidence that the break was detected
 
 // layers returns the layers, the fastest first.
 func layers() []*layer {
 	return []*layer{
-		{name: "cases", dir: "../..", fails: test, args: []string{"-short", "./joiner", "./recovery"}},
-		{name: "adapter", dir: "../..", fails: test, args: []string{"-short", "./etcdapi"}},
-		{name: "histories", dir: ".", fails: test, args: []string{"-run=TestHistories|TestEveryFault", "."}},
-		{name: "simulator", dir: "../..", fails: test, args: []string{"-short", "./joiner/simulator"}},
-		{name: "enumeration", dir: "../..", fails: test, args: []string{"./joiner", "./joiner/simulator"}, env: []string{"ELASTIC_ETCD_ENUMERATE=usual"}},
+		{name: "cases", dir: "../..", fails: failedTest, args: []string{"-short", "./joiner", "./recovery"}},
+		{name: "adapter", dir: "../..", fails: failedTest, args: []string{"-short", "./etcdapi"}},
+		{name: "histories", dir: ".", fails: failedTest, args: []string{"-run=TestHistories|TestEveryFault", "."}},
+		{name: "simulator", dir: "../..", fails: failedTest, args: []string{"-short", "./joiner/simulator"}},
+		{name: "enumeration", dir: "../..", fails: failedTest, args: []string{"./joiner", "./joiner/simulator"}, env: []string{"ELASTIC_ETCD_ENUMERATE=usual"}},
 	}
 }
 
-// historyOf returns the layer that plays the history of a known failure.
+// historyOf returns the layer that runs the history which belongs to a break.
 func historyOf(c change) *layer {
 	return &layer{
 		name: "histories", dir: ".", fails: regexp.MustCompile(`(.*` + regexp.QuoteMeta(c.shows) + `.*)`),
@@ -40,16 +40,17 @@ func historyOf(c change) *layer {
 	}
 }
 
-// packageOf returns the layer of the unit tests beside the broken file.
+// packageOf returns the layer of the unit tests in the package of the mutated file.
 func packageOf(c change) *layer {
-	return &layer{name: "package", dir: "../..", fails: test, args: []string{"-short", "./" + path.Dir(c.file)}}
+	return &layer{name: "package", dir: "../..", fails: failedTest, args: []string{"-short", "./" + path.Dir(c.file)}}
 }
 
-// find runs the tests on a break. They must pass without it, or they would find every break.
+// find runs the tests with a break, and records in f whether they detect it. It first makes sure that they pass
+// without the break, because otherwise they would seem to detect every break.
 func (l *layer) find(overlay string, f *finding) error {
 	if !l.passed {
 		if out, err := l.test(); err != nil {
-			return fmt.Errorf("the %s fail without a break: %w: %s", l.name, err, out)
+			return fmt.Errorf("the tests of layer %s fail even without a break: %w: %s", l.name, err, out)
 		}
 		l.passed = true
 	}
@@ -57,7 +58,7 @@ func (l *layer) find(overlay string, f *finding) error {
 	out, err := l.test("-overlay=" + overlay)
 	f.took += time.Since(start)
 	if strings.Contains(out, "[build failed]") {
-		return fmt.Errorf("it does not compile: %s", out)
+		return fmt.Errorf("the mutated source does not compile: %s", out)
 	}
 	if m := l.fails.FindStringSubmatch(out); err != nil && m != nil {
 		f.layer, f.proof = l.name, strings.TrimSpace(m[1])

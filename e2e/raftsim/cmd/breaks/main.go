@@ -1,6 +1,6 @@
-// Breaks applies the deliberate breaks of testdata/breaks.txt to the safety rules, one by one,
-// and reports which test finds each. It changes no source file: the compiler gets an overlay.
-// It runs in the directory e2e/raftsim, and ends with 1 if a break is not found.
+// Breaks runs the mutation tests. It applies the mutations ("breaks") in testdata/breaks.txt to the safety rules, one
+// at a time, and reports which test detects each. It changes no source file, but passes an overlay to the compiler.
+// Run it in the directory e2e/raftsim. It exits with status 1 if no test detects a break.
 package main
 
 import (
@@ -30,7 +30,7 @@ func run(only, named string) error {
 	changes = slices.DeleteFunc(changes, func(c change) bool { return !strings.Contains(c.name, named) })
 	some := slices.DeleteFunc(layers(), func(l *layer) bool { return only != "" && l.name != only })
 	if len(changes) == 0 || len(some) == 0 {
-		return fmt.Errorf("no break is named %q, or no layer %q", named, only)
+		return fmt.Errorf("either no break has %q in its name, or there is no layer %q", named, only)
 	}
 	return tryAll(changes, some)
 }
@@ -55,13 +55,14 @@ func tryAll(changes []change, layers []*layer) error {
 	return nil
 }
 
-// finding says how a break was found. Its proof is empty if it was not.
+// finding says how a break was detected. Its proof is the name of the failed test or the expected line of output, and
+// is empty if the break was not detected.
 type finding struct {
 	layer, proof string
-	took         time.Duration // with the compiler, and the layers before
+	took         time.Duration // including the compilation and the earlier layers
 }
 
-// try runs one layer after the other on a break, until one fails.
+// try applies a break, and runs the layers of tests in order until one of them fails.
 func try(c change, layers []*layer) (f finding, err error) {
 	dir, err := os.MkdirTemp("", "breaks-")
 	if err != nil {
