@@ -39,9 +39,9 @@ func Name(at time.Time, label string) string {
 // label returns the part of a name that follows the time.
 func label(name string) string { return name[min(len(timeLayout), len(name)):] }
 
-// Keep writes a file, and then deletes old files until the ring is within its limits. If consecutive files have the
-// same label, it keeps only the first and the last. It does not fsync, so the newest file may be empty after a power
-// failure.
+// Keep adds a file to the ring: it writes the file, and then deletes old files until the ring is within its limits. If
+// consecutive files have the same label, it keeps only the first and the last. It does not fsync, so the newest file
+// may be empty after a power failure.
 func (r Ring) Keep(name string, data []byte) error {
 	if int64(len(data)) > r.Bytes {
 		return fmt.Errorf("write %s: its %d bytes exceed the limit of %d for the whole history", name, len(data), r.Bytes)
@@ -87,8 +87,8 @@ func (r Ring) Names() ([]string, error) {
 	return names, nil
 }
 
-// prune deletes repeated and excess files. It treats the file that was just written as the newest whatever its name,
-// because the names depend on a clock that may be wrong.
+// prune deletes repeated and excess files. It treats the file that was just written as the newest, even if its name
+// sorts earlier, because the names depend on a clock that may be wrong.
 func (r Ring) prune(written string) error {
 	names, err := r.Names()
 	if err != nil {
@@ -139,8 +139,8 @@ func (r Ring) removeUnfinished() error {
 	return err
 }
 
-// makeDir creates the directory, accessible only to this user. Its parents remain accessible to others, because etcd's
-// certificates are stored next to it.
+// makeDir creates the directory, accessible only to this user. The parent directories remain accessible to other users,
+// because etcd's certificates are stored below them too.
 func (r Ring) makeDir() error {
 	if err := atomicfile.MakeDirs(filepath.Dir(filepath.Clean(r.Dir))); err != nil {
 		return err

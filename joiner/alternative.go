@@ -24,8 +24,8 @@ func (d Decision) Alternatives() []Alternative {
 	return list
 }
 
-// maxFacts bounds the work on a forged observation. A cluster of nine has about forty
-// facts.
+// maxFacts limits the number of replays, because a forged observation may list any number of members. A cluster of nine
+// has about forty facts.
 const maxFacts = 200
 
 // hasEffectOf reports whether two plans make the same change, or end the run in the same way.
@@ -53,7 +53,7 @@ func (f fact) on(d Decision) Decision {
 	return d
 }
 
-// facts lists the facts that may matter: those of the members first.
+// facts lists the hypothetical changes that may alter the decision. Changes to the state of the members come first.
 func (d Decision) facts() []fact {
 	var list []fact
 	for i, c := range d.Observation.Clusters {

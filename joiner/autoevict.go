@@ -2,9 +2,9 @@ package joiner
 
 import "context"
 
-// When a group shrinks by killing hosts, no new host arrives that would remove their members. Each dead voter
-// raises the quorum, so maintain evicts it. No operator has confirmed that the host is gone, so maintain waits much
-// longer than the command evict does, and never shrinks the cluster below its minimum size.
+// When a group shrinks by killing hosts, no new host arrives that would remove their members. A dead voter still counts
+// when the size of the quorum is computed, so maintain evicts it. No operator has confirmed that the host is gone, so
+// maintain waits much longer than `elastic-etcd evict` does, and never shrinks the cluster below its minimum size.
 
 // evictionFactor is how many times --dead-after a member must be down before maintain evicts it.
 const evictionFactor = 10
@@ -12,8 +12,8 @@ const evictionFactor = 10
 // defaultMinimum is the minimum number of voters of a group that has no token.
 const defaultMinimum = 3
 
-// evictAfter returns how long a member must be down before it is evicted. This must be shorter than the TTL of the
-// down-since record that measures it.
+// evictAfter returns how long a member must be down before it is evicted. This must be shorter than the TTL of a
+// down-since record (downsince.go), because the age of that record is how the time is measured.
 func (p Policy) evictAfter() Duration {
 	return min(evictionFactor*p.DeadAfter, Duration(SilenceTime/2))
 }
@@ -60,7 +60,7 @@ func (c Cluster) isAbandoned(p Policy, m Member) bool {
 	if !m.Started() {
 		return !c.joins(m, p)
 	}
-	// The record starts over under a new leader, which can only delay the eviction.
+	// The down-since record starts over under a new leader, which can only delay the eviction.
 	return m.Health.Recorded >= p.evictAfter()
 }
 

@@ -5,9 +5,8 @@ import (
 	"slices"
 )
 
-// firstBoundedJoinWait is the first version that, while joining, times out on a member
-// that hangs. Older versions wait forever for its version (etcdserver/cluster_util.go,
-// getVersion).
+// firstBoundedJoinWait is the first version that, while joining, times out on a member that hangs. Older versions wait
+// forever for that member to report its version (etcdserver/cluster_util.go, getVersion).
 var firstBoundedJoinWait = Version{3, 6}
 
 // hangs reports whether a member accepts connections or drops packets, and never
@@ -21,9 +20,9 @@ func (c Cluster) hangs(m Member) bool {
 // does not wait for such a member.
 func (h Health) failsFast() bool { return h.Refused || h.Other != "" }
 
-// unresponsiveMember handles members that hang, before an add and before the start of
-// an etcd that joins. If the strategy permits it, they are removed once they are dead.
-// Otherwise an etcd that would wait forever is not started.
+// unresponsiveMember handles members that hang, before an add and before the start of an etcd that joins. If the
+// strategy permits removals, the hanging members are removed once they are dead. Otherwise, if this host's etcd would
+// wait forever for them, it is not started.
 func (j joining) unresponsiveMember() *Plan {
 	some := j.hangingMembers(0)
 	switch {
@@ -38,17 +37,17 @@ func (j joining) unresponsiveMember() *Plan {
 	return nil
 }
 
-// hangingMembers returns the members that hang, except this host's own entry and the member with the ID but. A
+// hangingMembers returns the members that hang, except this host's own entry and the member with the excluded ID. A
 // member that is listed at a loopback address counts as well, because a joining etcd would connect to itself.
-func (j joining) hangingMembers(but ID) []Member {
+func (j joining) hangingMembers(excluded ID) []Member {
 	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
 		delaysJoin := j.c.hangs(m) || j.beyondReach(m)
-		return !delaysJoin || m.ID == but || sameURLs(m.PeerURLs, j.p.PeerURLs)
+		return !delaysJoin || m.ID == excluded || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
 }
 
-// removeAll removes all these members, or none. The first removal waits until every verdict
-// is certain.
+// removeAll removes all these members, or none. The first removal waits until it is known for each of them whether it
+// is dead.
 func (j joining) removeAll(some []Member, r Reason, why string) *Plan {
 	if m, ok := j.firstToRemove(some, undecided); ok {
 		return j.watching(m, why)
@@ -75,13 +74,13 @@ func (j joining) blocking() *Plan {
 		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
 }
 
-// blockers returns the voters that block an add because they are down, except the member with the ID but. It
+// blockers returns the voters that block an add because they are down, except the member with the excluded ID. It
 // returns none if the leader's progress is unknown.
-func (j joining) blockers(but ID) []Member {
+func (j joining) blockers(excluded ID) []Member {
 	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
-		return m.Learner || m.ID == but || presumedAlive(verdictOn(j.p, j.c, m)) || sameURLs(m.PeerURLs, j.p.PeerURLs)
+		return m.Learner || m.ID == excluded || presumedAlive(verdictOn(j.p, j.c, m)) || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
 }

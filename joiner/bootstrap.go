@@ -236,8 +236,9 @@ func (f bootstrapping) hasRecord() bool {
 	return err == nil && f.o.recordFor(id) && f.o.Disk.Record.Token == f.list.token
 }
 
-// spent reports whether this host has already run as an initial member under this token. The evidence is the record
-// in the data directory, or its fallback copy next to the data directory, which is valid for one member only.
+// spent reports whether this host has already run as an initial member under this token. The evidence is the record in
+// the data directory, or its fallback copy next to the data directory, which counts only if it has this host's current
+// member ID.
 func (f bootstrapping) spent() bool {
 	r := f.o.Disk.Record
 	if r == nil || !r.Spent || r.Token != f.list.token {
@@ -373,8 +374,9 @@ const (
 	KindSRV    = "srv"    // DNS SRV records
 )
 
-// Listed reports whether the source is a static list. A list does not record which hosts have run. It therefore
-// bootstraps only with --initial-cluster-state=new, and only a host's own record proves that its etcd never ran.
+// Listed reports whether the source is a static list. A list does not record which hosts have run. A host therefore
+// bootstraps from a list only with --initial-cluster-state=new, and only a host's own record proves that its etcd never
+// ran.
 func (d Discovery) Listed() bool { return d.Kind == KindStatic || d.Kind == KindSRV }
 
 // SourceHosts is the Source of a list that was derived from --hosts.
@@ -389,11 +391,11 @@ func SourceName(source string) string {
 	return source
 }
 
-// howToDisableBootstrap explains how to keep a static list from bootstrapping. If the advice is to pass a flag, lead
-// is put before it.
+// howToDisableBootstrap explains how to keep a static list from bootstrapping. If the advice names a flag to pass, it
+// begins with the text in the parameter lead.
 func (d Discovery) howToDisableBootstrap(lead string) advice {
 	if d.Source == SourceHosts {
-		return advise("leave out --new") // it has no variable
+		return advise("leave out --new") // --new has no environment variable
 	}
 	return advise("%s%s=existing", lead, flagClusterState)
 }
@@ -453,8 +455,8 @@ func (f bootstrapping) membersAnsweredEarlier() *Plan {
 }
 
 // watchForMembers watches for other members for the whole of --dead-after before an initial member without a record
-// bootstraps. This host may have lost its disk, and the others may be about to start with writes that it
-// acknowledged. A server that denies access does not count as unreachable.
+// bootstraps. This host may have lost its disk, and the others may be about to start with writes that it acknowledged.
+// While a server denies access, the watch does not end, because that server may be a member.
 func (f bootstrapping) watchForMembers() *Plan {
 	_, barred := f.o.denied()
 	watchedLongEnough := f.o.watched() >= f.p.DeadAfter && !barred
@@ -477,8 +479,8 @@ func (o Observation) mayHaveOthers(p Policy) bool {
 	return o.Discovery.Size > 1 || mayGrow || p.Endpoints || len(o.Hints) > 0
 }
 
-// staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's
-// disk show that it has bootstrapped before.
+// staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's disk
+// show that the host has bootstrapped before. If it loses that disk, it may bootstrap again.
 func (o Observation) staticListWarning(p Policy) (text string, warn bool) {
 	if !o.Discovery.Listed() || !o.mayHaveOthers(p) {
 		return "", false
@@ -504,8 +506,9 @@ func (f bootstrapping) notListed() *Plan {
 		f.o.orStaleHosts("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
 }
 
-// lateInitialMember writes the bootstrap record of an initial member of a static list that starts after the others
-// have formed a quorum. Its entry is unused, but it had no chance to write the record earlier.
+// lateInitialMember writes the bootstrap record of an initial member of a static list that starts after the others have
+// formed a quorum. Its member entry has never been used, but the host had no chance to write the record before the
+// quorum formed.
 func (j joining) lateInitialMember(m Member) *Plan {
 	d, r := j.o.Discovery, j.o.Disk.Record
 	if !d.Listed() || m.Started() || m.Health.Match > 0 || j.c.ProgressUnknown != "" {

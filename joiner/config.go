@@ -23,8 +23,8 @@ type EtcdConfig struct {
 	InitialCluster           []Peer // empty when etcd resumes from its data directory
 	InitialClusterState      string // StateNew or StateExisting
 	InitialClusterToken      string // only for a bootstrap
-	// More holds settings that are derived from this host's address and the cluster's secret. No decision depends
-	// on them.
+	// More holds additional settings, which are derived from this host's address and the cluster's secret. No decision
+	// depends on them.
 	More []Setting `json:"-"`
 }
 

@@ -12,17 +12,17 @@ import (
 // firewall blocks its peer port. It still works with every open member, over connections that it makes itself, but
 // two closed members are partitioned from each other. If their leader stops, they cannot elect another.
 //
-// The evidence is Member.Connections, which each etcd reports about itself. For a closed member it usually cannot
-// be read, and is inferred from the others. Only positive evidence counts: without it, two healthy members are
-// assumed to reach each other, and the operator gets a warning.
+// The evidence is Member.Connections, which each etcd reports about itself. This host usually cannot read that report
+// from a closed member, so it infers the member's connections from the reports of the others. Only positive evidence
+// counts: without it, two healthy members are assumed to reach each other, and the operator gets a warning.
 
 // lacksConnectionTo reports whether the etcd of m says that it has no connection to other.
 func (m Member) lacksConnectionTo(other Member) bool {
 	return m.Connections != nil && !m.Connections[other.ID]
 }
 
-// lostByAll reports whether m is disconnected according to every healthy member whose connections
-// are known, and there is at least one.
+// lostByAll reports whether at least one other healthy member has reported its connections, and none of those that have
+// is connected to m.
 func (c Cluster) lostByAll(m Member) bool {
 	reporting := slices.DeleteFunc(slices.Clone(c.Members), func(by Member) bool {
 		return by.ID == m.ID || by.Connections == nil || !c.isHealthy(by)
@@ -42,8 +42,9 @@ func (c Cluster) cannotConnect(from, to Member) bool {
 }
 
 // partitioned reports whether there is evidence that two healthy members cannot reach each other. An established
-// connection survives when a port is closed. So if this host merely cannot open new connections to both members,
-// while every etcd that reports is still connected to them, they are assumed to be connected to each other as well.
+// connection survives when a port is closed. So if this host merely cannot open new connections to both members, while
+// every etcd that reports its connections is still connected to both, the two are assumed to be connected to each other
+// as well.
 func (c Cluster) partitioned(a, b Member) bool {
 	if a.ID == b.ID || a.ID == c.Leader || b.ID == c.Leader { // a healthy member reaches the leader
 		return false
@@ -52,9 +53,9 @@ func (c Cluster) partitioned(a, b Member) bool {
 	return reportedByEtcd && c.cannotConnect(a, b) && c.cannotConnect(b, a)
 }
 
-// healthyVoters returns the voters that count for the quorum, except the member with the ID but.
-func (c Cluster) healthyVoters(but ID) []Member {
-	return slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == but || !c.isHealthy(m) })
+// healthyVoters returns the voters that count for the quorum, except the member with the excluded ID.
+func (c Cluster) healthyVoters(excluded ID) []Member {
+	return slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == excluded || !c.isHealthy(m) })
 }
 
 // votesFor counts the voters that a candidate reaches, including itself.
@@ -95,8 +96,8 @@ func (c Cluster) tolerance() int {
 	return failures
 }
 
-// survives reports whether a quorum remains however up to failures voters out of mayFail are chosen to fail. The
-// voters in staying do not fail.
+// survives reports whether a quorum remains after the given number of failures, no matter which of the voters in
+// mayFail are the ones that fail. The voters in the list staying never fail.
 func (c Cluster) survives(staying, mayFail []Member, failures int) bool {
 	if failures == 0 || len(mayFail) == 0 {
 		left := slices.Concat(staying, mayFail)
@@ -131,7 +132,8 @@ func (s Status) Partitions() []Partition {
 	return s.Cluster.partitions(s.Cluster.healthyVoters(0))
 }
 
-// Closed returns the members that take part in the cluster, but accept no new connection at their peer port.
+// Closed returns the members whose peer port is closed: they take part in the cluster, but accept no new connection at
+// that port.
 func (s Status) Closed() []Member {
 	if !s.Quorum {
 		return nil
@@ -139,7 +141,8 @@ func (s Status) Closed() []Member {
 	return s.Cluster.closedMembers()
 }
 
-// closedMembers includes a leader whose progress cannot be read: a quorum has answered, so it runs.
+// closedMembers returns the running members whose peer port is closed. That includes a closed leader, although its
+// health cannot be read: a quorum has answered, so the leader must be running.
 func (c Cluster) closedMembers() []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
 		isClosedLeader := m.ID == c.Leader && c.hasClosedLeader()
@@ -161,12 +164,12 @@ func (s Status) PeerWarnings() []string {
 	return s.Cluster.peerWarnings(0)
 }
 
-// peerWarnings is like PeerWarnings, but omits the partitions of the member with the ID but.
-func (c Cluster) peerWarnings(but ID) (all []string) {
+// peerWarnings is like PeerWarnings, but omits the partitions of the member with the excluded ID.
+func (c Cluster) peerWarnings(excluded ID) (all []string) {
 	if closed := c.closedMembers(); len(closed) > 0 {
 		all = append(all, "new connections to the peer port of "+shortAll(closed)+" fail")
 	}
-	for _, p := range c.partitions(c.healthyVoters(but)) {
+	for _, p := range c.partitions(c.healthyVoters(excluded)) {
 		all = append(all, p.String())
 	}
 	return all
@@ -180,8 +183,8 @@ func shortAll(members []Member) string {
 	return strings.Join(names, ", ")
 }
 
-// dependsOn reports whether the other healthy voters are enough for a quorum of this many voters,
-// but cannot form one with each other.
+// dependsOn reports whether the cluster needs m for its quorum only because of partitions: the other healthy voters
+// would be numerous enough for a quorum of the given number of voters, but too few of them reach each other.
 func (c Cluster) dependsOn(m Member, voters int) bool {
 	left := c.healthyWithout(m)
 	return left < quorum(voters) && left+c.outOfReach(c.healthyVoters(m.ID)) >= quorum(voters)
@@ -223,16 +226,16 @@ func (s Status) stopHint() string {
 	return statusHint
 }
 
-// compareAsLeaders orders voters by how well they could lead the cluster once the member leaving is gone. A leader
-// must reach a quorum. Its ports should also be open, because other hosts can learn only from the leader who is
-// healthy.
+// compareAsLeaders orders voters by how well they could lead the cluster once the member that is about to leave or stop
+// is gone. A leader must reach a quorum. Its ports should also be open, because other hosts can learn only from the
+// leader who is healthy.
 func (c Cluster) compareAsLeaders(leaving ID, a, b Member) int {
 	voters := c.healthyVoters(leaving)
 	return cmp.Or(cmp.Compare(c.votesFor(a, voters), c.votesFor(b, voters)), compareBool(c.isClosed(b), c.isClosed(a)))
 }
 
-// Successor returns the healthy voter to which the leader should transfer the leadership, among those for which
-// able returns true. It prefers the voter that reaches the most voters, and then one whose ports are open.
+// Successor returns the healthy voter to which the leader should transfer the leadership, among the voters for which
+// the function able returns true. It prefers the voter that reaches the most voters, and then one whose ports are open.
 func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
 	some := slices.DeleteFunc(c.healthyVoters(c.Leader), func(m Member) bool { return !able(m) })
 	if len(some) == 0 {
@@ -252,8 +255,8 @@ func (c Cluster) promoted(learner Member) Cluster {
 	return c
 }
 
-// weakenedBy reports whether the cluster would survive fewer failures with the learner as a voter.
-// That happens if the quorum grows, and the learner cannot reach the voters that would need it.
+// weakenedBy reports whether the cluster would survive fewer failures with the learner as a voter. That happens if the
+// quorum grows, and the learner cannot reach the voters that would need its vote for that larger quorum.
 func (c Cluster) weakenedBy(learner Member) bool {
 	return c.isHealthy(learner) && c.promoted(learner).tolerance() < c.tolerance()
 }

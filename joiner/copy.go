@@ -2,14 +2,14 @@ package joiner
 
 import "fmt"
 
-// A cloned machine has the data of a member that runs on another host. The data identifies that member, so every
-// command would mistake the clone for it: it would stop, restart or remove the original, or answer in its name.
+// A cloned machine has the data of a member that runs on another host. Commands identify this host's member by its
+// data, so on the clone they would stop, restart or remove the original member, or answer in its name.
 //
-// The evidence for a clone is that the member answers while no etcd has this data open. A host that has moved does
-// not meet that condition, because nothing answers for its member until its own etcd runs. Neither does a host
-// behind NAT or in a container, whose etcd holds the lock of the data whatever address it answers at. Some file
-// systems hide that lock, so in addition the member must have other peer URLs than this host, or answer at an
-// address of another machine.
+// The evidence for a clone is that the member answers while no etcd has this data open. A host that has moved does not
+// meet that condition, because nothing answers for its member until its own etcd runs. Neither does a host behind NAT
+// or in a container, whose etcd holds the lock of the data whatever address it answers at. Some file systems hide that
+// lock, so a second piece of evidence is required: the member must have different peer URLs than this host, or answer
+// at an address of another machine.
 
 // original returns the member of c that runs on another host, if this host has a copy of its data.
 func (o Observation) original(p Policy, c Cluster) (m Member, isCopy bool) {

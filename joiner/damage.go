@@ -2,9 +2,9 @@ package joiner
 
 import "fmt"
 
-// The data check predicts that etcd would crash, and that prediction can be wrong. An operator can therefore let
-// etcd judge the data itself. This only ever starts the member to which the data belongs: the rules against a
-// second cluster still apply, and nothing in the cluster is changed for the sake of such data.
+// The data check predicts that etcd would crash, and that prediction can be wrong. An operator can therefore let etcd
+// judge the data itself. This only ever starts the member to which the data belongs: the rules against a second cluster
+// still apply, and no change is made to the cluster in order to start a member with such data.
 
 const hintRepair = "to archive the data and join as a new member, run: elastic-etcd repair"
 
@@ -22,8 +22,8 @@ func (o Observation) damage(p Policy) string {
 	return fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, o.Disk.Detail)
 }
 
-// despiteDamage checks a plan for damaged data that etcd is left to judge. It allows the plan only if the plan
-// changes nothing.
+// despiteDamage applies if the data is damaged, but etcd is allowed to try to start on it. It replaces a plan that
+// would change anything with a refusal.
 func (o Observation) despiteDamage(p Policy, plan *Plan) *Plan {
 	if o.Disk.Detail == "" || !plan.Step.Changes() {
 		return plan

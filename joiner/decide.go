@@ -64,8 +64,8 @@ func inUse(p Policy) *Plan {
 }
 
 // clusterToJoin returns the cluster to join, or nil if no such cluster has a quorum. If several clusters qualify, the
-// one that belongs to the discovery token is preferred. several reports that the choice is ambiguous: two clusters
-// belong to the token, or none of the candidates does.
+// one that belongs to the discovery token is preferred. The result several is true if the choice is ambiguous: two
+// clusters belong to the token, or none of the candidates does.
 func (o Observation) clusterToJoin() (c *Cluster, several bool) {
 	some := o.joinable()
 	ofToken := func(c Cluster) bool { return o.Discovery.LeadsTo(c.ID) }
@@ -78,9 +78,9 @@ func (o Observation) clusterToJoin() (c *Cluster, several bool) {
 	return &some[0], len(some) > 1
 }
 
-// joinable returns the clusters that this host is allowed to join. If one of them is at a configured address and cannot
-// have been forged, clusters that are neither configured nor certain are ignored. Otherwise one unverified server
-// could block the join by posing as a second cluster.
+// joinable returns the clusters that this host is allowed to join. If one of them is at a configured address and its
+// member list cannot have been forged, it ignores each cluster that is at no configured address and may have been
+// forged. Otherwise one unverified server could block the join by posing as a second cluster.
 func (o Observation) joinable() []Cluster {
 	some := slices.DeleteFunc(slices.Clone(o.Clusters), func(c Cluster) bool { return !o.mayJoin(c) })
 	if len(some) < 2 || !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.certain() }) {

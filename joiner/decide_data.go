@@ -48,8 +48,8 @@ func withData(p Policy, o Observation) *Plan {
 // left behind, it could form a quorum of the old member list, and the cluster would then have two diverging
 // histories.
 //
-// It returns nil if the recovered cluster has enough witnesses to archive this host's data, because the rule for a
-// removed member then applies.
+// It returns nil if enough members of the recovered cluster confirm its member list that this host may archive its data
+// (see trust.go). The member is then treated like any removed member.
 func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 	o.Recoveries = o.markers(p)
 	r, found := o.blockingMarker(listed && c.certain())
@@ -100,9 +100,10 @@ func restoredTwice(p Policy, o Observation, r Recovery) *Plan {
 		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
 }
 
-// formerHasQuorum refuses restored data while the former cluster has a quorum again. Either its hosts came back while
-// no restored member answered, or it was recovered at the same time. The witness must be as trustworthy as one that
-// reports the marker of a restore (see blockingMarker).
+// formerHasQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the former
+// cluster came back while no restored member answered, or someone recovered the former cluster during the restore. The
+// server that reports the quorum must be as trustworthy as a server that reports the marker of a restore (see
+// blockingMarker).
 func (o Observation) formerHasQuorum(p Policy) *Plan {
 	vouched := func(w Witness) bool { return w.Verified || o.vouchesFor(w) }
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool {
@@ -117,8 +118,8 @@ func (o Observation) formerHasQuorum(p Policy) *Plan {
 		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAway("restored")))
 }
 
-// contradicts returns a member of the cluster that this host's data records as removed. A removal is permanent, and
-// the member list is newer than the data, so the two must have diverging histories.
+// contradicts returns a member of the cluster that this host's data records as removed. A removal is permanent, and the
+// member list is newer than the data, so the cluster and the data must have diverging histories.
 func (d Disk) contradicts(c Cluster) (Member, bool) {
 	i := slices.IndexFunc(c.Members, func(m Member) bool { return slices.Contains(d.Gone, m.ID) })
 	if i < 0 {
@@ -162,8 +163,9 @@ func listedElsewhere(p Policy, c Cluster, m Member) string {
 	return "the peer URLs of the member are left unchanged; if this host has moved, elastic-etcd promote updates them once etcd runs"
 }
 
-// mayConfirm reports whether another member may still confirm the claim. Watching a moved member takes the whole of
-// --dead-after, and a single slow answer must not end that watch.
+// mayConfirm reports whether another member may still confirm the claim. If the claim was confirmed earlier in this
+// run, it allows for a short gap: watching a moved member takes the whole of --dead-after, and a single slow answer
+// must not end that watch.
 func (o Observation) mayConfirm(c Cluster) bool {
 	if o.Confirmed > 0 {
 		return o.Elapsed-o.Confirmed < Duration(maxGap)
@@ -342,7 +344,8 @@ func movedOnto(p Policy, c Cluster, m Member, text string) *Plan {
 	return refuse(URLsHeld, text, hint)
 }
 
-// resume emits no initial cluster: etcd ignores it if a WAL exists.
+// resume returns the plan that starts etcd on its existing data. The configuration has no initial cluster, because etcd
+// ignores that setting if a WAL exists.
 func resume(p Policy, o Observation, r Reason, text string) *Plan {
 	plan := &Plan{Step: StepEmit, Reason: r, Text: text, Config: &EtcdConfig{
 		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
@@ -354,13 +357,13 @@ func resume(p Policy, o Observation, r Reason, text string) *Plan {
 	return plan
 }
 
-// If a disk is rolled back to an older copy, the data looks intact. Only the leader's replication progress shows
-// that entries are missing. etcd crashes on such data for as long as that member remains the leader. Under a later
-// leader it would continue without entries that it had acknowledged.
+// If a disk is rolled back to an older copy, the data looks intact. Only the leader's replication progress shows that
+// entries are missing. etcd crashes on such data for as long as the current leader stays in office. Under a later
+// leader, the member would continue without entries that it had acknowledged.
 
-// rolledBack refuses a log that ends before the last entry that this member has acknowledged. It ignores a member
-// that answers, because its etcd may have started after the disk was read. The hint advises giving up data, so the
-// rule requires the same witnesses as archiving does.
+// rolledBack refuses a log that ends before the last entry that this member has acknowledged. It ignores a member that
+// answers, because its etcd may have started after the disk was read. The hint advises giving up data, so the rule
+// requires the same evidence as archiving the data does (see trust.go).
 func (o Observation) rolledBack(p Policy, c Cluster, m Member) *Plan {
 	held := m.Health.Match
 	if o.Disk.Last == 0 || m.Health.Reached != "" || c.ProgressUnknown != "" || held <= o.Disk.Last || !o.Disk.mayMove(c) {

@@ -55,8 +55,8 @@ func (o Observation) unused(m Member) bool {
 	return m.Name == "" || o.recordFor(m.ID)
 }
 
-// ranAs reports whether a spent record shows that this host once ran as this member.
-// Its data is lost or archived.
+// ranAs reports whether a spent bootstrap record (see Record.Spent) shows that this host once ran as this member. The
+// data of that member has since been lost or archived.
 func (o Observation) ranAs(id ID) bool {
 	r := o.Disk.Record
 	return r != nil && r.Spent && r.MemberID != 0 && r.MemberID == id
@@ -87,7 +87,7 @@ func (j joining) adopt(m Member) *Plan {
 		return plan
 	}
 	if plan := j.c.deleteJoinRecord(j.p); plan != nil && !m.Learner {
-		return plan // the member count is back at its target
+		return plan // the cluster has its former number of members again, so the join record is obsolete
 	}
 	state := "has never run"
 	if j.onlyLooksUnused(m) {

@@ -11,7 +11,7 @@ type Rules string
 
 // The sets of rules.
 const (
-	RulesJoin    Rules = "join" // elastic-etcd without a command, and apply
+	RulesJoin    Rules = "join" // elastic-etcd without a command, and elastic-etcd apply
 	RulesPromote Rules = "promote"
 	RulesLeave   Rules = "leave"
 	RulesEvict   Rules = "evict"

@@ -38,8 +38,8 @@ const (
 	DuringUse     Operation = "use"    // while clients read and write
 )
 
-// Releases is a range of patch levels of one minor version, from From up to but not including
-// Fixed. It has no end if Fixed is negative.
+// Releases is a range of patch levels of one minor version, from From up to but not including Fixed. Fixed is negative
+// if no patch release has a fix.
 type Releases struct {
 	Minor       Version
 	From, Fixed int64
@@ -82,7 +82,7 @@ func (d Defect) Fixed() []string {
 	return list
 }
 
-// Numbers returns the upstream issues, such as "etcd#19557, etcd#20793", or the advisory.
+// Numbers returns the numbers of the upstream issues, such as "etcd#19557, etcd#20793", or the advisory.
 func (d Defect) Numbers() string {
 	list := make([]string, len(d.Upstream))
 	for i, n := range d.Upstream {
@@ -338,9 +338,9 @@ func (d Defect) among(members []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !d.affects(m.release()) })
 }
 
-// confirmedMember returns a healthy member that has the defect. An unhealthy member may
-// be another server at an old address, and its answer alone must not keep this host
-// out. If a healthy member may be forged, two are required.
+// confirmedMember returns a healthy member that has the defect. An unhealthy member may be another server at an old
+// address, and its answer alone must not keep this host from joining or starting. If even the answer of a healthy
+// member may be forged, two such members must have the defect.
 func (d Defect) confirmedMember(c Cluster) (Member, bool) {
 	affected := func(m Member) bool { return d.affects(m.release()) && c.participates(m) }
 	i := slices.IndexFunc(c.Members, affected)
@@ -419,8 +419,8 @@ func (c Cluster) mayUpdate(m Member) *Plan {
 		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
 }
 
-// spoilsPromotion returns a defect that makes a promotion harmful, and the etcd that
-// has it.
+// spoilsPromotion returns a defect that makes the promotion of a learner harmful, and a description of the etcd that
+// has the defect.
 func (j joining) spoilsPromotion() (d Defect, whose string, found bool) {
 	for _, d := range []Defect{promotionLost(), promotionReplayed()} {
 		if m, found := d.confirmedMember(j.c); found {

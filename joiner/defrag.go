@@ -9,15 +9,15 @@ import (
 	"time"
 )
 
-// A member cannot serve clients while it is being defragmented, so its host takes a lock, like a host that reboots.
-// This defragmentation lock is only the leased key (Intent), without the permanent record of a restart lock, so
-// that it expires if the run is killed.
+// A member cannot serve clients while it is being defragmented, so its host takes a lock, like a host that reboots. A
+// restart lock consists of a key with a lease (Intent) and a permanent record. This defragmentation lock uses only the
+// key with the lease, so that it expires if the run is killed.
 
 // Defrag holds the settings of one run that may defragment this host's member.
 type Defrag struct {
 	// Run distinguishes the lock of this run from the locks of other runs on this host.
 	Run string `json:"run"`
-	// Now skips the thresholds and the window.
+	// Now defragments regardless of how much of the database is unused, and of the maintenance window.
 	Now bool `json:"now,omitempty"`
 	// Hours is the maintenance window, and Began the time of day at which the run began.
 	Hours Hours    `json:"hours,omitzero"`
@@ -81,8 +81,8 @@ func DecideDefrag(p Policy, o Observation) Plan {
 	return plan
 }
 
-// defragDetails maps the reasons of the command hold, which a defragmentation reports because programs rely on
-// them, to its own more specific reasons.
+// defragDetails supplies Plan.Detail. A defragmentation reports the same reason codes as `elastic-etcd hold`, because
+// programs rely on those codes. This table maps them to more specific ones.
 var defragDetails = map[Reason]Reason{HoldRefused: DefragRefused, HoldDone: DefragDone}
 
 func decideDefrag(p Policy, o Observation) Plan {
@@ -163,7 +163,7 @@ func (d defragmenting) withoutConsent() *Plan {
 // NeedsConsent reports whether a defragmentation is refused for a risk that an operator can accept.
 func (p Plan) NeedsConsent() bool { return p.unconsented }
 
-// withoutRoom refuses if the disk may not have room for the copy that etcd writes. Some releases crash in that
+// withoutRoom refuses if the disk may not have room for the copy that etcd writes. Some etcd releases crash in that
 // case.
 func (d defragmenting) withoutRoom() *Plan {
 	if needed := d.own.Details.CopySize() + roomBesideCopy; d.o.Disk.Free < needed {

@@ -7,15 +7,15 @@ type Turn string
 const (
 	TurnGoesOn Turn = "goes on" // the lock is renewed
 	TurnStalls Turn = "stalls"  // the lock is not renewed, and expires unless the member recovers
-	TurnIsLost Turn = "is lost" // the host stops waiting for the member
+	TurnIsLost Turn = "is lost" // the host gives up the lock, and stops waiting for the member
 )
 
 // DecideTurn decides whether to keep the lock for a member that is being defragmented. It is a pure function, like
 // Decide.
 //
-// Such a member does not answer clients even if all is well, but it keeps replicating, so only its log is evidence.
-// The lock lasts as long as the log advances, and for IntentTime after it has stopped. After that the member is
-// treated like any other, and can be replaced if it is dead. Without evidence, the lock is kept.
+// Such a member does not answer clients even if all is well, but it keeps replicating, so only the progress of its log
+// shows that it is alive. The lock lasts as long as the log advances, and for IntentTime after it has stopped. After
+// that the member is treated like any other, and can be replaced if it is dead. Without evidence, the lock is kept.
 func DecideTurn(o Observation, cluster, member ID) Turn {
 	c, found := o.cluster(cluster)
 	m, listed := c.member(member)

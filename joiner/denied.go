@@ -108,7 +108,8 @@ func (o Observation) shutOut(p Policy) *Plan {
 	return nil
 }
 
-// NotRoot is like ShutOut, but for a command that needs the role root. what describes the action, for the message.
+// NotRoot is like ShutOut, but for a command that needs the role root. The parameter what describes the action, for the
+// message.
 func NotRoot(p Policy, o Observation, what string) (Plan, bool) {
 	c, _, _ := o.clusterToShow(p)
 	return planned(cmp.Or(o.shutOut(p), c.denial(p, what)))
@@ -121,8 +122,8 @@ func planned(plan *Plan) (Plan, bool) {
 	return *plan, true
 }
 
-// denied returns the failure with which a running server denies access. A TLS failure counts only if no other
-// member can be queried.
+// denied returns the failure with which a running server denies access. A TLS failure is ignored if some member has
+// answered without a quorum, because the missing quorum is then the better explanation.
 func (o Observation) denied() (Failure, bool) {
 	for _, kind := range []Failure{{Denied: AuthFailed, Rotates: true}, {Denied: AuthFailed}, {Denied: AuthRequired}, {Denied: TLSFailed}, {Denied: TLSFailed, Dated: true}} {
 		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.like(kind) && o.isOurAddress(f) })

@@ -37,9 +37,9 @@ func (c Cluster) DepartureOf(member ID, at time.Time) Departure {
 }
 
 // hasLeft reports whether the member of this host's data has left for good, so that etcd would exit right after
-// starting on that data. In a group, data that shows the removal is accepted in place of the Departure record,
-// which a power cut may have prevented. Data whose log merely ends with the removal is not, because the other
-// members may need this member to commit it.
+// starting on that data. In a group, data that shows the removal is accepted in place of the Departure record, which a
+// power cut may have prevented. It is not enough that the removal is the last entry of the log, because the other
+// members may still need this member's vote to commit that entry.
 func (o Observation) hasLeft(p Policy) bool {
 	d := o.Disk
 	showsRemoval := p.Group && d.Removed
@@ -48,8 +48,8 @@ func (o Observation) hasLeft(p Policy) bool {
 }
 
 // afterDeparture decides for a host whose member has left. etcd never starts on its data, so the data cannot form a
-// second cluster, and archiving it needs no second witness. The data nevertheless stays in place until a cluster
-// can admit this host, because a recovery needs it if the last voter never returns.
+// second cluster, and it may be archived without the usual confirmation by two members. The data nevertheless stays in
+// place until a cluster can admit this host, because a recovery needs it if the last voter never returns.
 func (o Observation) afterDeparture(p Policy) *Plan {
 	c, found := o.clusterToRejoin()
 	if !found {
@@ -85,8 +85,8 @@ func (o Observation) clusterToRejoin() (Cluster, bool) {
 	return Cluster{}, false
 }
 
-// awaitLastVoter waits for the voters that remained when this host left. If there were several, all but one may
-// have left later.
+// awaitLastVoter waits for the voters that remained when this host left. If there were several, all but one of them may
+// have left later, so this host cannot know which one is the last voter.
 func (o Observation) awaitLastVoter() *Plan {
 	if d, found := o.disputed(); found {
 		return listsDiffer(d)

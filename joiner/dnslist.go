@@ -7,13 +7,13 @@ import "fmt"
 // different clusters, and each of these may get a quorum, such as {n1} and {n1, n2, n3}.
 //
 // If the size is configured and there are no more hosts than that, an answer with that many addresses is the only
-// complete one, so all hosts use the same list. In any other case a stable answer only makes that likely, and the
-// host logs a warning.
+// complete one, so all hosts use the same list. In any other case, a host waits until the answer has stopped changing.
+// That makes equal lists likely but not certain, so the host logs a warning.
 
 // dependsOnDNS reports whether DNS says who the initial members are.
 func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
 
-// tooFewInDNS waits for an answer with as many hosts as the size.
+// tooFewInDNS waits until DNS lists as many hosts as the configured cluster size.
 func (f bootstrapping) tooFewInDNS() *Plan {
 	text := fmt.Sprintf("%s: %d of %d initial members (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
 	hint := advise("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
@@ -23,8 +23,8 @@ func (f bootstrapping) tooFewInDNS() *Plan {
 	return wait(FoundersMissing, text, hint)
 }
 
-// awaitStableDNS watches until DNS has returned the same list for the whole of --dead-after. A bootstrap record
-// does not shorten this watch, because it does not say which list its host saw.
+// awaitStableDNS watches until DNS has returned the same list for the whole of --dead-after. A bootstrap record does
+// not shorten this watch, because the record does not say which list the host saw when it wrote the record.
 func (f bootstrapping) awaitStableDNS() *Plan {
 	if !f.o.Discovery.dependsOnDNS() || f.o.watched() >= f.p.DeadAfter {
 		return nil

@@ -50,6 +50,9 @@
 //   - Silent, [Silence]: unreachable from this host, and the down-since record of such a member.
 //   - [Foresee], [Rehearse]: a dry run.
 //
+// Most rules are functions that return a *Plan. A rule whose name starts with "check" returns nil if it has no
+// objection, and otherwise the refusal or the wait. "This host" is the host that makes the decision.
+//
 // # Where to start reading
 //
 // Start with decide.go, which selects one of three situations: this host has data (decide_data.go), it has none and

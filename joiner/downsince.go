@@ -9,9 +9,10 @@ import (
 // A down-since record stores in the cluster how long a member has been down, so that each command does not have to
 // wait the whole of --dead-after again.
 //
-// A host that finds a member unreachable and behind records the member's match index under a fresh lease. A match
-// index never decreases under the same leader. So if the leader and the match index still equal those in the
-// record, the member has acknowledged nothing since the lease was granted, not even the entry that granted it.
+// A host that finds a member unreachable and behind records the member's match index (the last log entry that the
+// leader knows it to have) in a key with a new lease. The age of the lease then tells the age of the record. A match
+// index never decreases under the same leader. So if the leader and the match index still equal those in the record,
+// the member has acknowledged nothing since the lease was granted, not even the entry that granted it.
 // downsincerecord.go has the stored format.
 
 // recheckTime is how long a host watches a member itself, however old the member's record is. It is longer than the
@@ -20,8 +21,9 @@ const recheckTime = Duration(3 * time.Second)
 
 func (p Policy) recheck() Duration { return min(recheckTime, p.DeadAfter/4) }
 
-// withRecord returns the evidence on which a verdict is based. A record only extends what this host has observed
-// itself: the member did not answer, and its log did not advance while the logs of a quorum grew.
+// withRecord returns the member's health, with its time as unreachable and its time without progress extended to the
+// age of its down-since record. The record only counts once this host has briefly seen both for itself: the member did
+// not answer, and its log did not advance while the logs of a quorum grew.
 func (h Health) withRecord(p Policy) Health {
 	if min(h.Silent, h.Stalled) >= p.recheck() {
 		h.Silent, h.Stalled = max(h.Silent, h.Recorded), max(h.Stalled, h.Recorded)
@@ -118,9 +120,9 @@ type SilenceKeeper interface {
 	KeepSilences(ctx context.Context, u SilenceUpkeep)
 }
 
-// updateDownRecords updates the down-since records. It does nothing before a change, so that it never delays a change
-// after the observation on which that is based. Only a run that is watching a member writes records, because other
-// runs may not have waited for every answer.
+// updateDownRecords updates the down-since records. It does nothing if the plan is a change, because a change must
+// follow its observation without delay. Only a run that is watching a member writes records, because other runs may not
+// have waited for the answer of every member.
 func updateDownRecords(ctx context.Context, w World, d Decision) {
 	keeper, keeps := w.(SilenceKeeper)
 	if !keeps || d.Rules == RulesRestore || d.Plan.Step.Changes() {

@@ -87,7 +87,8 @@ type FoundSilence struct {
 	Silence  `json:"record"`
 	StoredAt string `json:"key"`
 	Revision int64  `json:"revision"`
-	// Intact reports that the record is under its own key and its own lease.
+	// Intact reports that the record is stored under the key of the member that it names, and is attached to the lease
+	// that it names.
 	Intact  bool `json:"intact,omitempty"`
 	Trusted bool `json:"trusted,omitempty"`
 	// Age is a lower bound, because a new leader resets all leases to their full TTL.

@@ -143,8 +143,8 @@ func signOfLife(m Member) string {
 	return "replicates the leader's log"
 }
 
-// runsOnThisHost reports whether the etcd of a member holds the lock of this host's data directory. That proves as much
-// as an answer does, and a host cannot always reach its own member.
+// runsOnThisHost reports whether the etcd of a member holds the lock of this host's data directory. That proves that
+// the member is alive, just as an answer would. It is needed because a host cannot always reach its own member.
 func (j joining) runsOnThisHost(m Member) bool {
 	return j.o.Disk.Running && j.o.Disk.MemberID == m.ID
 }

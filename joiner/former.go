@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// This file answers one question for restore and for recover: could a member of the lost cluster still be running?
-// A server that does not reveal its cluster is assumed to be such a member. An address to which no connection can
-// be made is not, because a host that is powered off looks the same as one that is partitioned, and only the
-// operator can tell them apart.
+// This file answers one question for restore and for recover: could a member of the lost cluster still be running? A
+// server that does not reveal its cluster is assumed to be such a member. An address to which no connection can be made
+// is assumed to have no such member, because a host that is powered off looks the same as one that is partitioned, and
+// only the operator can tell them apart.
 
 // Sighting is what a host finds at an address where a member of a lost cluster may run.
 type Sighting struct {
@@ -54,8 +54,8 @@ func (f Former) MayRun(seen []Sighting) (Sighting, bool) {
 }
 
 // dismisses reports whether a sighting is ignored. If the operator declares a member unrelated, that covers all its
-// ports. It does not cover a server at an old member's address that reports its cluster, because that can be
-// compared with the former one.
+// ports. The declaration does not cover a server at an old member's address that reports its cluster ID, because that
+// ID can be compared with the ID of the former cluster.
 func (f Former) dismisses(s Sighting) bool {
 	isDeclaredUnrelated := overlap(f.Unrelated, append(slices.Clip(s.For), s.URL))
 	isCheckable := len(s.For) > 0 && s.Cluster != 0

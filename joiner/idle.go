@@ -7,9 +7,9 @@ import "slices"
 const maxUnapplied = 5000
 
 // NeedsEntries reports whether the etcd that the plan starts could hang in an idle cluster, so that the caller must
-// force new raft entries. An etcd that has received a raft snapshot counts it as applied only when the next entry
-// arrives. Until then it rejects its own request to publish its URLs, with "too many requests". This happens in any
-// cluster with a long log, and therefore in every cluster that was recovered or restored.
+// force new raft entries. A joining etcd that has received a raft snapshot counts the snapshot as applied only when the
+// next entry arrives. Until then it rejects its own request to publish its URLs, with "too many requests". This happens
+// in any cluster with a long log, and therefore in every cluster that was recovered or restored.
 func (o Observation) NeedsEntries(plan Plan) (cluster ID, needs bool) {
 	c, _ := o.clusterToJoin()
 	if plan.Reason != JoinListed || c == nil || c.API != "v3" {

@@ -6,8 +6,8 @@ import (
 )
 
 // A group upgrades etcd by replacing its hosts with hosts from a new image. A new host joins with the next minor
-// version version, and etcd raises the cluster version once the last old member has left. Nobody runs the command
-// upgrade, so the new host checks the same conditions before it changes any member.
+// version, and etcd raises the cluster version once the last old member has left. Nobody runs `elastic-etcd upgrade`,
+// so the new host checks the conditions of that command itself before it changes any member.
 
 // Readiness is what the host of a member has published about its data: whether the next minor version of
 // etcd could run on it. It is empty if there is no current statement.
@@ -28,7 +28,7 @@ func (v Version) Next() Version { return v.next() }
 func (v Version) NeedsReadiness() bool { return v == firstWithoutV2 || v == Version{3, 7} }
 
 // imageFits makes the host of a group wait while its etcd version must not join. It does not refuse, because the
-// cluster may change, and nobody would start the unit again.
+// cluster may later reach a version that fits, and after a refusal nobody would start the unit again.
 func (j joining) imageFits() *Plan {
 	mine, theirs := j.o.EtcdVersion, j.c.Version
 	listed := slices.ContainsFunc(j.c.Members, func(m Member) bool { return j.isOwn(m) && !m.Started() })
@@ -63,8 +63,8 @@ func waitForImage(text, hint string) *Plan {
 
 func (j joining) isOwn(m Member) bool { return sameURLs(m.PeerURLs, j.p.PeerURLs) }
 
-// notUpgraded returns the members that may run the version of the cluster. It leaves out those that
-// have never started or are dead, because they cannot become the leader that sends its data to this host.
+// notUpgraded returns the members that may run the version of the cluster. It leaves out members that have never
+// started or are dead, because they cannot become the leader, and so cannot send their data to this host.
 func (j joining) notUpgraded() []Member {
 	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
 		return m.Version == j.c.Version.next() || !m.Started() || verdictOn(j.p, j.c, m) == dead

@@ -142,9 +142,9 @@ func (j joining) promotion(m Member, r Reason, why string) *Plan {
 	return &Plan{Step: StepPromote, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Member: &m, Text: text}
 }
 
-// addBeside adds this host as a learner while the dead member is still listed, so that nothing is lost if the
-// verdict is wrong. etcd must permit such an add, and the dead member must refuse connections, because a joining
-// etcd would otherwise wait a long time for its answer.
+// addBeside adds this host as a learner while the dead member is still listed, so that nothing is lost if that member
+// turns out to be alive after all. etcd must permit such an add, and the dead member must refuse connections, because a
+// joining etcd would otherwise wait a long time for its answer.
 func (j joining) addBeside() *Plan {
 	m, found := j.firstToRemove(j.c.Members, dead)
 	gone := found && !m.Learner && m.Started() && m.Health.failsFast() && !j.beyondReach(m)

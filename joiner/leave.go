@@ -127,9 +127,9 @@ func (o Observation) self(p Policy, c Cluster) (Member, bool) {
 	return Member{}, false
 }
 
-// isSelf reports whether a member certainly belongs to this host. The data identifies
-// it, unless the data is a copy of a member on another host. Without data, name and
-// peer URLs must both match, as many members use etcd's default URL.
+// isSelf reports whether a member certainly belongs to this host. The data identifies it, unless the data is a copy of
+// a member on another host. Without data, the name and the peer URLs must both match, because many members use etcd's
+// default URL.
 func (o Observation) isSelf(p Policy, m Member) bool {
 	elsewhere := p.Announces && !sameURLs(m.PeerURLs, p.PeerURLs) && !o.Disk.Running
 	if o.Disk.State == DiskData {
@@ -152,8 +152,9 @@ func (o Observation) mayRunCopy(p Policy, c Cluster, m Member) bool {
 	return o.Disk.Running && p.Announces && !listedHere && m.Health.Reached == "" && verdictOn(p, c, m) == alive
 }
 
-// safeToLeave is safeToRemove for this host's own member. In a cluster of two voters, the answer of the other voter
-// may be forged, whether or not this host's member answers.
+// safeToLeave is safeToRemove for this host's own member. In addition, a voter must not leave a cluster of two if the
+// answer of the other voter may be forged, because no real voter might remain. That holds whether or not this host's
+// own member answers.
 func (c Cluster) safeToLeave(own Member) bool {
 	leavesOneUnverified := !own.Learner && c.voters() == 2 && c.mayBeForged()
 	return c.safeToRemove(own) && !leavesOneUnverified

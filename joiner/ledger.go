@@ -48,7 +48,7 @@ func (at Times) read() time.Time {
 	return at.Read
 }
 
-// timeOf returns the time for one member, or missing if there is none.
+// timeOf returns the time for one member. If there is none, it returns the parameter missing.
 func timeOf(times map[ID]time.Time, id ID, missing time.Time) time.Time {
 	if t, known := times[id]; known {
 		return t
@@ -56,9 +56,9 @@ func timeOf(times map[ID]time.Time, id ID, missing time.Time) time.Time {
 	return missing
 }
 
-// Note records an observation, and sets how long each member has been unreachable (Silent), without progress
-// (Stalled) and not started (Unstarted). The caller sets what it has just observed: Reached, Unclear, Match,
-// Following and Receiving. A member counts as stalled only while the logs of a quorum grow.
+// Note adds an observation to the ledger, and sets how long each member has been unreachable (Silent), without progress
+// (Stalled) and not started (Unstarted). The caller sets what it has just observed: Reached, Unclear, Match, Following
+// and Receiving. A member counts as stalled only while the logs of a quorum grow.
 func (l *Ledger) Note(at Times, c *Cluster) {
 	now := at.Now
 	src := progressSource{c.ID, c.Leader, c.Term}
@@ -110,9 +110,9 @@ func (t memberTimers) advance(at Times, m Member, counts, starting bool) memberT
 	return t
 }
 
-// recorded returns the age of a member's down-since record at the time when the leader last reported the match
-// index. It returns zero if this run has seen a sign of life since the record was written, because this host may
-// lack the permission to delete the record.
+// recorded returns the age of a member's down-since record at the time when the leader last reported the match index.
+// It returns zero if this run has seen a sign of life since the record was written. Such a record is obsolete, but may
+// still exist, because this host may lack the permission to delete it.
 func (t memberTimers) recorded(at Times, c *Cluster, id ID) Duration {
 	f, found := c.downRecordOf(id)
 	start := cmp.Or(at.Aged, at.Now).Add(-time.Duration(f.Age))

@@ -26,8 +26,8 @@ type Intent struct {
 	// Size is the size limit of the cluster, computed before the first change. Zero
 	// means no limit.
 	Size int `json:"size,omitempty"`
-	// Of lists the members at the beginning of a join. It is nil if the join has nothing left to do but to start
-	// etcd.
+	// Of lists the IDs of the members that the cluster had when the join began. It is nil if the join has nothing left
+	// to do but to start etcd.
 	Of []ID `json:"of,omitempty"`
 	// Since is when the host took the lock, by its own clock. It is never compared with the clock of another host.
 	Since time.Time `json:"since,omitzero"`
@@ -37,9 +37,9 @@ type Intent struct {
 	Member    ID    `json:"member,omitzero"`
 	Process   int64 `json:"process,omitempty"`
 	FleetLock bool  `json:"fleet_lock,omitempty"`
-	// PID is the process that has taken the restart lock in order to restart etcd itself. Once that
-	// process has exited, its host may release the lock. It is zero for the lock of the command hold,
-	// whose caller may stop etcd at any later time.
+	// PID is the process that has taken the restart lock in order to restart etcd itself. Once that process has exited,
+	// its host may release the lock. It is zero for a lock that was taken by `elastic-etcd hold`, whose caller may stop
+	// etcd at any later time.
 	PID int `json:"pid,omitempty"`
 	// Run is set if the lock belongs to a single run and not to its host: see Defrag.Run.
 	Run string `json:"run,omitempty"`
@@ -53,9 +53,9 @@ type Intent struct {
 	// Unclear explains why the lock could not be read.
 	Unclear string `json:"unclear,omitempty"`
 	// The remaining fields are not stored either. They concern the record of the restart lock (Cluster.Hold).
-	// HoldRevision is the revision of the record that is replaced when the lock is taken. Restarted reports that
-	// the member's etcd has been started again since the record was written. Record reports that a release applies
-	// to the record.
+	// HoldRevision is the revision of the record that is replaced when the lock is taken. Restarted reports that the
+	// member's etcd has been started again since the record was written. Record reports that a StepRelease applies to
+	// that record.
 	HoldRevision int64 `json:"hold_revision,omitempty"`
 	Restarted    bool  `json:"restarted,omitempty"`
 	Record       bool  `json:"record,omitempty"`
@@ -101,7 +101,7 @@ const IntentKey = "_elastic-etcd/intent"
 // IntentTime is the TTL of the membership lock. It is long enough for etcd to start after elastic-etcd has exited.
 const IntentTime = 2 * time.Minute
 
-// live reports whether the lock is in force. A lock that could not be read is assumed to be.
+// live reports whether the lock is in force. A lock that could not be read is assumed to be in force.
 func (i *Intent) live() bool { return i != nil && i.mayHaveTimeLeft() }
 
 func (i *Intent) mayHaveTimeLeft() bool { return i.Left > 0 || i.Unclear != "" }
@@ -284,9 +284,9 @@ func (c Cluster) ownLock(p Policy) *Intent {
 	return &i
 }
 
-// abandonPlan returns the step that releases this host's lock or deletes its join record at the end of a run, or
-// nil. It keeps a lock under which this host is about to start as a member, and a join record that the next host
-// needs.
+// abandonPlan returns the step that releases this host's lock or deletes its join record at the end of a run, or nil.
+// It does not release a lock under which this host is about to start as a member, and does not delete a join record
+// that the next host needs.
 func (o Observation) abandonPlan(p Policy) *Plan {
 	for _, c := range o.Clusters {
 		data := o.dataIn(p, c, true)
@@ -315,8 +315,8 @@ func (o Observation) abandonPlan(p Policy) *Plan {
 	return nil
 }
 
-// isNeededForStart reports whether the lock must be kept until this host's etcd has started. listed says whether the
-// cluster has an entry for this host.
+// isNeededForStart reports whether the lock must be kept until this host's etcd has started. The parameter listed says
+// whether the cluster has an entry for this host.
 func (i *Intent) isNeededForStart(listed bool) bool {
 	return listed && !slices.Contains([]Purpose{ToRepair, ToLeave, ToEvict, ToStop, ToDefragment}, i.Purpose)
 }
@@ -353,8 +353,8 @@ func (c Cluster) ActivePendingJoin() *Intent {
 	return c.PendingJoin
 }
 
-// overtaken reports whether other hosts have joined since the recorded join began. A learner does not count,
-// because it may be the host of the record at another address.
+// overtaken reports whether other hosts have joined since the recorded join began. A learner does not count, because it
+// may be the host that wrote the record, now at another address.
 func (c Cluster) overtaken() bool {
 	return c.PendingJoin != nil && slices.ContainsFunc(c.Members, func(m Member) bool {
 		return !m.Learner && !slices.Contains(c.PendingJoin.Of, m.ID) && !sameURLs(m.PeerURLs, c.PendingJoin.PeerURLs)
@@ -403,8 +403,9 @@ func (c Cluster) joinRecordDeletion(begun *Intent) *Plan {
 		Text: fmt.Sprintf("clearing the join record of host %q in cluster %s: the join has ended", begun.Name, c.ID)}
 }
 
-// membersBeforeJoin returns the members at the beginning of a join. It includes members that an unfinished join has
-// removed, up to the size of that join. Otherwise the next host would derive the size from the smaller cluster.
+// membersBeforeJoin returns the members at the beginning of a join. It includes members that an unfinished earlier join
+// has removed, as far as the size limit of that join allows. Otherwise the next host would derive the size from the
+// smaller cluster.
 func (c Cluster) membersBeforeJoin() []ID {
 	all := c.ids()
 	if b := c.ActivePendingJoin(); b != nil {
@@ -416,7 +417,7 @@ func (c Cluster) membersBeforeJoin() []ID {
 	return all
 }
 
-// exceeds reports whether the cluster has more members than size only because of learners. The learner of an
+// exceeds reports whether the cluster has more members than the given size only because of learners. The learner of an
 // abandoned join may be listed together with the dead member that it was to replace, and the number of members then
 // overstates the size.
 func (c Cluster) exceeds(size int) bool { return c.voters() <= size && size < len(c.Members) }
@@ -426,8 +427,8 @@ func (c Cluster) untouched() bool {
 	return c.PendingJoin != nil && slices.Equal(sorted(c.PendingJoin.Of), sorted(c.ids()))
 }
 
-// explainMissingLock adds an explanation to a change that is made without the membership lock, because the log
-// already shows the attempt to take it.
+// explainMissingLock adds to the text of a plan that its change is made without the membership lock, and why. The log
+// already shows the attempt to take the lock, so a reader would otherwise assume that the host holds it.
 func (o Observation) explainMissingLock(plan Plan) Plan {
 	c, found := o.cluster(plan.Cluster)
 	if found && c.NoIntent != "" && plan.Step.Lasting() && plan.Step != StepArchive {

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// These rules keep a mistake in a setting from changing the membership. Neither keeps a host with
-// data from resuming.
+// These rules keep a mistake in a setting from changing the membership. They never keep a host with data from resuming.
 
 // Moved holds the paths of this host's data at its last start, if the settings now name other paths.
 type Moved struct {

@@ -12,7 +12,7 @@ type Observation struct {
 	Disk      Disk      `json:"disk"`
 	Discovery Discovery `json:"discovery"`
 
-	// Hints lists the member addresses from other sources.
+	// Hints lists the member addresses from sources other than the discovery source.
 	Hints []Hint `json:"hints,omitempty"`
 
 	// Clusters has one entry for each cluster whose member list was accepted (see Believe). It is empty if no
@@ -34,8 +34,7 @@ type Observation struct {
 	// Failures lists the URLs without a complete answer.
 	Failures []Failure `json:"failures,omitempty"`
 
-	// Contacts counts the addresses that were contacted. Named counts those that the
-	// administrator configured.
+	// Contacts counts the addresses that were contacted. Named counts how many of them the administrator configured.
 	Contacts int `json:"contacts"`
 	Named    int `json:"named,omitempty"`
 
@@ -46,8 +45,8 @@ type Observation struct {
 	// Elapsed is how long this run has been observing.
 	Elapsed Duration `json:"elapsed"`
 
-	// Confirmed is the value of Elapsed at the last observation that had enough witnesses to archive this host's
-	// data or to update its address.
+	// Confirmed is the value of Elapsed at the last observation in which enough members confirmed the member list to
+	// let this host archive its data or update its address.
 	Confirmed Duration `json:"confirmed,omitempty"`
 
 	// Added reports that the cluster did not list this host, and that this run has asked it to add the host.
@@ -57,15 +56,15 @@ type Observation struct {
 	// progress. It stays zero once this run has read the progress.
 	Untold int `json:"untold,omitempty"`
 
-	// Unwatched is the part of Elapsed to ignore when timing the current condition, such as an election or an
-	// unreachable leader.
+	// Unwatched is the part of Elapsed during which the current condition, such as an election or an unreachable
+	// leader, is not known to have existed. Elapsed minus Unwatched is how long that condition has been observed.
 	Unwatched Duration `json:"unwatched,omitempty"`
 
 	// Heard reports that, earlier in this run, a member of a cluster that has already run answered or denied
 	// access. It is only set while a static list could bootstrap a cluster, and prevents that bootstrap.
 	Heard bool `json:"heard,omitempty"`
 
-	// Saved reports that this run has tried to save a snapshot. It tries only once, even if that failed.
+	// Saved reports that this run has already tried to save a snapshot. It tries only once, even if that failed.
 	Saved bool `json:"saved,omitempty"`
 
 	// EtcdVersion is the version of this host's etcd, or zero if it is unknown.
@@ -130,9 +129,10 @@ type Disk struct {
 	// RemovalLogged reports that the log has the removal of this member, but does not show
 	// whether it was committed.
 	RemovalLogged bool `json:"removal_logged,omitempty"`
-	Running       bool `json:"running,omitempty"` // a running etcd holds the lock
-	// Detail describes the damage. If State is DiskData nevertheless, etcd is left to judge the damage: either
-	// --data-check=warn is set, or the check was not tested with this version of etcd.
+	Running       bool `json:"running,omitempty"` // a running etcd holds the file lock of the data
+	// Detail describes the damage to the data, or is "". If it is set while State is DiskData, etcd is allowed to try
+	// to start despite the damage: either --data-check=warn is set, or the check was not tested with this version of
+	// etcd.
 	Detail string `json:"detail,omitempty"`
 	// Warning describes an anomaly in data that is not damaged, or explains why the data was not checked.
 	Warning string `json:"warning,omitempty"`
@@ -140,7 +140,8 @@ type Disk struct {
 	Incoming int64 `json:"incoming,omitempty"`
 	// Free is the number of free bytes on the file system of the database. Only a defragmentation reads it.
 	Free int64 `json:"free,omitempty"`
-	// ReadOnly is an etcd directory on a read-only file system, or "".
+	// ReadOnly is the path of the data directory or WAL directory if it is on a read-only file system, and otherwise
+	// "".
 	ReadOnly string `json:"read_only,omitempty"`
 	// Short explains where a new etcd would run out of disk space, or is "".
 	Short string `json:"short,omitempty"`
@@ -181,9 +182,9 @@ type Record struct {
 	WALMarker bool `json:"wal_marker,omitempty"`
 	// Registered reports that the discovery service has acknowledged the registration.
 	Registered bool `json:"registered,omitempty"`
-	// Spent reports that etcd may have run since: a WAL may have existed, or the member directory
-	// created with the record is missing. A spent record without a WAL means that this
-	// host lost its data.
+	// Spent reports that etcd may have run since: a WAL may have existed, or the member directory created with the
+	// record is missing. A spent record does not allow a bootstrap. If there is no WAL either, this host has lost its
+	// data.
 	Spent bool `json:"spent"`
 	// Mark is the path of the fallback copy next to the data directory. It is set if the record was read from there
 	// because the data directory has none.
@@ -204,8 +205,9 @@ type Discovery struct {
 	// FromDNS reports that the entries of a static list come from DNS names that may stand for a
 	// group of hosts. It is not set for KindSRV, which always comes from DNS.
 	FromDNS bool `json:"from_dns,omitempty"`
-	// Checked lists the clusters that were asked whether they are successors of the token's cluster (see
-	// Succession), and Successors those that are. Only the hosts of a group ask.
+	// Checked lists the clusters whose keys were read to find out whether they are successors of the token's cluster
+	// (see Succession). Successors lists the clusters that turned out to be successors. Only the hosts of a group check
+	// this.
 	Checked    []ID `json:"checked,omitempty"`
 	Successors []ID `json:"successors,omitempty"`
 }
@@ -231,7 +233,7 @@ type Hint struct {
 // Cluster is an accepted member list (see Believe), together with the state of that cluster.
 type Cluster struct {
 	ID ID `json:"id"`
-	// Word lists the witnesses of the member list.
+	// Word lists the witnesses of the member list: the servers that have reported exactly this list.
 	Word            Word     `json:"word,omitempty"`
 	From            string   `json:"from"`               // the endpoint that answered
 	Named           bool     `json:"named,omitempty"`    // a configured address leads to it, now or earlier
@@ -252,8 +254,8 @@ type Cluster struct {
 	NoIntent string  `json:"no_intent,omitempty"`
 	// PendingJoin is the join record, or nil. It remains when the membership lock of the join expires.
 	PendingJoin *Intent `json:"begun,omitempty"`
-	// Hold is the record of the last restart lock, or nil. It has no lease, so it remains when the Intent that was
-	// taken with it expires.
+	// Hold is the permanent record of the last restart lock, or nil. A restart lock consists of this record and an
+	// Intent. The record has no lease, so it remains when the Intent expires.
 	Hold *Intent `json:"hold,omitempty"`
 	// Resized holds the size that was set with elastic-etcd resize.
 	Resized
@@ -270,8 +272,9 @@ type Cluster struct {
 	// V2 is what the members report about their v2 API content. They are only asked if a command needs it.
 	V2 V2Data `json:"v2,omitzero"`
 
-	// UpgradeObstacle is a reason not to upgrade to the next minor version that no other field shows, such as an
-	// old Patroni, or "". It is only determined by a new host of a group that has that version.
+	// UpgradeObstacle is a reason not to upgrade to the next minor version that no other field shows, such as an old
+	// Patroni, or "". Only a new host of a group determines it, and only if the etcd of that host has the next minor
+	// version.
 	UpgradeObstacle string `json:"upgrade_obstacle,omitempty"`
 
 	// Denied explains why this host may not change the membership, or is nil.
@@ -316,11 +319,11 @@ type Health struct {
 	// Unclear describes a response that shows neither that the member is alive nor that it is unreachable, such as
 	// a TLS failure.
 	Unclear string `json:"unclear,omitempty"`
-	// Refused reports that every address of the member refuses connections. No other
-	// host waits for such a member.
+	// Refused reports that every address of the member refuses connections. A joining etcd does not wait for such a
+	// member.
 	Refused bool `json:"refused,omitempty"`
-	// Other is an address of this member at which another member answers. It is set
-	// only if every other address does the same or refuses connections.
+	// Other is an address of this member at which another member answers. It is set only if each remaining address of
+	// this member also leads to another member, or refuses connections.
 	Other string `json:"other,omitempty"`
 	// PeerPortClosed reports that this host cannot connect to the member's peer port, although
 	// another member of the cluster runs on this host.
@@ -337,8 +340,8 @@ type Health struct {
 	// Receiving reports that the leader is sending a snapshot to the member. Match does
 	// not change during that time.
 	Receiving bool `json:"receiving,omitempty"`
-	// Stalled is how long Match has not changed while a quorum made progress. Leader
-	// and term were the same, and no snapshot was being sent.
+	// Stalled is how long Match has not changed while a quorum made progress. Only time under the same leader and term
+	// counts, and only while no snapshot was being sent.
 	Stalled Duration `json:"stalled,omitempty"`
 	// Recorded is how long Match has not changed according to the member's down-since record. No host that probed
 	// the member during that time has received an answer.
@@ -373,11 +376,11 @@ type Failure struct {
 	// Secret is the ID of the secret that has signed the server's certificate, if TLS failed because
 	// this host does not have that secret.
 	Secret string `json:"secret,omitempty"`
-	// Rotates reports that the password was accepted earlier and comes from a file.
-	// After a rotation, the file will have the new one.
+	// Rotates reports that the password may just have been rotated: it was accepted earlier, and comes from a file,
+	// which will then receive the new password.
 	Rotates bool `json:"rotates,omitempty"`
-	// Named reports that the administrator configured the address, or the address of
-	// another member of its cluster. Of lists the clusters that list the address.
+	// Named reports that the administrator configured the address, or the address of another member of its cluster. Of
+	// holds the IDs of the clusters whose member lists contain the address.
 	Named bool `json:"named,omitempty"`
 	Of    []ID `json:"of,omitempty"`
 	// For is the peer URL from which this client URL was guessed.

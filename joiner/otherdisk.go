@@ -104,8 +104,8 @@ func (o Observation) renumbered(p Policy) (text string, warn bool) {
 	return fmt.Sprintf("the data directory %q lists this host's member %s at %s, but this host is configured with %s. %s", p.DataDir, m.ID, someURLs(m.PeerURLs), someURLs(p.PeerURLs), o.oldAddressesBack(p)), true
 }
 
-// exchanged explains that this host has the address of another member. Its old address may be in use, so the text
-// must not advise adding that address to this host.
+// exchanged explains that this host has the address of another member. The old address of this host's member may be in
+// use, so the text must not advise adding that address to this host.
 func exchanged(p Policy, m, other Member) string {
 	return fmt.Sprintf("the data directory %q has the data of member %s, which is listed at %s, but this host is configured with the peer URLs of member %s, %s. Two hosts may have exchanged their disks or addresses, and the members do not find each other. Stop etcd on both, then put the disks back, or give each host the address of its data",
 		p.DataDir, describe(m), someURLs(m.PeerURLs), describe(other), someURLs(other.PeerURLs))

@@ -46,9 +46,9 @@ func (o Observation) Peers(p Policy) []Member {
 	})
 }
 
-// ToleratesRejections reports whether this host's etcd can work although some members reject it at their peer
-// ports. etcd starts if one member answers. But it gets its log from the leader, so the leader must accept it, and
-// so must at least half of the members that answer, because any of them may be the next leader.
+// ToleratesRejections reports whether this host's etcd can work although some members reject it at their peer ports.
+// etcd starts if one member answers. But a new member gets its log from the leader, so the leader must accept its
+// connections, and so must at least half of the members that answer, because any of them may be the next leader.
 func (o Observation) ToleratesRejections(p Policy) bool {
 	peers := o.Peers(p)
 	accepting, rejecting := 0, 0

@@ -52,7 +52,7 @@ type Plan struct {
 	Step   Step   `json:"step"`
 	Reason Reason `json:"reason"`
 	// Detail is a more specific reason. It is set where two commands share a Reason that cannot be changed because
-	// programs read it: a defragmentation uses the reasons of the command hold.
+	// programs read it: a defragmentation uses the reasons of `elastic-etcd hold`.
 	Detail Reason `json:"detail,omitempty"`
 	// Text explains the plan to an operator.
 	Text string `json:"text"`
@@ -71,8 +71,8 @@ type Plan struct {
 	queued, unconsented bool
 
 	Cluster ID `json:"cluster,omitempty"` // the cluster to change
-	// Word lists the witnesses of the member list, if the step moves data, changes the
-	// membership, or starts a joining etcd.
+	// Word lists the servers that have confirmed the member list, if the step moves data, changes the membership, or
+	// starts a joining etcd.
 	Word Word `json:"word,omitempty"`
 	// Seen lists the members that the cluster had when the decision was made.
 	Seen   []ID    `json:"seen,omitempty"`
@@ -82,10 +82,10 @@ type Plan struct {
 	Intent *Intent `json:"intent,omitempty"`
 	// RecordRun asks for the bootstrap record to be marked as spent before the step.
 	//
-	// Before data is archived, this records that the member has run, so that the host neither bootstraps a cluster
-	// nor starts as the same member once its data is gone. Before a host is added to a successor (see Succession),
-	// it spends the record of an initial member that never ran. That host would otherwise bootstrap the former
-	// cluster if its etcd failed to start and no member answered.
+	// Before data is archived, this records that the member has run, so that the host neither bootstraps a cluster nor
+	// starts as the same member once its data is gone. Before a host is added to a restored cluster (see Succession),
+	// this invalidates the bootstrap record that the host may still have as an initial member that never ran. The host
+	// would otherwise bootstrap the former cluster if its etcd failed to start and no member answered.
 	RecordRun bool `json:"record_run,omitempty"`
 	// Learner reports whether this host is added as a learner.
 	Learner bool        `json:"learner,omitempty"`

@@ -21,8 +21,7 @@ const (
 // Strategies returns all strategies, from the least to the most invasive.
 func Strategies() []Strategy { return []Strategy{Prepare, Add, Replace, Prune} }
 
-// ParseStrategy parses a strategy. "prepared" and "dumb" are names of "prepare" from
-// 2016.
+// ParseStrategy parses a strategy. It also accepts "prepared" and "dumb", which are older names of "prepare".
 func ParseStrategy(s string) (Strategy, error) {
 	if s == "prepared" || s == "dumb" {
 		return Prepare, nil
@@ -43,7 +42,7 @@ const SizeOfDiscovery = -1
 // Policy holds the settings of the administrator.
 type Policy struct {
 	Name     string   `json:"name"`
-	PeerURLs []string `json:"peer_urls"` // sorted, by PeerURLs
+	PeerURLs []string `json:"peer_urls"` // validated and sorted by the function PeerURLs
 	// Announces reports whether the peer URLs were configured, by flags or in the unit, and are not etcd's default.
 	// Only then do they identify this host.
 	Announces bool `json:"announces,omitempty"`
@@ -110,10 +109,11 @@ type Policy struct {
 	Unrelated []string `json:"unrelated,omitempty"`
 	// Unit is the systemd unit that runs etcd, or "" if it is unknown. It only appears in messages.
 	Unit string `json:"unit,omitempty"`
-	// HasSecret reports that this host has the secret of its cluster. Only hints depend on it.
+	// HasSecret reports that this host has the secret of its cluster. Only the hints for the operator depend on it.
 	HasSecret bool `json:"has_secret,omitempty"`
-	// Releases makes the command hold release this host's restart lock. FleetLock reports that the request comes
-	// from a FleetLock client, which can only release a lock that was taken through FleetLock.
+	// Releases makes the run release this host's restart lock instead of taking it (`elastic-etcd hold --release`).
+	// FleetLock reports that the request comes from a FleetLock client, which can only release a lock that was taken
+	// through FleetLock.
 	Releases  bool `json:"releases,omitempty"`
 	FleetLock bool `json:"fleet_lock,omitempty"`
 	// Consents reports that an operator confirmed that repair or restore may archive the

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// A host that is powering off goes down whether or not the cluster agrees. These rules therefore compare leaving
-// with being down, whereas the rules of leave compare it with staying up. Removing a voter that is about to be down
-// never raises the quorum. It only does harm if the others lack a quorum even after the removal, because this host,
-// had it stayed a member, could restore the quorum by booting again.
+// A host that is powering off goes down whether or not the cluster agrees. These rules therefore compare leaving with
+// being down, whereas the rules of `elastic-etcd leave` compare it with staying up. Removing a voter that is about to
+// be down never raises the quorum. The removal only does harm if the others lack a quorum even afterwards. In that case
+// this host should stay a member, so that it can restore the quorum by booting again.
 
 // PowerOffTime is how long leaving should take at most, because clouds cut the power soon after they ask for a
 // shutdown. A host that cannot leave yet waits for --dead-after on top of that.
 const PowerOffTime = 20 * time.Second
 
-// powerOffPatience limits the waits that only improve the result, so that time remains for the rest.
+// powerOffPatience limits the optional waits, such as for a learner's promotion, so that enough time remains to leave.
 const powerOffPatience = Duration(PowerOffTime / 2)
 
 // powerOffRun is the Intent.Run of a host that is powering off. It keeps promote and maintain on the same host from
@@ -76,9 +76,9 @@ func leftAtPowerOff(cluster ID) *Plan {
 		Text: fmt.Sprintf("this host has left cluster %s; if it boots again, it joins as a new member", cluster)}
 }
 
-// lockAtPowerOff returns the membership lock as it applies to a host that is powering off. The lock is treated as
-// expired, unless it belongs to this host or covers a removal. Removals must stay serialized, or the last two voters
-// could both leave.
+// lockAtPowerOff returns the membership lock as it applies to a host that is powering off. There is no time to wait, so
+// the lock is treated as expired, unless it belongs to this host or its holder may be removing a member. Removals must
+// stay serialized, or the last two voters could both leave.
 func (c Cluster) lockAtPowerOff(p Policy) *Intent {
 	i := c.Intent
 	if !i.live() || i.Unclear != "" || i.heldBy(p) || c.mayRemoveUnder(i) {
@@ -133,7 +133,7 @@ func (j poweringOff) removeDeadVoter() *Plan {
 	if m, found := j.firstToRemove(others, dead); found && j.c.safeToRemove(m) {
 		return cmp.Or(j.claim(), j.removal(m, EvictDead, isDead(m)))
 	}
-	if j.c.safeToLeave(j.m) { // wait only for a verdict that is imminent
+	if j.c.safeToLeave(j.m) { // wait only for a member that is about to count as dead
 		others = slices.DeleteFunc(others, func(m Member) bool {
 			return m.Health.untilDead(j.p) > j.p.recheck() || j.o.Elapsed >= powerOffPatience
 		})

@@ -41,7 +41,7 @@ type Fault struct {
 	// Dated reports that the only problem is a certificate's validity period. Waiting, a new certificate or a
 	// corrected clock resolves it.
 	Dated bool `json:"dated,omitempty"`
-	// Passing reports that the problem may be transient, for example because a file may still be delivered.
+	// Passing means transient: the problem may go away by itself, for example because a file may still be delivered.
 	Passing bool `json:"passing,omitempty"`
 	// Doubtful reports that the members may accept the certificate anyway.
 	Doubtful bool `json:"doubtful,omitempty"`
@@ -134,8 +134,8 @@ func reachable(p Policy, others []string) *Plan {
 		p.addressHint("members", ""))
 }
 
-// addressHint explains how to give this host an address that the others can reach. remark is appended for a host
-// without a secret, whose peer URL is configured by hand.
+// addressHint explains how to give this host an address that the others can reach. The parameter remark is appended for
+// a host without a secret, whose peer URL is configured by hand.
 func (p Policy) addressHint(others, remark string) advice {
 	if p.HasSecret {
 		return advise("run elastic-etcd setup again with the address at which the other %s reach this host, in --hosts or as --address; without setup, pass %s=https://ADDRESS:2380", others, flagPeerURLs)
@@ -211,8 +211,8 @@ func (o Observation) certificateUsable() *Plan {
 // running cluster whose members have not seen the certificate.
 func (o Observation) certificateFlawless() *Plan { return refuseCertificate(o.Preflight.Certificate) }
 
-// certificateFitsJoin checks the peer certificate before a join. In a doubtful case it relies on the members'
-// reaction, if the certificate was presented to them: see acceptedByPeers.
+// certificateFitsJoin checks the peer certificate before a join. If the members might accept the certificate despite a
+// fault, and a peer-port probe has presented it to them, their answers decide: see acceptedByPeers.
 func (j joining) certificateFitsJoin() *Plan {
 	if slices.ContainsFunc(j.o.Preflight.Peers, func(a PeerAnswer) bool { return strings.HasPrefix(a.URL, "https://") }) {
 		return j.o.certificateUsable()

@@ -196,9 +196,9 @@ func (j promoting) progress() string {
 	return fmt.Sprintf("it is receiving a snapshot, and has %d of %d MB", j.o.Disk.Incoming/megabyte, max(leader.Details.DBSize, j.o.Disk.Incoming)/megabyte)
 }
 
-// caughtUp is stricter than etcd, which accepts a learner with nine tenths of the
-// leader's log, even if it has died, hangs or is disconnected. If the leader's progress
-// is unknown, a learner that answers with a quorum has applied the whole log.
+// caughtUp reports whether the learner has the leader's whole log. It is stricter than etcd, which accepts a learner
+// with nine tenths of the leader's log, even if it has died, hangs or is disconnected. If the leader's progress is
+// unknown, a learner that answers with a quorum has applied the whole log.
 func (j promoting) caughtUp() bool {
 	if j.c.ProgressUnknown != "" {
 		return j.m.Health.QuorumConfirmed
@@ -264,9 +264,9 @@ func (j promoting) takeOver(m Member) *Plan {
 	return j.removal(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and this host has caught up to replace it", describe(m)))
 }
 
-// replaced returns the member to replace. This is the member named in the membership lock, unless it is alive
-// again. Otherwise, if the cluster is full, it is a dead voter, or failing that the voter that occupies the slot
-// which this learner needs.
+// replaced returns the member to replace. This is the member named in the membership lock, unless it is alive again.
+// Otherwise a member is only replaced if the cluster is full. The result is then the voter that is most likely to be
+// dead. It may be alive, in which case the caller waits for a free slot.
 func (j promoting) replaced() (Member, bool) {
 	named, listed := j.c.member(j.replaces())
 	switch {

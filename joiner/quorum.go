@@ -8,8 +8,8 @@ import (
 // quorum returns the majority of a number of voters.
 func quorum(voters int) int { return voters/2 + 1 }
 
-// QuorumOf reports whether the voters for which counts returns true are a quorum of all voters among members.
-// Learners are not counted.
+// QuorumOf reports whether the voters for which the function counts returns true are a quorum of all voters among
+// members. Learners are not counted.
 func QuorumOf(members []Member, counts func(Member) bool) bool {
 	c := Cluster{Members: members}
 	counted := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return !counts(m) })
@@ -43,8 +43,8 @@ func (c Cluster) onlyVoters() []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Learner })
 }
 
-// healthy counts the healthy voters, according to the leader's replication progress. If that is unknown, a voter
-// counts if it answered this host with a quorum, and one voter is subtracted if its answer may be forged.
+// healthy counts the healthy voters, according to the leader's replication progress. If that is unknown, a voter counts
+// if it answered this host with a quorum, and the count is reduced by one if an answer may have been forged.
 func (c Cluster) healthy() int {
 	n := len(c.healthyVoters(0))
 	if c.mayBeForged() && n > 1 {
@@ -102,6 +102,7 @@ func (c Cluster) healthyWithout(m Member) int {
 	return healthy - c.outOfReach(c.healthyVoters(m.ID))
 }
 
+// verdict is the conclusion about whether a member is alive or dead. See verdictOn.
 type verdict int
 
 const (

@@ -10,7 +10,7 @@ import (
 type Quota struct {
 	// Bytes is zero if there is no quota, or if it is unknown.
 	Bytes int64 `json:"bytes,omitempty"`
-	// Assumed reports that the quota is only assumed, because whatever starts etcd may set another one.
+	// Assumed reports that the quota is only assumed, because the program that starts etcd may set a different quota.
 	Assumed bool `json:"assumed,omitempty"`
 }
 

@@ -13,10 +13,10 @@ import (
 type Recovered struct {
 	Plan   string `json:"plan"`   // the ID of the recovery plan
 	Member ID     `json:"member"` // the member whose data was used
-	// Barred lists the members that were left behind, also by earlier recoveries.
+	// Barred lists the members that this recovery or an earlier one has left behind.
 	Barred []ID `json:"barred"`
-	// Former lists the clusters that a restore left behind. Members may have joined them after
-	// the snapshot.
+	// Former lists the clusters that a restore left behind. Barred is not enough for a restore, because members may
+	// have joined these clusters after the snapshot was taken.
 	Former []ID      `json:"former,omitempty"`
 	Time   time.Time `json:"time,omitzero"` // only for display
 	// Succession is set by a restore in a group.
@@ -77,8 +77,8 @@ const (
 	maxPlanID    = 64      // bytes
 )
 
-// ParseRecovered parses a recovery marker. An invalid value yields a marker that names no member. It still counts,
-// because only a recovery writes the key.
+// ParseRecovered parses a recovery marker. An invalid value yields a marker that names no member. Such a marker is
+// still obeyed, because only a recovery writes the key.
 func ParseRecovered(value []byte) Recovered {
 	var r Recovered
 	if len(value) > maxRecovered || json.Unmarshal(value, &r) != nil || len(r.Barred) > maxBarred || len(r.Plan) > maxPlanID {
@@ -110,11 +110,11 @@ func (r Recovered) After(earlier Recovered) Recovered {
 // applies to all members.
 func (r Recovered) Bars(id ID) bool { return len(r.Barred) == 0 || slices.Contains(r.Barred, id) }
 
-// Recovery is a recovery marker as one member has reported it. It is only read if that member does not list the
-// member of this host's data, or if this host has no data and a static list that names other initial members.
+// Recovery is a recovery marker as one member has reported it. The marker is only read if the reporting member does not
+// list this host's member, or if this host has no data and a static list that names other initial members.
 type Recovery struct {
 	From  Witness `json:"from"`
-	Lists []ID    `json:"lists,omitempty"` // the members that it lists
+	Lists []ID    `json:"lists,omitempty"` // the member list of the reporting member
 	// Claims is true if the member says that a quorum confirms its list.
 	Claims bool `json:"claims,omitempty"`
 	// Unread explains why the marker could not be read. In that case it is unknown whether there is one.
@@ -127,10 +127,12 @@ type Recovery struct {
 
 // leavesBehind reports whether a recovery may have left this data behind.
 //
-// The marker does not name members that joined after the survivor's last log entry. Data that could form a second
-// cluster therefore counts as well, provided that the member list which omits it has a quorum. Without a quorum,
-// that list may just be older than the data. It does not count if another quorum certainly lists the member: the
-// marker may then stem from an earlier recovery, and the witness may be the one that was left behind.
+// The marker does not name members that joined after the last log entry of the recovered member. Data that the marker
+// does not name therefore also counts as left behind if it could form a second cluster: the reporting server omits a
+// quorum of the voters in the data. That rule has two exceptions. First, the reporting server must claim a quorum,
+// because otherwise its list may just be older than the data. Second, the rule does not apply if another quorum
+// certainly lists this host's member (the parameter listed). The marker may then stem from an earlier recovery, and the
+// reporting server may itself be the member that was left behind.
 func (r Recovery) leavesBehind(d Disk, listed bool) bool {
 	if r.Unread != "" && r.Restored == 0 {
 		return r.lacksQuorumOf(d) && !r.sharesPast(d)
@@ -139,8 +141,8 @@ func (r Recovery) leavesBehind(d Disk, listed bool) bool {
 	return r.Bars(d.MemberID) || couldFormSecondCluster
 }
 
-// sharesPast reports whether the witness lists two members that the data lists or records as removed. A recovery
-// keeps only one member, so this must simply be an older list, such as that of a partitioned member.
+// sharesPast reports whether the reporting server lists at least two members that the data lists or records as removed.
+// A recovery keeps only one member, so this must simply be an older list, such as that of a partitioned member.
 func (r Recovery) sharesPast(d Disk) bool {
 	unknown := func(id ID) bool {
 		_, member := memberIn(d.Members, id)
@@ -149,8 +151,8 @@ func (r Recovery) sharesPast(d Disk) bool {
 	return len(slices.DeleteFunc(slices.Clone(r.Lists), unknown)) > 1
 }
 
-// lacksQuorumOf reports whether the voters in the data that the witness does not list are a quorum of all voters in
-// the data.
+// lacksQuorumOf reports whether the member list of the reporting server omits so many of the voters in the data that
+// the omitted voters could form a quorum on their own.
 func (r Recovery) lacksQuorumOf(d Disk) bool {
 	voters := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Learner })
 	without := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return slices.Contains(r.Lists, m.ID) })
@@ -177,8 +179,9 @@ func (r RecoveryRecord) Mark(at time.Time) Recovered {
 	return Recovered{Plan: r.Plan, Member: r.Member, Barred: r.Barred, Time: at}
 }
 
-// Open reports whether the recovery plan still has to be carried out. That is always so if the data lists only
-// members of the lost cluster. Any other member must have joined since, which means that the recovery is over.
+// Open reports whether the recovery plan still has to be carried out. That is the case until the data has been
+// rewritten, and whenever the data still lists other members of the lost cluster. But if the data lists a member that
+// the lost cluster did not have, that member must have joined since, so the recovery is over.
 func (r *RecoveryRecord) Open() bool {
 	joined := func(id ID) bool { return !slices.Contains(r.Barred, id) }
 	if r == nil {

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// DecideRepair returns the next plan of a host whose data is to be replaced. It is a
-// pure function, like Decide. It only archives the data. The next run of Decide removes
-// the former member, so the data is archived only if that run would let this host join.
+// DecideRepair returns the next plan of a host whose data is to be replaced. It is a pure function, like Decide. It
+// only archives the data. The next start of etcd removes the former member and joins as a new one. The data is archived
+// only if a dry run shows that this join would succeed.
 func DecideRepair(p Policy, o Observation) Plan {
 	return o.nameArchives(o.withWitnesses(*decideRepair(p, o)))
 }

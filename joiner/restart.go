@@ -14,13 +14,14 @@ type Restart struct {
 	Outage bool `json:"outage,omitempty"`
 	// Began is when the run began, as the time since 1970.
 	Began Duration `json:"began,omitempty"`
-	// KeepsLead reports that the leadership could not be transferred. etcd tries that itself when it stops.
+	// KeepsLead reports that the leadership could not be transferred. The restart proceeds anyway, because etcd
+	// attempts a transfer itself when it stops.
 	KeepsLead bool `json:"keeps_lead,omitempty"`
 	// PID is the process of this run, which it records in the restart lock: see Intent.PID.
 	PID int `json:"pid,omitempty"`
 }
 
-// restartPID returns Restart.PID, or zero if the run is no restart.
+// restartPID returns Restart.PID, or zero if this run does not restart etcd.
 func (p Policy) restartPID() int { return cmp.Or(p.Restart, &Restart{}).PID }
 
 // A cluster with the NOSPACE alarm accepts no writes, so the restart lock cannot be taken. Its voters use time
@@ -172,7 +173,7 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	}
 	o.Disk.Running, o.Disk.Last = false, 0 // the last index of a growing log says nothing about a rollback
 	o.Disk.StorageVersion = cmp.Or(own.Details.StorageVersion, o.Disk.StorageVersion)
-	if text, tooOld := o.ageWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because it has nothing to lose
+	if text, tooOld := o.ageWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because etcd is down already
 		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check shows which version may run here"), true
 	}
 	o.Elapsed = p.DeadAfter + resumeGrace

@@ -84,8 +84,8 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 // grows reports whether a join is in progress. Until it is complete, a cluster of three may have only two voters.
 func (c Cluster) grows(p Policy) bool { return c.inFlight(p) || c.ActivePendingJoin() != nil }
 
-// IsBack reports whether this host's member takes part in the cluster again, or is not required to. If not, why
-// explains the reason.
+// IsBack reports whether this host's member takes part in the cluster again, or is not required to. If it does not, the
+// returned plan explains why.
 func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	s, _ := StatusOf(p, o)
 	m, listed := s.Cluster.member(s.Self)

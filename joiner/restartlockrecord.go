@@ -13,8 +13,8 @@ import (
 // HoldKey is the key of the record of the restart lock.
 const HoldKey = "_elastic-etcd/hold"
 
-// Holder returns the member that holds the restart lock and whose etcd has not stopped yet. Once it is down, it
-// counts against the quorum like any other member, so its lock no longer matters.
+// Holder returns the member that holds the restart lock and whose etcd has not stopped yet. Once that etcd is down, the
+// quorum rule keeps other hosts from stopping, as with any member that is down, so the lock no longer matters.
 func (c Cluster) Holder() (Member, bool) {
 	if c.Hold == nil || c.Hold.Restarted {
 		return Member{}, false

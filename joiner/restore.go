@@ -27,10 +27,9 @@ type Restoring struct {
 	Signs bool `json:"signs,omitempty"`
 }
 
-// LeavesBehind returns the clusters whose members must stay down after this restore: that of the
-// snapshot, and that of d, the data which this host had. The two differ if an earlier restore is
-// repeated. The clusters that the earlier restores left behind count as well, because other hosts
-// may have joined each of them.
+// LeavesBehind returns the clusters whose members must stay down after this restore: that of the snapshot, and that of
+// d, the data which this host had. The two differ if an earlier restore is repeated. The result also includes the
+// clusters that earlier restores left behind, because each of them may still have members on other hosts.
 func (r Restoring) LeavesBehind(d Disk) []ID {
 	ids := append([]ID{r.Cluster, d.ClusterID}, d.Restore.Former...)
 	slices.Sort(ids)
@@ -206,8 +205,8 @@ func (d Discovery) isOnlyInitialMember(p Policy) bool {
 	return d.hasRegistrations() && d.Size == 1 && !slices.ContainsFunc(d.Entries, func(e Entry) bool { return e.Key != mine.Key })
 }
 
-// restoreUnderToken restores under a new token of size 1, by the rules of a bootstrap. Such a token leads all other
-// hosts to the restored cluster.
+// restoreUnderToken restores under a new token of size 1, by the rules of a bootstrap. The restored cluster then has
+// the ID that is derived from this token, so all other hosts with the token join it.
 func (o Observation) restoreUnderToken(p Policy) *Plan {
 	plan := withoutQuorum(p, o)
 	switch {

@@ -161,8 +161,8 @@ func (r Rules) dryRun(ctx context.Context, p Policy, w World) ([]Plan, Observati
 // much shorter.
 const maxSteps = 64
 
-// loop observes, decides and executes until done returns true or the timeout expires. It updates p to the settled
-// policy.
+// loop observes, decides and executes until done returns true or the timeout expires. It updates p with the facts that
+// the run must not forget (see Rules.settle).
 func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool) (plan Plan, o Observation, err error) {
 	var pace pacer
 	var cause *Cause
@@ -353,8 +353,8 @@ const (
 	standbyPause  = 5 * time.Second
 )
 
-// next returns the next pause. The pause is cut short if a verdict is due earlier. A due of zero means that no
-// verdict is pending.
+// next returns the next pause. The parameter due is the time until a watched member will count as dead, or zero if no
+// member is being watched. The pause ends no later than that.
 func (p *pacer) next(plan Plan, due Duration) time.Duration {
 	longest := longestPause
 	if plan.expectedWait == longWait {

@@ -60,8 +60,8 @@ func (l *clusterHistory) sized(p Policy) Policy {
 // probeTimes is when a probe began and ended, since the start of the run.
 type probeTimes struct{ began, ended Duration }
 
-// record records an observation, and fills in those of its fields that depend on earlier ones. began is when its probe
-// began, since the start of the run.
+// record records an observation, and fills in those of its fields that depend on earlier ones. The parameter began is
+// when the probe for the observation began, since the start of the run.
 func (m *runHistory) record(p Policy, o *Observation, began Duration) {
 	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
 		m.confirmed = o.Elapsed
@@ -138,10 +138,10 @@ func (o Observation) pendingCondition() pendingCondition {
 	return pendingCondition{bootstrap: id}
 }
 
-// unwatched returns Observation.Unwatched. A probe can be slow, and its answers may date from any moment during it.
-// A condition is therefore only known to have lasted from the end of the first probe that showed it to the start of
-// the current one. The wait for an election does include both probes, because it delays every cold start of a whole
-// cluster.
+// unwatched returns Observation.Unwatched. A probe can be slow, and its answers may date from any moment during it. A
+// condition is therefore only known to have lasted from the end of the first probe that showed it to the start of the
+// current one. The wait for an election is the exception: it includes the duration of both probes, because a longer
+// wait would delay every cold start of a whole cluster.
 func (m *runHistory) unwatched(d pendingCondition, now probeTimes) Duration {
 	if d != m.pending {
 		m.pending, m.first = d, now

@@ -12,8 +12,9 @@ import (
 // relies on the list of the first member alone.
 //
 // No write is lost that way. Every commit since the add needs both voters, so the first member knows of every later
-// membership change. That is not true if its etcd has restarted: until it has a quorum, it may list the members of
-// an earlier time. In that state only its peer port answers, so the answer must come from its client port.
+// membership change. That is not true if the first member has restarted: until it has a quorum, it may report an
+// outdated member list. In that state only its peer port answers, so this host accepts the list only from the client
+// port.
 
 // secondVoter replaces a plan that waits for a quorum, if this host is the second voter of a
 // cluster of one.
@@ -59,8 +60,8 @@ func etcdCommand(c EtcdConfig) string {
 	return command
 }
 
-// clusterOfOne returns the cluster that is waiting for this host as its second voter. one is its first member, and
-// mine is the entry of this host.
+// clusterOfOne returns the cluster that is waiting for this host as its second voter. It also returns the first member
+// of that cluster (one) and the entry of this host (mine).
 func (o Observation) clusterOfOne(p Policy) (j joining, one, mine Member, found bool) {
 	for _, v := range o.Views {
 		if len(v.Members) != 2 {

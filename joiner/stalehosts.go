@@ -32,13 +32,13 @@ func (o Observation) orStaleHosts(hint string) string {
 	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the setup command for a new host"
 }
 
-// StaleHosts describes an outdated --hosts: so few of its entries are members that the cluster would survive the
-// loss of all of them.
+// StaleHosts describes an outdated --hosts: fewer than a quorum of the members are in the list. The cluster may outlive
+// all of those members, and a new host would then not find it.
 type StaleHosts struct {
-	// Listed counts its entries, and Members those that are members.
+	// Listed counts the entries of --hosts, and Members how many of them are members.
 	Listed, Members int
-	// Size is the size of the cluster or else of the Policy, and HasSecret is copied from the Policy. A new host
-	// needs the same settings.
+	// Size is the size that is stored in the cluster or, if there is none, Policy.Size. HasSecret is copied from the
+	// Policy. A new host needs the same settings.
 	Size      int
 	HasSecret bool
 }

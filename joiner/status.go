@@ -18,7 +18,7 @@ type Status struct {
 	// this host.
 	Identified bool
 	// Backed reports whether the member list is verified over TLS, or confirmed by members that are listed in this
-	// host's data. It is true if the data lists no members, as with etcd 2.3.
+	// host's data. It is also true if the data lists no members, as with etcd 2.3.
 	Backed bool
 	// Data is the relation of this host's data directory to the cluster.
 	Data OwnData
@@ -38,7 +38,7 @@ type Status struct {
 	CertificateEnds time.Time
 	// Newest is the highest log index that any member is known to have.
 	Newest uint64
-	// Auth is "" if it is unknown. Only a host that has the cluster's secret queries it.
+	// Auth is "" if it is unknown. Only a host that has the cluster's secret asks whether auth is enabled.
 	Auth AuthState
 	// StaleHosts is nil unless few entries of --hosts are members.
 	StaleHosts *StaleHosts
@@ -103,8 +103,9 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	return s, true
 }
 
-// identifies reports whether the data or the peer URLs say which member belongs to this host. An etcd that runs on
-// damaged or unread data may be a member with other URLs.
+// identifies reports whether the data or the peer URLs say which member belongs to this host. The peer URLs are not
+// enough if an etcd may be running on data that is damaged or could not be read, because its member may have other
+// URLs.
 func (o Observation) identifies(p Policy, self ID) bool {
 	mayHideMember := o.Disk.Unread != "" && self == 0
 	mayRunUnlisted := o.Disk.Running || mayHideMember
@@ -157,7 +158,8 @@ func (o Observation) runsHere(p Policy) (Cluster, bool) {
 	return o.Clusters[i], true
 }
 
-// clusterOfViews returns the cluster of the views with the strongest source, or zero if they show several clusters.
+// clusterOfViews returns the ID of the cluster that answers at the most trustworthy addresses (see source), or zero if
+// equally trustworthy addresses show different clusters.
 func (o Observation) clusterOfViews() ID {
 	var id ID
 	best := byStrangers
@@ -185,8 +187,7 @@ func (o Observation) viewOf(v View) source {
 	return byStrangers
 }
 
-// clusterWithoutQuorum returns a cluster without a quorum, as described by the view with the
-// strongest source.
+// clusterWithoutQuorum returns a cluster without a quorum, as described by the view from the most trustworthy address.
 func (o Observation) clusterWithoutQuorum(id ID) (c Cluster, ok bool) {
 	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
 	if len(views) == 0 {
@@ -313,8 +314,8 @@ func whyNot(p Policy, o Observation) *Plan {
 	return explainDenial(p, o, withoutOwnQuorum(p, o))
 }
 
-// Verdict returns the verdict on a member for display: alive, starting, dead or unknown. evidence is how long the
-// member has been unreachable and without progress so far. When that reaches --dead-after, the member is dead.
+// Verdict returns the verdict on a member for display: alive, starting, dead or unknown. The second result is how long
+// the member has been unreachable and without progress so far. When that reaches --dead-after, the member is dead.
 func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) {
 	switch verdictOn(p, s.Cluster, m) {
 	case alive:

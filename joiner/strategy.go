@@ -34,9 +34,10 @@ func (j joining) notPrepared() *Plan {
 		"run: etcdctl member add "+memberAdd(j.p)+j.learnerOption(evicted)+j.removalHint())
 }
 
-// learnerOption returns the option --learner for the command that adds this host, after the removal of a member if
-// there is one. It does so if a new voter would cost the cluster its quorum until that voter has started. It
-// returns "" otherwise, and for a cluster that does not support learners.
+// learnerOption returns the option --learner for the printed `etcdctl member add` command, if adding this host as a
+// voter would cost the cluster its quorum until this host's etcd has started. It returns "" otherwise, and for a
+// cluster that does not support learners. The argument is the member that the operator removes first, or the zero
+// value.
 func (j joining) learnerOption(removed Member) string {
 	voters := j.c.voters() + 1
 	if removed.ID != 0 && !removed.Learner {
@@ -67,8 +68,8 @@ func (j joining) size() int {
 	return len(j.c.Members)
 }
 
-// sizeToRestore returns the size for the join record. The size of a group is only a maximum, so a join to a group
-// is complete once the host has joined, however many dead members it has removed.
+// sizeToRestore returns the size for the join record. The size of a group is only a maximum, so for a group it returns
+// zero: a join is then complete once the host has joined, however many dead members it has removed.
 func (j joining) sizeToRestore() int {
 	if j.p.Group {
 		return 0
@@ -205,8 +206,8 @@ func (j joining) removeIfDead(members []Member, r Reason) *Plan {
 
 func isDead(m Member) string { return fmt.Sprintf("member %s is dead", describe(m)) }
 
-// suspect returns the dead member to remove first, together with its verdict. If no member is dead, it returns one
-// that may be. If there is none either, the verdict is alive.
+// suspect returns the dead member to remove first, together with its verdict. If no member is dead, it returns a member
+// that may be dead. If there is no such member either, the verdict is alive.
 func (j joining) suspect(members []Member) (Member, verdict) {
 	for _, v := range []verdict{dead, undecided, unknowable} {
 		if m, found := j.firstToRemove(members, v); found {
@@ -396,9 +397,9 @@ func (j joining) removal(m Member, r Reason, why string) *Plan {
 		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.short(), evidence(j.c, m))}
 }
 
-// snapshotFirst returns the step that saves a snapshot before m is removed, or nil. A snapshot is needed if one
-// more failure after the removal would cost the quorum, because the data of m could then be missed. It is a
-// separate step so that m is observed again before it is removed.
+// snapshotFirst returns the step that saves a snapshot before m is removed, or nil. A snapshot is needed if one more
+// failure after the removal would cost the quorum, because the cluster may then have to be recovered, with one copy of
+// its data fewer. It is a separate step so that m is observed again before it is removed.
 func (j joining) snapshotFirst(m Member) *Plan {
 	if !j.p.Snapshots || j.o.Saved || j.c.API == "v2" || m.Learner || !m.Started() {
 		return nil

@@ -15,8 +15,8 @@ import (
 // Succession records that a restored cluster is the successor of a token's cluster. It is part of the marker of the
 // restore, and docs/trust.md specifies it.
 type Succession struct {
-	// Cluster is the restored cluster. Its snapshots contain the record too, but each cluster that
-	// is restored from them has another ID, so the record is not valid there.
+	// Cluster is the restored cluster. Snapshots of that cluster contain this record too. But a cluster that is
+	// restored from such a snapshot has another ID, so the copied record is not valid in it.
 	Cluster ID `json:"cluster"`
 	// Of is the cluster that the initial members of the token bootstrapped, even after several restores.
 	Of         ID       `json:"of"`
@@ -136,8 +136,9 @@ func (p Policy) noSuccessor() string {
 	return ""
 }
 
-// maySucceed makes a restore in a group wait until it knows that no other cluster of the token is running. Without
-// the registrations, it knows neither which cluster it succeeds nor the addresses of the latest members.
+// maySucceed makes a restore in a group wait until it knows that no other cluster of the token is running. It also
+// waits for the discovery service, because without the registrations this host knows neither the ID of the token's
+// cluster nor the addresses of the latest members.
 func (o Observation) maySucceed(p Policy) *Plan {
 	if !p.Group || !o.Discovery.hasRegistrations() || p.noSuccessor() != "" {
 		return nil

@@ -15,7 +15,8 @@ import (
 // may be reused after its host is gone, and anyone can compute the ID of a cluster from the registrations of its
 // token.
 
-// Testimony is the member list that one address has reported.
+// Testimony is the member list that one address has reported. An address whose testimony supports a list is called a
+// witness of that list.
 type Testimony struct {
 	URL     string
 	Cluster ID
@@ -57,7 +58,7 @@ type Witness struct {
 	Named    bool `json:"named,omitempty"`
 	// For lists the peer URLs from which the address was guessed.
 	For []string `json:"for,omitempty"`
-	// Peer reports a peer port. Its answer is never enough to archive data or to update an address.
+	// Peer reports that the address is a peer port. Its answer is never enough to archive data or to update an address.
 	Peer bool `json:"peer,omitempty"`
 	// IP has the same meaning as in Testimony.
 	IP string `json:"ip,omitempty"`
@@ -108,8 +109,8 @@ type Dispute struct {
 	Other   Witness `json:"other"`
 }
 
-// Believe decides which member lists to accept, from all the answers of one observation. It returns at most one
-// list for each cluster, and the disputed clusters, both sorted by cluster ID. known lists the members in this
+// Believe decides which member lists to accept, from all the answers of one observation. It returns at most one list
+// for each cluster, and the disputed clusters, both sorted by cluster ID. The parameter known lists the members in this
 // host's data directory, and d contains the initial members of its token. Either may be empty.
 //
 // A list has enough witnesses in one of two cases:
@@ -117,8 +118,9 @@ type Dispute struct {
 //     leader and term.
 //   - One answer that contains it is verified by TLS.
 //
-// To be accepted, it must also beat every other list of the same cluster. If all its witnesses are on one host,
-// that includes lists with too few witnesses.
+// To be accepted, a list must also have stronger witnesses than every other list of the same cluster that has enough
+// witnesses. If all its witnesses are on one host, they must even be stronger than those of the lists with too few
+// witnesses.
 func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute) {
 	var beliefs []Belief
 	var disputes []Dispute
@@ -366,8 +368,8 @@ type strength struct {
 	verified bool
 	several  bool   // the witnesses are on more than one host
 	source   source // the strongest source of a witness address
-	// twice reports that the strongest source names witnesses on more than one host. One such witness proves
-	// little, because a host can easily name itself.
+	// twice reports that the addresses from the strongest source are on more than one host. A single address from that
+	// source proves little, because a host can easily get its own address listed.
 	twice bool
 }
 
@@ -382,9 +384,9 @@ const (
 )
 
 // beats reports whether these witnesses are stronger than o. Verified TLS decides first. Otherwise they must be
-// stronger in one respect and weaker in none. The raft term is never compared, because it is only a claim. If each
-// list comes from a single host, the address of an initial member does not count either, because another host may
-// have that address by now.
+// stronger in one respect and weaker in none. The raft term is never compared, because any server can claim a high
+// term. If each list comes from a single host, the address of an initial member does not count either, because another
+// host may have that address by now.
 func (s strength) beats(o strength) bool {
 	if s.verified != o.verified {
 		return s.verified
@@ -463,8 +465,9 @@ func (d Disk) wasRemoved(c Cluster) bool {
 }
 
 // mayArchive reports whether to archive the data of a member that an accepted cluster does not list. Unused data holds
-// nothing that could be lost, so any such cluster is evidence enough. But if that data cannot be archived, such
-// weak evidence must not keep this host down.
+// nothing that could be lost, so any such cluster is evidence enough. That exception does not apply if the data cannot
+// be archived automatically, because the result would be a refusal, and such weak evidence must not keep this host
+// down.
 func (o Observation) mayArchive(p Policy, c Cluster) bool {
 	nothingToLose := o.Disk.Unused && o.Disk.NoArchive == "" && !p.keepsData()
 	return o.Disk.wasRemoved(c) || nothingToLose
@@ -475,8 +478,8 @@ func (d Disk) Trusts(c Cluster) bool {
 	return c.verified() || d.vouchers(c) >= d.witnessesToBlock()
 }
 
-// witnessesToBlock returns how many members it takes to keep this host's etcd from starting. No data is moved for
-// that, so one member is enough if the data lists only one other.
+// witnessesToBlock returns how many members it takes to keep this host's etcd from starting. Refusing a start moves no
+// data, so one member is enough if the data lists only one other.
 func (d Disk) witnessesToBlock() int {
 	others := len(d.Members)
 	if _, listed := memberIn(d.Members, d.MemberID); listed {
@@ -501,9 +504,10 @@ func (d Disk) vouchers(c Cluster) int {
 
 // blockingMarker returns the recovery marker that keeps this host's etcd from starting.
 //
-// Obeying a marker moves no data, whereas a second history cannot be undone. One witness is therefore enough if
-// something more than an ordinary registration vouches for its address. The member ID of the witness is not
-// checked, because the member that is now at a known address may have joined after the recovery.
+// Obeying a marker moves no data, whereas a second history cannot be undone. One witness is therefore enough if TLS
+// verifies it, or if its address comes from this host's data, the settings, or the registration of an initial member.
+// The member ID of the witness is not checked, because the member that is now at a known address may have joined after
+// the recovery.
 //
 // While this host's member is certainly listed, only a verified marker counts. The marker of a restore counts only
 // while the former cluster has no certain quorum.

@@ -38,8 +38,9 @@ func (o Observation) mayHideMember(p Policy, f Failure) bool {
 	case f.For != "" && !o.unreachedAt(f.For): // the client port is a guess, and the peer port is better evidence
 		return false
 	case o.Discovery.hasRegistrations():
-		// An etcd that has registered without elastic-etcd keeps both ports open, and does not answer until the
-		// token is full. A registered host that has lost its disk is stopped by its missing bootstrap record.
+		// Registered addresses are exempt, because an etcd that has registered without elastic-etcd keeps both ports
+		// open, and does not answer until the token is full. That is safe: a registered host that has lost its disk has
+		// no bootstrap record, so it does not bootstrap anyway.
 		return f.Named && !onHosts(f.URL, o.Discovery.peerURLs())
 	}
 	return true

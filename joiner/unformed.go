@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// The etcd of an initial member runs before its cluster has a quorum. If that member was given a different list
-// than the others, for example through a typing error, its cluster has another ID and never forms. Such a cluster
-// has lost nothing, so no rule may advise recovering it, or prefer it to a cluster that has a quorum.
+// The etcd of an initial member runs before its cluster has a quorum. If that member was given a different list than
+// the others, for example through a typing error, its cluster has another ID and never forms. Such a cluster has lost
+// nothing, so no rule may advise recovering it, or prefer it to a cluster that has a quorum. Such a cluster is called
+// unformed.
 
 // unformed returns the view of an initial member of this cluster, if initial members answer and none of them knows
 // of a member that has ever served clients.

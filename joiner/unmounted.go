@@ -9,7 +9,7 @@ import (
 type Unmounted struct {
 	Dir   string `json:"dir"`   // the data directory or the WAL directory
 	Point string `json:"point"` // the mount point
-	// File is the record of the last start, if that names the mount point.
+	// File is the path of the record of etcd's last start, if the mount point is known from that record.
 	File string `json:"file,omitempty"`
 	// HasUnit reports that /etc/fstab or a mount unit names the mount point.
 	HasUnit bool `json:"has_unit,omitempty"`

@@ -9,7 +9,7 @@ import (
 // keeps a host from starting on its old data or from restoring. That can happen if the host's cluster may have been
 // recovered, or if another cluster answers that may have been restored from it.
 
-// markers returns the markers that apply. Those that could be read come first, because they are more informative.
+// markers returns the markers that apply. The markers that could be read come first, because they are more informative.
 func (o Observation) markers(p Policy) []Recovery {
 	var read, unread []Recovery
 	for _, r := range o.Recoveries {
@@ -34,14 +34,15 @@ func (o Observation) mayRival(p Policy, r Recovery) bool {
 	switch {
 	case p.isUnrelated(r.Restored):
 		return false
-	case o.Disk.Restore.leftList(r): // it was abandoned, and matters only if it can elect a leader
+	case o.Disk.Restore.leftList(r): // this host's restore left that cluster behind, so it matters only if it can elect a leader
 		return o.answering(r.Restored) >= quorum(len(r.Lists))
 	}
-	// A restored cluster has one initial member, and the ID of a cluster is derived from all its initial members.
+	// The ID of a cluster is derived from its initial members, and a restored cluster has only one. So if the ID is
+	// derived from two or more listed members, the cluster was bootstrapped and not restored.
 	return len(r.Lists) < 2 || FoundingID(r.Lists) != r.Restored
 }
 
-// leftList is like left, but for the cluster that has reported a marker.
+// leftList is like leftClusterBehind, but for the cluster that has reported a marker.
 func (r Recovered) leftList(of Recovery) bool {
 	return slices.Contains(r.Former, of.Restored) || overlaps(r.Barred, of.Lists)
 }

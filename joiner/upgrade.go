@@ -7,8 +7,8 @@ import (
 )
 
 // DecideUpgrade reports whether this host's etcd may be replaced now by the release in o.EtcdRelease. It is a pure
-// function, like Decide, and its plan changes nothing. It takes no lock: the command hold is what keeps other hosts
-// from upgrading at the same time.
+// function, like Decide, and its plan changes nothing. It takes no lock: the operator runs `elastic-etcd hold` to keep
+// other hosts from upgrading at the same time.
 func DecideUpgrade(p Policy, o Observation) Plan {
 	if plan := CopiedData(p, o); plan != nil {
 		return *plan
@@ -88,7 +88,7 @@ func (c Cluster) unprepared(older Version) *Plan {
 var firstDowngradable = Version{3, 6}
 
 // older refuses an etcd that is older than the cluster. etcd lowers the cluster version only while all members are
-// running, and an older member that starts too early prevents that.
+// running, so a member that is restarted with the older etcd too early prevents the downgrade.
 func (c Cluster) older(to Version) *Plan {
 	text := fmt.Sprintf("etcd %s is older than cluster %s, which has version %s", to, c.ID, c.Version)
 	switch {
@@ -195,8 +195,8 @@ func (u upgrading) mayStop() *Plan {
 	return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, u.s.stopHint())
 }
 
-// ready returns the final plan, with the commands to run. The restart lock's lease lasts two minutes, so the
-// download comes first.
+// ready returns the final plan, with the commands to run. The commands download etcd before they take the restart lock,
+// because the lease of that lock lasts only two minutes.
 func (u upgrading) ready(why string, hold bool) *Plan {
 	if untold := u.othersKnown(); untold != nil {
 		return untold
@@ -228,7 +228,7 @@ func (u upgrading) begun() bool {
 type Rollout struct {
 	To   Version
 	Back bool // it is a downgrade through etcd's own procedure
-	// Done lists the members that run it, and Left the others.
+	// Done lists the members that already run the version To, and Left the others.
 	Done, Left []Member
 }
 

@@ -20,7 +20,7 @@ type V2Data struct {
 	OldEntries bool `json:"old_entries,omitempty"`
 	// At is the client URL of a member that serves the v2 API and has reported the keys.
 	At string `json:"at,omitempty"`
-	// Unread explains why a data directory was not read for this, or is "".
+	// Unread explains why a data directory was not searched for v2 data, or is "".
 	Unread string `json:"unread,omitempty"`
 }
 
@@ -53,9 +53,9 @@ func (v V2Data) howToRemove() string {
 	return "move the clients to the v3 API, and delete all keys, directories, users and roles of the v2 API (docs/restart.md); then " + snapshot
 }
 
-// crashes reports whether this version of etcd crashes on the data directory. From 3.6 on, etcd panics on a v2
-// request in the log. Only 3.6 checks the raft snapshot, unless it is configured to drop the keys. Later versions
-// never read it.
+// crashes reports whether this version of etcd crashes on the data directory. From 3.6 on, etcd panics on a v2 request
+// in the log. Only 3.6 checks the raft snapshot, unless it is configured to drop the keys. Later versions never read
+// the v2 data in the raft snapshot.
 func (v V2Data) crashes(p Policy, etcd Version) bool {
 	crashesOnLog := v.Logged && etcd.atLeast(firstWithoutV2)
 	crashesOnSnapshot := v.Saved && etcd == firstWithoutV2 && !p.DropsV2

@@ -149,8 +149,8 @@ func (j joining) checkVersion() *Plan {
 		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.next()))
 }
 
-// undecidedVersion is the cluster version until all initial members have been running together
-// for some seconds. If an initial member dies before that, it stays.
+// undecidedVersion is the cluster version until all initial members have been running together for some seconds. If an
+// initial member dies before that, the cluster keeps this version.
 var undecidedVersion = Version{3, 0}
 
 // decided reports whether the cluster version is the agreed minimum of its members.
@@ -163,9 +163,8 @@ func (c Cluster) decided() bool {
 // version: no known version is too old for it.
 func (j joining) mayFitServers(mine Version) bool { return j.c.everyServer(mine.mayJoin) }
 
-// fitsServers reports whether this etcd fits every server and is not the newest
-// version. So it writes no entries that the members do not already receive from each
-// other.
+// fitsServers reports whether this host's etcd may join every member, and some member already runs the same version.
+// This etcd then writes no kind of entry that the members do not already receive from each other.
 func (j joining) fitsServers(mine Version) bool {
 	known := slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == mine })
 	return known && j.c.everyServer(mine.mayJoin)
@@ -199,8 +198,8 @@ func (c Cluster) everyServer(so func(Version) bool) bool {
 	return known
 }
 
-// Release is an etcd version with its patch level. Known defects depend on the patch
-// level. The zero value means unknown.
+// Release is an etcd version with its patch level. The patch level determines which known defects it has. The zero
+// value means unknown.
 type Release struct {
 	Version
 	Patch int64

@@ -8,7 +8,7 @@ type Versions struct {
 	HasData  bool
 	Recovers bool    // an operator has confirmed a recovery from the data
 	Data     Version // the cluster version that is stored in the data
-	Format   Version // see Disk.StorageVersion
+	Format   Version // the storage format of the data: see Disk.StorageVersion
 	// OldEntries is V2Data.OldEntries of the data.
 	OldEntries bool
 	// Cluster is the version of the cluster that the host is a member of, or would join.

@@ -49,8 +49,9 @@ func (c Cluster) takingPart() []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return c.ProgressUnknown == "" && !m.Health.Following })
 }
 
-// credible drops the members whose version is refuted by the data. The cluster may have been downgraded since, so
-// they are kept if TLS verifies them, or if they are on at least two hosts.
+// credible drops the members that claim a version which this host's data refutes. The cluster may have been downgraded
+// since the data was written, so those members are kept if TLS verifies their answers, or if they are on at least two
+// hosts.
 func (d Disk) credible(members []Member, verified bool) []Member {
 	refuted := func(m Member) bool { return d.refutes(m.Version) }
 	hosts := map[string]bool{}
@@ -65,6 +66,6 @@ func (d Disk) credible(members []Member, verified bool) []Member {
 	return slices.DeleteFunc(members, refuted)
 }
 
-// refutes reports whether no member can have had a version when the data was written: an etcd
-// that is older than its cluster does not start.
+// refutes reports whether v is older than the cluster version in the data. No member can have had such a version when
+// the data was written, because an etcd that is older than its cluster does not start.
 func (d Disk) refutes(v Version) bool { return v.Known() && !v.atLeast(d.ClusterVersion) }

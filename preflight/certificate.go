@@ -61,8 +61,9 @@ func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends t
 		return faults, ends
 	}
 	more, callerEnds := caller.checkPair(roots, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}, now)
-	// The peer-port probe before a join presents only the client certificate. If only the server certificate
-	// is signed by a different CA, the probe cannot clear up that doubt, so the fault is definite.
+	// The peer-port probe before a join presents only the client certificate. A certificate from another CA is normally
+	// only a doubtful fault, because the probe shows whether the members accept it. But if only the server certificate
+	// is from another CA, the probe cannot show that, so the fault is treated as definite.
 	if caller != (Files{}) && len(more) == 0 {
 		for i, f := range faults {
 			faults[i].Doubtful = f.Doubtful && !strings.HasPrefix(f.Wrong, unsigned)

@@ -39,16 +39,17 @@ type Host struct {
 	Data Survivor
 	// Archived reports that the host has an archive of its data. It matters only if the data itself is gone.
 	Archived bool
-	// Begun is the ID of the plan that is recorded in the data directory, or "" if there is none. Open reports that no
-	// start of etcd has applied that plan yet, so an etcd that is running still has the old member list.
+	// Begun is the ID of the plan that recover apply has begun on this host and recorded in the data directory, or ""
+	// if there is none. Open reports that no start of etcd has applied that plan yet, so an etcd that is running still
+	// has the old member list.
 	Begun string
 	Open  bool
 	// Quorum lists the members of the host's cluster, if the cluster has a quorum. Mark is the plan ID in the
 	// cluster's recovery marker, or "" if it has no marker.
 	Quorum []joiner.ID
 	Mark   string
-	// Elsewhere is the address at which another member of the plan answers, or "" if none does. It is probed before
-	// the plan begins on this host, and again once etcd is running here.
+	// Elsewhere is the address at which another member of the plan answers, or "" if none does. The other members are
+	// probed before the plan begins on this host, and again once etcd is running here.
 	Elsewhere string
 }
 
@@ -66,8 +67,8 @@ const (
 	Done    Step = "done"
 )
 
-// Next returns the next step of a plan on a host. confirmed is the plan ID that the operator entered. The error is a
-// *Refusal.
+// Next returns the next step of a plan on a host. The parameter confirmed is the plan ID that the operator entered. The
+// error is a *Refusal.
 func (p Plan) Next(h Host, confirmed string) (Step, error) {
 	if refused := p.validate(); refused != nil {
 		return "", refused
@@ -120,7 +121,7 @@ func (p Plan) Trusted(o joiner.Observation) (joiner.Cluster, bool) {
 
 // AsksOthers reports whether the members that the plan leaves behind must be probed before the next step. That is the
 // case before anything is changed, and again once etcd is up on this host. If etcd started after the disk was read,
-// only its presence in the quorum shows that it is up.
+// Host.Running is still false, so this host also counts as up if Host.Quorum contains its member.
 func (p Plan) AsksOthers(h Host) bool {
 	if h.Begun == "" {
 		return !h.Running && h.Member == p.Chosen.Member
@@ -132,8 +133,8 @@ func (p Plan) AsksOthers(h Host) bool {
 // runsRecovered reports whether etcd is running, and no recorded plan is still waiting to be applied.
 func (h Host) runsRecovered() bool { return h.Running && !h.Open }
 
-// AsksCluster reports whether the next step depends on the cluster's answers. On the chosen host, that is the case
-// once its etcd is running as the only member.
+// AsksCluster reports whether the next step depends on the cluster's answers. On the chosen host, it only depends on
+// them once its etcd is running as the only member.
 func (p Plan) AsksCluster(h Host) bool {
 	needsAnswer := h.Member != p.Chosen.Member || h.runsRecovered()
 	return h.Cluster == p.Cluster && needsAnswer

@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Former describes the members that the plan leaves behind, as input for the check of old members that a recovery
-// shares with a restore. unrelated is joiner.Policy.Unrelated.
+// Former describes the members that the plan leaves behind, so that joiner.Former.MayRun can check whether one of them
+// is still running. The parameter unrelated is joiner.Policy.Unrelated.
 func (p Plan) Former(unrelated []string) joiner.Former {
 	f := joiner.Former{Cluster: p.Cluster, Survivor: p.Chosen.Member, Unrelated: unrelated}
 	for _, m := range p.Barred {
@@ -16,8 +16,8 @@ func (p Plan) Former(unrelated []string) joiner.Former {
 	return f
 }
 
-// Others returns the members that the plan leaves behind. A plan contains no client URLs, so they are taken from
-// known, the member list in this host's data.
+// Others returns the members that the plan leaves behind. A plan contains no client URLs, so they are taken from the
+// parameter known, which is the member list in this host's data.
 func (p Plan) Others(known []joiner.Member) []joiner.Member {
 	list := make([]joiner.Member, len(p.Barred))
 	for i, m := range p.Barred {

@@ -19,7 +19,7 @@ type Left struct {
 func (s Survivor) isUsable() bool { return s.Left != nil || !s.isRemoved() }
 
 // effectiveLists returns the member lists with which the cluster may have continued. For a member that left, these are
-// the voters that it recorded, because its data may show neither its own removal nor the earlier removals of dead
+// the voters that it recorded, because its data may be missing both its own removal and the earlier removals of dead
 // voters.
 func (s Survivor) effectiveLists() [][]Member {
 	if s.Left != nil {
@@ -33,7 +33,7 @@ func (g input) canVote(m Member) bool {
 	return slices.ContainsFunc(g.survivors, func(s Survivor) bool { return s.Member == m.ID && s.Left == nil })
 }
 
-// lostAfterDeparture describes the writes that the voters in gone accepted after the chosen member had left.
+// lostAfterDeparture describes the writes that the given lost voters accepted after the chosen member had left.
 func (p Plan) lostAfterDeparture(gone []Member) string {
 	when := ""
 	if !p.Chosen.Left.Time.IsZero() {

@@ -109,8 +109,9 @@ func needMember(g input) *Refusal {
 }
 
 // needNoQuorum refuses a recovery if the survivors form a quorum. Simply starting them loses nothing, while a recovery
-// could lose writes. They need a quorum in both member lists, because they elect a leader under the first list, and
-// then continue under the next.
+// could lose writes. If the log ends with an uncommitted membership change, the survivors need a quorum of the member
+// lists before and after that change, because they elect a leader under the first list, and then continue under the
+// second.
 func needNoQuorum(g input) *Refusal {
 	var present, all []Member
 	for _, list := range g.survivors[0].effectiveLists() {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Text explains the plan and lists the commands to run next, for an operator who has never done a recovery. file is
-// the path to which the plan is written.
+// Text explains the plan and lists the commands to run next, for an operator who has never done a recovery. The
+// parameter file is the path to which the plan is written.
 func (p Plan) Text(file string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "PLAN %s: %s has the newest data. The cluster starts again from it, with that one member.\n\n", p.ID, p.Chosen.where())
@@ -40,7 +40,8 @@ func writeList(b *strings.Builder, title string, items []string) {
 	}
 }
 
-// indented wraps a text at width. Lines that begin with a space are commands, and are not wrapped.
+// indented wraps a text so that, with the indent, it fits into the constant width. Lines that begin with a space are
+// commands, and are not wrapped.
 func indented(text, indent string) string {
 	var lines []string
 	for line := range strings.SplitSeq(text, "\n") {
@@ -259,8 +260,9 @@ func (p Plan) steps(file string) []string {
 	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name, p.enable())
 }
 
-// stepsInGroup returns the instructions for an auto-scaling group, given those up to recover apply. The verification
-// is not a separate step, because new hosts only appear once the group's replacements are resumed.
+// stepsInGroup returns the instructions for an auto-scaling group, given the instructions up to and including recover
+// apply. The verification is not a separate step, because new hosts only appear once the group's replacements are
+// resumed.
 func (p Plan) stepsInGroup(untilApply []string, name string) []string {
 	return slices.Concat(
 		[]string{"Suspend the group's replacements, if you have not yet: its health check would replace the hosts whose etcd is stopped, and their data would be lost."},

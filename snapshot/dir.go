@@ -92,9 +92,9 @@ func (f *File) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Create creates a temporary file for a snapshot of this size, in bytes. It fails unless the disk has room
-// for the snapshot, for "beside" more bytes, and for a fixed reserve. The file gets its final name from
-// Keep.
+// Create creates a temporary file for a snapshot of this size, in bytes. It fails unless the disk has room for the
+// snapshot, for the additional bytes in the parameter beside, and for a fixed reserve. The file gets its final name
+// from Keep.
 func (d *Dir) Create(size, beside int64) (*File, error) {
 	beside += reserve
 	if err := d.root.Remove(unfinished); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -132,9 +132,9 @@ func (f *File) Drop() {
 	_ = f.dir.root.Remove(unfinished)
 }
 
-// Prune deletes the oldest snapshots of the cluster to which latest belongs, so that keep snapshots remain.
-// It never deletes latest, a snapshot of another cluster, or any other file. It returns the names of the
-// deleted files.
+// Prune deletes the oldest snapshots of the cluster to which the snapshot latest belongs. The parameter keep is the
+// number of snapshots that remain. It never deletes latest, a snapshot of another cluster, or any other file. It
+// returns the names of the deleted files.
 func (d *Dir) Prune(latest Name, keep int) (deleted []string, err error) {
 	all, err := list(d.root)
 	if err != nil {

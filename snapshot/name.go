@@ -64,8 +64,8 @@ func higherRevision(all []Name, last Name) (n Name, found bool) {
 	return n, found
 }
 
-// surplus returns the snapshots of latest's cluster that must be deleted so that keep snapshots remain. It
-// never includes latest, whose name may sort before older ones after the clock has been corrected.
+// surplus returns the snapshots that Prune deletes. It never includes the snapshot latest, whose name may sort before
+// older ones after the clock has been corrected.
 func surplus(all []Name, latest Name, keep int) []Name {
 	var others []Name
 	for _, n := range all { // sorted by time

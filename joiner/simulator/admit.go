@@ -25,7 +25,7 @@ func (c *Cluster) enoughToAdd(voters, connected int) bool {
 }
 
 // started counts the voters, and how many of them have a name, which is how etcd recognizes a started member
-// (membership/cluster.go, IsReadyTo...). The member with the ID without is not counted.
+// (membership/cluster.go, IsReadyTo...). The member whose ID is passed is not counted.
 func (c *Cluster) started(without joiner.ID) (voters, named int) {
 	for i := range c.Members {
 		if m := &c.Members[i]; !m.Learner && m.ID != without {
@@ -75,10 +75,10 @@ func (c *Cluster) mayPromote(id joiner.ID) error {
 	return nil
 }
 
-// urlsFree returns an error if any member has one of the URLs, except for the member with the ID but.
-func (c *Cluster) urlsFree(urls []string, but joiner.ID) error {
+// urlsFree returns an error if any member has one of the URLs, except for the member with the excluded ID.
+func (c *Cluster) urlsFree(urls []string, excluded joiner.ID) error {
 	for i := range c.Members {
-		if c.Members[i].ID != but && overlap(c.Members[i].PeerURLs, urls) {
+		if c.Members[i].ID != excluded && overlap(c.Members[i].PeerURLs, urls) {
 			return ErrURLExists
 		}
 	}

@@ -6,8 +6,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// If there is a liar, joiner.Believe evaluates all answers. The facts other than the member list come from the servers
-// that etcdapi would ask (etcdapi/trust.go).
+// This file builds the observation of a cluster that has a Liar. It collects the answers of all ports, and lets
+// joiner.Believe choose among their member lists. The facts other than the member list come from the servers that
+// etcdapi would ask (etcdapi/trust.go).
 
 // answer is the answer of one port to a host.
 type answer struct {

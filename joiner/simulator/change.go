@@ -6,8 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The methods in this file change the membership. The parameter at is the member that receives the request. 0 means the
-// leader, or a running voter if there is no leader. Without a quorum, a change times out.
+// The methods in this file change the membership. The parameter at is the member that receives the request. If at is 0,
+// that is the leader, or a running voter if there is no leader. Without a quorum, a change times out.
 
 // AddVoter adds a voter that is not started yet.
 func (c *Cluster) AddVoter(at joiner.ID, peerURLs ...string) (joiner.ID, error) {

@@ -65,7 +65,7 @@ type Member struct {
 	Up         time.Duration // age of its connections, at most HealthInterval
 	Log        Log
 
-	data []joiner.Member // see Data, read-only because clones share it
+	data []joiner.Member // the member list in its data directory (see Data); read-only, because clones share it
 }
 
 // Cluster is a simulated etcd cluster. New creates one.

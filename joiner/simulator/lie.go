@@ -141,8 +141,9 @@ var (
 	Young = joiner.Version{Major: 3, Minor: 9}
 )
 
-// Details returns variants of the lie with false facts other than the member list. They matter if the liar is taken for
-// the leader, or for a witness while the leader does not answer. A false version matters for any member.
+// Details returns variants of the lie that also falsify the progress, the keys, the alarms or the version. These
+// variants matter if the liar is taken for the leader, or for a witness while the leader does not answer. A false
+// version matters for any member.
 func (l Lie) Details() (all []Lie) {
 	for _, p := range []Progress{ProgressButOne, ProgressOfNone, ProgressUntold} {
 		for _, k := range []Keys{KeysAsAsked, KeysOfYours} {

@@ -1,6 +1,6 @@
 package simulator
 
-// active reports whether member at considers m connected (rafthttp, ActiveSince).
+// active reports whether the member `at` considers m connected (rafthttp, ActiveSince).
 func (c *Cluster) active(at, m *Member) bool {
 	switch m.State {
 	case Healthy:
@@ -23,11 +23,11 @@ func (c *Cluster) partitionUnnoticed(at, m *Member) bool {
 	return true
 }
 
-// Active reports whether member at considers m connected.
+// Active reports whether the member `at` considers m connected.
 func (c *Cluster) Active(at, m *Member) bool { return c.active(at, m) }
 
-// connected counts the voters to which the member at has been connected for long enough, including at itself (util.go,
-// numConnectedSince).
+// connected counts the voters to which the member `at` has been connected for long enough, including that member itself
+// (util.go, numConnectedSince).
 func (c *Cluster) connected(at *Member) int {
 	n := 0
 	for i := range c.Members {

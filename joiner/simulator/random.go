@@ -7,7 +7,7 @@ import (
 )
 
 // RandomStep returns a random next step that a test can also execute, and observe, on real servers. Changes are sent to
-// the leader. found is false if no step is possible.
+// the leader. The second result is false if no step is possible.
 func (c *Cluster) RandomStep(rnd *rand.Rand) (s Step, found bool) {
 	for range 1000 {
 		if s := c.anyStep(rnd); c.sensible(s) {

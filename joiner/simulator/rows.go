@@ -9,7 +9,8 @@ import (
 //go:embed testdata/verdicts.txt
 var verdictsTxt string
 
-// Row is one line of testdata/verdicts.txt.
+// Row is one line of testdata/verdicts.txt: the steps that set up a situation, a membership change to request in that
+// situation, and the result that each etcd version gives (see Verdict).
 type Row struct {
 	Line      int
 	Situation []Step

@@ -41,7 +41,7 @@ func (s Step) String() string {
 	return strings.Join(words, " ")
 }
 
-// Steps formats steps as a situation of testdata/verdicts.txt.
+// Steps formats steps as in the first column of testdata/verdicts.txt, which lists the steps that lead to a situation.
 func Steps(steps []Step) string {
 	words := make([]string, len(steps))
 	for i, s := range steps {
@@ -185,7 +185,7 @@ func (s Step) unknown(version Version) bool {
 	return needsLearners && !version.learners()
 }
 
-// Ask requests a membership change, and returns its verdict.
+// Ask requests a membership change, and returns the short name of the result (see Verdict).
 func (c *Cluster) Ask(s Step) string {
 	if s.unknown(c.Version) {
 		return "-"

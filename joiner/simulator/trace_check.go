@@ -30,7 +30,8 @@ func (t Trace) Check() error {
 	return errors.Join(a.wrong...)
 }
 
-// audit holds the state of the members after each entry of the log. The first entry is the bootstrap.
+// audit is one run of Trace.Check. It holds the state of the members after each entry of the log. The first entry is
+// the bootstrap.
 type audit struct {
 	Trace
 	states []*Cluster
@@ -166,7 +167,8 @@ func (a *audit) narrow() {
 	}
 }
 
-// during returns the states that are possible at some time during a span, and for which holds is true.
+// during returns the states that are possible at some time during a span, and for which the function holds returns
+// true.
 func (a *audit) during(s Span, holds func(*Cluster) bool) (possible []int) {
 	for i, c := range a.states {
 		if a.began[i].From <= s.To && a.began[i+1].To >= s.From && holds(c) {

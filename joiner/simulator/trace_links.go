@@ -26,7 +26,7 @@ const (
 
 var allLinks = []link{old, young, none}
 
-// answers reports whether etcd can give the answer want to a call, in any of the states that the connections may have
+// answers reports whether etcd can give the wanted answer to a call, in any of the states that the connections may have
 // during a span.
 func (a *audit) answers(now *Cluster, c Call, s Span, want string) bool {
 	return slices.ContainsFunc(now.Members, func(at Member) bool {
@@ -34,7 +34,7 @@ func (a *audit) answers(now *Cluster, c Call, s Span, want string) bool {
 	})
 }
 
-// answersAt tries all states of the connections from the member at to member i and to the members after it.
+// answersAt tries all states of the connections from the member `at` to member i and to the members after it.
 func (a *audit) answersAt(now *Cluster, at Member, i int, c Call, s Span, want string) bool {
 	if i == len(now.Members) {
 		now.Leader = at.ID
@@ -115,7 +115,7 @@ func (a *audit) server(host int, s Span) Server {
 	return a.Servers[i]
 }
 
-// last returns the state that the host had before now.
+// last returns the state that the same host had before the given state.
 func (a *audit) last(now Server) (last Server) {
 	for _, o := range a.Servers {
 		if o.Host == now.Host && o.To <= now.From && o.To >= last.To && o != now {

@@ -57,7 +57,8 @@ type walker struct {
 	targets [][]Step
 }
 
-// to returns a walk to a situation that covers all rows on the way. news is false if it covers no new row.
+// to returns a walk to a situation that covers all rows on the way. The second result is false if the walk covers no
+// new row.
 func (w *walker) to(target []Step) (walk Walk, news bool) {
 	for i, s := range target {
 		move := Move{Step: s}
