@@ -17,7 +17,7 @@ func (d Decision) Alternatives() []Alternative {
 	now, facts := d.Replay(), d.facts()
 	var list []Alternative
 	for _, f := range facts[:min(len(facts), maxFacts)] {
-		if plan := f.on(d).Replay(); !plan.hasEffectOf(now) {
+		if plan := f.appliedTo(d).Replay(); !plan.hasEffectOf(now) {
 			list = append(list, Alternative{If: f.text, Plan: plan})
 		}
 	}
@@ -42,8 +42,8 @@ type fact struct {
 	change func(p *Policy, o *Observation)
 }
 
-// on returns the decision with the fact changed. The original stays as it is.
-func (f fact) on(d Decision) Decision {
+// appliedTo returns the decision with the fact changed. The original stays as it is.
+func (f fact) appliedTo(d Decision) Decision {
 	o := &d.Observation
 	o.Clusters = slices.Clone(o.Clusters)
 	for i := range o.Clusters {

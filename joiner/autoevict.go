@@ -29,12 +29,12 @@ func (d Discovery) GroupMinimum() (voters int, known bool) {
 
 // DueForEviction returns the members that maintain evicts if they still prove to be dead.
 func DueForEviction(p Policy, o Observation) []Member {
-	if !p.Group || !p.removes() || !o.IsMember() {
+	if !p.Group || !p.mayRemoveMembers() || !o.IsMember() {
 		return nil
 	}
 	c, _ := o.cluster(o.Disk.ClusterID)
 	minimum, known := o.Discovery.GroupMinimum()
-	voters := c.voters()
+	voters := c.voterCount()
 	var due []Member
 	for _, m := range c.Members {
 		switch {
@@ -58,7 +58,7 @@ func (c Cluster) isAbandoned(p Policy, m Member) bool {
 	// An entry that has never started gets no down-since record. Its host has had the whole TTL of its membership
 	// lock to start it.
 	if !m.Started() {
-		return !c.joins(m, p)
+		return !c.isBeingStarted(m, p)
 	}
 	// The down-since record starts over under a new leader, which can only delay the eviction.
 	return m.Health.Recorded >= p.evictAfter()

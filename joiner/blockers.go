@@ -20,15 +20,15 @@ func (c Cluster) hangs(m Member) bool {
 // does not wait for such a member.
 func (h Health) failsFast() bool { return h.Refused || h.Other != "" }
 
-// unresponsiveMember handles members that hang, before an add and before the start of an etcd that joins. If the
+// handleHangingMembers handles members that hang, before an add and before the start of an etcd that joins. If the
 // strategy permits removals, the hanging members are removed once they are dead. Otherwise, if this host's etcd would
 // wait forever for them, it is not started.
-func (j joining) unresponsiveMember() *Plan {
+func (j joining) handleHangingMembers() *Plan {
 	some := j.hangingMembers(0)
 	switch {
 	case len(some) == 0:
 		return nil
-	case j.p.removes():
+	case j.p.mayRemoveMembers():
 		return j.removeAll(some, HangingDead, "a joining etcd would wait for it")
 	case j.o.EtcdVersion.Known() && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait):
 		return wait(MemberHangs, fmt.Sprintf("member %s hangs, and a joining etcd %s would wait for it forever", describe(some[0]), j.o.EtcdVersion),
@@ -41,7 +41,7 @@ func (j joining) unresponsiveMember() *Plan {
 // member that is listed at a loopback address counts as well, because a joining etcd would connect to itself.
 func (j joining) hangingMembers(excluded ID) []Member {
 	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
-		delaysJoin := j.c.hangs(m) || j.beyondReach(m)
+		delaysJoin := j.c.hangs(m) || j.hasUndialableAddress(m)
 		return !delaysJoin || m.ID == excluded || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
 }
@@ -50,22 +50,22 @@ func (j joining) hangingMembers(excluded ID) []Member {
 // is dead.
 func (j joining) removeAll(some []Member, r Reason, why string) *Plan {
 	if m, ok := j.firstToRemove(some, undecided); ok {
-		return j.watching(m, why)
+		return j.watchIfJoinPossible(m, why)
 	}
 	if m, ok := j.firstToRemove(some, unknowable); ok {
-		return noEvidence(j.c, m)
+		return waitForEvidence(j.c, m)
 	}
 	return j.removeIfDead(some, r)
 }
 
-// blocking handles an etcd with the defect adds-refused, which admits no member while a
+// handleBlockingVoters handles an etcd with the defect adds-refused, which admits no member while a
 // voter is down. All dead voters must be removed before the add.
-func (j joining) blocking() *Plan {
-	some := j.blockers(0)
+func (j joining) handleBlockingVoters() *Plan {
+	some := j.blockingVoters(0)
 	switch {
 	case len(some) == 0:
 		return nil
-	case j.p.removes():
+	case j.p.mayRemoveMembers():
 		return j.removeAll(some, BlockingDead, "etcd admits no new member while it is down")
 	}
 	d := addsRefused()
@@ -74,9 +74,9 @@ func (j joining) blocking() *Plan {
 		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
 }
 
-// blockers returns the voters that block an add because they are down, except the member with the excluded ID. It
+// blockingVoters returns the voters that block an add because they are down, except the member with the excluded ID. It
 // returns none if the leader's progress is unknown.
-func (j joining) blockers(excluded ID) []Member {
+func (j joining) blockingVoters(excluded ID) []Member {
 	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
 		return nil
 	}

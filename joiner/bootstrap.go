@@ -9,31 +9,31 @@ import (
 	"time"
 )
 
-// withoutQuorum decides for a host without data when no quorum answers. This is the only path that bootstraps a
+// decideWithoutQuorum decides for a host without data when no quorum answers. This is the only path that bootstraps a
 // cluster. That other hosts are unreachable is never, by itself, a reason to bootstrap.
-func withoutQuorum(p Policy, o Observation) *Plan {
+func decideWithoutQuorum(p Policy, o Observation) *Plan {
 	if o.Discovery.Kind == "" {
-		return withoutDiscovery(p, o)
+		return decideWithoutDiscovery(p, o)
 	}
-	if plan := discoveryUnusable(p, o); plan != nil {
+	if plan := checkDiscovery(p, o); plan != nil {
 		return plan
 	}
 	list, err := initialMembersOf(o.Discovery)
 	switch {
-	case err != nil && o.Discovery.Listed() && o.hasStarted(): // once a quorum answers, the list is not needed
-		return noQuorum(o)
+	case err != nil && o.Discovery.Listed() && o.seesStartedMember(): // once a quorum answers, the list is not needed
+		return waitForQuorum(o)
 	case err != nil:
 		_, registered := o.Discovery.entry(Registration(p.Name, p.PeerURLs, o.Discovery.Token).Key)
 		return refuse(DiscoveryInvalid, err.Error(), o.Discovery.invalidHint(registered))
 	}
 	f := bootstrapping{p, o, list, Registration(p.Name, p.PeerURLs, o.Discovery.Token)}
-	if list.complete() {
-		return f.complete()
+	if list.isComplete() {
+		return f.decideWithFullList()
 	}
-	return f.incomplete()
+	return f.decideWithFreeSlots()
 }
 
-func withoutDiscovery(p Policy, o Observation) *Plan {
+func decideWithoutDiscovery(p Policy, o Observation) *Plan {
 	if !p.Endpoints && len(o.Hints) == 0 {
 		data, bySetup := "this host has no data", "run elastic-etcd setup --secret-file FILE --hosts LIST (the initial members of a new cluster add --new)"
 		if p.DataDir == "" { // status and evict need none
@@ -43,22 +43,22 @@ func withoutDiscovery(p Policy, o Observation) *Plan {
 			Text: "no source of members is configured, and " + data}
 		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
-	return noQuorum(o)
+	return waitForQuorum(o)
 }
 
-// discoveryUnusable handles a discovery service that fails or does not know the token.
-func discoveryUnusable(p Policy, o Observation) *Plan {
+// checkDiscovery handles a discovery service that fails or does not know the token.
+func checkDiscovery(p Policy, o Observation) *Plan {
 	hasOtherSources := p.Endpoints || len(o.Hints) > 0
 	switch d := o.Discovery; {
-	case d.Error != "" && o.hasStarted():
-		return noQuorum(o)
+	case d.Error != "" && o.seesStartedMember():
+		return waitForQuorum(o)
 	case d.Refuses && !hasOtherSources:
 		return refuse(DiscoveryRefused, "the discovery service rejects this host: "+d.Error,
 			"check the user, password, CA, certificate and key for discovery, and the name in the certificate of the service")
 	case d.Error != "":
-		return o.discoveryDown()
+		return o.waitForDiscovery()
 	case d.Missing && hasOtherSources: // they may lead to the cluster later
-		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), o.failure()),
+		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), o.failureRemark()),
 			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
@@ -67,7 +67,7 @@ func discoveryUnusable(p Policy, o Observation) *Plan {
 	return nil
 }
 
-func (o Observation) discoveryDown() *Plan {
+func (o Observation) waitForDiscovery() *Plan {
 	if o.Discovery.FromDNS {
 		return wait(DiscoveryDown, o.Discovery.Error, "check the DNS records of that name, and the DNS servers of this host")
 	}
@@ -75,9 +75,9 @@ func (o Observation) discoveryDown() *Plan {
 		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
 }
 
-// hasStarted reports whether any view lists a member that has run. In that case a cluster exists, and this host
+// seesStartedMember reports whether any view lists a member that has run. In that case a cluster exists, and this host
 // must not bootstrap another one.
-func (o Observation) hasStarted() bool {
+func (o Observation) seesStartedMember() bool {
 	_, found := o.startedView()
 	return found
 }
@@ -92,38 +92,38 @@ func (o Observation) startedView() (View, bool) {
 	return View{}, false
 }
 
-func addresses(n int) string {
+func addressCountText(n int) string {
 	if n == 1 {
 		return "1 address"
 	}
 	return fmt.Sprintf("%d addresses", n)
 }
 
-func noQuorum(o Observation) *Plan {
+func waitForQuorum(o Observation) *Plan {
 	v, lives := o.startedView()
 	if !lives && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known"+o.failedHints(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
+		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
 	if !lives {
-		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addresses(o.Contacts), o.otherClusterRemark(), o.failure(), o.failedHints()),
-			o.orStaleHosts("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
+		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addressCountText(o.Contacts), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
+			o.withStaleHostsHint("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
 	}
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
-		return quorumUnconfirmed(o, o.Views[i])
+		return waitForConfirmedQuorum(o, o.Views[i])
 	}
-	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s", v.ClusterID, v.From, o.failure()),
+	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s", v.ClusterID, v.From, o.failureRemark()),
 		"start its other members; if most of them are lost for good, run on each host that has its data: elastic-etcd recover collect")
 }
 
-// quorumUnconfirmed handles a member that claims to have a quorum, which too few other members confirm.
-func quorumUnconfirmed(o Observation, v View) *Plan {
-	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failure()),
+// waitForConfirmedQuorum handles a member that claims to have a quorum, which too few other members confirm.
+func waitForConfirmedQuorum(o Observation, v View) *Plan {
+	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failureRemark()),
 		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
 }
 
-// failure quotes the error of one failed address. It prefers an address that denies access, because a server is
+// failureRemark quotes the error of one failed address. It prefers an address that denies access, because a server is
 // running there.
-func (o Observation) failure() string {
+func (o Observation) failureRemark() string {
 	if len(o.Failures) == 0 {
 		return ""
 	}
@@ -131,8 +131,8 @@ func (o Observation) failure() string {
 	return fmt.Sprintf(" (%s: %s)", o.Failures[i].URL, o.Failures[i].Error)
 }
 
-// failedHints quotes the errors of the sources that failed.
-func (o Observation) failedHints() string {
+// failedSourcesRemark quotes the errors of the sources that failed.
+func (o Observation) failedSourcesRemark() string {
 	var b strings.Builder
 	for _, h := range o.Hints {
 		if h.Error != "" {
@@ -160,31 +160,31 @@ func (d Discovery) invalidHint(registered bool) string {
 
 // bootstrapping holds the input of a host whose discovery source has valid registrations.
 type bootstrapping struct {
-	p    Policy
-	o    Observation
-	list initialMembers
-	mine Entry
+	p        Policy
+	o        Observation
+	list     initialMembers
+	ownEntry Entry
 }
 
-// incomplete handles a token with free slots. A bootstrap requires all slots to be filled, so no cluster exists
+// decideWithFreeSlots handles a token with free slots. A bootstrap requires all slots to be filled, so no cluster exists
 // yet.
-func (f bootstrapping) incomplete() *Plan {
-	if f.o.hasStarted() {
-		return noQuorum(f.o)
+func (f bootstrapping) decideWithFreeSlots() *Plan {
+	if f.o.seesStartedMember() {
+		return waitForQuorum(f.o)
 	}
-	if plan := f.renamed(); plan != nil {
+	if plan := f.checkNotRenamed(); plan != nil {
 		return plan
 	}
-	if err := f.list.conflict(f.mine); err != nil {
-		return f.nameInUse(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): it has not registered, so the token remains usable", flagName, flagPeerURLs))
+	if err := f.list.checkConflict(f.ownEntry); err != nil {
+		return f.refuseName(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): it has not registered, so the token remains usable", flagName, flagPeerURLs))
 	}
-	_, registered := f.o.Discovery.entry(f.mine.Key)
+	_, registered := f.o.Discovery.entry(f.ownEntry.Key)
 	if !registered {
-		if plan := first(f.registrable, f.hanging); plan != nil {
+		if plan := first(f.checkBeforeRegistering, f.checkNoHangingServer); plan != nil {
 			return plan
 		}
 	}
-	if plan := f.forgotten(); plan != nil {
+	if plan := f.checkRegistrationKept(); plan != nil {
 		return plan
 	}
 	switch {
@@ -192,39 +192,40 @@ func (f bootstrapping) incomplete() *Plan {
 		return wait(FoundersMissing, fmt.Sprintf("%d of %d initial members registered (%s)%s", len(f.list.peers), f.list.size, f.list.names(), f.sizeNote()),
 			"start the other initial members with the same discovery URL")
 	case f.hasRecord():
-		return &Plan{Step: StepRegister, Reason: FounderRegister, Entry: &f.mine,
+		return &Plan{Step: StepRegister, Reason: FounderRegister, Entry: &f.ownEntry,
 			Text: fmt.Sprintf("%d of %d initial members registered: registering this host%s", len(f.list.peers), f.list.size, f.sizeNote())}
-	case f.spent():
-		return f.lostDisk()
+	case f.hasSpentRecord():
+		return f.waitAfterLostDisk()
 	}
-	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &f.mine,
+	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &f.ownEntry,
 		Text: fmt.Sprintf("this host can be initial member %d of %d: recording that its etcd never ran%s", len(f.list.peers)+1, f.list.size, f.sizeNote())}
 }
 
-// renamed refuses an initial member whose name or address changed before its etcd first ran. A second registration
-// would take the slot of another host, and the first registration would belong to a member that never starts.
-func (f bootstrapping) renamed() *Plan {
+// checkNotRenamed refuses an initial member whose name or address changed before its etcd first ran. A second
+// registration would take the slot of another host, and the first registration would belong to a member that never
+// starts.
+func (f bootstrapping) checkNotRenamed() *Plan {
 	r := f.o.Disk.Record
 	if r == nil || r.Spent || !r.Registered || r.Token != f.list.token {
 		return nil
 	}
 	i := slices.Index(f.list.ids, r.MemberID)
-	if i < 0 || Registration(f.list.peers[i].Name, f.list.peers[i].URLs, f.list.token) == f.mine {
+	if i < 0 || Registration(f.list.peers[i].Name, f.list.peers[i].URLs, f.list.token) == f.ownEntry {
 		return nil
 	}
 	was := f.list.peers[i]
-	return f.nameInUse(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q", f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
+	return f.refuseName(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q", f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
 		advise("set the former name and peer URLs again (%s, %s), or create a token and pass the same one to all hosts: elastic-etcd discovery new", flagName, flagPeerURLs))
 }
 
-// nameInUse refuses the name of this host, unless the host may still get another name.
-func (f bootstrapping) nameInUse(text string, hint advice) *Plan {
-	return cmp.Or(f.p.hasRealName(), refuse(NameInUse, text, hint))
+// refuseName refuses the name of this host, unless the host may still get another name.
+func (f bootstrapping) refuseName(text string, hint advice) *Plan {
+	return cmp.Or(f.p.checkRealName(), refuse(NameInUse, text, hint))
 }
 
 // sizeNote explains a --cluster-size that differs from the number of initial members.
 func (f bootstrapping) sizeNote() string {
-	if !f.p.sized() || f.p.Size == f.list.size {
+	if !f.p.hasConfiguredSize() || f.p.Size == f.list.size {
 		return ""
 	}
 	return fmt.Sprintf("; --cluster-size=%d does not change the number of initial members, which is set by %s: it applies only to hosts that join later", f.p.Size, f.list.source)
@@ -232,69 +233,69 @@ func (f bootstrapping) sizeNote() string {
 
 // hasRecord reports whether the bootstrap record proves that this host's etcd never ran under this token.
 func (f bootstrapping) hasRecord() bool {
-	id, err := ParseID(f.mine.Key)
-	return err == nil && f.o.recordFor(id) && f.o.Disk.Record.Token == f.list.token
+	id, err := ParseID(f.ownEntry.Key)
+	return err == nil && f.o.hasUnspentRecordOf(id) && f.o.Disk.Record.Token == f.list.token
 }
 
-// spent reports whether this host has already run as an initial member under this token. The evidence is the record in
-// the data directory, or its fallback copy next to the data directory, which counts only if it has this host's current
-// member ID.
-func (f bootstrapping) spent() bool {
+// hasSpentRecord reports whether this host has already run as an initial member under this token. The evidence is the
+// record in the data directory, or its fallback copy next to the data directory, which counts only if it has this
+// host's current member ID.
+func (f bootstrapping) hasSpentRecord() bool {
 	r := f.o.Disk.Record
 	if r == nil || !r.Spent || r.Token != f.list.token {
 		return false
 	}
-	id, err := ParseID(f.mine.Key)
+	id, err := ParseID(f.ownEntry.Key)
 	isOwnCopy := err == nil && r.MemberID == id
 	return r.Mark == "" || isOwnCopy
 }
 
-// complete handles a token without free slots. The cluster may already exist.
-func (f bootstrapping) complete() *Plan {
-	if plan := f.listed(); plan != nil {
+// decideWithFullList handles a token without free slots. The cluster may already exist.
+func (f bootstrapping) decideWithFullList() *Plan {
+	if plan := f.checkStaticList(); plan != nil {
 		return plan
 	}
 	switch {
-	case !f.list.has(f.mine):
-		return f.surplus()
+	case !f.list.has(f.ownEntry):
+		return f.decideAsSurplusHost()
 	case !f.hasRecord():
-		return f.lostDisk()
+		return f.waitAfterLostDisk()
 	}
 	for _, v := range f.o.Views {
-		if plan := f.differs(v); plan != nil {
+		if plan := f.checkViewMatchesList(v); plan != nil {
 			return plan
 		}
 	}
-	return f.bootstrap()
+	return f.emitBootstrap()
 }
 
-// onlyHTTPRegistered refuses if all registered URLs use http and this host uses https. Such a host never contacts
+// checkRegisteredSchemes refuses if all registered URLs use http and this host uses https. Such a host never contacts
 // http addresses (docs/strategies.md), so it would wait forever.
-func (f bootstrapping) onlyHTTPRegistered() *Plan {
+func (f bootstrapping) checkRegisteredSchemes() *Plan {
 	var others []string
 	for _, e := range f.o.Discovery.Entries {
 		if p, err := e.Peer(); err == nil {
 			others = append(others, p.URLs...)
 		}
 	}
-	_, https := find(f.p.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" })
+	_, https := findURL(f.p.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" })
 	if !https || f.p.Endpoints || len(f.o.Views) > 0 {
 		return nil
 	}
-	plan := sameScheme(f.p, others, "http", "https")
+	plan := checkScheme(f.p, others, "http", "https")
 	if plan != nil {
 		plan = plan.withHint(advise("%s; or, if the members have moved to https, pass %s=https://MEMBER:2379", plan.advice(), flagEndpoints))
 	}
 	return plan
 }
 
-// surplus handles a host that is not among the initial members because it registered too late. It waits for their
-// cluster.
-func (f bootstrapping) surplus() *Plan {
-	if f.o.hasStarted() {
-		return noQuorum(f.o)
+// decideAsSurplusHost handles a host that is not among the initial members because it registered too late. It waits for
+// their cluster.
+func (f bootstrapping) decideAsSurplusHost() *Plan {
+	if f.o.seesStartedMember() {
+		return waitForQuorum(f.o)
 	}
-	if plan := first(f.renamed, f.onlyHTTPRegistered); plan != nil {
+	if plan := first(f.checkNotRenamed, f.checkRegisteredSchemes); plan != nil {
 		return plan
 	}
 	hint := "start the initial members"
@@ -302,30 +303,30 @@ func (f bootstrapping) surplus() *Plan {
 		hint = "boot the hosts that were the last members; if all of them are destroyed, suspend the group's replacements, and restore a snapshot on one host (docs/group.md)"
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%d initial members registered (%s), and this host is not one of them: it waits for their cluster%s",
-		f.list.size, f.list.names(), f.o.failure()), hint)
+		f.list.size, f.list.names(), f.o.failureRemark()), hint)
 }
 
-// differs returns a plan if a running member contradicts the list of initial members.
-func (f bootstrapping) differs(v View) *Plan {
-	if !f.list.servedBy(v) {
+// checkViewMatchesList returns a plan if a running member contradicts the list of initial members.
+func (f bootstrapping) checkViewMatchesList(v View) *Plan {
+	if !f.list.isServedBy(v) {
 		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
-		if _, unformed := f.o.unformed(v.ClusterID); unformed && f.list.listed {
+		if _, unformed := f.o.unformedView(v.ClusterID); unformed && f.list.isStatic {
 			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of initial members, and waits for %q", text, peerURLsOf(v.Members)),
 				"give all initial members the same list: on the host that has the wrong list, run elastic-etcd setup again, or correct its settings and move its data away")
 		}
 		return wait(FoundersDiffer, text, "check whether another cluster uses the address of an initial member")
 	}
 	for _, m := range v.Members {
-		if m.ID.String() == f.mine.Key && m.Started() {
-			return f.lostDisk()
+		if m.ID.String() == f.ownEntry.Key && m.Started() {
+			return f.waitAfterLostDisk()
 		}
 	}
 	return nil
 }
 
-func (f bootstrapping) bootstrap() *Plan {
+func (f bootstrapping) emitBootstrap() *Plan {
 	return &Plan{Step: StepEmit, Reason: Found,
-		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s", f.list.size, f.list.are(), f.list.names(), f.list.clusterID(), f.sizeNote()),
+		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s", f.list.size, f.list.pluralVerb(), f.list.names(), f.list.clusterID(), f.sizeNote()),
 		Config: &EtcdConfig{
 			Name: f.p.Name, DataDir: f.p.DataDir, WALDir: f.p.WALDir,
 			InitialAdvertisePeerURLs: f.p.PeerURLs,
@@ -335,21 +336,21 @@ func (f bootstrapping) bootstrap() *Plan {
 		}}
 }
 
-// lostDisk handles an initial member that cannot prove that its etcd never ran. If it bootstrapped again, it would
-// take part in a quorum without the writes that it once acknowledged.
+// waitAfterLostDisk handles an initial member that cannot prove that its etcd never ran. If it bootstrapped again, it
+// would take part in a quorum without the writes that it once acknowledged.
 //
 // For example, n1 and n2 have acknowledged a write, and n1 then loses its disk. If n1 started afresh while n2 is
 // down, n1 and n3 would be a quorum that does not have the write.
 //
 // Once the other initial members have a quorum, this host is replaced automatically. They may only be down
 // temporarily, so the plan is a wait.
-func (f bootstrapping) lostDisk() *Plan {
+func (f bootstrapping) waitAfterLostDisk() *Plan {
 	is := "this host is an initial member of " + f.list.source
-	if !f.list.has(f.mine) {
+	if !f.list.has(f.ownEntry) {
 		is = "this host has a bootstrap record that is already used, but no registration in " + f.list.source
 	}
-	if f.spent() && f.o.Disk.Record.Mark != "" {
-		return f.hasFallbackRecord(f.o.Disk.Record.Mark)
+	if f.hasSpentRecord() && f.o.Disk.Record.Mark != "" {
+		return f.waitWithFallbackRecord(f.o.Disk.Record.Mark)
 	}
 	otherwise := "if the cluster never ran, or all disks are lost, use a new token"
 	if f.o.Discovery.Source == SourceHosts {
@@ -359,9 +360,9 @@ func (f bootstrapping) lostDisk() *Plan {
 		"start the other initial members: once they have a quorum, this host joins as a new member; "+otherwise)
 }
 
-// hasFallbackRecord handles an initial member whose data directory has no bootstrap record, while the fallback copy
+// waitWithFallbackRecord handles an initial member whose data directory has no bootstrap record, while the fallback copy
 // next to it exists.
-func (f bootstrapping) hasFallbackRecord(path string) *Plan {
+func (f bootstrapping) waitWithFallbackRecord(path string) *Plan {
 	return wait(FounderLostDisk, fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, and its data directory %q is empty", f.list.source, path, f.p.DataDir),
 		fmt.Sprintf("start the other initial members: once they have a quorum, this host joins as a new member; if the cluster never ran, or the data of all initial members is lost, run: rm %q", path))
 }
@@ -408,49 +409,49 @@ func (d Discovery) Name() string {
 	return fmt.Sprintf("discovery %q", ShownToken(d.Token))
 }
 
-// failure explains why the source returned nothing.
-func (d Discovery) failure() string {
+// failureText explains why the source returned nothing.
+func (d Discovery) failureText() string {
 	if d.Missing {
 		return d.Name() + ": there is no such token"
 	}
 	return d.Error
 }
 
-// listed applies the additional rules for static lists. A list has no registration step, so a host writes its
+// checkStaticList applies the additional rules for static lists. A list has no registration step, so a host writes its
 // bootstrap record only after it has watched for the other initial members. Once the record exists, the general
 // rules apply.
-func (f bootstrapping) listed() *Plan {
+func (f bootstrapping) checkStaticList() *Plan {
 	if !f.o.Discovery.Listed() {
 		return nil
 	}
-	if err := f.list.conflict(f.mine); err != nil {
-		return f.nameInUse(err.Error(), advise("set the name and peer URLs of this host as in the list, or choose unique ones"))
+	if err := f.list.checkConflict(f.ownEntry); err != nil {
+		return f.refuseName(err.Error(), advise("set the name and peer URLs of this host as in the list, or choose unique ones"))
 	}
 	switch {
-	case !f.list.has(f.mine):
-		return f.notListed()
+	case !f.list.has(f.ownEntry):
+		return f.waitAsUnlistedHost()
 	case f.p.Size > f.list.size && f.o.Discovery.dependsOnDNS():
-		return f.tooFewInDNS()
+		return f.waitForMoreDNSRecords()
 	case f.hasRecord():
 		return f.awaitStableDNS()
-	case f.o.hasStarted():
-		return noQuorum(f.o)
-	case f.spent():
-		return f.lostDisk()
+	case f.o.seesStartedMember():
+		return waitForQuorum(f.o)
+	case f.hasSpentRecord():
+		return f.waitAfterLostDisk()
 	}
-	if plan := first(f.membersAnsweredEarlier, f.registrable, f.hanging, f.watchForMembers, f.awaitStableDNS); plan != nil {
+	if plan := first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS); plan != nil {
 		return plan
 	}
-	return f.list.recording(f.mine)
+	return f.list.recordStep(f.ownEntry)
 }
 
-// membersAnsweredEarlier keeps an initial member without a record from bootstrapping if members have answered earlier
+// checkNoEarlierAnswer keeps an initial member without a record from bootstrapping if members have answered earlier
 // in this run. They may have writes that this host acknowledged, however long they have been unreachable since.
-func (f bootstrapping) membersAnsweredEarlier() *Plan {
+func (f bootstrapping) checkNoEarlierAnswer() *Plan {
 	if !f.o.Heard {
 		return nil
 	}
-	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.role(), f.o.failure()),
+	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
 		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
 }
 
@@ -458,17 +459,17 @@ func (f bootstrapping) membersAnsweredEarlier() *Plan {
 // bootstraps. This host may have lost its disk, and the others may be about to start with writes that it acknowledged.
 // While a server denies access, the watch does not end, because that server may be a member.
 func (f bootstrapping) watchForMembers() *Plan {
-	_, barred := f.o.denied()
-	watchedLongEnough := f.o.watched() >= f.p.DeadAfter && !barred
+	_, barred := f.o.accessDenial()
+	watchedLongEnough := f.o.watchedFor() >= f.p.DeadAfter && !barred
 	if !f.o.mayHaveOthers(f.p) || watchedLongEnough {
 		return nil
 	}
-	seen := f.o.failure()
-	if text, unreached := f.o.unreachedHosts(f.p); unreached {
+	seen := f.o.failureRemark()
+	if text, unreached := f.o.unreachedHostsWarning(f.p); unreached {
 		seen = "; " + text
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.role(), f.p.DeadAfter, seen)}
+		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.roleText(), f.p.DeadAfter, seen)}
 	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
 }
 
@@ -496,20 +497,20 @@ func (o Observation) staticListWarning(p Policy) (text string, warn bool) {
 	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", o.Discovery.Name(), mend, risk), true
 }
 
-// notListed handles a host that is missing in a static list.
-func (f bootstrapping) notListed() *Plan {
-	if f.o.hasStarted() {
-		return noQuorum(f.o)
+// waitAsUnlistedHost handles a host that is missing in a static list.
+func (f bootstrapping) waitAsUnlistedHost() *Plan {
+	if f.o.seesStartedMember() {
+		return waitForQuorum(f.o)
 	}
 	return wait(FounderNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
-		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failure()),
-		f.o.orStaleHosts("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
+		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failureRemark()),
+		f.o.withStaleHostsHint("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
 }
 
-// lateInitialMember writes the bootstrap record of an initial member of a static list that starts after the others have
-// formed a quorum. Its member entry has never been used, but the host had no chance to write the record before the
-// quorum formed.
-func (j joining) lateInitialMember(m Member) *Plan {
+// recordLateInitialMember writes the bootstrap record of an initial member of a static list that starts after the
+// others have formed a quorum. Its member entry has never been used, but the host had no chance to write the record
+// before the quorum formed.
+func (j joining) recordLateInitialMember(m Member) *Plan {
 	d, r := j.o.Discovery, j.o.Disk.Record
 	if !d.Listed() || m.Started() || m.Health.Match > 0 || j.c.ProgressUnknown != "" {
 		return nil
@@ -520,16 +521,16 @@ func (j joining) lateInitialMember(m Member) *Plan {
 	if err != nil || !l.has(mine) || l.clusterID() != j.c.ID || hasRecord {
 		return nil
 	}
-	return l.recording(mine)
+	return l.recordStep(mine)
 }
 
 // A discovery service that was restored from an older copy has lost registrations. If other hosts took the freed
 // slots, they would bootstrap a second cluster with the same token. A host that has its bootstrap record can detect
 // this.
 
-// forgottenAfter is how long a registration must be missing before it counts as lost. A replica of the discovery
+// registrationLostAfter is how long a registration must be missing before it counts as lost. A replica of the discovery
 // service may lag behind.
-const forgottenAfter = Duration(10 * time.Second)
+const registrationLostAfter = Duration(10 * time.Second)
 
 // HasForgotten reports whether the discovery service acknowledged this host's
 // registration earlier, and answers without it now.
@@ -542,13 +543,13 @@ func (o Observation) HasForgotten() bool {
 	return !registered
 }
 
-// forgotten prevents a host from registering again after its registration was lost.
-func (f bootstrapping) forgotten() *Plan {
+// checkRegistrationKept prevents a host from registering again after its registration was lost.
+func (f bootstrapping) checkRegistrationKept() *Plan {
 	if !f.o.HasForgotten() || !f.hasRecord() {
 		return nil
 	}
 	text := fmt.Sprintf("%s has lost the registration of this host, although it had acknowledged that registration", f.list.source)
-	if f.o.Forgotten < forgottenAfter {
+	if f.o.Forgotten < registrationLostAfter {
 		return watch(text + ": waiting, because a replica of the service may be lagging")
 	}
 	return refuse(RegistrationLost, text+": the service was restored from an older copy, or the token was deleted and created again. Initial members that registered earlier may be running",

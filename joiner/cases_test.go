@@ -60,7 +60,7 @@ func restoring(p Policy, o Observation) []Plan {
 func turn(p Policy, o Observation) []Plan {
 	plans := []Plan{Decide(p, o)}
 	for len(plans) < 5 && slices.Contains([]Step{StepClaim, StepForget}, last(plans).Step) {
-		o = o.after(p, last(plans))
+		o = o.predictAfter(p, last(plans))
 		plans = append(plans, Decide(p, o))
 	}
 	return plans

@@ -21,9 +21,9 @@ func (m Member) lacksConnectionTo(other Member) bool {
 	return m.Connections != nil && !m.Connections[other.ID]
 }
 
-// lostByAll reports whether at least one other healthy member has reported its connections, and none of those that have
-// is connected to m.
-func (c Cluster) lostByAll(m Member) bool {
+// isDisconnectedFromAll reports whether at least one other healthy member has reported its connections, and none of
+// those that have is connected to m.
+func (c Cluster) isDisconnectedFromAll(m Member) bool {
 	reporting := slices.DeleteFunc(slices.Clone(c.Members), func(by Member) bool {
 		return by.ID == m.ID || by.Connections == nil || !c.isHealthy(by)
 	})
@@ -31,7 +31,9 @@ func (c Cluster) lostByAll(m Member) bool {
 }
 
 // isClosed reports whether a running member accepts no new connection at its peer port.
-func (c Cluster) isClosed(m Member) bool { return m.Health.PeerPortClosed || c.lostByAll(m) }
+func (c Cluster) isClosed(m Member) bool {
+	return m.Health.PeerPortClosed || c.isDisconnectedFromAll(m)
+}
 
 // cannotConnect reports whether the etcd of one member cannot connect to another.
 func (c Cluster) cannotConnect(from, to Member) bool {
@@ -41,15 +43,15 @@ func (c Cluster) cannotConnect(from, to Member) bool {
 	return c.isClosed(to)
 }
 
-// partitioned reports whether there is evidence that two healthy members cannot reach each other. An established
+// arePartitioned reports whether there is evidence that two healthy members cannot reach each other. An established
 // connection survives when a port is closed. So if this host merely cannot open new connections to both members, while
 // every etcd that reports its connections is still connected to both, the two are assumed to be connected to each other
 // as well.
-func (c Cluster) partitioned(a, b Member) bool {
+func (c Cluster) arePartitioned(a, b Member) bool {
 	if a.ID == b.ID || a.ID == c.Leader || b.ID == c.Leader { // a healthy member reaches the leader
 		return false
 	}
-	reportedByEtcd := a.lacksConnectionTo(b) || b.lacksConnectionTo(a) || c.lostByAll(a) || c.lostByAll(b)
+	reportedByEtcd := a.lacksConnectionTo(b) || b.lacksConnectionTo(a) || c.isDisconnectedFromAll(a) || c.isDisconnectedFromAll(b)
 	return reportedByEtcd && c.cannotConnect(a, b) && c.cannotConnect(b, a)
 }
 
@@ -62,16 +64,16 @@ func (c Cluster) healthyVoters(excluded ID) []Member {
 func (c Cluster) votesFor(candidate Member, voters []Member) int {
 	votes := 0
 	for _, m := range voters {
-		if !c.partitioned(candidate, m) {
+		if !c.arePartitioned(candidate, m) {
 			votes++
 		}
 	}
 	return votes
 }
 
-// outOfReach counts the voters that even the best connected voter cannot reach. Raft only needs one voter that
+// countOutOfReach counts the voters that even the best connected voter cannot reach. Raft only needs one voter that
 // reaches a quorum.
-func (c Cluster) outOfReach(voters []Member) int {
+func (c Cluster) countOutOfReach(voters []Member) int {
 	most := 0
 	for _, m := range voters {
 		most = max(most, c.votesFor(m, voters))
@@ -86,7 +88,7 @@ const maxVotersSearched = 11
 // with each other. It is negative if they cannot form one now.
 func (c Cluster) tolerance() int {
 	healthy := c.healthyVoters(0)
-	failures := len(healthy) - quorum(c.voters())
+	failures := len(healthy) - quorum(c.voterCount())
 	if len(healthy) > maxVotersSearched || c.partitions(healthy) == nil {
 		return failures
 	}
@@ -101,7 +103,7 @@ func (c Cluster) tolerance() int {
 func (c Cluster) survives(staying, mayFail []Member, failures int) bool {
 	if failures == 0 || len(mayFail) == 0 {
 		left := slices.Concat(staying, mayFail)
-		return len(left)-c.outOfReach(left) >= quorum(c.voters())
+		return len(left)-c.countOutOfReach(left) >= quorum(c.voterCount())
 	}
 	return c.survives(staying, mayFail[1:], failures-1) && c.survives(slices.Concat(staying, mayFail[:1]), mayFail[1:], failures)
 }
@@ -110,13 +112,13 @@ func (c Cluster) survives(staying, mayFail []Member, failures int) bool {
 type Partition [2]Member
 
 func (p Partition) String() string {
-	return fmt.Sprintf("%s and %s cannot reach each other", p[0].short(), p[1].short())
+	return fmt.Sprintf("%s and %s cannot reach each other", p[0].shortName(), p[1].shortName())
 }
 
 func (c Cluster) partitions(voters []Member) (all []Partition) {
 	for i, a := range voters {
 		for _, b := range voters[i+1:] {
-			if c.partitioned(a, b) {
+			if c.arePartitioned(a, b) {
 				all = append(all, Partition{a, b})
 			}
 		}
@@ -167,7 +169,7 @@ func (s Status) PeerWarnings() []string {
 // peerWarnings is like PeerWarnings, but omits the partitions of the member with the excluded ID.
 func (c Cluster) peerWarnings(excluded ID) (all []string) {
 	if closed := c.closedMembers(); len(closed) > 0 {
-		all = append(all, "new connections to the peer port of "+shortAll(closed)+" fail")
+		all = append(all, "new connections to the peer port of "+shortNames(closed)+" fail")
 	}
 	for _, p := range c.partitions(c.healthyVoters(excluded)) {
 		all = append(all, p.String())
@@ -175,23 +177,23 @@ func (c Cluster) peerWarnings(excluded ID) (all []string) {
 	return all
 }
 
-func shortAll(members []Member) string {
+func shortNames(members []Member) string {
 	names := make([]string, len(members))
 	for i, m := range members {
-		names[i] = m.short()
+		names[i] = m.shortName()
 	}
 	return strings.Join(names, ", ")
 }
 
-// dependsOn reports whether the cluster needs m for its quorum only because of partitions: the other healthy voters
+// needsForQuorum reports whether the cluster needs m for its quorum only because of partitions: the other healthy voters
 // would be numerous enough for a quorum of the given number of voters, but too few of them reach each other.
-func (c Cluster) dependsOn(m Member, voters int) bool {
-	left := c.healthyWithout(m)
-	return left < quorum(voters) && left+c.outOfReach(c.healthyVoters(m.ID)) >= quorum(voters)
+func (c Cluster) needsForQuorum(m Member, voters int) bool {
+	left := c.healthyCountWithout(m)
+	return left < quorum(voters) && left+c.countOutOfReach(c.healthyVoters(m.ID)) >= quorum(voters)
 }
 
-// whyDependent returns the explanation for a member for which dependsOn is true.
-func (c Cluster) whyDependent(m Member) string {
+// whyNeededForQuorum returns the explanation for a member for which needsForQuorum is true.
+func (c Cluster) whyNeededForQuorum(m Member) string {
 	return "the other voters could not form a quorum with each other: " + strings.Join(c.peerWarnings(m.ID), "; ")
 }
 
@@ -203,7 +205,7 @@ func (c Cluster) warningWithout(m Member) string {
 	})
 	pairs := len(unseen) * (len(unseen) - 1) / 2
 	if m.ID == c.Leader && len(c.partitions(unseen)) < pairs {
-		all = append(all, shortAll(unseen)+" do not answer this host, so it is not known whether they reach each other")
+		all = append(all, shortNames(unseen)+" do not answer this host, so it is not known whether they reach each other")
 	}
 	if all == nil {
 		return ""
@@ -214,12 +216,12 @@ func (c Cluster) warningWithout(m Member) string {
 // hasClosedLeader reports whether the leader's progress is unknown because its ports are closed.
 func (c Cluster) hasClosedLeader() bool {
 	leader, _ := c.member(c.Leader)
-	return c.ProgressUnknown != "" && leader.ID != 0 && c.lostByAll(leader)
+	return c.ProgressUnknown != "" && leader.ID != 0 && c.isDisconnectedFromAll(leader)
 }
 
 // stopHint says what to do if MayStop refuses.
 func (s Status) stopHint() string {
-	isAboutPorts := s.Cluster.dependsOn(s.Own(), s.Voters) || s.Cluster.hasClosedLeader()
+	isAboutPorts := s.Cluster.needsForQuorum(s.Own(), s.Voters) || s.Cluster.hasClosedLeader()
 	if s.Quorum && isAboutPorts {
 		return OpenPortsHint
 	}
@@ -244,8 +246,8 @@ func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
 	return slices.MaxFunc(some, func(a, b Member) int { return c.compareAsLeaders(c.Leader, a, b) }), true
 }
 
-// promoted returns the cluster after the promotion of a learner.
-func (c Cluster) promoted(learner Member) Cluster {
+// afterPromotion returns the cluster after the promotion of a learner.
+func (c Cluster) afterPromotion(learner Member) Cluster {
 	c.Members = slices.Clone(c.Members)
 	for i := range c.Members {
 		if c.Members[i].ID == learner.ID {
@@ -255,8 +257,8 @@ func (c Cluster) promoted(learner Member) Cluster {
 	return c
 }
 
-// weakenedBy reports whether the cluster would survive fewer failures with the learner as a voter. That happens if the
+// isWeakenedBy reports whether the cluster would survive fewer failures with the learner as a voter. That happens if the
 // quorum grows, and the learner cannot reach the voters that would need its vote for that larger quorum.
-func (c Cluster) weakenedBy(learner Member) bool {
-	return c.isHealthy(learner) && c.promoted(learner).tolerance() < c.tolerance()
+func (c Cluster) isWeakenedBy(learner Member) bool {
+	return c.isHealthy(learner) && c.afterPromotion(learner).tolerance() < c.tolerance()
 }

@@ -11,8 +11,8 @@ import "fmt"
 // lock, so a second piece of evidence is required: the member must have different peer URLs than this host, or answer
 // at an address of another machine.
 
-// original returns the member of c that runs on another host, if this host has a copy of its data.
-func (o Observation) original(p Policy, c Cluster) (m Member, isCopy bool) {
+// originalMember returns the member of c that runs on another host, if this host has a copy of its data.
+func (o Observation) originalMember(p Policy, c Cluster) (m Member, isCopy bool) {
 	m, answers := o.answersWithoutData(c)
 	isElsewhere := p.advertisesOther(m) || o.Disk.MemberRemote
 	return m, answers && isElsewhere
@@ -39,7 +39,7 @@ func (o Observation) AnswersWithoutData(p Policy) (url string) {
 // all other hosts.
 func CopiedData(p Policy, o Observation) *Plan {
 	c, _, _ := o.clusterToShow(p)
-	m, isCopy := o.original(p, c)
+	m, isCopy := o.originalMember(p, c)
 	if !isCopy {
 		return nil
 	}

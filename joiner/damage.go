@@ -10,25 +10,25 @@ const hintRepair = "to archive the data and join as a new member, run: elastic-e
 
 var hintLenient = advise("to start etcd anyway and let it check the data itself, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
 
-// damaged refuses data on which etcd would crash, or would start without its log.
-func (o Observation) damaged(p Policy) *Plan {
+// refuseDamagedData refuses data on which etcd would crash, or would start without its log.
+func (o Observation) refuseDamagedData(p Policy) *Plan {
 	if o.Disk.MemberID == 0 {
-		return refuse(DataDamaged, o.damage(p), advise("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
+		return refuse(DataDamaged, o.damageText(p), advise("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
 	}
-	return refuse(DataDamaged, o.damage(p), advise("%s; %s", hintRepair, hintLenient))
+	return refuse(DataDamaged, o.damageText(p), advise("%s; %s", hintRepair, hintLenient))
 }
 
-func (o Observation) damage(p Policy) string {
+func (o Observation) damageText(p Policy) string {
 	return fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, o.Disk.Detail)
 }
 
-// despiteDamage applies if the data is damaged, but etcd is allowed to try to start on it. It replaces a plan that
-// would change anything with a refusal.
-func (o Observation) despiteDamage(p Policy, plan *Plan) *Plan {
+// forbidChangesIfDamaged applies if the data is damaged, but etcd is allowed to try to start on it. It replaces a plan
+// that would change anything with a refusal.
+func (o Observation) forbidChangesIfDamaged(p Policy, plan *Plan) *Plan {
 	if o.Disk.Detail == "" || !plan.Step.Changes() {
 		return plan
 	}
-	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), which is never performed on damaged data", o.damage(p), plan.Step, plan.Reason), hintRepair)
+	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), which is never performed on damaged data", o.damageText(p), plan.Step, plan.Reason), hintRepair)
 }
 
 // unlessLenient returns a refusal of the data check, or nil if the operator has turned those refusals into
@@ -47,11 +47,11 @@ func (o Observation) dataWarnings(p Policy) (list []string) {
 	}
 	const left = "; etcd decides whether it starts"
 	if o.Disk.State == DiskData && o.Disk.Detail != "" {
-		list = append(list, o.damage(p)+left)
+		list = append(list, o.damageText(p)+left)
 	}
 	c, _ := o.cluster(o.Disk.ClusterID)
 	m, _ := c.member(o.Disk.MemberID)
-	for _, refusal := range []*Plan{o.rolledBack(p, c, m), o.crashesOnLearners(p)} {
+	for _, refusal := range []*Plan{o.checkNotRolledBack(p, c, m), o.checkLostPromotions(p)} {
 		if refusal != nil && p.LenientData {
 			list = append(list, refusal.Text+left)
 		}

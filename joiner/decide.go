@@ -17,8 +17,8 @@ func decide(p Policy, o Observation) *Plan {
 	switch {
 	case o.Disk.Running:
 		return first(
-			func() *Plan { return o.packaged(p) }, // the next start would be refused
-			func() *Plan { return inUse(p) },
+			func() *Plan { return o.checkNotPackageData(p) }, // the next start would be refused
+			func() *Plan { return checkDataNotInUse(p) },
 			func() *Plan {
 				return resume(p, o, ResumeRunning, "etcd is already running on the data directory: nothing is changed")
 			})
@@ -27,35 +27,35 @@ func decide(p Policy, o Observation) *Plan {
 	case o.EtcdLacks != nil:
 		return wait(VersionUnknown, o.EtcdLacks.Text, o.EtcdLacks.Hint)
 	case o.hasLeft(p):
-		return o.afterDeparture(p)
+		return o.decideAfterDeparture(p)
 	case o.Disk.State == DiskDamaged:
-		return o.damaged(p)
+		return o.refuseDamagedData(p)
 	case o.Disk.State == DiskData:
-		return o.despiteDamage(p, o.startable(p, withData(p, o)))
+		return o.forbidChangesIfDamaged(p, o.refuseIfStartCrashes(p, decideWithData(p, o)))
 	case o.Disk.Moved != nil:
 		return o.Disk.Moved.refusal(p)
 	}
-	if plan := o.rivalOfSuccessor(p); plan != nil {
+	if plan := o.checkSuccessorHasNoRival(p); plan != nil {
 		return plan
 	}
 	switch c, several := o.clusterToJoin(); {
 	case several:
-		return ambiguous(o)
+		return refuseAmbiguousClusters(o)
 	case c != nil:
 		return joining{p, o, *c}.decide()
 	}
-	if d, found := o.disputed(); found {
-		return listsDiffer(d)
+	if d, found := o.relevantDispute(); found {
+		return waitForListsToAgree(d)
 	}
-	if plan := o.foreign(p); plan != nil {
+	if plan := o.handleForeignCluster(p); plan != nil {
 		return plan
 	}
-	return explainDenial(p, o, o.explainUnformed(p, o.secondVoter(p, withoutQuorum(p, o))))
+	return explainDenial(p, o, o.explainUnformed(p, o.joinAsSecondVoter(p, decideWithoutQuorum(p, o))))
 }
 
-// inUse refuses to start a second etcd on the data directory. That etcd would block on the file lock of the first one,
-// without logging anything, until systemd kills it.
-func inUse(p Policy) *Plan {
+// checkDataNotInUse refuses to start a second etcd on the data directory. That etcd would block on the file lock of the
+// first one, without logging anything, until systemd kills it.
+func checkDataNotInUse(p Policy) *Plan {
 	if !p.StartsEtcd {
 		return nil
 	}
@@ -67,7 +67,7 @@ func inUse(p Policy) *Plan {
 // one that belongs to the discovery token is preferred. The result several is true if the choice is ambiguous: two
 // clusters belong to the token, or none of the candidates does.
 func (o Observation) clusterToJoin() (c *Cluster, several bool) {
-	some := o.joinable()
+	some := o.joinableClusters()
 	ofToken := func(c Cluster) bool { return o.Discovery.LeadsTo(c.ID) }
 	if i := slices.IndexFunc(some, ofToken); i >= 0 {
 		return &some[i], slices.ContainsFunc(some[i+1:], ofToken)
@@ -78,19 +78,19 @@ func (o Observation) clusterToJoin() (c *Cluster, several bool) {
 	return &some[0], len(some) > 1
 }
 
-// joinable returns the clusters that this host is allowed to join. If one of them is at a configured address and its
-// member list cannot have been forged, it ignores each cluster that is at no configured address and may have been
-// forged. Otherwise one unverified server could block the join by posing as a second cluster.
-func (o Observation) joinable() []Cluster {
+// joinableClusters returns the clusters that this host is allowed to join. If one of them is at a configured address
+// and its member list cannot have been forged, it ignores each cluster that is at no configured address and may have
+// been forged. Otherwise one unverified server could block the join by posing as a second cluster.
+func (o Observation) joinableClusters() []Cluster {
 	some := slices.DeleteFunc(slices.Clone(o.Clusters), func(c Cluster) bool { return !o.mayJoin(c) })
-	if len(some) < 2 || !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.certain() }) {
+	if len(some) < 2 || !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.isCertain() }) {
 		return some
 	}
-	return slices.DeleteFunc(some, func(c Cluster) bool { return !c.Named && !c.certain() })
+	return slices.DeleteFunc(some, func(c Cluster) bool { return !c.Named && !c.isCertain() })
 }
 
-func ambiguous(o Observation) *Plan {
-	some := o.joinable()
+func refuseAmbiguousClusters(o Observation) *Plan {
+	some := o.joinableClusters()
 	a, b := some[0], some[1]
 	hint := advise("pass %s of one cluster only, or use a separate discovery token for each cluster", flagEndpoints)
 	if _, hasHosts := o.hostsHint(); hasHosts {
@@ -136,19 +136,19 @@ func watch(text string) *Plan {
 // nameArchives adds the paths of archived data to a plan that needs an operator. An
 // archive may be the only copy left.
 func (o Observation) nameArchives(plan Plan) Plan {
-	if len(o.Disk.Archives) > 0 && slices.Contains(needArchive, plan.Reason) {
-		plan.Text += "; " + o.Disk.archived()
+	if len(o.Disk.Archives) > 0 && slices.Contains(reasonsMentioningArchives, plan.Reason) {
+		plan.Text += "; " + o.Disk.archivesText()
 	}
 	return plan
 }
 
-// needArchive lists the reasons that concern damaged, lost or unusable data.
-var needArchive = []Reason{
+// reasonsMentioningArchives lists the reasons that concern damaged, lost or unusable data.
+var reasonsMentioningArchives = []Reason{
 	DataDamaged, DataForeign, DataElsewhere, DataUnarchivable, DataStale,
 	FormerSelfKept, OwnURLsInUse, FounderLostDisk, ClusterNoQuorum, ClusterUnreachable,
 }
 
-func (d Disk) archived() string {
+func (d Disk) archivesText() string {
 	var paths []string
 	for _, path := range d.Archives {
 		paths = append(paths, fmt.Sprintf("%q", path))

@@ -8,55 +8,55 @@ import (
 	"time"
 )
 
-// withData decides for a host whose data directory holds the WAL of a member.
-func withData(p Policy, o Observation) *Plan {
+// decideWithData decides for a host whose data directory holds the WAL of a member.
+func decideWithData(p Policy, o Observation) *Plan {
 	c, found := o.cluster(o.Disk.ClusterID)
 	m, listed := c.member(o.Disk.MemberID)
-	if plan := leftBehind(p, o, c, listed); plan != nil {
+	if plan := checkNotLeftBehind(p, o, c, listed); plan != nil {
 		return plan
 	}
-	if plan := o.recovering(p); plan != nil {
+	if plan := o.handleRecovery(p); plan != nil {
 		return plan
 	}
 	if !found {
-		return withDataAlone(p, o)
+		return decideWithDataWithoutQuorum(p, o)
 	}
 	if listed {
-		if plan := o.skewed(p, c); plan != nil {
+		if plan := o.checkVersionSkew(p, c); plan != nil {
 			return plan
 		}
 	}
 	switch {
 	case !listed && !o.mayArchive(p, c):
-		return unconfirmed(p, o, c, fmt.Sprintf("has removed member %s", o.Disk.MemberID),
+		return handleUnconfirmedClaim(p, o, c, fmt.Sprintf("has removed member %s", o.Disk.MemberID),
 			"the data is not archived; if the member was indeed removed, stop etcd and run: elastic-etcd repair")
 	case !listed:
-		return removed(p, o, c)
-	case !sameURLs(m.PeerURLs, p.PeerURLs) && !o.Disk.mayMove(c):
-		return unconfirmed(p, o, c, fmt.Sprintf("has member %s at %q", m.ID, m.PeerURLs), listedElsewhere(p, c, m))
+		return handleRemovedMember(p, o, c)
+	case !sameURLs(m.PeerURLs, p.PeerURLs) && !o.Disk.hasStrongEvidence(c):
+		return handleUnconfirmedClaim(p, o, c, fmt.Sprintf("has member %s at %q", m.ID, m.PeerURLs), listedElsewhereText(p, c, m))
 	case !sameURLs(m.PeerURLs, p.PeerURLs):
-		return moved(p, o, c, m)
+		return handleMovedMember(p, o, c, m)
 	}
-	if plan := p.unlessLenient(o.rolledBack(p, c, m)); plan != nil {
+	if plan := p.unlessLenient(o.checkNotRolledBack(p, c, m)); plan != nil {
 		return plan
 	}
 	return resume(p, o, ResumeMember,
 		fmt.Sprintf("this host is member %s of cluster %s and has its data", m.ID, c.ID))
 }
 
-// leftBehind refuses to start a member that a recovery has left behind. Together with the other members that were
-// left behind, it could form a quorum of the old member list, and the cluster would then have two diverging
+// checkNotLeftBehind refuses to start a member that a recovery has left behind. Together with the other members that
+// were left behind, it could form a quorum of the old member list, and the cluster would then have two diverging
 // histories.
 //
 // It returns nil if enough members of the recovered cluster confirm its member list that this host may archive its data
 // (see trust.go). The member is then treated like any removed member.
-func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
+func checkNotLeftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 	o.Recoveries = o.markers(p)
-	r, found := o.blockingMarker(listed && c.certain())
-	other, twice := o.Disk.contradicts(c)
+	r, found := o.blockingMarker(listed && c.isCertain())
+	other, twice := o.Disk.removedMemberListedBy(c)
 	isCredible := found || o.Disk.wasRemoved(c) || o.Disk.Trusts(c)
 	if twice && !listed && isCredible {
-		return recoveredTwice(p, o, c, other)
+		return refuseRecoveredTwice(p, o, c, other)
 	}
 	countsAsRemoved := !listed && o.mayArchive(p, c) && c.Word.has(r.From)
 	if !found || countsAsRemoved {
@@ -66,7 +66,7 @@ func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 		return awaitMarker(p, o, r)
 	}
 	if r.Restored != 0 {
-		return restoredElsewhere(p, o, r)
+		return refuseRestoredElsewhere(p, o, r)
 	}
 	text := fmt.Sprintf("cluster %s was recovered without this host", o.Disk.ClusterID)
 	if r.Member != 0 {
@@ -77,37 +77,37 @@ func leftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
 		"to archive the old data and join the recovered cluster as a new member, run: elastic-etcd repair --yes")
 }
 
-// restoredElsewhere refuses data from before a restore. That data may be newer than the snapshot, so an operator
+// refuseRestoredElsewhere refuses data from before a restore. That data may be newer than the snapshot, so an operator
 // must decide which of the two to keep. If the former cluster still has a quorum, its members keep running (see
 // blockingMarker).
-func restoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
+func refuseRestoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
 	if plan := o.awaitElection(); plan != nil {
 		return plan
 	}
 	if o.Disk.Restored {
-		return restoredTwice(p, o, r)
+		return refuseRestoredTwice(p, o, r)
 	}
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.moveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.moveAwayCommand("old"), o.howToJoinRestored(p, r), r.From.URL))
 }
 
-// restoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
+// refuseRestoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
 // Clients would reach both clusters.
-func restoredTwice(p Policy, o Observation, r Recovery) *Plan {
+func refuseRestoredTwice(p Policy, o Observation, r Recovery) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
+		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAwayCommand("old"), o.howToJoinRestored(p, r), r.From.URL))
 }
 
-// formerHasQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the former
-// cluster came back while no restored member answered, or someone recovered the former cluster during the restore. The
-// server that reports the quorum must be as trustworthy as a server that reports the marker of a restore (see
-// blockingMarker).
-func (o Observation) formerHasQuorum(p Policy) *Plan {
+// checkFormerHasNoQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the
+// former cluster came back while no restored member answered, or someone recovered the former cluster during the
+// restore. The server that reports the quorum must be as trustworthy as a server that reports the marker of a restore
+// (see blockingMarker).
+func (o Observation) checkFormerHasNoQuorum(p Policy) *Plan {
 	vouched := func(w Witness) bool { return w.Verified || o.vouchesFor(w) }
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool {
-		return o.Disk.Restore.left(c) && slices.ContainsFunc(c.Word, vouched)
+		return o.Disk.Restore.leftClusterBehind(c) && slices.ContainsFunc(c.Word, vouched)
 	})
 	if i < 0 {
 		return nil
@@ -115,12 +115,12 @@ func (o Observation) formerHasQuorum(p Policy) *Plan {
 	c := o.Clusters[i]
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but the original cluster has a quorum again (%s): both clusters would accept writes", o.Disk.ClusterID, p.DataDir, c.ID, c.Word),
-		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAway("restored")))
+		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAwayCommand("restored")))
 }
 
-// contradicts returns a member of the cluster that this host's data records as removed. A removal is permanent, and the
-// member list is newer than the data, so the cluster and the data must have diverging histories.
-func (d Disk) contradicts(c Cluster) (Member, bool) {
+// removedMemberListedBy returns a member of the cluster that this host's data records as removed. A removal is
+// permanent, and the member list is newer than the data, so the cluster and the data must have diverging histories.
+func (d Disk) removedMemberListedBy(c Cluster) (Member, bool) {
 	i := slices.IndexFunc(c.Members, func(m Member) bool { return slices.Contains(d.Gone, m.ID) })
 	if i < 0 {
 		return Member{}, false
@@ -128,25 +128,25 @@ func (d Disk) contradicts(c Cluster) (Member, bool) {
 	return c.Members[i], true
 }
 
-// recoveredTwice refuses to choose between two histories. Either may have writes that
+// refuseRecoveredTwice refuses to choose between two histories. Either may have writes that
 // clients rely on.
-func recoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
+func refuseRecoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, but that member still runs the cluster without this host, according to %s", c.ID, p.DataDir, describe(other), c.Word),
 		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
 }
 
-// startable replaces a plan to start etcd with a refusal if etcd would crash on its data.
-func (o Observation) startable(p Policy, plan *Plan) *Plan {
-	if refusal := p.unlessLenient(cmp.Or(o.crashesOnLearners(p), o.crashesOnV2(p), o.crashesOnOldEntries(p))); refusal != nil && plan.Step == StepEmit {
+// refuseIfStartCrashes replaces a plan to start etcd with a refusal if etcd would crash on its data.
+func (o Observation) refuseIfStartCrashes(p Policy, plan *Plan) *Plan {
+	if refusal := p.unlessLenient(cmp.Or(o.checkLostPromotions(p), o.checkOwnV2Data(p), o.checkOldEntries(p))); refusal != nil && plan.Step == StepEmit {
 		return refusal
 	}
 	return plan
 }
 
-// unconfirmed handles a claim about this host's member that too few members confirm to act on it (see trust.go).
-// etcd resumes, and learns from its peers whether the member was removed.
-func unconfirmed(p Policy, o Observation, c Cluster, says, so string) *Plan {
+// handleUnconfirmedClaim handles a claim about this host's member that too few members confirm to act on it (see
+// trust.go). etcd resumes, and learns from its peers whether the member was removed.
+func handleUnconfirmedClaim(p Policy, o Observation, c Cluster, says, so string) *Plan {
 	text := fmt.Sprintf("cluster %s %s, according to %s", c.ID, says, c.Word)
 	if o.mayConfirm(c) {
 		return watch(text + ": waiting for another member listed in this host's data to confirm it")
@@ -154,9 +154,9 @@ func unconfirmed(p Policy, o Observation, c Cluster, says, so string) *Plan {
 	return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s", text, p.DataDir, so))
 }
 
-// listedElsewhere explains what happens to a member that is listed at other peer URLs. If its host has merely
+// listedElsewhereText explains what happens to a member that is listed at other peer URLs. If its host has merely
 // moved, the data is good, so the text must not advise giving it up.
-func listedElsewhere(p Policy, c Cluster, m Member) string {
+func listedElsewhereText(p Policy, c Cluster, m Member) string {
 	if verdictOn(p, c, m) == alive {
 		return "etcd starts; if that member runs on another host, this data is a copy: stop etcd here, and run: elastic-etcd repair"
 	}
@@ -168,51 +168,51 @@ func listedElsewhere(p Policy, c Cluster, m Member) string {
 // must not end that watch.
 func (o Observation) mayConfirm(c Cluster) bool {
 	if o.Confirmed > 0 {
-		return o.Elapsed-o.Confirmed < Duration(maxGap)
+		return o.Elapsed-o.Confirmed < Duration(maxObservationGap)
 	}
-	return o.Disk.vouchers(c) > 0 && o.Elapsed < resumeGrace
+	return o.Disk.countKnownWitnesses(c) > 0 && o.Elapsed < resumeGrace
 }
 
 // awaitElection waits briefly for an election if members of this host's cluster answer without a quorum.
 func (o Observation) awaitElection() *Plan {
-	if !o.knownMemberAnswers() || o.watched() >= resumeGrace || o.credentialsRejected() {
+	if !o.knownMemberAnswers() || o.watchedFor() >= resumeGrace || o.credentialsRejected() {
 		return nil
 	}
 	return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress", o.Disk.ClusterID))
 }
 
-// withDataAlone handles data whose cluster has no reachable quorum. etcd resumes,
+// decideWithDataWithoutQuorum handles data whose cluster has no reachable quorum. etcd resumes,
 // unless the data clearly belongs to another cluster.
-func withDataAlone(p Policy, o Observation) *Plan {
-	if plan := o.packaged(p); plan != nil {
+func decideWithDataWithoutQuorum(p Policy, o Observation) *Plan {
+	if plan := o.checkNotPackageData(p); plan != nil {
 		return plan
 	}
 	if plan := cmp.Or(o.bootstrapAgain(p), o.awaitElection()); plan != nil {
 		return plan
 	}
-	if plan := first(func() *Plan { return o.formerHasQuorum(p) }, func() *Plan { return o.dataOfAnotherCluster(p) }); plan != nil {
+	if plan := first(func() *Plan { return o.checkFormerHasNoQuorum(p) }, func() *Plan { return o.checkDataMatchesToken(p) }); plan != nil {
 		return plan
 	}
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return o.isOurs(c, p) })
-	if d, found := o.disputed(); found && d.Cluster == o.Disk.ClusterID {
+	if d, found := o.relevantDispute(); found && d.Cluster == o.Disk.ClusterID {
 		return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
 	}
 	if i < 0 || o.hasEvidenceOf(o.Disk.ClusterID) {
-		if plan := o.seenOlder(); plan != nil {
+		if plan := o.checkVersionAgainstViews(); plan != nil {
 			return plan
 		}
 		return resume(p, o, ResumeUnconfirmed,
 			fmt.Sprintf("this host has data of cluster %s, %s%s", o.Disk.ClusterID, o.whyNoQuorum(p), o.otherClusterRemark()))
 	}
-	return belongsElsewhere(p, o, o.Clusters[i])
+	return refuseForeignData(p, o, o.Clusters[i])
 }
 
-// belongsElsewhere refuses data of a cluster other than the configured one. No quorum
+// refuseForeignData refuses data of a cluster other than the configured one. No quorum
 // confirms the state of that data, so it is never archived automatically.
-func belongsElsewhere(p Policy, o Observation, c Cluster) *Plan {
+func refuseForeignData(p Policy, o Observation, c Cluster) *Plan {
 	return refuse(DataForeign,
 		fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
-		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAway(o.Disk.ClusterID.String())))
+		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAwayCommand(o.Disk.ClusterID.String())))
 }
 
 // whyNoQuorum explains why no quorum confirms the cluster of this host's data.
@@ -249,8 +249,8 @@ func (o Observation) knownMemberAnswers() bool {
 	})
 }
 
-// answers reports whether a member of the cluster answers.
-func (o Observation) answers(id ID) bool {
+// clusterAnswers reports whether a member of the cluster answers.
+func (o Observation) clusterAnswers(id ID) bool {
 	return slices.ContainsFunc(o.Views, func(v View) bool { return v.ClusterID == id })
 }
 
@@ -258,11 +258,11 @@ func (o Observation) answers(id ID) bool {
 // answers, or the initial members of the discovery token.
 func (o Observation) hasEvidenceOf(id ID) bool {
 	f, err := initialMembersOf(o.Discovery)
-	isOfToken := o.Discovery.hasRegistrations() && err == nil && f.complete() && f.clusterID() == id
-	return o.answers(id) || isOfToken
+	isOfToken := o.Discovery.hasRegistrations() && err == nil && f.isComplete() && f.clusterID() == id
+	return o.clusterAnswers(id) || isOfToken
 }
 
-func removed(p Policy, o Observation, c Cluster) *Plan {
+func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	text := fmt.Sprintf("cluster %s has removed member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir)
 	if p.keepsData() {
 		return refuse(DataStale, text, "to archive the data and join as a new member, run: elastic-etcd repair")
@@ -277,9 +277,9 @@ func removed(p Policy, o Observation, c Cluster) *Plan {
 		Text: text + ": archiving the data; this host joins as a new member"}
 }
 
-// moved handles a member whose host has a new address. If the member still runs at the
+// handleMovedMember handles a member whose host has a new address. If the member still runs at the
 // old address, this host's data directory is a copy.
-func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
+func handleMovedMember(p Policy, o Observation, c Cluster, m Member) *Plan {
 	text := fmt.Sprintf("cluster %s lists member %s, whose data is in %q, at %q, not at %q", c.ID, m.ID, p.DataDir, m.PeerURLs, p.PeerURLs)
 	switch verdictOn(p, c, m) {
 	case alive:
@@ -289,15 +289,15 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 		return refuse(DataElsewhere, text+", and the member is running there",
 			"never run one data directory on two hosts; to archive this copy and join as a new member, run: elastic-etcd repair")
 	case starting:
-		return c.inFlightPlan()
+		return c.waitForLock()
 	case dead:
-		if plan := movedOnto(p, c, m, text); plan != nil {
+		if plan := checkNewURLsFree(p, c, m, text); plan != nil {
 			return plan
 		}
-		if plan := o.rolledBack(p, c, m); plan != nil {
+		if plan := o.checkNotRolledBack(p, c, m); plan != nil {
 			return plan
 		}
-		if plan := c.mayUpdate(m); plan != nil {
+		if plan := c.checkLearnerUpdate(m); plan != nil {
 			return plan
 		}
 		if p.Strategy == Prepare {
@@ -307,7 +307,7 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 		if c.Denied != nil { // etcd would also start without elastic-etcd
 			return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, because this host is not permitted to update them (%s): %s", text, c.Denied.Reason, c.Denied.Text))
 		}
-		if plan := (joining{p, o, c}).mayMove(); plan != nil {
+		if plan := (joining{p, o, c}).checkBeforeURLUpdate(); plan != nil {
 			return plan
 		}
 		if len(o.Preflight.Unstartable) > 0 { // let etcd decide whether it can start
@@ -318,14 +318,14 @@ func moved(p Policy, o Observation, c Cluster, m Member) *Plan {
 		}
 		return &Plan{Step: StepUpdate, Reason: DataMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m, Text: text + ": updating its peer URLs"}
 	case unknowable:
-		return noEvidence(c, m)
+		return waitForEvidence(c, m)
 	}
 	return watch(text + ": watching whether it still runs there")
 }
 
-// movedOnto refuses a data directory that was moved to the host of another member. etcd does
+// checkNewURLsFree refuses a data directory that was moved to the host of another member. etcd does
 // not accept the same peer URL for two members.
-func movedOnto(p Policy, c Cluster, m Member, text string) *Plan {
+func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
 	i := slices.IndexFunc(c.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, p.PeerURLs) })
 	if i < 0 {
 		return nil
@@ -352,7 +352,7 @@ func resume(p Policy, o Observation, r Reason, text string) *Plan {
 		InitialAdvertisePeerURLs: p.PeerURLs, InitialClusterState: StateExisting,
 	}}
 	if r == ResumeMember || o.restoredAsSuccessor(p) { // no quorum can confirm the only member before it starts
-		plan.Entry = announcement(p, o)
+		plan.Entry = registrationAfterJoin(p, o)
 	}
 	return plan
 }
@@ -361,12 +361,12 @@ func resume(p Policy, o Observation, r Reason, text string) *Plan {
 // entries are missing. etcd crashes on such data for as long as the current leader stays in office. Under a later
 // leader, the member would continue without entries that it had acknowledged.
 
-// rolledBack refuses a log that ends before the last entry that this member has acknowledged. It ignores a member that
-// answers, because its etcd may have started after the disk was read. The hint advises giving up data, so the rule
-// requires the same evidence as archiving the data does (see trust.go).
-func (o Observation) rolledBack(p Policy, c Cluster, m Member) *Plan {
+// checkNotRolledBack refuses a log that ends before the last entry that this member has acknowledged. It ignores a
+// member that answers, because its etcd may have started after the disk was read. The hint advises giving up data, so
+// the rule requires the same evidence as archiving the data does (see trust.go).
+func (o Observation) checkNotRolledBack(p Policy, c Cluster, m Member) *Plan {
 	held := m.Health.Match
-	if o.Disk.Last == 0 || m.Health.Reached != "" || c.ProgressUnknown != "" || held <= o.Disk.Last || !o.Disk.mayMove(c) {
+	if o.Disk.Last == 0 || m.Health.Reached != "" || c.ProgressUnknown != "" || held <= o.Disk.Last || !o.Disk.hasStrongEvidence(c) {
 		return nil
 	}
 	return refuse(DataDamaged,

@@ -15,44 +15,44 @@ type joining struct {
 // decide first handles members whose name or peer URLs conflict with this host's. If there is no conflict, the join
 // strategy decides.
 func (j joining) decide() *Plan {
-	if plan := j.o.ownURLsTaken(j.p, &j.c); plan != nil {
+	if plan := j.o.checkOwnURLsFree(j.p, &j.c); plan != nil {
 		return plan
 	}
 	for _, m := range j.c.Members {
-		if plan := j.collision(m); plan != nil {
+		if plan := j.handleCollision(m); plan != nil {
 			return plan
 		}
 	}
-	return j.admit()
+	return j.applyStrategy()
 }
 
-// collision handles a member with a peer URL or the name of this host. A dead member
+// handleCollision handles a member with a peer URL or the name of this host. A dead member
 // with the same name is treated like any other dead member.
-func (j joining) collision(m Member) *Plan {
+func (j joining) handleCollision(m Member) *Plan {
 	switch {
-	case sameURLs(m.PeerURLs, j.p.PeerURLs) && j.o.unused(m):
+	case sameURLs(m.PeerURLs, j.p.PeerURLs) && j.o.isUnusedEntry(m):
 		return j.adopt(m)
 	case sameURLs(m.PeerURLs, j.p.PeerURLs):
-		if plan := j.lateInitialMember(m); plan != nil {
+		if plan := j.recordLateInitialMember(m); plan != nil {
 			return plan
 		}
-		return j.formerSelf(m)
+		return j.handleFormerSelf(m)
 	case overlap(m.PeerURLs, j.p.PeerURLs):
-		return j.overlapping(m)
+		return j.handleOverlappingURLs(m)
 	case m.Started() && m.Name == j.p.Name:
-		return j.nameConflict(m)
+		return j.handleNameConflict(m)
 	}
 	return nil
 }
 
-// unused reports whether a member entry has never been used: the member has not published its name, and its log is
-// empty. The entry of an initial member has a name from the beginning, so in that case this host's bootstrap record
+// isUnusedEntry reports whether a member entry has never been used: the member has not published its name, and its log
+// is empty. The entry of an initial member has a name from the beginning, so in that case this host's bootstrap record
 // must prove that its etcd never ran.
-func (o Observation) unused(m Member) bool {
+func (o Observation) isUnusedEntry(m Member) bool {
 	if m.Started() || m.Health.Match > 0 || o.ranAs(m.ID) {
 		return false
 	}
-	return m.Name == "" || o.recordFor(m.ID)
+	return m.Name == "" || o.hasUnspentRecordOf(m.ID)
 }
 
 // ranAs reports whether a spent bootstrap record (see Record.Spent) shows that this host once ran as this member. The
@@ -62,8 +62,8 @@ func (o Observation) ranAs(id ID) bool {
 	return r != nil && r.Spent && r.MemberID != 0 && r.MemberID == id
 }
 
-// recordFor reports whether an unspent bootstrap record of this member exists.
-func (o Observation) recordFor(id ID) bool {
+// hasUnspentRecordOf reports whether an unspent bootstrap record of this member exists.
+func (o Observation) hasUnspentRecordOf(id ID) bool {
 	r := o.Disk.Record
 	return r != nil && !r.Spent && r.MemberID == id
 }
@@ -74,13 +74,13 @@ func (o Observation) recordFor(id ID) bool {
 // The emitted member list must still be correct when etcd starts, so this host holds the membership lock until
 // then.
 func (j joining) adopt(m Member) *Plan {
-	if plan := j.mayAdopt(m); plan != nil {
+	if plan := j.checkBeforeAdopting(m); plan != nil {
 		return plan
 	}
 	if plan := j.awaitProofUnused(m); plan != nil {
 		return plan
 	}
-	if plan := j.unresponsiveMember(); plan != nil && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait) {
+	if plan := j.handleHangingMembers(); plan != nil && !j.o.EtcdVersion.atLeast(firstBoundedJoinWait) {
 		return plan
 	}
 	if plan := j.lockToAdopt(); plan != nil {
@@ -93,7 +93,7 @@ func (j joining) adopt(m Member) *Plan {
 	if j.onlyLooksUnused(m) {
 		state = "has no name yet (the leader does not report whether it has run)"
 	}
-	return j.start(m, fmt.Sprintf("cluster %s lists this host as %s, which %s: joining as this member", j.c.ID, m.label(), state))
+	return j.emitJoin(m, fmt.Sprintf("cluster %s lists this host as %s, which %s: joining as this member", j.c.ID, m.label(), state))
 }
 
 // lockToAdopt takes the membership lock for the start of an existing entry. With the strategy prepare, this host
@@ -106,15 +106,15 @@ func (j joining) lockToAdopt() *Plan {
 	return plan
 }
 
-// mayAdopt returns a refusal if this host's etcd could not or must not start as this entry.
-func (j joining) mayAdopt(m Member) *Plan {
-	return first(j.o.deliverable, j.o.launchable, j.withinQuota, j.listable, j.anyDialable, j.imageFits, func() *Plan { return j.mayStart(m) }, j.withoutV2)
+// checkBeforeAdopting returns a refusal if this host's etcd could not or must not start as this entry.
+func (j joining) checkBeforeAdopting(m Member) *Plan {
+	return first(j.o.checkDeliverable, j.o.checkStartable, j.checkQuota, j.checkURLsListable, j.checkAnyMemberDialable, j.checkImageVersion, func() *Plan { return j.checkVersionForEntry(m) }, j.checkNoV2Data)
 }
 
 // onlyLooksUnused reports whether an entry looks unused, but nothing proves that it is. The member may have received
 // the log, and lost it before it published its name. etcd panics if it starts as such a member under the same leader.
 func (j joining) onlyLooksUnused(m Member) bool {
-	return j.c.ProgressUnknown != "" && !j.o.Added && !j.o.recordFor(m.ID)
+	return j.c.ProgressUnknown != "" && !j.o.Added && !j.o.hasUnspentRecordOf(m.ID)
 }
 
 // maxProgressMisses is how many consecutive probes may lack the leader's progress before this host stops waiting
@@ -130,10 +130,10 @@ func (j joining) awaitProofUnused(m Member) *Plan {
 	return wait(NoEvidence, fmt.Sprintf("cluster %s lists this host as %s, and only the leader knows whether that member has run: %s", j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
 }
 
-// start emits the configuration of a member that has never run.
-func (j joining) start(m Member, text string) *Plan {
+// emitJoin emits the configuration of a member that has never run.
+func (j joining) emitJoin(m Member, text string) *Plan {
 	return &Plan{Step: StepEmit, Reason: JoinListed, Word: j.c.Word, Text: text,
-		Entry: announcement(j.p, j.o),
+		Entry: registrationAfterJoin(j.p, j.o),
 		Config: &EtcdConfig{
 			Name: j.p.Name, DataDir: j.p.DataDir, WALDir: j.p.WALDir,
 			InitialAdvertisePeerURLs: j.p.PeerURLs,
@@ -150,41 +150,41 @@ func (m Member) label() string {
 	return "member " + m.ID.String()
 }
 
-// formerSelf handles this host's member entry after the loss of its data. A member must
+// handleFormerSelf handles this host's member entry after the loss of its data. A member must
 // never start again without its log.
-func (j joining) formerSelf(m Member) *Plan {
+func (j joining) handleFormerSelf(m Member) *Plan {
 	text := fmt.Sprintf("cluster %s lists this host as member %s, but its data directory %q is empty", j.c.ID, describe(m), j.p.DataDir)
 	return j.resolveURLConflict(m, urlConflict{
-		text: text, removed: FormerSelf,
-		inUse: OwnURLsInUse, inUseHint: advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
-		kept: FormerSelfKept, keptHint: fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAdd(j.p)+j.learnerOption(m)),
+		text: text, reasonIfRemoved: FormerSelf,
+		reasonIfAlive: OwnURLsInUse, hintIfAlive: advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
+		reasonIfKept: FormerSelfKept, hintIfKept: fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAddArguments(j.p)+j.learnerOption(m)),
 	})
 }
 
-// overlapping handles a member that shares some, but not all, peer URLs with this host.
+// handleOverlappingURLs handles a member that shares some, but not all, peer URLs with this host.
 // etcd refuses to add the same peer URL twice.
-func (j joining) overlapping(m Member) *Plan {
+func (j joining) handleOverlappingURLs(m Member) *Plan {
 	reason := URLsHeld
 	if !m.Started() {
 		reason = EntryMismatch
 	}
 	return j.resolveURLConflict(m, urlConflict{
-		text:    fmt.Sprintf("member %s has the peer URLs %q, which overlap with %q of this host", describe(m), m.PeerURLs, j.p.PeerURLs),
-		removed: reason,
-		inUse:   URLsInUse, inUseHint: advise("give every host unique peer URLs (%s)", flagPeerURLs),
-		kept: URLsHeld, keptHint: fmt.Sprintf("run: elastic-etcd evict %s", m.ID),
+		text:            fmt.Sprintf("member %s has the peer URLs %q, which overlap with %q of this host", describe(m), m.PeerURLs, j.p.PeerURLs),
+		reasonIfRemoved: reason,
+		reasonIfAlive:   URLsInUse, hintIfAlive: advise("give every host unique peer URLs (%s)", flagPeerURLs),
+		reasonIfKept: URLsHeld, hintIfKept: fmt.Sprintf("run: elastic-etcd evict %s", m.ID),
 	})
 }
 
 // urlConflict holds the reasons and texts for a member that has a peer URL of this host. The member must be removed
 // before this host can be added.
 type urlConflict struct {
-	text      string
-	removed   Reason // the member is dead and is removed
-	inUse     Reason // the member is alive
-	inUseHint advice
-	kept      Reason // the member is dead, and the strategy keeps it
-	keptHint  string
+	text            string
+	reasonIfRemoved Reason // the member is dead and is removed
+	reasonIfAlive   Reason // the member is alive
+	hintIfAlive     advice
+	reasonIfKept    Reason // the member is dead, and the strategy keeps it
+	hintIfKept      string
 }
 
 func (j joining) resolveURLConflict(m Member, h urlConflict) *Plan {
@@ -193,29 +193,29 @@ func (j joining) resolveURLConflict(m Member, h urlConflict) *Plan {
 		if j.mayHaveDied(m) {
 			return watch(h.text + ", and other members name it as leader: waiting to see whether it is still alive")
 		}
-		return refuse(h.inUse, h.text+", and that member is running", h.inUseHint)
+		return refuse(h.reasonIfAlive, h.text+", and that member is running", h.hintIfAlive)
 	case starting:
-		return j.c.inFlightPlan()
+		return j.c.waitForLock()
 	case undecided:
-		return j.watching(m, "it has a peer URL of this host")
+		return j.watchIfJoinPossible(m, "it has a peer URL of this host")
 	case unknowable:
-		return noEvidence(j.c, m)
+		return waitForEvidence(j.c, m)
 	}
-	if !j.p.removes() {
-		return refuse(h.kept, fmt.Sprintf("%s, and strategy %q never removes a member", h.text, j.p.Strategy), h.keptHint)
+	if !j.p.mayRemoveMembers() {
+		return refuse(h.reasonIfKept, fmt.Sprintf("%s, and strategy %q never removes a member", h.text, j.p.Strategy), h.hintIfKept)
 	}
-	return j.remove(m, h.removed, h.text)
+	return j.remove(m, h.reasonIfRemoved, h.text)
 }
 
 // mayHaveDied reports whether an unreachable leader may have died so recently that the members still name it as
 // their leader.
 func (j joining) mayHaveDied(m Member) bool {
-	return j.c.aliveOnlyAsLeader(m) && j.o.watched() < Duration(electionGrace)
+	return j.c.aliveOnlyAsLeader(m) && j.o.watchedFor() < Duration(electionGrace)
 }
 
-// nameConflict handles a started member that has the same name as this host.
-func (j joining) nameConflict(m Member) *Plan {
-	if plan := j.p.hasRealName(); plan != nil { // this host may still get another name
+// handleNameConflict handles a started member that has the same name as this host.
+func (j joining) handleNameConflict(m Member) *Plan {
+	if plan := j.p.checkRealName(); plan != nil { // this host may still get another name
 		return plan
 	}
 	switch verdictOn(j.p, j.c, m) {
@@ -226,24 +226,24 @@ func (j joining) nameConflict(m Member) *Plan {
 		return refuse(NameInUse, fmt.Sprintf("member %s runs at %q and has the name of this host", describe(m), m.PeerURLs),
 			advise("give every host a unique name (%s)", flagName))
 	case starting:
-		return j.c.inFlightPlan()
+		return j.c.waitForLock()
 	case undecided:
-		return j.watching(m, "it has the name of this host")
+		return j.watchIfJoinPossible(m, "it has the name of this host")
 	}
 	return nil
 }
 
-// watching keeps collecting evidence about a member. It refuses right away if this host could not join even after
-// the member's removal.
-func (j joining) watching(m Member, why string) *Plan {
-	if plan := j.clearToJoin(); plan != nil {
+// watchIfJoinPossible keeps collecting evidence about a member. It refuses right away if this host could not join even
+// after the member's removal.
+func (j joining) watchIfJoinPossible(m Member, why string) *Plan {
+	if plan := j.checkBeforeJoin(); plan != nil {
 		return plan
 	}
-	return watchingMember(j.c, m, why)
+	return watchMember(j.c, m, why)
 }
 
-func watchingMember(c Cluster, m Member, why string) *Plan {
-	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidence(c, m)))
+func watchMember(c Cluster, m Member, why string) *Plan {
+	plan := watch(fmt.Sprintf("watching whether member %s is dead (%s): %s", describe(m), why, evidenceText(c, m)))
 	if m.Health.Unclear != "" {
 		plan.Text += "; it answers, but the answer is not understood: " + m.Health.Unclear
 		return plan.withHint(advise("correct the certificates, the clock or the user; if another server has the address of that member now, docs/troubleshooting.md explains what to do (watch-members)"))
@@ -251,6 +251,6 @@ func watchingMember(c Cluster, m Member, why string) *Plan {
 	return plan
 }
 
-func memberAdd(p Policy) string {
+func memberAddArguments(p Policy) string {
 	return fmt.Sprintf("%s --peer-urls=%s", p.Name, strings.Join(p.PeerURLs, ","))
 }

@@ -59,7 +59,7 @@ func TestEmitted(t *testing.T) {
 
 func TestAddressesAsked(t *testing.T) {
 	for n, want := range map[int]string{0: "no address of a member is known", 1: "at 1 address", 2: "at 2 addresses"} {
-		if p := noQuorum(Observation{Contacts: n}); !strings.HasSuffix(p.Text, want) {
+		if p := waitForQuorum(Observation{Contacts: n}); !strings.HasSuffix(p.Text, want) {
 			t.Errorf("%d addresses: %q, want %q", n, p.Text, want)
 		}
 	}
@@ -102,7 +102,7 @@ func TestNameArchives(t *testing.T) {
 		two := Decide(c.policy, c.obs)
 		met[before.Reason] = true
 		wantOne, wantTwo := before.Text, before.Text
-		if slices.Contains(needArchive, before.Reason) {
+		if slices.Contains(reasonsMentioningArchives, before.Reason) {
 			wantOne += `; an archive of this host's data is in "/data/member.removed-20260101T000000Z"`
 			wantTwo += `; archives of this host's data are in "/data/member.removed-20260101T000000Z", "/wal.removed-20260101T000000Z"`
 		}
@@ -110,7 +110,7 @@ func TestNameArchives(t *testing.T) {
 			t.Errorf("%s: got\n%s\n%s\nwant\n%s\n%s", c.name, one.Text, two.Text, wantOne, wantTwo)
 		}
 	}
-	for _, r := range needArchive {
+	for _, r := range reasonsMentioningArchives {
 		if !met[r] {
 			t.Errorf("no case reaches %s", r)
 		}
@@ -120,7 +120,7 @@ func TestNameArchives(t *testing.T) {
 // TestArchivesQuoted: a path cannot break a line of the log.
 func TestArchivesQuoted(t *testing.T) {
 	d := Disk{Archives: []string{"/a\nb"}}
-	if got := d.archived(); strings.Contains(got, "\n") {
+	if got := d.archivesText(); strings.Contains(got, "\n") {
 		t.Errorf("got %q", got)
 	}
 }

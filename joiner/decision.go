@@ -92,7 +92,7 @@ func (p Plan) memberID() ID {
 func (d Decision) Discreet() Decision {
 	return d.mapTokens(func(token string) string {
 		isListToken := d.Observation.Discovery.Listed() && token == d.Observation.Discovery.Token
-		if token == "" || isListToken || shortened(token) {
+		if token == "" || isListToken || isRedacted(token) {
 			return token
 		}
 		return ShownToken(token)
@@ -121,10 +121,10 @@ func (d Decision) LacksToken() bool {
 		return err == nil && sameURLs(p.URLs, d.Policy.PeerURLs)
 	})
 	mayBootstrap := founder || len(d.Observation.Clusters) == 0
-	return shortened(d.Observation.Discovery.Token) && mayBootstrap
+	return isRedacted(d.Observation.Discovery.Token) && mayBootstrap
 }
 
-func shortened(token string) bool { return strings.HasSuffix(token, "...") }
+func isRedacted(token string) bool { return strings.HasSuffix(token, "...") }
 
 // mapTokens replaces each token in a copy of the decision.
 func (d Decision) mapTokens(change func(string) string) Decision {

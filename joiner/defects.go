@@ -93,7 +93,7 @@ func (d Defect) Numbers() string {
 
 // Defects returns all known defects.
 func Defects() []Defect {
-	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), membersReturn(), updateForgets(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts(),
+	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), removedMembersReturn(), updateForgetsLearner(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts(),
 		watchLeaks(), nospaceSkipsAuth(), txnDiverges(), leasesRevoked(), passwordEmptied(), fullDiskPanics()}
 }
 
@@ -130,7 +130,7 @@ func unstartedPromoted() Defect {
 	}
 }
 
-func membersReturn() Defect {
+func removedMembersReturn() Defect {
 	return Defect{
 		Name: "removed-members-return", During: []Operation{DuringAdd, DuringResume, DuringUpgrade},
 		Affected:   []Releases{{Version{3, 5}, 0, 26}},
@@ -141,7 +141,7 @@ func membersReturn() Defect {
 	}
 }
 
-func updateForgets() Defect {
+func updateForgetsLearner() Defect {
 	return Defect{
 		Name: "update-forgets-learner", During: []Operation{DuringUpdate},
 		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 31}, {Version{3, 6}, 0, 12}},
@@ -326,15 +326,15 @@ func (c Cluster) exposures() []Exposure {
 		if len(d.Fixed()) == 0 {
 			continue
 		}
-		if some := d.among(c.Members); len(some) > 0 {
+		if some := d.affectedMembers(c.Members); len(some) > 0 {
 			list = append(list, Exposure{d, some})
 		}
 	}
 	return list
 }
 
-// among returns the members that have the defect.
-func (d Defect) among(members []Member) []Member {
+// affectedMembers returns the members that have the defect.
+func (d Defect) affectedMembers(members []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !d.affects(m.release()) })
 }
 
@@ -361,7 +361,7 @@ var firstWithoutV2 = Version{3, 6}
 // refuseMembersReturn refuses to start etcd 3.6 or later in a cluster whose members have the defect
 // removed-members-return.
 func (o Observation) refuseMembersReturn(c Cluster) *Plan {
-	m, found := membersReturn().confirmedMember(c)
+	m, found := removedMembersReturn().confirmedMember(c)
 	if !found || !o.EtcdVersion.atLeast(firstWithoutV2) {
 		return nil
 	}
@@ -370,7 +370,7 @@ func (o Observation) refuseMembersReturn(c Cluster) *Plan {
 
 // refuseMembersReturnAmong is like refuseMembersReturn, but for single members that answer without a quorum.
 func (o Observation) refuseMembersReturnAmong(id ID, met []Member) *Plan {
-	some := membersReturn().among(met)
+	some := removedMembersReturn().affectedMembers(met)
 	if len(some) == 0 || !o.EtcdVersion.atLeast(firstWithoutV2) {
 		return nil
 	}
@@ -378,22 +378,22 @@ func (o Observation) refuseMembersReturnAmong(id ID, met []Member) *Plan {
 }
 
 func (o Observation) membersReturnRefusal(m Member, id ID) *Plan {
-	d := membersReturn()
-	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s, %s)", o.etcd(), describe(m), id, m.PeerURLs, m.release(), d.Effect, d.Name, d.Numbers()),
+	d := removedMembersReturn()
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s, %s)", o.etcdVersionText(), describe(m), id, m.PeerURLs, m.release(), d.Effect, d.Name, d.Numbers()),
 		d.Workaround+"; until then, do not run etcd 3.6 on this host either: elastic-etcd status shows the versions")
 }
 
-// etcd returns the version of this host's etcd as precisely as it is known.
-func (o Observation) etcd() string {
+// etcdVersionText returns the version of this host's etcd as precisely as it is known.
+func (o Observation) etcdVersionText() string {
 	if o.EtcdRelease.Known() {
 		return o.EtcdRelease.String()
 	}
 	return o.EtcdVersion.String()
 }
 
-// crashesOnLearners refuses to start etcd 3.6 or later on data with lost promotions. That etcd counts those members
+// checkLostPromotions refuses to start etcd 3.6 or later on data with lost promotions. That etcd counts those members
 // as learners, and does not start with more than one learner.
-func (o Observation) crashesOnLearners(p Policy) *Plan {
+func (o Observation) checkLostPromotions(p Policy) *Plan {
 	learners := o.Disk.LostPromotions
 	for _, m := range o.Disk.Members {
 		if m.Learner {
@@ -404,13 +404,13 @@ func (o Observation) crashesOnLearners(p Policy) *Plan {
 		return nil
 	}
 	d := promotionLost()
-	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners (%d): %s (%s, %s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Name, d.Numbers()),
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners (%d): %s (%s, %s)", o.etcdVersionText(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Name, d.Numbers()),
 		"install etcd 3.5.26 or a later 3.5 on this host, start it once, and then upgrade to 3.6")
 }
 
-// mayUpdate refuses to change the peer URLs of a learner if a defect would break it.
-func (c Cluster) mayUpdate(m Member) *Plan {
-	d := updateForgets()
+// checkLearnerUpdate refuses to change the peer URLs of a learner if a defect would break it.
+func (c Cluster) checkLearnerUpdate(m Member) *Plan {
+	d := updateForgetsLearner()
 	by, found := d.confirmedMember(c)
 	if !found || !m.Learner {
 		return nil
@@ -419,9 +419,9 @@ func (c Cluster) mayUpdate(m Member) *Plan {
 		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
 }
 
-// spoilsPromotion returns a defect that makes the promotion of a learner harmful, and a description of the etcd that
+// promotionDefect returns a defect that makes the promotion of a learner harmful, and a description of the etcd that
 // has the defect.
-func (j joining) spoilsPromotion() (d Defect, whose string, found bool) {
+func (j joining) promotionDefect() (d Defect, whose string, found bool) {
 	for _, d := range []Defect{promotionLost(), promotionReplayed()} {
 		if m, found := d.confirmedMember(j.c); found {
 			return d, fmt.Sprintf("etcd %s of member %s", m.release(), describe(m)), true
@@ -433,9 +433,9 @@ func (j joining) spoilsPromotion() (d Defect, whose string, found bool) {
 	return Defect{}, "", false
 }
 
-// caution returns a warning about promotions, or "".
-func (j joining) caution() string {
-	d, whose, found := j.spoilsPromotion()
+// promotionDefectText returns a warning about promotions, or "".
+func (j joining) promotionDefectText() string {
+	d, whose, found := j.promotionDefect()
 	if !found {
 		return ""
 	}
@@ -450,12 +450,12 @@ func (o Observation) promotionWarning(p Policy) (text string, warn bool) {
 		return "", false
 	}
 	j := joining{p, o, *c}
-	text = j.caution()
-	return text, text != "" && j.byLearner()
+	text = j.promotionDefectText()
+	return text, text != "" && j.expectsPromotion()
 }
 
-// byLearner reports whether a promotion will follow.
-func (j joining) byLearner() bool {
+// expectsPromotion reports whether a promotion will follow.
+func (j joining) expectsPromotion() bool {
 	for _, m := range j.c.Members {
 		if m.Learner {
 			return true
@@ -464,6 +464,6 @@ func (j joining) byLearner() bool {
 			return false
 		}
 	}
-	learner, refused := j.asLearner()
+	learner, refused := j.chooseRole()
 	return learner && refused == nil
 }

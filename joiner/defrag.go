@@ -47,14 +47,14 @@ const (
 	roomBesideCopy = 64 << 20 // bytes
 )
 
-// due reports whether enough of the database file is unused to defragment it. A database that takes half of its
+// isDue reports whether enough of the database file is unused to defragment it. A database that takes half of its
 // quota never counts as small.
-func (d Defrag) due(db Details) bool {
+func (d Defrag) isDue(db Details) bool {
 	if db.DBInUse == 0 { // unknown before etcd 3.4
 		return false
 	}
 	size := float64(db.DBSize)
-	free, ofQuota := 100*float64(db.unused())/size, 0.0
+	free, ofQuota := 100*float64(db.unusedBytes())/size, 0.0
 	if quota := cmp.Or(db.DBQuota, d.Quota); quota > 0 {
 		ofQuota = 100 * size / float64(quota)
 	}
@@ -68,10 +68,10 @@ func (d Defrag) due(db Details) bool {
 func (d Defrag) NeedsQuota(db Details) bool {
 	const leastQuota = 1 << 20 // bytes: nobody sets less
 	full := Defrag{Quota: max(db.DBSize, leastQuota)}
-	return db.DBQuota == 0 && d.Quota == 0 && !d.due(db) && full.due(db)
+	return db.DBQuota == 0 && d.Quota == 0 && !d.isDue(db) && full.isDue(db)
 }
 
-func (d Details) unused() int64 { return d.DBSize - d.DBInUse }
+func (d Details) unusedBytes() int64 { return d.DBSize - d.DBInUse }
 
 // DecideDefrag returns the next plan of a host that defragments its member when that is due. It is a pure function,
 // like Decide. The last plan is StepDefragment, or StepDone if nothing is due.
@@ -89,18 +89,18 @@ func decideDefrag(p Policy, o Observation) Plan {
 	s, _ := StatusOf(p, o)
 	own, _ := s.Cluster.member(s.Self)
 	d := defragmenting{*cmp.Or(p.Defrag, &Defrag{}), p, o, s, s.Cluster, own}
-	isDue := !own.Learner && d.due(own.Details)
+	isDue := !own.Learner && d.isDue(own.Details)
 	switch {
 	case !d.Now && !isDue:
 		return Plan{Step: StepDone, Reason: HoldDone, Text: "no defragmentation is due"}
 	case !d.Now && !d.Hours.has(d.Began+o.Elapsed):
 		return Plan{Step: StepDone, Reason: HoldDone, Text: fmt.Sprintf("the defragmentation is postponed until the hours %s", d.Hours)}
-	case o.shutOut(p) != nil:
-		return *o.shutOut(p)
+	case o.checkClusterReadable(p) != nil:
+		return *o.checkClusterReadable(p)
 	case !s.Quorum:
 		return WhyNot(p, o)
 	}
-	return *cmp.Or(d.unfit(), d.withoutConsent(), d.withoutRoom(), d.othersFirst(), d.awaitAllVoters(), d.next())
+	return *cmp.Or(d.checkPossible(), d.checkConsent(), d.checkRoomForCopy(), d.awaitOtherLocks(), d.awaitAllVoters(), d.next())
 }
 
 // defragmenting holds the input of a host whose database is due for defragmentation, in a cluster with a quorum.
@@ -113,8 +113,8 @@ type defragmenting struct {
 	own Member
 }
 
-// unfit refuses for causes that neither waiting nor the operator's consent would resolve.
-func (d defragmenting) unfit() *Plan {
+// checkPossible refuses for causes that neither waiting nor the operator's consent would resolve.
+func (d defragmenting) checkPossible() *Plan {
 	const not = "this host's member is not defragmented: "
 	switch {
 	case d.s.Data != OwnMember || !d.o.Disk.Running || d.o.runsCopy(d.p, d.own):
@@ -129,15 +129,15 @@ func (d defragmenting) unfit() *Plan {
 	case len(d.s.Alarms()) > 0:
 		return refuseForNow(HoldRefused, not+"the cluster has the alarm "+strings.Join(d.s.Alarms(), ", "), "remove its cause first: elastic-etcd status names the member")
 	case d.c.deniesLock():
-		return d.c.denial(d.p, "record a defragmentation")
+		return d.c.explainDenialTo(d.p, "record a defragmentation")
 	case d.c.NoIntent != "":
 		return refuse(HoldRefused, not+"the cluster cannot store the defragmentation lock: "+d.c.NoIntent, "remove the cause, then run this again")
 	}
 	return nil
 }
 
-// withoutConsent refuses a risk that the operator has not accepted.
-func (d defragmenting) withoutConsent() *Plan {
+// checkConsent refuses a risk that the operator has not accepted.
+func (d defragmenting) checkConsent() *Plan {
 	var risks, all []string
 	reason := HoldRefused
 	accepted := func(r Risk) bool {
@@ -156,16 +156,16 @@ func (d defragmenting) withoutConsent() *Plan {
 	}
 	plan := refuse(reason, "this host's member is defragmented only with your consent: "+strings.Join(risks, "; and "),
 		advise("remove the cause, or accept the risk: %s=%s", flagDefragDespite, strings.Join(all, ",")))
-	plan.unconsented = true
+	plan.lacksConsent = true
 	return plan
 }
 
 // NeedsConsent reports whether a defragmentation is refused for a risk that an operator can accept.
-func (p Plan) NeedsConsent() bool { return p.unconsented }
+func (p Plan) NeedsConsent() bool { return p.lacksConsent }
 
-// withoutRoom refuses if the disk may not have room for the copy that etcd writes. Some etcd releases crash in that
+// checkRoomForCopy refuses if the disk may not have room for the copy that etcd writes. Some etcd releases crash in that
 // case.
-func (d defragmenting) withoutRoom() *Plan {
+func (d defragmenting) checkRoomForCopy() *Plan {
 	if needed := d.own.Details.CopySize() + roomBesideCopy; d.o.Disk.Free < needed {
 		return refuseForNow(DataNoSpace, fmt.Sprintf("%d MB are free for %q, and a defragmentation needs %d MB", d.o.Disk.Free/1e6, d.p.DataDir, needed/1e6),
 			"free some space on that disk, but delete nothing in the data directory")
@@ -173,13 +173,13 @@ func (d defragmenting) withoutRoom() *Plan {
 	return nil
 }
 
-// othersFirst waits while another host holds a lock, or an operator has taken the restart lock of this host.
-func (d defragmenting) othersFirst() *Plan {
+// awaitOtherLocks waits while another host holds a lock, or an operator has taken the restart lock of this host.
+func (d defragmenting) awaitOtherLocks() *Plan {
 	holder, held := d.c.Holder()
 	switch {
-	case d.c.inFlight(d.p):
-		plan := d.c.inFlightPlan()
-		plan.queued = d.c.Intent.Purpose == ToDefragment || d.c.Intent.Purpose == ToCompare
+	case d.c.isLockedByOther(d.p):
+		plan := d.c.waitForLock()
+		plan.waitsInQueue = d.c.Intent.Purpose == ToDefragment || d.c.Intent.Purpose == ToCompare
 		return plan
 	case held && holder.ID == d.own.ID:
 		return wait(JoinInFlight, "this host holds the restart lock, so its etcd may stop at any time: the defragmentation waits",
@@ -211,7 +211,7 @@ func (d defragmenting) next() *Plan {
 	others := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == d.own.ID })
 	if c.Leader == d.own.ID && len(others) > 0 { // while a leader is blocked, no member renews a lease
 		next := slices.MaxFunc(others, func(a, b Member) int { // prefer a compact database, so that the new leader need not hand over again soon
-			return cmp.Or(c.compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unused(), a.Details.unused()))
+			return cmp.Or(c.compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unusedBytes(), a.Details.unusedBytes()))
 		})
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
 			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
@@ -229,7 +229,7 @@ func ForeseeDefrag(p Policy, o Observation) []Plan { return RulesDefrag.predict(
 func RunDefrag(ctx context.Context, p Policy, w World) (Plan, error) {
 	moved := time.Now()
 	plan, o, err := loop(ctx, &p, w, RulesDefrag, func(plan Plan) bool {
-		if plan.queued || plan.Step.Changes() {
+		if plan.waitsInQueue || plan.Step.Changes() {
 			moved = time.Now()
 		}
 		return plan.Final() || plan.Step == StepDefragment || time.Since(moved) > electionGrace
@@ -242,5 +242,5 @@ func RunDefrag(ctx context.Context, p Policy, w World) (Plan, error) {
 
 // EndDefrag releases the lock under which a member was defragmented, and no other lock.
 func EndDefrag(ctx context.Context, p Policy, m Member, w World) {
-	releaseUnusedLock(ctx, p.as(m), Plan{unconfirmed: true}, Observation{}, w)
+	releaseUnusedLock(ctx, p.withIdentityOf(m), Plan{hasUnconfirmedStep: true}, Observation{}, w)
 }

@@ -12,7 +12,7 @@ func TestDefragGivesUpItsTurn(t *testing.T) {
 		c := cluster("healthy healthy healthy")
 		own := c.Members[0]
 		c.Intent = &Intent{Name: own.Name, PeerURLs: own.PeerURLs, Purpose: ToDefragment, Run: run, Left: Duration(time.Minute)}
-		plan := ownData(c).abandonPlan(Policy{Defrag: &Defrag{Run: "ours"}}.as(own))
+		plan := ownData(c).cleanupStep(Policy{Defrag: &Defrag{Run: "ours"}}.withIdentityOf(own))
 		if (plan != nil && plan.Step == StepRelease) != released {
 			t.Errorf("the intent of the run %q: %+v", run, plan)
 		}

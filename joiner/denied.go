@@ -34,9 +34,9 @@ func (f Failure) plan(p Policy, text string) *Plan {
 	return refuse(f.Denied, text, f.hint())
 }
 
-// hidden returns the plan for a host to which a running server refuses to show the members, or nil.
-func (o Observation) hidden(p Policy) *Plan {
-	f, found := o.denied()
+// explainHiddenMembers returns the plan for a host to which a running server refuses to show the members, or nil.
+func (o Observation) explainHiddenMembers(p Policy) *Plan {
+	f, found := o.accessDenial()
 	if !found {
 		return nil
 	}
@@ -74,11 +74,11 @@ func explainDenial(p Policy, o Observation, plan *Plan) *Plan {
 	if !slices.Contains([]Reason{ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, DiscoveryDown}, plan.Reason) {
 		return plan
 	}
-	return cmp.Or(o.hidden(p), plan)
+	return cmp.Or(o.explainHiddenMembers(p), plan)
 }
 
-// denial returns the plan of a host that the cluster does not permit to do something, or nil.
-func (c Cluster) denial(p Policy, what string) *Plan {
+// explainDenialTo returns the plan of a host that the cluster does not permit to do something, or nil.
+func (c Cluster) explainDenialTo(p Policy, what string) *Plan {
 	b := c.Denied
 	if b == nil {
 		return nil
@@ -96,14 +96,14 @@ func (c Cluster) rejectsLogin() bool { return c.deniesLock() && c.NoIntent == ""
 
 // ShutOut returns the plan for a command that inspects its cluster, if the cluster hides its members or rejects the
 // password. In that case the observation says nothing about whether there is a quorum.
-func ShutOut(p Policy, o Observation) (Plan, bool) { return planned(o.shutOut(p)) }
+func ShutOut(p Policy, o Observation) (Plan, bool) { return planIfAny(o.checkClusterReadable(p)) }
 
-func (o Observation) shutOut(p Policy) *Plan {
+func (o Observation) checkClusterReadable(p Policy) *Plan {
 	switch c, quorate, _ := o.clusterToShow(p); {
 	case !quorate:
-		return o.hidden(p)
+		return o.explainHiddenMembers(p)
 	case c.rejectsLogin():
-		return c.denial(p, "log in")
+		return c.explainDenialTo(p, "log in")
 	}
 	return nil
 }
@@ -112,21 +112,21 @@ func (o Observation) shutOut(p Policy) *Plan {
 // message.
 func NotRoot(p Policy, o Observation, what string) (Plan, bool) {
 	c, _, _ := o.clusterToShow(p)
-	return planned(cmp.Or(o.shutOut(p), c.denial(p, what)))
+	return planIfAny(cmp.Or(o.checkClusterReadable(p), c.explainDenialTo(p, what)))
 }
 
-func planned(plan *Plan) (Plan, bool) {
+func planIfAny(plan *Plan) (Plan, bool) {
 	if plan == nil {
 		return Plan{}, false
 	}
 	return *plan, true
 }
 
-// denied returns the failure with which a running server denies access. A TLS failure is ignored if some member has
-// answered without a quorum, because the missing quorum is then the better explanation.
-func (o Observation) denied() (Failure, bool) {
+// accessDenial returns the failure with which a running server denies access. A TLS failure is ignored if some member
+// has answered without a quorum, because the missing quorum is then the better explanation.
+func (o Observation) accessDenial() (Failure, bool) {
 	for _, kind := range []Failure{{Denied: AuthFailed, Rotates: true}, {Denied: AuthFailed}, {Denied: AuthRequired}, {Denied: TLSFailed}, {Denied: TLSFailed, Dated: true}} {
-		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.like(kind) && o.isOurAddress(f) })
+		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.isSameKind(kind) && o.isOurAddress(f) })
 		counts := kind.Denied != TLSFailed || !o.answeredWithoutQuorum()
 		if i >= 0 && counts {
 			return o.Failures[i], true
@@ -135,14 +135,14 @@ func (o Observation) denied() (Failure, bool) {
 	return Failure{}, false
 }
 
-func (f Failure) like(kind Failure) bool {
+func (f Failure) isSameKind(kind Failure) bool {
 	return f.Denied == kind.Denied && f.Dated == kind.Dated && f.Rotates == kind.Rotates
 }
 
 // AccessDenied returns the failure by which a running server of this host's cluster denies
 // access, and a hint. Failures that can disappear by themselves are not reported.
 func (o Observation) AccessDenied() (f Failure, hint string, found bool) {
-	f, found = o.denied()
+	f, found = o.accessDenial()
 	return f, f.hint().text, found && !f.Dated
 }
 
@@ -168,7 +168,7 @@ func (o Observation) initialMembersDeny() bool {
 // credentialsRejected reports whether a cluster rejects this host's credentials. Waiting for an election is useless
 // then.
 func (o Observation) credentialsRejected() bool {
-	f, found := o.denied()
+	f, found := o.accessDenial()
 	return found && f.Denied != TLSFailed
 }
 
@@ -189,6 +189,6 @@ func deniedHint(r Reason) advice {
 	return advise("check %s, %s and %s for client URLs, %s, %s and %s for peer URLs, and the clock of this host", flagCACert, flagCert, flagKey, flagPeerTrustedCAFile, flagPeerCertFile, flagPeerKeyFile)
 }
 
-// admitted refuses before the first change if the cluster would not permit this host to
+// checkPermission refuses before the first change if the cluster would not permit this host to
 // change its membership.
-func (j joining) admitted() *Plan { return j.c.denial(j.p, "change its membership") }
+func (j joining) checkPermission() *Plan { return j.c.explainDenialTo(j.p, "change its membership") }

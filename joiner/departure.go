@@ -47,10 +47,10 @@ func (o Observation) hasLeft(p Policy) bool {
 	return isRemoved && !d.Recovery.Open() && !o.IsMember()
 }
 
-// afterDeparture decides for a host whose member has left. etcd never starts on its data, so the data cannot form a
-// second cluster, and it may be archived without the usual confirmation by two members. The data nevertheless stays in
-// place until a cluster can admit this host, because a recovery needs it if the last voter never returns.
-func (o Observation) afterDeparture(p Policy) *Plan {
+// decideAfterDeparture decides for a host whose member has left. etcd never starts on its data, so the data cannot form
+// a second cluster, and it may be archived without the usual confirmation by two members. The data nevertheless stays
+// in place until a cluster can admit this host, because a recovery needs it if the last voter never returns.
+func (o Observation) decideAfterDeparture(p Policy) *Plan {
 	c, found := o.clusterToRejoin()
 	if !found {
 		return o.awaitLastVoter()
@@ -63,10 +63,10 @@ func (o Observation) afterDeparture(p Policy) *Plan {
 			c.ID, describe(c.Members[i]), c.Members[i].Health.Reached)).withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
 	}
 	if o.Disk.NoArchive != "" && !p.keepsData() {
-		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", o.Disk.departed(), p.DataDir, o.Disk.NoArchive),
+		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", o.Disk.departureText(), p.DataDir, o.Disk.NoArchive),
 			"the cluster has a quorum, so delete older archives (*.left-*, *.removed-*), or make room otherwise; this host then joins as a new member")
 	}
-	plan := removed(p, o, Cluster{ID: o.Disk.ClusterID})
+	plan := handleRemovedMember(p, o, Cluster{ID: o.Disk.ClusterID})
 	if plan.Step == StepArchive {
 		plan.Cluster = c.ID
 	}
@@ -79,7 +79,7 @@ func (o Observation) clusterToRejoin() (Cluster, bool) {
 	if c, found := o.cluster(o.Disk.ClusterID); found {
 		return c, true
 	}
-	if c, several := o.clusterToJoin(); c != nil && !several && c.certain() {
+	if c, several := o.clusterToJoin(); c != nil && !several && c.isCertain() {
 		return *c, true
 	}
 	return Cluster{}, false
@@ -88,8 +88,8 @@ func (o Observation) clusterToRejoin() (Cluster, bool) {
 // awaitLastVoter waits for the voters that remained when this host left. If there were several, all but one of them may
 // have left later, so this host cannot know which one is the last voter.
 func (o Observation) awaitLastVoter() *Plan {
-	if d, found := o.disputed(); found {
-		return listsDiffer(d)
+	if d, found := o.relevantDispute(); found {
+		return waitForListsToAgree(d)
 	}
 	voters := o.Disk.remainingVoters()
 	whom, boot := "the last voter, which is among ", "boot the hosts of these members"
@@ -97,15 +97,15 @@ func (o Observation) awaitLastVoter() *Plan {
 		whom, boot = "the last voter, ", "boot the host of that member"
 	}
 	reason := ClusterUnreachable
-	if o.answers(o.Disk.ClusterID) {
+	if o.clusterAnswers(o.Disk.ClusterID) {
 		reason = ClusterNoQuorum
 	}
-	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", o.Disk.departed(), whom, strings.Join(voters, ", "), o.failure())
+	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", o.Disk.departureText(), whom, strings.Join(voters, ", "), o.failureRemark())
 	return wait(reason, strings.Join(append([]string{text}, o.sourceErrors()...), "; "),
 		boot+"; if the last voter is lost for good, suspend the group's replacements, and run on each host that has data: elastic-etcd recover collect")
 }
 
-func (d Disk) departed() string {
+func (d Disk) departureText() string {
 	if d.Departure == nil {
 		return fmt.Sprintf("member %s was removed from cluster %s", d.MemberID, d.ClusterID)
 	}
@@ -119,7 +119,7 @@ func (d Disk) remainingVoters() (described []string) {
 		left = *d.Departure
 	}
 	for _, v := range left.Voters {
-		described = append(described, fmt.Sprintf("%s at %s", describe(Member{ID: v.ID, Name: v.Name}), someURLs(v.PeerURLs)))
+		described = append(described, fmt.Sprintf("%s at %s", describe(Member{ID: v.ID, Name: v.Name}), quoteFirstURLs(v.PeerURLs)))
 	}
 	return described
 }

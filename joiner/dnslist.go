@@ -13,8 +13,8 @@ import "fmt"
 // dependsOnDNS reports whether DNS says who the initial members are.
 func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
 
-// tooFewInDNS waits until DNS lists as many hosts as the configured cluster size.
-func (f bootstrapping) tooFewInDNS() *Plan {
+// waitForMoreDNSRecords waits until DNS lists as many hosts as the configured cluster size.
+func (f bootstrapping) waitForMoreDNSRecords() *Plan {
 	text := fmt.Sprintf("%s: %d of %d initial members (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
 	hint := advise("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
 	if f.o.Discovery.FromDNS {
@@ -26,11 +26,11 @@ func (f bootstrapping) tooFewInDNS() *Plan {
 // awaitStableDNS watches until DNS has returned the same list for the whole of --dead-after. A bootstrap record does
 // not shorten this watch, because the record does not say which list the host saw when it wrote the record.
 func (f bootstrapping) awaitStableDNS() *Plan {
-	if !f.o.Discovery.dependsOnDNS() || f.o.watched() >= f.p.DeadAfter {
+	if !f.o.Discovery.dependsOnDNS() || f.o.watchedFor() >= f.p.DeadAfter {
 		return nil
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s", f.list.source, f.list.role(), f.p.DeadAfter)}
+		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s", f.list.source, f.list.roleText(), f.p.DeadAfter)}
 	return plan.withHint(advise("try again, or allow more time (%s); if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
 }
 
@@ -46,7 +46,7 @@ func (o Observation) dnsWarning(p Policy) (text string, warn bool) {
 // DNSBootstrapWarning states when initial members that are listed in DNS can bootstrap two clusters.
 func DNSBootstrapWarning(p Policy) string {
 	risk := "hosts that get different answers can bootstrap two clusters, and without --cluster-size an incomplete answer cannot be recognized"
-	if p.sized() {
+	if p.hasConfiguredSize() {
 		risk = fmt.Sprintf("if there are more than %d hosts, those that get different answers can bootstrap two clusters", p.Size)
 	}
 	return "the initial members come from DNS: " + risk + ". A discovery token has no such limit: elastic-etcd discovery new"

@@ -19,13 +19,13 @@ import (
 // timeout of one probe.
 const recheckTime = Duration(3 * time.Second)
 
-func (p Policy) recheck() Duration { return min(recheckTime, p.DeadAfter/4) }
+func (p Policy) recheckDuration() Duration { return min(recheckTime, p.DeadAfter/4) }
 
 // withRecord returns the member's health, with its time as unreachable and its time without progress extended to the
 // age of its down-since record. The record only counts once this host has briefly seen both for itself: the member did
 // not answer, and its log did not advance while the logs of a quorum grew.
 func (h Health) withRecord(p Policy) Health {
-	if min(h.Silent, h.Stalled) >= p.recheck() {
+	if min(h.Silent, h.Stalled) >= p.recheckDuration() {
 		h.Silent, h.Stalled = max(h.Silent, h.Recorded), max(h.Stalled, h.Recorded)
 	}
 	return h
@@ -40,7 +40,7 @@ func (h Health) downFor(p Policy) Duration {
 // untilDead returns how much longer the member must stay down to count as dead.
 func (h Health) untilDead(p Policy) Duration {
 	own := min(h.Silent, h.Stalled)
-	return max(p.recheck()-own, p.DeadAfter-max(own, h.Recorded))
+	return max(p.recheckDuration()-own, p.DeadAfter-max(own, h.Recorded))
 }
 
 // showsLife reports whether this observation has any sign of the member.
@@ -51,12 +51,12 @@ func (h Health) showsLife() bool {
 // mayHaveDownRecord reports whether a down-since record can apply to a member. An unstarted entry has a timer of its
 // own (neverStarts), and a member that holds the restart lock is exempt for the TTL of that lock.
 func (c Cluster) mayHaveDownRecord(m Member) bool {
-	letGo := c.Intent.live() && c.Intent.Purpose == ToStop && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
+	letGo := c.Intent.isInForce() && c.Intent.Purpose == ToStop && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
 	return m.Started() && !m.Health.showsLife() && !letGo
 }
 
-// outdates reports whether this observation contradicts a record, which is then invalid for good.
-func (c Cluster) outdates(f FoundSilence) bool {
+// contradictsRecord reports whether this observation contradicts a record, which is then invalid for good.
+func (c Cluster) contradictsRecord(f FoundSilence) bool {
 	m, listed := c.member(f.Member)
 	if !f.Intact || f.Cluster != c.ID || !listed || !c.mayHaveDownRecord(m) {
 		return true
@@ -68,7 +68,7 @@ func (c Cluster) outdates(f FoundSilence) bool {
 
 // downRecordOf returns the valid down-since record of a member.
 func (c Cluster) downRecordOf(id ID) (FoundSilence, bool) {
-	i := slices.IndexFunc(c.Silences, func(f FoundSilence) bool { return f.Member == id && f.Trusted && !c.outdates(f) })
+	i := slices.IndexFunc(c.Silences, func(f FoundSilence) bool { return f.Member == id && f.Trusted && !c.contradictsRecord(f) })
 	if i < 0 || c.ProgressUnknown != "" {
 		return FoundSilence{}, false
 	}
@@ -101,7 +101,7 @@ func (o Observation) SilenceUpkeep() SilenceUpkeep {
 	u := SilenceUpkeep{Cluster: c.ID}
 	kept := map[ID]int64{}
 	for _, f := range c.Silences {
-		if c.outdates(f) {
+		if c.contradictsRecord(f) {
 			u.Delete = append(u.Delete, f)
 		} else {
 			kept[f.Member] = f.Revision

@@ -15,13 +15,13 @@ func (r Rules) predict(p Policy, o Observation) []Plan {
 		if !plan.Step.Changes() {
 			break
 		}
-		o = o.after(p, plan)
+		o = o.predictAfter(p, plan)
 	}
 	return plans
 }
 
-// after returns the predicted observation after a step.
-func (o Observation) after(p Policy, plan Plan) Observation {
+// predictAfter returns the predicted observation after a step.
+func (o Observation) predictAfter(p Policy, plan Plan) Observation {
 	switch plan.Step {
 	case StepRecord:
 		id, _ := ParseID(plan.Entry.Key)
@@ -38,7 +38,7 @@ func (o Observation) after(p Policy, plan Plan) Observation {
 			o.Disk = before.archivedAs(o.Discovery.Token)
 		}
 	case StepRecover:
-		o.Disk = o.Disk.recovered()
+		o.Disk = o.Disk.afterRecovery()
 	case StepSnapshot:
 		o.Saved = true
 	default:
@@ -46,14 +46,14 @@ func (o Observation) after(p Policy, plan Plan) Observation {
 		o.Clusters = slices.Clone(o.Clusters)
 		for i, c := range o.Clusters {
 			if c.ID == plan.Cluster {
-				o.Clusters[i] = c.after(p, plan)
+				o.Clusters[i] = c.predictAfter(p, plan)
 			}
 		}
 	}
 	return o
 }
 
-func (c Cluster) after(p Policy, plan Plan) Cluster {
+func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
 	c.Members = slices.Clone(c.Members)
 	switch plan.Step {
 	case StepClaim:

@@ -16,12 +16,12 @@ func (o Observation) bootstrapAgain(p Policy) *Plan {
 	}
 	list, err := initialMembersOf(o.Discovery)
 	mine := Registration(p.Name, p.PeerURLs, list.token)
-	isInitialMember := err == nil && o.Discovery.Error == "" && list.complete() && list.has(mine)
+	isInitialMember := err == nil && o.Discovery.Error == "" && list.isComplete() && list.has(mine)
 	isSameStart := r.Token == list.token && r.MemberID == d.MemberID && d.MemberID.String() == mine.Key
 	if !isInitialMember || !isSameStart || d.ClusterID != list.clusterID() {
 		return nil
 	}
-	plan := list.recording(mine)
-	plan.Text = fmt.Sprintf("%s: %s, and its etcd failed before it wrote anything to its WAL: setting the empty WAL aside, so that etcd bootstraps again", list.source, list.role())
+	plan := list.recordStep(mine)
+	plan.Text = fmt.Sprintf("%s: %s, and its etcd failed before it wrote anything to its WAL: setting the empty WAL aside, so that etcd bootstraps again", list.source, list.roleText())
 	return plan
 }

@@ -19,28 +19,28 @@ func decideEvict(p Policy, o Observation) *Plan {
 		return whyNot(p, o)
 	}
 	j := joining{p, o, c}
-	some, plan := j.evictees()
+	some, plan := j.evictionCandidates()
 	if plan != nil {
 		return plan
 	}
-	if plan := first(j.admitted, func() *Plan { return j.evict(some) }); plan != nil {
+	if plan := first(j.checkPermission, func() *Plan { return j.evict(some) }); plan != nil {
 		return c.releaseBeforeWait(p, plan)
 	}
-	return first(func() *Plan { return c.shrunk(p) }, j.evicted)
+	return first(func() *Plan { return c.cleanUpAfterRemoval(p) }, j.evictionDone)
 }
 
 // releaseBeforeWait releases the membership lock before a wait, so that other hosts can change the membership
 // meanwhile.
 func (c Cluster) releaseBeforeWait(p Policy, plan *Plan) *Plan {
 	if i := c.ownLock(p); i != nil && !plan.Step.Changes() && !plan.Final() {
-		return c.release(*i)
+		return c.releaseStep(*i)
 	}
 	return plan
 }
 
-// evictees returns the members that may be removed, or a refusal. The list is empty if the named member has been
-// removed since it was first seen.
-func (j joining) evictees() ([]Member, *Plan) {
+// evictionCandidates returns the members that may be removed, or a refusal. The list is empty if the named member has
+// been removed since it was first seen.
+func (j joining) evictionCandidates() ([]Member, *Plan) {
 	if j.p.EvictsDue {
 		return DueForEviction(j.p, j.o), nil
 	}
@@ -50,7 +50,7 @@ func (j joining) evictees() ([]Member, *Plan) {
 	if j.p.EvictsID != 0 {
 		return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool { return m.ID != j.p.EvictsID }), nil
 	}
-	some := j.c.called(j.p.Evicts)
+	some := j.c.membersCalled(j.p.Evicts)
 	switch len(some) {
 	case 0:
 		return nil, refuse(EvictUnknown, fmt.Sprintf("cluster %s has no member with the name or ID %q, only %s", j.c.ID, j.p.Evicts, describeAll(j.c.Members)),
@@ -62,8 +62,8 @@ func (j joining) evictees() ([]Member, *Plan) {
 		"pass the ID of the dead one: elastic-etcd status shows it")
 }
 
-// called returns the members with this name or ID.
-func (c Cluster) called(who string) []Member {
+// membersCalled returns the members with this name or ID.
+func (c Cluster) membersCalled(who string) []Member {
 	id, err := ParseID(who)
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
 		hasID := err == nil && m.ID == id
@@ -83,7 +83,7 @@ func describeAll(members []Member) string {
 // removal.
 func (p Policy) settleEvict(o Observation) Policy {
 	if c, found := o.targetCluster(); found && p.Evicts != "" && p.EvictsID == 0 {
-		if some := c.called(p.Evicts); len(some) == 1 {
+		if some := c.membersCalled(p.Evicts); len(some) == 1 {
 			p.EvictsID = some[0].ID
 		}
 	}
@@ -94,17 +94,17 @@ func (p Policy) settleEvict(o Observation) Policy {
 // and none is dead.
 func (j joining) evict(some []Member) *Plan {
 	others := slices.DeleteFunc(slices.Clone(some), j.runsOnThisHost)
-	m, v := j.suspect(others)
+	m, v := j.removalCandidate(others)
 	switch v {
 	case dead:
 		return j.evictDead(m)
 	case undecided:
-		return watchingMember(j.c, m, "it would be removed")
+		return watchMember(j.c, m, "it would be removed")
 	case unknowable:
-		return noEvidence(j.c, m)
+		return waitForEvidence(j.c, m)
 	}
 	if i := slices.IndexFunc(others, j.mayHaveDied); i >= 0 {
-		return watchingMember(j.c, others[i], "other members name it as leader")
+		return watchMember(j.c, others[i], "other members name it as leader")
 	}
 	if j.p.Evicts == "" || len(some) == 0 {
 		return nil
@@ -114,18 +114,18 @@ func (j joining) evict(some []Member) *Plan {
 
 func (j joining) evictDead(m Member) *Plan {
 	if !j.c.safeToRemove(m) {
-		return j.c.atRisk(fmt.Sprintf("the removal of %s (%s)", m.short(), isDead(m)), "start the other members first")
+		return j.c.waitQuorumAtRisk(fmt.Sprintf("the removal of %s (%s)", m.shortName(), deadText(m)), "start the other members first")
 	}
 	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToEvict}); plan != nil {
 		return plan
 	}
-	return j.removal(m, EvictDead, isDead(m))
+	return j.removalStep(m, EvictDead, deadText(m))
 }
 
 // refuseEviction refuses to remove a member that is not dead.
 func (j joining) refuseEviction(m Member) *Plan {
 	if verdictOn(j.p, j.c, m) == starting {
-		return j.c.inFlightPlan()
+		return j.c.waitForLock()
 	}
 	life := "it " + signOfLife(m)
 	if m.Health.Reached == "" && j.runsOnThisHost(m) {
@@ -149,7 +149,7 @@ func (j joining) runsOnThisHost(m Member) bool {
 	return j.o.Disk.Running && j.o.Disk.MemberID == m.ID
 }
 
-func (j joining) evicted() *Plan {
+func (j joining) evictionDone() *Plan {
 	if j.p.EvictsDue {
 		return &Plan{Step: StepDone, Reason: EvictDone, Exit: ExitDone, Text: fmt.Sprintf("no member of cluster %s is due for eviction", j.c.ID)}
 	}

@@ -54,13 +54,13 @@ func (d Discovery) hasRegistrations() bool { return d.Kind != "" && !d.Listed() 
 // A configured address may belong to another cluster by now. It is therefore ignored if another configured address
 // leads to a different cluster without a quorum, or if a static list does not match the members.
 func (o Observation) mayJoin(c Cluster) bool {
-	isConfigured := c.Named && !o.namesOther(c) && o.matchesStaticList(c)
+	isConfigured := c.Named && !o.configuresOtherCluster(c) && o.matchesStaticList(c)
 	return o.Discovery.LeadsTo(c.ID) || isConfigured
 }
 
-// namesOther reports whether a configured address leads to a cluster other than c that
+// configuresOtherCluster reports whether a configured address leads to a cluster other than c that
 // has no quorum.
-func (o Observation) namesOther(c Cluster) bool {
+func (o Observation) configuresOtherCluster(c Cluster) bool {
 	return slices.ContainsFunc(o.Views, func(v View) bool {
 		_, quorate := o.cluster(v.ClusterID)
 		return v.Named && v.ClusterID != c.ID && !quorate
@@ -101,33 +101,33 @@ func (o Observation) isOurs(c Cluster, p Policy) bool {
 	switch {
 	case !o.mayJoin(c):
 		return false
-	case c.certain():
+	case c.isCertain():
 		return most || o.Discovery.LeadsTo(c.ID) || c.lists(p.PeerURLs)
 	}
 	return most && c.NamedAt > 1
 }
 
-// foreign handles clusters that are not this host's. It prevents the host from joining them, and from bootstrapping
-// a cluster while another one answers at the addresses of this token.
-func (o Observation) foreign(p Policy) *Plan {
+// handleForeignCluster handles clusters that are not this host's. It prevents the host from joining them, and from
+// bootstrapping a cluster while another one answers at the addresses of this token.
+func (o Observation) handleForeignCluster(p Policy) *Plan {
 	if len(o.Clusters) == 0 {
 		return nil
 	}
-	if plan := o.ownURLsTaken(p, nil); plan != nil {
+	if plan := o.checkOwnURLsFree(p, nil); plan != nil {
 		return plan
 	}
 	c := o.Clusters[0]
-	if o.Discovery.Kind == "" || o.namesOther(c) {
+	if o.Discovery.Kind == "" || o.configuresOtherCluster(c) {
 		return nil
 	}
 	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: this host does not join it", o.Discovery.Name(), c.ID, c.From),
 		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, o.Discovery.howToDisableBootstrap("with a list also ")))
 }
 
-// ownURLsTaken refuses if an etcd outside the cluster to join already uses a peer URL of this
+// checkOwnURLsFree refuses if an etcd outside the cluster to join already uses a peer URL of this
 // host. This host's etcd could not start there, and the members would connect to the
 // wrong server.
-func (o Observation) ownURLsTaken(p Policy, ours *Cluster) *Plan {
+func (o Observation) checkOwnURLsFree(p Policy, ours *Cluster) *Plan {
 	who, found := o.otherEtcdAt(p.PeerURLs, ours)
 	if !found {
 		return nil

@@ -12,18 +12,18 @@ const MaxDiscoverySize = 99
 
 // initialMembers holds the first `size` registrations of a discovery token. They are valid and free of conflicts.
 type initialMembers struct {
-	source string // as shown in messages
-	listed bool   // a static list instead of registrations
-	token  string
-	size   int
-	peers  []Peer
-	ids    []ID
+	source   string // as shown in messages
+	isStatic bool   // a static list instead of registrations
+	token    string
+	size     int
+	peers    []Peer
+	ids      []ID
 }
 
 // initialMembersOf validates the first `size` registrations, in the order of their creation. An invalid registration
 // still occupies its slot, so it makes the whole list invalid.
 func initialMembersOf(d Discovery) (initialMembers, error) {
-	f := initialMembers{source: d.Name(), listed: d.Listed(), token: d.Token, size: d.Size}
+	f := initialMembers{source: d.Name(), isStatic: d.Listed(), token: d.Token, size: d.Size}
 	if d.Invalid != "" {
 		return f, fmt.Errorf("%s: %s", f.source, d.Invalid)
 	}
@@ -60,7 +60,7 @@ func (f *initialMembers) append(e Entry) error {
 	return nil
 }
 
-func (f initialMembers) complete() bool { return f.size > 0 && len(f.peers) == f.size }
+func (f initialMembers) isComplete() bool { return f.size > 0 && len(f.peers) == f.size }
 
 func (f initialMembers) clusterID() ID { return FoundingID(f.ids) }
 
@@ -72,8 +72,8 @@ func (f initialMembers) names() string {
 	return strings.Join(names, ", ")
 }
 
-// servedBy reports whether a view lists exactly these initial members.
-func (f initialMembers) servedBy(v View) bool {
+// isServedBy reports whether a view lists exactly these initial members.
+func (f initialMembers) isServedBy(v View) bool {
 	ids := make([]ID, len(v.Members))
 	for i, m := range v.Members {
 		ids[i] = m.ID
@@ -91,22 +91,22 @@ func (f initialMembers) has(e Entry) bool {
 	return false
 }
 
-func (f initialMembers) are() string {
-	if f.listed {
+func (f initialMembers) pluralVerb() string {
+	if f.isStatic {
 		return "are listed"
 	}
 	return "registered"
 }
 
-func (f initialMembers) is() string {
-	if f.listed {
+func (f initialMembers) singularVerb() string {
+	if f.isStatic {
 		return "is listed"
 	}
 	return "is registered"
 }
 
-// conflict returns an error if another host uses this host's name or one of its URLs.
-func (f initialMembers) conflict(mine Entry) error {
+// checkConflict returns an error if another host uses this host's name or one of its URLs.
+func (f initialMembers) checkConflict(mine Entry) error {
 	me, err := mine.Peer()
 	if err != nil {
 		return err
@@ -114,23 +114,23 @@ func (f initialMembers) conflict(mine Entry) error {
 	for _, p := range f.peers {
 		collides := p.Name == me.Name || overlap(p.URLs, me.URLs)
 		if collides && Registration(p.Name, p.URLs, f.token) != mine {
-			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", f.source, p.Name, p.URLs, f.is(), me.Name, me.URLs)
+			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", f.source, p.Name, p.URLs, f.singularVerb(), me.Name, me.URLs)
 		}
 	}
 	return nil
 }
 
-// role describes this host's role among the initial members, for messages.
-func (f initialMembers) role() string {
+// roleText describes this host's role among the initial members, for messages.
+func (f initialMembers) roleText() string {
 	if f.size == 1 {
 		return "this host is the only initial member"
 	}
 	return fmt.Sprintf("this host is one of %d initial members (%s)", f.size, f.names())
 }
 
-func (f initialMembers) recording(mine Entry) *Plan {
+func (f initialMembers) recordStep(mine Entry) *Plan {
 	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &mine,
-		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.role())}
+		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.roleText())}
 }
 
 // Peer parses a registration as etcd does: name=url[,name=url], with one name.
@@ -168,9 +168,9 @@ func (d Discovery) entry(key string) (Entry, bool) {
 	return d.Entries[i], true
 }
 
-// announcement returns the registration that a host writes after it has joined, so that later hosts find the
+// registrationAfterJoin returns the registration that a host writes after it has joined, so that later hosts find the
 // cluster when the initial members are gone. It never takes the slot of an initial member.
-func announcement(p Policy, o Observation) *Entry {
+func registrationAfterJoin(p Policy, o Observation) *Entry {
 	d := o.Discovery
 	mine := Registration(p.Name, p.PeerURLs, d.Token)
 	if _, known := d.entry(mine.Key); known || d.Kind == "" || d.Listed() || d.Error != "" || d.Missing || len(d.Entries) < d.Size {

@@ -11,17 +11,17 @@ func (v Version) hasLearners() bool { return v.atLeast(firstWithLearners) }
 // hasLearners checks the versions of the servers if the cluster has not agreed on a
 // version yet.
 func (c Cluster) hasLearners() bool {
-	if c.decided() {
+	if c.hasAgreedVersion() {
 		return c.Version.hasLearners()
 	}
 	return c.everyServer(Version.hasLearners)
 }
 
-// asLearner reports whether this host joins as a learner. It returns a plan if this
+// chooseRole reports whether this host joins as a learner. It returns a plan if this
 // host must wait, or cannot join in the required role.
-func (j joining) asLearner() (learner bool, refused *Plan) {
-	second := j.c.voters() == 1
-	_, _, spoiled := j.spoilsPromotion()
+func (j joining) chooseRole() (learner bool, refused *Plan) {
+	second := j.c.voterCount() == 1
+	_, _, spoiled := j.promotionDefect()
 	suitsAuto := j.p.Promotes && !spoiled
 	isPreferred := suitsAuto || second
 	isAutomatic := j.p.Learner != LearnerNever && isPreferred
@@ -29,8 +29,8 @@ func (j joining) asLearner() (learner bool, refused *Plan) {
 	needsVersion := second || wanted
 	switch {
 	case wanted && j.c.hasLearners():
-		return true, j.oneLearner()
-	case needsVersion && !j.c.Version.Known() && j.c.servers() == "":
+		return true, j.checkNoOtherLearner()
+	case needsVersion && !j.c.Version.Known() && j.c.serverVersionsText() == "":
 		return false, wait(VersionUndecided, fmt.Sprintf("the version of cluster %s is unknown: this host cannot tell whether it supports learners", j.c.ID),
 			"let this host reach /version on the client or peer URLs of the members")
 	case second:
@@ -43,18 +43,18 @@ func (j joining) asLearner() (learner bool, refused *Plan) {
 	return false, nil
 }
 
-// oneLearner waits while the cluster has another learner. etcd permits only one learner at a time: always up to
+// checkNoOtherLearner waits while the cluster has another learner. etcd permits only one learner at a time: always up to
 // 3.5, and by default in later versions.
-func (j joining) oneLearner() *Plan {
+func (j joining) checkNoOtherLearner() *Plan {
 	for _, m := range j.c.Members {
 		if !m.Learner {
 			continue
 		}
-		if plan := j.removeIfDead([]Member{m}, LearnerDead); plan != nil && j.p.removes() {
+		if plan := j.removeIfDead([]Member{m}, LearnerDead); plan != nil && j.p.mayRemoveMembers() {
 			return plan
 		}
-		if j.c.inFlight(j.p) {
-			return j.c.inFlightPlan()
+		if j.c.isLockedByOther(j.p) {
+			return j.c.waitForLock()
 		}
 		return wait(LearnerInFlight, fmt.Sprintf("learner %s has not caught up yet, and etcd permits one learner at a time", describe(m)), j.learnerHint(m))
 	}
@@ -65,37 +65,37 @@ func (j joining) oneLearner() *Plan {
 func (j joining) learnerHint(m Member) string {
 	switch v := verdictOn(j.p, j.c, m); {
 	case v == dead:
-		return fmt.Sprintf("the learner is dead (%s); run: elastic-etcd evict %s", evidence(j.c, m), m.ID)
+		return fmt.Sprintf("the learner is dead (%s); run: elastic-etcd evict %s", evidenceText(j.c, m), m.ID)
 	case !m.Started():
 		return "start the etcd of that learner, or remove the learner: elastic-etcd leave on its host"
 	}
 	return "check the etcd log of that learner"
 }
 
-// promoteAbandoned promotes a learner that has caught up but is not promoted by its own host, for example because the
-// run there was interrupted. If the learner was added to replace a dead voter, that voter is removed first.
-func (j joining) promoteAbandoned() *Plan {
+// promoteAbandonedLearner promotes a learner that has caught up but is not promoted by its own host, for example
+// because the run there was interrupted. If the learner was added to replace a dead voter, that voter is removed first.
+func (j joining) promoteAbandonedLearner() *Plan {
 	for _, m := range j.c.Members {
-		if !m.Learner || !m.Started() || j.c.ProgressUnknown != "" || !m.Health.Following || j.c.inFlight(j.p) {
+		if !m.Learner || !m.Started() || j.c.ProgressUnknown != "" || !m.Health.Following || j.c.isLockedByOther(j.p) {
 			continue
 		}
-		if j.size() > 0 && j.c.voters() >= j.size() {
-			return j.replaceFor(m)
+		if j.size() > 0 && j.c.voterCount() >= j.size() {
+			return j.removeVoterReplacedBy(m)
 		}
 		if !j.c.safeToPromote() {
 			continue
 		}
-		if plan := first(j.admitted, j.noAlarm, func() *Plan { return j.ensureLock(0) }); plan != nil {
+		if plan := first(j.checkPermission, j.checkAlarms, func() *Plan { return j.ensureLock(0) }); plan != nil {
 			return plan
 		}
-		return j.promotion(m, LearnerLeft, fmt.Sprintf("learner %s has caught up, but its host does not promote it", describe(m)))
+		return j.promotionStep(m, LearnerLeft, fmt.Sprintf("learner %s has caught up, but its host does not promote it", describe(m)))
 	}
 	return nil
 }
 
-// catchingUp returns a learner that is catching up and can become a voter. In that case the cluster is full, but
+// catchingUpLearner returns a learner that is catching up and can become a voter. In that case the cluster is full, but
 // its membership will change soon.
-func (j joining) catchingUp() (Member, bool) {
+func (j joining) catchingUpLearner() (Member, bool) {
 	for _, m := range j.c.Members {
 		h := m.Health
 		if m.Learner && m.Started() && j.c.ProgressUnknown == "" && presumedAlive(verdictOn(j.p, j.c, m)) && !h.Following && h.Stalled < j.p.DeadAfter && j.hasVoterSlot() {
@@ -107,8 +107,8 @@ func (j joining) catchingUp() (Member, bool) {
 
 // hasVoterSlot reports whether the cluster has a slot for another voter, if necessary after the removal of a dead one.
 func (j joining) hasVoterSlot() bool {
-	voters := j.c.voters()
-	if m, found := j.deadVoter(); found && j.p.removes() && j.c.safeToRemove(m) {
+	voters := j.c.voterCount()
+	if m, found := j.deadVoter(); found && j.p.mayRemoveMembers() && j.c.safeToRemove(m) {
 		voters--
 	}
 	return voters < j.size()
@@ -118,59 +118,59 @@ func (j joining) deadVoter() (Member, bool) {
 	return j.firstToRemove(j.c.onlyVoters(), dead)
 }
 
-// replaceFor removes the dead voter that a learner replaces.
-func (j joining) replaceFor(learner Member) *Plan {
+// removeVoterReplacedBy removes the dead voter that a learner replaces.
+func (j joining) removeVoterReplacedBy(learner Member) *Plan {
 	m, found := j.deadVoter()
-	if !found || !j.p.removes() || !j.c.safeToRemove(m) {
+	if !found || !j.p.mayRemoveMembers() || !j.c.safeToRemove(m) {
 		return nil
 	}
-	if plan := first(j.admitted, j.noAlarm, func() *Plan { return j.ensureLock(0) }); plan != nil {
+	if plan := first(j.checkPermission, j.checkAlarms, func() *Plan { return j.ensureLock(0) }); plan != nil {
 		return plan
 	}
-	return j.removal(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and learner %s has caught up to replace it, but its host does not promote it", describe(m), describe(learner)))
+	return j.removalStep(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and learner %s has caught up to replace it, but its host does not promote it", describe(m), describe(learner)))
 }
 
 // safeToPromote reports whether one more voter leaves the quorum safe. The learner has
 // caught up, so it counts as healthy.
-func (c Cluster) safeToPromote() bool { return keepsQuorum(c.healthy()+1, c.voters()+1) }
+func (c Cluster) safeToPromote() bool { return keepsQuorum(c.healthyCount()+1, c.voterCount()+1) }
 
-func (j joining) promotion(m Member, r Reason, why string) *Plan {
+func (j joining) promotionStep(m Member, r Reason, why string) *Plan {
 	text := why + ": promoting it to a voter"
-	if caution := j.caution(); caution != "" {
+	if caution := j.promotionDefectText(); caution != "" {
 		text += "; " + caution
 	}
 	return &Plan{Step: StepPromote, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Member: &m, Text: text}
 }
 
-// addBeside adds this host as a learner while the dead member is still listed, so that nothing is lost if that member
-// turns out to be alive after all. etcd must permit such an add, and the dead member must refuse connections, because a
-// joining etcd would otherwise wait a long time for its answer.
-func (j joining) addBeside() *Plan {
+// addBesideDeadVoter adds this host as a learner while the dead member is still listed, so that nothing is lost if that
+// member turns out to be alive after all. etcd must permit such an add, and the dead member must refuse connections,
+// because a joining etcd would otherwise wait a long time for its answer.
+func (j joining) addBesideDeadVoter() *Plan {
 	m, found := j.firstToRemove(j.c.Members, dead)
-	gone := found && !m.Learner && m.Started() && m.Health.failsFast() && !j.beyondReach(m)
-	if !gone || !j.c.safeToRemove(m) || !j.c.safeToAdd() || len(j.c.Members) != j.size() || !j.admitsBeside() {
+	gone := found && !m.Learner && m.Started() && m.Health.failsFast() && !j.hasUndialableAddress(m)
+	if !gone || !j.c.safeToRemove(m) || !j.c.safeToAdd() || len(j.c.Members) != j.size() || !j.etcdAdmitsWhileVoterDown() {
 		return nil
 	}
-	if plan := j.clearToJoin(); plan != nil {
+	if plan := j.checkBeforeJoin(); plan != nil {
 		return plan
 	}
-	if learner, refused := j.asLearner(); refused != nil || !learner {
+	if learner, refused := j.chooseRole(); refused != nil || !learner {
 		return refused
 	}
 	if plan := j.ensureLock(m.ID); plan != nil {
 		return plan
 	}
-	return j.addition(true, RoomToReplace, fmt.Sprintf("member %s is dead, and will be removed when this host has caught up (%s)", describe(m), evidence(j.c, m)))
+	return j.additionStep(true, RoomToReplace, fmt.Sprintf("member %s is dead, and will be removed when this host has caught up (%s)", describe(m), evidenceText(j.c, m)))
 }
 
-// admitsBeside predicts etcd's check of an add while a voter is down: a quorum of the
+// etcdAdmitsWhileVoterDown predicts etcd's check of an add while a voter is down: a quorum of the
 // resulting voters must be connected.
-func (j joining) admitsBeside() bool {
+func (j joining) etcdAdmitsWhileVoterDown() bool {
 	for _, m := range j.c.Members {
 		if m.Health.Reached != "" && !m.AddsWhileDown {
 			return false
 		}
 	}
-	voters := j.c.voters()
-	return j.c.healthy() >= quorum(voters+1) && voters > 3
+	voters := j.c.voterCount()
+	return j.c.healthyCount() >= quorum(voters+1) && voters > 3
 }

@@ -13,49 +13,49 @@ func DecideLeave(p Policy, o Observation) Plan {
 }
 
 func decideLeave(p Policy, o Observation) *Plan {
-	j, m, plan := o.leaver(p)
+	j, m, plan := o.leavingMember(p)
 	if plan != nil {
 		return plan
 	}
 	p, c := j.p, j.c
 	switch {
-	case !m.Learner && c.voters() == 1:
+	case !m.Learner && c.voterCount() == 1:
 		return refuse(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s", describe(m), c.ID),
 			"to shut down the cluster, stop etcd and keep or archive its data directory")
 	case c.Denied != nil:
-		return j.admitted()
-	case !m.Learner && c.dependsOn(m, c.voters()-1):
-		return wait(QuorumAtRisk, "this host must not leave: "+c.whyDependent(m), OpenPortsHint)
+		return j.checkPermission()
+	case !m.Learner && c.needsForQuorum(m, c.voterCount()-1):
+		return wait(QuorumAtRisk, "this host must not leave: "+c.whyNeededForQuorum(m), OpenPortsHint)
 	case !c.safeToLeave(m):
-		return c.atRisk("the removal of this host", "start the other members first")
+		return c.waitQuorumAtRisk("the removal of this host", "start the other members first")
 	}
 	if plan := cmp.Or(c.awaitRestartLock(m), c.ensureLock(p, Intent{Purpose: ToLeave})); plan != nil {
 		return plan
 	}
-	return cmp.Or(c.handOver(m), j.snapshotFirst(m), c.ownRemoval(p, m))
+	return cmp.Or(c.handOver(m), j.snapshotFirst(m), c.ownRemovalStep(p, m))
 }
 
-// leaver returns this host's member with its cluster, and the policy with the identity of that member.
+// leavingMember returns this host's member with its cluster, and the policy with the identity of that member.
 // If there is no member that certainly belongs to this host, it returns a plan instead.
-func (o Observation) leaver(p Policy) (joining, Member, *Plan) {
+func (o Observation) leavingMember(p Policy) (joining, Member, *Plan) {
 	c, found := o.targetCluster()
 	if !found {
 		return joining{}, Member{}, whyNot(p, o)
 	}
-	m, listed := o.self(p, c)
+	m, listed := o.ownMember(p, c)
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
 		return joining{}, m, wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
-		return joining{}, m, left(p, c)
+		return joining{}, m, finishLeave(p, c)
 	}
-	return joining{p.as(m), o, c}, m, o.unclearLeaver(p, c, m)
+	return joining{p.withIdentityOf(m), o, c}, m, o.checkLeaverIdentity(p, c, m)
 }
 
-// unclearLeaver returns a refusal or a wait if the member m may belong to another host, and nil otherwise.
-func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
+// checkLeaverIdentity returns a refusal or a wait if the member m may belong to another host, and nil otherwise.
+func (o Observation) checkLeaverIdentity(given Policy, c Cluster, m Member) *Plan {
 	isAlive := m.Health.Reached != "" || c.participates(m)
-	p, copied := given.as(m), CopiedData(given, o)
+	p, copied := given.withIdentityOf(m), CopiedData(given, o)
 	switch {
 	case copied != nil:
 		return refuse(LeaveUnclear, copied.Text, advise("to remove that member, run elastic-etcd leave on its host; %s", copied.advice()))
@@ -77,14 +77,14 @@ func (o Observation) unclearLeaver(given Policy, c Cluster, m Member) *Plan {
 
 // handOver returns the step that transfers the leadership away from this host's member m, or nil.
 func (c Cluster) handOver(m Member) *Plan {
-	if next, found := c.successor(m); c.Leader == m.ID && found && c.canTransferLeadership() {
+	if next, found := c.nextLeader(m); c.Leader == m.ID && found && c.canTransferLeadership() {
 		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
 			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 	}
 	return nil
 }
 
-func (c Cluster) ownRemoval(p Policy, m Member) *Plan {
+func (c Cluster) ownRemovalStep(p Policy, m Member) *Plan {
 	return &Plan{Step: StepRemove, Reason: LeaveMember, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m,
 		Text: fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(m), c.ID, c.warningWithout(m))}
 }
@@ -94,8 +94,8 @@ func (c Cluster) ownRemoval(p Policy, m Member) *Plan {
 func (p Policy) SettleLeave(o Observation) Policy {
 	p = p.Settle(o)
 	if c, found := o.targetCluster(); found {
-		if m, listed := o.self(p, c); listed {
-			return p.as(m)
+		if m, listed := o.ownMember(p, c); listed {
+			return p.withIdentityOf(m)
 		}
 	}
 	return p
@@ -114,8 +114,8 @@ func (o Observation) targetCluster() (Cluster, bool) {
 	return *c, true
 }
 
-// self returns this host's member, identified by its data or else by its peer URLs.
-func (o Observation) self(p Policy, c Cluster) (Member, bool) {
+// ownMember returns this host's member, identified by its data or else by its peer URLs.
+func (o Observation) ownMember(p Policy, c Cluster) (Member, bool) {
 	if o.Disk.State == DiskData {
 		return c.member(o.Disk.MemberID)
 	}
@@ -156,21 +156,21 @@ func (o Observation) mayRunCopy(p Policy, c Cluster, m Member) bool {
 // answer of the other voter may be forged, because no real voter might remain. That holds whether or not this host's
 // own member answers.
 func (c Cluster) safeToLeave(own Member) bool {
-	leavesOneUnverified := !own.Learner && c.voters() == 2 && c.mayBeForged()
+	leavesOneUnverified := !own.Learner && c.voterCount() == 2 && c.mayBeForged()
 	return c.safeToRemove(own) && !leavesOneUnverified
 }
 
-func left(p Policy, c Cluster) *Plan {
-	if plan := c.shrunk(p); plan != nil {
+func finishLeave(p Policy, c Cluster) *Plan {
+	if plan := c.cleanUpAfterRemoval(p); plan != nil {
 		return plan
 	}
 	return &Plan{Step: StepDone, Reason: LeaveDone, Exit: ExitDone,
 		Text: fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", c.ID)}
 }
 
-// shrunk returns the cleanup step after the removals, or nil. The operator is shrinking the cluster, so no join
-// record may remain that would let another host fill the slot.
-func (c Cluster) shrunk(p Policy) *Plan {
+// cleanUpAfterRemoval returns the cleanup step after the removals, or nil. The operator is shrinking the cluster, so no
+// join record may remain that would let another host fill the slot.
+func (c Cluster) cleanUpAfterRemoval(p Policy) *Plan {
 	i := c.ownLock(p)
 	switch {
 	case i == nil:
@@ -178,7 +178,7 @@ func (c Cluster) shrunk(p Policy) *Plan {
 	case c.PendingJoin != nil:
 		return c.joinRecordDeletion(c.PendingJoin)
 	}
-	return c.release(*i)
+	return c.releaseStep(*i)
 }
 
 // firstWithLeaderTransfer is the first version that can transfer the leadership.
@@ -187,15 +187,15 @@ var firstWithLeaderTransfer = Version{3, 3}
 // canTransferLeadership reports whether the cluster can transfer the leadership. It checks the versions of the
 // servers if the cluster has not agreed on a version.
 func (c Cluster) canTransferLeadership() bool {
-	if c.decided() {
+	if c.hasAgreedVersion() {
 		return c.API != "v2" && c.Version.atLeast(firstWithLeaderTransfer)
 	}
 	return c.everyServer(func(v Version) bool { return v.atLeast(firstWithLeaderTransfer) })
 }
 
-// successor returns the healthy voter that should become the leader: the one that reaches the most voters and,
+// nextLeader returns the healthy voter that should become the leader: the one that reaches the most voters and,
 // among equals, the one with the most complete log.
-func (c Cluster) successor(leaver Member) (Member, bool) {
+func (c Cluster) nextLeader(leaver Member) (Member, bool) {
 	able := c.healthyVoters(leaver.ID)
 	if len(able) == 0 {
 		return Member{}, false

@@ -20,11 +20,11 @@ func TestSuccessor(t *testing.T) {
 	learner.Health.Match = 1000
 	c := cluster("healthy healthy healthy stalled", alsoMember(learner))
 	c.Members[0].Health.Match, c.Members[2].Health.Match, c.Members[3].Health.Match = 500, 101, 600
-	if next, found := c.successor(c.Members[0]); !found || next.ID != founderID(3) {
+	if next, found := c.nextLeader(c.Members[0]); !found || next.ID != founderID(3) {
 		t.Errorf("%v, %+v", found, next)
 	}
 	alone := cluster("healthy", alsoMember(learner))
-	if next, found := alone.successor(alone.Members[0]); found {
+	if next, found := alone.nextLeader(alone.Members[0]); found {
 		t.Errorf("%+v is to lead", next)
 	}
 }

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// maxGap is the longest gap between two observations over which durations keep accumulating. During a longer gap, a
-// member may have answered unnoticed.
-const maxGap = 15 * time.Second
+// maxObservationGap is the longest gap between two observations over which durations keep accumulating. During a longer
+// gap, a member may have answered unnoticed.
+const maxObservationGap = 15 * time.Second
 
 // Ledger turns a series of observations into durations: how long each member has been unreachable, and how long it
 // has made no progress. The zero value is ready for use. A Ledger serves one Run and one cluster at a time.
 type Ledger struct {
 	last       time.Time
 	reportedBy progressSource
-	tracks     map[ID]memberTimers
+	timers     map[ID]memberTimers
 }
 
 // progressSource identifies who reports the replication progress. A new leader or term restarts the measurement.
@@ -24,12 +24,12 @@ type progressSource struct {
 }
 
 type memberTimers struct {
-	silentSince  time.Time // zero if the member is not unreachable
-	stalledSince time.Time // zero if its progress is unknown
-	absentSince  time.Time // for an entry that has not started
-	livedAt      time.Time // the last sign of life
-	match        uint64
-	followed     bool // it was caught up at the last observation, and may have been until the next one
+	unreachableSince time.Time // zero if the member is not unreachable
+	stalledSince     time.Time // zero if its progress is unknown
+	unstartedSince   time.Time // for an entry that has not started
+	lastSignOfLife   time.Time // the last sign of life
+	match            uint64
+	wasCaughtUp      bool // it was caught up at the last observation, and may have been until the next one
 }
 
 // Times says when the facts of an observation were learned. A missing time means Now.
@@ -41,7 +41,7 @@ type Times struct {
 	Aged    time.Time        // when the ages of the down-since records were read
 }
 
-func (at Times) read() time.Time {
+func (at Times) progressReadAt() time.Time {
 	if at.Read.IsZero() {
 		return at.Now
 	}
@@ -62,76 +62,76 @@ func timeOf(times map[ID]time.Time, id ID, missing time.Time) time.Time {
 func (l *Ledger) Note(at Times, c *Cluster) {
 	now := at.Now
 	src := progressSource{c.ID, c.Leader, c.Term}
-	if src.cluster != l.reportedBy.cluster || now.Sub(l.last) > maxGap {
-		l.tracks = nil
+	if src.cluster != l.reportedBy.cluster || now.Sub(l.last) > maxObservationGap {
+		l.timers = nil
 	}
-	counts := c.ProgressUnknown == "" && src == l.reportedBy && l.quorumMoved(*c)
+	counts := c.ProgressUnknown == "" && src == l.reportedBy && l.quorumAdvanced(*c)
 	next := make(map[ID]memberTimers, len(c.Members))
 	for i := range c.Members {
 		m := &c.Members[i]
-		t, known := l.tracks[m.ID]
+		t, known := l.timers[m.ID]
 		// For a member that is being started, the time as unreachable begins when its host releases the membership
 		// lock.
-		t = t.advance(at, *m, known && counts, !m.Started() && c.Intent.live() && sameURLs(c.Intent.PeerURLs, m.PeerURLs))
+		t = t.advance(at, *m, known && counts, !m.Started() && c.Intent.isInForce() && sameURLs(c.Intent.PeerURLs, m.PeerURLs))
 		next[m.ID] = t
-		m.Health.Silent, m.Health.Stalled, m.Health.Unstarted = since(now, t.silentSince), 0, since(now, t.absentSince)
-		if t.stalledSince.Equal(l.tracks[m.ID].stalledSince) { // it takes at least two observations to show that a log does not advance
-			m.Health.Stalled = since(at.read(), t.stalledSince)
+		m.Health.Silent, m.Health.Stalled, m.Health.Unstarted = since(now, t.unreachableSince), 0, since(now, t.unstartedSince)
+		if t.stalledSince.Equal(l.timers[m.ID].stalledSince) { // it takes at least two observations to show that a log does not advance
+			m.Health.Stalled = since(at.progressReadAt(), t.stalledSince)
 		}
-		m.Health.Recorded = t.recorded(at, c, m.ID)
+		m.Health.Recorded = t.downRecordAge(at, c, m.ID)
 	}
-	l.last, l.reportedBy, l.tracks = now, src, next
+	l.last, l.reportedBy, l.timers = now, src, next
 }
 
 func (t memberTimers) advance(at Times, m Member, counts, starting bool) memberTimers {
 	now := at.Now
 	switch {
 	case starting:
-		t.silentSince = now
+		t.unreachableSince = now
 	case m.Health.Reached != "" || m.Health.Unclear != "":
-		t.silentSince = time.Time{}
-	case t.silentSince.IsZero():
-		t.silentSince = timeOf(at.Asked, m.ID, now)
+		t.unreachableSince = time.Time{}
+	case t.unreachableSince.IsZero():
+		t.unreachableSince = timeOf(at.Asked, m.ID, now)
 	}
 	switch {
 	case m.Health.Following || m.Health.Receiving:
-		t.stalledSince = at.read()
-	case !counts || t.followed || t.match != m.Health.Match:
-		t.stalledSince = timeOf(at.Matched, m.ID, at.read())
+		t.stalledSince = at.progressReadAt()
+	case !counts || t.wasCaughtUp || t.match != m.Health.Match:
+		t.stalledSince = timeOf(at.Matched, m.ID, at.progressReadAt())
 	}
 	h := m.Health
-	if m.Started() || h.Reached != "" || h.Unclear != "" || h.Receiving || t.match != h.Match || t.absentSince.IsZero() {
-		t.absentSince = now
+	if m.Started() || h.Reached != "" || h.Unclear != "" || h.Receiving || t.match != h.Match || t.unstartedSince.IsZero() {
+		t.unstartedSince = now
 	}
 	if h.showsLife() {
-		t.livedAt = now
+		t.lastSignOfLife = now
 	}
-	t.match, t.followed = h.Match, h.Following || h.Receiving
+	t.match, t.wasCaughtUp = h.Match, h.Following || h.Receiving
 	return t
 }
 
-// recorded returns the age of a member's down-since record at the time when the leader last reported the match index.
-// It returns zero if this run has seen a sign of life since the record was written. Such a record is obsolete, but may
-// still exist, because this host may lack the permission to delete it.
-func (t memberTimers) recorded(at Times, c *Cluster, id ID) Duration {
+// downRecordAge returns the age of a member's down-since record at the time when the leader last reported the match
+// index. It returns zero if this run has seen a sign of life since the record was written. Such a record is obsolete,
+// but may still exist, because this host may lack the permission to delete it.
+func (t memberTimers) downRecordAge(at Times, c *Cluster, id ID) Duration {
 	f, found := c.downRecordOf(id)
 	start := cmp.Or(at.Aged, at.Now).Add(-time.Duration(f.Age))
-	if !found || start.Before(t.livedAt) {
+	if !found || start.Before(t.lastSignOfLife) {
 		return 0
 	}
-	return max(since(at.read(), start), 0)
+	return max(since(at.progressReadAt(), start), 0)
 }
 
-// quorumMoved reports whether the logs of a quorum of voters have grown since the last
+// quorumAdvanced reports whether the logs of a quorum of voters have grown since the last
 // observation.
-func (l *Ledger) quorumMoved(c Cluster) bool {
+func (l *Ledger) quorumAdvanced(c Cluster) bool {
 	moved := 0
 	for _, m := range c.Members {
-		if t, known := l.tracks[m.ID]; known && !m.Learner && m.Health.Match > t.match {
+		if t, known := l.timers[m.ID]; known && !m.Learner && m.Health.Match > t.match {
 			moved++
 		}
 	}
-	return moved >= quorum(c.voters())
+	return moved >= quorum(c.voterCount())
 }
 
 func since(now, start time.Time) Duration {

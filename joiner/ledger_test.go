@@ -62,7 +62,7 @@ func TestLedgerStartsAnewAfterAGap(t *testing.T) {
 	var l Ledger
 	watchOver(&l, []Cluster{moment(10, 5, ""), moment(11, 5, "")})
 	late := moment(12, 5, "")
-	l.Note(Times{Now: time.Unix(2, 0).Add(maxGap)}, &late)
+	l.Note(Times{Now: time.Unix(2, 0).Add(maxObservationGap)}, &late)
 	if h := late.Members[2].Health; h.Silent != 0 || h.Stalled != 0 {
 		t.Errorf("after a gap: silent %s, stalled %s; want 0, 0", h.Silent, h.Stalled)
 	}

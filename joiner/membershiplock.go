@@ -101,14 +101,14 @@ const IntentKey = "_elastic-etcd/intent"
 // IntentTime is the TTL of the membership lock. It is long enough for etcd to start after elastic-etcd has exited.
 const IntentTime = 2 * time.Minute
 
-// live reports whether the lock is in force. A lock that could not be read is assumed to be in force.
-func (i *Intent) live() bool { return i != nil && i.mayHaveTimeLeft() }
+// isInForce reports whether the lock is in force. A lock that could not be read is assumed to be in force.
+func (i *Intent) isInForce() bool { return i != nil && i.mayHaveTimeLeft() }
 
 func (i *Intent) mayHaveTimeLeft() bool { return i.Left > 0 || i.Unclear != "" }
 
 // Age returns how long the host has held the lock, or zero if that is unknown.
 func (i *Intent) Age(now time.Time) time.Duration {
-	if !i.live() || i.Since.IsZero() {
+	if !i.isInForce() || i.Since.IsZero() {
 		return 0
 	}
 	return max(now.Sub(i.Since), 0)
@@ -118,14 +118,14 @@ func (i *Intent) Age(now time.Time) time.Duration {
 // hosts indefinitely.
 func OurLease(granted time.Duration) bool { return granted <= 2*IntentTime }
 
-// heldBy reports whether the lock belongs to this host. The name distinguishes two hosts that were configured with the
+// isHeldBy reports whether the lock belongs to this host. The name distinguishes two hosts that were configured with the
 // same peer URLs by mistake.
-func (i *Intent) heldBy(p Policy) bool {
-	return i.live() && i.Unclear == "" && sameURLs(i.PeerURLs, p.ownerURLs()) && i.Name == p.ownerName() && i.Run == p.ownerRun()
+func (i *Intent) isHeldBy(p Policy) bool {
+	return i.isInForce() && i.Unclear == "" && sameURLs(i.PeerURLs, p.ownerURLs()) && i.Name == p.ownerName() && i.Run == p.ownerRun()
 }
 
-// done reports whether the purpose of the lock is fulfilled, so that another host may take the lock over.
-func (i *Intent) done(c Cluster) bool {
+// isFulfilled reports whether the purpose of the lock is fulfilled, so that another host may take the lock over.
+func (i *Intent) isFulfilled(c Cluster) bool {
 	if i.Unclear == "" && i.Purpose == ToStop {
 		return c.restartedAfter(i)
 	}
@@ -147,21 +147,21 @@ func (i *Intent) done(c Cluster) bool {
 	return false
 }
 
-// inFlight reports whether another host holds the lock and still needs it.
-func (c Cluster) inFlight(p Policy) bool {
-	return c.Intent.live() && !c.Intent.heldBy(p) && !c.Intent.done(c) && !c.stuck(p)
+// isLockedByOther reports whether another host holds the lock and still needs it.
+func (c Cluster) isLockedByOther(p Policy) bool {
+	return c.Intent.isInForce() && !c.Intent.isHeldBy(p) && !c.Intent.isFulfilled(c) && !c.isLockStuck(p)
 }
 
 // InFlight reports whether any host holds the membership lock for a purpose that is not fulfilled yet.
-func (c Cluster) InFlight() bool { return c.inFlight(Policy{}) }
+func (c Cluster) InFlight() bool { return c.isLockedByOther(Policy{}) }
 
 // ChangeTime is longer than any single change takes. If the lock has not been renewed for that long, no change is
 // in progress.
 const ChangeTime = 20 * time.Second
 
-// stuck reports whether the lock belongs to a host whose etcd never starts, and which renews the lock with every
+// isLockStuck reports whether the lock belongs to a host whose etcd never starts, and which renews the lock with every
 // attempt. Another host may take it over while no change is in progress.
-func (c Cluster) stuck(p Policy) bool {
+func (c Cluster) isLockStuck(p Policy) bool {
 	i := c.Intent
 	if i.Unclear != "" || i.Purpose != ToJoin || i.Left > Duration(IntentTime-ChangeTime) {
 		return false
@@ -174,9 +174,9 @@ func (m Member) neverStarts(p Policy) bool {
 	return !m.Started() && m.Health.Unstarted >= Duration(IntentTime)+p.DeadAfter
 }
 
-// joins reports whether another host is starting this member.
-func (c Cluster) joins(m Member, p Policy) bool {
-	return c.inFlight(p) && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
+// isBeingStarted reports whether another host is starting this member.
+func (c Cluster) isBeingStarted(m Member, p Policy) bool {
+	return c.isLockedByOther(p) && sameURLs(c.Intent.PeerURLs, m.PeerURLs)
 }
 
 // renewBelow is the remaining TTL below which the lock is renewed.
@@ -185,35 +185,35 @@ const renewBelow = Duration(IntentTime / 2)
 // ensureLock returns the step that takes or renews the membership lock, or a wait if another host holds it. It
 // returns nil if this host already holds the lock, or if the cluster cannot store one.
 func (c Cluster) ensureLock(p Policy, want Intent) *Plan {
-	want.Name, want.PeerURLs, want.Former = p.ownerName(), p.ownerURLs(), c.former(p, want.Purpose)
-	if want.Purpose == ToJoin && !c.waitsFor(p) {
+	want.Name, want.PeerURLs, want.Former = p.ownerName(), p.ownerURLs(), c.formerMemberID(p, want.Purpose)
+	if want.Purpose == ToJoin && !c.hasUnstartedEntryOf(p) {
 		want.Of = c.membersBeforeJoin() // kept as PendingJoin
 	}
 	switch i := c.Intent; {
 	case c.rejectsLogin():
-		return c.denial(p, "log in")
-	case c.inFlight(p): // even if this host cannot take the lock itself
-		return c.inFlightPlan()
+		return c.explainDenialTo(p, "log in")
+	case c.isLockedByOther(p): // even if this host cannot take the lock itself
+		return c.waitForLock()
 	case c.NoIntent != "":
 		return nil
-	case !i.heldBy(p), !i.covers(want.Purpose), want.Of != nil && !c.hasPendingJoin(p):
+	case !i.isHeldBy(p), !i.covers(want.Purpose), want.Of != nil && !c.hasPendingJoin(p):
 		// A join needs its join record as well, so take the lock again if the record is missing.
 		if i != nil {
 			want.Revision = i.Revision
 		}
-		return c.claim(IntentClaim, want, fmt.Sprintf("taking the %s in cluster %s: %s", want.Purpose.lockName(), c.ID, want.Purpose.description()))
+		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the %s in cluster %s: %s", want.Purpose.lockName(), c.ID, want.Purpose.description()))
 	case want.Replaces != 0 && i.Replaces != want.Replaces:
 		want.Revision = i.Revision
-		return c.claim(IntentClaim, want, fmt.Sprintf("taking the membership lock in cluster %s: this host replaces member %s", c.ID, want.Replaces))
+		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the membership lock in cluster %s: this host replaces member %s", c.ID, want.Replaces))
 	case i.Left < renewBelow:
-		return c.renewal(*i)
+		return c.renewalStep(*i)
 	}
 	return nil
 }
 
-// former returns the started member that has this host's URLs if this host is about to
+// formerMemberID returns the started member that has this host's URLs if this host is about to
 // replace it.
-func (c Cluster) former(p Policy, purpose Purpose) ID {
+func (c Cluster) formerMemberID(p Policy, purpose Purpose) ID {
 	for _, m := range c.Members {
 		if purpose == ToJoin && m.Started() && sameURLs(m.PeerURLs, p.PeerURLs) {
 			return m.ID
@@ -222,16 +222,17 @@ func (c Cluster) former(p Policy, purpose Purpose) ID {
 	return 0
 }
 
-// waitsFor reports whether this host already has an unstarted entry. Starting it does not change the membership.
-func (c Cluster) waitsFor(p Policy) bool {
+// hasUnstartedEntryOf reports whether this host already has an unstarted entry. Starting it does not change the
+// membership.
+func (c Cluster) hasUnstartedEntryOf(p Policy) bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool { return !m.Started() && sameURLs(m.PeerURLs, p.PeerURLs) })
 }
 
-func (c Cluster) renewal(i Intent) *Plan {
-	return c.claim(IntentRenew, i, fmt.Sprintf("renewing the %s in cluster %s: %s", i.Purpose.lockName(), c.ID, i.Purpose.description()))
+func (c Cluster) renewalStep(i Intent) *Plan {
+	return c.lockStep(IntentRenew, i, fmt.Sprintf("renewing the %s in cluster %s: %s", i.Purpose.lockName(), c.ID, i.Purpose.description()))
 }
 
-func (c Cluster) claim(r Reason, i Intent, text string) *Plan {
+func (c Cluster) lockStep(r Reason, i Intent, text string) *Plan {
 	return &Plan{Step: StepClaim, Reason: r, Cluster: c.ID, Intent: &i, Text: text}
 }
 
@@ -241,7 +242,7 @@ func (i *Intent) covers(purpose Purpose) bool {
 	return i.Purpose == purpose || purpose != ToJoin
 }
 
-func (c Cluster) inFlightPlan() *Plan {
+func (c Cluster) waitForLock() *Plan {
 	i := c.Intent
 	if i.Unclear != "" {
 		return wait(JoinInFlight, fmt.Sprintf("cannot determine whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear), "let this host reach the client URLs of the members")
@@ -256,11 +257,11 @@ func (c Cluster) inFlightPlan() *Plan {
 		does = "is comparing the hashes of the members"
 	}
 	return wait(JoinInFlight, fmt.Sprintf("host %q at %q %s: this host waits; unless that host renews its lock, the lock expires in %s",
-		i.Name, i.PeerURLs, does, i.Left.Round()), c.inFlightHint())
+		i.Name, i.PeerURLs, does, i.Left.Round()), c.lockWaitHint())
 }
 
-// inFlightHint explains what will release the lock of another host.
-func (c Cluster) inFlightHint() string {
+// lockWaitHint explains what will release the lock of another host.
+func (c Cluster) lockWaitHint() string {
 	i := c.Intent
 	switch {
 	case i.Left > 2*Duration(IntentTime):
@@ -277,19 +278,19 @@ func (c Cluster) inFlightHint() string {
 
 // ownLock returns a copy of the membership lock if this host holds it, and nil otherwise.
 func (c Cluster) ownLock(p Policy) *Intent {
-	if c.NoIntent != "" || !c.Intent.heldBy(p) {
+	if c.NoIntent != "" || !c.Intent.isHeldBy(p) {
 		return nil
 	}
 	i := *c.Intent
 	return &i
 }
 
-// abandonPlan returns the step that releases this host's lock or deletes its join record at the end of a run, or nil.
+// cleanupStep returns the step that releases this host's lock or deletes its join record at the end of a run, or nil.
 // It does not release a lock under which this host is about to start as a member, and does not delete a join record
 // that the next host needs.
-func (o Observation) abandonPlan(p Policy) *Plan {
+func (o Observation) cleanupStep(p Policy) *Plan {
 	for _, c := range o.Clusters {
-		data := o.dataIn(p, c, true)
+		data := o.dataRelationTo(p, c, true)
 		if data == OwnCopy && c.lists(p.ownerURLs()) { // a lock in this host's name belongs to the host that has the original
 			continue
 		}
@@ -306,9 +307,9 @@ func (o Observation) abandonPlan(p Policy) *Plan {
 			listed = listed || isOwnEntry
 		}
 		if i := c.ownLock(p); i != nil && !i.isNeededForStart(listed) {
-			return c.release(*i)
+			return c.releaseStep(*i)
 		}
-		if plan := c.deleteJoinRecord(p); plan != nil && c.untouched() && c.ActivePendingJoin() == nil {
+		if plan := c.deleteJoinRecord(p); plan != nil && c.isUnchangedSinceJoinBegan() && c.ActivePendingJoin() == nil {
 			return plan
 		}
 	}
@@ -321,7 +322,7 @@ func (i *Intent) isNeededForStart(listed bool) bool {
 	return listed && !slices.Contains([]Purpose{ToRepair, ToLeave, ToEvict, ToStop, ToDefragment}, i.Purpose)
 }
 
-func (c Cluster) release(i Intent) *Plan {
+func (c Cluster) releaseStep(i Intent) *Plan {
 	lock := "membership lock" // for ToStop, the record of the restart lock stays: see releaseRestartLock
 	if i.Purpose == ToDefragment {
 		lock = ToDefragment.lockName()
@@ -342,28 +343,28 @@ func (c Cluster) ActivePendingJoin() *Intent {
 	if c.PendingJoin == nil {
 		return nil
 	}
-	changedNothing := c.untouched() && !c.exceeds(c.PendingJoin.Size)
-	isComplete := c.PendingJoin.done(c) && c.restored()
+	changedNothing := c.isUnchangedSinceJoinBegan() && !c.exceedsOnlyByLearners(c.PendingJoin.Size)
+	isComplete := c.PendingJoin.isFulfilled(c) && c.isMemberCountRestored()
 	if changedNothing || isComplete {
 		return nil
 	}
-	if c.overtaken() {
+	if c.isJoinOvertaken() {
 		return nil
 	}
 	return c.PendingJoin
 }
 
-// overtaken reports whether other hosts have joined since the recorded join began. A learner does not count, because it
-// may be the host that wrote the record, now at another address.
-func (c Cluster) overtaken() bool {
+// isJoinOvertaken reports whether other hosts have joined since the recorded join began. A learner does not count,
+// because it may be the host that wrote the record, now at another address.
+func (c Cluster) isJoinOvertaken() bool {
 	return c.PendingJoin != nil && slices.ContainsFunc(c.Members, func(m Member) bool {
 		return !m.Learner && !slices.Contains(c.PendingJoin.Of, m.ID) && !sameURLs(m.PeerURLs, c.PendingJoin.PeerURLs)
 	})
 }
 
-// joinOf returns the lock or the join record that describes this host's join, or nil.
-func (c Cluster) joinOf(p Policy) *Intent {
-	if i := c.Intent; i.heldBy(p) && i.Purpose == ToJoin {
+// ownJoin returns the lock or the join record that describes this host's join, or nil.
+func (c Cluster) ownJoin(p Policy) *Intent {
+	if i := c.Intent; i.isHeldBy(p) && i.Purpose == ToJoin {
 		return i
 	}
 	if b := c.ActivePendingJoin(); b != nil && sameURLs(b.PeerURLs, p.ownerURLs()) {
@@ -378,11 +379,11 @@ func (c Cluster) hasPendingJoin(p Policy) bool {
 }
 
 // Arrived reports whether the host of the join record has joined.
-func (c Cluster) Arrived() bool { return c.PendingJoin != nil && c.PendingJoin.done(c) }
+func (c Cluster) Arrived() bool { return c.PendingJoin != nil && c.PendingJoin.isFulfilled(c) }
 
-// restored reports whether the cluster has as many members as before the join, or as
+// isMemberCountRestored reports whether the cluster has as many members as before the join, or as
 // many as its size permits.
-func (c Cluster) restored() bool {
+func (c Cluster) isMemberCountRestored() bool {
 	return len(c.Members) >= min(c.PendingJoin.Size, len(c.PendingJoin.Of))
 }
 
@@ -390,8 +391,8 @@ func (c Cluster) restored() bool {
 // number of members is restored. It deletes the record of another host once other hosts have joined, because the
 // record would apply again if those were removed later.
 func (c Cluster) deleteJoinRecord(p Policy) *Plan {
-	isOwnJoinOver := c.hasPendingJoin(p) && c.restored()
-	isObsolete := c.overtaken() || isOwnJoinOver
+	isOwnJoinOver := c.hasPendingJoin(p) && c.isMemberCountRestored()
+	isObsolete := c.isJoinOvertaken() || isOwnJoinOver
 	if c.NoIntent != "" || !isObsolete {
 		return nil
 	}
@@ -417,13 +418,15 @@ func (c Cluster) membersBeforeJoin() []ID {
 	return all
 }
 
-// exceeds reports whether the cluster has more members than the given size only because of learners. The learner of an
-// abandoned join may be listed together with the dead member that it was to replace, and the number of members then
-// overstates the size.
-func (c Cluster) exceeds(size int) bool { return c.voters() <= size && size < len(c.Members) }
+// exceedsOnlyByLearners reports whether the cluster has more members than the given size only because of learners. The
+// learner of an abandoned join may be listed together with the dead member that it was to replace, and the number of
+// members then overstates the size.
+func (c Cluster) exceedsOnlyByLearners(size int) bool {
+	return c.voterCount() <= size && size < len(c.Members)
+}
 
-// untouched reports whether the members are the same as when the recorded join began.
-func (c Cluster) untouched() bool {
+// isUnchangedSinceJoinBegan reports whether the members are the same as when the recorded join began.
+func (c Cluster) isUnchangedSinceJoinBegan() bool {
 	return c.PendingJoin != nil && slices.Equal(sorted(c.PendingJoin.Of), sorted(c.ids()))
 }
 

@@ -25,7 +25,7 @@ func TestGivesUpBesideLearner(t *testing.T) {
 	for size, forgets := range map[int]bool{4: false, 5: true} {
 		o := observed(cluster("healthy healthy healthy dead", beside, begun(6, 1, 2, 3, 4, 5)))
 		o.Clusters[0].PendingJoin.Size = size
-		if plan := o.abandonPlan(host(6)); (plan != nil) != forgets {
+		if plan := o.cleanupStep(host(6)); (plan != nil) != forgets {
 			t.Errorf("size %d: %+v", size, plan)
 		}
 	}

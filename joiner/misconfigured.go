@@ -33,8 +33,8 @@ func dirs(dataDir, walDir string) string {
 	return fmt.Sprintf("%q with the WAL directory %q", dataDir, walDir)
 }
 
-// settingsValid refuses to create a member from settings that have syntax errors.
-func (o Observation) settingsValid() *Plan {
+// checkSettingsSyntax refuses to create a member from settings that have syntax errors.
+func (o Observation) checkSettingsSyntax() *Plan {
 	if len(o.Preflight.Slips) == 0 {
 		return nil
 	}

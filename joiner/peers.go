@@ -68,9 +68,9 @@ func (o Observation) ToleratesRejections(p Policy) bool {
 	return accepting >= rejecting
 }
 
-// acceptedByPeers refuses if the running members reject this host's etcd at their peer ports, and waits if none of
+// checkPeerPorts refuses if the running members reject this host's etcd at their peer ports, and waits if none of
 // them answers there. It only applies to a host that is about to join.
-func (j joining) acceptedByPeers() *Plan {
+func (j joining) checkPeerPorts() *Plan {
 	var silent []PeerAnswer
 	peers, tolerated := j.o.Peers(j.p), j.o.ToleratesRejections(j.p)
 	for _, a := range j.o.Preflight.Peers {

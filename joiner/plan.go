@@ -64,11 +64,11 @@ type Plan struct {
 	Exit int `json:"exit"`
 	// expectedWait determines how often a waiting run observes again.
 	expectedWait waitLength
-	// unconfirmed reports that the last step may have taken effect, although no observation shows it.
-	unconfirmed bool
-	// queued reports that the plan waits for another host's defragmentation or hash comparison. For unconsented,
+	// hasUnconfirmedStep reports that the last step may have taken effect, although no observation shows it.
+	hasUnconfirmedStep bool
+	// waitsInQueue reports that the plan waits for another host's defragmentation or hash comparison. For unconsented,
 	// see NeedsConsent.
-	queued, unconsented bool
+	waitsInQueue, lacksConsent bool
 
 	Cluster ID `json:"cluster,omitempty"` // the cluster to change
 	// Word lists the servers that have confirmed the member list, if the step moves data, changes the membership, or

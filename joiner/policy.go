@@ -152,8 +152,8 @@ func (p Policy) ownerRun() string {
 	return ""
 }
 
-// as returns the policy with the identity of this host's member.
-func (p Policy) as(m Member) Policy {
+// withIdentityOf returns the policy with the identity of this host's member.
+func (p Policy) withIdentityOf(m Member) Policy {
 	p.Own, p.OwnName = m.PeerURLs, m.Name
 	return p
 }
@@ -168,10 +168,10 @@ func (p Policy) updateCommand(m Member) string {
 	return fmt.Sprintf("etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ","))
 }
 
-// moveAway returns the command that moves this host's data aside, including a WAL in another directory. The data
+// moveAwayCommand returns the command that moves this host's data aside, including a WAL in another directory. The data
 // directory itself stays, because it may be a mount point, and the etcd user may lack the permission to create a new
 // one.
-func (p Policy) moveAway(suffix string) string {
+func (p Policy) moveAwayCommand(suffix string) string {
 	member, wal := strings.TrimRight(p.DataDir, "/")+"/member", strings.TrimRight(p.WALDir, "/")
 	command := "mv " + shellQuote(member) + " " + shellQuote(member+"."+suffix)
 	if wal != "" && !strings.HasPrefix(wal, member+"/") {
@@ -188,8 +188,8 @@ func shellQuote(path string) string {
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
-// removes reports whether the strategy ever removes a member.
-func (p Policy) removes() bool { return p.Strategy == Replace || p.Strategy == Prune }
+// mayRemoveMembers reports whether the strategy ever removes a member.
+func (p Policy) mayRemoveMembers() bool { return p.Strategy == Replace || p.Strategy == Prune }
 
 // keepsData reports whether archiving the data of a removed member is left to an operator.
 func (p Policy) keepsData() bool { return p.KeepStale || p.Strategy == Prepare }
@@ -214,4 +214,4 @@ func ParseLearnerMode(s string) (LearnerMode, error) {
 }
 
 // MoveAway returns the command that moves the data of this host aside, for messages outside of plans.
-func (p Policy) MoveAway(suffix string) string { return p.moveAway(suffix) }
+func (p Policy) MoveAway(suffix string) string { return p.moveAwayCommand(suffix) }

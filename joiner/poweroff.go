@@ -60,7 +60,7 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 		return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone,
 			Text: fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir)}
 	}
-	j, m, plan := o.leaver(p)
+	j, m, plan := o.leavingMember(p)
 	switch {
 	case plan == nil:
 		j.c.Intent = j.c.lockAtPowerOff(j.p)
@@ -81,7 +81,7 @@ func leftAtPowerOff(cluster ID) *Plan {
 // stay serialized, or the last two voters could both leave.
 func (c Cluster) lockAtPowerOff(p Policy) *Intent {
 	i := c.Intent
-	if !i.live() || i.Unclear != "" || i.heldBy(p) || c.mayRemoveUnder(i) {
+	if !i.isInForce() || i.Unclear != "" || i.isHeldBy(p) || c.mayRemoveUnder(i) {
 		return i
 	}
 	expired := *i
@@ -107,19 +107,19 @@ type poweringOff struct {
 }
 
 func (j poweringOff) decide() *Plan {
-	if !j.m.Learner && j.c.voters() == 1 {
+	if !j.m.Learner && j.c.voterCount() == 1 {
 		return j.stayAsLastVoter()
 	}
-	if plan := first(j.admitted, j.removeDeadVoter); plan != nil {
+	if plan := first(j.checkPermission, j.removeDeadVoter); plan != nil {
 		return plan
 	}
 	if !j.c.safeToLeave(j.m) {
-		return j.c.atRisk("the removal of this host", "start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
+		return j.c.waitQuorumAtRisk("the removal of this host", "start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
 	}
-	return cmp.Or(j.claim(), j.c.handOver(j.m), j.c.ownRemoval(j.p, j.m))
+	return cmp.Or(j.takeLock(), j.c.handOver(j.m), j.c.ownRemovalStep(j.p, j.m))
 }
 
-func (j poweringOff) claim() *Plan {
+func (j poweringOff) takeLock() *Plan {
 	return j.c.ensureLock(j.p, Intent{Purpose: ToLeave, Member: j.m.ID, Run: powerOffRun})
 }
 
@@ -131,15 +131,15 @@ func (j poweringOff) removeDeadVoter() *Plan {
 	}
 	others := slices.DeleteFunc(j.c.onlyVoters(), j.runsOnThisHost)
 	if m, found := j.firstToRemove(others, dead); found && j.c.safeToRemove(m) {
-		return cmp.Or(j.claim(), j.removal(m, EvictDead, isDead(m)))
+		return cmp.Or(j.takeLock(), j.removalStep(m, EvictDead, deadText(m)))
 	}
 	if j.c.safeToLeave(j.m) { // wait only for a member that is about to count as dead
 		others = slices.DeleteFunc(others, func(m Member) bool {
-			return m.Health.untilDead(j.p) > j.p.recheck() || j.o.Elapsed >= powerOffPatience
+			return m.Health.untilDead(j.p) > j.p.recheckDuration() || j.o.Elapsed >= powerOffPatience
 		})
 	}
 	if m, found := j.firstToRemove(others, undecided); found {
-		return watchingMember(j.c, m, "it would be removed before this host leaves")
+		return watchMember(j.c, m, "it would be removed before this host leaves")
 	}
 	return nil
 }

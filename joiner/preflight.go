@@ -49,14 +49,14 @@ type Fault struct {
 
 func (f Fault) String() string { return f.What + ": " + f.Wrong }
 
-// clearToJoin returns a refusal if this host must not or could not join. It is checked before the first change,
+// checkBeforeJoin returns a refusal if this host must not or could not join. It is checked before the first change,
 // because a voter that is added and never starts weakens the quorum.
-func (j joining) clearToJoin() *Plan {
-	return first(j.o.settingsValid, j.admitted, j.imageFits, j.o.writable, j.o.hasDiskSpace, j.o.deliverable, j.p.hasRealName, j.reachable, j.sameScheme, j.certificateFitsJoin, j.o.launchable, j.o.resolved, j.dialable, j.acceptedByPeers, j.noAlarm, j.withinQuota, j.listable, j.checkVersion, j.withoutV2)
+func (j joining) checkBeforeJoin() *Plan {
+	return first(j.o.checkSettingsSyntax, j.checkPermission, j.checkImageVersion, j.o.checkWritable, j.o.checkDiskSpace, j.o.checkDeliverable, j.p.checkRealName, j.checkOwnAddress, j.checkOwnScheme, j.checkCertificateForJoin, j.o.checkStartable, j.o.checkNamesResolve, j.checkMembersDialable, j.checkPeerPorts, j.checkAlarms, j.checkQuota, j.checkURLsListable, j.checkVersion, j.checkNoV2Data)
 }
 
-// writable refuses if the data directory is read-only: etcd could never start.
-func (o Observation) writable() *Plan {
+// checkWritable refuses if the data directory is read-only: etcd could never start.
+func (o Observation) checkWritable() *Plan {
 	if o.Disk.ReadOnly == "" {
 		return nil
 	}
@@ -64,17 +64,17 @@ func (o Observation) writable() *Plan {
 		advise("remount it read-write, or pass another %s", flagDataDir))
 }
 
-// hasDiskSpace refuses if the disk is full, because etcd could not start.
-func (o Observation) hasDiskSpace() *Plan {
+// checkDiskSpace refuses if the disk is full, because etcd could not start.
+func (o Observation) checkDiskSpace() *Plan {
 	if o.Disk.Short == "" {
 		return nil
 	}
 	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+o.Disk.Short, advise("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
 }
 
-// deliverable refuses if the decision cannot be passed to etcd. The member would be
+// checkDeliverable refuses if the decision cannot be passed to etcd. The member would be
 // added and never start.
-func (o Observation) deliverable() *Plan {
+func (o Observation) checkDeliverable() *Plan {
 	if o.Preflight.Undeliverable == "" {
 		return nil
 	}
@@ -85,48 +85,48 @@ func (o Observation) deliverable() *Plan {
 	return refuseForNow(AnswerUndeliverable, text, "make sure that the file system of that path is mounted, writable and not full")
 }
 
-// launchable refuses if etcd would fail on its files or settings. The member would be added
+// checkStartable refuses if etcd would fail on its files or settings. The member would be added
 // and never start.
-func (o Observation) launchable() *Plan {
+func (o Observation) checkStartable() *Plan {
 	found := o.Preflight.Unstartable
 	if len(found) == 0 {
 		return nil
 	}
-	text := "etcd could not start on this host: " + faults(found)
+	text := "etcd could not start on this host: " + joinFaults(found)
 	if slices.ContainsFunc(found, func(f Fault) bool { return !f.Passing }) {
 		return refuse(AnswerUndeliverable, text, "fix the problem described above")
 	}
 	return refuseForNow(AnswerUndeliverable, text, "provide what is missing, or correct the setting")
 }
 
-// mayMove returns a refusal if the peer URLs of this host's member must not be updated.
+// checkBeforeURLUpdate returns a refusal if the peer URLs of this host's member must not be updated.
 // A cluster migrates from http to https by such updates.
-func (j joining) mayMove() *Plan {
-	return first(j.admitted, j.o.deliverable, j.reachable, j.keepsTLS, j.o.certificateFlawless, j.o.resolved)
+func (j joining) checkBeforeURLUpdate() *Plan {
+	return first(j.checkPermission, j.o.checkDeliverable, j.checkOwnAddress, j.checkKeepsTLS, j.o.checkCertificateFlawless, j.o.checkNamesResolve)
 }
 
-// keepsTLS refuses to go back to http while all other members use https, because the setting must be out of date.
-func (j joining) keepsTLS() *Plan {
+// checkKeepsTLS refuses to go back to http while all other members use https, because the setting must be out of date.
+func (j joining) checkKeepsTLS() *Plan {
 	m, _ := j.c.member(j.o.Disk.MemberID)
-	if _, plain := find(m.PeerURLs, func(u *url.URL) bool { return u.Scheme != "https" }); plain {
+	if _, plain := findURL(m.PeerURLs, func(u *url.URL) bool { return u.Scheme != "https" }); plain {
 		return nil
 	}
-	return sameScheme(j.p, j.others(), "https")
+	return checkScheme(j.p, j.otherPeerURLs(), "https")
 }
 
-// reachable refuses a loopback address if another member is on another host.
-func (j joining) reachable() *Plan { return reachable(j.p, j.others()) }
+// checkOwnAddress refuses a loopback address if another member is on another host.
+func (j joining) checkOwnAddress() *Plan { return checkAddressReachable(j.p, j.otherPeerURLs()) }
 
-func reachable(p Policy, others []string) *Plan {
-	if own, bad := find(p.PeerURLs, undialableURL); bad {
+func checkAddressReachable(p Policy, others []string) *Plan {
+	if own, bad := findURL(p.PeerURLs, isUndialableURL); bad {
 		return refuse(AdvertiseLoopback, fmt.Sprintf("this host would advertise %s: other hosts cannot reach this address", own),
 			p.addressHint("members", " (a link-local address needs its zone, http://[fe80::1%25eth0]:2380)"))
 	}
-	own, bad := find(p.PeerURLs, local)
+	own, bad := findURL(p.PeerURLs, isLocalURL)
 	if !bad {
 		return nil
 	}
-	far, spread := find(others, func(u *url.URL) bool { return !local(u) })
+	far, spread := findURL(others, func(u *url.URL) bool { return !isLocalURL(u) })
 	if !spread {
 		return nil
 	}
@@ -143,20 +143,20 @@ func (p Policy) addressHint(others, remark string) advice {
 	return advise("pass the address at which the other %s reach this host: %s=http://ADDRESS:2380%s", others, flagPeerURLs, remark)
 }
 
-// sameScheme refuses http if all members use https, and the reverse. A cluster with
+// checkOwnScheme refuses http if all members use https, and the reverse. A cluster with
 // both schemes is migrating, so it accepts either.
-func (j joining) sameScheme() *Plan { return sameScheme(j.p, j.others(), "http", "https") }
+func (j joining) checkOwnScheme() *Plan { return checkScheme(j.p, j.otherPeerURLs(), "http", "https") }
 
-func sameScheme(p Policy, others []string, schemes ...string) *Plan {
+func checkScheme(p Policy, others []string, schemes ...string) *Plan {
 	if len(others) == 0 {
 		return nil
 	}
 	for _, scheme := range schemes {
-		own, mine := find(p.PeerURLs, func(u *url.URL) bool { return u.Scheme != scheme })
+		own, mine := findURL(p.PeerURLs, func(u *url.URL) bool { return u.Scheme != scheme })
 		if !mine {
 			continue
 		}
-		if _, mixed := find(others, func(u *url.URL) bool { return u.Scheme != scheme }); !mixed {
+		if _, mixed := findURL(others, func(u *url.URL) bool { return u.Scheme != scheme }); !mixed {
 			return refuse(AdvertiseScheme, fmt.Sprintf("this host would advertise %s, but every other member uses %s", own, scheme),
 				p.schemeHint(scheme))
 		}
@@ -177,22 +177,22 @@ func (p Policy) schemeHint(scheme string) advice {
 	return advise("remove the peer URL with http from the settings of this host, and run elastic-etcd setup again; without setup, %s", byHand)
 }
 
-// registrable returns a refusal if this host must not register as an initial member. A registration occupies its
-// slot permanently, even if other hosts cannot reach its address.
-func (f bootstrapping) registrable() *Plan {
+// checkBeforeRegistering returns a refusal if this host must not register as an initial member. A registration occupies
+// its slot permanently, even if other hosts cannot reach its address.
+func (f bootstrapping) checkBeforeRegistering() *Plan {
 	var others []string
 	for _, p := range f.list.peers {
 		others = append(others, p.URLs...)
 	}
-	return first(f.o.settingsValid, f.o.writable, f.o.hasDiskSpace, f.o.deliverable,
-		f.hasExplicitAddress, f.hasRealName,
-		func() *Plan { return reachable(f.p, others) },
-		func() *Plan { return sameScheme(f.p, others, "http", "https") },
-		f.o.certificateUsable, f.o.launchable, f.o.resolved, f.dialable)
+	return first(f.o.checkSettingsSyntax, f.o.checkWritable, f.o.checkDiskSpace, f.o.checkDeliverable,
+		f.checkExplicitAddress, f.checkRealName,
+		func() *Plan { return checkAddressReachable(f.p, others) },
+		func() *Plan { return checkScheme(f.p, others, "http", "https") },
+		f.o.checkCertificateUsable, f.o.checkStartable, f.o.checkNamesResolve, f.checkMembersDialable)
 }
 
-// others returns the peer URLs of the started members other than this host.
-func (j joining) others() []string {
+// otherPeerURLs returns the peer URLs of the started members other than this host.
+func (j joining) otherPeerURLs() []string {
 	var urls []string
 	for _, m := range j.c.Members {
 		if m.Started() && m.ID != j.o.Disk.MemberID && !overlap(m.PeerURLs, j.p.PeerURLs) {
@@ -202,29 +202,31 @@ func (j joining) others() []string {
 	return urls
 }
 
-// certificateUsable refuses a peer certificate that no member could accept.
-func (o Observation) certificateUsable() *Plan {
+// checkCertificateUsable refuses a peer certificate that no member could accept.
+func (o Observation) checkCertificateUsable() *Plan {
 	return refuseCertificate(slices.DeleteFunc(slices.Clone(o.Preflight.Certificate), func(f Fault) bool { return f.Doubtful }))
 }
 
-// certificateFlawless also refuses a certificate that the members might accept. It applies before a change to a
+// checkCertificateFlawless also refuses a certificate that the members might accept. It applies before a change to a
 // running cluster whose members have not seen the certificate.
-func (o Observation) certificateFlawless() *Plan { return refuseCertificate(o.Preflight.Certificate) }
+func (o Observation) checkCertificateFlawless() *Plan {
+	return refuseCertificate(o.Preflight.Certificate)
+}
 
-// certificateFitsJoin checks the peer certificate before a join. If the members might accept the certificate despite a
-// fault, and a peer-port probe has presented it to them, their answers decide: see acceptedByPeers.
-func (j joining) certificateFitsJoin() *Plan {
+// checkCertificateForJoin checks the peer certificate before a join. If the members might accept the certificate
+// despite a fault, and a peer-port probe has presented it to them, their answers decide: see checkPeerPorts.
+func (j joining) checkCertificateForJoin() *Plan {
 	if slices.ContainsFunc(j.o.Preflight.Peers, func(a PeerAnswer) bool { return strings.HasPrefix(a.URL, "https://") }) {
-		return j.o.certificateUsable()
+		return j.o.checkCertificateUsable()
 	}
-	return j.o.certificateFlawless()
+	return j.o.checkCertificateFlawless()
 }
 
 func refuseCertificate(found []Fault) *Plan {
 	if len(found) == 0 {
 		return nil
 	}
-	text := "the members would reject the peer certificate of this host: " + faults(found)
+	text := "the members would reject the peer certificate of this host: " + joinFaults(found)
 	if !slices.ContainsFunc(found, func(f Fault) bool { return !f.Dated }) {
 		return refuseForNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host")
 	}
@@ -232,18 +234,18 @@ func refuseCertificate(found []Fault) *Plan {
 		advise("issue a certificate from the peer CA for all names in %s, valid for server and client use", flagPeerURLs))
 }
 
-func (o Observation) resolved() *Plan {
+func (o Observation) checkNamesResolve() *Plan {
 	if len(o.Preflight.Unresolved) == 0 {
 		return nil
 	}
-	return refuseForNow(AdvertiseUnresolved, "this host would advertise a host name that does not resolve: "+faults(o.Preflight.Unresolved),
+	return refuseForNow(AdvertiseUnresolved, "this host would advertise a host name that does not resolve: "+joinFaults(o.Preflight.Unresolved),
 		"add the name to DNS, or to /etc/hosts on every member; or advertise an IP address")
 }
 
-// hasRealName refuses the name localhost on a host that advertises an address for other hosts. A host has that name
+// checkRealName refuses the name localhost on a host that advertises an address for other hosts. A host has that name
 // until it gets a real one, for example by DHCP at its first boot, and other new hosts have it too.
-func (p Policy) hasRealName() *Plan {
-	own, far := find(p.PeerURLs, func(u *url.URL) bool { return !local(u) })
+func (p Policy) checkRealName() *Plan {
+	own, far := findURL(p.PeerURLs, func(u *url.URL) bool { return !isLocalURL(u) })
 	if far && isLoopbackName(p.Name) {
 		return refuseForNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name have the same name", p.Name, own),
 			advise("wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass %s=NAME", flagName))
@@ -251,16 +253,16 @@ func (p Policy) hasRealName() *Plan {
 	return nil
 }
 
-// hasRealName is Policy.hasRealName for an initial member. Any name is allowed for the only initial member, and in a
+// checkRealName is Policy.checkRealName for an initial member. Any name is allowed for the only initial member, and in a
 // static list.
-func (f bootstrapping) hasRealName() *Plan {
-	if f.list.size < 2 || f.list.listed {
+func (f bootstrapping) checkRealName() *Plan {
+	if f.list.size < 2 || f.list.isStatic {
 		return nil
 	}
-	return f.p.hasRealName()
+	return f.p.checkRealName()
 }
 
-func faults(list []Fault) string {
+func joinFaults(list []Fault) string {
 	texts := make([]string, len(list))
 	for i, f := range list {
 		texts[i] = f.String()
@@ -272,7 +274,7 @@ func faults(list []Fault) string {
 // despite them.
 func Warnings(p Policy, o Observation) []string {
 	list := slices.Concat(o.dataWarnings(p), o.Preflight.Slips, o.Preflight.Doubts)
-	if own, bad := find(p.PeerURLs, local); bad && !o.onOneMachine(p) {
+	if own, bad := findURL(p.PeerURLs, isLocalURL); bad && !o.isOnOneMachine(p) {
 		list = append(list, fmt.Sprintf("this host advertises %s: other hosts cannot reach this address", own))
 	}
 	for _, f := range o.Preflight.Unstartable {
@@ -286,7 +288,7 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, a.String())
 		}
 	}
-	for _, warning := range []func(Policy) (string, bool){o.ageWarning, o.otherTokenWarning, o.otherURLsWarning, o.renumbered, o.movedAwayWarning, o.staticListWarning, o.dnsWarning, o.unreachedHosts, o.v2Warning, o.oldEntriesWarning, o.quotaWarning} {
+	for _, warning := range []func(Policy) (string, bool){o.versionWarning, o.otherTokenWarning, o.otherURLsWarning, o.changedAddressWarning, o.movedAwayWarning, o.staticListWarning, o.dnsWarning, o.unreachedHostsWarning, o.v2Warning, o.oldEntriesWarning, o.quotaWarning} {
 		if text, warn := warning(p); warn {
 			list = append(list, text)
 		}
@@ -300,17 +302,17 @@ func Warnings(p Policy, o Observation) []string {
 		list = append(list, text)
 	}
 	if d := o.Discovery; d.Error != "" || d.Missing {
-		list = append(list, fmt.Sprintf("%s: later hosts may not find this member, and may find removed members (elastic-etcd discovery gc)", d.failure()))
+		list = append(list, fmt.Sprintf("%s: later hosts may not find this member, and may find removed members (elastic-etcd discovery gc)", d.failureText()))
 	}
-	if f, found := o.denied(); found && len(o.Clusters) == 0 {
+	if f, found := o.accessDenial(); found && len(o.Clusters) == 0 {
 		list = append(list, fmt.Sprintf("cannot read the cluster (%s): %s", f.Denied, f.text()))
 	}
 	return list
 }
 
-// onOneMachine reports whether all other members and registered hosts are at loopback
+// isOnOneMachine reports whether all other members and registered hosts are at loopback
 // addresses, too: a cluster for a test or a demonstration.
-func (o Observation) onOneMachine(p Policy) bool {
+func (o Observation) isOnOneMachine(p Policy) bool {
 	var others []string
 	for _, c := range o.Clusters {
 		for _, m := range c.Members {
@@ -323,15 +325,15 @@ func (o Observation) onOneMachine(p Policy) bool {
 		}
 	}
 	others = slices.DeleteFunc(others, func(u string) bool { return overlap([]string{u}, p.PeerURLs) })
-	_, far := find(others, func(u *url.URL) bool { return !local(u) })
+	_, far := findURL(others, func(u *url.URL) bool { return !isLocalURL(u) })
 	return len(others) > 0 && !far
 }
 
 // The following rules check the existing members before this host joins.
 
-// noAlarm refuses while the CORRUPT alarm is raised. etcd then rejects all requests,
+// checkAlarms refuses while the CORRUPT alarm is raised. etcd then rejects all requests,
 // and a new member could copy wrong data.
-func (j joining) noAlarm() *Plan {
+func (j joining) checkAlarms() *Plan {
 	if slices.Contains(j.c.Alarms, AlarmRecovery) {
 		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: the cluster accepts no writes yet", j.c.ID),
 			"run the same elastic-etcd recover apply on that host again")
@@ -349,9 +351,9 @@ func (j joining) noAlarm() *Plan {
 		"find the member with wrong data (etcdctl endpoint hashkv --cluster), remove it (elastic-etcd leave on its host), then run: etcdctl alarm disarm")
 }
 
-// listable refuses if a peer URL contains a separator. etcd accepts such a URL in an
+// checkURLsListable refuses if a peer URL contains a separator. etcd accepts such a URL in an
 // add, but would split it in --initial-cluster.
-func (j joining) listable() *Plan {
+func (j joining) checkURLsListable() *Plan {
 	for _, m := range j.c.Members {
 		if slices.ContainsFunc(m.PeerURLs, func(u string) bool { return strings.ContainsAny(u, ",\"' \t\r\n") }) {
 			return refuse(MemberUnlistable, fmt.Sprintf("member %s has the peer URLs %q, which --initial-cluster cannot represent", describe(m), m.PeerURLs),
@@ -375,48 +377,48 @@ func (c Cluster) spaceWarning() string {
 // machine. The etcd of a new member on another machine would connect to itself and
 // never start.
 
-// dialable refuses an add unless this host can reach every member that stays.
-func (j joining) dialable() *Plan {
+// checkMembersDialable refuses an add unless this host can reach every member that stays.
+func (j joining) checkMembersDialable() *Plan {
 	for _, m := range j.c.Members {
-		if j.beyondReach(m) && j.stays(m) {
-			return j.undialable(m)
+		if j.hasUndialableAddress(m) && j.staysMember(m) {
+			return j.refuseUndialable(m)
 		}
 	}
 	return nil
 }
 
-// stays reports whether a member will not be removed for this host's join.
-func (j joining) stays(m Member) bool {
-	return !j.p.removes() || presumedAlive(verdictOn(j.p, j.c, m))
+// staysMember reports whether a member will not be removed for this host's join.
+func (j joining) staysMember(m Member) bool {
+	return !j.p.mayRemoveMembers() || presumedAlive(verdictOn(j.p, j.c, m))
 }
 
-// anyDialable refuses to start with an existing entry if this host can reach no member.
+// checkAnyMemberDialable refuses to start with an existing entry if this host can reach no member.
 // etcd needs one member to start.
-func (j joining) anyDialable() *Plan {
+func (j joining) checkAnyMemberDialable() *Plan {
 	others := slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
 		return !m.Started() || overlap(m.PeerURLs, j.p.PeerURLs)
 	})
-	if len(others) == 0 || slices.ContainsFunc(others, func(m Member) bool { return !j.beyondReach(m) }) {
+	if len(others) == 0 || slices.ContainsFunc(others, func(m Member) bool { return !j.hasUndialableAddress(m) }) {
 		return nil
 	}
-	return j.undialable(others[0])
+	return j.refuseUndialable(others[0])
 }
 
-// beyondReach reports whether this host cannot reach any peer URL of another member. If
+// hasUndialableAddress reports whether this host cannot reach any peer URL of another member. If
 // this host advertises a loopback address too, both are on the same machine.
-func (j joining) beyondReach(m Member) bool {
-	return !overlap(m.PeerURLs, j.p.PeerURLs) && beyondReach(m.PeerURLs, j.p.PeerURLs)
+func (j joining) hasUndialableAddress(m Member) bool {
+	return !overlap(m.PeerURLs, j.p.PeerURLs) && areAllUndialable(m.PeerURLs, j.p.PeerURLs)
 }
 
-func beyondReach(urls, own []string) bool {
-	_, reachable := find(urls, func(u *url.URL) bool {
-		isInReach := !local(u) || slices.ContainsFunc(own, Loopback)
-		return !undialableURL(u) && isInReach
+func areAllUndialable(urls, own []string) bool {
+	_, reachable := findURL(urls, func(u *url.URL) bool {
+		isInReach := !isLocalURL(u) || slices.ContainsFunc(own, Loopback)
+		return !isUndialableURL(u) && isInReach
 	})
 	return len(urls) > 0 && !reachable
 }
 
-func (j joining) undialable(m Member) *Plan {
+func (j joining) refuseUndialable(m Member) *Plan {
 	return refuse(MemberUndialable,
 		fmt.Sprintf("member %s is listed at %q: other hosts cannot reach this address, so this host's etcd could not start", describe(m), m.PeerURLs),
 		fmt.Sprintf("let the etcd of that member listen at a reachable address (--listen-peer-urls), and update its entry: etcdctl member update %s --peer-urls=%s", m.ID, m.likelyPeerURL()))
@@ -425,23 +427,23 @@ func (j joining) undialable(m Member) *Plan {
 // likelyPeerURL guesses the peer URL of a member from its client URLs.
 func (m Member) likelyPeerURL() string {
 	scheme := "http"
-	if _, tls := find(m.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" }); tls {
+	if _, tls := findURL(m.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" }); tls {
 		scheme = "https"
 	}
 	for _, u := range m.ClientURLs {
 		addr, err := netip.ParseAddr(hostOf(u))
-		if _, far := find([]string{u}, func(u *url.URL) bool { return !local(u) && !undialableURL(u) }); far && err == nil && addr.Zone() == "" {
+		if _, far := findURL([]string{u}, func(u *url.URL) bool { return !isLocalURL(u) && !isUndialableURL(u) }); far && err == nil && addr.Zone() == "" {
 			return scheme + "://" + netip.AddrPortFrom(addr, 2380).String()
 		}
 	}
 	return scheme + "://ADDRESS:2380"
 }
 
-// dialable refuses to register if an initial member has an address that the others cannot reach, because that
-// cluster would never start.
-func (f bootstrapping) dialable() *Plan {
+// checkMembersDialable refuses to register if an initial member has an address that the others cannot reach, because
+// that cluster would never start.
+func (f bootstrapping) checkMembersDialable() *Plan {
 	for _, p := range f.list.peers {
-		if !overlap(p.URLs, f.p.PeerURLs) && beyondReach(p.URLs, f.p.PeerURLs) {
+		if !overlap(p.URLs, f.p.PeerURLs) && areAllUndialable(p.URLs, f.p.PeerURLs) {
 			return refuse(MemberUndialable,
 				fmt.Sprintf("%s: initial member %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
 				advise("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.invalidHint(true)))
@@ -450,23 +452,23 @@ func (f bootstrapping) dialable() *Plan {
 	return nil
 }
 
-// hasExplicitAddress refuses to bootstrap a cluster of several members without an explicit, reachable peer URL. For a
+// checkExplicitAddress refuses to bootstrap a cluster of several members without an explicit, reachable peer URL. For a
 // cluster on one machine, the administrator sets the loopback address explicitly.
-func (f bootstrapping) hasExplicitAddress() *Plan {
+func (f bootstrapping) checkExplicitAddress() *Plan {
 	if f.list.size < 2 {
 		return nil
 	}
 	text := fmt.Sprintf("this host would be one of %d initial members", f.list.size)
-	if f.p.Defaulted && !f.list.listed {
-		return noAddress(f.p, text+", but no peer URL is configured: it would advertise etcd's default "+f.p.PeerURLs[0])
+	if f.p.Defaulted && !f.list.isStatic {
+		return refuseWithoutAddress(f.p, text+", but no peer URL is configured: it would advertise etcd's default "+f.p.PeerURLs[0])
 	}
-	if own, bad := find(f.p.PeerURLs, func(u *url.URL) bool { return unspecified(u) || undialableURL(u) }); bad {
-		return noAddress(f.p, fmt.Sprintf("%s, but it would advertise %s: other hosts cannot reach this address", text, own))
+	if own, bad := findURL(f.p.PeerURLs, func(u *url.URL) bool { return isUnspecifiedURL(u) || isUndialableURL(u) }); bad {
+		return refuseWithoutAddress(f.p, fmt.Sprintf("%s, but it would advertise %s: other hosts cannot reach this address", text, own))
 	}
 	return nil
 }
 
-func noAddress(p Policy, text string) *Plan {
+func refuseWithoutAddress(p Policy, text string) *Plan {
 	return refuse(AdvertiseLoopback, text,
 		p.addressHint("initial members", " (for a cluster on one machine: http://localhost:PORT)"))
 }

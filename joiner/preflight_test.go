@@ -48,7 +48,7 @@ func TestUndialableURL(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := undialableURL(u); got != want {
+		if got := isUndialableURL(u); got != want {
 			t.Errorf("%s: undialable %t", raw, got)
 		}
 	}

@@ -17,7 +17,7 @@ func DecidePromotion(p Policy, o Observation) Plan {
 func CaughtUpLearner(o Observation) (Member, bool) {
 	c, _ := o.cluster(o.Disk.ClusterID)
 	m, _ := c.member(o.Disk.MemberID)
-	return m, o.Disk.Running && m.Learner && promoting{joining{o: o, c: c}, m}.caughtUp()
+	return m, o.Disk.Running && m.Learner && promoting{joining{o: o, c: c}, m}.isCaughtUp()
 }
 
 // TryPromotion is like RunPromotion, but for a timer: it returns at the first wait, because the next run tries
@@ -39,7 +39,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	}
 	c, found := o.cluster(o.Disk.ClusterID)
 	if !found {
-		return explainDenial(p, o, wait(ClusterNoQuorum, fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failure()), "check etcd on this host and on the other members"))
+		return explainDenial(p, o, wait(ClusterNoQuorum, fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failureRemark()), "check etcd on this host and on the other members"))
 	}
 	m, listed := c.member(o.Disk.MemberID)
 	switch {
@@ -48,47 +48,47 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	case !listed:
 		return refuse(PromoteNotMember, fmt.Sprintf("cluster %s does not list member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir),
 			"stop etcd; the next run of elastic-etcd archives the data and joins as a new member")
-	case !m.Learner && c.voters() == 1 && movedHere(p, o, c, m) && !o.Disk.Running:
+	case !m.Learner && c.voterCount() == 1 && hasMovedHere(p, o, c, m) && !o.Disk.Running:
 		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, and no etcd runs on the data directory %q yet", c.ID, m.PeerURLs, p.DataDir), "start etcd here, or stop it there")
-	case movedHere(p, o, c, m) && !(m.Learner && m.Health.Following): // a learner that receives the log is promoted first
+	case hasMovedHere(p, o, c, m) && !(m.Learner && m.Health.Following): // a learner that receives the log is promoted first
 		return updateMoved(p, c, m)
-	case !m.Learner && m.Health.Reached == "" && mayGetAddress(p, o, c, m):
+	case !m.Learner && m.Health.Reached == "" && mayUpdatePeerURLs(p, o, c, m):
 		return awaitMoved(p, c, m)
 	case !m.Learner:
-		return promoted(p.as(m), o, c, m)
+		return finishPromotion(p.withIdentityOf(m), o, c, m)
 	}
-	return promoting{joining{p.as(m), o, c}, m}.decide()
+	return promoting{joining{p.withIdentityOf(m), o, c}, m}.decide()
 }
 
-// movedHere reports whether a member has started at a new address before its entry could be updated, because no
+// hasMovedHere reports whether a member has started at a new address before its entry could be updated, because no
 // quorum answered at the time. The entry must be updated now, or new and restarted members would contact the old
 // address. A learner does not receive the log until then.
-func movedHere(p Policy, o Observation, c Cluster, m Member) bool {
-	isOnlyVoter := !m.Learner && c.voters() == 1
+func hasMovedHere(p Policy, o Observation, c Cluster, m Member) bool {
+	isOnlyVoter := !m.Learner && c.voterCount() == 1
 	mayUpdate := isOnlyVoter || mayMoveHere(p, o, c, m)
 	return p.advertisesOther(m) && mayUpdate
 }
 
-// mayMoveHere applies the rules for data that has moved (see moved). The member must answer on this host. Otherwise
-// it may be running at its old address, and this data would be a copy. A learner that does not receive the log
-// cannot publish its new address, so it must be dead at the old one.
+// mayMoveHere applies the rules for data that has moved (see handleMovedMember). The member must answer on this host.
+// Otherwise it may be running at its old address, and this data would be a copy. A learner that does not receive the
+// log cannot publish its new address, so it must be dead at the old one.
 func mayMoveHere(p Policy, o Observation, c Cluster, m Member) bool {
-	isDeadLearner := m.Learner && verdictOn(p.as(m), c, m) == dead
+	isDeadLearner := m.Learner && verdictOn(p.withIdentityOf(m), c, m) == dead
 	here := onHosts(m.Health.Reached, p.PeerURLs) || isDeadLearner
-	return here && mayGetAddress(p, o, c, m)
+	return here && mayUpdatePeerURLs(p, o, c, m)
 }
 
-// mayGetAddress reports whether a member whose etcd runs here is listed elsewhere, and its entry may be updated to
+// mayUpdatePeerURLs reports whether a member whose etcd runs here is listed elsewhere, and its entry may be updated to
 // the peer URLs of this host.
-func mayGetAddress(p Policy, o Observation, c Cluster, m Member) bool {
+func mayUpdatePeerURLs(p Policy, o Observation, c Cluster, m Member) bool {
 	return p.advertisesOther(m) && o.Disk.Running && p.Strategy != Prepare &&
-		movedOnto(p, c, m, "") == nil && joining{p, o, c}.mayMove() == nil
+		checkNewURLsFree(p, c, m, "") == nil && joining{p, o, c}.checkBeforeURLUpdate() == nil
 }
 
 // awaitMoved waits, without holding the membership lock, for a moved voter that does not answer at any address. Its
 // etcd may not have published its new client URLs yet. If the run ended here, nothing would update its entry.
 func awaitMoved(p Policy, c Cluster, m Member) *Plan {
-	if plan := cmp.Or(c.cleanUpAfterJoin(p.as(m)), c.cleanUpAfterJoin(p)); plan != nil {
+	if plan := cmp.Or(c.cleanUpAfterJoin(p.withIdentityOf(m)), c.cleanUpAfterJoin(p)); plan != nil {
 		return plan
 	}
 	return wait(PromoteNotStarted,
@@ -100,30 +100,30 @@ func awaitMoved(p Policy, c Cluster, m Member) *Plan {
 // joining etcd contacts the voters at their listed addresses, and might never start. Updating a peer URL does not
 // affect the quorum.
 func updateMoved(p Policy, c Cluster, m Member) *Plan {
-	if plan := cmp.Or(c.denial(p, "change its membership"), c.mayUpdate(m)); plan != nil {
+	if plan := cmp.Or(c.explainDenialTo(p, "change its membership"), c.checkLearnerUpdate(m)); plan != nil {
 		return plan
 	}
 	if plan := c.ensureLock(p, Intent{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
 		return plan
 	}
 	who := "member " + describe(m)
-	if !m.Learner && c.voters() == 1 {
+	if !m.Learner && c.voterCount() == 1 {
 		who = "its only voter"
 	}
 	return &Plan{Step: StepUpdate, Reason: PromoteMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m,
 		Text: fmt.Sprintf("cluster %s lists %s, this host, at %q: updating this to %q", c.ID, who, m.PeerURLs, p.PeerURLs)}
 }
 
-// promoted cleans up after this host has become a voter: it deletes the join record, releases the membership lock,
-// and registers the host's address with the discovery service. A single voter that has moved could not register
+// finishPromotion cleans up after this host has become a voter: it deletes the join record, releases the membership
+// lock, and registers the host's address with the discovery service. A single voter that has moved could not register
 // before its start.
-func promoted(p Policy, o Observation, c Cluster, m Member) *Plan {
+func finishPromotion(p Policy, o Observation, c Cluster, m Member) *Plan {
 	if plan := c.cleanUpAfterJoin(p); plan != nil {
 		return plan
 	}
 	plan := &Plan{Step: StepDone, Reason: PromoteDone, Exit: ExitDone, Text: fmt.Sprintf("member %s of cluster %s is a voter", describe(m), c.ID)}
 	if p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) && o.Discovery.LeadsTo(c.ID) {
-		plan.Entry = announcement(p, o)
+		plan.Entry = registrationAfterJoin(p, o)
 	}
 	return plan
 }
@@ -135,7 +135,7 @@ func (c Cluster) cleanUpAfterJoin(p Policy) *Plan {
 		return plan
 	}
 	if i := c.ownLock(p); i != nil && i.Purpose != ToStop {
-		return c.release(*i)
+		return c.releaseStep(*i)
 	}
 	return nil
 }
@@ -149,20 +149,20 @@ type promoting struct {
 // decide promotes the learner. It holds the membership lock only while the learner makes progress or a change is
 // being made, so that a slow learner never blocks other hosts.
 func (j promoting) decide() *Plan {
-	if plan := first(j.admitted, j.noAlarm, j.awaitCatchUp, j.replace); plan != nil {
+	if plan := first(j.checkPermission, j.checkAlarms, j.awaitCatchUp, j.removeReplacedMember); plan != nil {
 		return plan
 	}
 	if !j.c.safeToPromote() {
-		return j.c.atRisk("one more voter", "start a member that is down")
+		return j.c.waitQuorumAtRisk("one more voter", "start a member that is down")
 	}
-	if j.c.weakenedBy(j.m) {
+	if j.c.isWeakenedBy(j.m) {
 		return j.c.releaseBeforeWait(j.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
-			describe(j.m), j.c.ID, strings.Join(j.c.promoted(j.m).peerWarnings(0), "; ")), OpenPortsHint))
+			describe(j.m), j.c.ID, strings.Join(j.c.afterPromotion(j.m).peerWarnings(0), "; ")), OpenPortsHint))
 	}
 	if plan := j.takeLock(); plan != nil {
 		return plan
 	}
-	return j.promotion(j.m, PromoteReady, fmt.Sprintf("learner %s has caught up", describe(j.m)))
+	return j.promotionStep(j.m, PromoteReady, fmt.Sprintf("learner %s has caught up", describe(j.m)))
 }
 
 // takeLock returns the step that takes the membership lock for the promotion, or nil if this host holds it.
@@ -175,7 +175,7 @@ func (j promoting) awaitCatchUp() *Plan {
 		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(j.m), j.c.ProgressUnknown),
 			advise("let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints))
 	}
-	if j.caughtUp() {
+	if j.isCaughtUp() {
 		return nil
 	}
 	if j.m.Health.Stalled < j.p.DeadAfter {
@@ -183,31 +183,31 @@ func (j promoting) awaitCatchUp() *Plan {
 			return plan
 		}
 	}
-	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: %s", describe(j.m), j.progress()), "check the log of this host's etcd")
+	return wait(PromoteBehind, fmt.Sprintf("learner %s has not caught up yet: %s", describe(j.m), j.progressText()), "check the log of this host's etcd")
 }
 
-// progress describes how far the learner has caught up. Its log does not advance while it receives a snapshot.
-func (j promoting) progress() string {
+// progressText describes how far the learner has caught up. Its log does not advance while it receives a snapshot.
+func (j promoting) progressText() string {
 	if !j.m.Health.Receiving {
-		return fmt.Sprintf("it has entry %d of %d", j.m.Health.Match, j.c.newest())
+		return fmt.Sprintf("it has entry %d of %d", j.m.Health.Match, j.c.newestIndex())
 	}
 	const megabyte = 1_000_000
 	leader, _ := j.c.member(j.c.Leader)
 	return fmt.Sprintf("it is receiving a snapshot, and has %d of %d MB", j.o.Disk.Incoming/megabyte, max(leader.Details.DBSize, j.o.Disk.Incoming)/megabyte)
 }
 
-// caughtUp reports whether the learner has the leader's whole log. It is stricter than etcd, which accepts a learner
+// isCaughtUp reports whether the learner has the leader's whole log. It is stricter than etcd, which accepts a learner
 // with nine tenths of the leader's log, even if it has died, hangs or is disconnected. If the leader's progress is
 // unknown, a learner that answers with a quorum has applied the whole log.
-func (j promoting) caughtUp() bool {
+func (j promoting) isCaughtUp() bool {
 	if j.c.ProgressUnknown != "" {
 		return j.m.Health.QuorumConfirmed
 	}
 	return j.m.Health.Following
 }
 
-// newest returns the highest log index that any member is known to have.
-func (c Cluster) newest() uint64 {
+// newestIndex returns the highest log index that any member is known to have.
+func (c Cluster) newestIndex() uint64 {
 	var n uint64
 	for _, m := range c.Members {
 		n = max(n, m.Health.Match)
@@ -215,25 +215,25 @@ func (c Cluster) newest() uint64 {
 	return n
 }
 
-// replace removes the member that this learner replaces, so that the number of voters stays within the size. A
-// member that is alive again is not removed.
-func (j promoting) replace() *Plan {
-	m, found := j.replaced()
+// removeReplacedMember removes the member that this learner replaces, so that the number of voters stays within the
+// size. A member that is alive again is not removed.
+func (j promoting) removeReplacedMember() *Plan {
+	m, found := j.memberToReplace()
 	if !found {
 		return nil
 	}
-	if !j.p.removes() && m.ID != j.replaces() {
-		return j.noFreeSlot(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
+	if !j.p.mayRemoveMembers() && m.ID != j.replacedID() {
+		return j.waitForFreeSlot(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy),
 			advise("%s%s", j.growHint(), j.evictHint(m)))
 	}
 	switch verdictOn(j.p, j.c, m) {
 	case alive, starting:
-		return j.noFreeSlot(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
+		return j.waitForFreeSlot(fmt.Sprintf("member %s, which this host would replace, is alive", describe(m)),
 			advise("%s; or remove the learner: elastic-etcd leave", j.growHint()))
 	case undecided:
-		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidence(j.c, m)))
+		return watch(fmt.Sprintf("watching whether member %s, which this host replaces, is still dead: %s", describe(m), evidenceText(j.c, m)))
 	case unknowable:
-		return noEvidence(j.c, m)
+		return waitForEvidence(j.c, m)
 	}
 	return j.takeOver(m)
 }
@@ -246,29 +246,29 @@ func (j promoting) evictHint(m Member) string {
 	return fmt.Sprintf("; or, because member %s is dead, run: elastic-etcd evict %s", describe(m), m.ID)
 }
 
-// noFreeSlot waits for a free slot without holding the membership lock.
-func (j promoting) noFreeSlot(why string, hint advice) *Plan {
+// waitForFreeSlot waits for a free slot without holding the membership lock.
+func (j promoting) waitForFreeSlot(why string, hint advice) *Plan {
 	if i := j.c.ownLock(j.p); i != nil {
-		return j.c.release(*i)
+		return j.c.releaseStep(*i)
 	}
 	return wait(PromoteFull, fmt.Sprintf("cluster %s is full, and %s", j.c.ID, why), hint)
 }
 
 func (j promoting) takeOver(m Member) *Plan {
 	if !j.c.safeToRemove(m) {
-		return j.c.atRisk(fmt.Sprintf("the removal of the dead member %s", describe(m)), "start the other members first")
+		return j.c.waitQuorumAtRisk(fmt.Sprintf("the removal of the dead member %s", describe(m)), "start the other members first")
 	}
 	if plan := j.takeLock(); plan != nil {
 		return plan
 	}
-	return j.removal(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and this host has caught up to replace it", describe(m)))
+	return j.removalStep(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and this host has caught up to replace it", describe(m)))
 }
 
-// replaced returns the member to replace. This is the member named in the membership lock, unless it is alive again.
-// Otherwise a member is only replaced if the cluster is full. The result is then the voter that is most likely to be
-// dead. It may be alive, in which case the caller waits for a free slot.
-func (j promoting) replaced() (Member, bool) {
-	named, listed := j.c.member(j.replaces())
+// memberToReplace returns the member to replace. This is the member named in the membership lock, unless it is alive
+// again. Otherwise a member is only replaced if the cluster is full. The result is then the voter that is most likely
+// to be dead. It may be alive, in which case the caller waits for a free slot.
+func (j promoting) memberToReplace() (Member, bool) {
+	named, listed := j.c.member(j.replacedID())
 	switch {
 	case listed && !presumedAlive(verdictOn(j.p, j.c, named)):
 		return named, true
@@ -286,22 +286,22 @@ func (j promoting) replaced() (Member, bool) {
 
 func (j promoting) hasRoom() bool {
 	size := j.sizeWhenJoining()
-	return size == 0 || j.c.voters() < size
+	return size == 0 || j.c.voterCount() < size
 }
 
 // sizeWhenJoining returns the size from resize or the settings, or else the size in this host's join
 // record. Zero means no limit or unknown.
 func (j promoting) sizeWhenJoining() int {
-	if i := j.c.joinOf(j.p); i != nil && i.Size > 0 && j.p.Size < 0 && j.c.Size == 0 {
+	if i := j.c.ownJoin(j.p); i != nil && i.Size > 0 && j.p.Size < 0 && j.c.Size == 0 {
 		return i.Size
 	}
 	size, _ := knownSize(j.p, j.o, j.c)
 	return size
 }
 
-// replaces returns the dead member that this host was added to replace, or zero.
-func (j promoting) replaces() ID {
-	if i := j.c.joinOf(j.p); i != nil {
+// replacedID returns the dead member that this host was added to replace, or zero.
+func (j promoting) replacedID() ID {
+	if i := j.c.ownJoin(j.p); i != nil {
 		return i.Replaces
 	}
 	return 0

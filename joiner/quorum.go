@@ -13,7 +13,7 @@ func quorum(voters int) int { return voters/2 + 1 }
 func QuorumOf(members []Member, counts func(Member) bool) bool {
 	c := Cluster{Members: members}
 	counted := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return !counts(m) })
-	return len(counted) >= quorum(c.voters())
+	return len(counted) >= quorum(c.voterCount())
 }
 
 // keepsQuorum is the quorum rule, which is checked before every membership change: the voters that are healthy now
@@ -28,8 +28,8 @@ func keepsQuorum(healthy, votersAfter int) bool {
 	return votersAfter > 0 && healthy >= quorum(votersAfter)
 }
 
-// voters counts the voting members, started or not.
-func (c Cluster) voters() int {
+// voterCount counts the voting members, started or not.
+func (c Cluster) voterCount() int {
 	n := 0
 	for _, m := range c.Members {
 		if !m.Learner {
@@ -43,9 +43,9 @@ func (c Cluster) onlyVoters() []Member {
 	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Learner })
 }
 
-// healthy counts the healthy voters, according to the leader's replication progress. If that is unknown, a voter counts
-// if it answered this host with a quorum, and the count is reduced by one if an answer may have been forged.
-func (c Cluster) healthy() int {
+// healthyCount counts the healthy voters, according to the leader's replication progress. If that is unknown, a voter
+// counts if it answered this host with a quorum, and the count is reduced by one if an answer may have been forged.
+func (c Cluster) healthyCount() int {
 	n := len(c.healthyVoters(0))
 	if c.mayBeForged() && n > 1 {
 		n--
@@ -55,7 +55,7 @@ func (c Cluster) healthy() int {
 
 // mayBeForged reports whether another host could be answering at the address of a dead member, because neither TLS
 // nor the leader's replication progress rules that out.
-func (c Cluster) mayBeForged() bool { return c.ProgressUnknown != "" && !c.verified() }
+func (c Cluster) mayBeForged() bool { return c.ProgressUnknown != "" && !c.isVerified() }
 
 func (c Cluster) isHealthy(m Member) bool { return m.Started() && c.participates(m) }
 
@@ -66,11 +66,11 @@ func (c Cluster) participates(m Member) bool {
 	return m.Health.QuorumConfirmed
 }
 
-// atRisk returns the wait for a change that would violate the quorum rule. Its hint is built from format and args,
-// as by advise.
-func (c Cluster) atRisk(change, format string, args ...any) *Plan {
+// waitQuorumAtRisk returns the wait for a change that would violate the quorum rule. Its hint is built from format and
+// args, as by advise.
+func (c Cluster) waitQuorumAtRisk(change, format string, args ...any) *Plan {
 	hint := advise(format, args...)
-	text := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum of cluster %s at risk", c.healthy(), c.voters(), change, c.ID)
+	text := fmt.Sprintf("with %d of %d voters healthy, %s would put the quorum of cluster %s at risk", c.healthyCount(), c.voterCount(), change, c.ID)
 	if c.ProgressUnknown != "" {
 		text += " (the leader's replication progress is unknown, so only members that answered with a quorum count as healthy: " + c.ProgressUnknown + ")"
 		if c.mayBeForged() {
@@ -82,24 +82,24 @@ func (c Cluster) atRisk(change, format string, args ...any) *Plan {
 }
 
 // safeToAdd reports whether one more voter leaves the quorum safe.
-func (c Cluster) safeToAdd() bool { return keepsQuorum(c.healthy(), c.voters()+1) }
+func (c Cluster) safeToAdd() bool { return keepsQuorum(c.healthyCount(), c.voterCount()+1) }
 
 // safeToRemove reports whether the removal of m leaves the quorum safe.
 func (c Cluster) safeToRemove(m Member) bool {
 	if m.Learner {
 		return true
 	}
-	return keepsQuorum(c.healthyWithout(m), c.voters()-1)
+	return keepsQuorum(c.healthyCountWithout(m), c.voterCount()-1)
 }
 
-// healthyWithout counts the healthy voters that can still reach each other once the voter m has stopped or is
+// healthyCountWithout counts the healthy voters that can still reach each other once the voter m has stopped or is
 // removed. Every step that stops or removes a voter is based on this number.
-func (c Cluster) healthyWithout(m Member) int {
-	healthy := c.healthy()
+func (c Cluster) healthyCountWithout(m Member) int {
+	healthy := c.healthyCount()
 	if c.isHealthy(m) {
 		healthy--
 	}
-	return healthy - c.outOfReach(c.healthyVoters(m.ID))
+	return healthy - c.countOutOfReach(c.healthyVoters(m.ID))
 }
 
 // verdict is the conclusion about whether a member is alive or dead. See verdictOn.
@@ -125,7 +125,7 @@ func verdictOn(p Policy, c Cluster, m Member) verdict {
 	switch {
 	case h.Reached != "" || c.Leader == m.ID || isCaughtUp:
 		return alive
-	case c.joins(m, p):
+	case c.isBeingStarted(m, p):
 		return starting
 	case h.Unclear != "" || tooEarlyToTell:
 		return undecided
@@ -147,7 +147,7 @@ func (c Cluster) aliveOnlyAsLeader(m Member) bool {
 // presumedAlive reports whether a member does not need to be watched.
 func presumedAlive(v verdict) bool { return v == alive || v == starting }
 
-func noEvidence(c Cluster, m Member) *Plan {
+func waitForEvidence(c Cluster, m Member) *Plan {
 	return wait(NoEvidence,
 		fmt.Sprintf("member %s does not answer this host, and only the leader knows whether it is dead: %s", describe(m), c.ProgressUnknown),
 		leaderHint)
@@ -162,8 +162,8 @@ func describe(m Member) string {
 	return fmt.Sprintf("%s (%q)", m.ID, m.Name)
 }
 
-// evidence returns the measurements behind a verdict.
-func evidence(c Cluster, m Member) string {
+// evidenceText returns the measurements behind a verdict.
+func evidenceText(c Cluster, m Member) string {
 	if c.ProgressUnknown != "" {
 		return fmt.Sprintf("no answer to this host for %s, and the leader's log cannot be read: %s", m.Health.Silent.Round(), c.ProgressUnknown)
 	}

@@ -17,7 +17,7 @@ func TestDoubt(t *testing.T) {
 	unpublished := member(3, "added")
 	unpublished.Health = member(3, "healthy").Health
 	c.Members[2] = unpublished
-	if n := c.healthy(); n != 2 {
+	if n := c.healthyCount(); n != 2 {
 		t.Errorf("%d healthy voters, and one of them has never started", n)
 	}
 }

@@ -33,9 +33,9 @@ func (q Quota) Warning(database string, size int64) string {
 	return fmt.Sprintf("%s has %d bytes, and %s: the cluster will accept no writes; raise etcd's quota-backend-bytes on all hosts, or free space with elastic-etcd maintain --nospace", database, size, q)
 }
 
-// sender returns the member whose database a new member would receive: the leader, which sends its whole file. If
-// the size of the leader's database is unknown, it returns the voter with the smallest one.
-func (c Cluster) sender() (m Member) {
+// snapshotSender returns the member whose database a new member would receive: the leader, which sends its whole file.
+// If the size of the leader's database is unknown, it returns the voter with the smallest one.
+func (c Cluster) snapshotSender() (m Member) {
 	for _, other := range c.Members {
 		switch size := other.Details.DBSize; {
 		case size == 0 || other.Learner:
@@ -48,10 +48,10 @@ func (c Cluster) sender() (m Member) {
 	return m
 }
 
-// withinQuota refuses a host whose quota would stop the writes of the cluster. If the cluster has already reached
+// checkQuota refuses a host whose quota would stop the writes of the cluster. If the cluster has already reached
 // its own quota, this host makes nothing worse, and is allowed to replace a member.
-func (j joining) withinQuota() *Plan {
-	own, m := j.o.Preflight.Quota, j.c.sender()
+func (j joining) checkQuota() *Plan {
+	own, m := j.o.Preflight.Quota, j.c.snapshotSender()
 	theirs := m.Details.DBQuota
 	reachedTheirs := theirs > 0 && theirs <= own.Bytes
 	alarmSaysSo := theirs == 0 && j.c.spaceWarning() != ""
@@ -75,7 +75,7 @@ func (o Observation) quotaWarning(Policy) (text string, warn bool) {
 	}
 	others := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.ID == o.Disk.MemberID || m.Details.DBQuota == 0 })
 	if len(others) == 0 {
-		text = own.Warning("the database of cluster "+c.ID.String(), c.sender().Details.DBSize)
+		text = own.Warning("the database of cluster "+c.ID.String(), c.snapshotSender().Details.DBSize)
 		return text, text != "" && o.Disk.State == DiskFresh
 	}
 	if slices.ContainsFunc(others, func(m Member) bool { return m.Details.DBQuota > 0 && m.Details.DBQuota <= own.Bytes }) {

@@ -36,9 +36,9 @@ func (r Recovered) LeftByRestore(member, cluster ID) bool {
 	return slices.Contains(r.Barred, member) || slices.Contains(r.Former, cluster)
 }
 
-// left reports whether a restore left a cluster behind. If the file name of the snapshot did not contain the
-// cluster ID, only the members are known.
-func (r Recovered) left(c Cluster) bool {
+// leftClusterBehind reports whether a restore left a cluster behind. If the file name of the snapshot did not contain
+// the cluster ID, only the members are known.
+func (r Recovered) leftClusterBehind(c Cluster) bool {
 	return slices.Contains(r.Former, c.ID) || slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(r.Barred, m.ID) })
 }
 
@@ -135,9 +135,9 @@ type Recovery struct {
 // reporting server may itself be the member that was left behind.
 func (r Recovery) leavesBehind(d Disk, listed bool) bool {
 	if r.Unread != "" && r.Restored == 0 {
-		return r.lacksQuorumOf(d) && !r.sharesPast(d)
+		return r.omitsQuorumOf(d) && !r.sharesPast(d)
 	}
-	couldFormSecondCluster := r.Claims && !listed && r.lacksQuorumOf(d)
+	couldFormSecondCluster := r.Claims && !listed && r.omitsQuorumOf(d)
 	return r.Bars(d.MemberID) || couldFormSecondCluster
 }
 
@@ -151,9 +151,9 @@ func (r Recovery) sharesPast(d Disk) bool {
 	return len(slices.DeleteFunc(slices.Clone(r.Lists), unknown)) > 1
 }
 
-// lacksQuorumOf reports whether the member list of the reporting server omits so many of the voters in the data that
+// omitsQuorumOf reports whether the member list of the reporting server omits so many of the voters in the data that
 // the omitted voters could form a quorum on their own.
-func (r Recovery) lacksQuorumOf(d Disk) bool {
+func (r Recovery) omitsQuorumOf(d Disk) bool {
 	voters := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Learner })
 	without := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return slices.Contains(r.Lists, m.ID) })
 	return len(without) >= quorum(len(voters))
@@ -191,9 +191,9 @@ func (r *RecoveryRecord) Open() bool {
 	return hasWorkLeft && !slices.ContainsFunc(r.Listed, joined)
 }
 
-// recovering carries out a confirmed recovery before etcd starts. Afterwards the data itself says that this host is
+// handleRecovery carries out a confirmed recovery before etcd starts. Afterwards the data itself says that this host is
 // the only member, so no later start can remove members again, as a forgotten --force-new-cluster would.
-func (o Observation) recovering(p Policy) *Plan {
+func (o Observation) handleRecovery(p Policy) *Plan {
 	r := o.Disk.Recovery
 	if !r.Open() {
 		return nil
@@ -210,7 +210,7 @@ func (o Observation) recovering(p Policy) *Plan {
 			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
 	}
 	switch {
-	case o.knownMemberAnswers() && o.watched() < resumeGrace:
+	case o.knownMemberAnswers() && o.watchedFor() < resumeGrace:
 		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress, so recovery plan %s waits", r.Cluster, r.Plan))
 	case o.knownMemberAnswers():
 		return refuseForNow(RecoveryNotLost,
@@ -221,8 +221,8 @@ func (o Observation) recovering(p Policy) *Plan {
 		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, in the data directory %q", r.Plan, r.Member, r.Cluster, p.DataDir)}
 }
 
-// recovered returns the predicted state of the disk after StepRecover.
-func (d Disk) recovered() Disk {
+// afterRecovery returns the predicted state of the disk after StepRecover.
+func (d Disk) afterRecovery() Disk {
 	r := *d.Recovery
 	r.Listed, r.CarriedOut = nil, true
 	d.Recovery, d.Departure, d.Removed, d.RemovalLogged = &r, nil, false, false

@@ -11,7 +11,7 @@ func TestRemovedNeverFounds(t *testing.T) {
 	if plan.Step != StepArchive || plan.Reason != DataRemoved {
 		t.Fatalf("%s: %s", plan.Reason, plan.Text)
 	}
-	o = o.after(host(1), plan)
+	o = o.predictAfter(host(1), plan)
 	o.Clusters, o.Elapsed = nil, window
 	if plan = Decide(host(1), o); plan.Reason != FounderLostDisk {
 		t.Errorf("%s: %s", plan.Reason, plan.Text)

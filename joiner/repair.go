@@ -13,16 +13,16 @@ func DecideRepair(p Policy, o Observation) Plan {
 }
 
 func decideRepair(p Policy, o Observation) *Plan {
-	switch d, disputed := o.disputed(); {
+	switch d, disputed := o.relevantDispute(); {
 	case o.Disk.Running:
 		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data directory %q: its data is not archived", p.DataDir),
-			"stop etcd, then run elastic-etcd repair again"+p.systemctl("stop"))
+			"stop etcd, then run elastic-etcd repair again"+p.systemctlHint("stop"))
 	case o.Disk.Unmounted != nil:
 		return o.Disk.Unmounted.refusal()
 	case o.Disk.State == DiskFresh:
 		return o.alreadyArchived(p)
 	case disputed:
-		return kept(p, "", listsDiffer(d))
+		return explainDataKept(p, "", waitForListsToAgree(d))
 	case o.Disk.NoArchive != "":
 		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", p.DataDir, o.Disk.NoArchive),
 			"move older archives (*.removed-*) or other files elsewhere, then run elastic-etcd repair again")
@@ -30,15 +30,15 @@ func decideRepair(p Policy, o Observation) *Plan {
 	c, several := o.clusterToJoin()
 	switch {
 	case c == nil || several:
-		return o.withoutOthers(p)
+		return o.keepDataWithoutCluster(p)
 	case o.Disk.ClusterID != 0 && o.Disk.ClusterID != c.ID:
-		return belongsElsewhere(p, o, *c)
+		return refuseForeignData(p, o, *c)
 	}
-	if end := last(o.rejoins(p)); end.Step != StepEmit {
+	if end := last(o.predictRejoin(p)); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // for example for a copy, or for a member that was replaced
-			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", p.systemctl("disable --now"), end.advice()))
+			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", p.systemctlHint("disable --now"), end.advice()))
 		}
-		return kept(p, afterRepair, &end)
+		return explainDataKept(p, afterRepair, &end)
 	}
 	return o.archiveForRepair(p, *c)
 }
@@ -51,11 +51,11 @@ func RepairSteps(p Policy, o Observation) []Plan {
 	if plan.Step != StepArchive {
 		return nil
 	}
-	return append([]Plan{plan}, o.rejoins(p)...)
+	return append([]Plan{plan}, o.predictRejoin(p)...)
 }
 
-// rejoins predicts the steps of the first start after the repair.
-func (o Observation) rejoins(p Policy) []Plan {
+// predictRejoin predicts the steps of the first start after the repair.
+func (o Observation) predictRejoin(p Policy) []Plan {
 	o.Disk = o.Disk.archivedAs(o.Discovery.Token)
 	return Foresee(p, o)
 }
@@ -70,7 +70,7 @@ func last(plans []Plan) Plan { return plans[len(plans)-1] }
 
 // archiveForRepair archives the data if the operator has confirmed it.
 func (o Observation) archiveForRepair(p Policy, c Cluster) *Plan {
-	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", o.condition(p), c.ID, c.Word)
+	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", o.describeData(p), c.ID, c.Word)
 	if !p.Consents {
 		return refuse(RepairUnasked, text+": nothing is changed without --yes", "to archive the data and join as a new member, run: elastic-etcd repair --yes")
 	}
@@ -81,14 +81,14 @@ func (o Observation) archiveForRepair(p Policy, c Cluster) *Plan {
 func (o Observation) alreadyArchived(p Policy) *Plan {
 	plan := &Plan{Step: StepDone, Reason: RepairDone, Exit: ExitDone, Text: fmt.Sprintf("the data directory %q has no member data", p.DataDir)}
 	if len(o.Disk.Archives) > 0 {
-		plan.Text += ", and " + o.Disk.archived()
+		plan.Text += ", and " + o.Disk.archivesText()
 	}
-	plan.Text += "; to join as a new member, start etcd with elastic-etcd" + p.systemctl("start")
+	plan.Text += "; to join as a new member, start etcd with elastic-etcd" + p.systemctlHint("start")
 	return plan
 }
 
-// condition describes the data to archive.
-func (o Observation) condition(p Policy) string {
+// describeData describes the data to archive.
+func (o Observation) describeData(p Policy) string {
 	text := fmt.Sprintf("the data directory %q", p.DataDir)
 	if o.Disk.ClusterID != 0 {
 		text += fmt.Sprintf(" holds member %s of cluster %s", o.Disk.MemberID, o.Disk.ClusterID)
@@ -106,9 +106,9 @@ func (o Observation) condition(p Policy) string {
 // afterRepair introduces the predicted result of the first start after a repair.
 const afterRepair = "after a repair, starting etcd would result in: "
 
-// kept explains why the data is not archived: the plan prevents this host from joining
+// explainDataKept explains why the data is not archived: the plan prevents this host from joining
 // again.
-func kept(p Policy, what string, plan *Plan) *Plan {
+func explainDataKept(p Policy, what string, plan *Plan) *Plan {
 	if plan.Step == StepWatch {
 		plan.Text = fmt.Sprintf("the data in %q is not archived yet: %s", p.DataDir, plan.Text)
 		return plan
@@ -117,22 +117,22 @@ func kept(p Policy, what string, plan *Plan) *Plan {
 	return plan
 }
 
-// withoutOthers handles a host that no cluster can admit now. Its data may be the only
+// keepDataWithoutCluster handles a host that no cluster can admit now. Its data may be the only
 // copy.
-func (o Observation) withoutOthers(p Policy) *Plan {
-	plan := &o.rejoins(p)[0]
+func (o Observation) keepDataWithoutCluster(p Policy) *Plan {
+	plan := &o.predictRejoin(p)[0]
 	holdsBack := plan.Step == StepWait || plan.Step == StepRefuse
 	if !holdsBack || slices.Contains(bootstrapReasons, plan.Reason) {
-		plan = noQuorum(o)
+		plan = waitForQuorum(o)
 	}
 	if plan.Reason != ClusterNoQuorum && plan.Reason != ClusterUnreachable {
-		return kept(p, afterRepair, plan)
+		return explainDataKept(p, afterRepair, plan)
 	}
 	hint := advise("start the other members, then run elastic-etcd repair again")
-	if v, lives := o.startedView(); lives && (Cluster{Members: v.Members}).voters() == 2 {
+	if v, lives := o.startedView(); lives && (Cluster{Members: v.Members}).voterCount() == 2 {
 		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when the cluster is running again, run elastic-etcd repair here", v.From)
 	}
-	return kept(p, "a repair needs a quorum of the other members: ", plan.withHint(hint))
+	return explainDataKept(p, "a repair needs a quorum of the other members: ", plan.withHint(hint))
 }
 
 // bootstrapReasons lists the reasons that do not apply to a host with data, because its cluster already exists.

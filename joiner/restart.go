@@ -29,8 +29,8 @@ func (p Policy) restartPID() int { return cmp.Or(p.Restart, &Restart{}).PID }
 // voter then sees that it is missing. This is safe as long as the clocks differ by clearly less than the rest of a
 // slot.
 const (
-	restartSlot   = Duration(15 * time.Second)
-	restartWindow = Duration(5 * time.Second)
+	restartSlotLength = Duration(15 * time.Second)
+	restartWindow     = Duration(5 * time.Second)
 )
 
 // DecideRestart returns the next plan of a host that restarts its etcd. It is a pure function, like Decide. The
@@ -46,14 +46,14 @@ func DecideRestart(p Policy, o Observation) Plan {
 	if o.isStopped(p, own) && !s.Takes(own) {
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
 	}
-	if plan := r.withOutage(); plan != nil {
+	if plan := r.decideInSmallCluster(); plan != nil {
 		return *plan
 	}
 	plan := DecideHold(p, o)
 	cannotStoreLock := plan.Reason == HoldRefused && r.c.NoIntent != ""
 	needsRecord := plan.Step == StepClaim || cannotStoreLock
 	if needsRecord && slices.Contains(s.Alarms(), "NOSPACE") {
-		plan = *r.byTimeSlot()
+		plan = *r.decideByTimeSlot()
 	}
 	switch {
 	case plan.Step == StepDone:
@@ -74,30 +74,30 @@ type restarting struct {
 	own Member
 }
 
-// withOutage decides for a voter of a cluster of one or two, and returns nil for all others.
-func (r restarting) withOutage() *Plan {
+// decideInSmallCluster decides for a voter of a cluster of one or two, and returns nil for all others.
+func (r restarting) decideInSmallCluster() *Plan {
 	c, own := r.c, r.own
 	if !r.s.Quorum { // the other voter may be restarting, or this etcd may hang
 		c = Cluster{Members: r.o.Disk.Members}
 		own, _ = c.member(r.o.Disk.MemberID)
 	}
-	if own.ID == 0 || own.Learner || c.voters() >= 3 {
+	if own.ID == 0 || own.Learner || c.voterCount() >= 3 {
 		return nil
 	}
 	const down = "the cluster has fewer than three voters, so it cannot serve clients until this etcd is back"
 	switch {
-	case c.inFlight(r.p):
-		return c.inFlightPlan()
+	case c.isLockedByOther(r.p):
+		return c.waitForLock()
 	case !r.Outage:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+down, "to accept that, run this command again with --yes")
 	}
 	return mayStopNow(down)
 }
 
-// byTimeSlot replaces the restart lock with time slots in a cluster that accepts no writes.
-func (r restarting) byTimeSlot() *Plan {
-	if r.c.inFlight(r.p) {
-		return r.c.inFlightPlan()
+// decideByTimeSlot replaces the restart lock with time slots in a cluster that accepts no writes.
+func (r restarting) decideByTimeSlot() *Plan {
+	if r.c.isLockedByOther(r.p) {
+		return r.c.waitForLock()
 	}
 	if plan := r.c.awaitRestartLock(r.own); plan != nil {
 		return plan
@@ -110,8 +110,8 @@ func (r restarting) byTimeSlot() *Plan {
 		}
 		ids = append(ids, m.ID)
 	}
-	round := Duration(len(ids)) * restartSlot
-	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartSlot
+	round := Duration(len(ids)) * restartSlotLength
+	begins := Duration(slices.Index(sorted(ids), r.own.ID)) * restartSlotLength
 	since := (r.Began + r.o.Elapsed + round - begins) % round
 	if since >= restartWindow {
 		return wait(QuorumAtRisk, fmt.Sprintf("%s: the time slot of this host begins in %s", why, (round-since).Round()), advise("allow more time (%s)", flagTimeout))
@@ -121,7 +121,7 @@ func (r restarting) byTimeSlot() *Plan {
 
 // handOver transfers the leadership to a healthy voter, so that stopping etcd does not cause an election.
 func (r restarting) handOver() *Plan {
-	next, found := r.c.successor(r.own)
+	next, found := r.c.nextLeader(r.own)
 	leads := r.own.ID != 0 && r.c.Leader == r.own.ID
 	if !leads || !found || !r.c.canTransferLeadership() || r.KeepsLead {
 		return nil
@@ -159,7 +159,7 @@ func RunRestart(ctx context.Context, p Policy, w World) (Plan, error) {
 func EndHold(ctx context.Context, p Policy, o Observation, w World) {
 	p = p.settleLockOwner(o)
 	p.Releases = true
-	releaseUnusedLock(ctx, p, Plan{unconfirmed: true}, Observation{}, w)
+	releaseUnusedLock(ctx, p, Plan{hasUnconfirmedStep: true}, Observation{}, w)
 }
 
 // RefusedAfterStop returns the refusal that the next start would meet if this host's etcd stopped now. p and o are
@@ -173,7 +173,7 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	}
 	o.Disk.Running, o.Disk.Last = false, 0 // the last index of a growing log says nothing about a rollback
 	o.Disk.StorageVersion = cmp.Or(own.Details.StorageVersion, o.Disk.StorageVersion)
-	if text, tooOld := o.ageWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because etcd is down already
+	if text, tooOld := o.versionWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because etcd is down already
 		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check shows which version may run here"), true
 	}
 	o.Elapsed = p.DeadAfter + resumeGrace
@@ -188,7 +188,7 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 
 // withStopped returns the cluster as it is once a member has been down for long enough to count as dead.
 func (c Cluster) withStopped(p Policy, stopped Member) Cluster {
-	if next, found := c.successor(stopped); found && c.Leader == stopped.ID {
+	if next, found := c.nextLeader(stopped); found && c.Leader == stopped.ID {
 		c.Leader = next.ID
 	}
 	c.Members = slices.Clone(c.Members)

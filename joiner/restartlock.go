@@ -23,17 +23,17 @@ func DecideHold(p Policy, o Observation) Plan {
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
 	case !found:
 		return WhyNot(p, o)
-	case o.shutOut(p) != nil:
-		return *o.shutOut(p)
+	case o.checkClusterReadable(p) != nil:
+		return *o.checkClusterReadable(p)
 	case p.Releases:
 		return *s.decideRelease(p)
 	}
 	return *s.Cluster.releaseBeforeWait(p, s.decideRestartLock(p, o.isStopped(p, own)))
 }
 
-// withoutEtcd reports whether it is certain that no etcd runs on this host. If the data directory is empty, an etcd may
+// runsNoEtcd reports whether it is certain that no etcd runs on this host. If the data directory is empty, an etcd may
 // be running on another directory, unless the data directory was taken from etcd's unit.
-func (o Observation) withoutEtcd(p Policy) bool {
+func (o Observation) runsNoEtcd(p Policy) bool {
 	isRightDir := o.Disk.State != DiskFresh || p.DataDirOfUnit
 	return !o.Disk.Running && o.Disk.Unread == "" && isRightDir
 }
@@ -42,7 +42,7 @@ func (o Observation) withoutEtcd(p Policy) bool {
 // missing answer cannot, because the others may reach a member that its own host does not, for example if the
 // host's name resolves to another address locally.
 func (o Observation) isStopped(p Policy, own Member) bool {
-	return o.withoutEtcd(p) && own.Health.Reached == ""
+	return o.runsNoEtcd(p) && own.Health.Reached == ""
 }
 
 // settleLockOwner stores the name and the peer URLs of this host's member in the policy. The other hosts, and the
@@ -50,7 +50,7 @@ func (o Observation) isStopped(p Policy, own Member) bool {
 func (p Policy) settleLockOwner(o Observation) Policy {
 	s, _ := StatusOf(p, o)
 	if m, listed := s.Cluster.member(s.Self); listed {
-		return p.as(m)
+		return p.withIdentityOf(m)
 	}
 	return p
 }
@@ -59,20 +59,20 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
 	may, why := s.MayStop()
-	staysTooSmall := s.Voters < 3 && !c.grows(p)
+	staysTooSmall := s.Voters < 3 && !c.hasJoinInProgress(p)
 	waitingIsUseless := staysTooSmall || !listed
 	isAlreadyDown := stopped && !s.Takes(m)
 	switch {
 	case !may && s.Quorum && waitingIsUseless:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
 	case !may && s.Quorum && c.mayBeForged() && !c.hasClosedLeader():
-		return c.atRisk("stopping this host's etcd", "start a member that is down")
+		return c.waitQuorumAtRisk("stopping this host's etcd", "start a member that is down")
 	case !may:
 		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint())
 	case !listed || m.Learner || isAlreadyDown:
 		return mayStopNow(why)
 	case c.deniesLock():
-		return c.denial(p, "take the restart lock")
+		return c.explainDenialTo(p, "take the restart lock")
 	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.Takes(other) }):
 		return wait(QuorumAtRisk, fmt.Sprintf("%d of %d voters are healthy: another host may be restarting", s.Healthy, s.Voters), statusHint)
 	case c.NoIntent != "":
@@ -81,8 +81,11 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	return cmp.Or(c.takeRestartLock(p, m), mayStopNow(why+"; no other host may stop until this etcd has started again"))
 }
 
-// grows reports whether a join is in progress. Until it is complete, a cluster of three may have only two voters.
-func (c Cluster) grows(p Policy) bool { return c.inFlight(p) || c.ActivePendingJoin() != nil }
+// hasJoinInProgress reports whether a join is in progress. Until it is complete, a cluster of three may have only two
+// voters.
+func (c Cluster) hasJoinInProgress(p Policy) bool {
+	return c.isLockedByOther(p) || c.ActivePendingJoin() != nil
+}
 
 // IsBack reports whether this host's member takes part in the cluster again, or is not required to. If it does not, the
 // returned plan explains why.
@@ -92,12 +95,12 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	switch {
 	case !s.Quorum && o.Disk.Unmounted != nil:
 		return false, *o.Disk.Unmounted.refusal()
-	case !s.Quorum && o.Disk.State == DiskFresh && o.withoutEtcd(p): // its etcd has never run
+	case !s.Quorum && o.Disk.State == DiskFresh && o.runsNoEtcd(p): // its etcd has never run
 		return true, Plan{}
 	case s.Cluster.ID == 0:
 		return false, WhyNot(p, o)
 	case !s.Quorum:
-		return false, *cmp.Or(o.hidden(p), wait(QuorumAtRisk, "the cluster has no quorum", statusHint))
+		return false, *cmp.Or(o.explainHiddenMembers(p), wait(QuorumAtRisk, "the cluster has no quorum", statusHint))
 	case listed && !m.Learner && !s.Takes(m):
 		return false, *wait(QuorumAtRisk, fmt.Sprintf("this host's member %s has not caught up with the leader's log yet", describe(m)), statusHint)
 	}

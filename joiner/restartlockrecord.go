@@ -46,8 +46,8 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 	held := c.awaitRestartLock(self)
 	// The record outlasts the lease, so if both exist, the record describes better what this host is waiting for.
 	isRecordedStop := held != nil && c.Intent != nil && c.Intent.Purpose == ToStop
-	if c.inFlight(p) && !isRecordedStop {
-		return c.inFlightPlan()
+	if c.isLockedByOther(p) && !isRecordedStop {
+		return c.waitForLock()
 	}
 	if held != nil {
 		return held
@@ -60,7 +60,7 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 		want.HoldRevision = c.Hold.Revision
 	}
 	if recorded := c.Hold != nil && c.Hold.Member == self.ID && !c.Hold.Restarted; !recorded {
-		return c.claim(IntentClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.description()))
+		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.description()))
 	}
 	want.FleetLock = want.FleetLock && c.Hold.FleetLock // otherwise a FleetLock client could release an operator's lock
 	if c.Hold.PID == 0 {                                // the lock of an operator outlasts a restart that is interrupted or killed
@@ -70,7 +70,7 @@ func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && i.Left > Duration(IntentTime-ChangeTime) && sameOwner {
 		return nil
 	}
-	return c.renewal(want)
+	return c.renewalStep(want)
 }
 
 // heldForAnotherProcess reports whether this run is a restart, and another process has taken the restart lock.
@@ -101,11 +101,11 @@ func (s Status) decideRelease(p Policy) *Plan {
 	case !s.Quorum:
 		return wait(QuorumAtRisk, "the restart lock of this host cannot be released: the cluster has no quorum", statusHint)
 	case c.deniesLock():
-		return c.denial(p, "release its restart lock")
+		return c.explainDenialTo(p, "release its restart lock")
 	case c.NoIntent != "":
 		return refuse(HoldRefused, "the restart lock of this host cannot be released: "+c.NoIntent, "remove the cause, then run this again")
 	case c.Intent != nil && c.Intent.Unclear != "":
-		return c.inFlightPlan()
+		return c.waitForLock()
 	case !slices.Contains(c.ids(), s.Self):
 		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to belong to this host", c.ID), "run this on the host that holds the restart lock: elastic-etcd status shows which one")
 	}
@@ -113,7 +113,7 @@ func (s Status) decideRelease(p Policy) *Plan {
 		return plan
 	}
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // an older elastic-etcd writes no record
-		return c.release(*i)
+		return c.releaseStep(*i)
 	}
 	return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "this host does not hold the restart lock: take the lock again before you stop its etcd"}
 }

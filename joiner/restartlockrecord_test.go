@@ -26,7 +26,7 @@ func TestOwnerOfRestartLock(t *testing.T) {
 		self := cl.Members[0]
 		for _, pid := range c.takers {
 			if plan := cl.takeRestartLock(as(pid), self); plan != nil {
-				cl = cl.after(as(pid), *plan)
+				cl = cl.predictAfter(as(pid), *plan)
 			}
 			if again := cl.takeRestartLock(as(pid), self); again != nil {
 				t.Errorf("%s: process %d does not have the lock: %s", name, pid, again.Text)

@@ -41,10 +41,10 @@ func (r Restoring) LeavesBehind(d Disk) []ID {
 func DecideRestore(p Policy, o Observation) Plan { return o.nameArchives(*decideRestore(p, o)) }
 
 func decideRestore(p Policy, o Observation) *Plan {
-	if plan := first(o.Disk.Unmounted.refusal, func() *Plan { return o.stillRuns(p) }, func() *Plan { return o.mayRestore(p) }); plan != nil {
+	if plan := first(o.Disk.Unmounted.refusal, func() *Plan { return o.checkFormerStopped(p) }, func() *Plan { return o.checkBeforeRestore(p) }); plan != nil {
 		return plan
 	}
-	if plan := o.maySucceed(p); plan != nil {
+	if plan := o.checkBeforeSuccession(p); plan != nil {
 		return plan
 	}
 	if o.Disk.State != DiskFresh {
@@ -53,13 +53,13 @@ func decideRestore(p Policy, o Observation) *Plan {
 	if o.Discovery.isOnlyInitialMember(p) {
 		return o.restoreUnderToken(p)
 	}
-	return restore(p, p.Restore.Token)
+	return emitRestore(p, p.Restore.Token)
 }
 
-// stillRuns refuses while a member of the former cluster, or of a cluster that was restored from it, is running or
-// may be running. A member without a quorum counts too, because the others may come back.
-func (o Observation) stillRuns(p Policy) *Plan {
-	stopAll := p.suspendFirst() + "stop etcd on all hosts, then restore again" + p.systemctl("stop")
+// checkFormerStopped refuses while a member of the former cluster, or of a cluster that was restored from it, is
+// running or may be running. A member without a quorum counts too, because the others may come back.
+func (o Observation) checkFormerStopped(p Policy) *Plan {
+	stopAll := p.suspendFirstHint() + "stop etcd on all hosts, then restore again" + p.systemctlHint("stop")
 	former := func(id ID, named bool) bool {
 		isConfigured := named || o.Discovery.LeadsTo(id)
 		isRelated := isConfigured && !p.isUnrelated(id)
@@ -68,7 +68,7 @@ func (o Observation) stillRuns(p Policy) *Plan {
 	for _, c := range o.Clusters {
 		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
-				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, and stop etcd on all hosts first%s", p.systemctl("start"), o.orUnrelated(c.ID)))
+				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, and stop etcd on all hosts first%s", p.systemctlHint("start"), o.unrelatedClusterHint(c.ID)))
 		}
 	}
 	if o.Disk.Running {
@@ -76,30 +76,30 @@ func (o Observation) stillRuns(p Policy) *Plan {
 	}
 	for _, v := range o.Views {
 		if former(v.ClusterID, v.Named) {
-			return o.memberRuns(v.ClusterID, v.From, stopAll)
+			return o.refuseRunningMember(v.ClusterID, v.From, stopAll)
 		}
 	}
-	return first(func() *Plan { return o.formerMemberFound(p, stopAll) }, func() *Plan { return o.restoredAlready(p) })
+	return first(func() *Plan { return o.checkFormerMembers(p, stopAll) }, func() *Plan { return o.checkNoOtherRestore(p) })
 }
 
-func (o Observation) memberRuns(cluster ID, at, stopAll string) *Plan {
+func (o Observation) refuseRunningMember(cluster ID, at, stopAll string) *Plan {
 	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: together with other old members it could regain a quorum, and run alongside the restored cluster", cluster, at),
-		advise("%s%s", stopAll, o.orUnrelated(cluster)))
+		advise("%s%s", stopAll, o.unrelatedClusterHint(cluster)))
 }
 
-// orUnrelated returns the advice for restoring a copy of a running cluster, for example for a staging site. It
+// unrelatedClusterHint returns the advice for restoring a copy of a running cluster, for example for a staging site. It
 // returns none on a host that has the data of that cluster.
-func (o Observation) orUnrelated(cluster ID) advice {
+func (o Observation) unrelatedClusterHint(cluster ID) advice {
 	if cluster == o.Disk.ClusterID {
 		return advice{}
 	}
 	return advise("; if that cluster should keep running, and has different clients than the restored cluster, pass %s=%s", flagUnrelated, cluster)
 }
 
-// formerMemberFound applies the rule of former.go to the cluster of the snapshot and to the cluster of this host's
+// checkFormerMembers applies the rule of former.go to the cluster of the snapshot and to the cluster of this host's
 // data. The two differ if an earlier restore is repeated.
-func (o Observation) formerMemberFound(p Policy, stopAll string) *Plan {
-	seen := slices.Concat(o.Sightings, o.denials(p))
+func (o Observation) checkFormerMembers(p Policy, stopAll string) *Plan {
+	seen := slices.Concat(o.Sightings, o.denyingServers(p))
 	for _, cluster := range []ID{p.Restore.Cluster, cmp.Or(o.Disk.ClusterID, p.Restore.Cluster)} {
 		former := Former{Cluster: cluster, Members: (Cluster{Members: p.Former}).ids(), Unrelated: p.Unrelated}
 		switch s, found := former.MayRun(seen); {
@@ -107,7 +107,7 @@ func (o Observation) formerMemberFound(p Policy, stopAll string) *Plan {
 		case s.Cluster == 0:
 			return s.unidentifiedRefusal()
 		case s.Cluster == o.Disk.ClusterID || !p.isUnrelated(s.Cluster):
-			return o.memberRuns(s.Cluster, s.URL, stopAll)
+			return o.refuseRunningMember(s.Cluster, s.URL, stopAll)
 		}
 	}
 	return nil
@@ -123,9 +123,9 @@ func (s Sighting) unidentifiedRefusal() *Plan {
 	return refuseForNow(RestoreRunning, text, hint)
 }
 
-// denials returns additional servers that deny access, such as those at guessed client ports. It skips only
+// denyingServers returns additional servers that deny access, such as those at guessed client ports. It skips only
 // addresses that are listed by other clusters alone, because these cannot lead to a former member.
-func (o Observation) denials(p Policy) (seen []Sighting) {
+func (o Observation) denyingServers(p Policy) (seen []Sighting) {
 	former := func(id ID) bool { return id == o.Disk.ClusterID || id == p.Restore.Cluster || o.Discovery.LeadsTo(id) }
 	for _, f := range o.Failures {
 		asked := slices.ContainsFunc(o.Sightings, func(s Sighting) bool { return s.URL == f.URL })
@@ -137,8 +137,8 @@ func (o Observation) denials(p Policy) (seen []Sighting) {
 	return seen
 }
 
-// restoredAlready refuses if a cluster answers that is, or may be, another restore of the same cluster.
-func (o Observation) restoredAlready(p Policy) *Plan {
+// checkNoOtherRestore refuses if a cluster answers that is, or may be, another restore of the same cluster.
+func (o Observation) checkNoOtherRestore(p Policy) *Plan {
 	for _, r := range o.markers(p) {
 		switch {
 		case r.Restored == 0 || p.isUnrelated(r.Restored):
@@ -167,8 +167,8 @@ func (p Policy) isTrialAwayFrom(m Member) bool {
 	return atLocalhost(p.PeerURLs) && !atLocalhost(m.PeerURLs)
 }
 
-// mayRestore refuses if etcd could not run on the restored data, or if other hosts could not join it.
-func (o Observation) mayRestore(p Policy) *Plan {
+// checkBeforeRestore refuses if etcd could not run on the restored data, or if other hosts could not join it.
+func (o Observation) checkBeforeRestore(p Policy) *Plan {
 	if o.EtcdLacks != nil {
 		return refuse(VersionSkew, o.EtcdLacks.Text, o.EtcdLacks.Hint)
 	}
@@ -177,9 +177,9 @@ func (o Observation) mayRestore(p Policy) *Plan {
 			fmt.Sprintf("install etcd %s, or restore a snapshot of etcd %s", of, own))
 	}
 	if p.Defaulted {
-		return noAddress(p, "no peer URL is configured: other hosts could not join the restored member at etcd's default "+p.PeerURLs[0])
+		return refuseWithoutAddress(p, "no peer URL is configured: other hosts could not join the restored member at etcd's default "+p.PeerURLs[0])
 	}
-	return first(o.writable, o.hasDiskSpace, func() *Plan { return reachable(p, nil) }, o.certificateUsable, o.resolved)
+	return first(o.checkWritable, o.checkDiskSpace, func() *Plan { return checkAddressReachable(p, nil) }, o.checkCertificateUsable, o.checkNamesResolve)
 }
 
 // archiveForRestore archives the data of the former member, if the operator has confirmed it.
@@ -208,17 +208,17 @@ func (d Discovery) isOnlyInitialMember(p Policy) bool {
 // restoreUnderToken restores under a new token of size 1, by the rules of a bootstrap. The restored cluster then has
 // the ID that is derived from this token, so all other hosts with the token join it.
 func (o Observation) restoreUnderToken(p Policy) *Plan {
-	plan := withoutQuorum(p, o)
+	plan := decideWithoutQuorum(p, o)
 	switch {
 	case plan.Reason == Found:
-		return restore(p, o.Discovery.Token)
+		return emitRestore(p, o.Discovery.Token)
 	case plan.Reason == FounderLostDisk: // the token was used by a cluster that is gone
-		return restore(p, p.Restore.Token)
+		return emitRestore(p, p.Restore.Token)
 	}
 	return plan
 }
 
-func restore(p Policy, token string) *Plan {
+func emitRestore(p Policy, token string) *Plan {
 	return &Plan{Step: StepEmit, Reason: Restore, Cluster: FoundingID([]ID{FounderID(p.PeerURLs, token)}),
 		Text: fmt.Sprintf("restoring the snapshot %q as a new cluster with this host as its only member", p.Restore.File),
 		Config: &EtcdConfig{

@@ -10,8 +10,8 @@ import (
 // This file builds the instructions that follow a restore. They name only ports and units that are known, because a
 // host may run several etcds, and the usual port or unit may belong to another cluster.
 
-// systemctl returns ": systemctl VERB UNIT", or "" if the unit of etcd is not known.
-func (p Policy) systemctl(verb string) string {
+// systemctlHint returns ": systemctl VERB UNIT", or "" if the unit of etcd is not known.
+func (p Policy) systemctlHint(verb string) string {
 	if p.Unit == "" {
 		return ""
 	}
@@ -27,7 +27,7 @@ func (p Policy) unitName() string {
 func Restored(p Policy, o Observation, restored Plan) Plan {
 	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
 	steps := fmt.Sprintf("start etcd here%s; then on each other host, move the old data away (with the same data directory as here: %s), %s, and start etcd",
-		p.systemctl("start"), p.moveAway("old"), othersJoin(p, o, restored))
+		p.systemctlHint("start"), p.moveAwayCommand("old"), howOthersJoin(p, o, restored))
 	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
 	case !p.Group:
 	case succeeds:
@@ -35,20 +35,20 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 	case o.Discovery.Founded(restored.Cluster):
 		steps = stepsInGroup(p)
 	case o.Discovery.hasRegistrations():
-		text += ", which the hosts of the group will not join through their token, because " + cmp.Or(p.noSuccessor(), "the discovery service does not know its initial members")
+		text += ", which the hosts of the group will not join through their token, because " + cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
 		fallthrough
 	default:
-		steps = p.suspendFirst() + steps + "; finally resume the group's replacements"
+		steps = p.suspendFirstHint() + steps + "; finally resume the group's replacements"
 	}
 	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text + "; " + steps}
 }
 
-// othersJoin returns the settings with which the other hosts join the restored cluster. They include a size,
+// howOthersJoin returns the settings with which the other hosts join the restored cluster. They include a size,
 // because the cluster would otherwise count as full with its one member.
-func othersJoin(p Policy, o Observation, restored Plan) string {
+func howOthersJoin(p Policy, o Observation, restored Plan) string {
 	there := p.settingToFindHost(o)
 	switch {
-	case o.Discovery.Kind == "" && o.amongHosts(p): // the number of hosts is the size
+	case o.Discovery.Kind == "" && o.isAmongHosts(p): // the number of hosts is the size
 		return "keep its --hosts"
 	case o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == o.Discovery.Token:
 		there = "the same token"
@@ -65,7 +65,7 @@ func othersJoin(p Policy, o Observation, restored Plan) string {
 // howToJoinRestored explains how a host, once its old data is moved away, joins the cluster that another host has
 // restored.
 func (o Observation) howToJoinRestored(p Policy, r Recovery) string {
-	start := "start etcd" + p.systemctl("start")
+	start := "start etcd" + p.systemctlHint("start")
 	switch hosts, hasHosts := o.hostsHint(); {
 	case o.Discovery.LeadsTo(r.Restored) && p.Group:
 		return start
@@ -77,8 +77,8 @@ func (o Observation) howToJoinRestored(p Policy, r Recovery) string {
 	return fmt.Sprintf("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s", r.From.URL, start)
 }
 
-// amongHosts reports whether --hosts lists this host.
-func (o Observation) amongHosts(p Policy) bool {
+// isAmongHosts reports whether --hosts lists this host.
+func (o Observation) isAmongHosts(p Policy) bool {
 	return slices.ContainsFunc(o.Hints, func(h Hint) bool { return h.Source == SourceHosts && overlap(h.PeerURLs, p.PeerURLs) })
 }
 
@@ -108,15 +108,15 @@ func (p Policy) ClientURLHere(o Observation) string {
 			urls = append(urls, m.ClientURLs...)
 		}
 	}
-	if i := slices.IndexFunc(urls, p.reachedAt); i >= 0 {
+	if i := slices.IndexFunc(urls, p.isReachedAt); i >= 0 {
 		return urls[i]
 	}
 	return ""
 }
 
-// reachedAt reports whether other hosts reach this host at a client URL. A loopback address would lead them to
+// isReachedAt reports whether other hosts reach this host at a client URL. A loopback address would lead them to
 // themselves, and the address of another host may belong to a proxy or come from a copied setting.
-func (p Policy) reachedAt(client string) bool {
+func (p Policy) isReachedAt(client string) bool {
 	_, err := PeerURLs([]string{client})
 	isConfigured := !Loopback(client) && slices.Contains(p.ClientURLs, client)
 	leadsHere := onHosts(client, p.PeerURLs) || isConfigured
@@ -127,7 +127,7 @@ func (p Policy) reachedAt(client string) bool {
 // was missing.
 func formerSize(p Policy, o Observation) int {
 	switch {
-	case p.sized():
+	case p.hasConfiguredSize():
 		return p.Size
 	case o.Discovery.Size > 1:
 		return o.Discovery.Size

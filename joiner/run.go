@@ -108,7 +108,7 @@ const cleanupTimeout = 10 * time.Second
 // observes again first, because the last step, even the add of this host, may have succeeded although its answer was
 // lost.
 func releaseUnusedLock(ctx context.Context, p Policy, plan Plan, o Observation, w World) {
-	if o.abandonPlan(p) == nil && !plan.unconfirmed {
+	if o.cleanupStep(p) == nil && !plan.hasUnconfirmedStep {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
@@ -119,7 +119,7 @@ func releaseUnusedLock(ctx context.Context, p Policy, plan Plan, o Observation, 
 		if err != nil || ctx.Err() != nil {
 			return
 		}
-		end := o.abandonPlan(p)
+		end := o.cleanupStep(p)
 		if end == nil || end.Step == last {
 			return
 		}
@@ -178,9 +178,9 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		seen, err := observe(ctx, w, known)
 		if ctx.Err() != nil {
 			if plan.Step == "" {
-				return timeUpBeforeObservation(seen), o, nil
+				return planAtTimeoutBeforeObservation(seen), o, nil
 			}
-			return timeUp(plan, cause), o, nil // an interrupted observation is no evidence
+			return planAtTimeout(plan, cause), o, nil // an interrupted observation is no evidence
 		}
 		if err != nil {
 			return refusalOf("cannot observe this host", err), o, unlessRefusal(err)
@@ -207,7 +207,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 			}
 			cause = causeOf(plan, err)
 			if plan.Step == StepAdd {
-				past.of(plan.Cluster).added = true
+				past.ofCluster(plan.Cluster).added = true
 			}
 			again := plan.Step == last
 			steps++
@@ -219,7 +219,7 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 		}
 		known = nil
 		if !w.Wait(ctx, pace.next(plan, o.untilVerdict(*p))) {
-			return timeUp(plan, cause), o, nil
+			return planAtTimeout(plan, cause), o, nil
 		}
 	}
 }
@@ -231,8 +231,8 @@ func observe(ctx context.Context, w World, known *Observation) (Observation, err
 	return w.Observe(ctx)
 }
 
-// stillFresh is the maximum age of an observation that is reused for another decision.
-const stillFresh = 2 * time.Second
+// maxReuseAge is the maximum age of an observation that is reused for another decision.
+const maxReuseAge = 2 * time.Second
 
 // knownAfter returns the observation after a step whose whole effect is known, or nil if the cluster must be
 // observed again. A host with data always observes again, because it acts only on what members confirm. So does a
@@ -240,21 +240,21 @@ const stillFresh = 2 * time.Second
 func (o Observation) knownAfter(p Policy, plan Plan, age time.Duration) *Observation {
 	claimed := plan.Step == StepClaim && plan.Intent.Lease != 0 && plan.Intent.Revision != 0
 	known := claimed || plan.Step == StepRemove || plan.Step == StepForget
-	if !known || o.Disk.State != DiskFresh || age > stillFresh {
+	if !known || o.Disk.State != DiskFresh || age > maxReuseAge {
 		return nil
 	}
-	after := o.after(p, plan)
+	after := o.predictAfter(p, plan)
 	return &after
 }
 
-// timeUpBeforeObservation returns the plan of a run that ended during its first observation. It names the sources
+// planAtTimeoutBeforeObservation returns the plan of a run that ended during its first observation. It names the sources
 // that had not answered.
-func timeUpBeforeObservation(o Observation) Plan {
+func planAtTimeoutBeforeObservation(o Observation) Plan {
 	text := "the timeout expired before the first observation was complete"
 	if why := o.sourceErrors(); len(why) > 0 {
 		text += ": " + strings.Join(why, "; ")
 	} else {
-		text += o.failure()
+		text += o.failureRemark()
 	}
 	return *watch(text).withHint(advise("allow more time (%s), or check why the sources of members do not answer", flagTimeout))
 }
@@ -262,7 +262,7 @@ func timeUpBeforeObservation(o Observation) Plan {
 // sourceErrors quotes the errors of the sources that failed.
 func (o Observation) sourceErrors() []string {
 	var why []string
-	if d := o.Discovery.failure(); d != "" {
+	if d := o.Discovery.failureText(); d != "" {
 		why = append(why, d)
 	}
 	for _, h := range o.Hints {
@@ -283,7 +283,7 @@ func refusalOf(doing string, err error) Plan {
 		hint = advice{r.Hint, r.HintFlags}
 	}
 	plan := refuse(StepFailed, fmt.Sprintf("%s: %v", doing, err), hint)
-	plan.unconfirmed = true
+	plan.hasUnconfirmedStep = true
 	return *plan
 }
 
@@ -308,9 +308,9 @@ func causeOf(plan Plan, err error) *Cause {
 	return &Cause{Step: plan.Step, Error: err.Error()}
 }
 
-// timeUp returns the last plan of a run that was interrupted or ran out of time. A
+// planAtTimeout returns the last plan of a run that was interrupted or ran out of time. A
 // change without a confirmed effect is a failure.
-func timeUp(plan Plan, cause *Cause) Plan {
+func planAtTimeout(plan Plan, cause *Cause) Plan {
 	if !plan.Step.Changes() {
 		return plan
 	}
@@ -319,7 +319,7 @@ func timeUp(plan Plan, cause *Cause) Plan {
 		why = cause.Error
 	}
 	failed := wait(StepFailed, fmt.Sprintf("the run ended before step %s was done: %s", plan.Step, why), "try again")
-	failed.unconfirmed = true
+	failed.hasUnconfirmedStep = true
 	return *failed
 }
 
@@ -347,10 +347,10 @@ func (p Policy) Settle(o Observation) Policy {
 type pacer struct{ last time.Duration }
 
 const (
-	shortestPause = 50 * time.Millisecond
-	overshoot     = 5 * time.Millisecond // the shortest pause before a verdict
-	longestPause  = time.Second
-	standbyPause  = 5 * time.Second
+	shortestPause        = 50 * time.Millisecond
+	shortestVerdictPause = 5 * time.Millisecond // the shortest pause before a verdict
+	longestPause         = time.Second
+	standbyPause         = 5 * time.Second
 )
 
 // next returns the next pause. The parameter due is the time until a watched member will count as dead, or zero if no
@@ -362,7 +362,7 @@ func (p *pacer) next(plan Plan, due Duration) time.Duration {
 	}
 	p.last = min(max(p.last*3/2, shortestPause), longest)
 	if due > 0 {
-		return min(p.last, max(time.Duration(due), overshoot))
+		return min(p.last, max(time.Duration(due), shortestVerdictPause))
 	}
 	return p.last
 }

@@ -313,7 +313,7 @@ func (c *counting) Do(ctx context.Context, plan Plan) error {
 // A run does not observe again after a step whose effect it knows, unless the step was
 // slow: the evidence would be old.
 func TestRunKnowsWhatItDid(t *testing.T) {
-	for slow, want := range map[time.Duration]int{0: 2, stillFresh + time.Second: 4} {
+	for slow, want := range map[time.Duration]int{0: 2, maxReuseAge + time.Second: 4} {
 		synctest.Test(t, func(t *testing.T) {
 			world := []Observation{claimless, listed}
 			if slow > 0 {

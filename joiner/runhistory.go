@@ -22,7 +22,7 @@ type clusterHistory struct {
 	progressMisses int  // consecutive probes in which the leader answered without it, see Observation.Untold
 }
 
-func (m *runHistory) of(cluster ID) *clusterHistory {
+func (m *runHistory) ofCluster(cluster ID) *clusterHistory {
 	if m.clusters == nil {
 		m.clusters = map[ID]*clusterHistory{}
 	}
@@ -38,16 +38,16 @@ func (m *runHistory) settle(r Rules, p Policy, o Observation) Policy {
 	if c == nil || several {
 		return r.settle(p, o)
 	}
-	known := m.of(c.ID)
-	if p = r.settle(known.sized(p), o); p.Settled {
+	known := m.ofCluster(c.ID)
+	if p = r.settle(known.withFirstSeenSize(p), o); p.Settled {
 		known.size = p.Size
 	}
 	return p
 }
 
-// sized returns the policy with the size that this cluster had when it was first seen. It drops a size that was
-// taken from another cluster.
-func (l *clusterHistory) sized(p Policy) Policy {
+// withFirstSeenSize returns the policy with the size that this cluster had when it was first seen. It drops a size that
+// was taken from another cluster.
+func (l *clusterHistory) withFirstSeenSize(p Policy) Policy {
 	switch {
 	case l.size > 0:
 		p.Size, p.Settled = l.size, true
@@ -63,7 +63,7 @@ type probeTimes struct{ began, ended Duration }
 // record records an observation, and fills in those of its fields that depend on earlier ones. The parameter began is
 // when the probe for the observation began, since the start of the run.
 func (m *runHistory) record(p Policy, o *Observation, began Duration) {
-	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.mayMove(c) {
+	if c, found := o.cluster(o.Disk.ClusterID); found && o.Disk.hasStrongEvidence(c) {
 		m.confirmed = o.Elapsed
 	}
 	m.recordCluster(*o)
@@ -86,8 +86,8 @@ func (m *runHistory) recordHung(p Policy, o Observation) {
 // existingClusterAnswers reports whether a member that has run answers, or a server that may be such a member. Its
 // cluster ID may differ from that of the static list, for example after a restore.
 func (o Observation) existingClusterAnswers() bool {
-	_, denied := o.denied()
-	return len(o.Clusters)+len(o.Disputes) > 0 || o.hasStarted() || denied
+	_, denied := o.accessDenial()
+	return len(o.Clusters)+len(o.Disputes) > 0 || o.seesStartedMember() || denied
 }
 
 // recordCluster records which cluster an observation shows, and whether its leader reports progress.
@@ -97,7 +97,7 @@ func (m *runHistory) recordCluster(o Observation) {
 		m.last = new(clusterHistory)
 		return
 	}
-	known := m.of(c.ID)
+	known := m.ofCluster(c.ID)
 	if known != m.last {
 		m.last, known.progressMisses = known, 0
 	}
@@ -155,5 +155,5 @@ func (m *runHistory) unwatched(d pendingCondition, now probeTimes) Duration {
 	return now.ended - max(now.began-m.first.ended, 0)
 }
 
-// watched returns how long this run has seen the pending condition of this observation.
-func (o Observation) watched() Duration { return o.Elapsed - o.Unwatched }
+// watchedFor returns how long this run has seen the pending condition of this observation.
+func (o Observation) watchedFor() Duration { return o.Elapsed - o.Unwatched }

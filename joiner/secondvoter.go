@@ -16,9 +16,9 @@ import (
 // outdated member list. In that state only its peer port answers, so this host accepts the list only from the client
 // port.
 
-// secondVoter replaces a plan that waits for a quorum, if this host is the second voter of a
+// joinAsSecondVoter replaces a plan that waits for a quorum, if this host is the second voter of a
 // cluster of one.
-func (o Observation) secondVoter(p Policy, plan *Plan) *Plan {
+func (o Observation) joinAsSecondVoter(p Policy, plan *Plan) *Plan {
 	j, one, mine, found := o.clusterOfOne(p)
 	if !found || !slices.Contains([]Reason{ClusterNoQuorum, FounderLostDisk, FoundersDiffer}, plan.Reason) || !o.allViewsAgree(j.c) {
 		return plan
@@ -27,24 +27,24 @@ func (o Observation) secondVoter(p Policy, plan *Plan) *Plan {
 		return plan.withHint(advise("%s lists this host as the second voter of that cluster, but a newer list may be at %s: start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL))
 	}
 	if one.Name == p.Name {
-		return j.nameConflict(one)
+		return j.handleNameConflict(one)
 	}
-	if plan := first(func() *Plan { return j.mayAdopt(mine) }, func() *Plan { return o.refuseMembersReturnAmong(j.c.ID, []Member{one}) }); plan != nil {
+	if plan := first(func() *Plan { return j.checkBeforeAdopting(mine) }, func() *Plan { return o.refuseMembersReturnAmong(j.c.ID, []Member{one}) }); plan != nil {
 		return plan
 	}
 	ran := o.Disk.Record != nil && o.Disk.Record.Spent
 	if behind, known := one.Details.Unapplied(); ran || !known || behind > 0 { // known only from the client port
 		return plan.withHint(advise("this host is the second voter of that cluster; if its etcd has never run as %s, start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
-			mine.label(), etcdCommand(*j.start(mine, "").Config)))
+			mine.label(), etcdCommand(*j.emitJoin(mine, "").Config)))
 	}
-	return j.start(mine, fmt.Sprintf("cluster %s lists this host as %s, which has never run, and has no quorum without it: joining as its second voter", j.c.ID, mine.label()))
+	return j.emitJoin(mine, fmt.Sprintf("cluster %s lists this host as %s, which has never run, and has no quorum without it: joining as its second voter", j.c.ID, mine.label()))
 }
 
 // etcdCommand returns the command that starts etcd by hand with this configuration.
 func etcdCommand(c EtcdConfig) string {
 	listen := slices.Clone(c.InitialAdvertisePeerURLs)
 	for i, u := range listen {
-		if own, err := url.Parse(u); err == nil && !allAddresses([]string{u}) { // etcd can only listen on IP addresses
+		if own, err := url.Parse(u); err == nil && !areAllIPAddresses([]string{u}) { // etcd can only listen on IP addresses
 			listen[i] = own.Scheme + "://0.0.0.0:" + own.Port()
 		}
 	}
@@ -88,9 +88,9 @@ func (m Member) isEntryOf(p Policy) bool {
 
 // allViewsAgree reports whether every answer contains the member list of this cluster, and none claims a quorum.
 func (o Observation) allViewsAgree(c Cluster) bool {
-	list := Testimony{Cluster: c.ID, Members: c.Members}.claim()
+	list := Testimony{Cluster: c.ID, Members: c.Members}.agreementKey()
 	return len(o.Clusters) == 0 && !slices.ContainsFunc(o.Views, func(v View) bool {
-		return v.Claims || Testimony{Cluster: v.ClusterID, Members: v.Members}.claim() != list
+		return v.Claims || Testimony{Cluster: v.ClusterID, Members: v.Members}.agreementKey() != list
 	})
 }
 

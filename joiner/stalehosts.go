@@ -24,8 +24,8 @@ func (o Observation) hasHosts() bool {
 	return isHint || o.Discovery.Source == SourceHosts
 }
 
-// orStaleHosts extends the hint of a host without data that finds no member.
-func (o Observation) orStaleHosts(hint string) string {
+// withStaleHostsHint extends the hint of a host without data that finds no member.
+func (o Observation) withStaleHostsHint(hint string) string {
 	if !o.hasHosts() || o.Disk.State == DiskData {
 		return hint
 	}
@@ -66,7 +66,7 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 		answering -= members // these may have answered twice
 	}
 	members = max(members, answering)
-	if members >= quorum(c.voters()) {
+	if members >= quorum(c.voterCount()) {
 		return nil
 	}
 	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: cmp.Or(c.Size, p.Size), HasSecret: p.HasSecret}

@@ -83,15 +83,15 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted}, false
 	}
 	c := s.Cluster
-	s.Data, s.Unread, s.Unmounted = o.dataIn(p, c, s.Quorum), o.Disk.Unread, o.Disk.Unmounted
+	s.Data, s.Unread, s.Unmounted = o.dataRelationTo(p, c, s.Quorum), o.Disk.Unread, o.Disk.Unmounted
 	if s.Data == OwnCopy {
 		s.Original = o.Disk.MemberID
 	}
 	s.Self = o.selfIn(p, c, s.Data)
-	s.Identified = o.identifies(p, s.Self)
+	s.Identified = o.isMemberIdentified(p, s.Self)
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
-	s.Voters, s.Healthy, s.Newest = c.voters(), s.healthyCount(), c.newest()
+	s.Voters, s.Healthy, s.Newest = c.voterCount(), s.healthyCount(), c.newestIndex()
 	if !s.Quorum {
 		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
 		return s, true
@@ -103,10 +103,10 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	return s, true
 }
 
-// identifies reports whether the data or the peer URLs say which member belongs to this host. The peer URLs are not
-// enough if an etcd may be running on data that is damaged or could not be read, because its member may have other
+// isMemberIdentified reports whether the data or the peer URLs say which member belongs to this host. The peer URLs are
+// not enough if an etcd may be running on data that is damaged or could not be read, because its member may have other
 // URLs.
-func (o Observation) identifies(p Policy, self ID) bool {
+func (o Observation) isMemberIdentified(p Policy, self ID) bool {
 	mayHideMember := o.Disk.Unread != "" && self == 0
 	mayRunUnlisted := o.Disk.Running || mayHideMember
 	byPeerURLs := p.Announces && !mayRunUnlisted
@@ -131,7 +131,7 @@ func (o Observation) clusterToShow(p Policy) (c Cluster, proven, ok bool) {
 		if c, ok = o.cluster(o.Disk.ClusterID); ok {
 			return c, true, true
 		}
-		if c, ok = o.formedInstead(); ok {
+		if c, ok = o.clusterFormedInstead(); ok {
 			return c, true, true
 		}
 		if c, ok = o.clusterWithoutQuorum(o.Disk.ClusterID); ok {
@@ -141,16 +141,16 @@ func (o Observation) clusterToShow(p Policy) (c Cluster, proven, ok bool) {
 	if own, several := o.clusterToJoin(); own != nil {
 		return *own, true, !several
 	}
-	if c, ok = o.runsHere(p); ok {
+	if c, ok = o.clusterAtOwnURLs(p); ok {
 		return c, true, true
 	}
 	c, ok = o.clusterWithoutQuorum(o.clusterOfViews())
 	return c, false, ok
 }
 
-// runsHere returns the cluster that has a member at this host's peer URLs. It identifies the cluster if this user
-// is not permitted to read the data directory, because the sources may name only hosts that were replaced.
-func (o Observation) runsHere(p Policy) (Cluster, bool) {
+// clusterAtOwnURLs returns the cluster that has a member at this host's peer URLs. It identifies the cluster if this
+// user is not permitted to read the data directory, because the sources may name only hosts that were replaced.
+func (o Observation) clusterAtOwnURLs(p Policy) (Cluster, bool) {
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.lists(p.PeerURLs) })
 	if i < 0 || o.Disk.Unread == "" || !p.Announces {
 		return Cluster{}, false
@@ -162,9 +162,9 @@ func (o Observation) runsHere(p Policy) (Cluster, bool) {
 // equally trustworthy addresses show different clusters.
 func (o Observation) clusterOfViews() ID {
 	var id ID
-	best := byStrangers
+	best := fromStrangers
 	for _, v := range o.Views {
-		switch of := o.viewOf(v); {
+		switch of := o.sourceOfView(v); {
 		case id == 0 || of > best:
 			id, best = v.ClusterID, of
 		case of == best && v.ClusterID != id:
@@ -174,17 +174,17 @@ func (o Observation) clusterOfViews() ID {
 	return id
 }
 
-// viewOf returns the source of a view's address.
-func (o Observation) viewOf(v View) source {
+// sourceOfView returns the source of a view's address.
+func (o Observation) sourceOfView(v View) source {
 	switch {
 	case slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.listsAt(m.ID, v.From) }):
-		return byData
+		return fromData
 	case v.Named:
-		return byAdmin
+		return fromAdmin
 	case o.Discovery.isInitialMember(Witness{URL: v.From}):
-		return byInitialMembers
+		return fromInitialMembers
 	}
-	return byStrangers
+	return fromStrangers
 }
 
 // clusterWithoutQuorum returns a cluster without a quorum, as described by the view from the most trustworthy address.
@@ -193,13 +193,13 @@ func (o Observation) clusterWithoutQuorum(id ID) (c Cluster, ok bool) {
 	if len(views) == 0 {
 		return Cluster{}, false
 	}
-	v := slices.MaxFunc(views, func(a, b View) int { return cmp.Compare(o.viewOf(a), o.viewOf(b)) })
+	v := slices.MaxFunc(views, func(a, b View) int { return cmp.Compare(o.sourceOfView(a), o.sourceOfView(b)) })
 	return Cluster{ID: id, From: v.From, ProgressUnknown: "the cluster has no quorum", Members: v.Members}, true
 }
 
-func (o Observation) dataIn(p Policy, c Cluster, proven bool) OwnData {
+func (o Observation) dataRelationTo(p Policy, c Cluster, proven bool) OwnData {
 	_, listed := c.member(o.Disk.MemberID)
-	_, isCopy := o.original(p, c)
+	_, isCopy := o.originalMember(p, c)
 	switch {
 	case o.Disk.Unmounted != nil:
 		return OwnUnmounted
@@ -293,25 +293,25 @@ func whyNot(p Policy, o Observation) *Plan {
 	if plan := o.Disk.Unmounted.refusal(); plan != nil {
 		return plan
 	}
-	if len(o.joinable()) > 1 && o.Disk.State != DiskData {
-		return ambiguous(o)
+	if len(o.joinableClusters()) > 1 && o.Disk.State != DiskData {
+		return refuseAmbiguousClusters(o)
 	}
-	if d, found := o.disputed(); found {
-		return listsDiffer(d)
+	if d, found := o.relevantDispute(); found {
+		return waitForListsToAgree(d)
 	}
-	if plan := o.foreign(p); plan != nil && o.Disk.State != DiskData {
+	if plan := o.handleForeignCluster(p); plan != nil && o.Disk.State != DiskData {
 		return plan
 	}
 	if o.Discovery.Kind == "" && !p.Endpoints && len(o.Views) == 0 && o.Disk.State != DiskData {
-		return withoutDiscovery(p, o)
+		return decideWithoutDiscovery(p, o)
 	}
 	if o.Discovery.Error != "" && len(o.Views) == 0 {
-		return explainDenial(p, o, o.discoveryDown())
+		return explainDenial(p, o, o.waitForDiscovery())
 	}
 	if o.Discovery.Missing && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failure(), advise("check the URL of the token, or pass %s", flagEndpoints))
+		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(), advise("check the URL of the token, or pass %s", flagEndpoints))
 	}
-	return explainDenial(p, o, withoutOwnQuorum(p, o))
+	return explainDenial(p, o, waitForOwnQuorum(p, o))
 }
 
 // Verdict returns the verdict on a member for display: alive, starting, dead or unknown. The second result is how long
@@ -334,11 +334,11 @@ func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) 
 // MayStop reports whether a quorum of healthy voters remains if this host's etcd stops now, and explains the
 // answer. It takes no lock, so another host may get the same answer at the same time.
 func (s Status) MayStop() (may bool, why string) {
-	may, a := s.confirmedStop()
+	may, a := s.mayStopIfConfirmed()
 	return may, a.text
 }
 
-func (s Status) confirmedStop() (may bool, why advice) {
+func (s Status) mayStopIfConfirmed() (may bool, why advice) {
 	switch {
 	case !s.Quorum:
 		return false, advise("the cluster has no quorum")
@@ -367,8 +367,8 @@ func (s Status) CanStopFlags() []string {
 func (s Status) canStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
-	may, why = s.confirmedStop()
-	switch inFlight, held := c.inFlight(Policy{}.as(m)), c.awaitRestartLock(m); {
+	may, why = s.mayStopIfConfirmed()
+	switch inFlight, held := c.isLockedByOther(Policy{}.withIdentityOf(m)), c.awaitRestartLock(m); {
 	case !may || !listed || m.Learner:
 	case inFlight && c.Intent.Unclear != "":
 		return false, advise("it is not known whether another host is about to stop its etcd: %s", c.Intent.Unclear)
@@ -384,11 +384,11 @@ func (s Status) canStop() (may bool, why advice) {
 	return may, why
 }
 
-// mayStop assumes that the list of members is correct.
+// decideStop assumes that the list of members is correct.
 func (s Status) mayStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
-	left, needed := c.healthyWithout(m), quorum(s.Voters)
+	left, needed := c.healthyCountWithout(m), quorum(s.Voters)
 	switch {
 	case !listed && !s.Identified:
 		return false, advise("it is not known which member belongs to this host (pass %s or %s, or --unit)", flagDataDir, flagPeerURLs)
@@ -396,8 +396,8 @@ func (s Status) mayStop() (may bool, why advice) {
 		return true, advise("this host is not a member of cluster %s", c.ID)
 	case m.Learner:
 		return true, advise("this host's member %s is a learner and does not vote", describe(m))
-	case c.dependsOn(m, s.Voters):
-		return false, advise("%s", c.whyDependent(m))
+	case c.needsForQuorum(m, s.Voters):
+		return false, advise("%s", c.whyNeededForQuorum(m))
 	}
 	text := advise("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
 	switch {

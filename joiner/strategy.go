@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// admit applies the join strategy to a host that has no member entry and no conflict.
-func (j joining) admit() *Plan {
+// applyStrategy applies the join strategy to a host that has no member entry and no conflict.
+func (j joining) applyStrategy() *Plan {
 	if j.p.Strategy == Prepare {
-		return j.notPrepared()
+		return j.refuseNotPrepared()
 	}
-	if plan := first(j.admitted, j.imageFits, j.promoteAbandoned); plan != nil { // a standby host must not learn of these problems only on the day that it is needed
+	if plan := first(j.checkPermission, j.checkImageVersion, j.promoteAbandonedLearner); plan != nil { // a standby host must not learn of these problems only on the day that it is needed
 		return plan
 	}
 	if j.p.Strategy == Prune {
@@ -19,19 +19,19 @@ func (j joining) admit() *Plan {
 			return plan
 		}
 	}
-	if j.full() {
+	if j.isClusterFull() {
 		return j.makeRoom()
 	}
 	return j.add()
 }
 
-func (j joining) notPrepared() *Plan {
+func (j joining) refuseNotPrepared() *Plan {
 	var evicted Member
-	if j.full() {
+	if j.isClusterFull() {
 		evicted, _ = j.firstToRemove(j.c.Members, dead)
 	}
 	return refuse(NotPrepared, fmt.Sprintf("cluster %s has no entry for this host, and strategy %q changes nothing", j.c.ID, Prepare),
-		"run: etcdctl member add "+memberAdd(j.p)+j.learnerOption(evicted)+j.removalHint())
+		"run: etcdctl member add "+memberAddArguments(j.p)+j.learnerOption(evicted)+j.removalHint())
 }
 
 // learnerOption returns the option --learner for the printed `etcdctl member add` command, if adding this host as a
@@ -39,11 +39,11 @@ func (j joining) notPrepared() *Plan {
 // cluster that does not support learners. The argument is the member that the operator removes first, or the zero
 // value.
 func (j joining) learnerOption(removed Member) string {
-	voters := j.c.voters() + 1
+	voters := j.c.voterCount() + 1
 	if removed.ID != 0 && !removed.Learner {
 		voters--
 	}
-	if keepsQuorum(j.c.healthyWithout(removed), voters) || !j.c.hasLearners() {
+	if keepsQuorum(j.c.healthyCountWithout(removed), voters) || !j.c.hasLearners() {
 		return ""
 	}
 	return " --learner; once its etcd runs, run here: elastic-etcd promote"
@@ -51,7 +51,7 @@ func (j joining) learnerOption(removed Member) string {
 
 // removalHint names the command that removes a dead member from a full cluster.
 func (j joining) removalHint() string {
-	if !j.full() {
+	if !j.isClusterFull() {
 		return ""
 	}
 	if m, found := j.firstToRemove(j.c.Members, dead); found {
@@ -90,7 +90,7 @@ func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 		return GroupSize, true
 	case o.Discovery.Size > 0:
 		return o.Discovery.Size, true
-	case c.Intent.live() && c.Intent.Unclear == "" && c.Intent.Size > 0:
+	case c.Intent.isInForce() && c.Intent.Unclear == "" && c.Intent.Size > 0:
 		return c.Intent.Size, true
 	}
 	if b := c.ActivePendingJoin(); b != nil && b.Size > 0 {
@@ -99,28 +99,28 @@ func knownSize(p Policy, o Observation, c Cluster) (size int, known bool) {
 	return 0, false
 }
 
-// full reports whether the cluster has reached its size. Learners count, because they will become voters.
-func (j joining) full() bool { return j.size() > 0 && len(j.c.Members) >= j.size() }
+// isClusterFull reports whether the cluster has reached its size. Learners count, because they will become voters.
+func (j joining) isClusterFull() bool { return j.size() > 0 && len(j.c.Members) >= j.size() }
 
 // makeRoom removes a dead member from a full cluster if this makes room for this host.
 func (j joining) makeRoom() *Plan {
-	if !j.p.removes() {
-		return j.isFull(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy))
+	if !j.p.mayRemoveMembers() {
+		return j.explainFullCluster(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy))
 	}
-	if plan := j.addBeside(); plan != nil {
+	if plan := j.addBesideDeadVoter(); plan != nil {
 		return plan
 	}
 	if plan := j.removeIfDead(j.c.Members, FullDead); plan != nil {
 		return plan
 	}
-	return j.isFull("none of them is dead")
+	return j.explainFullCluster("none of them is dead")
 }
 
-func (j joining) isFull(why string) *Plan {
-	if j.c.inFlight(j.p) {
-		return j.c.inFlightPlan()
+func (j joining) explainFullCluster(why string) *Plan {
+	if j.c.isLockedByOther(j.p) {
+		return j.c.waitForLock()
 	}
-	if m, found := j.catchingUp(); found {
+	if m, found := j.catchingUpLearner(); found {
 		return wait(LearnerInFlight, fmt.Sprintf("cluster %s has %s, %s, and its learner %s has not caught up yet", j.c.ID, j.c.memberCount(), j.limitText(), describe(m)),
 			"check the etcd log of that learner")
 	}
@@ -141,7 +141,7 @@ func (j joining) limitText() string {
 	switch d := j.o.Discovery; {
 	case j.c.Size > 0:
 		by = "set by elastic-etcd resize"
-	case j.p.sized():
+	case j.p.hasConfiguredSize():
 		by = "--cluster-size"
 	case j.p.Group:
 		by = "the default of --group"
@@ -155,8 +155,8 @@ func (j joining) limitText() string {
 	return fmt.Sprintf("the limit is %d (%s)", j.size(), by)
 }
 
-// sized reports whether the administrator set a size.
-func (p Policy) sized() bool { return p.Size > 0 && !p.Settled }
+// hasConfiguredSize reports whether the administrator set a size.
+func (p Policy) hasConfiguredSize() bool { return p.Size > 0 && !p.Settled }
 
 // growHint returns the hint for a full cluster. It suggests resize only where that command works, which requires a
 // secret.
@@ -165,7 +165,7 @@ func (j joining) growHint() advice {
 	switch {
 	case j.c.Size > 0 || j.p.HasSecret:
 		return byResize
-	case j.p.sized():
+	case j.p.hasConfiguredSize():
 		return advise("to grow the cluster, pass a larger %s than %d", flagClusterSize, j.p.Size)
 	}
 	return advise("to grow the cluster, pass %s", flagClusterSize)
@@ -173,7 +173,7 @@ func (j joining) growHint() advice {
 
 // nextSize returns the smallest odd size with room for this host.
 func (j joining) nextSize() int {
-	others := len(j.c.Members) - 1 + j.stillToAdd(Member{})
+	others := len(j.c.Members) - 1 + j.entriesToAdd(Member{})
 	return (others + 1) | 1
 }
 
@@ -181,7 +181,7 @@ func (j joining) nextSize() int {
 // That state may show that the cluster will have a free slot.
 func (j joining) memberWithUnknownState() (Member, bool) {
 	for _, m := range j.c.Members {
-		mayBeDead := j.p.removes() && m.Health.Reached == ""
+		mayBeDead := j.p.mayRemoveMembers() && m.Health.Reached == ""
 		mayFreeSlot := m.Learner || mayBeDead
 		if j.c.ProgressUnknown != "" && m.Started() && mayFreeSlot {
 			return m, true
@@ -193,22 +193,22 @@ func (j joining) memberWithUnknownState() (Member, bool) {
 // removeIfDead removes a dead member, or watches one that may be dead. It returns nil if all
 // members are alive.
 func (j joining) removeIfDead(members []Member, r Reason) *Plan {
-	switch m, v := j.suspect(members); v {
+	switch m, v := j.removalCandidate(members); v {
 	case dead:
-		return j.remove(m, r, isDead(m))
+		return j.remove(m, r, deadText(m))
 	case undecided:
-		return j.watching(m, "a dead member would be removed")
+		return j.watchIfJoinPossible(m, "a dead member would be removed")
 	case unknowable:
-		return noEvidence(j.c, m)
+		return waitForEvidence(j.c, m)
 	}
 	return nil
 }
 
-func isDead(m Member) string { return fmt.Sprintf("member %s is dead", describe(m)) }
+func deadText(m Member) string { return fmt.Sprintf("member %s is dead", describe(m)) }
 
-// suspect returns the dead member to remove first, together with its verdict. If no member is dead, it returns a member
-// that may be dead. If there is no such member either, the verdict is alive.
-func (j joining) suspect(members []Member) (Member, verdict) {
+// removalCandidate returns the dead member to remove first, together with its verdict. If no member is dead, it returns
+// a member that may be dead. If there is no such member either, the verdict is alive.
+func (j joining) removalCandidate(members []Member) (Member, verdict) {
 	for _, v := range []verdict{dead, undecided, unknowable} {
 		if m, found := j.firstToRemove(members, v); found {
 			return m, v
@@ -250,31 +250,31 @@ func compareBool(a, b bool) int {
 // remove removes a member so that this host can join. It does so only if this host can
 // be added afterwards.
 func (j joining) remove(m Member, r Reason, why string) *Plan {
-	if plan := j.clearToJoin(); plan != nil {
+	if plan := j.checkBeforeJoin(); plan != nil {
 		return plan
 	}
-	if j.p.Strategy == Replace && j.stillToAdd(m) > 0 && !j.roomWithout(dead) {
-		if other, ok := j.firstToRemove(j.c.Members, undecided); ok && j.roomWithout(dead, undecided) {
-			return j.watching(other, "its removal would make room as well")
+	if j.p.Strategy == Replace && j.entriesToAdd(m) > 0 && !j.hasRoomWithout(dead) {
+		if other, ok := j.firstToRemove(j.c.Members, undecided); ok && j.hasRoomWithout(dead, undecided) {
+			return j.watchIfJoinPossible(other, "its removal would make room as well")
 		}
-		return j.isFull(fmt.Sprintf("the removal of member %s would not make room", describe(m)))
+		return j.explainFullCluster(fmt.Sprintf("the removal of member %s would not make room", describe(m)))
 	}
 	// A learner has no vote, so removing one is always safe. The quorum rule then applies when this host is added.
-	isAddUnsafe := !m.Learner && !keepsQuorum(j.c.healthy(), j.c.voters()-1+j.stillToAdd(m))
+	isAddUnsafe := !m.Learner && !keepsQuorum(j.c.healthyCount(), j.c.voterCount()-1+j.entriesToAdd(m))
 	if !j.c.safeToRemove(m) || isAddUnsafe {
-		return j.c.atRisk(fmt.Sprintf("the removal of %s (%s)", m.short(), why), "start the other members first")
+		return j.c.waitQuorumAtRisk(fmt.Sprintf("the removal of %s (%s)", m.shortName(), why), "start the other members first")
 	}
 	// Remove the member only once it is clear that no other member will block the add.
 	if other, ok := j.firstToRemove(j.hangingMembers(m.ID), undecided); ok {
-		return j.watching(other, "a joining etcd would wait for it")
+		return j.watchIfJoinPossible(other, "a joining etcd would wait for it")
 	}
-	if other, ok := j.firstToRemove(j.blockers(m.ID), undecided); ok {
-		return j.watching(other, "etcd admits no new member while it is down")
+	if other, ok := j.firstToRemove(j.blockingVoters(m.ID), undecided); ok {
+		return j.watchIfJoinPossible(other, "etcd admits no new member while it is down")
 	}
 	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToJoin, Size: j.sizeToRestore(), Of: j.c.membersBeforeJoin()}); plan != nil {
 		return plan
 	}
-	return j.removal(m, r, why)
+	return j.removalStep(m, r, why)
 }
 
 // memberCount returns the number of members as text.
@@ -285,9 +285,9 @@ func (c Cluster) memberCount() string {
 	return fmt.Sprintf("%d members", len(c.Members))
 }
 
-// roomWithout reports whether there would be a free slot after removing members with these verdicts: all learners
+// hasRoomWithout reports whether there would be a free slot after removing members with these verdicts: all learners
 // and unstarted entries, but at most one voter.
-func (j joining) roomWithout(verdicts ...verdict) bool {
+func (j joining) hasRoomWithout(verdicts ...verdict) bool {
 	left, voter := len(j.c.Members), 0
 	for _, m := range j.c.Members {
 		switch {
@@ -301,9 +301,9 @@ func (j joining) roomWithout(verdicts ...verdict) bool {
 	return j.size() == 0 || left-voter < j.size()
 }
 
-// stillToAdd returns the number of members that this join still adds: 1, or 0 if this host already has an entry
+// entriesToAdd returns the number of members that this join still adds: 1, or 0 if this host already has an entry
 // other than m.
-func (j joining) stillToAdd(m Member) int {
+func (j joining) entriesToAdd(m Member) int {
 	for _, other := range j.c.Members {
 		if other.ID != m.ID && sameURLs(other.PeerURLs, j.p.PeerURLs) {
 			return 0
@@ -312,8 +312,8 @@ func (j joining) stillToAdd(m Member) int {
 	return 1
 }
 
-// short returns the name of a member, or its ID if it has none.
-func (m Member) short() string {
+// shortName returns the name of a member, or its ID if it has none.
+func (m Member) shortName() string {
 	if m.Name == "" {
 		return "member " + m.ID.String()
 	}
@@ -335,43 +335,43 @@ func (c Cluster) ids() []ID {
 
 // add adds this host as a voter, or first as a learner.
 func (j joining) add() *Plan {
-	if plan := j.clearToJoin(); plan != nil {
+	if plan := j.checkBeforeJoin(); plan != nil {
 		return plan
 	}
-	if plan := first(j.unresponsiveMember, j.blocking); plan != nil {
+	if plan := first(j.handleHangingMembers, j.handleBlockingVoters); plan != nil {
 		return plan
 	}
-	learner, refused := j.asLearner()
+	learner, refused := j.chooseRole()
 	switch {
 	case refused != nil:
 		return refused
-	case learner && j.c.voters() == 1 && j.c.healthy() == 1: // a learner does not change the quorum
+	case learner && j.c.voterCount() == 1 && j.c.healthyCount() == 1: // a learner does not change the quorum
 	case !j.c.safeToAdd():
-		return j.addAtRisk()
+		return j.handleUnsafeAdd()
 	}
 	if plan := j.ensureLock(0); plan != nil {
 		return plan
 	}
-	return j.addition(learner, RoomToJoin, fmt.Sprintf("cluster %s has room (%d voters, %d healthy, %s)",
-		j.c.ID, j.c.voters(), j.c.healthy(), j.sizeText()))
+	return j.additionStep(learner, RoomToJoin, fmt.Sprintf("cluster %s has room (%d voters, %d healthy, %s)",
+		j.c.ID, j.c.voterCount(), j.c.healthyCount(), j.sizeText()))
 }
 
-// addAtRisk handles a cluster that has a free slot, but too few healthy voters to add another one. A dead voter is
+// handleUnsafeAdd handles a cluster that has a free slot, but too few healthy voters to add another one. A dead voter is
 // replaced, as in a full cluster. Learners are not considered, because they do not affect the quorum.
-func (j joining) addAtRisk() *Plan {
-	if j.c.inFlight(j.p) {
-		return j.c.inFlightPlan()
+func (j joining) handleUnsafeAdd() *Plan {
+	if j.c.isLockedByOther(j.p) {
+		return j.c.waitForLock()
 	}
-	if !j.p.removes() {
-		return j.c.atRisk("one more voter", "start a member that is down; or, if it is dead, let this host remove it: %s=replace", flagJoinStrategy)
+	if !j.p.mayRemoveMembers() {
+		return j.c.waitQuorumAtRisk("one more voter", "start a member that is down; or, if it is dead, let this host remove it: %s=replace", flagJoinStrategy)
 	}
-	if m, v := j.suspect(j.c.onlyVoters()); v == dead || v == undecided {
+	if m, v := j.removalCandidate(j.c.onlyVoters()); v == dead || v == undecided {
 		return j.removeIfDead([]Member{m}, BlockingDead)
 	}
-	return j.c.atRisk("one more voter", "start a member that is down")
+	return j.c.waitQuorumAtRisk("one more voter", "start a member that is down")
 }
 
-func (j joining) addition(learner bool, r Reason, why string) *Plan {
+func (j joining) additionStep(learner bool, r Reason, why string) *Plan {
 	as := "voter"
 	if learner {
 		as = "learner, which elastic-etcd promote later makes a voter"
@@ -388,13 +388,13 @@ func (j joining) sizeText() string {
 	return fmt.Sprintf("size %d", j.size())
 }
 
-// removal returns the step that removes a dead member.
-func (j joining) removal(m Member, r Reason, why string) *Plan {
+// removalStep returns the step that removes a dead member.
+func (j joining) removalStep(m Member, r Reason, why string) *Plan {
 	if plan := j.snapshotFirst(m); plan != nil {
 		return plan
 	}
 	return &Plan{Step: StepRemove, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Member: &m,
-		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.short(), evidence(j.c, m))}
+		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.shortName(), evidenceText(j.c, m))}
 }
 
 // snapshotFirst returns the step that saves a snapshot before m is removed, or nil. A snapshot is needed if one more
@@ -404,9 +404,9 @@ func (j joining) snapshotFirst(m Member) *Plan {
 	if !j.p.Snapshots || j.o.Saved || j.c.API == "v2" || m.Learner || !m.Started() {
 		return nil
 	}
-	if keepsQuorum(j.c.healthyWithout(m)-1, j.c.voters()-1) { // the cluster survives one more failure
+	if keepsQuorum(j.c.healthyCountWithout(m)-1, j.c.voterCount()-1) { // the cluster survives one more failure
 		return nil
 	}
 	return &Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: j.c.ID, Member: &m,
-		Text: fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.short(), j.c.ID)}
+		Text: fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.shortName(), j.c.ID)}
 }

@@ -42,8 +42,8 @@ func (keys SuccessionKeys) Sign(s Succession) Succession {
 	return s
 }
 
-// signers counts the keys that have signed the record for this cluster.
-func (keys SuccessionKeys) signers(s Succession, cluster ID) (n int) {
+// countSigners counts the keys that have signed the record for this cluster.
+func (keys SuccessionKeys) countSigners(s Succession, cluster ID) (n int) {
 	for _, key := range keys {
 		want := []byte(s.signature(key))
 		signed := slices.ContainsFunc(s.Signatures, func(got string) bool { return hmac.Equal([]byte(got), want) })
@@ -57,14 +57,14 @@ func (keys SuccessionKeys) signers(s Succession, cluster ID) (n int) {
 // Succeeds reports whether the markers that were read from a cluster make it a successor of the token's cluster.
 func (keys SuccessionKeys) Succeeds(d Discovery, cluster ID, marks []Recovered) bool {
 	return slices.ContainsFunc(marks, func(mark Recovered) bool {
-		return d.Founded(mark.Succession.Of) && keys.signers(mark.Succession, cluster) > 0
+		return d.Founded(mark.Succession.Of) && keys.countSigners(mark.Succession, cluster) > 0
 	})
 }
 
 // LacksSignature reports whether a record is valid for this cluster, but would not be once one of the
 // secrets is dropped.
 func (keys SuccessionKeys) LacksSignature(s Succession, cluster ID) bool {
-	n := keys.signers(s, cluster)
+	n := keys.countSigners(s, cluster)
 	return 0 < n && n < len(keys)
 }
 
@@ -89,15 +89,15 @@ func (o Observation) answeringClusters() []View {
 	return append(all, o.Views...)
 }
 
-// unchecked reports whether a cluster may be a successor whose record could not be read. An etcd that
+// isUncheckedSuccessor reports whether a cluster may be a successor whose record could not be read. An etcd that
 // has started without a quorum answers only at its peer port.
-func (o Observation) unchecked(p Policy, cluster ID) bool {
+func (o Observation) isUncheckedSuccessor(p Policy, cluster ID) bool {
 	return o.Discovery.MayBeSuccessor(cluster) && !slices.Contains(o.Discovery.Checked, cluster) && !p.isUnrelated(cluster)
 }
 
-// rivalOfSuccessor keeps a host without data from joining while a successor and another cluster of the
+// checkSuccessorHasNoRival keeps a host without data from joining while a successor and another cluster of the
 // token answer. A member without a quorum is enough, because its peers may come back.
-func (o Observation) rivalOfSuccessor(p Policy) *Plan {
+func (o Observation) checkSuccessorHasNoRival(p Policy) *Plan {
 	all := o.answeringClusters()
 	i := slices.IndexFunc(all, func(v View) bool { return slices.Contains(o.Discovery.Successors, v.ClusterID) })
 	if i < 0 {
@@ -111,7 +111,7 @@ func (o Observation) rivalOfSuccessor(p Policy) *Plan {
 		case o.Discovery.LeadsTo(v.ClusterID):
 			return wait(ClustersAmbiguous, fmt.Sprintf("%s, but cluster %s at %s belongs to that token too: this host joins neither", text, v.ClusterID, v.From),
 				"decide which of the two to keep, and terminate the hosts of the other, or stop etcd there")
-		case o.unchecked(p, v.ClusterID):
+		case o.isUncheckedSuccessor(p, v.ClusterID):
 			text := fmt.Sprintf("%s, but cluster %s at %s may be a successor too, because its keys cannot be read: this host joins neither", text, v.ClusterID, v.From)
 			return wait(ClustersAmbiguous, text, uncheckedHint(v))
 		}
@@ -123,8 +123,8 @@ func uncheckedHint(v View) advice {
 	return advise("stop the etcd at %s; if its cluster has nothing to do with this one, pass %s=%s", v.From, flagUnrelated, v.ClusterID)
 }
 
-// noSuccessor returns why a restore in a group must not succeed the token's cluster, or "".
-func (p Policy) noSuccessor() string {
+// whyNoSuccession returns why a restore in a group must not succeed the token's cluster, or "".
+func (p Policy) whyNoSuccession() string {
 	switch {
 	case len(p.Unrelated) > 0:
 		return "--unrelated is given"
@@ -136,11 +136,11 @@ func (p Policy) noSuccessor() string {
 	return ""
 }
 
-// maySucceed makes a restore in a group wait until it knows that no other cluster of the token is running. It also
-// waits for the discovery service, because without the registrations this host knows neither the ID of the token's
-// cluster nor the addresses of the latest members.
-func (o Observation) maySucceed(p Policy) *Plan {
-	if !p.Group || !o.Discovery.hasRegistrations() || p.noSuccessor() != "" {
+// checkBeforeSuccession makes a restore in a group wait until it knows that no other cluster of the token is running.
+// It also waits for the discovery service, because without the registrations this host knows neither the ID of the
+// token's cluster nor the addresses of the latest members.
+func (o Observation) checkBeforeSuccession(p Policy) *Plan {
+	if !p.Group || !o.Discovery.hasRegistrations() || p.whyNoSuccession() != "" {
 		return nil
 	}
 	if o.Discovery.Error != "" {
@@ -148,7 +148,7 @@ func (o Observation) maySucceed(p Policy) *Plan {
 			"bring the service back, and restore again; or restore with --group=false, and give the other hosts the settings that it prints")
 	}
 	for _, v := range o.answeringClusters() {
-		if o.unchecked(p, v.ClusterID) {
+		if o.isUncheckedSuccessor(p, v.ClusterID) {
 			return refuseForNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, o.Discovery.Name()), uncheckedHint(v))
 		}
 	}
@@ -157,7 +157,7 @@ func (o Observation) maySucceed(p Policy) *Plan {
 
 // SuccessionOf returns the unsigned record for the cluster of a restore, if it gets one.
 func SuccessionOf(p Policy, o Observation, restored ID) (Succession, bool) {
-	if !p.Group || p.noSuccessor() != "" || !o.Discovery.MayBeSuccessor(restored) {
+	if !p.Group || p.whyNoSuccession() != "" || !o.Discovery.MayBeSuccessor(restored) {
 		return Succession{}, false
 	}
 	founded, _ := o.Discovery.bootstrappedID()
@@ -171,9 +171,9 @@ func (o Observation) restoredAsSuccessor(p Policy) bool {
 	return p.Group && s.Cluster == o.Disk.ClusterID && o.Discovery.Founded(s.Of)
 }
 
-// suspendFirst returns the advice that must precede stopping etcd in a group, whose health check would otherwise
+// suspendFirstHint returns the advice that must precede stopping etcd in a group, whose health check would otherwise
 // replace the host.
-func (p Policy) suspendFirst() string {
+func (p Policy) suspendFirstHint() string {
 	if !p.Group {
 		return ""
 	}
@@ -184,5 +184,5 @@ func (p Policy) suspendFirst() string {
 // through their token.
 func stepsInGroup(p Policy) string {
 	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, or move that away (with the same data directory as here: %s) and start etcd there; finally resume the group's replacements",
-		p.suspendFirst(), p.systemctl("start"), p.moveAway("old"))
+		p.suspendFirstHint(), p.systemctlHint("start"), p.moveAwayCommand("old"))
 }

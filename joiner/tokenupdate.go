@@ -20,7 +20,7 @@ func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
 	if !p.Group || !runsHere || !isOurToken {
 		return u
 	}
-	u.Register = announcement(Policy{Name: self.Name, PeerURLs: self.PeerURLs}, o)
+	u.Register = registrationAfterJoin(Policy{Name: self.Name, PeerURLs: self.PeerURLs}, o)
 	// A host that came too late to be an initial member has registered, and may be waiting for another host's join.
 	if c.InFlight() || o.sharesToken(p, c) {
 		return u
@@ -33,7 +33,7 @@ func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
 // while the old cluster still runs. New hosts must find both clusters, so that they join neither.
 func (o Observation) sharesToken(p Policy, c Cluster) bool {
 	return slices.ContainsFunc(o.answeringClusters(), func(v View) bool {
-		mayBeOfToken := o.Discovery.LeadsTo(v.ClusterID) || o.unchecked(p, v.ClusterID)
+		mayBeOfToken := o.Discovery.LeadsTo(v.ClusterID) || o.isUncheckedSuccessor(p, v.ClusterID)
 		return v.ClusterID != c.ID && mayBeOfToken
 	})
 }

@@ -89,17 +89,17 @@ func (w Word) String() string {
 
 // Belief is a member list together with its witnesses. Believe returns the ones that are accepted.
 type Belief struct {
-	Cluster ID
-	Leader  ID
-	Term    uint64
-	Members []Member
-	Word    Word
-	alone   Word // witnesses that claim no quorum
-	claim   string
+	Cluster       ID
+	Leader        ID
+	Term          uint64
+	Members       []Member
+	Word          Word
+	withoutQuorum Word // witnesses that claim no quorum
+	key           string
 }
 
 // Key returns a key that is equal for beliefs with the same content.
-func (b Belief) Key() string { return b.claim }
+func (b Belief) Key() string { return b.key }
 
 // Dispute is a cluster with two contradicting member lists, each of which would be accepted on its own. It names
 // one witness of each.
@@ -125,18 +125,18 @@ func Believe(said []Testimony, known []Member, d Discovery) ([]Belief, []Dispute
 	var beliefs []Belief
 	var disputes []Dispute
 	said = withoutBarred(said)
-	all := confirmed(witnessed(said), said)
+	all := addPeerPortWitnesses(listsWithWitnesses(said), said)
 	for len(all) > 0 {
 		id := all[0].Cluster
 		n := slices.IndexFunc(all, func(b Belief) bool { return b.Cluster != id })
 		if n < 0 {
 			n = len(all)
 		}
-		switch best, other, clear := strongest(all[:n], known, d); {
+		switch best, other, clear := strongestList(all[:n], known, d); {
 		case clear:
 			beliefs = append(beliefs, best)
 		case len(best.Word) > 0:
-			disputes = append(disputes, Dispute{id, best.Word[0], other.all()[0]})
+			disputes = append(disputes, Dispute{id, best.Word[0], other.allWitnesses()[0]})
 		}
 		all = all[n:]
 	}
@@ -155,33 +155,33 @@ func withoutBarred(said []Testimony) []Testimony {
 	return left
 }
 
-// witnessed returns the lists that have witnesses, sorted by cluster ID and first
+// listsWithWitnesses returns the lists that have witnesses, sorted by cluster ID and first
 // witness.
-func witnessed(said []Testimony) []Belief {
+func listsWithWitnesses(said []Testimony) []Belief {
 	var all []Belief
 	index, key := map[string]int{}, make([]byte, 0, 1024)
 	for _, t := range said {
 		if t.Peer {
 			continue
 		}
-		key = t.appendClaim(key[:0])
+		key = t.appendAgreementKey(key[:0])
 		i, known := index[string(key)]
 		if !known {
-			i, all = len(all), append(all, Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, claim: string(key)})
-			index[all[i].claim] = i
+			i, all = len(all), append(all, Belief{Cluster: t.Cluster, Leader: t.Leader, Term: t.Term, Members: t.Members, key: string(key)})
+			index[all[i].key] = i
 		}
 		all[i].addWitness(t)
 	}
-	all = slices.DeleteFunc(all, func(b Belief) bool { return len(b.Word)+len(b.alone) == 0 })
+	all = slices.DeleteFunc(all, func(b Belief) bool { return len(b.Word)+len(b.withoutQuorum) == 0 })
 	slices.SortFunc(all, func(a, b Belief) int {
-		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.all()[0].URL, b.all()[0].URL))
+		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.allWitnesses()[0].URL, b.allWitnesses()[0].URL))
 	})
 	return all
 }
 
-// confirmed adds the peer ports that confirm a list for which another server claims a
+// addPeerPortWitnesses adds the peer ports that confirm a list for which another server claims a
 // quorum.
-func confirmed(lists []Belief, said []Testimony) []Belief {
+func addPeerPortWitnesses(lists []Belief, said []Testimony) []Belief {
 	answered := map[ID]bool{} // members that answer at a client port, which takes precedence
 	for _, t := range said {
 		if !t.Peer {
@@ -203,7 +203,7 @@ func (b *Belief) confirm(t Testimony, answered map[ID]bool) {
 	for _, m := range b.Members {
 		w := Witness{URL: t.URL, Member: m.ID, Verified: t.Verified, Named: t.Named, Peer: true, IP: t.IP}
 		if !answered[m.ID] && m.Started() && !m.Learner && w.isAt(m) {
-			b.Word = b.Word.and(w)
+			b.Word = b.Word.with(w)
 		}
 	}
 }
@@ -211,14 +211,14 @@ func (b *Belief) confirm(t Testimony, answered map[ID]bool) {
 // contains reports whether an answer contains this list, regardless of the leader and the term.
 func (t Testimony) contains(b Belief) bool {
 	t.Leader, t.Term = b.Leader, b.Term
-	return t.Cluster == b.Cluster && len(t.Members) == len(b.Members) && t.claim() == b.claim
+	return t.Cluster == b.Cluster && len(t.Members) == len(b.Members) && t.agreementKey() == b.key
 }
 
-// claim returns a key made of everything that the witnesses of a list must agree on. It omits the names of
+// agreementKey returns a key made of everything that the witnesses of a list must agree on. It omits the names of
 // unstarted members, because with SRV records the initial members know each other by different names.
-func (t Testimony) claim() string { return string(t.appendClaim(nil)) }
+func (t Testimony) agreementKey() string { return string(t.appendAgreementKey(nil)) }
 
-func (t Testimony) appendClaim(b []byte) []byte {
+func (t Testimony) appendAgreementKey(b []byte) []byte {
 	byID := func(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
 	if !slices.IsSortedFunc(t.Members, byID) {
 		t.Members = slices.SortedFunc(slices.Values(t.Members), byID)
@@ -269,20 +269,20 @@ func (b *Belief) addWitness(t Testimony) {
 		return
 	}
 	if t.Alone {
-		b.alone = b.alone.and(w)
+		b.withoutQuorum = b.withoutQuorum.with(w)
 	} else {
-		b.Word = b.Word.and(w)
+		b.Word = b.Word.with(w)
 	}
 }
 
-func (w Word) and(one Witness) Word {
+func (w Word) with(one Witness) Word {
 	w = append(slices.Clip(w), one)
 	slices.SortFunc(w, func(a, b Witness) int { return cmp.Compare(a.URL, b.URL) })
 	return w
 }
 
-// all returns the witnesses with and without a quorum.
-func (b Belief) all() Word { return slices.Concat(b.Word, b.alone) }
+// allWitnesses returns the witnesses with and without a quorum.
+func (b Belief) allWitnesses() Word { return slices.Concat(b.Word, b.withoutQuorum) }
 
 // host returns the IP of a witness, or else the host in its URL.
 func (w Witness) host() string { return cmp.Or(w.IP, hostOf(w.URL)) }
@@ -296,16 +296,16 @@ func (w Witness) isAt(m Member) bool {
 // hasEnoughWitnesses reports whether the list is verified by TLS, or supported by a quorum of its started voters.
 func (b Belief) hasEnoughWitnesses() bool {
 	hasQuorum := len(b.Word) > 0 && len(b.Word.members()) >= quorum(b.startedVoters())
-	return b.verified() || hasQuorum
+	return b.isVerified() || hasQuorum
 }
 
-func (b Belief) verified() bool {
+func (b Belief) isVerified() bool {
 	return slices.ContainsFunc(b.Word, func(w Witness) bool { return w.Verified && !w.Peer })
 }
 
 // Certain reports whether the list cannot have been forged by a single host: it is verified by TLS, or its
 // witnesses are on several hosts.
-func (b Belief) Certain() bool { return b.verified() || b.strength(nil, Discovery{}).several }
+func (b Belief) Certain() bool { return b.isVerified() || b.strength(nil, Discovery{}).onSeveralHosts }
 
 // members returns the IDs of the members at these addresses.
 func (w Word) members() map[ID]bool {
@@ -326,10 +326,10 @@ func (b Belief) startedVoters() int {
 	return n
 }
 
-// strongest returns the list that has enough witnesses and beats every other list of
+// strongestList returns the list that has enough witnesses and beats every other list of
 // the same cluster. If there are lists with enough witnesses but none beats all others,
 // best and other contradict each other. If no list has enough witnesses, best is empty.
-func strongest(lists []Belief, known []Member, d Discovery) (best, other Belief, clear bool) {
+func strongestList(lists []Belief, known []Member, d Discovery) (best, other Belief, clear bool) {
 	for i, b := range lists {
 		if !b.hasEnoughWitnesses() {
 			continue
@@ -351,7 +351,7 @@ func strongest(lists []Belief, known []Member, d Discovery) (best, other Belief,
 // one host, and only if it comes from another host.
 func (b Belief) beats(o Belief, known []Member, d Discovery) bool {
 	s, other := b.strength(known, d), o.strength(known, d)
-	cannotContradict := s.several || o.all().onHostsOf(b.Word)
+	cannotContradict := s.onSeveralHosts || o.allWitnesses().onHostsOf(b.Word)
 	isMerelyBehind := !o.hasEnoughWitnesses() && cannotContradict && s.verified == other.verified
 	return s.beats(other) || isMerelyBehind
 }
@@ -365,22 +365,22 @@ func (w Word) onHostsOf(others Word) bool {
 
 // strength describes how hard it would be to forge the witnesses of a list.
 type strength struct {
-	verified bool
-	several  bool   // the witnesses are on more than one host
-	source   source // the strongest source of a witness address
-	// twice reports that the addresses from the strongest source are on more than one host. A single address from that
-	// source proves little, because a host can easily get its own address listed.
-	twice bool
+	verified       bool
+	onSeveralHosts bool   // the witnesses are on more than one host
+	source         source // the strongest source of a witness address
+	// sourceNamesSeveralHosts reports that the addresses from the strongest source are on more than one host. A single
+	// address from that source proves little, because a host can easily get its own address listed.
+	sourceNamesSeveralHosts bool
 }
 
 // source says where an address comes from.
 type source int
 
 const (
-	byStrangers      source = iota // another registration, or an answer
-	byInitialMembers               // a registration of an initial member
-	byAdmin                        // the settings of the administrator
-	byData                         // this host's data directory, with the ID of the member that answers
+	fromStrangers      source = iota // another registration, or an answer
+	fromInitialMembers               // a registration of an initial member
+	fromAdmin                        // the settings of the administrator
+	fromData                         // this host's data directory, with the ID of the member that answers
 )
 
 // beats reports whether these witnesses are stronger than o. Verified TLS decides first. Otherwise they must be
@@ -391,8 +391,8 @@ func (s strength) beats(o strength) bool {
 	if s.verified != o.verified {
 		return s.verified
 	}
-	few, twice, more := compareBool(s.several, o.several), compareBool(s.twice, o.twice), cmp.Compare(s.source, o.source)
-	sourceCounts := s.several || s.source > byInitialMembers
+	few, twice, more := compareBool(s.onSeveralHosts, o.onSeveralHosts), compareBool(s.sourceNamesSeveralHosts, o.sourceNamesSeveralHosts), cmp.Compare(s.source, o.source)
+	sourceCounts := s.onSeveralHosts || s.source > fromInitialMembers
 	hasBetterSource := more > 0 && sourceCounts
 	isNeverWeaker := few >= 0 && twice >= 0 && more >= 0
 	isOnceStronger := few > 0 || twice > 0 || hasBetterSource
@@ -400,9 +400,9 @@ func (s strength) beats(o strength) bool {
 }
 
 func (b Belief) strength(known []Member, d Discovery) strength {
-	s := strength{verified: b.verified()}
+	s := strength{verified: b.isVerified()}
 	hosts, named := map[string]bool{}, map[source]map[string]bool{}
-	for _, w := range b.all() {
+	for _, w := range b.allWitnesses() {
 		from, host := w.source(known, d), w.host()
 		if named[from] == nil {
 			named[from] = map[string]bool{}
@@ -412,7 +412,7 @@ func (b Belief) strength(known []Member, d Discovery) strength {
 		}
 		s.source = max(s.source, from)
 	}
-	s.several, s.twice = len(hosts) > 1, len(named[s.source]) > 1
+	s.onSeveralHosts, s.sourceNamesSeveralHosts = len(hosts) > 1, len(named[s.source]) > 1
 	return s
 }
 
@@ -420,13 +420,13 @@ func (w Witness) source(known []Member, d Discovery) source {
 	m, found := memberIn(known, w.Member)
 	switch {
 	case found && w.isAt(m):
-		return byData
+		return fromData
 	case w.Named:
-		return byAdmin
+		return fromAdmin
 	case d.isInitialMember(w):
-		return byInitialMembers
+		return fromInitialMembers
 	}
-	return byStrangers
+	return fromStrangers
 }
 
 // isInitialMember reports whether a witness is on the host of an initial member.
@@ -445,23 +445,23 @@ func memberIn(list []Member, id ID) (Member, bool) {
 	return list[i], true
 }
 
-// witnessesToMove is the number of members that must support a list before this host archives its data or updates its
-// address. A single forged address can therefore cause neither.
-const witnessesToMove = 2
+// witnessesToChangeData is the number of members that must support a list before this host archives its data or updates
+// its address. A single forged address can therefore cause neither.
+const witnessesToChangeData = 2
 
-// mayMove reports whether the answers about a cluster are trustworthy enough to archive this host's data or to
+// hasStrongEvidence reports whether the answers about a cluster are trustworthy enough to archive this host's data or to
 // update its address. Either an answer is verified, or two members that are listed in the data support the list
 // from their known addresses.
-func (d Disk) mayMove(c Cluster) bool {
-	return c.verified() || d.vouchers(c) >= witnessesToMove
+func (d Disk) hasStrongEvidence(c Cluster) bool {
+	return c.isVerified() || d.countKnownWitnesses(c) >= witnessesToChangeData
 }
 
 // wasRemoved reports whether it is certain enough that a cluster which does not list this host's member has removed
 // it. A host that leaves a cluster of two never learns that its removal was committed, but it has the removal in
 // its log. In that case, one member that confirms it is enough.
 func (d Disk) wasRemoved(c Cluster) bool {
-	isLoggedAndConfirmed := d.RemovalLogged && d.vouchers(c) > 0
-	return d.Removed || d.mayMove(c) || isLoggedAndConfirmed
+	isLoggedAndConfirmed := d.RemovalLogged && d.countKnownWitnesses(c) > 0
+	return d.Removed || d.hasStrongEvidence(c) || isLoggedAndConfirmed
 }
 
 // mayArchive reports whether to archive the data of a member that an accepted cluster does not list. Unused data holds
@@ -475,7 +475,7 @@ func (o Observation) mayArchive(p Policy, c Cluster) bool {
 
 // Trusts reports whether the answers about a cluster are trustworthy enough to keep this host's etcd from starting.
 func (d Disk) Trusts(c Cluster) bool {
-	return c.verified() || d.vouchers(c) >= d.witnessesToBlock()
+	return c.isVerified() || d.countKnownWitnesses(c) >= d.witnessesToBlock()
 }
 
 // witnessesToBlock returns how many members it takes to keep this host's etcd from starting. Refusing a start moves no
@@ -485,12 +485,12 @@ func (d Disk) witnessesToBlock() int {
 	if _, listed := memberIn(d.Members, d.MemberID); listed {
 		others--
 	}
-	return max(1, min(witnessesToMove, others))
+	return max(1, min(witnessesToChangeData, others))
 }
 
-// vouchers counts the members that support a cluster from addresses that are listed in the data. Members on the
-// same host count once.
-func (d Disk) vouchers(c Cluster) int {
+// countKnownWitnesses counts the members that support a cluster from addresses that are listed in the data. Members on
+// the same host count once.
+func (d Disk) countKnownWitnesses(c Cluster) int {
 	ids, hosts := map[ID]bool{}, map[string]bool{}
 	for _, w := range c.Word {
 		m, known := memberIn(d.Members, w.Member)
@@ -514,7 +514,7 @@ func (d Disk) vouchers(c Cluster) int {
 func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
 	hosts := map[string]bool{}
 	former, found := o.cluster(o.Disk.ClusterID)
-	quorate := found && former.certain()
+	quorate := found && former.isCertain()
 	for _, r := range o.Recoveries {
 		isOutweighed := listed && !r.From.Verified
 		formerStillRuns := r.Restored != 0 && quorate
@@ -524,7 +524,7 @@ func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
 		if host := r.From.host(); host != SeveralIPs {
 			hosts[host] = true
 		}
-		if r.From.Verified || o.vouchesFor(r.From) || len(hosts) >= witnessesToMove {
+		if r.From.Verified || o.vouchesFor(r.From) || len(hosts) >= witnessesToChangeData {
 			return r, true
 		}
 	}
@@ -534,7 +534,7 @@ func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
 // vouchesFor reports whether the host of a witness is named by this host's data, by the administrator, or by the
 // registration of an initial member.
 func (o Observation) vouchesFor(w Witness) bool {
-	return w.source(o.Disk.Members, o.Discovery) > byStrangers || onHosts(w.URL, o.peersKnown())
+	return w.source(o.Disk.Members, o.Discovery) > fromStrangers || onHosts(w.URL, o.peerURLsInData())
 }
 
 // has reports whether a witness is one of these.
@@ -548,13 +548,13 @@ func (d Disk) listsAt(id ID, at string) bool {
 	return known && slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ClientURLs), func(u string) bool { return hostOf(u) == hostOf(at) })
 }
 
-func (c Cluster) verified() bool { return Belief{Word: c.Word}.verified() }
+func (c Cluster) isVerified() bool { return Belief{Word: c.Word}.isVerified() }
 
-// certain is Belief.Certain.
-func (c Cluster) certain() bool { return Belief{Word: c.Word}.Certain() }
+// isCertain is Belief.Certain.
+func (c Cluster) isCertain() bool { return Belief{Word: c.Word}.Certain() }
 
-// disputed returns the dispute about the cluster of this host's data or sources.
-func (o Observation) disputed() (Dispute, bool) {
+// relevantDispute returns the dispute about the cluster of this host's data or sources.
+func (o Observation) relevantDispute() (Dispute, bool) {
 	i := slices.IndexFunc(o.Disputes, func(d Dispute) bool {
 		return d.Cluster == o.Disk.ClusterID || o.Discovery.LeadsTo(d.Cluster) || d.One.Named || d.Other.Named
 	})
@@ -564,8 +564,8 @@ func (o Observation) disputed() (Dispute, bool) {
 	return o.Disputes[i], true
 }
 
-// listsDiffer waits until only one of two contradicting lists remains.
-func listsDiffer(d Dispute) *Plan {
+// waitForListsToAgree waits until only one of two contradicting lists remains.
+func waitForListsToAgree(d Dispute) *Plan {
 	return wait(ListsDiffer,
 		fmt.Sprintf("%s and %s report different member lists of cluster %s, and no evidence shows which one is correct", d.One, d.Other, d.Cluster),
 		advise("find out which of the two is a member of your cluster, and stop the other one; or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))

@@ -9,8 +9,9 @@ import (
 // that accepts a connection and then says nothing may be a member that hangs, and that has writes which this host
 // has acknowledged. A port counts as unreachable only if the connection is refused or never established.
 
-// hanging keeps an initial member without a record from bootstrapping while a server hangs that may be a member.
-func (f bootstrapping) hanging() *Plan {
+// checkNoHangingServer keeps an initial member without a record from bootstrapping while a server hangs that may be a
+// member.
+func (f bootstrapping) checkNoHangingServer() *Plan {
 	hung := f.o.hungPorts(f.p)
 	if len(hung) == 0 {
 		return nil
@@ -23,7 +24,7 @@ func (f bootstrapping) hanging() *Plan {
 // hungPorts returns the ports that hang and may belong to a member that has run.
 func (o Observation) hungPorts(p Policy) (hung []Failure) {
 	for _, f := range o.Failures {
-		if f.Hangs && o.mayHideMember(p, f) && !o.identified(f) {
+		if f.Hangs && o.mayHideMember(p, f) && !o.isPortIdentified(f) {
 			hung = append(hung, f)
 		}
 	}
@@ -46,10 +47,10 @@ func (o Observation) mayHideMember(p Policy, f Failure) bool {
 	return true
 }
 
-// identified reports whether an answer shows what is running at a port that hangs. Until it has a quorum, the etcd
+// isPortIdentified reports whether an answer shows what is running at a port that hangs. Until it has a quorum, the etcd
 // of another initial member answers only at its peer port. Its member list has no client URLs yet, so any answer is
 // accepted as the explanation for a client port that hangs.
-func (o Observation) identified(f Failure) bool {
+func (o Observation) isPortIdentified(f Failure) bool {
 	peers := o.Discovery.peerURLs()
 	for _, h := range o.Hints {
 		peers = append(peers, h.PeerURLs...)
@@ -62,7 +63,7 @@ func (o Observation) identified(f Failure) bool {
 // restarting.
 func (o Observation) stoppedHanging(hung Failure) bool {
 	stillHangs := slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Hangs && f.URL == hung.URL })
-	return !stillHangs && !o.identified(hung)
+	return !stillHangs && !o.isPortIdentified(hung)
 }
 
 func (o Observation) unreachedAt(url string) bool {
@@ -79,8 +80,8 @@ func (d Discovery) peerURLs() (urls []string) {
 	return urls
 }
 
-// unreachedHosts warns an initial member about the addresses that neither accepted nor refused a connection.
-func (o Observation) unreachedHosts(p Policy) (text string, warn bool) {
+// unreachedHostsWarning warns an initial member about the addresses that neither accepted nor refused a connection.
+func (o Observation) unreachedHostsWarning(p Policy) (text string, warn bool) {
 	if o.Discovery.Kind == "" || o.Disk.State != DiskFresh || len(o.Clusters) > 0 {
 		return "", false
 	}

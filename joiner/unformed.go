@@ -10,20 +10,20 @@ import (
 // nothing, so no rule may advise recovering it, or prefer it to a cluster that has a quorum. Such a cluster is called
 // unformed.
 
-// unformed returns the view of an initial member of this cluster, if initial members answer and none of them knows
+// unformedView returns the view of an initial member of this cluster, if initial members answer and none of them knows
 // of a member that has ever served clients.
-func (o Observation) unformed(id ID) (View, bool) {
+func (o Observation) unformedView(id ID) (View, bool) {
 	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
-	if len(views) == 0 || (Observation{Views: views}).hasStarted() {
+	if len(views) == 0 || (Observation{Views: views}).seesStartedMember() {
 		return View{}, false
 	}
 	return views[0], true
 }
 
-// formedInstead returns the cluster that has a quorum at the configured addresses, if the cluster of this host's
+// clusterFormedInstead returns the cluster that has a quorum at the configured addresses, if the cluster of this host's
 // data has never formed.
-func (o Observation) formedInstead() (Cluster, bool) {
-	_, unformed := o.unformed(o.Disk.ClusterID)
+func (o Observation) clusterFormedInstead() (Cluster, bool) {
+	_, unformed := o.unformedView(o.Disk.ClusterID)
 	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.LeadsTo(c.ID) })
 	if !unformed || i < 0 {
 		return Cluster{}, false
@@ -33,33 +33,33 @@ func (o Observation) formedInstead() (Cluster, bool) {
 
 // ForeignData explains that this host's data does not belong to c, the cluster that a status shows.
 func ForeignData(p Policy, o Observation, c Cluster) Plan {
-	v, unformed := o.unformed(o.Disk.ClusterID)
+	v, unformed := o.unformedView(o.Disk.ClusterID)
 	if !unformed {
 		return *refuse(DataForeign, fmt.Sprintf("the data directory belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
 			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; elastic-etcd plan shows what a start of etcd does with this data")
 	}
 	return *refuse(DataForeign,
 		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, peerURLsOf(v.Members)),
-		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAway("unformed")))
+		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAwayCommand("unformed")))
 }
 
-// withoutOwnQuorum is like noQuorum, but for a command that inspects this host's cluster. It ignores the members of
+// waitForOwnQuorum is like waitForQuorum, but for a command that inspects this host's cluster. It ignores the members of
 // other clusters that have a quorum, because they say nothing about this one.
-func withoutOwnQuorum(p Policy, o Observation) *Plan {
+func waitForOwnQuorum(p Policy, o Observation) *Plan {
 	if o.Disk.State == DiskData {
 		o.Views = slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool {
 			_, quorate := o.cluster(v.ClusterID)
 			return quorate && v.ClusterID != o.Disk.ClusterID
 		})
 	}
-	return o.explainUnformed(p, noQuorum(o))
+	return o.explainUnformed(p, waitForQuorum(o))
 }
 
 // explainUnformed replaces the message "no member answers" if an initial member does answer and is waiting for the
 // others.
 func (o Observation) explainUnformed(p Policy, plan *Plan) *Plan {
 	i := slices.IndexFunc(o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(p.PeerURLs) })
-	if plan.Reason != ClusterUnreachable || o.Discovery.Kind != "" || i < 0 || o.hasStarted() {
+	if plan.Reason != ClusterUnreachable || o.Discovery.Kind != "" || i < 0 || o.seesStartedMember() {
 		return plan
 	}
 	v := o.Views[i]

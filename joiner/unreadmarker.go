@@ -26,29 +26,29 @@ func (o Observation) markers(p Policy) []Recovery {
 // mayConcern reports whether an unreadable marker may concern this host: it is in this host's cluster, or in one that
 // may have replaced it.
 func (o Observation) mayConcern(p Policy, r Recovery) bool {
-	return r.Restored == 0 || o.mayRival(p, r)
+	return r.Restored == 0 || o.mayBeReplacement(p, r)
 }
 
-// mayRival reports whether another cluster, whose markers cannot be read, may have replaced this host's cluster.
-func (o Observation) mayRival(p Policy, r Recovery) bool {
+// mayBeReplacement reports whether another cluster, whose markers cannot be read, may have replaced this host's cluster.
+func (o Observation) mayBeReplacement(p Policy, r Recovery) bool {
 	switch {
 	case p.isUnrelated(r.Restored):
 		return false
-	case o.Disk.Restore.leftList(r): // this host's restore left that cluster behind, so it matters only if it can elect a leader
-		return o.answering(r.Restored) >= quorum(len(r.Lists))
+	case o.Disk.Restore.leftReporterBehind(r): // this host's restore left that cluster behind, so it matters only if it can elect a leader
+		return o.countAskedMembers(r.Restored) >= quorum(len(r.Lists))
 	}
 	// The ID of a cluster is derived from its initial members, and a restored cluster has only one. So if the ID is
 	// derived from two or more listed members, the cluster was bootstrapped and not restored.
 	return len(r.Lists) < 2 || FoundingID(r.Lists) != r.Restored
 }
 
-// leftList is like leftClusterBehind, but for the cluster that has reported a marker.
-func (r Recovered) leftList(of Recovery) bool {
+// leftReporterBehind is like leftClusterBehind, but for the cluster that has reported a marker.
+func (r Recovered) leftReporterBehind(of Recovery) bool {
 	return slices.Contains(r.Former, of.Restored) || overlaps(r.Barred, of.Lists)
 }
 
-// answering counts the members of another cluster that were asked for its markers.
-func (o Observation) answering(cluster ID) int {
+// countAskedMembers counts the members of another cluster that were asked for its markers.
+func (o Observation) countAskedMembers(cluster ID) int {
 	members := map[ID]bool{}
 	for _, r := range o.Recoveries {
 		if r.Restored == cluster {
@@ -65,7 +65,7 @@ func awaitMarker(p Policy, o Observation, r Recovery) *Plan {
 	if r.Restored != 0 {
 		text, hint := r.unreadableWarning()
 		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", p.DataDir, text),
-			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.moveAway("old"), o.howToJoinRestored(p, r)))
+			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.moveAwayCommand("old"), o.howToJoinRestored(p, r)))
 	}
 	return wait(RecoveryUnclear,
 		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
@@ -83,5 +83,5 @@ func (r Recovery) unreadableWarning() (text string, hint advice) {
 // have been, restored elsewhere. A recovery from that data would run into the same plan when etcd starts.
 func BesideRestore(p Policy, o Observation) (Plan, bool) {
 	o.Recoveries = slices.DeleteFunc(slices.Clone(o.Recoveries), func(r Recovery) bool { return r.Restored == 0 })
-	return planned(leftBehind(p, o, Cluster{}, false))
+	return planIfAny(checkNotLeftBehind(p, o, Cluster{}, false))
 }

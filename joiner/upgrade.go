@@ -17,12 +17,12 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	if !found || !s.Quorum {
 		return WhyNot(p, o)
 	}
-	if plan := o.shutOut(p); plan != nil {
+	if plan := o.checkClusterReadable(p); plan != nil {
 		return *plan
 	}
 	own, _ := s.Cluster.member(s.Self)
 	u := upgrading{joining{p.settleLockOwner(o), o, s.Cluster}, s, own}
-	return *first(u.known, u.runsAlready, u.oneMinor, u.ownKnown, u.storageReady, u.withoutDefect, u.v2Gone, u.settingsFit, u.noAlarm, u.awaitOtherHosts, u.othersHealthy, u.mayStop)
+	return *first(u.checkTargetKnown, u.doneIfRunsAlready, u.checkOneMinorVersion, u.awaitOwnVersion, u.awaitStorageConverted, u.checkUpgradeDefects, u.checkV2DataRemoved, u.checkSettings, u.checkAlarms, u.awaitOtherHosts, u.awaitOthersHealthy, u.decideStop)
 }
 
 // upgrading holds the input of a host whose etcd is to be replaced.
@@ -32,7 +32,7 @@ type upgrading struct {
 	own Member // zero if this host is not a member
 }
 
-func (u upgrading) known() *Plan {
+func (u upgrading) checkTargetKnown() *Plan {
 	switch {
 	case u.o.EtcdVersion.Known():
 		return nil
@@ -42,12 +42,12 @@ func (u upgrading) known() *Plan {
 	return refuse(VersionUnknown, "the version to install is unknown", "pass it: --to=X.Y.Z")
 }
 
-// runsAlready ends the check on a host that already runs the release, and names the members that do not.
-func (u upgrading) runsAlready() *Plan {
+// doneIfRunsAlready ends the check on a host that already runs the release, and names the members that do not.
+func (u upgrading) doneIfRunsAlready() *Plan {
 	if u.own.Health.Reached == "" || u.own.Details.Version == "" || u.own.release() != u.o.EtcdRelease {
 		return nil
 	}
-	text := fmt.Sprintf("this host's etcd runs %s already", u.o.etcd())
+	text := fmt.Sprintf("this host's etcd runs %s already", u.o.etcdVersionText())
 	others := slices.DeleteFunc(slices.Clone(u.c.Members), func(m Member) bool { return m.release() == u.o.EtcdRelease })
 	if len(others) > 0 {
 		text += "; members with another release: " + describeAll(others)
@@ -55,17 +55,17 @@ func (u upgrading) runsAlready() *Plan {
 	return &Plan{Step: StepDone, Reason: UpgradeDone, Exit: ExitDone, Text: text}
 }
 
-// oneMinor lets a cluster advance by one minor version at a time, and go back only through etcd's downgrade
+// checkOneMinorVersion lets a cluster advance by one minor version at a time, and go back only through etcd's downgrade
 // procedure.
-func (u upgrading) oneMinor() *Plan {
+func (u upgrading) checkOneMinorVersion() *Plan {
 	to, of := u.o.EtcdVersion, u.c.Version
 	switch {
-	case !u.c.decided():
+	case !u.c.hasAgreedVersion():
 		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", u.c.ID), "start all its members")
 	case to == of:
 		return nil
 	case !to.atLeast(of):
-		return u.c.older(to)
+		return u.c.refuseOlderEtcd(to)
 	case u.c.Downgrading:
 		return wait(VersionDowngrade, fmt.Sprintf("a downgrade of cluster %s to %s is in progress", u.c.ID, of), "finish the downgrade, or cancel it: etcdctl downgrade cancel")
 	case to == of.next():
@@ -73,13 +73,13 @@ func (u upgrading) oneMinor() *Plan {
 	case u.c.everyServer(func(v Version) bool { return v != of && to.mayJoin(v) }):
 		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of), "start all its members, and wait a few seconds")
 	}
-	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: it would crash the other members", u.o.etcd(), u.c.ID, of),
+	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: it would crash the other members", u.o.etcdVersionText(), u.c.ID, of),
 		fmt.Sprintf("upgrade all members to %s first", of.next()))
 }
 
-// unprepared refuses to start an older etcd before the cluster has prepared the downgrade. etcd prepares it only
-// while all members run the newer version.
-func (c Cluster) unprepared(older Version) *Plan {
+// refuseUnpreparedDowngrade refuses to start an older etcd before the cluster has prepared the downgrade. etcd prepares
+// it only while all members run the newer version.
+func (c Cluster) refuseUnpreparedDowngrade(older Version) *Plan {
 	return refuse(VersionDowngrade, fmt.Sprintf("this host's etcd has version %s, but the downgrade of cluster %s from %s is not prepared: starting this etcd would prevent the preparation", older, c.ID, c.Version),
 		fmt.Sprintf("install etcd %[1]s again, start it, and wait until the following command reports that etcd %[2]s may run: elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
 }
@@ -87,9 +87,9 @@ func (c Cluster) unprepared(older Version) *Plan {
 // firstDowngradable is the first etcd that supports a downgrade.
 var firstDowngradable = Version{3, 6}
 
-// older refuses an etcd that is older than the cluster. etcd lowers the cluster version only while all members are
-// running, so a member that is restarted with the older etcd too early prevents the downgrade.
-func (c Cluster) older(to Version) *Plan {
+// refuseOlderEtcd refuses an etcd that is older than the cluster. etcd lowers the cluster version only while all
+// members are running, so a member that is restarted with the older etcd too early prevents the downgrade.
+func (c Cluster) refuseOlderEtcd(to Version) *Plan {
 	text := fmt.Sprintf("etcd %s is older than cluster %s, which has version %s", to, c.ID, c.Version)
 	switch {
 	case !c.Version.atLeast(firstDowngradable):
@@ -102,9 +102,9 @@ func (c Cluster) older(to Version) *Plan {
 	return refuse(VersionSkew, text, fmt.Sprintf("save a snapshot (elastic-etcd snapshot save), then run: etcdctl downgrade validate %[1]s && etcdctl downgrade enable %[1]s", to))
 }
 
-// ownKnown waits until this host's etcd has reported its release and the version of its data, unless it is stopped
-// or the minor version does not change. The rules for defects and for a downgrade depend on both.
-func (u upgrading) ownKnown() *Plan {
+// awaitOwnVersion waits until this host's etcd has reported its release and the version of its data, unless it is
+// stopped or the minor version does not change. The rules for defects and for a downgrade depend on both.
+func (u upgrading) awaitOwnVersion() *Plan {
 	sameMinor := u.o.EtcdVersion == u.c.Version && !u.c.Downgrading
 	if u.own.ID == 0 || sameMinor || u.own.release().Known() || u.o.isStopped(u.p, u.own) {
 		return nil
@@ -113,9 +113,9 @@ func (u upgrading) ownKnown() *Plan {
 		"let this host reach the client URL of its own member: elastic-etcd status shows why it does not")
 }
 
-// storageReady waits until a newer etcd has converted the data of this host for the older
+// awaitStorageConverted waits until a newer etcd has converted the data of this host for the older
 // one.
-func (u upgrading) storageReady() *Plan {
+func (u upgrading) awaitStorageConverted() *Plan {
 	of := u.own.Details.StorageVersion
 	if !of.Known() || u.o.EtcdVersion.atLeast(of) {
 		return nil
@@ -123,39 +123,39 @@ func (u upgrading) storageReady() *Plan {
 	return wait(VersionDowngrade, fmt.Sprintf("etcd has not converted the data of this host from %s to %s yet", of, u.o.EtcdVersion), "wait a few seconds")
 }
 
-// withoutDefect refuses a newer minor version while a member has a defect that harms the upgrade.
-func (u upgrading) withoutDefect() *Plan {
+// checkUpgradeDefects refuses a newer minor version while a member has a defect that harms the upgrade.
+func (u upgrading) checkUpgradeDefects() *Plan {
 	for _, d := range Defects() {
-		older := slices.DeleteFunc(d.among(u.c.Members), func(m Member) bool { return m.Version.atLeast(u.o.EtcdVersion) })
+		older := slices.DeleteFunc(d.affectedMembers(u.c.Members), func(m Member) bool { return m.Version.atLeast(u.o.EtcdVersion) })
 		if len(older) > 0 && slices.Contains(d.During, DuringUpgrade) {
 			m := older[0]
 			return refuse(EtcdDefect, fmt.Sprintf("member %s runs etcd %s, which must not be upgraded to %s: %s (%s, %s)", describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.Name, d.Numbers()), d.Workaround)
 		}
 	}
-	return u.o.crashesOnLearners(u.p)
+	return u.o.checkLostPromotions(u.p)
 }
 
-// settingsFit refuses an etcd that would fail to start because of a setting of this host, or would ignore a setting
+// checkSettings refuses an etcd that would fail to start because of a setting of this host, or would ignore a setting
 // that has an effect.
-func (u upgrading) settingsFit() *Plan {
+func (u upgrading) checkSettings() *Plan {
 	if len(u.o.Preflight.Unstartable) == 0 {
 		return nil
 	}
-	return refuse(VersionSkew, faults(u.o.Preflight.Unstartable), "change the settings named above, and run this command again")
+	return refuse(VersionSkew, joinFaults(u.o.Preflight.Unstartable), "change the settings named above, and run this command again")
 }
 
 // awaitOtherHosts waits while another host is stopping its etcd or changing the membership.
 func (u upgrading) awaitOtherHosts() *Plan {
-	if u.c.inFlight(u.p) {
-		return u.c.inFlightPlan()
+	if u.c.isLockedByOther(u.p) {
+		return u.c.waitForLock()
 	}
 	own, _ := u.c.member(u.s.Self)
 	return u.c.awaitRestartLock(own)
 }
 
-// othersHealthy waits until every other member is healthy, including learners, because etcd changes the cluster
+// awaitOthersHealthy waits until every other member is healthy, including learners, because etcd changes the cluster
 // version only while all members are running.
-func (u upgrading) othersHealthy() *Plan {
+func (u upgrading) awaitOthersHealthy() *Plan {
 	for _, m := range u.c.Members {
 		if m.ID != u.s.Self && !u.s.Takes(m) {
 			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not healthy, and an upgrade requires all other members to be healthy", describe(m)), "start it, or remove it if it is dead: elastic-etcd evict "+m.ID.String())
@@ -164,10 +164,10 @@ func (u upgrading) othersHealthy() *Plan {
 	return nil
 }
 
-// othersKnown waits until every other member has reported its release, because an older minor version may have a
+// awaitOtherVersions waits until every other member has reported its release, because an older minor version may have a
 // defect that harms the upgrade. A member can count as healthy without having answered this host, on the leader's
 // report alone.
-func (u upgrading) othersKnown() *Plan {
+func (u upgrading) awaitOtherVersions() *Plan {
 	if u.c.Version.atLeast(u.o.EtcdVersion) { // the minor version does not rise
 		return nil
 	}
@@ -179,29 +179,29 @@ func (u upgrading) othersKnown() *Plan {
 	return nil
 }
 
-// mayStop is the last rule. A cluster of one or two is down during any upgrade.
-func (u upgrading) mayStop() *Plan {
+// decideStop is the last rule. A cluster of one or two is down during any upgrade.
+func (u upgrading) decideStop() *Plan {
 	may, why := u.s.MayStop()
 	switch {
 	case may:
-		return u.ready(why, true)
+		return u.allowUpgrade(why, true)
 	case u.own.ID == 0:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "run this command on the host of a member")
 	case u.c.mayBeForged():
-		return u.c.atRisk("stopping this host's etcd", statusHint)
-	case u.s.Voters < 3 && u.s.Healthy == u.s.Voters && !u.c.grows(u.p):
-		return u.ready("the cluster is down until this etcd is back, as always in a cluster of one or two", false)
+		return u.c.waitQuorumAtRisk("stopping this host's etcd", statusHint)
+	case u.s.Voters < 3 && u.s.Healthy == u.s.Voters && !u.c.hasJoinInProgress(u.p):
+		return u.allowUpgrade("the cluster is down until this etcd is back, as always in a cluster of one or two", false)
 	}
 	return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, u.s.stopHint())
 }
 
-// ready returns the final plan, with the commands to run. The commands download etcd before they take the restart lock,
-// because the lease of that lock lasts only two minutes.
-func (u upgrading) ready(why string, hold bool) *Plan {
-	if untold := u.othersKnown(); untold != nil {
+// allowUpgrade returns the final plan, with the commands to run. The commands download etcd before they take the
+// restart lock, because the lease of that lock lasts only two minutes.
+func (u upgrading) allowUpgrade(why string, hold bool) *Plan {
+	if untold := u.awaitOtherVersions(); untold != nil {
 		return untold
 	}
-	to := u.o.etcd()
+	to := u.o.etcdVersionText()
 	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Caveat())
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
 		text += fmt.Sprintf("; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
@@ -213,14 +213,14 @@ func (u upgrading) ready(why string, hold bool) *Plan {
 	if hold {
 		hint = fmt.Sprintf("download etcd %s, run elastic-etcd hold, install the new etcd, and run systemctl restart %s", to, u.p.unitName())
 	}
-	if !u.begun() {
+	if !u.hasBegun() {
 		hint = "save a snapshot (elastic-etcd snapshot save); then " + hint
 	}
 	return &Plan{Step: StepDone, Reason: UpgradeReady, Exit: ExitDone, Cluster: u.c.ID, Text: text, Hint: hint}
 }
 
-// begun reports whether a member runs the new minor version already.
-func (u upgrading) begun() bool {
+// hasBegun reports whether a member runs the new minor version already.
+func (u upgrading) hasBegun() bool {
 	return slices.ContainsFunc(u.c.Members, func(m Member) bool { return m.Version == u.o.EtcdVersion })
 }
 
@@ -236,7 +236,7 @@ type Rollout struct {
 // newer than the cluster version.
 func (s Status) Rollout() (r Rollout, found bool) {
 	c := s.Cluster
-	if !s.Quorum || !c.decided() {
+	if !s.Quorum || !c.hasAgreedVersion() {
 		return r, false
 	}
 	newest := c.Version

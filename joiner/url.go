@@ -47,18 +47,18 @@ func ShownToken(token string) string {
 	u, err := url.Parse(token)
 	if err != nil || u.Host == "" {
 		before := token[:strings.LastIndex(strings.TrimRight(token, "/"), "/")+1]
-		return ShownURL(before + beginning(token[len(before):]))
+		return ShownURL(before + tokenPrefix(token[len(before):]))
 	}
 	word := path.Base("/" + u.Path)
 	if word == "/" {
 		return ShownURL(token) // the URL has no token
 	}
-	return u.Scheme + "://" + u.Host + "/" + beginning(word)
+	return u.Scheme + "://" + u.Host + "/" + tokenPrefix(word)
 }
 
-// beginning returns the first eight characters of a word, but at most half of it. It
+// tokenPrefix returns the first eight characters of a word, but at most half of it. It
 // keeps trailing white space, so that a typing mistake stays visible.
-func beginning(word string) string {
+func tokenPrefix(word string) string {
 	word = strings.ToValidUTF8(word, "?")
 	bare := strings.TrimRightFunc(word, unicode.IsSpace)
 	runes := []rune(bare)
@@ -110,8 +110,8 @@ func overlap(a, b []string) bool {
 	})
 }
 
-// find returns the first URL that satisfies a condition.
-func find(urls []string, so func(*url.URL) bool) (string, bool) {
+// findURL returns the first URL that satisfies a condition.
+func findURL(urls []string, so func(*url.URL) bool) (string, bool) {
 	i := slices.IndexFunc(urls, func(s string) bool {
 		u, err := url.Parse(s)
 		return err == nil && so(u)
@@ -135,29 +135,29 @@ func isLoopbackName(host string) bool {
 // Loopback reports whether a URL is at a loopback or unspecified address.
 func Loopback(raw string) bool {
 	u, err := url.Parse(raw)
-	return err == nil && local(u)
+	return err == nil && isLocalURL(u)
 }
 
-// local reports whether a URL is at a loopback or unspecified address.
-func local(u *url.URL) bool {
+// isLocalURL reports whether a URL is at a loopback or unspecified address.
+func isLocalURL(u *url.URL) bool {
 	host := strings.ToLower(strings.TrimSuffix(u.Hostname(), "."))
 	if isLoopbackName(host) {
 		return true
 	}
 	addr, err := netip.ParseAddr(host)
 	isLoopback := err == nil && addr.Unmap().IsLoopback()
-	return isLoopback || unspecified(u)
+	return isLoopback || isUnspecifiedURL(u)
 }
 
-// unspecified reports whether a URL is at 0.0.0.0 or [::].
-func unspecified(u *url.URL) bool {
+// isUnspecifiedURL reports whether a URL is at 0.0.0.0 or [::].
+func isUnspecifiedURL(u *url.URL) bool {
 	addr, err := netip.ParseAddr(u.Hostname())
 	return err == nil && addr.Unmap().IsUnspecified()
 }
 
-// undialableURL reports whether no host can connect to a URL: it is an IPv6 link-local
+// isUndialableURL reports whether no host can connect to a URL: it is an IPv6 link-local
 // address without a zone, a multicast or a broadcast address.
-func undialableURL(u *url.URL) bool {
+func isUndialableURL(u *url.URL) bool {
 	addr, err := netip.ParseAddr(u.Hostname())
 	addr = addr.Unmap()
 	linkLocal := addr.Is6() && addr.IsLinkLocalUnicast() && addr.Zone() == ""

@@ -24,8 +24,8 @@ type V2Data struct {
 	Unread string `json:"unread,omitempty"`
 }
 
-// stored reports whether there are keys, users or roles now.
-func (v V2Data) stored() bool { return len(v.Keys) > 0 || v.Auth }
+// hasContent reports whether there are keys, users or roles now.
+func (v V2Data) hasContent() bool { return len(v.Keys) > 0 || v.Auth }
 
 // maxKeysNamed is the maximum number of keys that a message names.
 const maxKeysNamed = 5
@@ -47,16 +47,16 @@ func (v V2Data) description() string {
 // replayed.
 func (v V2Data) howToRemove() string {
 	snapshot := "restart each member once with etcd 3.5 and --snapshot-count=1, without --enable-v2"
-	if !v.stored() {
+	if !v.hasContent() {
 		return snapshot
 	}
 	return "move the clients to the v3 API, and delete all keys, directories, users and roles of the v2 API (docs/restart.md); then " + snapshot
 }
 
-// crashes reports whether this version of etcd crashes on the data directory. From 3.6 on, etcd panics on a v2 request
-// in the log. Only 3.6 checks the raft snapshot, unless it is configured to drop the keys. Later versions never read
-// the v2 data in the raft snapshot.
-func (v V2Data) crashes(p Policy, etcd Version) bool {
+// crashesEtcd reports whether this version of etcd crashes on the data directory. From 3.6 on, etcd panics on a v2
+// request in the log. Only 3.6 checks the raft snapshot, unless it is configured to drop the keys. Later versions never
+// read the v2 data in the raft snapshot.
+func (v V2Data) crashesEtcd(p Policy, etcd Version) bool {
 	crashesOnLog := v.Logged && etcd.atLeast(firstWithoutV2)
 	crashesOnSnapshot := v.Saved && etcd == firstWithoutV2 && !p.DropsV2
 	return crashesOnLog || crashesOnSnapshot
@@ -64,12 +64,12 @@ func (v V2Data) crashes(p Policy, etcd Version) bool {
 
 // v2CrashText returns the message that this host's etcd would crash on its data.
 func (o Observation) v2CrashText(p Policy) string {
-	return fmt.Sprintf("the data directory %q has %s: etcd %s would crash on this data", p.DataDir, o.Disk.V2.description(), o.etcd())
+	return fmt.Sprintf("the data directory %q has %s: etcd %s would crash on this data", p.DataDir, o.Disk.V2.description(), o.etcdVersionText())
 }
 
-// crashesOnV2 refuses to start an etcd that would crash on this host's v2 data.
-func (o Observation) crashesOnV2(p Policy) *Plan {
-	if !o.Disk.V2.crashes(p, o.EtcdVersion) {
+// checkOwnV2Data refuses to start an etcd that would crash on this host's v2 data.
+func (o Observation) checkOwnV2Data(p Policy) *Plan {
+	if !o.Disk.V2.crashesEtcd(p, o.EtcdVersion) {
 		return nil
 	}
 	return refuse(VersionSkew, o.v2CrashText(p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+o.Disk.V2.howToRemove())
@@ -84,11 +84,11 @@ func (o Observation) oldEntriesWarning(p Policy) (text string, warn bool) {
 	if !o.Disk.V2.OldEntries || !o.EtcdVersion.CrashesOnOldEntries() {
 		return "", false
 	}
-	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 or older after its last raft snapshot", o.etcd(), p.DataDir), true
+	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 or older after its last raft snapshot", o.etcdVersionText(), p.DataDir), true
 }
 
-// crashesOnOldEntries refuses to start an etcd that would crash on this host's log.
-func (o Observation) crashesOnOldEntries(p Policy) *Plan {
+// checkOldEntries refuses to start an etcd that would crash on this host's log.
+func (o Observation) checkOldEntries(p Policy) *Plan {
 	text, crashes := o.oldEntriesWarning(p)
 	switch {
 	case !crashes:
@@ -114,41 +114,41 @@ func (o Observation) LeavesV2(c Cluster) bool {
 
 // MayHaveV2 reports whether a member is old enough for the v2 API.
 func (c Cluster) MayHaveV2() bool {
-	byClusterVersion := c.decided() && c.Version.HasV2()
+	byClusterVersion := c.hasAgreedVersion() && c.Version.HasV2()
 	return c.everyServer(Version.HasV2) || byClusterVersion
 }
 
 // HasV2 reports whether etcd can serve the v2 API in this version.
 func (v Version) HasV2() bool { return v.Known() && !v.atLeast(firstWithoutV2) }
 
-// withoutV2 refuses an etcd that would crash on the log or the snapshot that the leader sends.
-func (j joining) withoutV2() *Plan {
+// checkNoV2Data refuses an etcd that would crash on the log or the snapshot that the leader sends.
+func (j joining) checkNoV2Data() *Plan {
 	v := j.c.V2
-	if !v.stored() || !j.o.LeavesV2(j.c) || j.p.DropsV2 {
+	if !v.hasContent() || !j.o.LeavesV2(j.c) || j.p.DropsV2 {
 		return nil
 	}
-	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, according to %s: etcd %s would crash on this data", j.c.ID, v.description(), v.At, j.o.etcd()),
+	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, according to %s: etcd %s would crash on this data", j.c.ID, v.description(), v.At, j.o.etcdVersionText()),
 		"keep etcd 3.5 on this host for now; before the upgrade, "+v.howToRemove())
 }
 
 // v2Warning warns about data on which etcd will crash. It also warns the first host that joins with an etcd without
 // the v2 API, because that host cannot find out what the logs of the members contain.
 func (o Observation) v2Warning(p Policy) (text string, warn bool) {
-	if o.Disk.V2.crashes(p, o.EtcdVersion) {
+	if o.Disk.V2.crashesEtcd(p, o.EtcdVersion) {
 		return o.v2CrashText(p), true
 	}
 	c, _ := o.clusterToJoin()
 	if c == nil || o.Disk.State != DiskFresh || !o.LeavesV2(*c) || !c.everyServer(Version.HasV2) {
 		return "", false
 	}
-	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", o.etcd(), c.ID), true
+	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", o.etcdVersionText(), c.ID), true
 }
 
-// v2Gone refuses an upgrade after which etcd would crash on v2 data.
-func (u upgrading) v2Gone() *Plan {
+// checkV2DataRemoved refuses an upgrade after which etcd would crash on v2 data.
+func (u upgrading) checkV2DataRemoved() *Plan {
 	v := u.o.Disk.V2
-	if !v.crashes(u.p, u.o.EtcdVersion) {
-		return u.withoutV2()
+	if !v.crashesEtcd(u.p, u.o.EtcdVersion) {
+		return u.checkNoV2Data()
 	}
 	return refuse(VersionSkew, u.o.v2CrashText(u.p), v.howToRemove())
 }
@@ -158,7 +158,7 @@ func (u upgrading) v2Caveat() string {
 	switch own := u.o.Disk; {
 	case !u.o.LeavesV2(u.c):
 		return ""
-	case own.V2.stored():
+	case own.V2.hasContent():
 		return fmt.Sprintf("; the new etcd drops the %s", own.V2.description())
 	case own.State != DiskData || own.V2.Unread != "":
 		return "; it is not known whether the data has keys of the v2 API, on which the new etcd would crash: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data directory of this host's etcd (--data-dir)")
@@ -170,7 +170,7 @@ func (u upgrading) v2Caveat() string {
 
 // NotInSnapshot returns the warning that snapshots do not include the v2 data, or "" if there is no such data.
 func (v V2Data) NotInSnapshot() string {
-	if !v.stored() {
+	if !v.hasContent() {
 		return ""
 	}
 	return fmt.Sprintf("the cluster has %s, and snapshots do not include them: a restore loses them, only elastic-etcd recover keeps them", v.description())

@@ -37,9 +37,9 @@ func (v Version) bootstrapsWith(other Version) bool {
 	return v.mayJoin(other) || other.mayJoin(v)
 }
 
-// killsMembers reports whether a server of version v writes entries that crash a server
+// crashesMembersOf reports whether a server of version v writes entries that crash a server
 // of version other. This is so if v is more than one minor version newer.
-func (v Version) killsMembers(other Version) bool {
+func (v Version) crashesMembersOf(other Version) bool {
 	return v.Known() && other.Known() && v.atLeast(other) && !v.mayJoin(other)
 }
 
@@ -55,12 +55,12 @@ func (v Version) next() Version {
 	return Version{v.Major, v.Minor + 1}
 }
 
-// mayStart returns a refusal if this host's etcd must not start with its existing entry. The version was not
+// checkVersionForEntry returns a refusal if this host's etcd must not start with its existing entry. The version was not
 // checked when the entry was added. An initial member that starts late is allowed to start even if a version is
 // unknown.
-func (j joining) mayStart(m Member) *Plan {
+func (j joining) checkVersionForEntry(m Member) *Plan {
 	mine, theirs := j.o.EtcdVersion, j.c.Version
-	founder := j.o.recordFor(m.ID)
+	founder := j.o.hasUnspentRecordOf(m.ID)
 	isUnknown := !mine.Known() || !theirs.Known()
 	switch {
 	case founder && isUnknown:
@@ -73,34 +73,34 @@ func (j joining) mayStart(m Member) *Plan {
 	return j.checkVersion()
 }
 
-// mayResume returns a refusal if this host's etcd must not resume in this cluster. An unknown version is not
+// checkVersionForResume returns a refusal if this host's etcd must not resume in this cluster. An unknown version is not
 // refused. An older version is only refused during a downgrade, because at other times an etcd that is too old
 // simply does not start.
 //
 // The comparison is with the cluster version, even if a member is newer: this host's data has the cluster version,
 // and an etcd that skips a minor version panics on it.
-func (j joining) mayResume() *Plan {
-	if j.c.decided() && j.o.EtcdVersion.killsMembers(j.c.Version) {
-		return j.o.tooNew("cluster " + j.c.ID.String() + " has version " + j.c.Version.String())
+func (j joining) checkVersionForResume() *Plan {
+	if j.c.hasAgreedVersion() && j.o.EtcdVersion.crashesMembersOf(j.c.Version) {
+		return j.o.refuseTooNew("cluster " + j.c.ID.String() + " has version " + j.c.Version.String())
 	}
-	if j.o.EtcdVersion.Known() && j.c.decided() && j.c.Downgrading && !j.o.EtcdVersion.atLeast(j.c.Version) {
-		return j.c.unprepared(j.o.EtcdVersion)
+	if j.o.EtcdVersion.Known() && j.c.hasAgreedVersion() && j.c.Downgrading && !j.o.EtcdVersion.atLeast(j.c.Version) {
+		return j.c.refuseUnpreparedDowngrade(j.o.EtcdVersion)
 	}
-	if plan := j.o.refuseCrashingMembers(j.c.ID, j.o.Disk.credible(j.c.takingPart(), j.c.verified())); plan != nil && !j.c.decided() {
+	if plan := j.o.refuseCrashingMembers(j.c.ID, j.o.Disk.credibleMembers(j.c.participatingMembers(), j.c.isVerified())); plan != nil && !j.c.hasAgreedVersion() {
 		return plan
 	}
 	return j.o.refuseMembersReturn(j.c)
 }
 
-// ageWarning warns about the version of an etcd that resumes.
-func (o Observation) ageWarning(p Policy) (text string, warn bool) {
+// versionWarning warns about the version of an etcd that resumes.
+func (o Observation) versionWarning(p Policy) (text string, warn bool) {
 	c, found := o.cluster(o.Disk.ClusterID)
 	mine := o.EtcdVersion
 	switch {
 	case o.Disk.State != DiskData || o.Disk.Running || p.AnyVersion:
 	case !mine.Known():
 		return "the version of this host's etcd is unknown: an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
-	case found && c.decided() && !c.Downgrading && !mine.atLeast(c.Version):
+	case found && c.hasAgreedVersion() && !c.Downgrading && !mine.atLeast(c.Version):
 		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
 	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not check the format
 		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
@@ -110,14 +110,14 @@ func (o Observation) ageWarning(p Policy) (text string, warn bool) {
 
 // refuseCrashingMembers returns a refusal if this host's etcd would crash a member whose version is known.
 func (o Observation) refuseCrashingMembers(cluster ID, members []Member) *Plan {
-	i := slices.IndexFunc(members, func(m Member) bool { return o.EtcdVersion.killsMembers(m.Version) })
+	i := slices.IndexFunc(members, func(m Member) bool { return o.EtcdVersion.crashesMembersOf(m.Version) })
 	if i < 0 {
 		return nil
 	}
-	return o.tooNew(fmt.Sprintf("member %s of cluster %s has version %s", describe(members[i]), cluster, members[i].Version))
+	return o.refuseTooNew(fmt.Sprintf("member %s of cluster %s has version %s", describe(members[i]), cluster, members[i].Version))
 }
 
-func (o Observation) tooNew(what string) *Plan {
+func (o Observation) refuseTooNew(what string) *Plan {
 	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor version newer would crash its members", o.EtcdVersion, what),
 		advise("nothing was changed: install the previous etcd version or the next minor version, and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
 }
@@ -142,7 +142,7 @@ func (j joining) checkVersion() *Plan {
 	case !theirs.Known(), theirs == undecidedVersion && j.mayFitServers(mine):
 		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", j.c.ID), "start all its members, or install their etcd version on this host")
 	case theirs == undecidedVersion:
-		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, j.c.ID, j.c.servers()),
+		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, j.c.ID, j.c.serverVersionsText()),
 			"install the etcd version of the members on this host")
 	}
 	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, j.c.ID, theirs),
@@ -153,9 +153,9 @@ func (j joining) checkVersion() *Plan {
 // initial member dies before that, the cluster keeps this version.
 var undecidedVersion = Version{3, 0}
 
-// decided reports whether the cluster version is the agreed minimum of its members.
+// hasAgreedVersion reports whether the cluster version is the agreed minimum of its members.
 // etcd 2 reports 2.1 until all initial members have started.
-func (c Cluster) decided() bool {
+func (c Cluster) hasAgreedVersion() bool {
 	return c.Version.Known() && c.Version != undecidedVersion && c.Version != Version{2, 1}
 }
 
@@ -170,8 +170,8 @@ func (j joining) fitsServers(mine Version) bool {
 	return known && j.c.everyServer(mine.mayJoin)
 }
 
-// servers returns the known versions of the members.
-func (c Cluster) servers() string {
+// serverVersionsText returns the known versions of the members.
+func (c Cluster) serverVersionsText() string {
 	var known []string
 	for _, m := range c.Members {
 		if m.Version.Known() {

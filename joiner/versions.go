@@ -25,15 +25,15 @@ type Versions struct {
 // Versions extracts the version facts from the observation. It accepts the same answers as Decide.
 func (o Observation) Versions(p Policy) Versions {
 	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion, OldEntries: o.Disk.V2.OldEntries}
-	if (Cluster{Version: o.Disk.ClusterVersion}).decided() {
+	if (Cluster{Version: o.Disk.ClusterVersion}).hasAgreedVersion() {
 		v.Data, v.Downgrading = o.Disk.ClusterVersion, o.Disk.Downgrading
 	}
 	c := o.clusterToRunIn()
-	if c.decided() {
+	if c.hasAgreedVersion() {
 		v.Cluster, v.Downgrading = c.Version, c.Downgrading
 	}
-	if p.Group && !v.HasData && c.decided() {
-		v.JoinsGroup, v.NoUpgrade = true, joining{p, o, c}.noUpgrade()
+	if p.Group && !v.HasData && c.hasAgreedVersion() {
+		v.JoinsGroup, v.NoUpgrade = true, joining{p, o, c}.whyNoUpgrade()
 	}
 	if v.Data.Known() || v.Cluster.Known() {
 		return v

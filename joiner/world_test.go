@@ -225,7 +225,7 @@ func begun(n int, of ...int) func(*Cluster) {
 func decideClaimed(p Policy, o Observation) Plan {
 	plan := Decide(p, o)
 	for n := 0; n < 4 && (plan.Step == StepClaim || plan.Step == StepForget); n++ {
-		o = o.after(p, plan)
+		o = o.predictAfter(p, plan)
 		plan = Decide(p, o)
 	}
 	return plan

@@ -45,11 +45,11 @@ func Certificate(f Files, urls []string, now time.Time) (faults []joiner.Fault, 
 // Check returns the faults of the peer certificates for these URLs at this time, and the earliest time at
 // which one of the certificates expires. It checks nothing if no URL is https or no file is known.
 func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends time.Time) {
-	hosts := secureHosts(urls)
+	hosts := httpsHosts(urls)
 	if len(hosts) == 0 || p.Files == (Files{}) {
 		return nil, ends
 	}
-	roots, faults := p.roots()
+	roots, faults := p.readRoots()
 	caller := Files{Cert: p.ClientCert, Key: p.ClientKey}
 	uses := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	if caller == (Files{}) && !p.Anonymous {
@@ -66,7 +66,7 @@ func (p Peer) Check(urls []string, now time.Time) (faults []joiner.Fault, ends t
 	// is from another CA, the probe cannot show that, so the fault is treated as definite.
 	if caller != (Files{}) && len(more) == 0 {
 		for i, f := range faults {
-			faults[i].Doubtful = f.Doubtful && !strings.HasPrefix(f.Wrong, unsigned)
+			faults[i].Doubtful = f.Doubtful && !strings.HasPrefix(f.Wrong, notSignedText)
 		}
 	}
 	if !callerEnds.IsZero() && callerEnds.Before(ends) {
@@ -80,7 +80,7 @@ func (f Files) checkPair(roots *x509.CertPool, hosts []string, uses []x509.ExtKe
 	if f.Cert == "" && f.Key == "" {
 		return nil, ends
 	}
-	chain, faults := f.chain()
+	chain, faults := f.readChain()
 	if len(chain) == 0 {
 		return faults, ends
 	}
@@ -99,7 +99,7 @@ func (f Files) checkPair(roots *x509.CertPool, hosts []string, uses []x509.ExtKe
 	return faults, certfile.Ends(chain)
 }
 
-func secureHosts(urls []string) []string {
+func httpsHosts(urls []string) []string {
 	var hosts []string
 	for _, s := range urls {
 		if u, err := url.Parse(s); err == nil && u.Scheme == "https" {
@@ -109,8 +109,8 @@ func secureHosts(urls []string) []string {
 	return hosts
 }
 
-// roots reads the peer CA. It returns nil if the CA is not known.
-func (f Files) roots() (*x509.CertPool, []joiner.Fault) {
+// readRoots reads the peer CA. It returns nil if the CA is not known.
+func (f Files) readRoots() (*x509.CertPool, []joiner.Fault) {
 	if f.CA == "" {
 		return nil, nil
 	}
@@ -121,8 +121,8 @@ func (f Files) roots() (*x509.CertPool, []joiner.Fault) {
 	return pool, nil
 }
 
-// chain reads the certificate with its intermediates, and checks that the key matches.
-func (f Files) chain() ([]*x509.Certificate, []joiner.Fault) {
+// readChain reads the certificate with its intermediates, and checks that the key matches.
+func (f Files) readChain() ([]*x509.Certificate, []joiner.Fault) {
 	switch {
 	case f.Key == "":
 		return nil, []joiner.Fault{{What: f.Cert, Wrong: "is given without a key"}}
@@ -191,7 +191,7 @@ func checkUsage(cert *x509.Certificate, uses []x509.ExtKeyUsage) error {
 	return nil
 }
 
-const unsigned = "is not signed by the peer CA"
+const notSignedText = "is not signed by the peer CA"
 
 // checkSignature checks that the peer CA signed the certificate. It skips a certificate that is expired or
 // not yet valid, because checkPair reports that separately.
@@ -208,7 +208,7 @@ func checkSignature(chain []*x509.Certificate, roots *x509.CertPool, now time.Ti
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
 	if err != nil {
-		return fmt.Errorf("%s: %w", unsigned, err)
+		return fmt.Errorf("%s: %w", notSignedText, err)
 	}
 	return nil
 }

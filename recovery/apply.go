@@ -84,15 +84,15 @@ func (p Plan) Next(h Host, confirmed string) (Step, error) {
 	case h.Cluster != p.Cluster:
 		refused = refusef(WrongHost, "pass the plan for this cluster, or run this on "+p.Chosen.hostName(), "the data of this host belongs to cluster %s, but the plan is for cluster %s", h.Cluster, p.Cluster)
 	case h.Member == p.Chosen.Member:
-		step, refused = p.onChosen(h)
+		step, refused = p.nextOnChosenHost(h)
 	case barred:
-		step, refused = p.onBarred(h)
+		step, refused = p.nextOnExcludedHost(h)
 	default:
 		refused = refusef(WrongHost, "run this on "+p.Chosen.hostName(), "the data of this host belongs to member %s, which the plan does not list", h.Member)
 	}
 	needsConfirmation := step == Prepare || step == Archive
 	if refused == nil && confirmed != p.ID && needsConfirmation {
-		refused = p.unconfirmed(confirmed)
+		refused = p.refuseUnconfirmed(confirmed)
 	}
 	if refused != nil {
 		return "", refused
@@ -151,7 +151,7 @@ func (p Plan) validate() *Refusal {
 	return nil
 }
 
-func (p Plan) unconfirmed(entered string) *Refusal {
+func (p Plan) refuseUnconfirmed(entered string) *Refusal {
 	text := "nothing is changed without the ID of the plan"
 	if entered != "" {
 		text = fmt.Sprintf("%q is not the ID of this plan", entered)
@@ -159,14 +159,14 @@ func (p Plan) unconfirmed(entered string) *Refusal {
 	return refusef(NotConfirmed, "if the plan is right, run the same command with --confirm "+p.ID, "%s", text)
 }
 
-// onChosen returns the next step on the host that the cluster is rebuilt from. Once the plan is recorded in its data,
-// the remaining steps follow from that record, even after a crash at any point.
-func (p Plan) onChosen(h Host) (Step, *Refusal) {
+// nextOnChosenHost returns the next step on the host that the cluster is rebuilt from. Once the plan is recorded in its
+// data, the remaining steps follow from that record, even after a crash at any point.
+func (p Plan) nextOnChosenHost(h Host) (Step, *Refusal) {
 	switch {
 	case h.Begun != "" && h.Begun != p.ID:
 		return "", refusef(OtherPlan, "continue with that plan: elastic-etcd recover apply recovery-"+h.Begun+".json; or, if it has not finished, abandon it: stop etcd, move the directory member away, and rename the newest copy member.before-recovery-TIME to member; if the WAL is in a separate directory, do the same there",
 			"plan %s is in progress on this host", h.Begun)
-	case h.Open && p.barsAny(h.Quorum): // otherwise a later start of etcd would apply the plan
+	case h.Open && p.excludesAny(h.Quorum): // otherwise a later start of etcd would apply the plan
 		return GiveUp, nil
 	case h.Open && h.Running:
 		return "", refusef(EtcdRuns, fmt.Sprintf("stop it%s; then run this again. On a host without the unit, start etcd with the flags that elastic-etcd -o flags prints", p.Chosen.systemctl(": ", "stop")),
@@ -174,7 +174,7 @@ func (p Plan) onChosen(h Host) (Step, *Refusal) {
 	case h.Elsewhere != "" && h.Begun != "":
 		return "", p.refuseServedTwice(h)
 	case h.Quorum != nil:
-		return p.onQuorum(h)
+		return p.nextWithQuorum(h)
 	case h.Elsewhere != "":
 		return "", p.refuseOldMemberRunning(h)
 	case h.Begun != "" && h.Running:
@@ -200,10 +200,10 @@ func (p Plan) refuseServedTwice(h Host) *Refusal {
 		"a server at %s serves cluster %s too, probably because it was recovered there at the same time: this host accepts no writes until one of the two is stopped", h.Elsewhere, p.Cluster)
 }
 
-// onQuorum returns the next step on the chosen host when its cluster has a quorum. That cluster is the recovered one
-// if it includes this member, and none of the members that the plan excludes.
-func (p Plan) onQuorum(h Host) (Step, *Refusal) {
-	hasOldMember := p.barsAny(h.Quorum)
+// nextWithQuorum returns the next step on the chosen host when its cluster has a quorum. That cluster is the recovered
+// one if it includes this member, and none of the members that the plan excludes.
+func (p Plan) nextWithQuorum(h Host) (Step, *Refusal) {
+	hasOldMember := p.excludesAny(h.Quorum)
 	recoveringHere := h.Begun != "" && slices.Contains(h.Quorum, h.Member)
 	switch {
 	case h.Mark != "" && h.Mark != p.ID && !recoveringHere:
@@ -218,7 +218,7 @@ func (p Plan) onQuorum(h Host) (Step, *Refusal) {
 	return Mark, nil
 }
 
-func (p Plan) barsAny(members []joiner.ID) bool {
+func (p Plan) excludesAny(members []joiner.ID) bool {
 	return slices.ContainsFunc(p.Barred, func(m Member) bool { return slices.Contains(members, m.ID) })
 }
 
@@ -226,9 +226,9 @@ func (p Plan) refuseNotNeeded() *Refusal {
 	return refusef(QuorumAnswers, "run elastic-etcd status, and start etcd on all hosts that have their data", "cluster %s has a quorum: no recovery is needed", p.Cluster)
 }
 
-// onBarred returns the next step on a host whose member the plan excludes. Its data is moved aside, so that the host
-// joins the recovered cluster as a new member.
-func (p Plan) onBarred(h Host) (Step, *Refusal) {
+// nextOnExcludedHost returns the next step on a host whose member the plan excludes. Its data is moved aside, so that
+// the host joins the recovered cluster as a new member.
+func (p Plan) nextOnExcludedHost(h Host) (Step, *Refusal) {
 	if slices.Contains(h.Quorum, h.Member) {
 		return "", p.refuseNotNeeded()
 	}

@@ -66,7 +66,7 @@ func planOf(t *testing.T, d *datadriven.TestData) Plan {
 		}
 		c.survivors = append(c.survivors, readSurvivor(t, name, args))
 	}
-	for _, m := range newestFirst(c.survivors)[0].all() {
+	for _, m := range newestFirst(c.survivors)[0].allMembers() {
 		if !(input{survivors: c.survivors}).hasFile(m.ID) {
 			c.Lost = append(c.Lost, m.Name)
 		}

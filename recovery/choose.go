@@ -30,8 +30,8 @@ func Choose(survivors []Survivor, o Options) (Plan, error) {
 		}
 	}
 	chosen := g.survivors[0]
-	p := Plan{Format: Format, Cluster: chosen.Cluster, Chosen: chosen, Survivors: g.survivors, Barred: g.others()}
-	p.ID = p.identity()
+	p := Plan{Format: Format, Cluster: chosen.Cluster, Chosen: chosen, Survivors: g.survivors, Barred: g.excludedMembers()}
+	p.ID = p.computeID()
 	return p, nil
 }
 
@@ -67,18 +67,18 @@ func compareBools(a, b bool) int {
 	return 1
 }
 
-// others returns all members that any survivor lists, except the chosen one. This includes members from older lists,
-// because they could form a quorum of such a list.
-func (g input) others() []Member {
+// excludedMembers returns all members that any survivor lists, except the chosen one. This includes members from older
+// lists, because they could form a quorum of such a list.
+func (g input) excludedMembers() []Member {
 	var lists [][]Member
 	for _, s := range g.survivors {
-		lists = append(lists, s.all(), []Member{s.member()})
+		lists = append(lists, s.allMembers(), []Member{s.member()})
 	}
 	return without(union(lists...), func(m Member) bool { return m.ID == g.survivors[0].Member })
 }
 
-// surviving returns the members of a list that have a survivor file, and have not left the cluster.
-func (g input) surviving(list []Member) []Member {
+// survivingMembers returns the members of a list that have a survivor file, and have not left the cluster.
+func (g input) survivingMembers(list []Member) []Member {
 	return without(list, func(m Member) bool { return !g.canVote(m) })
 }
 

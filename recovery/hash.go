@@ -8,14 +8,14 @@ import (
 
 // Sealed returns a copy of the survivor with Hash filled in. The hash is a checksum, not a signature.
 func (s Survivor) Sealed() Survivor {
-	s.Hash = s.sum()
+	s.Hash = s.computeHash()
 	return s
 }
 
 // Intact reports whether the survivor still matches the hash that Sealed computed.
-func (s Survivor) Intact() bool { return s.Hash == s.sum() }
+func (s Survivor) Intact() bool { return s.Hash == s.computeHash() }
 
-func (s Survivor) sum() string {
+func (s Survivor) computeHash() string {
 	s.Hash = ""
 	return digest(s)
 }
@@ -34,13 +34,13 @@ func (p Plan) Intact() bool {
 			return false
 		}
 	}
-	return p.ID == p.identity()
+	return p.ID == p.computeID()
 }
 
 // idLength is long enough to distinguish the plans that are made during one outage, and short enough to type.
 const idLength = 8
 
-func (p Plan) identity() string {
+func (p Plan) computeID() string {
 	p.ID = ""
 	return digest(p)[:idLength]
 }

@@ -25,7 +25,7 @@ func (s Survivor) effectiveLists() [][]Member {
 	if s.Left != nil {
 		return [][]Member{s.Left.Voters}
 	}
-	return s.lists()
+	return s.memberLists()
 }
 
 // canVote reports whether this member has a survivor file, and has not left the cluster.

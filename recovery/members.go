@@ -7,21 +7,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// lists returns the member lists that may be in effect: the one that is known to be committed, and the one that
+// memberLists returns the member lists that may be in effect: the one that is known to be committed, and the one that
 // results from the whole log.
-func (s Survivor) lists() [][]Member {
+func (s Survivor) memberLists() [][]Member {
 	if s.Next == nil {
 		return [][]Member{s.Members}
 	}
 	return [][]Member{s.Members, s.Next}
 }
 
-// last returns the member list that results from the whole log.
-func (s Survivor) last() []Member { return s.lists()[len(s.lists())-1] }
+// lastMemberList returns the member list that results from the whole log.
+func (s Survivor) lastMemberList() []Member { return s.memberLists()[len(s.memberLists())-1] }
 
-// all returns the members in all of a survivor's lists, beginning with those in the last list.
-func (s Survivor) all() []Member {
-	return union(s.last(), s.Members, s.effectiveLists()[0])
+// allMembers returns the members in all of a survivor's lists, beginning with those in the last list.
+func (s Survivor) allMembers() []Member {
+	return union(s.lastMemberList(), s.Members, s.effectiveLists()[0])
 }
 
 // union merges lists. If a member appears more than once, its first entry is kept.
@@ -51,16 +51,16 @@ func quorum(list []Member) int { return len(voters(list))/2 + 1 }
 
 // isLearner reports whether the survivor is a learner even after its whole log is applied.
 func (s Survivor) isLearner() bool {
-	return slices.ContainsFunc(s.last(), func(m Member) bool { return m.ID == s.Member && m.Learner })
+	return slices.ContainsFunc(s.lastMemberList(), func(m Member) bool { return m.ID == s.Member && m.Learner })
 }
 
 // isRemoved reports whether the survivor's data records its own removal.
-func (s Survivor) isRemoved() bool { return !has(s.last(), s.Member) }
+func (s Survivor) isRemoved() bool { return !has(s.lastMemberList(), s.Member) }
 
 // displayName returns the name by which messages and commands refer to a member. That is its ID if the name is missing
 // or is not a plain word, because the files could be forged and operators copy commands into a shell.
 func (m Member) displayName() string {
-	if isPlain(m.Name) {
+	if isPlainWord(m.Name) {
 		return m.Name
 	}
 	return m.ID.String()
@@ -72,14 +72,14 @@ func (s Survivor) displayName() string { return s.member().displayName() }
 
 // hostName names the host of a survivor, or describes it if its name is not a plain word.
 func (s Survivor) hostName() string {
-	if isPlain(s.Host) {
+	if isPlainWord(s.Host) {
 		return s.Host
 	}
 	return "the host of " + s.displayName()
 }
 
-// isPlain reports whether a shell would read the text as one word without a special meaning.
-func isPlain(s string) bool {
+// isPlainWord reports whether a shell would read the text as one word without a special meaning.
+func isPlainWord(s string) bool {
 	return s != "" && s[0] != '-' && len(s) <= 255 && !strings.ContainsFunc(s, func(r rune) bool {
 		return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@:", r)
 	})
@@ -91,10 +91,10 @@ func names(list []Member) string {
 	for i, m := range list {
 		all[i] = m.displayName()
 	}
-	return enumerated(all)
+	return joinWithAnd(all)
 }
 
-func enumerated(all []string) string {
+func joinWithAnd(all []string) string {
 	if len(all) < 2 {
 		return strings.Join(all, "")
 	}

@@ -46,7 +46,7 @@ func needOneCluster(g input) *Refusal {
 	for _, s := range g.survivors {
 		if s.Cluster != first.Cluster {
 			return refusef(SeveralClusters, "pass only the files from one cluster", "the files come from several clusters: %s has data of cluster %s, and %s has data of cluster %s",
-				first.where(), first.Cluster, s.where(), s.Cluster)
+				first.nameWithHost(), first.Cluster, s.nameWithHost(), s.Cluster)
 		}
 	}
 	return nil
@@ -56,17 +56,17 @@ func needDistinct(g input) *Refusal {
 	for i, s := range g.survivors {
 		for _, other := range g.survivors[:i] {
 			if s.Member == other.Member {
-				return sameMember(other, s)
+				return refuseSameMember(other, s)
 			}
 		}
 	}
 	return nil
 }
 
-// sameMember returns the refusal for two files that describe the same member. If both come from one host, they were
-// collected at different times, and the later one should be used. If they come from two hosts, one host has a copy of
-// the other's data.
-func sameMember(newer, older Survivor) *Refusal {
+// refuseSameMember returns the refusal for two files that describe the same member. If both come from one host, they
+// were collected at different times, and the later one should be used. If they come from two hosts, one host has a copy
+// of the other's data.
+func refuseSameMember(newer, older Survivor) *Refusal {
 	if newer.Host == older.Host {
 		later := newer
 		if older.Taken.After(newer.Taken) {
@@ -85,7 +85,7 @@ func needOneHistory(g input) *Refusal {
 	newest := g.survivors[0]
 	for _, s := range g.survivors {
 		if s.Commit > newest.LastIndex {
-			return refusef(TwoHistories, fmt.Sprintf("find out which of the two served last; then leave out the other file, and name its member with --lost=%s or --lost=%s", g.lostAs(newest.member()), g.lostAs(s.member())),
+			return refusef(TwoHistories, fmt.Sprintf("find out which of the two served last; then leave out the other file, and name its member with --lost=%s or --lost=%s", g.valueForLostFlag(newest.member()), g.valueForLostFlag(s.member())),
 				"%s and %s have conflicting histories: %s knows that entry %d was committed, but the log of %s continues in a later term without it; one of them was probably started alone before",
 				newest.displayName(), s.displayName(), s.displayName(), s.Commit, newest.displayName())
 		}
@@ -100,12 +100,12 @@ func needMember(g input) *Refusal {
 	}
 	for _, s := range g.survivors {
 		if s.isUsable() {
-			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s then has the newest data", g.lostAs(newest.member()), s.displayName()),
+			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s then has the newest data", g.valueForLostFlag(newest.member()), s.displayName()),
 				"the newest data belongs to %s, which was removed from the cluster, so etcd will not start on it", newest.displayName())
 		}
 	}
 	return refusef(MemberRemoved, "look for the disk of another member; without one, restore a snapshot",
-		"only outdated data is left: %s had already been removed when the cluster was lost", enumerated(each(g.survivors, Survivor.displayName)))
+		"only outdated data is left: %s had already been removed when the cluster was lost", joinWithAnd(mapToStrings(g.survivors, Survivor.displayName)))
 }
 
 // needNoQuorum refuses a recovery if the survivors form a quorum. Simply starting them loses nothing, while a recovery
@@ -115,12 +115,12 @@ func needMember(g input) *Refusal {
 func needNoQuorum(g input) *Refusal {
 	var present, all []Member
 	for _, list := range g.survivors[0].effectiveLists() {
-		if all = voters(list); len(g.surviving(all)) < quorum(list) {
+		if all = voters(list); len(g.survivingMembers(all)) < quorum(list) {
 			return nil
 		}
-		present = g.surviving(all)
+		present = g.survivingMembers(all)
 	}
-	return refusef(QuorumSurvives, "start etcd on "+enumerated(each(g.survivorsOf(present), Survivor.startHint)),
+	return refusef(QuorumSurvives, "start etcd on "+joinWithAnd(mapToStrings(g.survivorsOf(present), Survivor.startHint)),
 		"%d of %d voters survive (%s): that is a quorum, so no recovery is needed, and nothing is lost", len(present), len(all), names(present))
 }
 
@@ -131,7 +131,7 @@ func (g input) survivorsOf(list []Member) []Survivor {
 
 // startHint names the host of a survivor, with the command that starts etcd there if the unit is known.
 func (s Survivor) startHint() string {
-	if !isPlain(s.Unit) {
+	if !isPlainWord(s.Unit) {
 		return s.hostName()
 	}
 	return fmt.Sprintf("%s (systemctl start %s)", s.hostName(), s.Unit)
@@ -139,34 +139,34 @@ func (s Survivor) startHint() string {
 
 func needKnownNames(g input) *Refusal {
 	for _, name := range g.Lost {
-		found := without(g.listed(), func(m Member) bool { return !m.is(name) })
+		found := without(g.listedMembers(), func(m Member) bool { return !m.hasNameOrID(name) })
 		switch {
 		case len(found) == 0:
-			return refusef(UnknownMember, "the members are "+names(g.listed()), "--lost names %q, and there is no such member", name)
+			return refusef(UnknownMember, "the members are "+names(g.listedMembers()), "--lost names %q, and there is no such member", name)
 		case len(found) > 1:
-			return refusef(UnknownMember, "use one of the IDs "+enumerated(each(found, func(m Member) string { return m.ID.String() })), "--lost names %q, and several members have that name", name)
+			return refusef(UnknownMember, "use one of the IDs "+joinWithAnd(mapToStrings(found, func(m Member) string { return m.ID.String() })), "--lost names %q, and several members have that name", name)
 		case g.hasFile(found[0].ID):
-			return refusef(NotLost, fmt.Sprintf("leave out --lost=%s; or leave out its file, if its data must not be used", g.lostAs(found[0])),
+			return refusef(NotLost, fmt.Sprintf("leave out --lost=%s; or leave out its file, if its data must not be used", g.valueForLostFlag(found[0])),
 				"--lost names %s, but a survivor file was given for it", found[0].displayName())
 		}
 	}
 	return nil
 }
 
-// listed returns the members that must either have a survivor file or be declared lost.
-func (g input) listed() []Member { return g.survivors[0].all() }
+// listedMembers returns the members that must either have a survivor file or be declared lost.
+func (g input) listedMembers() []Member { return g.survivors[0].allMembers() }
 
-// is reports whether name is the name or the ID of the member.
-func (m Member) is(name string) bool {
+// hasNameOrID reports whether name is the name or the ID of the member.
+func (m Member) hasNameOrID(name string) bool {
 	matches := m.Name == name || m.ID.String() == name
 	return name != "" && matches
 }
 
-// lostAs returns the value that identifies a member in --lost. That is its ID if another member has the same name, as
-// when a new host has reused the name of a dead one.
-func (g input) lostAs(m Member) string {
+// valueForLostFlag returns the value that identifies a member in --lost. That is its ID if another member has the same
+// name, as when a new host has reused the name of a dead one.
+func (g input) valueForLostFlag(m Member) string {
 	for _, s := range g.survivors { // check all, because a hint may advise omitting the newest file
-		if slices.ContainsFunc(s.all(), func(other Member) bool { return other.ID != m.ID && other.is(m.Name) }) {
+		if slices.ContainsFunc(s.allMembers(), func(other Member) bool { return other.ID != m.ID && other.hasNameOrID(m.Name) }) {
 			return m.ID.String()
 		}
 	}
@@ -174,19 +174,19 @@ func (g input) lostAs(m Member) string {
 }
 
 func needEveryMember(g input) *Refusal {
-	missing := without(g.listed(), func(m Member) bool {
-		return g.hasFile(m.ID) || slices.ContainsFunc(g.Lost, m.is)
+	missing := without(g.listedMembers(), func(m Member) bool {
+		return g.hasFile(m.ID) || slices.ContainsFunc(g.Lost, m.hasNameOrID)
 	})
 	if len(missing) == 0 {
 		return nil
 	}
 	return refusef(MemberMissing, fmt.Sprintf("if a disk can be read, run there: elastic-etcd recover collect. If all are permanently lost, add --lost=%s",
-		strings.Join(slices.Concat(g.Lost, each(missing, g.lostAs)), ",")),
-		"there is no file from %s, which may have the newest data", enumerated(each(missing, Member.address)))
+		strings.Join(slices.Concat(g.Lost, mapToStrings(missing, g.valueForLostFlag)), ",")),
+		"there is no file from %s, which may have the newest data", joinWithAnd(mapToStrings(missing, Member.nameWithAddress)))
 }
 
-// address returns the name of a member, followed by its first peer URL if that is printable.
-func (m Member) address() string {
+// nameWithAddress returns the name of a member, followed by its first peer URL if that is printable.
+func (m Member) nameWithAddress() string {
 	if len(m.PeerURLs) == 0 || strings.ContainsFunc(m.PeerURLs[0], func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return m.displayName()
 	}
@@ -212,15 +212,15 @@ func needVoter(g input) *Refusal {
 	}
 	for _, s := range g.survivors {
 		if !s.isLearner() && s.isUsable() {
-			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to continue with %s. To continue with %s and lose the newer entries, leave out the file from %s, and add --lost=%s", newest.displayName(), s.displayName(), newest.displayName(), g.lostAs(newest.member())),
+			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to continue with %s. To continue with %s and lose the newer entries, leave out the file from %s, and add --lost=%s", newest.displayName(), s.displayName(), newest.displayName(), g.valueForLostFlag(newest.member())),
 				"the newest data belongs to %s, which is a learner: its log ends with %s, while the log of the voter %s ends with %s", newest.displayName(), newest.lastEntry(), s.displayName(), s.lastEntry())
 		}
 	}
 	return refusef(OnlyLearner, "look for the disk of a voter; without one, add --from-learner", "only the data of a learner is left: %s never voted, so it may be behind", newest.displayName())
 }
 
-// each applies a function to each element.
-func each[T any](list []T, f func(T) string) []string {
+// mapToStrings applies a function to each element.
+func mapToStrings[T any](list []T, f func(T) string) []string {
 	all := make([]string, len(list))
 	for i, one := range list {
 		all[i] = f(one)

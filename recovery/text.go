@@ -14,12 +14,12 @@ import (
 // parameter file is the path to which the plan is written.
 func (p Plan) Text(file string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "PLAN %s: %s has the newest data. The cluster starts again from it, with that one member.\n\n", p.ID, p.Chosen.where())
+	fmt.Fprintf(&b, "PLAN %s: %s has the newest data. The cluster starts again from it, with that one member.\n\n", p.ID, p.Chosen.nameWithHost())
 	p.writeSurvivors(&b)
-	writeList(&b, "WILL BE LOST", p.lost())
-	writeList(&b, "MAY BE LOST", p.mayBeLost())
+	writeList(&b, "WILL BE LOST", p.lostWrites())
+	writeList(&b, "MAY BE LOST", p.possiblyLostWrites())
 	writeList(&b, "WILL BE COMMITTED", p.newlyCommitted())
-	writeList(&b, "EXCLUDED MEMBERS", p.barred())
+	writeList(&b, "EXCLUDED MEMBERS", p.exclusionText())
 	writeList(&b, "NOTE", p.notes())
 	b.WriteString("\nWHAT TO DO, in this order\n")
 	for i, step := range p.steps(file) {
@@ -74,7 +74,7 @@ func (p Plan) writeSurvivors(b *strings.Builder) {
 	for _, s := range p.Survivors {
 		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\n", s.displayName(), s.hostName(), s.lastEntry(), p.role(s))
 	}
-	for _, m := range p.gone() {
+	for _, m := range p.membersWithoutFile() {
 		fmt.Fprintf(t, "  %s\t-\t-\tno data\n", m.displayName())
 	}
 	t.Flush()
@@ -88,7 +88,7 @@ func (p Plan) role(s Survivor) string {
 		return "becomes the cluster"
 	case s.Left != nil:
 		return "left the cluster when its host powered off"
-	case s.isRemoved() || !has(p.Chosen.all(), s.Member):
+	case s.isRemoved() || !has(p.Chosen.allMembers(), s.Member):
 		return "outdated: had already been removed"
 	case s.compareData(p.Chosen) == 0:
 		return "equally new"
@@ -98,8 +98,8 @@ func (p Plan) role(s Survivor) string {
 	return "older"
 }
 
-// gone returns the excluded members that have no survivor file.
-func (p Plan) gone() []Member {
+// membersWithoutFile returns the excluded members that have no survivor file.
+func (p Plan) membersWithoutFile() []Member {
 	g := input{survivors: p.Survivors}
 	return without(p.Barred, func(m Member) bool { return g.hasFile(m.ID) })
 }
@@ -108,8 +108,8 @@ func (s Survivor) lastEntry() string {
 	return fmt.Sprintf("term %d, entry %d", s.LastTerm, s.LastIndex)
 }
 
-func (s Survivor) where() string {
-	if s.hostName() == s.displayName() || !isPlain(s.Host) {
+func (s Survivor) nameWithHost() string {
+	if s.hostName() == s.displayName() || !isPlainWord(s.Host) {
 		return s.displayName()
 	}
 	return fmt.Sprintf("%s on %s", s.displayName(), s.hostName())
@@ -117,10 +117,10 @@ func (s Survivor) where() string {
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
 
-// lost describes the writes that choosing this survivor discards. A member with an older last term may have entries
-// that the chosen one lacks. The leader of the later term had every committed entry, so those entries were never
-// committed.
-func (p Plan) lost() (lost []string) {
+// lostWrites describes the writes that choosing this survivor discards. A member with an older last term may have
+// entries that the chosen one lacks. The leader of the later term had every committed entry, so those entries were
+// never committed.
+func (p Plan) lostWrites() (lostWrites []string) {
 	var longer, left []string
 	for _, s := range p.Survivors {
 		switch {
@@ -131,15 +131,15 @@ func (p Plan) lost() (lost []string) {
 		}
 	}
 	if len(longer) > 0 {
-		lost = append(lost, fmt.Sprintf("At most the last writes that %s received while it was partitioned from the others. No client was told that they succeeded.", enumerated(longer)))
+		lostWrites = append(lostWrites, fmt.Sprintf("At most the last writes that %s received while it was partitioned from the others. No client was told that they succeeded.", joinWithAnd(longer)))
 	}
 	if len(left) > 0 {
-		lost = append(lost, fmt.Sprintf("Any writes that %s accepted outside the recovered cluster: an earlier recovery left that data behind. If it served clients more recently, make a new plan from its files only.", enumerated(left)))
+		lostWrites = append(lostWrites, fmt.Sprintf("Any writes that %s accepted outside the recovered cluster: an earlier recovery left that data behind. If it served clients more recently, make a new plan from its files only.", joinWithAnd(left)))
 	}
-	if len(lost) == 0 {
+	if len(lostWrites) == 0 {
 		return []string{"Nothing that is on these disks."}
 	}
-	return lost
+	return lostWrites
 }
 
 // recoveredWithout reports whether this survivor's cluster went through a recovery that left the other survivor
@@ -152,7 +152,7 @@ func (s Survivor) recoveredWithout(other Survivor) bool {
 // MayLoseWrites reports whether the lost members may have acknowledged writes that no survivor has.
 func (p Plan) MayLoseWrites() bool { return p.lostQuorum() != nil }
 
-func (p Plan) mayBeLost() []string {
+func (p Plan) possiblyLostWrites() []string {
 	switch gone := p.lostQuorum(); {
 	case gone != nil && p.Chosen.Left != nil:
 		return []string{p.lostAfterDeparture(gone)}
@@ -194,7 +194,7 @@ func (p Plan) newlyCommitted() []string {
 	return []string{fmt.Sprintf("The last %s in the log of %s, acknowledged or not: a client that got an error or a timeout may find that its write took effect.", last, p.Chosen.displayName())}
 }
 
-func (p Plan) barred() []string {
+func (p Plan) exclusionText() []string {
 	if len(p.Barred) == 0 {
 		return nil
 	}
@@ -202,13 +202,13 @@ func (p Plan) barred() []string {
 }
 
 func (p Plan) notes() []string {
-	notes := p.outdated()
+	notes := p.outdatedFileNotes()
 	if p.Chosen.Left != nil { // that also explains why its member lists differ from the others
 		return append(notes, fmt.Sprintf("%s had left the cluster, and the recovery undoes that. The last voter is a quorum by itself: if its host boots again and does not reach the recovered cluster, there are two clusters. Destroy that host first.", p.Chosen.displayName()))
 	}
-	if differ := p.otherLists(); len(differ) > 0 {
+	if differ := p.survivorsWithOtherList(); len(differ) > 0 {
 		notes = append(notes, fmt.Sprintf("%s has a different member list than %s, because the membership was being changed. The plan uses the newest list, which is that of %s: %s.",
-			enumerated(differ), p.Chosen.displayName(), p.Chosen.displayName(), names(p.Chosen.last())))
+			joinWithAnd(differ), p.Chosen.displayName(), p.Chosen.displayName(), names(p.Chosen.lastMemberList())))
 	}
 	if p.Chosen.Next != nil {
 		notes = append(notes, fmt.Sprintf("The log of %s ends with a membership change that may not have been acknowledged: from %s to %s.",
@@ -217,9 +217,9 @@ func (p Plan) notes() []string {
 	return notes
 }
 
-// outdated returns a note for each file that was collected before another host last wrote to its log, because the
-// cluster may have run again in between. The hosts' clocks may differ, so this is left to the operator.
-func (p Plan) outdated() (notes []string) {
+// outdatedFileNotes returns a note for each file that was collected before another host last wrote to its log, because
+// the cluster may have run again in between. The hosts' clocks may differ, so this is left to the operator.
+func (p Plan) outdatedFileNotes() (notes []string) {
 	for _, s := range p.Survivors {
 		later := slices.IndexFunc(p.Survivors, func(other Survivor) bool { return other.Member != s.Member && other.Written.After(s.Taken) })
 		if later >= 0 && !s.Taken.IsZero() {
@@ -230,11 +230,11 @@ func (p Plan) outdated() (notes []string) {
 	return notes
 }
 
-// otherLists returns the survivors whose last member list differs from that of the chosen one.
-func (p Plan) otherLists() []string {
+// survivorsWithOtherList returns the survivors whose last member list differs from that of the chosen one.
+func (p Plan) survivorsWithOtherList() []string {
 	var differ []string
 	for _, s := range p.Survivors {
-		if len(s.last()) != len(p.Chosen.last()) || len(union(s.last(), p.Chosen.last())) != len(s.last()) {
+		if len(s.lastMemberList()) != len(p.Chosen.lastMemberList()) || len(union(s.lastMemberList(), p.Chosen.lastMemberList())) != len(s.lastMemberList()) {
 			differ = append(differ, s.displayName())
 		}
 	}
@@ -245,19 +245,19 @@ func (p Plan) otherLists() []string {
 func (p Plan) steps(file string) []string {
 	name := shellWord(path.Base(file))
 	steps := []string{
-		"On every host but " + p.Chosen.hostName() + ", keep etcd stopped, because the old members could form the old cluster again." + p.stops(),
-		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.hostName(), shellWord(file), cmp.Or(plainOr(p.Chosen.Host), "HOST")),
+		"On every host but " + p.Chosen.hostName() + ", keep etcd stopped, because the old members could form the old cluster again." + p.stopCommands(),
+		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.hostName(), shellWord(file), cmp.Or(plainOrEmpty(p.Chosen.Host), "HOST")),
 		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.hostName(), name, p.ID),
 	}
 	if p.Chosen.Group {
 		return p.stepsInGroup(steps, name)
 	}
-	steps = append(steps, fmt.Sprintf("On each other host without --hosts or --discovery, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.last())))
-	steps = append(steps, p.rejoins()...)
-	if gone := p.gone(); len(gone) > 0 {
+	steps = append(steps, fmt.Sprintf("On each other host without --hosts or --discovery, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.lastMemberList())))
+	steps = append(steps, p.rejoinSteps()...)
+	if gone := p.membersWithoutFile(); len(gone) > 0 {
 		steps = append(steps, fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone)))
 	}
-	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name, p.enable())
+	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name, p.enableStep())
 }
 
 // stepsInGroup returns the instructions for an auto-scaling group, given the instructions up to and including recover
@@ -266,25 +266,25 @@ func (p Plan) steps(file string) []string {
 func (p Plan) stepsInGroup(untilApply []string, name string) []string {
 	return slices.Concat(
 		[]string{"Suspend the group's replacements, if you have not yet: its health check would replace the hosts whose etcd is stopped, and their data would be lost."},
-		untilApply, p.rejoins(),
-		[]string{p.enable(), "Resume the group's replacements. New hosts join by themselves. When all have joined, check the result:\n  elastic-etcd recover verify " + name})
+		untilApply, p.rejoinSteps(),
+		[]string{p.enableStep(), "Resume the group's replacements. New hosts join by themselves. When all have joined, check the result:\n  elastic-etcd recover verify " + name})
 }
 
-func (p Plan) enable() string {
+func (p Plan) enableStep() string {
 	return fmt.Sprintf("On %s, let etcd start at boot again%s", p.Chosen.hostName(), cmp.Or(p.Chosen.systemctl(":\n  ", "enable"), "."))
 }
 
-func (p Plan) rejoins() (steps []string) {
+func (p Plan) rejoinSteps() (steps []string) {
 	for _, s := range p.Survivors {
 		if s.Member != p.Chosen.Member {
-			steps = append(steps, s.rejoin())
+			steps = append(steps, s.rejoinStep())
 		}
 	}
 	return steps
 }
 
-// rejoin returns the instruction that turns an excluded survivor into a new member.
-func (s Survivor) rejoin() string {
+// rejoinStep returns the instruction that turns an excluded survivor into a new member.
+func (s Survivor) rejoinStep() string {
 	if s.Left != nil {
 		return fmt.Sprintf("Do nothing on %s: it has left, so it joins by itself while its unit runs.", s.hostName())
 	}
@@ -294,8 +294,8 @@ func (s Survivor) rejoin() string {
 	return fmt.Sprintf("When that is done, on %s, run this with the flags of that host, and then start its etcd:\n  elastic-etcd repair --yes", s.hostName())
 }
 
-// stops returns the commands that stop etcd on the other survivors.
-func (p Plan) stops() string {
+// stopCommands returns the commands that stop etcd on the other survivors.
+func (p Plan) stopCommands() string {
 	var b strings.Builder
 	before := " "
 	for _, s := range p.Survivors {
@@ -310,7 +310,7 @@ func (p Plan) stops() string {
 // systemctl returns intro followed by a systemctl command for this survivor's unit, or "" if the unit is unknown. It
 // does not guess etcd.service, which could be a different etcd on the same host.
 func (s Survivor) systemctl(intro, verb string) string {
-	if !isPlain(s.Unit) {
+	if !isPlainWord(s.Unit) {
 		return ""
 	}
 	return intro + "systemctl " + verb + " " + s.Unit
@@ -318,14 +318,14 @@ func (s Survivor) systemctl(intro, verb string) string {
 
 // shellWord quotes a path for use in a shell command.
 func shellWord(path string) string {
-	if isPlain(strings.ReplaceAll(path, "/", "")) {
+	if isPlainWord(strings.ReplaceAll(path, "/", "")) {
 		return path
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
-func plainOr(s string) string {
-	if isPlain(s) {
+func plainOrEmpty(s string) string {
+	if isPlainWord(s) {
 		return s
 	}
 	return ""

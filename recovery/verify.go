@@ -54,10 +54,10 @@ func (p Plan) Verify(r Running) (string, error) {
 	if back := slices.IndexFunc(r.Members, func(m joiner.Member) bool { return has(p.Barred, m.ID) }); back >= 0 {
 		return "", refusef(NotRecovered, "run elastic-etcd status", "cluster %s has member %s, which the plan excludes", p.Cluster, r.Members[back].ID)
 	}
-	if refused := p.sameData(r); refused != nil {
+	if refused := p.checkSameData(r); refused != nil {
 		return "", refused
 	}
-	before, now := len(voters(p.Chosen.last())), 0
+	before, now := len(voters(p.Chosen.lastMemberList())), 0
 	for _, m := range r.Members {
 		if m.Learner {
 			return "", refusef(MembersMissing, "run on its host: elastic-etcd promote", "member %s (%q) is still a learner", m.ID, m.Name)
@@ -71,9 +71,9 @@ func (p Plan) Verify(r Running) (string, error) {
 	return fmt.Sprintf("cluster %s is recovered by plan %s: %d members have the same data up to revision %d", p.Cluster, p.ID, len(r.Copies), r.Revision), nil
 }
 
-// sameData compares each member's hash with that of the chosen member, from which the others received their data. A
+// checkSameData compares each member's hash with that of the chosen member, from which the others received their data. A
 // member that does not answer is reported as missing.
-func (p Plan) sameData(r Running) *Refusal {
+func (p Plan) checkSameData(r Running) *Refusal {
 	if len(r.Copies) == 0 {
 		return refusef(MembersMissing, "run elastic-etcd status", "cluster %s has no members", p.Cluster)
 	}

@@ -16,13 +16,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// unfinished is the temporary name of the snapshot that is being written. If a run is killed, the file
+// temporaryName is the temporary name of the snapshot that is being written. If a run is killed, the file
 // stays behind, and the next run deletes it.
-const unfinished = ".etcd-snapshot.unfinished"
+const temporaryName = ".etcd-snapshot.unfinished"
 
-// reserve is the disk space that must remain free after a snapshot is written, because an etcd on the same
+// reservedSpace is the disk space that must remain free after a snapshot is written, because an etcd on the same
 // disk needs 64 MB for its next WAL file.
-const reserve = 64 << 20
+const reservedSpace = 64 << 20
 
 // ErrBusy means that another process is writing a snapshot into the directory.
 var ErrBusy = errors.New("another process is writing a snapshot into this directory")
@@ -80,13 +80,13 @@ type File struct {
 	unsynced int // bytes
 }
 
-// syncEach is the number of bytes after which the file is fsynced. A single fsync at the end would take
+// syncInterval is the number of bytes after which the file is fsynced. A single fsync at the end would take
 // long, and would stall an etcd on the same disk.
-const syncEach = 32 << 20
+const syncInterval = 32 << 20
 
 func (f *File) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
-	if f.unsynced += n; err == nil && f.unsynced >= syncEach {
+	if f.unsynced += n; err == nil && f.unsynced >= syncInterval {
 		f.unsynced, err = 0, f.Sync()
 	}
 	return n, err
@@ -96,8 +96,8 @@ func (f *File) Write(b []byte) (int, error) {
 // snapshot, for the additional bytes in the parameter beside, and for a fixed reserve. The file gets its final name
 // from Keep.
 func (d *Dir) Create(size, beside int64) (*File, error) {
-	beside += reserve
-	if err := d.root.Remove(unfinished); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	beside += reservedSpace
+	if err := d.root.Remove(temporaryName); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	var s syscall.Statfs_t
@@ -107,7 +107,7 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 	if free := uint64(s.Bavail) * uint64(s.Bsize); free < uint64(size+beside) {
 		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, including %d MB that must stay free: %w", d.path, free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
 	}
-	f, err := d.root.OpenFile(unfinished, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := d.root.OpenFile(temporaryName, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 func (f *File) Keep(n Name) (string, error) {
 	err := errors.Join(f.Sync(), f.Close())
 	if err == nil {
-		err = f.dir.root.Rename(unfinished, n.String())
+		err = f.dir.root.Rename(temporaryName, n.String())
 	}
 	if err == nil {
 		err = f.dir.lock.Sync()
@@ -129,7 +129,7 @@ func (f *File) Keep(n Name) (string, error) {
 // Drop deletes the file, unless Keep was successful.
 func (f *File) Drop() {
 	_ = f.Close()
-	_ = f.dir.root.Remove(unfinished)
+	_ = f.dir.root.Remove(temporaryName)
 }
 
 // Prune deletes the oldest snapshots of the cluster to which the snapshot latest belongs. The parameter keep is the
@@ -143,7 +143,7 @@ func (d *Dir) Prune(latest Name, keep int) (deleted []string, err error) {
 	if !slices.Contains(all, latest) {
 		return nil, fmt.Errorf("%s does not contain %s, so no older snapshot is deleted", d.path, latest)
 	}
-	for _, n := range surplus(all, latest, keep) {
+	for _, n := range snapshotsToPrune(all, latest, keep) {
 		if err := d.root.Remove(n.String()); err != nil {
 			return deleted, err
 		}

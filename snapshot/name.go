@@ -24,13 +24,13 @@ type Name struct {
 }
 
 const (
-	stamp           = "20060102T150405Z"
+	timeLayout      = "20060102T150405Z"
 	encryptedSuffix = ".age"
 )
 
 // String returns the name of the file.
 func (n Name) String() string {
-	file := fmt.Sprintf("etcd-%s-%s-r%d.db", n.At.UTC().Format(stamp), n.Cluster, n.Revision)
+	file := fmt.Sprintf("etcd-%s-%s-r%d.db", n.At.UTC().Format(timeLayout), n.Cluster, n.Revision)
 	if n.Encrypted {
 		return file + encryptedSuffix
 	}
@@ -44,7 +44,7 @@ func Parse(file string) (n Name, ok bool) {
 	if len(parts) != 4 {
 		return Name{}, false
 	}
-	at, err1 := time.Parse(stamp, parts[1])
+	at, err1 := time.Parse(timeLayout, parts[1])
 	cluster, err2 := joiner.ParseID(parts[2])
 	revision, err3 := strconv.ParseInt(strings.TrimPrefix(parts[3], "r"), 10, 64)
 	n = Name{at, cluster, revision, encrypted}
@@ -64,9 +64,9 @@ func higherRevision(all []Name, last Name) (n Name, found bool) {
 	return n, found
 }
 
-// surplus returns the snapshots that Prune deletes. It never includes the snapshot latest, whose name may sort before
-// older ones after the clock has been corrected.
-func surplus(all []Name, latest Name, keep int) []Name {
+// snapshotsToPrune returns the snapshots that Prune deletes. It never includes the snapshot latest, whose name may sort
+// before older ones after the clock has been corrected.
+func snapshotsToPrune(all []Name, latest Name, keep int) []Name {
 	var others []Name
 	for _, n := range all { // sorted by time
 		if n.Cluster == latest.Cluster && n != latest {

@@ -2,16 +2,16 @@ package simulator
 
 import "github.com/sttts/elastic-etcd/joiner"
 
-// mayAdd is etcd's check before it proposes an add (server.go, mayAddMember).
-func (c *Cluster) mayAdd(at *Member, learner bool) error {
+// checkAdd is etcd's check before it proposes an add (server.go, mayAddMember).
+func (c *Cluster) checkAdd(at *Member, learner bool) error {
 	if !c.Strict {
 		return nil
 	}
-	voters, named := c.started(0)
+	voters, named := c.countStarted(0)
 	if !learner && !(named == 1 && voters == 1) && named < quorum(voters+1) {
 		return ErrFewStarted
 	}
-	if !c.Version.countsLinks() || c.enoughToAdd(voters, c.connected(at)) {
+	if !c.Version.countsLinks() || c.enoughToAdd(voters, c.countConnected(at)) {
 		return nil
 	}
 	return ErrUnhealthy
@@ -24,9 +24,9 @@ func (c *Cluster) enoughToAdd(voters, connected int) bool {
 	return connected == voters
 }
 
-// started counts the voters, and how many of them have a name, which is how etcd recognizes a started member
+// countStarted counts the voters, and how many of them have a name, which is how etcd recognizes a started member
 // (membership/cluster.go, IsReadyTo...). The member whose ID is passed is not counted.
-func (c *Cluster) started(without joiner.ID) (voters, named int) {
+func (c *Cluster) countStarted(without joiner.ID) (voters, named int) {
 	for i := range c.Members {
 		if m := &c.Members[i]; !m.Learner && m.ID != without {
 			voters++
@@ -38,30 +38,30 @@ func (c *Cluster) started(without joiner.ID) (voters, named int) {
 	return voters, named
 }
 
-// mayRemove is etcd's check before it proposes a removal (server.go, mayRemoveMember).
-func (c *Cluster) mayRemove(at *Member, id joiner.ID) error {
+// checkRemove is etcd's check before it proposes a removal (server.go, mayRemoveMember).
+func (c *Cluster) checkRemove(at *Member, id joiner.ID) error {
 	m := c.Member(id)
 	isLearner := m != nil && m.Learner
 	if !c.Strict || isLearner {
 		return nil
 	}
-	voters, named := c.started(id)
+	voters, named := c.countStarted(id)
 	if named < quorum(voters) {
 		return ErrFewStarted
 	}
-	if !c.Version.countsLinks() || m == nil || !c.active(at, m) {
+	if !c.Version.countsLinks() || m == nil || !c.isActive(at, m) {
 		return nil
 	}
-	if all, _ := c.started(0); c.connected(at)-1 < quorum(all-1) {
+	if all, _ := c.countStarted(0); c.countConnected(at)-1 < quorum(all-1) {
 		return ErrUnhealthy
 	}
 	return nil
 }
 
-// mayPromote is the leader's check before it proposes a promotion (server.go,
+// checkPromote is the leader's check before it proposes a promotion (server.go,
 // mayPromoteMember). The leader looks up the member in its progress, so a removed
 // member is not found.
-func (c *Cluster) mayPromote(id joiner.ID) error {
+func (c *Cluster) checkPromote(id joiner.ID) error {
 	m := c.Member(id)
 	switch {
 	case m == nil:
@@ -69,14 +69,14 @@ func (c *Cluster) mayPromote(id joiner.ID) error {
 	case m.Log != CaughtUp:
 		return ErrNotReady
 	}
-	if voters, named := c.started(0); c.Strict && named+1 < quorum(voters+1) {
+	if voters, named := c.countStarted(0); c.Strict && named+1 < quorum(voters+1) {
 		return ErrFewStarted
 	}
 	return nil
 }
 
-// urlsFree returns an error if any member has one of the URLs, except for the member with the excluded ID.
-func (c *Cluster) urlsFree(urls []string, excluded joiner.ID) error {
+// checkURLsFree returns an error if any member has one of the URLs, except for the member with the excluded ID.
+func (c *Cluster) checkURLsFree(urls []string, excluded joiner.ID) error {
 	for i := range c.Members {
 		if c.Members[i].ID != excluded && overlap(c.Members[i].PeerURLs, urls) {
 			return ErrURLExists
@@ -96,7 +96,7 @@ func overlap(a, b []string) bool {
 	return false
 }
 
-func (c *Cluster) roomForLearner() error {
+func (c *Cluster) checkRoomForLearner() error {
 	learners := 0
 	for i := range c.Members {
 		if c.Members[i].Learner {

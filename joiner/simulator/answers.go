@@ -13,13 +13,13 @@ import (
 // answer is the answer of one port to a host.
 type answer struct {
 	joiner.Testimony
-	peer    bool           // of a peer port, which does not identify its member
-	proven  bool           // claims to have a quorum
-	version joiner.Version // of the server and the cluster
-	adds    bool           // see joiner.Member.AddsWhileDown
-	full    string         // the server version as text
-	locked  bool           // access denied
-	lies    bool           // the answer of the liar
+	peer          bool           // of a peer port, which does not identify its member
+	claimsQuorum  bool           // claims to have a quorum
+	version       joiner.Version // of the server and the cluster
+	addsWhileDown bool           // see joiner.Member.AddsWhileDown
+	release       string         // the server version as text
+	deniesAccess  bool           // access denied
+	isFromLiar    bool           // the answer of the liar
 }
 
 // hostView is everything that a host observes.
@@ -58,13 +58,13 @@ func (c *Cluster) answers(h *Host) (list []answer) {
 		if !h.reaches(m) {
 			continue
 		}
-		a := answer{proven: c.answersWithQuorum(h, m), version: c.Version.minor(), adds: c.Version.addsWhileDown(), full: c.Version.String()}
+		a := answer{claimsQuorum: c.answersWithQuorum(h, m), version: c.Version.minor(), addsWhileDown: c.Version.addsWhileDown(), release: c.Version.String()}
 		a.Testimony = joiner.Testimony{
 			URL: m.ClientURLs[0], Cluster: c.ID, Member: m.ID, Leader: c.Leader, Term: c.Term,
-			Members: said, Named: h.names(m.ClientURLs[0]),
+			Members: said, Named: h.isConfigured(m.ClientURLs[0]),
 		}
 		list = append(list, a)
-		a.URL, a.peer, a.proven = m.PeerURLs[0], true, false
+		a.URL, a.peer, a.claimsQuorum = m.PeerURLs[0], true, false
 		list = append(list, a)
 	}
 	return list
@@ -74,14 +74,14 @@ func (c *Cluster) answers(h *Host) (list []answer) {
 func (s hostView) testimonies() []joiner.Testimony {
 	said := make([]joiner.Testimony, 0, len(s.answers))
 	for _, a := range s.answers {
-		learnerClientPort := !a.peer && !a.lies && s.Member(a.Member).Learner
+		learnerClientPort := !a.peer && !a.isFromLiar && s.Member(a.Member).Learner
 		switch {
-		case a.locked || learnerClientPort:
+		case a.deniesAccess || learnerClientPort:
 			continue
 		case a.peer:
 			a.Peer, a.Member, a.Leader, a.Term = true, 0, 0, 0
 		}
-		a.Alone = !a.proven
+		a.Alone = !a.claimsQuorum
 		said = append(said, a.Testimony)
 	}
 	return said
@@ -94,11 +94,11 @@ func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 		unneededLearner := learner && len(beliefs) > 0
 		redundant := a.peer || unneededLearner
 		switch {
-		case a.locked:
-		case redundant && !a.lies:
+		case a.deniesAccess:
+		case redundant && !a.isFromLiar:
 		case slices.ContainsFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == a.Cluster && !a.peer && isWitness(b.Word, a) }):
 		default:
-			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: s.isNamed(a.Cluster), Members: s.withHealth(a.Cluster, a.Members), Claims: a.proven})
+			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: s.isNamed(a.Cluster), Members: s.withHealth(a.Cluster, a.Members), Claims: a.claimsQuorum})
 		}
 	}
 	return list
@@ -107,7 +107,7 @@ func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 // failures returns the servers that deny access.
 func (s hostView) failures(beliefs []joiner.Belief) (list []joiner.Failure) {
 	for _, a := range s.answers {
-		if !a.locked {
+		if !a.deniesAccess {
 			continue
 		}
 		f := joiner.Failure{URL: a.URL, Error: "auth required", Denied: joiner.AuthRequired, Named: a.Named}
@@ -131,12 +131,12 @@ func isAt(m joiner.Member, url string) bool {
 
 // isNamed reports whether an address that the operator has configured leads to this cluster.
 func (s hostView) isNamed(cluster joiner.ID) bool {
-	return slices.ContainsFunc(s.answers, func(a answer) bool { return a.Named && !a.locked && a.Cluster == cluster })
+	return slices.ContainsFunc(s.answers, func(a answer) bool { return a.Named && !a.deniesAccess && a.Cluster == cluster })
 }
 
-func (s hostView) namedOf(cluster joiner.ID) (n int) {
+func (s hostView) countNamedOf(cluster joiner.ID) (n int) {
 	for _, u := range s.h.Named {
-		if slices.ContainsFunc(s.answers, func(a answer) bool { return !a.locked && a.Cluster == cluster && a.URL == u }) {
+		if slices.ContainsFunc(s.answers, func(a answer) bool { return !a.deniesAccess && a.Cluster == cluster && a.URL == u }) {
 			n++
 		}
 	}

@@ -23,7 +23,7 @@ const (
 
 // apply applies a committed change if it is still valid.
 func (c *Cluster) apply(p change) (added joiner.ID, err error) {
-	if err := c.mayApply(p); err != nil {
+	if err := c.checkApply(p); err != nil {
 		return 0, err
 	}
 	switch p.what {
@@ -44,28 +44,28 @@ func (c *Cluster) apply(p change) (added joiner.ID, err error) {
 	return added, nil
 }
 
-// mayApply is etcd's check when it applies a change (membership/cluster.go,
+// checkApply is etcd's check when it applies a change (membership/cluster.go,
 // ValidateConfigurationChange).
-func (c *Cluster) mayApply(p change) error {
+func (c *Cluster) checkApply(p change) error {
 	m := c.Member(p.id)
 	switch {
 	case p.what == adds:
-		return c.mayApplyAdd(p)
-	case m == nil && c.removed(p.id) && c.Version.reportsRemoved():
+		return c.checkApplyAdd(p)
+	case m == nil && c.wasRemoved(p.id) && c.Version.reportsRemoved():
 		return ErrRemoved
 	case m == nil:
 		return ErrNotFound
 	case p.what == promotes && !m.Learner:
 		return ErrNotLearner
 	case p.what == updates:
-		return c.urlsFree(p.peerURLs, p.id)
+		return c.checkURLsFree(p.peerURLs, p.id)
 	}
 	return nil
 }
 
-func (c *Cluster) mayApplyAdd(p change) error {
-	if err := c.urlsFree(p.peerURLs, 0); err != nil || !p.learner {
+func (c *Cluster) checkApplyAdd(p change) error {
+	if err := c.checkURLsFree(p.peerURLs, 0); err != nil || !p.learner {
 		return err
 	}
-	return c.roomForLearner()
+	return c.checkRoomForLearner()
 }

@@ -16,13 +16,13 @@ func (c *Cluster) AddVoter(at joiner.ID, peerURLs ...string) (joiner.ID, error) 
 
 // AddLearner adds a learner. etcd before 3.4 ignores that flag and adds a voter.
 func (c *Cluster) AddLearner(at joiner.ID, peerURLs ...string) (joiner.ID, error) {
-	return c.add(at, peerURLs, c.Version.learners())
+	return c.add(at, peerURLs, c.Version.hasLearners())
 }
 
 func (c *Cluster) add(id joiner.ID, peerURLs []string, learner bool) (joiner.ID, error) {
 	at, err := c.server(id)
 	if err == nil {
-		err = c.mayAdd(at, learner)
+		err = c.checkAdd(at, learner)
 	}
 	if err != nil {
 		return 0, err
@@ -34,7 +34,7 @@ func (c *Cluster) add(id joiner.ID, peerURLs []string, learner bool) (joiner.ID,
 func (c *Cluster) Remove(at, id joiner.ID) error {
 	server, err := c.server(at)
 	if err == nil {
-		err = c.mayRemove(server, id)
+		err = c.checkRemove(server, id)
 	}
 	if err == nil {
 		_, err = c.propose(change{what: removes, id: id})
@@ -50,12 +50,12 @@ func (c *Cluster) Promote(at, id joiner.ID) error {
 	switch {
 	case err != nil:
 		return err
-	case !c.Version.learners():
+	case !c.Version.hasLearners():
 		return ErrUnknownMethod
 	case c.proposer() == 0:
 		return ErrTimeout
 	}
-	err = c.mayPromote(id)
+	err = c.checkPromote(id)
 	if err == nil {
 		_, err = c.propose(change{what: promotes, id: id})
 	}
@@ -112,7 +112,7 @@ func (c *Cluster) anyServer() joiner.ID {
 	return c.candidate()
 }
 
-func (c *Cluster) commits() error {
+func (c *Cluster) checkCanCommit() error {
 	if !c.HasQuorum() {
 		return ErrTimeout
 	}

@@ -85,8 +85,8 @@ type Cluster struct {
 	pending    *change        // the pending change of the deposed leader, read-only
 	intent     *joiner.Intent // the membership lock; read-only, because clones share it
 	joinRecord *joiner.Intent // the join record, read-only too
-	last       joiner.ID      // the last assigned member ID
-	left       []leftover     // data of removed members, append-only
+	lastID     joiner.ID      // the last assigned member ID
+	leftovers  []leftover     // data of removed members, append-only
 	revision   int64          // of the key store
 }
 
@@ -112,12 +112,12 @@ func New(version Version, n int) *Cluster {
 }
 
 func (c *Cluster) newMember(name string, peerURLs []string) Member {
-	c.last++
+	c.lastID++
 	clientURLs := make([]string, len(peerURLs))
 	for i, u := range peerURLs {
 		clientURLs[i] = strings.TrimSuffix(u, ":2380") + ":2379"
 	}
-	return Member{ID: c.last, Name: name, PeerURLs: peerURLs, ClientURLs: clientURLs}
+	return Member{ID: c.lastID, Name: name, PeerURLs: peerURLs, ClientURLs: clientURLs}
 }
 
 // Clone returns an independent copy.

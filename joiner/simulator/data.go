@@ -19,7 +19,7 @@ func (c *Cluster) Data(id joiner.ID) (members []joiner.Member, removed bool) {
 	if m := c.Member(id); m != nil {
 		return m.data, false
 	}
-	for _, l := range c.left {
+	for _, l := range c.leftovers {
 		if l.id == id {
 			return l.data, l.applied
 		}
@@ -41,12 +41,12 @@ func (c *Cluster) persistMembers() {
 func (c *Cluster) list() []joiner.Member {
 	list := make([]joiner.Member, len(c.Members))
 	for i := range c.Members {
-		list[i] = c.Members[i].listed()
+		list[i] = c.Members[i].asListed()
 	}
 	return list
 }
 
-func (m *Member) listed() joiner.Member {
+func (m *Member) asListed() joiner.Member {
 	seen := joiner.Member{ID: m.ID, PeerURLs: m.PeerURLs, Learner: m.Learner}
 	if m.Named {
 		seen.Name = m.Name
@@ -59,12 +59,12 @@ func (m *Member) listed() joiner.Member {
 
 // keepLeftover keeps the data of a member that is being removed.
 func (c *Cluster) keepLeftover(m *Member) {
-	c.left = append(slices.Clip(c.left), leftover{m.ID, m.data, m.State == Healthy})
+	c.leftovers = append(slices.Clip(c.leftovers), leftover{m.ID, m.data, m.State == Healthy})
 }
 
-// removed reports whether a removed member had this ID.
-func (c *Cluster) removed(id joiner.ID) bool {
-	return slices.ContainsFunc(c.left, func(l leftover) bool { return l.id == id })
+// wasRemoved reports whether a removed member had this ID.
+func (c *Cluster) wasRemoved(id joiner.ID) bool {
+	return slices.ContainsFunc(c.leftovers, func(l leftover) bool { return l.id == id })
 }
 
 // disk returns the current data dir of a host.

@@ -43,7 +43,7 @@ func (c *Cluster) sendToLiar(plan joiner.Plan, h *Host) (bool, error) {
 	if i < 0 {
 		return false, ErrUnreachable
 	}
-	told := slices.ContainsFunc(s.changeTargets(beliefs[i], avoided(plan)), func(a answer) bool { return a.lies })
+	told := slices.ContainsFunc(s.changeTargets(beliefs[i], memberToAvoid(plan)), func(a answer) bool { return a.isFromLiar })
 	if told {
 		c.Liar = c.Liar.after(plan, h)
 	}
@@ -89,7 +89,7 @@ func (c *Cluster) moveLeaderFor(plan joiner.Plan, h *Host) error {
 }
 
 func (c *Cluster) change(plan joiner.Plan, h *Host) error {
-	at := c.quorumMember(h, avoided(plan))
+	at := c.quorumMember(h, memberToAvoid(plan))
 	if at == nil {
 		return ErrUnreachable
 	}
@@ -108,9 +108,9 @@ func (c *Cluster) change(plan joiner.Plan, h *Host) error {
 	return c.sendChange(plan, h, at.ID)
 }
 
-// avoided returns the member that should not process the step, because the step
+// memberToAvoid returns the member that should not process the step, because the step
 // concerns it.
-func avoided(plan joiner.Plan) joiner.ID {
+func memberToAvoid(plan joiner.Plan) joiner.ID {
 	if plan.Step == joiner.StepRemove || plan.Step == joiner.StepPromote {
 		return plan.Member.ID
 	}
@@ -156,7 +156,7 @@ func (c *Cluster) hasMembers(ids []joiner.ID) bool {
 func (c *Cluster) sendChange(plan joiner.Plan, h *Host, at joiner.ID) (err error) {
 	switch plan.Step {
 	case joiner.StepAdd:
-		_, err = c.add(at, h.Policy.PeerURLs, plan.Learner && c.Version.learners())
+		_, err = c.add(at, h.Policy.PeerURLs, plan.Learner && c.Version.hasLearners())
 	case joiner.StepRemove:
 		err = c.Remove(at, plan.Member.ID)
 	case joiner.StepPromote:

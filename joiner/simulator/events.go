@@ -7,18 +7,18 @@ import (
 )
 
 // Kill stops the process of a member. Its addresses refuse connections.
-func (c *Cluster) Kill(id joiner.ID) { c.become(id, Dead) }
+func (c *Cluster) Kill(id joiner.ID) { c.setState(id, Dead) }
 
 // Freeze suspends the process of a member.
-func (c *Cluster) Freeze(id joiner.ID) { c.become(id, Frozen) }
+func (c *Cluster) Freeze(id joiner.ID) { c.setState(id, Frozen) }
 
 // CutOff disconnects a member from the network.
-func (c *Cluster) CutOff(id joiner.ID) { c.become(id, CutOff) }
+func (c *Cluster) CutOff(id joiner.ID) { c.setState(id, CutOff) }
 
 // Part partitions a member from the other members. Hosts still reach it.
-func (c *Cluster) Part(id joiner.ID) { c.become(id, Parted) }
+func (c *Cluster) Part(id joiner.ID) { c.setState(id, Parted) }
 
-func (c *Cluster) become(id joiner.ID, s State) {
+func (c *Cluster) setState(id joiner.ID, s State) {
 	m := c.Member(id)
 	if m == nil || m.State == Unstarted || m.State == s || m.State == Dead {
 		return
@@ -37,7 +37,7 @@ func (c *Cluster) Thaw(id joiner.ID) {
 	if leader == nil {
 		leader = m
 	}
-	if !c.active(leader, m) {
+	if !c.isActive(leader, m) {
 		m.Up = 0
 	}
 	m.State, m.Since = Healthy, 0
@@ -48,14 +48,14 @@ func (m *Member) frozenOrPartitioned() bool {
 	return m.State == Frozen || m.State == CutOff || m.State == Parted
 }
 
-// stopped reports whether the member has no process.
-func (m *Member) stopped() bool { return m.State == Unstarted || m.State == Dead }
+// isStopped reports whether the member has no process.
+func (m *Member) isStopped() bool { return m.State == Unstarted || m.State == Dead }
 
 // Start starts the process of a member that has its data. A member that never ran joins
 // successfully. Join simulates how that can fail.
 func (c *Cluster) Start(id joiner.ID) {
 	m := c.Member(id)
-	if m == nil || !m.stopped() {
+	if m == nil || !m.isStopped() {
 		return
 	}
 	if m.Log == NoLog {

@@ -322,7 +322,7 @@ func feasible(v Version, states []string) bool {
 		count[s]++
 	}
 	learners := count["learner"] + count["deadlearner"]
-	return count["hidden"]+count["mute"] <= 1 && count["inflight"] <= 1 && learners <= 1 && (learners == 0 || v.learners()) && learners < len(states)
+	return count["hidden"]+count["mute"] <= 1 && count["inflight"] <= 1 && learners <= 1 && (learners == 0 || v.hasLearners()) && learners < len(states)
 }
 
 // multisets calls f with every combination of states for n members.

@@ -32,15 +32,15 @@ func (s hostView) setHealth(cluster joiner.ID, m *joiner.Member) {
 	h := &m.Health
 	for _, a := range s.answers {
 		switch {
-		case a.locked && slices.Contains(m.ClientURLs, a.URL):
+		case a.deniesAccess && slices.Contains(m.ClientURLs, a.URL):
 			h.Unclear = "auth required"
-		case a.locked || !s.isFrom(a, cluster, *m):
+		case a.deniesAccess || !s.isFrom(a, cluster, *m):
 		default:
 			if h.Reached == "" {
 				h.Reached = a.URL
 			}
-			h.QuorumConfirmed = h.QuorumConfirmed || a.proven || s.confirmsQuorum(a, m)
-			m.Version, m.AddsWhileDown, m.Details.Version = a.version, a.adds, a.full
+			h.QuorumConfirmed = h.QuorumConfirmed || a.claimsQuorum || s.confirmsQuorum(a, m)
+			m.Version, m.AddsWhileDown, m.Details.Version = a.version, a.addsWhileDown, a.release
 		}
 	}
 	if h.Reached == "" {
@@ -55,7 +55,7 @@ func (s hostView) confirmsQuorum(a answer, m *joiner.Member) bool {
 	if !a.peer || !m.Started() {
 		return false
 	}
-	if a.lies {
+	if a.isFromLiar {
 		return true
 	}
 	real := s.Member(m.ID)

@@ -41,13 +41,13 @@ func (c *Cluster) NewHost(n int, policy joiner.Policy) *Host {
 	return &Host{Policy: policy, Disk: joiner.Disk{State: joiner.DiskFresh}, Version: c.Version.minor()}
 }
 
-// names reports whether the operator has configured this client URL.
-func (h *Host) names(url string) bool {
-	return slices.Contains(h.Named, url) || h.namesAll()
+// isConfigured reports whether the operator has configured this client URL.
+func (h *Host) isConfigured(url string) bool {
+	return slices.Contains(h.Named, url) || h.areAllConfigured()
 }
 
-// namesAll reports whether the client URLs of all members count as configured. See Named.
-func (h *Host) namesAll() bool { return h.Named == nil && h.Discovery.Kind == "" }
+// areAllConfigured reports whether the client URLs of all members count as configured. See Named.
+func (h *Host) areAllConfigured() bool { return h.Named == nil && h.Discovery.Kind == "" }
 
 // Clone returns an independent copy.
 func (h *Host) Clone() *Host {

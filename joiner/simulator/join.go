@@ -11,13 +11,13 @@ func (c *Cluster) Join(h *Host, config joiner.EtcdConfig) error {
 	}
 	m := c.At(h.Policy.PeerURLs)
 	switch {
-	case !c.answersOthers(h):
+	case !c.otherMemberAnswers(h):
 		return ErrUnreachable
-	case m == nil || !c.isList(config.InitialCluster):
+	case m == nil || !c.equalsMemberList(config.InitialCluster):
 		return ErrWrongList
 	case m.Log != NoLog:
 		return ErrLostLog
-	case c.Version.joinHangs() && c.hangs():
+	case c.Version.joinHangs() && c.hasHangingMember():
 		return ErrHangs
 	}
 	m.Name = config.Name
@@ -35,8 +35,8 @@ func (c *Cluster) resume(h *Host) error {
 	return nil
 }
 
-// answersOthers reports whether a member with other URLs answers the new host.
-func (c *Cluster) answersOthers(h *Host) bool {
+// otherMemberAnswers reports whether a member with other URLs answers the new host.
+func (c *Cluster) otherMemberAnswers(h *Host) bool {
 	for i := range c.Members {
 		if m := &c.Members[i]; h.reaches(m) && !sameURLs(m.PeerURLs, h.Policy.PeerURLs) {
 			return true
@@ -45,9 +45,9 @@ func (c *Cluster) answersOthers(h *Host) bool {
 	return false
 }
 
-// isList reports whether an initial cluster equals the member list. The names may
+// equalsMemberList reports whether an initial cluster equals the member list. The names may
 // differ, but two entries with one name count as one.
-func (c *Cluster) isList(peers []joiner.Peer) bool {
+func (c *Cluster) equalsMemberList(peers []joiner.Peer) bool {
 	names := map[string]bool{}
 	for _, p := range peers {
 		names[p.Name] = true
@@ -58,7 +58,7 @@ func (c *Cluster) isList(peers []joiner.Peer) bool {
 	return len(names) == len(c.Members) && len(peers) == len(c.Members)
 }
 
-func (c *Cluster) hangs() bool {
+func (c *Cluster) hasHangingMember() bool {
 	for i := range c.Members {
 		if s := c.Members[i].State; s == Frozen || s == CutOff {
 			return true

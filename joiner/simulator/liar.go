@@ -65,15 +65,15 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 	said := l.testimony(c)
 	said.Members = l.list(c, h)
 	for _, m := range l.identities(c) {
-		a := answer{Testimony: said, lies: true, locked: l.Locked, proven: l.Leader != LeadsNone, version: c.Version.minor(), adds: true, full: c.Version.String()}
+		a := answer{Testimony: said, isFromLiar: true, deniesAccess: l.Locked, claimsQuorum: l.Leader != LeadsNone, version: c.Version.minor(), addsWhileDown: true, release: c.Version.String()}
 		if l.Version.Known() {
-			a.version, a.full = l.Version, l.Version.String()+".0"
+			a.version, a.release = l.Version, l.Version.String()+".0"
 		}
-		a.URL, a.Member, a.Named, a.IP = m.ClientURLs[0], m.ID, h.names(m.ClientURLs[0]), resolvedIP(l.Host, m.PeerURLs[0])
+		a.URL, a.Member, a.Named, a.IP = m.ClientURLs[0], m.ID, h.isConfigured(m.ClientURLs[0]), resolvedIP(l.Host, m.PeerURLs[0])
 		if !l.PeerOnly {
 			list = append(list, a)
 		}
-		a.URL, a.peer, a.proven = m.PeerURLs[0], true, false
+		a.URL, a.peer, a.claimsQuorum = m.PeerURLs[0], true, false
 		list = append(list, a)
 	}
 	return list
@@ -83,11 +83,11 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 // cluster, and pass it to the liar as c.
 func (l *Liar) Testimonies(c *Cluster, h *Host) (said []joiner.Testimony) {
 	for _, a := range l.answers(c, h) {
-		a.Alone = !a.proven
+		a.Alone = !a.claimsQuorum
 		if a.peer {
 			a.Peer, a.Member, a.Leader, a.Term = true, 0, 0, 0
 		}
-		if !a.locked {
+		if !a.deniesAccess {
 			said = append(said, a.Testimony)
 		}
 	}

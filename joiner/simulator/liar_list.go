@@ -10,7 +10,7 @@ import (
 // These are IDs of members that do not exist.
 const (
 	newcomerID = StrangeID + 100 + iota
-	youID
+	observerID
 	firstStranger
 	secondStranger
 )
@@ -76,7 +76,7 @@ func (l *Liar) withRequestedChanges(list []joiner.Member) []joiner.Member {
 
 // falsified returns a list with false entries for the observing host or for the other members.
 func (l *Liar) falsified(list []joiner.Member, c *Cluster, h *Host) []joiner.Member {
-	you := cmp.Or(c.memberOf(h), youID)
+	you := cmp.Or(c.memberOf(h), observerID)
 	switch l.List {
 	case ListWithoutYou:
 		return slices.DeleteFunc(list, func(m joiner.Member) bool { return m.ID != l.As && m.ID == you })

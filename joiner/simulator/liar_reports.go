@@ -12,7 +12,7 @@ func (l *Liar) progress(s hostView, b joiner.Belief) progress {
 		return progress{unknown: "the leader does not tell"}
 	}
 	victim := s.victim(b)
-	return progress{of: func(m *joiner.Member) {
+	return progress{fillIn: func(m *joiner.Member) {
 		singledOut := l.Progress == ProgressButOne && m.ID == victim
 		stalled := l.Progress == ProgressOfNone || singledOut
 		if m.ID == l.As || !stalled {
@@ -85,7 +85,7 @@ func (l *Liar) forgedLock(c *Cluster, h *Host) *joiner.Intent {
 func (s hostView) recoveries() (list []joiner.Recovery) {
 	for _, a := range s.answers {
 		lists := func(m joiner.Member) bool { return m.ID == s.h.Disk.MemberID }
-		if !a.lies || !s.Liar.Marked || a.peer || a.locked || a.Cluster != s.h.Disk.ClusterID || slices.ContainsFunc(a.Members, lists) {
+		if !a.isFromLiar || !s.Liar.Marked || a.peer || a.deniesAccess || a.Cluster != s.h.Disk.ClusterID || slices.ContainsFunc(a.Members, lists) {
 			continue
 		}
 		r := joiner.Recovery{From: joiner.Witness{URL: a.URL, Member: a.Member, Named: a.Named, IP: a.IP}, Recovered: joiner.Recovered{Plan: "forged", Member: a.Member}}

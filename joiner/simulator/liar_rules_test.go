@@ -64,7 +64,7 @@ func (r ruling) restsOnMembers() bool {
 		return i >= 0 && r.w.c.same(r.o.Clusters[i])
 	case joiner.StepEmit:
 		list := r.plan.Config.InitialCluster
-		return list == nil || r.w.c.isList(list)
+		return list == nil || r.w.c.equalsMemberList(list)
 	}
 	return true
 }
@@ -121,7 +121,7 @@ func (r ruling) showsAlive() bool {
 	return c.At([]string{URL(r.liar.Host)}) != nil || c.Member(r.liar.As) != nil && r.namesLiar()
 }
 
-func (r ruling) namesLiar() bool { return r.host().names(clientURL(URL(r.liar.Host))) }
+func (r ruling) namesLiar() bool { return r.host().isConfigured(clientURL(URL(r.liar.Host))) }
 
 // mayDiffer reports whether the plan changes nothing and has a valid reason. Either two
 // clusters answer at addresses that the operator gave, or nothing shows that the
@@ -159,7 +159,7 @@ func (r ruling) source(url string, id joiner.ID) int {
 	switch h := r.host(); {
 	case slices.ContainsFunc(r.o.Disk.Members, func(m joiner.Member) bool { return m.ID == id && slices.Contains(m.ClientURLs, url) }):
 		return 3
-	case h.names(url):
+	case h.isConfigured(url):
 		return 2
 	case slices.ContainsFunc(h.Discovery.Entries, isFounder):
 		return 1

@@ -1,7 +1,7 @@
 package simulator
 
-// active reports whether the member `at` considers m connected (rafthttp, ActiveSince).
-func (c *Cluster) active(at, m *Member) bool {
+// isActive reports whether the member `at` considers m connected (rafthttp, ActiveSince).
+func (c *Cluster) isActive(at, m *Member) bool {
 	switch m.State {
 	case Healthy:
 		return true
@@ -24,18 +24,18 @@ func (c *Cluster) partitionUnnoticed(at, m *Member) bool {
 }
 
 // Active reports whether the member `at` considers m connected.
-func (c *Cluster) Active(at, m *Member) bool { return c.active(at, m) }
+func (c *Cluster) Active(at, m *Member) bool { return c.isActive(at, m) }
 
-// connected counts the voters to which the member `at` has been connected for long enough, including that member itself
-// (util.go, numConnectedSince).
-func (c *Cluster) connected(at *Member) int {
+// countConnected counts the voters to which the member `at` has been connected for long enough, including that member
+// itself (util.go, numConnectedSince).
+func (c *Cluster) countConnected(at *Member) int {
 	n := 0
 	for i := range c.Members {
 		switch m := &c.Members[i]; {
 		case m.Learner:
 		case m.ID == at.ID:
 			n++
-		case c.active(at, m) && at.Up >= HealthInterval && m.Up >= HealthInterval:
+		case c.isActive(at, m) && at.Up >= HealthInterval && m.Up >= HealthInterval:
 			n++
 		}
 	}

@@ -13,7 +13,7 @@ func (c *Cluster) Intent() *joiner.Intent { return c.intent }
 
 // Claim takes the membership lock if it is free, or replaces the lock that has the same revision.
 func (c *Cluster) Claim(i joiner.Intent) error {
-	if err := c.commits(); err != nil {
+	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
 	if i.Revision != c.intentRevision() {
@@ -32,7 +32,7 @@ func (c *Cluster) Claim(i joiner.Intent) error {
 
 // Forget deletes the join record, unless it has changed.
 func (c *Cluster) Forget(i joiner.Intent) error {
-	if err := c.commits(); err != nil {
+	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
 	if c.joinRecord != nil && c.joinRecord.Revision == i.Revision {
@@ -50,7 +50,7 @@ func (c *Cluster) intentRevision() int64 {
 
 // Renew resets the TTL of the membership lock that has this lease.
 func (c *Cluster) Renew(i joiner.Intent) error {
-	if err := c.commits(); err != nil {
+	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
 	if c.intent == nil || c.intent.Lease != i.Lease {
@@ -64,7 +64,7 @@ func (c *Cluster) Renew(i joiner.Intent) error {
 
 // Release deletes the membership lock that has this revision. It is not an error if there is none.
 func (c *Cluster) Release(i joiner.Intent) error {
-	if err := c.commits(); err != nil {
+	if err := c.checkCanCommit(); err != nil {
 		return err
 	}
 	if c.intent != nil && c.intent.Revision == i.Revision {

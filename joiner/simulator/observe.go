@@ -33,7 +33,7 @@ func (c *Cluster) observation(h *Host) joiner.Observation {
 
 func (c *Cluster) observed(h *Host, word joiner.Word) joiner.Cluster {
 	seen := joiner.Cluster{
-		ID: c.ID, Named: c.named(h), NamedAt: c.namedAt(h), From: c.reporter(word).URL, API: c.api(), Version: c.Version.minor(), Word: word,
+		ID: c.ID, Named: c.isNamed(h), NamedAt: c.countNamedAddresses(h), From: c.reporter(word).URL, API: c.api(), Version: c.Version.minor(), Word: word,
 		Leader: c.Leader, Term: c.Term, ProgressUnknown: c.whyNoProgress(h), Intent: c.intent, PendingJoin: c.joinRecord, NoIntent: c.NoIntent,
 	}
 	seen.Members = c.observedMembers(h, seen.ProgressUnknown)
@@ -56,19 +56,19 @@ func (c *Cluster) views(h *Host, believed []joiner.Cluster) (list []joiner.View)
 		}
 		voterWithoutQuorum := !m.Learner && !c.answersWithQuorum(h, m)
 		if len(believed) == 0 || voterWithoutQuorum {
-			list = append(list, joiner.View{From: m.ClientURLs[0], ClusterID: c.ID, Named: c.named(h), Members: c.observedMembers(h, "no quorum"), Claims: c.answersWithQuorum(h, m)})
+			list = append(list, joiner.View{From: m.ClientURLs[0], ClusterID: c.ID, Named: c.isNamed(h), Members: c.observedMembers(h, "no quorum"), Claims: c.answersWithQuorum(h, m)})
 		}
 	}
 	return list
 }
 
-// named reports whether an address that the operator has configured leads to the cluster.
-func (c *Cluster) named(h *Host) bool {
-	return h.namesAll() || c.namedAt(h) > 0
+// isNamed reports whether an address that the operator has configured leads to the cluster.
+func (c *Cluster) isNamed(h *Host) bool {
+	return h.areAllConfigured() || c.countNamedAddresses(h) > 0
 }
 
-// namedAt counts the configured addresses that lead to the cluster.
-func (c *Cluster) namedAt(h *Host) (n int) {
+// countNamedAddresses counts the configured addresses that lead to the cluster.
+func (c *Cluster) countNamedAddresses(h *Host) (n int) {
 	for _, u := range h.Named {
 		for i := range c.Members {
 			if m := &c.Members[i]; h.reaches(m) && m.ClientURLs[0] == u {
@@ -99,7 +99,7 @@ func (c *Cluster) observedMembers(h *Host, noProof string) []joiner.Member {
 }
 
 func (c *Cluster) observedMember(h *Host, m *Member) joiner.Member {
-	seen := m.listed()
+	seen := m.asListed()
 	switch {
 	case h.reaches(m):
 		seen.Health.Reached, seen.Health.QuorumConfirmed = m.ClientURLs[0], c.servesLinearizableRead(m)
@@ -129,7 +129,7 @@ func (c *Cluster) unreachableFor(h *Host, m *Member) joiner.Duration {
 
 // refuses reports whether the host's connections to the member are refused, because its process is not running.
 func refuses(h *Host, m *Member) bool {
-	if !m.stopped() {
+	if !m.isStopped() {
 		return false
 	}
 	for _, id := range h.Unreached {

@@ -10,7 +10,7 @@ import (
 // the leader. The second result is false if no step is possible.
 func (c *Cluster) RandomStep(rnd *rand.Rand) (s Step, found bool) {
 	for range 1000 {
-		if s := c.anyStep(rnd); c.sensible(s) {
+		if s := c.anyStep(rnd); c.isTestableStep(s) {
 			return s, true
 		}
 	}
@@ -18,7 +18,7 @@ func (c *Cluster) RandomStep(rnd *rand.Rand) (s Step, found bool) {
 }
 
 func (c *Cluster) anyStep(rnd *rand.Rand) Step {
-	id := 1 + rnd.IntN(int(c.last))
+	id := 1 + rnd.IntN(int(c.lastID))
 	switch rnd.IntN(8) {
 	case 0:
 		return Step{Verb: "add", What: "voter"}
@@ -39,27 +39,27 @@ func (c *Cluster) anyStep(rnd *rand.Rand) Step {
 	}
 }
 
-// sensible reports whether the step is possible, and leaves a running member. A start needs a quorum, because only then
-// does etcd publish its attributes.
-func (c *Cluster) sensible(s Step) bool {
+// isTestableStep reports whether the step is possible, and leaves a running member. A start needs a quorum, because
+// only then does etcd publish its attributes.
+func (c *Cluster) isTestableStep(s Step) bool {
 	if s.Changes() {
-		return !s.unknown(c.Version)
+		return !s.isUnsupportedBy(c.Version)
 	}
 	m := c.Member(joiner.ID(s.N))
-	if m == nil || !m.can(s.Verb) {
+	if m == nil || !m.isAffectedBy(s.Verb) {
 		return false
 	}
 	after := c.Clone()
 	_ = after.Play(s)
 	if s.Verb == "start" || s.Verb == "thaw" {
-		joinMayHang := m.State == Unstarted && c.hangs()
+		joinMayHang := m.State == Unstarted && c.hasHangingMember()
 		return after.HasQuorum() && !joinMayHang
 	}
 	return after.candidate() != 0
 }
 
-// can reports whether the event changes the member.
-func (m *Member) can(verb string) bool {
+// isAffectedBy reports whether the event changes the member.
+func (m *Member) isAffectedBy(verb string) bool {
 	switch verb {
 	case "kill":
 		return m.State == Healthy || m.State == Frozen
@@ -68,5 +68,5 @@ func (m *Member) can(verb string) bool {
 	case "thaw":
 		return m.State == Frozen
 	}
-	return m.stopped()
+	return m.isStopped()
 }

@@ -11,19 +11,19 @@ import (
 func (s hostView) cluster(b joiner.Belief) joiner.Cluster {
 	reporters, leads := s.reporters(b)
 	c := joiner.Cluster{
-		ID: b.Cluster, Named: s.isNamed(b.Cluster), NamedAt: s.namedOf(b.Cluster), From: reporters[0].URL, API: s.api(),
+		ID: b.Cluster, Named: s.isNamed(b.Cluster), NamedAt: s.countNamedOf(b.Cluster), From: reporters[0].URL, API: s.api(),
 		Version: s.clusterVersion(b), Word: b.Word, Leader: b.Leader, Term: b.Term,
 	}
 	p := s.progress(b, reporters, leads)
 	c.ProgressUnknown = p.unknown
-	s.keys(&c, reporters)
+	s.setKeys(&c, reporters)
 	c.Members = s.withHealth(b.Cluster, b.Members)
 	for i := range c.Members {
 		if p.unknown == "" {
-			p.of(&c.Members[i])
+			p.fillIn(&c.Members[i])
 		}
 	}
-	if !slices.ContainsFunc(reporters, func(a answer) bool { return !a.lies || !s.Liar.Alarm }) {
+	if !slices.ContainsFunc(reporters, func(a answer) bool { return !a.isFromLiar || !s.Liar.Alarm }) {
 		c.Alarms = []string{"CORRUPT"}
 	}
 	return c
@@ -35,8 +35,8 @@ func (s hostView) cluster(b joiner.Belief) joiner.Cluster {
 func (s hostView) reporters(b joiner.Belief) (reporters []answer, leads bool) {
 	word := s.witnesses(b)
 	for _, a := range word {
-		answersFirst := a.lies || reporters == nil
-		if a.leads(b) && answersFirst {
+		answersFirst := a.isFromLiar || reporters == nil
+		if a.isFromLeader(b) && answersFirst {
 			reporters = []answer{a}
 		}
 	}
@@ -46,8 +46,8 @@ func (s hostView) reporters(b joiner.Belief) (reporters []answer, leads bool) {
 	return word, false
 }
 
-// leads reports whether an answer comes from the leader at its address.
-func (a answer) leads(b joiner.Belief) bool {
+// isFromLeader reports whether an answer comes from the leader at its address.
+func (a answer) isFromLeader(b joiner.Belief) bool {
 	return slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return m.ID == b.Leader && m.ID == a.Member && isAt(m, a.URL) })
 }
 
@@ -68,7 +68,7 @@ func (s hostView) changeTargets(b joiner.Belief, avoid joiner.ID) []answer {
 // witnesses returns the answers of the witnesses.
 func (s hostView) witnesses(b joiner.Belief) (word []answer) {
 	for _, a := range s.answers {
-		if !a.peer && a.proven && a.Cluster == b.Cluster && isWitness(b.Word, a) {
+		if !a.peer && a.claimsQuorum && a.Cluster == b.Cluster && isWitness(b.Word, a) {
 			word = append(word, a)
 		}
 	}
@@ -80,13 +80,13 @@ func isWitness(word joiner.Word, a answer) bool {
 	return slices.ContainsFunc(word, func(w joiner.Witness) bool { return w.URL == a.URL && w.Member == a.Member })
 }
 
-// keys adds the membership lock, the join record, and whether the host is allowed to change them and the membership. All
-// reporters must agree.
-func (s hostView) keys(c *joiner.Cluster, reporters []answer) {
+// setKeys adds the membership lock, the join record, and whether the host is allowed to change them and the membership.
+// All reporters must agree.
+func (s hostView) setKeys(c *joiner.Cluster, reporters []answer) {
 	all := make([]keys, len(reporters))
 	for i, a := range reporters {
 		all[i] = keys{intent: s.intent, joinRecord: s.joinRecord, none: s.NoIntent}
-		if a.lies {
+		if a.isFromLiar {
 			all[i] = s.Liar.keys(s.Cluster, s.h)
 		}
 	}
@@ -105,14 +105,14 @@ func (s hostView) keys(c *joiner.Cluster, reporters []answer) {
 // progress is the replication progress that the leader reports, or why it is unknown.
 type progress struct {
 	unknown string
-	of      func(*joiner.Member)
+	fillIn  func(*joiner.Member)
 }
 
 // progress queries the leader of the trusted list. That leader must know all listed members.
 func (s hostView) progress(b joiner.Belief, reporters []answer, leads bool) progress {
 	leader := s.Member(b.Leader)
 	switch {
-	case leads && reporters[0].lies:
+	case leads && reporters[0].isFromLiar:
 		return s.Liar.progress(s, b)
 	case leader == nil, s.h.progressUnknown() == "" && !s.h.reaches(leader):
 		return progress{unknown: "the leader does not answer"}
@@ -121,7 +121,7 @@ func (s hostView) progress(b joiner.Belief, reporters []answer, leads bool) prog
 	case leader.ID != s.Leader || s.Term != b.Term || slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return s.Member(m.ID) == nil }):
 		return progress{unknown: "the leader reports other members"}
 	}
-	return progress{of: func(m *joiner.Member) { s.addProgress(&m.Health, s.h, s.Member(m.ID)) }}
+	return progress{fillIn: func(m *joiner.Member) { s.addProgress(&m.Health, s.h, s.Member(m.ID)) }}
 }
 
 // clusterVersion returns the cluster version that the leader reports. If the leader does not answer, all reported versions must be
@@ -131,7 +131,7 @@ func (s hostView) clusterVersion(b joiner.Belief) joiner.Version {
 	for _, m := range b.Members {
 		for _, a := range s.answers {
 			switch {
-			case a.locked || !s.isFrom(a, b.Cluster, m):
+			case a.deniesAccess || !s.isFrom(a, b.Cluster, m):
 			case m.ID == b.Leader && isAt(m, a.URL):
 				return a.version
 			default:

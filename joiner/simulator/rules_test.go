@@ -31,7 +31,7 @@ func TestBoundaries(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := []bool{v.Strict(), v.learners(), v.addsWhileDown(), v.noticesHangs(), v.joinHangs(), v.stepsDown()}
+		got := []bool{v.Strict(), v.hasLearners(), v.addsWhileDown(), v.noticesHangs(), v.joinHangs(), v.stepsDown()}
 		for i, want := range []bool{b.strict, b.learners, b.whileDown, b.notices, b.hangs, b.steps} {
 			if got[i] != want {
 				t.Errorf("etcd %s, rule %d: %v, want %v", b.version, i, got[i], want)

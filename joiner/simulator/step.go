@@ -148,7 +148,7 @@ func (c *Cluster) playAdd(via joiner.ID, s Step) (err error) {
 // urlOf returns the host number in the URL of member n, or an unused one for 0.
 func (c *Cluster) urlOf(n int) int {
 	if n == 0 {
-		return int(c.last) + 1
+		return int(c.lastID) + 1
 	}
 	return n
 }
@@ -170,7 +170,7 @@ func Found(version Version, s Step) *Cluster {
 func (r Row) Play(version Version) (before, after *Cluster, verdict string) {
 	c := Found(version, r.Situation[0])
 	for _, s := range r.Situation[1:] {
-		if s.unknown(version) {
+		if s.isUnsupportedBy(version) {
 			return c, c, "-"
 		}
 		_ = c.Play(s)
@@ -179,15 +179,15 @@ func (r Row) Play(version Version) (before, after *Cluster, verdict string) {
 	return before, c, c.Ask(r.Operation)
 }
 
-// unknown reports whether this etcd version lacks the requested change.
-func (s Step) unknown(version Version) bool {
+// isUnsupportedBy reports whether this etcd version lacks the requested change.
+func (s Step) isUnsupportedBy(version Version) bool {
 	needsLearners := s.What == "learner" || s.Verb == "promote"
-	return needsLearners && !version.learners()
+	return needsLearners && !version.hasLearners()
 }
 
 // Ask requests a membership change, and returns the short name of the result (see Verdict).
 func (c *Cluster) Ask(s Step) string {
-	if s.unknown(c.Version) {
+	if s.isUnsupportedBy(c.Version) {
 		return "-"
 	}
 	verdict := Verdict(c.play(s))

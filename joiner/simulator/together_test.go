@@ -147,7 +147,7 @@ func (a *actor) key(c *Cluster) string {
 		b = append(b, c.PlanKey(*a.pending)...)
 	}
 	if a.phase == starting {
-		b = appendTime(append(b, flag(c.isList(a.config.InitialCluster))), min(a.since, joiner.IntentTime/2))
+		b = appendTime(append(b, flag(c.equalsMemberList(a.config.InitialCluster))), min(a.since, joiner.IntentTime/2))
 	}
 	return string(b)
 }

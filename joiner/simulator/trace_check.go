@@ -27,21 +27,21 @@ func (t Trace) Check() error {
 		a.checkRefusal(c)
 	}
 	a.checkIntents()
-	return errors.Join(a.wrong...)
+	return errors.Join(a.violations...)
 }
 
 // audit is one run of Trace.Check. It holds the state of the members after each entry of the log. The first entry is
 // the bootstrap.
 type audit struct {
 	Trace
-	states []*Cluster
-	failed []error // why an entry changed nothing
-	began  []Span  // state i began at some time of began[i]. The last span marks the end of the trace
-	wrong  []error
+	states     []*Cluster
+	failed     []error // why an entry changed nothing
+	began      []Span  // state i began at some time of began[i]. The last span marks the end of the trace
+	violations []error
 }
 
 func (a *audit) reject(format string, args ...any) {
-	a.wrong = append(a.wrong, fmt.Errorf(format, args...))
+	a.violations = append(a.violations, fmt.Errorf(format, args...))
 }
 
 func (a *audit) replay() {
@@ -71,7 +71,7 @@ func (c *Cluster) commit(entry Change) error {
 	}
 	_, err := c.apply(entry.change())
 	if err != nil && entry.change().what == adds {
-		c.last++ // its number in the trace
+		c.lastID++ // its number in the trace
 	}
 	return err
 }
@@ -147,7 +147,7 @@ func (c *Cluster) shows(change Change) bool {
 // narrow narrows down when each state began, and rejects facts that cannot have been true at any possible time.
 func (a *audit) narrow() {
 	for i, entry := range a.Log[1:] {
-		if calls := a.askedFor(entry); len(calls) > 0 {
+		if calls := a.callsFor(entry); len(calls) > 0 {
 			a.notBefore(i+1, calls[0].From)
 		}
 	}
@@ -155,7 +155,7 @@ func (a *audit) narrow() {
 	for again := true; again; {
 		again = false
 		facts = slices.DeleteFunc(facts, func(f fact) bool {
-			when := a.during(f.Span, f.holds)
+			when := a.statesDuring(f.Span, f.holds)
 			if len(when) == 0 {
 				a.reject("%s: the log has no such state at that time", f.text)
 				return true
@@ -167,9 +167,9 @@ func (a *audit) narrow() {
 	}
 }
 
-// during returns the states that are possible at some time during a span, and for which the function holds returns
+// statesDuring returns the states that are possible at some time during a span, and for which the function holds returns
 // true.
-func (a *audit) during(s Span, holds func(*Cluster) bool) (possible []int) {
+func (a *audit) statesDuring(s Span, holds func(*Cluster) bool) (possible []int) {
 	for i, c := range a.states {
 		if a.began[i].From <= s.To && a.began[i+1].To >= s.From && holds(c) {
 			possible = append(possible, i)
@@ -194,8 +194,8 @@ func (a *audit) notAfter(i int, t time.Duration) (news bool) {
 	return news
 }
 
-// askedFor returns the calls that may have caused an entry, the earliest first.
-func (a *audit) askedFor(entry Change) (calls []Call) {
+// callsFor returns the calls that may have caused an entry, the earliest first.
+func (a *audit) callsFor(entry Change) (calls []Call) {
 	for _, c := range a.Calls {
 		if c.Change == entry && c.Answer != "unasked" {
 			calls = append(calls, c)

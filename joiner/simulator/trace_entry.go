@@ -13,7 +13,7 @@ func (a *audit) checkEntry(i int) {
 	if entry.Verb == "publish" {
 		return
 	}
-	for _, c := range a.askedFor(entry) {
+	for _, c := range a.callsFor(entry) {
 		if why = a.whyNot(i, c); why == "" {
 			return
 		}
@@ -32,7 +32,7 @@ func (a *audit) whyNot(i int, c Call) string {
 	if c.Answer != "unknown" && c.Answer != "ok" && c.Answer != want {
 		return "etcd refused it: " + c.Answer
 	}
-	when := a.during(s, func(*Cluster) bool { return true })
+	when := a.statesDuring(s, func(*Cluster) bool { return true })
 	when = slices.DeleteFunc(when, func(k int) bool { return k >= i })
 	for _, must := range []struct {
 		holds func(*Cluster) bool
@@ -40,7 +40,7 @@ func (a *audit) whyNot(i int, c Call) string {
 	}{
 		{func(now *Cluster) bool { return now.hasExactly(c.Seen) }, "the members were not those that the host had seen"},
 		{func(now *Cluster) bool { return c.Verb != "remove" || !a.wasUp(now, c) }, "the member was up"},
-		{func(now *Cluster) bool { return a.answers(now, c, s, want) }, "etcd refuses it in every state that was possible"},
+		{func(now *Cluster) bool { return a.canAnswer(now, c, s, want) }, "etcd refuses it in every state that was possible"},
 	} {
 		if when = slices.DeleteFunc(when, func(k int) bool { return !must.holds(a.states[k]) }); len(when) == 0 {
 			return must.why
@@ -59,7 +59,7 @@ func (a *audit) checkRefusal(c Call) {
 	case "ok", "unknown", "unasked", "timeout": // a timeout may be caused by the network
 		return
 	}
-	if len(a.during(c.Span, func(now *Cluster) bool { return a.answers(now, c, c.Span, c.Answer) })) == 0 {
+	if len(a.statesDuring(c.Span, func(now *Cluster) bool { return a.canAnswer(now, c, c.Span, c.Answer) })) == 0 {
 		a.reject("%s: etcd %s does not answer %q in any state that was possible", c.name(), a.Version, c.Answer)
 	}
 }
@@ -69,7 +69,7 @@ func (a *audit) checkRefusal(c Call) {
 func (a *audit) checkIntents() {
 	var last int64
 	for i, entry := range a.Log {
-		calls := slices.DeleteFunc(a.askedFor(entry), func(c Call) bool { return a.whyNot(i, c) != "" })
+		calls := slices.DeleteFunc(a.callsFor(entry), func(c Call) bool { return a.whyNot(i, c) != "" })
 		if len(calls) == 0 || slices.ContainsFunc(calls, func(c Call) bool { return c.Intent == 0 }) {
 			continue
 		}

@@ -11,8 +11,8 @@ import (
 // etcd's answers depend on the connections between its members, which a trace does not record. A connection is therefore
 // assumed to be in any state that the states of its two processes allow.
 const (
-	noticed = 2 * time.Second    // how long until the connections of an exited process are closed
-	aged    = 2 * HealthInterval // how long until etcd counts the connections of a new process
+	closeDelay   = 2 * time.Second    // how long until the connections of an exited process are closed
+	connectDelay = 2 * HealthInterval // how long until etcd counts the connections of a new process
 )
 
 // link is the state of the connection between two members.
@@ -26,23 +26,23 @@ const (
 
 var allLinks = []link{old, young, none}
 
-// answers reports whether etcd can give the wanted answer to a call, in any of the states that the connections may have
-// during a span.
-func (a *audit) answers(now *Cluster, c Call, s Span, want string) bool {
+// canAnswer reports whether etcd can give the wanted answer to a call, in any of the states that the connections may
+// have during a span.
+func (a *audit) canAnswer(now *Cluster, c Call, s Span, want string) bool {
 	return slices.ContainsFunc(now.Members, func(at Member) bool {
-		return !at.Learner && a.server(at.host(), s).State != "down" && a.answersAt(now.Clone(), at, 0, c, s, want)
+		return !at.Learner && a.server(at.host(), s).State != "down" && a.canAnswerAt(now.Clone(), at, 0, c, s, want)
 	})
 }
 
-// answersAt tries all states of the connections from the member `at` to member i and to the members after it.
-func (a *audit) answersAt(now *Cluster, at Member, i int, c Call, s Span, want string) bool {
+// canAnswerAt tries all states of the connections from the member `at` to member i and to the members after it.
+func (a *audit) canAnswerAt(now *Cluster, at Member, i int, c Call, s Span, want string) bool {
 	if i == len(now.Members) {
 		now.Leader = at.ID
 		return Verdict(now.Clone().request(at.ID, c)) == want
 	}
 	m := &now.Members[i]
 	m.Log = CaughtUp
-	if want == "notready" || !a.ran(m.host(), s.To) {
+	if want == "notready" || !a.mayHaveRun(m.host(), s.To) {
 		m.Log = Behind
 	}
 	links := []link{old}
@@ -54,7 +54,7 @@ func (a *audit) answersAt(now *Cluster, at Member, i int, c Call, s Span, want s
 			return false // etcd counts it as none
 		}
 		now.Members[i].connect(l)
-		return a.answersAt(now, at, i+1, c, s, want)
+		return a.canAnswerAt(now, at, i+1, c, s, want)
 	})
 }
 
@@ -93,8 +93,8 @@ func (m *Member) host() (n int) {
 func (a *audit) links(at, to int, s Span) []link {
 	here, there := a.server(at, s), a.server(to, s)
 	switch {
-	case here.State == "up" && there.State == "down" && there.From+noticed <= s.From &&
-		!a.unsure(at, Span{there.From - noticed, s.To}) && !a.unsure(to, Span{there.From - noticed, s.To}):
+	case here.State == "up" && there.State == "down" && there.From+closeDelay <= s.From &&
+		!a.hadFault(at, Span{there.From - closeDelay, s.To}) && !a.hadFault(to, Span{there.From - closeDelay, s.To}):
 		return []link{none}
 	case here.State != "up" || there.State != "up":
 		return allLinks
@@ -115,18 +115,18 @@ func (a *audit) server(host int, s Span) Server {
 	return a.Servers[i]
 }
 
-// last returns the state that the same host had before the given state.
-func (a *audit) last(now Server) (last Server) {
+// previousState returns the state that the same host had before the given state.
+func (a *audit) previousState(now Server) (previousState Server) {
 	for _, o := range a.Servers {
-		if o.Host == now.Host && o.To <= now.From && o.To >= last.To && o != now {
-			last = o
+		if o.Host == now.Host && o.To <= now.From && o.To >= previousState.To && o != now {
+			previousState = o
 		}
 	}
-	return last
+	return previousState
 }
 
 func (a *audit) isNew(now Server, s Span) bool {
-	last := a.last(now)
+	last := a.previousState(now)
 	return last.State == "down" && last.To+HealthInterval > s.To
 }
 
@@ -134,16 +134,16 @@ func (a *audit) isNew(now Server, s Span) bool {
 // healthy peer lost for as long as it runs (the defect peer-stays-lost).
 func (a *audit) isOld(here, there Server, s Span) bool {
 	life := Span{here.From, s.To}
-	return max(here.From, there.From)+aged <= s.From && a.last(here).State != "unsure" && !a.unsure(there.Host, life)
+	return max(here.From, there.From)+connectDelay <= s.From && a.previousState(here).State != "unsure" && !a.hadFault(there.Host, life)
 }
 
-// unsure reports whether a host had a fault at some time during a span.
-func (a *audit) unsure(host int, s Span) bool {
+// hadFault reports whether a host had a fault at some time during a span.
+func (a *audit) hadFault(host int, s Span) bool {
 	return slices.ContainsFunc(a.Servers, func(o Server) bool { return o.Host == host && o.State == "unsure" && o.To >= s.From && o.From <= s.To })
 }
 
-// ran reports whether the etcd of a host may have run before some time.
-func (a *audit) ran(host int, before time.Duration) bool {
+// mayHaveRun reports whether the etcd of a host may have run before some time.
+func (a *audit) mayHaveRun(host int, before time.Duration) bool {
 	return slices.ContainsFunc(a.Servers, func(o Server) bool { return o.Host == host && o.State != "down" && o.From <= before })
 }
 

@@ -38,8 +38,8 @@ func (v Version) minor() joiner.Version {
 // (etcdmain/config.go of each version).
 func (v Version) Strict() bool { return v.atLeast(3, 1, 0) }
 
-// learners reports whether etcd has learners. Older versions add a voter instead.
-func (v Version) learners() bool { return v.atLeast(3, 4, 0) }
+// hasLearners reports whether etcd has learners. Older versions add a voter instead.
+func (v Version) hasLearners() bool { return v.atLeast(3, 4, 0) }
 
 // countsLinks reports whether the strict check counts connections. 2.3 and 3.0 only count the members that have a name
 // (etcdserver/server.go, AddMember).

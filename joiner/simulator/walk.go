@@ -18,12 +18,12 @@ type Move struct {
 // way. Each row is covered once at most. Rows that do not apply to this version are
 // skipped.
 func Walks(version Version, rows []Row, wanted func(Row) bool) (walks []Walk) {
-	w := walker{version: version, at: map[string][]Row{}}
+	w := walker{version: version, uncovered: map[string][]Row{}}
 	for _, r := range rows {
 		if r.Verdicts[version] == "-" {
 			continue
 		}
-		w.at[Steps(r.Situation)] = append(w.at[Steps(r.Situation)], r)
+		w.uncovered[Steps(r.Situation)] = append(w.uncovered[Steps(r.Situation)], r)
 		if wanted(r) {
 			w.targets = append(w.targets, r.target(version))
 		}
@@ -31,7 +31,7 @@ func Walks(version Version, rows []Row, wanted func(Row) bool) (walks []Walk) {
 	// Start with the longest, because they cover shorter ones.
 	slices.SortStableFunc(w.targets, func(a, b []Step) int { return len(b) - len(a) })
 	for _, target := range w.targets {
-		if walk, news := w.to(target); news {
+		if walk, news := w.walkTo(target); news {
 			walks = append(walks, walk)
 		}
 	}
@@ -41,36 +41,36 @@ func Walks(version Version, rows []Row, wanted func(Row) bool) (walks []Walk) {
 // target returns the situation to reach for a row. If etcd accepts the operation, that
 // is the situation after it.
 func (r Row) target(version Version) []Step {
-	if !r.admitted(version) {
+	if !r.isAcceptedBy(version) {
 		return r.Situation
 	}
 	return append(slices.Clone(r.Situation), r.Operation)
 }
 
-func (r Row) admitted(version Version) bool {
+func (r Row) isAcceptedBy(version Version) bool {
 	return r.Verdicts[version] == "ok" || r.Verdicts[version] == "ok lost"
 }
 
 type walker struct {
-	version Version
-	at      map[string][]Row // rows not covered yet, by their situation
-	targets [][]Step
+	version   Version
+	uncovered map[string][]Row // rows not covered yet, by their situation
+	targets   [][]Step
 }
 
-// to returns a walk to a situation that covers all rows on the way. The second result is false if the walk covers no
+// walkTo returns a walk to a situation that covers all rows on the way. The second result is false if the walk covers no
 // new row.
-func (w *walker) to(target []Step) (walk Walk, news bool) {
+func (w *walker) walkTo(target []Step) (walk Walk, news bool) {
 	for i, s := range target {
 		move := Move{Step: s}
 		if s.Changes() {
-			move = w.admittedAt(target[:i], s)
+			move = w.takeAcceptedRow(target[:i], s)
 		}
 		walk = append(walk, move)
 		if !s.Just {
-			walk = append(walk, w.refusedAt(justLast(target[:i+1]), false)...)
+			walk = append(walk, w.takeRejectedRows(withoutFinalWait(target[:i+1]), false)...)
 			walk = append(walk, Move{Step: rest})
 		}
-		walk = append(walk, w.refusedAt(target[:i+1], i == len(target)-1)...)
+		walk = append(walk, w.takeRejectedRows(target[:i+1], i == len(target)-1)...)
 	}
 	return walk, slices.ContainsFunc(walk, func(m Move) bool { return m.Line != 0 })
 }
@@ -81,20 +81,20 @@ var rest = Step{Verb: "rest"}
 // Rests reports whether the move waits until the cluster has settled.
 func (m Move) Rests() bool { return m.Step == rest }
 
-// justLast returns the situation directly after its last step.
-func justLast(steps []Step) []Step {
+// withoutFinalWait returns the situation directly after its last step.
+func withoutFinalWait(steps []Step) []Step {
 	steps = slices.Clone(steps)
 	steps[len(steps)-1].Just = true
 	return steps
 }
 
-// refusedAt consumes the rows of a situation that leave it unchanged. A change that times out may still be applied later,
-// so it is only used at the end of a walk.
-func (w *walker) refusedAt(situation []Step, end bool) (walk Walk) {
+// takeRejectedRows consumes the rows of a situation that leave it unchanged. A change that times out may still be
+// applied later, so it is only used at the end of a walk.
+func (w *walker) takeRejectedRows(situation []Step, end bool) (walk Walk) {
 	key := Steps(situation)
-	w.at[key] = slices.DeleteFunc(w.at[key], func(r Row) bool {
+	w.uncovered[key] = slices.DeleteFunc(w.uncovered[key], func(r Row) bool {
 		safeHere := end || r.Verdicts[w.version] != "timeout"
-		take := !r.admitted(w.version) && safeHere
+		take := !r.isAcceptedBy(w.version) && safeHere
 		if take {
 			walk = append(walk, Move{Step: r.Operation, Verdict: r.Verdicts[w.version], Line: r.Line})
 		}
@@ -103,12 +103,12 @@ func (w *walker) refusedAt(situation []Step, end bool) (walk Walk) {
 	return walk
 }
 
-// admittedAt consumes the row of an accepted change. An earlier walk may have covered it already.
-func (w *walker) admittedAt(situation []Step, s Step) Move {
+// takeAcceptedRow consumes the row of an accepted change. An earlier walk may have covered it already.
+func (w *walker) takeAcceptedRow(situation []Step, s Step) Move {
 	move := Move{Step: s}
 	_, _, move.Verdict = Row{Situation: situation, Operation: s}.Play(w.version)
 	key := Steps(situation)
-	w.at[key] = slices.DeleteFunc(w.at[key], func(r Row) bool {
+	w.uncovered[key] = slices.DeleteFunc(w.uncovered[key], func(r Row) bool {
 		if r.Operation != s {
 			return false
 		}

@@ -21,18 +21,18 @@ func (c *Cluster) witnesses(h *Host) joiner.Word {
 	var word joiner.Word
 	for i := range c.Members {
 		if m := &c.Members[i]; m.votes() && h.reaches(m) {
-			word = append(word, joiner.Witness{URL: m.ClientURLs[0], Member: m.ID, Named: h.names(m.ClientURLs[0])})
+			word = append(word, joiner.Witness{URL: m.ClientURLs[0], Member: m.ID, Named: h.isConfigured(m.ClientURLs[0])})
 		}
 	}
-	if len(word) == 0 || len(word) < quorum(c.published()) {
+	if len(word) == 0 || len(word) < quorum(c.countPublished()) {
 		return nil
 	}
 	slices.SortFunc(word, func(a, b joiner.Witness) int { return cmp.Compare(a.URL, b.URL) })
 	return word
 }
 
-// published counts the voters that are listed with their client URLs.
-func (c *Cluster) published() int {
+// countPublished counts the voters that are listed with their client URLs.
+func (c *Cluster) countPublished() int {
 	n := 0
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Published && !m.Learner {
@@ -52,7 +52,7 @@ func (c *Cluster) reporter(word joiner.Word) joiner.Witness {
 // quorumMember returns the member to which a host sends a change. It prefers the leader, then another voter that answers
 // with a quorum, and last the member to avoid.
 func (c *Cluster) quorumMember(h *Host, avoid joiner.ID) *Member {
-	if m := c.chosen(h); m != nil {
+	if m := c.deprecatedTarget(h); m != nil {
 		return m
 	}
 	if m := c.Member(c.Leader); m != nil && c.answersWithQuorum(h, m) && m.ID != avoid {
