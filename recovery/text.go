@@ -185,7 +185,7 @@ func (p Plan) newlyCommitted() []string {
 	}
 	n := p.Chosen.LastIndex - min(known, p.Chosen.LastIndex)
 	if n == 0 {
-		return []string{"Nothing that was not acknowledged before."}
+		return []string{"No unacknowledged writes."}
 	}
 	last := fmt.Sprintf("%d entries", n)
 	if n == 1 {
@@ -198,7 +198,7 @@ func (p Plan) exclusionText() []string {
 	if len(p.Barred) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s. A host with their old data is refused as soon as it reaches the recovered cluster.", names(p.Barred))}
+	return []string{fmt.Sprintf("%s. A host with the old data of an excluded member refuses to start etcd once it can reach the recovered cluster.", names(p.Barred))}
 }
 
 func (p Plan) notes() []string {
