@@ -285,7 +285,7 @@ func describes(page, flag string) bool {
 func TestHelpPages(t *testing.T) {
 	root := new(app).root()
 	checkHelp(t, root.Name, root)
-	for _, c := range help.Documented(root) {
+	for _, c := range help.DocumentedCommands(root) {
 		checkHelp(t, c.Name, c)
 		for _, sub := range c.Commands {
 			checkHelp(t, c.Name+" "+sub.Name, sub)

@@ -130,15 +130,15 @@ func (cmd *applyCmd) decide(ctx context.Context) (none joiner.Plan, err error) {
 	if err := t.UseFile(cmd.common.etcdFile); err != nil {
 		return none, err
 	}
-	t.Gates, t.HostRoot = cmd.isGate(), cmd.hostRoot
+	t.IsExecCondition, t.HostRoot = cmd.isGate(), cmd.hostRoot
 	if !cmd.loadChecked {
 		if err := t.CheckLoaded(ctx, cmd.inheritedEnv); err != nil {
 			return none, err
 		}
 		cmd.loadChecked = true
 	}
-	if t.Gates {
-		if err := t.Reloadable(); err != nil && t.Unit.KeptDown() { // clearRefusal would reload systemd, which is unsafe with an invalid configuration
+	if t.IsExecCondition {
+		if err := t.CheckReloadable(); err != nil && t.Unit.KeptDown() { // clearRefusal would reload systemd, which is unsafe with an invalid configuration
 			return none, err
 		}
 		cmd.clearRefusal(ctx)

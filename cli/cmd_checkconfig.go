@@ -155,7 +155,7 @@ func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Setting
 	if lack := etcd.Lack(release.Version); lack != nil {
 		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.EtcdPath(), Package: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.EtcdPath(), PackagedBinary: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
 		aboutDataDir := p.Flag == "data-dir" || p.Flag == "wal-dir"
 		onMissingDisk := s.Unmounted != nil && aboutDataDir
 		if conf.Provisional && onMissingDisk { // the check has seen only the empty mount point

@@ -59,7 +59,7 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 	if q.Since, err = timespec.Parse(cmd.since, time.Now()); err != nil {
 		return exit.Usagef("--since=%q: %v", cmd.since, err)
 	}
-	found, err := exit.OnSignal(ctx, func() ([]explain.Decision, error) {
+	found, err := exit.RunInterruptibly(ctx, func() ([]explain.Decision, error) {
 		found, err := q.Find(func(err error) { cmd.printMessage("skipped: " + err.Error()) })
 		for i := range found {
 			found[i].RunReplay(cmd.options.Sources.DiscoveryURL, version())

@@ -79,7 +79,7 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 
 func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.observation != "" {
-		return exit.OnSignal(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
+		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
 	}
 	t, err := cmd.etcdUnit(ctx)
 	if err != nil {

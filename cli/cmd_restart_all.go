@@ -11,11 +11,11 @@ import (
 )
 
 func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
-	o := rolloutexec.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, Own: servingGuard{restartHandler{h, t}, h, t}}
+	o := rolloutexec.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, OwnHandler: servingGuard{restartHandler{h, t}, h, t}}
 	return cmd.coordinateRollout(ctx, h, o, func(s *rolloutexec.Session) error {
 		restart.WarnOfAllDependents(ctx, h, t, s.Status())
 		if cmd.restart.IgnoreLostEndpoints && !cmd.restart.DryRun { // restart.Run also forgets the lost endpoints, but is not called if this host needs no restart
-			if err := h.Serving().Forget(ctx); err != nil {
+			if err := h.Serving().AcceptLosses(ctx); err != nil {
 				return err
 			}
 		}
@@ -34,8 +34,8 @@ func (p restartHandler) Check(ctx context.Context, task rollout.Task) (due bool,
 	// check cannot see what has changed, and has to assume that a restart is due.
 	canCompare := p.t.Manager != nil && p.t.Unit.Up && !p.t.Unit.Stale
 	if task.IfChanged && canCompare {
-		_, _ = p.h.Observe(ctx) // restart.Changed needs the observation only to detect a downgrade, so an error is ignored
-		if changes, err := restart.Changed(ctx, p.h, p.t); err == nil && len(changes) == 0 {
+		_, _ = p.h.Observe(ctx) // restart.PendingChanges needs the observation only to detect a downgrade, so an error is ignored
+		if changes, err := restart.PendingChanges(ctx, p.h, p.t); err == nil && len(changes) == 0 {
 			return false, nil
 		}
 	}

@@ -54,7 +54,7 @@ func (cmd *printCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.confineHost(h, rightsToStart(s)); err != nil {
 		return err
 	}
-	h.Deliverable = func() error { return checkReader(cmd.stdout) }
+	h.CheckConfigWritable = func() error { return checkReader(cmd.stdout) }
 	return cmd.print(ctx, h, out)
 }
 

@@ -83,7 +83,7 @@ func (cmd *rotateCmd) rotate(ctx context.Context, h *host.Host, t *etcdunit.Targ
 	cluster := &secretrotate.Cluster{Host: h, File: cmd.options.Fleet.SecretFile}
 	cluster.Result = rolloutexec.Result{Command: rotateTitle, DryRun: cmd.dryRun, Orders: []rolloutexec.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
-		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Own: cmd.rolloutHandlers(h, t)[first.Verb]})
+		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{Title: rotateTitle, DryRun: cmd.dryRun, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, OwnHandler: cmd.rolloutHandlers(h, t)[first.Verb]})
 		if err == nil {
 			restart.WarnOfAllDependents(ctx, h, t, s.Status())
 		}
@@ -153,7 +153,7 @@ func (a *app) isOnTerminal() bool {
 // no.
 func (a *app) askYesNo(ctx context.Context, question string) bool {
 	fmt.Fprint(a.stderr, question)
-	line, _ := exit.OnSignal(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
+	line, _ := exit.RunInterruptibly(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
 }

@@ -105,7 +105,7 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 		return err
 	}
 	var err error
-	if request.Secret, err = exit.OnSignal(ctx, cmd.readSecret); err != nil {
+	if request.Secret, err = exit.RunInterruptibly(ctx, cmd.readSecret); err != nil {
 		return err
 	}
 	if os.Geteuid() != 0 {
@@ -256,7 +256,7 @@ func (*setupChecker) CheckHost(ctx context.Context) ([]string, error) {
 // withoutPlaceholders returns s, or reads the settings again if s contains placeholders. It does if it
 // was derived before the host's address or a DNS record was available.
 func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Settings {
-	if s.Awaited == "" {
+	if s.PlaceholderReason == "" {
 		return s
 	}
 	if conf, _ := conffile.Read(""); conf != nil {

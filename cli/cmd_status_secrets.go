@@ -20,7 +20,7 @@ func (cmd *statusCmd) querySecrets(ctx context.Context, h *host.Host, status joi
 		return found
 	}
 	members, dropped := h.AskSecrets(ctx, status)
-	h.Ignore(dropped)
+	h.IgnoreDroppedSecrets(dropped)
 	found.Members = members
 	s := h.Settings
 	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {

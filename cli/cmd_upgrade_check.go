@@ -82,7 +82,7 @@ func (cmd *upgradeCheckCmd) openToCheck(ctx context.Context, t *etcdunit.Target)
 		return nil, err
 	}
 	if cmd.to != "" {
-		if s.Etcd, err = upgrade.Named(ctx, cmd.to, s.Etcd, etcdbin.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
+		if s.Etcd, err = upgrade.EtcdOfVersion(ctx, cmd.to, s.Etcd, etcdbin.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
 			return nil, exit.Usagef("--to: %w", err)
 		}
 	}

@@ -39,7 +39,7 @@ func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Setti
 // recordStart saves the settings of this start, so that later commands can tell whether a restart would
 // change anything. It records nothing if the unit will not start after this decision.
 func recordStart(h *host.Host, t *etcdunit.Target) {
-	precedesStart := !t.Gates && !h.Last.Disk.Running
+	precedesStart := !t.IsExecCondition && !h.Last.Disk.Running
 	starts := t.Unit.Deciding || precedesStart
 	if t.Manager == nil || !starts {
 		return

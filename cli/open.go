@@ -49,7 +49,7 @@ func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, 
 	if err != nil {
 		return nil, err
 	}
-	h.Deliverable = func() error { return t.Deliverable(s.BootstrapConfig()) }
+	h.CheckConfigWritable = func() error { return t.CheckDeliverable(s.BootstrapConfig()) }
 	return h, nil
 }
 

@@ -54,17 +54,17 @@ func writeCommand(b *strings.Builder, name string, c *cli.Command) {
 	if c.Description != "" {
 		fmt.Fprintf(b, "\n%s\n", strings.TrimSpace(indented.ReplaceAllStringFunc(c.Description, codeBlock)))
 	}
-	if help.TakesGlobalOptions(c) && len(help.Documented(c)) == 0 {
+	if help.TakesGlobalOptions(c) && len(help.DocumentedCommands(c)) == 0 {
 		b.WriteString("\nThe global options are the flags of `elastic-etcd` itself, except those under Output.\n")
 	}
-	if len(help.Documented(c)) > 0 {
+	if len(help.DocumentedCommands(c)) > 0 {
 		b.WriteString("\n| command | |\n|---|---|\n")
 	}
-	for _, sub := range help.Documented(c) {
+	for _, sub := range help.DocumentedCommands(c) {
 		fmt.Fprintf(b, "| `%s` | %s |\n", sub.Name, sub.Usage)
 	}
 	writeFlags(b, c)
-	for _, sub := range help.Documented(c) {
+	for _, sub := range help.DocumentedCommands(c) {
 		writeCommand(b, name+" "+sub.Name, sub)
 	}
 }

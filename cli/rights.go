@@ -118,7 +118,7 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 // if the etcd program is a script or a launcher, which may need other access.
 func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
 	h.FindLogFile()
-	if !h.Etcd.Confinable() {
+	if !h.Etcd.WorksInSandbox() {
 		return nil
 	}
 	return a.confine(h.Reporter.Log, r)

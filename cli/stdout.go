@@ -102,7 +102,7 @@ func (a *app) reportResult(h *host.Host, plan joiner.Plan) error {
 	if a.common.format != "json" {
 		return result
 	}
-	if err := render.StepsJSON(a.stdout, append(h.Taken, plan)); err != nil {
+	if err := render.StepsJSON(a.stdout, append(h.CompletedSteps, plan)); err != nil {
 		return exit.Unexpected(fmt.Errorf("write the steps: %w", err))
 	}
 	return result

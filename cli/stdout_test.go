@@ -31,7 +31,7 @@ func TestFullStdout(t *testing.T) {
 	lines := []string{"--help", "help", "help plan", "snapshot help save", "--version", "version -o json", "completion bash", "complete st",
 		"discovery new --size=1 --server=" + service, "discovery show " + token, "discovery show -o json " + token,
 		"plan" + host, "plan -o json" + host, "status --watch" + host, "explain -o json"}
-	for _, c := range help.Documented(new(app).root()) {
+	for _, c := range help.DocumentedCommands(new(app).root()) {
 		lines = append(lines, c.Name+" --help")
 	}
 	for _, line := range lines {

@@ -318,7 +318,7 @@ func (s *continuation) removeOthers() error {
 // restart lock, the membership lock and any pending join, which belong to hosts that are gone. A recovery
 // raises the alarm joiner.RecoveryAlarm to block writes. If an earlier recovery has left that alarm, a
 // restore drops it, because nothing else would clear it.
-func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.Closing {
+func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.FinalChanges {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
 	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier })
 	mark, alarms := s.value, s.alarms
@@ -328,7 +328,7 @@ func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 			mark = mark.After(joiner.ParseRecovered(earlier))
 		}
 	}
-	return revbump.Closing{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}, Compact: shift.To, Alarms: alarms}
+	return revbump.FinalChanges{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}, Compact: shift.To, Alarms: alarms}
 }
 
 func (s *continuation) saveSnapshot() error {

@@ -118,7 +118,7 @@ func (c *coordinator) run(outage bool) string {
 	}
 	o := rollout.Order{Cluster: s.Cluster.ID, Session: c.c.nonce(), Serial: c.c.nonce(), Task: rollout.Task{Verb: rollout.Restart, Outage: outage}}
 	unfinished := rollout.VerifyUnfinished(signingKeys, found.unfinished)
-	if !unfinished.ContinuedBy(o.Task, s.Cluster, c.c.now) {
+	if !unfinished.IsResumedBy(o.Task, s.Cluster, c.c.now) {
 		unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: c.c.now}
 		for _, m := range s.Cluster.Members {
 			unfinished.Members = append(unfinished.Members, m.ID)
@@ -359,7 +359,7 @@ func (f *participant) confirmStop(o rollout.Order) bool {
 		case !answered:
 		case first == nil:
 			first = found.current
-		case rollout.PermitCheck{Order: o}.Confirmed(signingKeys, first, found.current):
+		case rollout.PermitCheck{Order: o}.IsConfirmed(signingKeys, first, found.current):
 			return true
 		}
 	}

@@ -38,8 +38,8 @@ func idOf(publicKey []byte) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// Signed reports whether r has a valid signature from the secret that it names.
-func (r Revocation) Signed() bool {
+// HasValidSignature reports whether r has a valid signature from the secret that it names.
+func (r Revocation) HasValidSignature() bool {
 	key, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), r.Key)
 	return err == nil && idOf(r.Key) == r.ID && ecdsa.VerifyASN1(key, revocationDigest[:], r.Signature)
 }

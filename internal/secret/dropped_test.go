@@ -14,7 +14,7 @@ func TestDroppedComparesTheWholeKey(t *testing.T) {
 		t.Error("an entry of another key with the same ID drops the secret, or hides its own entry")
 	}
 	byID := Dropped{{ID: ca.ID}}
-	if d := byID.With(ca.Revocation(), byID[0]); !byID.Has(ca) || len(d) != 1 || !d[0].Signed() {
+	if d := byID.With(ca.Revocation(), byID[0]); !byID.Has(ca) || len(d) != 1 || !d[0].HasValidSignature() {
 		t.Errorf("a signed entry has not replaced the one with only the ID: %v", d)
 	}
 }

@@ -17,7 +17,7 @@ const maxSecrets = 2
 
 // ReadFile returns the CAs of the secrets in a file, in its order.
 func ReadFile(path string) (CAs, error) {
-	if Resembles(path) {
+	if LooksLikeSecret(path) {
 		return nil, errors.New("this is the secret itself, which other users can see in a command line or a variable: give the path of a file that contains it")
 	}
 	text, err := boundedfile.Read(path)

@@ -48,8 +48,8 @@ func checksum(key []byte) []byte {
 	return sum[:checksumLen]
 }
 
-// Resembles reports whether a text contains a secret, as it does if someone passes the secret instead of its file name.
-func Resembles(text string) bool {
+// LooksLikeSecret reports whether a text contains a secret, as it does if someone passes the secret instead of its file name.
+func LooksLikeSecret(text string) bool {
 	_, rest, found := strings.Cut(text, prefix)
 	return found && len(rest) > keySize && !strings.ContainsAny(rest[:keySize], "/.-")
 }

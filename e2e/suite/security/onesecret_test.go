@@ -147,7 +147,7 @@ func wantExpiredRenewedAtStart(l *scenario.SecretGroup, h *cluster.Host) {
 	if err := os.Remove(old.Dir.Path(membercerts.MemberFile)); err != nil { // or its last day would be kept
 		l.Fatal(err)
 	}
-	if _, err := old.Renew(time.Now().AddDate(-1, 0, 0)); err != nil || old.Dir.Usable(time.Now()) {
+	if _, err := old.Renew(time.Now().AddDate(-1, 0, 0)); err != nil || old.Dir.HasUsableCert(time.Now()) {
 		l.Fatalf("the certificate has not expired: %v", err)
 	}
 	l.BootAll(scenario.ResumeReasons, "flags", []*cluster.Host{h})

@@ -15,7 +15,7 @@ func FlagsToStore(given Flags) (Flags, error) {
 	if err := checkNoBootstrap(given); err != nil {
 		return nil, err
 	}
-	return given.Kept()
+	return given.ForStorage()
 }
 
 func checkNoBootstrap(f Flags) error {

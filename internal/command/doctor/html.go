@@ -37,7 +37,7 @@ func (r Report) draw() *timeline.Picture {
 	rows := r.addRows(pic, entries)
 	for _, e := range entries {
 		class, end := "stalled", r.barEnd(e.Time.Add(e.Lasted), e.Ongoing)
-		if e.Harmless() {
+		if e.IsHarmless() {
 			class = "new"
 		}
 		for _, peer := range e.Peers {

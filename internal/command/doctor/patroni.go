@@ -136,7 +136,7 @@ func (p patroniImpact) ofIncident(i incident.Incident) (lines []string) {
 	}
 	for _, g := range p.groups {
 		switch retry := g.Clusters[0].Timeouts.Retry; {
-		case length < retry/3 || i.Member.ID == 0 || i.Cause.Planned() || i.Cause == incident.FullDatabase: // a full database still renews leases
+		case length < retry/3 || i.Member.ID == 0 || i.Cause.IsPlanned() || i.Cause == incident.FullDatabase: // a full database still renews leases
 			continue
 		case length < retry:
 			g.Text = fmt.Sprintf("%s was unavailable for about %s, which is less than the retry_timeout of %s", i.Member, length.Round(time.Second), retry)

@@ -137,7 +137,7 @@ func (r *Report) addEvents(a incident.Analysis, p patroniImpact) {
 		wasOver := !i.Ongoing && i.Window.To.Before(r.Since)
 		switch {
 		case wasOver && !e.isCause && !e.explainsFailover:
-		case i.Harmless():
+		case i.IsHarmless():
 			r.Planned = append(r.Planned, e)
 		default:
 			r.Incidents = append(r.Incidents, e)

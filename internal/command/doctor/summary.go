@@ -150,7 +150,7 @@ func (e Entry) headline(now time.Time) string { return e.timeText(now) + "  " + 
 // description describes an entry without its time. For a fault, it adds the name under which the manual lists the cause.
 func (e Entry) description() string {
 	line := e.Summary
-	if !e.Cause.Planned() {
+	if !e.Cause.IsPlanned() {
 		line += fmt.Sprintf(" (cause: %s)", e.Cause)
 	}
 	if e.Ongoing {
@@ -158,7 +158,7 @@ func (e Entry) description() string {
 	} else if lasted := e.Lasted.Round(time.Second); lasted > 0 {
 		line += ", for about " + lasted.String()
 	}
-	if e.Election && !e.Cause.Planned() {
+	if e.Election && !e.Cause.IsPlanned() {
 		line += ", with a leader election in etcd"
 	}
 	return line

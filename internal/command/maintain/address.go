@@ -15,7 +15,7 @@ import (
 // member list.
 func returnToAddress(ctx context.Context, r *Run) error {
 	s := r.Host.Settings
-	if !s.ReturnsTo.IsValid() {
+	if !s.AddressToReturnTo.IsValid() {
 		return nil
 	}
 	o, err := r.observation()
@@ -23,7 +23,7 @@ func returnToAddress(ctx context.Context, r *Run) error {
 		return err
 	}
 	if r.Unit.Manager == nil {
-		return exit.Refused(fmt.Errorf("etcd was started at another address while %s was missing, and this host has that address again: restart etcd to move it back", s.ReturnsTo))
+		return exit.Refused(fmt.Errorf("etcd was started at another address while %s was missing, and this host has that address again: restart etcd to move it back", s.AddressToReturnTo))
 	}
 	if !r.DryRun {
 		status, _ := joiner.StatusOf(s.Policy, o)
@@ -32,7 +32,7 @@ func returnToAddress(ctx context.Context, r *Run) error {
 			return err
 		}
 	}
-	r.RecordAction("restart etcd, so that it goes back to its address %s", s.ReturnsTo)
+	r.RecordAction("restart etcd, so that it goes back to its address %s", s.AddressToReturnTo)
 	return nil
 }
 

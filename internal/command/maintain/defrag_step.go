@@ -41,7 +41,7 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 	h.Report(plan)
 	err := r.defragmentLocked(ctx, plan, s.Voters == 1)
 	took := time.Since(began).Round(time.Millisecond)
-	h.Reporter.History.Ended(err)
+	h.Reporter.History.SaveResult(err)
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}

@@ -29,7 +29,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	}
 	list, listErr := r.voterEndpoints()
 	if listErr == nil {
-		changed := file.Outdated(list)
+		changed := file.IsOutdated(list)
 		if r.DryRun {
 			state.Pending = state.Pending || changed
 		} else if _, err := file.Write(list, &state); err != nil {

@@ -103,14 +103,14 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 	if r.DryRun || len(due) == 0 {
 		return nil
 	}
-	before := len(h.Taken)
+	before := len(h.CompletedSteps)
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		// As in the command evict, use a separate identity. This host's member may have the membership lock, and this
 		// run must not share it.
 		p.Own, p.OwnName = []string{"evict-" + rand.Text()}, p.Name
 		return joiner.TryEviction(ctx, p, w)
 	})
-	for _, step := range h.Taken[before:] {
+	for _, step := range h.CompletedSteps[before:] {
 		if step.Step == joiner.StepRemove {
 			r.RecordAction("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
 		}

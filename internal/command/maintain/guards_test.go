@@ -78,13 +78,13 @@ func TestTimerRestartsEtcdAtItsAddress(t *testing.T) {
 		"no quorum":        {3, func(s *simulation) { s.NoQuorum = true }, effect{"reload", 0, 75, "quorum"}},
 		"two voters":       {2, (*simulation).asItIs, effect{events: "reload restart", actions: 1}},
 		"a dry run":        {3, (*simulation).dryRun, effect{actions: 1}},
-		"it has not moved": {3, func(s *simulation) { s.Host.Settings.ReturnsTo = netip.Addr{} }, effect{}},
+		"it has not moved": {3, func(s *simulation) { s.Host.Settings.AddressToReturnTo = netip.Addr{} }, effect{}},
 		"etcd is stopped":  {3, func(s *simulation) { s.Stopped() }, effect{}},
 		"no unit":          {3, func(s *simulation) { s.Unit.Manager = nil }, effect{"", 0, 78, "restart etcd"}},
 		"no observation":   {3, (*simulation).cannotObserve, effect{"", 0, 78, "unreadable"}},
 	} {
 		simulate(t, name, c.voters, func(s *simulation) {
-			s.Host.Settings.ReturnsTo = netip.MustParseAddr("192.0.2.101")
+			s.Host.Settings.AddressToReturnTo = netip.MustParseAddr("192.0.2.101")
 			c.prepare(s)
 			s.want(c.want, returnToAddress(s.Context(), s.run))
 		})

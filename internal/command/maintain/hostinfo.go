@@ -20,9 +20,9 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	if r.DryRun || !writable || s.Data != joiner.OwnMember || !o.Disk.Running {
 		return nil
 	}
-	info := hostinfo.Info{Version: r.Version, Orders: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
+	info := hostinfo.Info{Version: r.Version, RolloutProtocol: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
 	next := func(before hostinfo.Info) hostinfo.Info {
-		info.Host = risk.OfHost(ctx, h, r.Unit, s, before.Host)
+		info.Host = risk.CollectHostInfo(ctx, h, r.Unit, s, before.Host)
 		return info
 	}
 	if err := hostinfo.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {

@@ -12,5 +12,5 @@ func joinRollingOperation(ctx context.Context, r *Run) error {
 	if err != nil || r.Open == nil {
 		return nil
 	}
-	return rolloutexec.Participant{Host: r.Host, DryRun: r.DryRun, Open: r.Open, Did: r.RecordAction}.Run(ctx, o)
+	return rolloutexec.Participant{Host: r.Host, DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}.Run(ctx, o)
 }

@@ -17,10 +17,10 @@ func chooseSecret(ctx context.Context, r *Run) error {
 	})
 	recordErr := recordDropped(ctx, r)
 	switch {
-	case choice.Early != "" && r.Host.Settings.CAs.ByID(choice.Signs) == nil:
-		return exit.Refused(errors.New(choice.Early))
-	case choice.Waits != "":
-		return exit.NotNow(errors.New(choice.Waits))
+	case choice.TooEarlyWarning != "" && r.Host.Settings.CAs.ByID(choice.Signs) == nil:
+		return exit.Refused(errors.New(choice.TooEarlyWarning))
+	case choice.WaitReason != "":
+		return exit.NotNow(errors.New(choice.WaitReason))
 	}
 	return recordErr
 }

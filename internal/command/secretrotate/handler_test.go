@@ -81,7 +81,7 @@ func (h *testHost) Edit(_ context.Context, e Edit) error {
 }
 
 func (h *testHost) Sign(_ context.Context, all secret.CAs) error {
-	h.member.After, h.member.Signs = h.member.Signs[0], []string{all[0].ID}
+	h.member.FormerSecret, h.member.Signs = h.member.Signs[0], []string{all[0].ID}
 	return nil
 }
 

@@ -89,8 +89,8 @@ func (m machine) Sign(ctx context.Context, all secret.CAs) error {
 	}
 	certs.CAs = all
 	certs.Ignore(certs.Dropped)
-	if choice := m.h.ChooseSecret(ctx, func() joiner.Observation { return m.h.Last }); choice.Waits != "" {
-		return exit.NotNow(errors.New(choice.Waits))
+	if choice := m.h.ChooseSecret(ctx, func() joiner.Observation { return m.h.Last }); choice.WaitReason != "" {
+		return exit.NotNow(errors.New(choice.WaitReason))
 	}
 	_, err := certs.Renew(time.Now())
 	return err

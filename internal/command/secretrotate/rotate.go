@@ -75,7 +75,7 @@ func (w *Rotator) run(ctx context.Context) error {
 		w.result.setRoute(route, w.Applications)
 		next := route.Stages[0]
 		if tries[next.Step] == maxAttempts {
-			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: elastic-etcd status has the details; to retry, run the same command again", route.Title(next.Step), strings.Join(route.Left.Names(), ", ")))
+			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: elastic-etcd status has the details; to retry, run the same command again", route.Title(next.Step), strings.Join(route.Remaining.Names(), ", ")))
 		}
 		if w.DryRun {
 			return w.World.RunTask(ctx, taskOf(route))

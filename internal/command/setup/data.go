@@ -55,7 +55,7 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	if err != nil {
 		return d, exit.Unexpected(err)
 	}
-	isKnown := s.Awaited == "" // otherwise the settings hold placeholders, which match no data
+	isKnown := s.PlaceholderReason == "" // otherwise the settings hold placeholders, which match no data
 	differs := isKnown && bootstrapDiffers(d.disk, s.Sources.Bootstrap.Token, listedURLs(ctx, s), s.Policy.PeerURLs)
 	d.isUnformed = d.isMember && datadir.Unformed(d.dir, d.walDir) == nil
 	unwanted := differs || r.NoStart

@@ -43,7 +43,7 @@ func (r *run) excludeDropped() error {
 // happens, for example, if this machine was reverted to a VM snapshot. With its old secret the host cannot read the
 // cluster's record of dropped secrets, so it probes the members' ports instead.
 func (r *run) missedRotation(ctx context.Context, d data, installed secret.CAs) bool {
-	if r.otherSecret == nil || !d.isMember || d.isUnformed || r.otherSecret.ByID(d.certs.Former()) != nil {
+	if r.otherSecret == nil || !d.isMember || d.isUnformed || r.otherSecret.ByID(d.certs.FormerSecretID()) != nil {
 		return false
 	}
 	others := slices.DeleteFunc(slices.Clone(d.disk.Members), func(m joiner.Member) bool { return m.ID == d.disk.MemberID })

@@ -22,7 +22,7 @@ func TestRevertedHostTakesThePresentSecret(t *testing.T) {
 		h.found()
 		h.runsOn(memberData, "active")
 		ids := present.IDs()
-		h.others = rotation.Members{{Answers: true, Trusts: ids, Accepts: ids, Signs: ids, After: h.secret[0].ID}}
+		h.others = rotation.Members{{Answers: true, Trusts: ids, Accepts: ids, Signs: ids, FormerSecret: h.secret[0].ID}}
 		req := h.request()
 		req.New, req.Secret = false, present
 		if withOldLine {

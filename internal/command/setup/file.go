@@ -32,7 +32,7 @@ func (r *run) composeFile() (err error) {
 	if err != nil {
 		return err
 	}
-	if r.Flags, err = r.Flags.Kept(); err != nil {
+	if r.Flags, err = r.Flags.ForStorage(); err != nil {
 		return err
 	}
 	if r.Flags["initial-cluster-state"] == joiner.StateNew { // it applies to one bootstrap, so it must not be stored
@@ -160,7 +160,7 @@ func (r *run) addSizeAndCompaction(s settings.Settings, t *etcdunit.Target, draf
 	if s.Policy.Size > 0 && !s.Sources.HostsMayGrow {
 		r.addUnlessSet(draft, "cluster-size", strconv.Itoa(s.Policy.Size))
 	}
-	if t.Etcd.Explicit("auto-compaction-retention") == "" {
+	if t.Etcd.ExplicitValue("auto-compaction-retention") == "" {
 		r.addUnlessSet(draft, "auto-compaction", retention)
 	}
 }

@@ -65,7 +65,7 @@ func WhyUnreachable(ctx context.Context, s settings.Settings) string {
 	disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	var causes []string
 	for _, f := range host.InspectFirewall(ctx, s, disk.Members) {
-		if len(f.Closed) > 0 || f.Unread != nil {
+		if len(f.Closed) > 0 || f.ReadErr != nil {
 			causes = append(causes, f.String())
 		}
 	}

@@ -304,7 +304,7 @@ func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settin
 	if dir := draft.Variables().Get(environ.OfFlag("data-dir")); dir != "" {
 		s.Policy.DataDir = dir
 	}
-	if s.Awaited = c.host.awaited; s.Awaited != "" {
+	if s.PlaceholderReason = c.host.awaited; s.PlaceholderReason != "" {
 		s.Policy.PeerURLs = []string{"https://0.0.0.0:2380"}
 	}
 	host, _ := c.host.Host(ctx, etcdUnit)

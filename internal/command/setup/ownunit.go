@@ -105,8 +105,8 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	chosen, err := etcdbin.Choose(etcdbin.Facts{Record: etcdbin.Record{InUse: true}, Installed: installed, Named: requested})
-	if missing, is := errors.AsType[*etcdbin.Missing](err); is {
+	chosen, err := etcdbin.Choose(etcdbin.Facts{Record: etcdbin.Record{InUse: true}, Installed: installed, RequestedVersion: requested})
+	if missing, is := errors.AsType[*etcdbin.MissingError](err); is {
 		return "", exit.Refused(fmt.Errorf("%w: %s", err, missing.Hint()))
 	}
 	return chosen.Etcd, err

@@ -187,12 +187,12 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 // reportHost adds this host's name and peer URLs to the report, and warns of anything that the start of etcd will have
 // to wait for.
 func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffile.Config, d data) {
-	listed, isKnown := listedURLs(ctx, s), s.Awaited == ""
+	listed, isKnown := listedURLs(ctx, s), s.PlaceholderReason == ""
 	if isKnown {
 		r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
 		r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
 	} else {
-		r.warnf("%s. etcd will not start until that is resolved. If the setting is wrong, correct it and run setup again", s.Awaited)
+		r.warnf("%s. etcd will not start until that is resolved. If the setting is wrong, correct it and run setup again", s.PlaceholderReason)
 	}
 	if u := s.Unmounted; u != nil {
 		r.warnf("%s. etcd will not start until the disk is mounted, and setup could not check the data on it", u.Text())

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 )
 
-// Lost reports whether systemd would drop settings, because it cannot read or parse a file.
-func (c *Config) Lost() bool { return c.files.Lost }
+// LosesSettings reports whether systemd would drop settings, because it cannot read or parse a file.
+func (c *Config) LosesSettings() bool { return c.files.Lost }
 
 // essentialVariable matches the variables without which etcd falls back to http://localhost.
 var essentialVariable = regexp.MustCompile(`^(?:ELASTIC_)?(ETCD_(?:SECRET_FILE|HOSTS|ADDRESS|\w+_URLS|(?:PEER_)?CERT_FILE))$`)

@@ -95,7 +95,7 @@ func (f facts) chooseAddress() addressChoice {
 
 // setsOwnURLs reports whether the operator has set both the URLs at which etcd listens and those that it advertises.
 func (f facts) setsOwnURLs() bool {
-	return f.explicitPeerURLs() != "" && f.etcd.Explicit("listen-peer-urls") != "" && f.etcd.Explicit("listen-client-urls") != ""
+	return f.explicitPeerURLs() != "" && f.etcd.ExplicitValue("listen-peer-urls") != "" && f.etcd.ExplicitValue("listen-client-urls") != ""
 }
 
 // selector returns the value of --address. Without that flag, it returns the address in a peer URL that the operator

@@ -32,7 +32,7 @@ func (c completed) forStart() (settings.Settings, error) {
 	s = withEtcd(c.withDerived(s), c.Unit.Name, c.conf)
 	s.Derived = slices.Concat(s.Derived, compaction(c.conf, c.options.Fleet.Compaction), c.preVote())
 	s.Next, s.Ignored = c.nextEtcd(s.Policy), c.ignoredSettings(s.Policy)
-	s.Awaited = cmp.Or(c.listPlaceholderReason, c.self.placeholderReason)
+	s.PlaceholderReason = cmp.Or(c.listPlaceholderReason, c.self.placeholderReason)
 	if c.self.isKnown() && !c.hasData(c.options) {
 		s.CheckAddress = func() error { return c.checkAddress(c.self.address) }
 		if err := c.checkInitialMembers(); err != nil {
@@ -101,10 +101,10 @@ func (c completed) forMember() (settings.Settings, error) {
 		return s, err
 	}
 	s = c.withDerived(s)
-	s.ReturnsTo = c.addressToReturnTo()
+	s.AddressToReturnTo = c.addressToReturnTo()
 	s.Policy.DataDirOfUnit = c.conf.Get("data-dir") != ""
 	s.Etcd = etcdbin.Source{Given: true} // etcd is already running
-	s.Thorough = true                    // the decision needs to know all learners and possible leaders
+	s.WaitsForAllAddresses = true        // the decision needs to know all learners and possible leaders
 	return c.withTLS(s)
 }
 
@@ -128,12 +128,12 @@ func (c completed) withDerived(s settings.Settings) settings.Settings {
 // withKnownDataDir drops the default data dir if systemd could not confirm that the unit sets no
 // other. If the host should have a data dir and none is known, it records why.
 func (c completed) withKnownDataDir(s settings.Settings) settings.Settings {
-	if c.Unit.Unknown && c.options.DataDir == "" {
+	if c.Unit.QueryFailed && c.options.DataDir == "" {
 		s.Policy.DataDir = ""
 	}
 	switch {
 	case s.Policy.DataDir != "" || !s.Policy.Announces:
-	case c.Unit.Unknown:
+	case c.Unit.QueryFailed:
 		s.NoDataDir = "systemd could not be asked for its location: run this command with sudo, or give --data-dir"
 	default:
 		s.NoDataDir = "give --data-dir"

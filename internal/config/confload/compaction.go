@@ -19,7 +19,7 @@ const compactionMode, compactionRetention = "auto-compaction-mode", "auto-compac
 // passed to etcd in the same way as the settings for a bootstrap or a join. A plain variable in the configuration would
 // not be enough, because an etcd with a configuration file ignores variables.
 func compaction(etcd etcdconf.Config, retention time.Duration) []joiner.Setting {
-	if retention == 0 || etcd.Explicit(compactionRetention) != "" || etcd.Explicit(compactionMode) == "revision" {
+	if retention == 0 || etcd.ExplicitValue(compactionRetention) != "" || etcd.ExplicitValue(compactionMode) == "revision" {
 		return nil
 	}
 	text := retention.String()
@@ -36,7 +36,7 @@ func CheckCompaction(conf *conffile.Config, s settings.Settings) []conffile.Find
 	set, _ := etcd.Lookup(compactionRetention)
 	derived := slices.ContainsFunc(s.Derived, func(d joiner.Setting) bool { return d.Flag == compactionRetention })
 	compacts := derived || strings.ContainsAny(set.Text, "123456789") // 0, 0h and 0s switch it off
-	unknown := etcd.ReadErr != nil || !etcd.Analyzed()
+	unknown := etcd.ReadErr != nil || !etcd.IsFullyAnalyzed()
 	if compacts || unknown || servesKubernetes(etcd, conf.Root) {
 		return nil
 	}

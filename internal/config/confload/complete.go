@@ -108,7 +108,7 @@ func (c completed) scheme(o settings.Options, prefix string) string {
 func (c completed) listeners(o settings.Options) []joiner.Setting {
 	ip, client := c.self.address.String(), c.scheme(o, "")
 	peer, _, _ := strings.Cut(o.PeerURLs, "://")
-	if advertised, _, given := strings.Cut(c.etcd.Explicit("advertise-client-urls"), "://"); given {
+	if advertised, _, given := strings.Cut(c.etcd.ExplicitValue("advertise-client-urls"), "://"); given {
 		client = advertised
 	}
 	forClients := address.URL(client, ip, o.Sources.ClientPort)

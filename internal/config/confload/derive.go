@@ -93,7 +93,7 @@ func mayResolveTo(h address.Host, own netip.Addr) bool {
 
 // name returns the name of the member with this entry.
 func (f facts) name(entry address.Host) string {
-	derived := cmp.Or(entry.Name, f.etcd.Explicit("name"), entry.MemberName())
+	derived := cmp.Or(entry.Name, f.etcd.ExplicitValue("name"), entry.MemberName())
 	switch {
 	case f.Options.Given.Name:
 		return f.Options.Name

@@ -65,7 +65,7 @@ func (d disks) await(ctx context.Context) *joiner.Unmounted {
 		return nil
 	}
 	patience := d.Options.Timeout
-	if d.Unit.Gates {
+	if d.Unit.IsExecCondition {
 		patience = min(patience, maxWaitBeforeRetry)
 	}
 	d.Logf("%s: waiting for it for up to %s; %s", u.Text(), patience, u.Hint())

@@ -37,7 +37,7 @@ func (c completed) followMissedRotation(certs *membercerts.Host) {
 		return
 	}
 	has := certs.Dir.Secrets()
-	isEarlier := slices.Contains(certs.CAs.IDs(), certs.Dir.Former())
+	isEarlier := slices.Contains(certs.CAs.IDs(), certs.Dir.FormerSecretID())
 	if isEarlier || trustprobe.Members(context.Background(), etcdconn.Dialer{}, certs.CAs, c.past.others).Replacement(certs.CAs.IDs(), has) == "" {
 		return
 	}

@@ -19,7 +19,7 @@ func (c completed) ignoredSettings(p joiner.Policy) (all []string) {
 	report := func(flag, used, by string) {
 		all = append(all, fmt.Sprintf("%s is ignored, because %s sets %q: make the two agree, or remove one of them", c.describeSetting(flag), by, used))
 	}
-	if name := c.etcd.Explicit("name"); name != "" && currentHostname(name) != p.Name && name != p.Name {
+	if name := c.etcd.ExplicitValue("name"); name != "" && currentHostname(name) != p.Name && name != p.Name {
 		by := "hosts"
 		if given.Name {
 			by = "name"
@@ -36,7 +36,7 @@ func (c completed) ignoredSettings(p joiner.Policy) (all []string) {
 		report("wal-dir", p.WALDir, describeFlag("wal-dir"))
 	}
 	const peerURLs = "initial-advertise-peer-urls"
-	if urls, err := joiner.PeerURLs(settings.SplitList(c.etcd.Explicit(peerURLs))); given.PeerURLs && err == nil && !slices.Equal(urls, p.PeerURLs) {
+	if urls, err := joiner.PeerURLs(settings.SplitList(c.etcd.ExplicitValue(peerURLs))); given.PeerURLs && err == nil && !slices.Equal(urls, p.PeerURLs) {
 		report(peerURLs, strings.Join(p.PeerURLs, ","), describeFlag(peerURLs))
 	}
 	return all
@@ -58,7 +58,7 @@ var packagedDataDirs = []string{"/var/lib/etcd", "/var/lib/etcd/default", "/var/
 func (c completed) hasOtherDir(flag, used string) bool {
 	set := filepath.Clean(c.etcd.Path(flag))
 	used, _ = filepath.Abs(used)
-	return c.etcd.Explicit(flag) != "" && set != used && !slices.Contains(packagedDataDirs, set)
+	return c.etcd.ExplicitValue(flag) != "" && set != used && !slices.Contains(packagedDataDirs, set)
 }
 
 // describeSetting returns an etcd setting as the operator wrote it, and where it is set.

@@ -40,15 +40,15 @@ func isPlain(urls string) bool { return strings.Contains(urls, "http://") }
 
 // onlyPlain reports whether the operator has set http URLs, and no https URL, for a setting.
 func (f facts) onlyPlain(flag string) bool {
-	return isPlain(f.etcd.Explicit(flag)) && !strings.Contains(f.etcd.Explicit(flag), "https://")
+	return isPlain(f.etcd.ExplicitValue(flag)) && !strings.Contains(f.etcd.ExplicitValue(flag), "https://")
 }
 
 // ownFiles returns the etcd settings that name the operator's own TLS files, which come from another CA.
 func (f facts) ownFiles() rotation.Settings {
 	o, own := f.Options, rotation.Settings{}
 	for _, flag := range slices.Concat(rotation.Certificates, rotation.CAs) {
-		value, cert := f.etcd.Explicit(flag), strings.Replace(flag, "key-file", "cert-file", 1)
-		if value != "" && value != "false" && membercerts.Foreign(f.etcd.Path(cert)) {
+		value, cert := f.etcd.ExplicitValue(flag), strings.Replace(flag, "key-file", "cert-file", 1)
+		if value != "" && value != "false" && membercerts.IsFromOtherCA(f.etcd.Path(cert)) {
 			own[flag] = value
 		}
 	}
@@ -57,10 +57,10 @@ func (f facts) ownFiles() rotation.Settings {
 	}
 	// If a script starts etcd, its flags are unknown. If elastic-etcd is configured with certificates of another CA,
 	// assume that etcd has such certificates too.
-	if cert := cmp.Or(o.Peer.Cert, o.Client.Cert); cert != "" && membercerts.Foreign(cert) {
+	if cert := cmp.Or(o.Peer.Cert, o.Client.Cert); cert != "" && membercerts.IsFromOtherCA(cert) {
 		own["cert-file"], own["peer-cert-file"] = "", ""
 	}
-	if ca := cmp.Or(o.Peer.CA, o.Client.CA); ca != "" && membercerts.Foreign(ca) {
+	if ca := cmp.Or(o.Peer.CA, o.Client.CA); ca != "" && membercerts.IsFromOtherCA(ca) {
 		own["trusted-ca-file"], own["peer-trusted-ca-file"] = "", ""
 	}
 	return own
@@ -76,7 +76,7 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	o := self.addName(f.Options)
 	m := migration{ownTLSFiles: f.ownFiles(), retained: rotation.Settings{}}
 	var started bool
-	m.lastStart, started = self.certs.Before()
+	m.lastStart, started = self.certs.LegacySettings()
 	if f.purpose.starts() && !f.hasData(o) {
 		return m
 	}
@@ -100,7 +100,7 @@ func (f facts) checkMigration(ctx context.Context, self identity) migration {
 	unknown := m.mustStayUnset(m.retained)
 	maps.DeleteFunc(m.retained, func(flag, _ string) bool { _, is := unknown[flag]; return is })
 	m.retained, m.earlyWarning = rotation.RetainedSettings(rotation.Migration{
-		Secrets: f.secret.CAs.IDs(), Gone: m.retained, First: !started, ClosesHTTP: o.Fleet.CloseHTTP,
+		Secrets: f.secret.CAs.IDs(), RemovedSettings: m.retained, IsFirstStart: !started, ClosesHTTP: o.Fleet.CloseHTTP,
 		OwnCertificate: migration{ownTLSFiles: m.ownTLSFiles}.has(rotation.Certificates...),
 	}, others)
 	maps.Copy(m.retained, unknown)
@@ -144,12 +144,12 @@ func (f facts) removedSettings(last, own rotation.Settings) rotation.Settings {
 	gone := rotation.Settings{}
 	for flag, value := range last {
 		_, isOwn := own[flag]
-		set := isOwn || f.etcd.Explicit(flag) != ""
+		set := isOwn || f.etcd.ExplicitValue(flag) != ""
 		switch {
 		case slices.Contains(rotation.PeerURLs, flag):
-			set = f.explicitPeerURLs() != "" || f.etcd.Explicit("listen-peer-urls") != ""
+			set = f.explicitPeerURLs() != "" || f.etcd.ExplicitValue("listen-peer-urls") != ""
 		case slices.Contains(rotation.ClientURLs, flag):
-			set = f.etcd.Explicit("advertise-client-urls")+f.etcd.Explicit("listen-client-urls") != ""
+			set = f.etcd.ExplicitValue("advertise-client-urls")+f.etcd.ExplicitValue("listen-client-urls") != ""
 		}
 		if !set {
 			gone[flag] = value
@@ -276,7 +276,7 @@ func (c completed) legacySettings(s settings.Settings) rotation.Settings {
 // ownCAFiles returns the files with another CA that etcd and elastic-etcd read on this host.
 func (c completed) ownCAFiles() []string {
 	files := []string{c.conf.Path("trusted-ca-file"), c.conf.Path("peer-trusted-ca-file"), c.options.Client.CA, c.options.Peer.CA}
-	files = slices.DeleteFunc(files, func(file string) bool { return file == "" || !membercerts.Foreign(file) })
+	files = slices.DeleteFunc(files, func(file string) bool { return file == "" || !membercerts.IsFromOtherCA(file) })
 	return slices.Compact(slices.Sorted(slices.Values(files)))
 }
 

@@ -76,7 +76,7 @@ func useEtcdCiphers(d *etcdapi.PeerDialer, etcd etcdconf.Config) {
 	versions := map[string]uint16{"TLS1.2": tls.VersionTLS12, "TLS1.3": tls.VersionTLS13}
 	d.MinVersion, d.MaxVersion = versions[etcd.Get("tls-min-version")], versions[etcd.Get("tls-max-version")]
 	d.CipherSuites = cipherSuites(etcd)
-	if d.CipherSuites == nil && !etcd.Complete() {
+	if d.CipherSuites == nil && !etcd.IsComplete() {
 		for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
 			d.CipherSuites = append(d.CipherSuites, s.ID)
 		}

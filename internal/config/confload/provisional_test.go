@@ -30,8 +30,8 @@ func TestProvisional(t *testing.T) {
 		}
 		in.Provisional = true
 		s, err := Resolve(t.Context(), in, DryRun)
-		if exit.Code(err) != c.provisional || !strings.Contains(s.Awaited, c.awaited) || (s.Awaited == "") != (c.awaited == "") {
-			t.Errorf("%s: setup exits with %d (%v), and waits for %q", name, exit.Code(err), err, s.Awaited)
+		if exit.Code(err) != c.provisional || !strings.Contains(s.PlaceholderReason, c.awaited) || (s.PlaceholderReason == "") != (c.awaited == "") {
+			t.Errorf("%s: setup exits with %d (%v), and waits for %q", name, exit.Code(err), err, s.PlaceholderReason)
 		}
 		if c.hosts == unresolvable && s.Policy.Size > 0 {
 			t.Errorf("%s: the placeholder gives the size %d", name, s.Policy.Size)

@@ -71,7 +71,7 @@ func (f facts) inheritsSettings() bool { return f.Unit.Name == "" && len(f.etcd.
 
 func checkFleet(o settings.Options) error {
 	for flag, value := range map[string]string{"hosts": o.Fleet.Hosts, "address": o.Fleet.Address, "tls-dir": o.Fleet.TLSDir, "cert-names": o.Fleet.CertNames} {
-		if secret.Resembles(value) {
+		if secret.LooksLikeSecret(value) {
 			return exit.Usagef("--%s has a secret as its value: put the secret into a file, and give that file as --secret-file", flag).About(flag)
 		}
 	}
@@ -131,7 +131,7 @@ func (f facts) explicitPeerURLs() string {
 	if f.Options.Given.PeerURLs {
 		return f.Options.PeerURLs
 	}
-	return f.etcd.Explicit("initial-advertise-peer-urls")
+	return f.etcd.ExplicitValue("initial-advertise-peer-urls")
 }
 
 // hostsOf returns the hosts in a list of URLs, with their addresses.

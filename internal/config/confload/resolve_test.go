@@ -149,13 +149,13 @@ func describe(s settings.Settings, err error) string {
 	p := s.Policy
 	var b strings.Builder
 	fmt.Fprintf(&b, "member %q at %v, clients at %v, data %q, WAL %q, size %d, unit %q\n", p.Name, p.PeerURLs, s.OwnClientURLs, p.DataDir, p.WALDir, p.Size, p.Unit)
-	fmt.Fprintf(&b, "founds by %q, %d hints, endpoints %v, etcd %q, thorough %t\n", s.Sources.Bootstrap.Flag, len(s.Sources.Hints), s.Endpoints, s.Etcd.Binary, s.Thorough)
+	fmt.Fprintf(&b, "founds by %q, %d hints, endpoints %v, etcd %q, thorough %t\n", s.Sources.Bootstrap.Flag, len(s.Sources.Hints), s.Endpoints, s.Etcd.Binary, s.WaitsForAllAddresses)
 	fmt.Fprintf(&b, "client %v, peer %v, checked %v, other CAs %v, signs in memory %t %t\n", s.Client, s.Peer, s.OwnCerts, s.OwnCAFiles, s.ClientTLS != nil, s.PeerTLS != nil)
 	if s.Dialer != nil && !s.Dialer.Unsigned {
 		fmt.Fprintf(&b, "etcd dials with %v\n", s.Dialer.TLSFiles)
 	}
 	if s.Certs != nil {
-		fmt.Fprintf(&b, "certificates in %s for %s, from before the secret %v\n", s.Certs.Dir, s.Certs.Names[0], s.Certs.Before)
+		fmt.Fprintf(&b, "certificates in %s for %s, from before the secret %v\n", s.Certs.Dir, s.Certs.Names[0], s.Certs.LegacySettings)
 	}
 	for _, d := range s.Derived {
 		fmt.Fprintf(&b, "  %s=%s\n", d.Flag, d.Value)

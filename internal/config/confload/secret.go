@@ -73,7 +73,7 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		if err := certs.CheckSecret(); err != nil && datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
 			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret into that file (during a rotation, both the old and the new secret); to replace a lost secret on all hosts simultaneously, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
-		s.Certs, certs.Before = certs, c.legacySettings(s)
+		s.Certs, certs.LegacySettings = certs, c.legacySettings(s)
 	}
 	s.SecretFile, s.CAs = c.secret.Name, c.secret.CAs
 	if s.Certs != nil {

@@ -38,7 +38,7 @@ func (c completed) withTLSToStart(s settings.Settings) (settings.Settings, error
 		if !datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
 			return s, wrong
 		}
-		if s.CAs == nil && !c.self.certs.Usable(time.Now()) {
+		if s.CAs == nil && !c.self.certs.HasUsableCert(time.Now()) {
 			return s, temporaryIfExpired(c.self.certs, time.Now(), wrong)
 		}
 		s.Warnings = append(s.Warnings, wrong.Error())
@@ -92,7 +92,7 @@ func Renew(certs *membercerts.Host) error {
 	if certs == nil {
 		return nil
 	}
-	if _, err := certs.Renew(time.Now()); err != nil && !certs.Dir.Serves(certs.CAs, time.Now()) {
+	if _, err := certs.Renew(time.Now()); err != nil && !certs.Dir.HasUsableCertFrom(certs.CAs, time.Now()) {
 		return temporaryIfExpired(certs.Dir, time.Now(), exit.WriteFailed(fmt.Errorf("sign this host's certificates: %w", err)))
 	}
 	return nil

@@ -29,8 +29,8 @@ var listFlags = []string{
 	"hosts", "endpoints", "initial-cluster", "initial-advertise-peer-urls", "discovery-endpoints", "cert-names", "unrelated",
 }
 
-// Kept returns the flags in the form in which the configuration stores them, or an error if one contains a password.
-func (f Flags) Kept() (Flags, error) {
+// ForStorage returns the flags in the form in which the configuration stores them, or an error if one contains a password.
+func (f Flags) ForStorage() (Flags, error) {
 	if err := f.checkLogin(); err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 func TestListWithAnEntryOnEachLine(t *testing.T) {
-	kept, err := Flags{"hosts": "10.0.0.1\r\n10.0.0.2\r", "endpoints": "a:2379\nb:2379", "cert-names": "lb\n10.0.0.9\n"}.Kept()
+	kept, err := Flags{"hosts": "10.0.0.1\r\n10.0.0.2\r", "endpoints": "a:2379\nb:2379", "cert-names": "lb\n10.0.0.9\n"}.ForStorage()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,8 +32,8 @@ func (t *Target) CheckDependents(ctx context.Context) []conffile.Finding {
 	return []conffile.Finding{{Text: dependents.Warning(t.rootFS(), d), Warning: true}}
 }
 
-// CanRestartAlone returns an error if a restart of the running etcd would stop other units.
-func (t *Target) CanRestartAlone(ctx context.Context) error {
+// CheckRestartAlone returns an error if a restart of the running etcd would stop other units.
+func (t *Target) CheckRestartAlone(ctx context.Context) error {
 	if !t.Unit.Up {
 		return nil
 	}

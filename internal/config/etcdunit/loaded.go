@@ -35,7 +35,7 @@ func (t *Target) CheckLoaded(ctx context.Context, inherited environ.Vars) error 
 	if conf != nil && conf.Unit != t.Name {
 		conf = nil
 	}
-	if conf != nil && conf.Lost() {
+	if conf != nil && conf.LosesSettings() {
 		return errNoSettings(errors.New(format.OneLine(mistakes)))
 	}
 	if err := t.CheckLoadable(conf); err != nil {
@@ -163,7 +163,7 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 	if err != nil { // no evidence of harm
 		return nil
 	}
-	if why := u.Refusal(); why != "" && t.Gates { // the generator's refusing ExecCondition= has replaced ours, but systemd does not run it in this start
+	if why := u.Refusal(); why != "" && t.IsExecCondition { // the generator's refusing ExecCondition= has replaced ours, but systemd does not run it in this start
 		return errNoSettings(errors.New(why))
 	}
 	if name := undeliveredVariable(variables, u.Process().Environ); name != "" {

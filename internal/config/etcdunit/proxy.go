@@ -66,7 +66,7 @@ func (t *Target) planProxy(f proxyenv.Facts, probe func(proxyenv.Facts) proxyenv
 	case p.NoProxy != "" && p.vars.NoProxy != p.NoProxy && len(proxied) > 0:
 		p.fix = "the command of " + t.Name + " does not pass the NO_PROXY of elastic-etcd on to etcd, so set NO_PROXY='*' for etcd in that command"
 		p.Warning = p.describeUse(proxied[0]) + ": " + p.fix
-	case f.Mode.Chosen():
+	case f.Mode.IsExplicit():
 	case len(proxied) > 0:
 		p.Warning = p.describeUse(proxied[0]) + ": " + p.fix + ", and otherwise ELASTIC_ETCD_PEER_PROXY=yes"
 	case f.Verdict == proxyenv.Broken:

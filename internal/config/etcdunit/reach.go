@@ -23,7 +23,7 @@ func (t *Target) checkDecision(s settings.Settings) []conffile.Finding {
 	if doubt := t.Etcd.DeliveryWarning(s.BootstrapConfig()); doubt != "" {
 		return []conffile.Finding{{Text: doubt, Warning: true}}
 	}
-	err := t.Etcd.Reaches(s.BootstrapConfig())
+	err := t.Etcd.CheckDelivery(s.BootstrapConfig())
 	if err == nil {
 		return nil
 	}

@@ -17,11 +17,11 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// Reloadable returns an error if the host's configuration has become invalid since systemd last
+// CheckReloadable returns an error if the host's configuration has become invalid since systemd last
 // read it. A reload would then remove the ExecCondition= that is running now from the unit, and systemd would go on to
 // start etcd without its settings.
-func (t *Target) Reloadable() error {
-	if !t.Gates || !t.Unit.Generated() {
+func (t *Target) CheckReloadable() error {
+	if !t.IsExecCondition || !t.Unit.Generated() {
 		return nil
 	}
 	if _, err := conffile.Read(t.HostRoot); err != nil {

@@ -34,12 +34,12 @@ type Target struct {
 	Files   etcdconf.Files // for an etcd with a configuration file, or with a proxy
 	NoProxy string         // the value that Write gives to NO_PROXY: see PlanProxy
 
-	Gates         bool          // this process is an ExecCondition= of the unit
-	HostRoot      string        // the root directory of the host's configuration
-	ReloadTimeout time.Duration // how long a reload may be retried
+	IsExecCondition bool          // this process is an ExecCondition= of the unit
+	HostRoot        string        // the root directory of the host's configuration
+	ReloadTimeout   time.Duration // how long a reload may be retried
 
-	CertsDir membercerts.Dir // "" if the certificates are next to the data directory
-	Unknown  bool            // systemd runs, but could not be asked about the unit
+	CertsDir    membercerts.Dir // "" if the certificates are next to the data directory
+	QueryFailed bool            // systemd runs, but could not be asked about the unit
 
 	loaded       generator.Unit // as systemd reported it, without the files that Configured adds
 	envFileGiven bool           // --env-file was given
@@ -113,7 +113,7 @@ func Configured(ctx context.Context, conf *conffile.Config) (*Target, error) {
 			t.Close()
 			return nil, exit.Unexpected(err)
 		}
-		t.Unknown = t.Manager == nil && systemdRuns()
+		t.QueryFailed = t.Manager == nil && systemdRuns()
 	}
 	if t.Manager == nil {
 		t.Name = ""
@@ -179,7 +179,7 @@ func (t *Target) Close() {
 // StartsEtcd reports whether the unit starts an etcd right after this run. It returns false if etcd runs in a
 // container, because podman or a command of the unit replaces a container that was left running.
 func (t *Target) StartsEtcd() bool {
-	return t.Gates && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
+	return t.IsExecCondition && t.Unit.Deciding && slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(t.Unit.Program()))
 }
 
 // CheckStart returns an error if the unit must not start etcd with these settings.

@@ -30,11 +30,11 @@ func TestBadConfigurationIsNotReloaded(t *testing.T) {
 	} {
 		root := configuredHost(t, map[string]string{confFile: c.config, "proc/cmdline": "ro\n"})
 		u := &Target{
-			Unit: generator.Unit{Name: "etcd.service", DropIns: c.dropIns}, HostRoot: root, Gates: c.gates, reload: true,
+			Unit: generator.Unit{Name: "etcd.service", DropIns: c.dropIns}, HostRoot: root, IsExecCondition: c.gates, reload: true,
 			DropIn: filepath.Join(root, "99.conf"),
 		}
 		config := joiner.EtcdConfig{Name: "n1"}
-		if err := u.Deliverable(config); (err == nil) != c.good {
+		if err := u.CheckDeliverable(config); (err == nil) != c.good {
 			t.Errorf("%s, before a change of the cluster: %v", name, err)
 		}
 		if c.good { // there is no systemd to reload
@@ -54,10 +54,10 @@ func TestStartsEtcd(t *testing.T) {
 		target Target
 		want   bool
 	}{
-		"etcd":          {Target{Gates: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, true},
-		"a shell":       {Target{Gates: true, Unit: generator.Unit{Deciding: true, Command: []string{"/bin/bash", "-c", "GOMAXPROCS=$(nproc) /usr/bin/etcd"}}}, true},
-		"a container":   {Target{Gates: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/podman", "run", "--replace", "quay.io/coreos/etcd"}}}, false},
-		"at a terminal": {Target{Gates: true, Unit: generator.Unit{Command: []string{"/usr/bin/etcd"}}}, false},
+		"etcd":          {Target{IsExecCondition: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, true},
+		"a shell":       {Target{IsExecCondition: true, Unit: generator.Unit{Deciding: true, Command: []string{"/bin/bash", "-c", "GOMAXPROCS=$(nproc) /usr/bin/etcd"}}}, true},
+		"a container":   {Target{IsExecCondition: true, Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/podman", "run", "--replace", "quay.io/coreos/etcd"}}}, false},
+		"at a terminal": {Target{IsExecCondition: true, Unit: generator.Unit{Command: []string{"/usr/bin/etcd"}}}, false},
 		"without gate":  {Target{Unit: generator.Unit{Deciding: true, Command: []string{"/usr/bin/etcd"}}}, false},
 	} {
 		if got := c.target.StartsEtcd(); got != c.want {

@@ -57,7 +57,7 @@ func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(strin
 	if !t.reload || upToDate {
 		return nil
 	}
-	if err := t.Reloadable(); err != nil {
+	if err := t.CheckReloadable(); err != nil {
 		return err
 	}
 	if err := reloadWithRetry(ctx, t.Manager.Reload, t.ReloadTimeout, logf); err != nil {
@@ -146,11 +146,11 @@ func (t *Target) writeCommand(command string, dropIn []byte, logf func(string, .
 // maxConfigSize is an upper bound for the configuration, in bytes.
 const maxConfigSize = 64 << 10
 
-// Deliverable checks that Write could configure the unit. It is called before the cluster is changed. For a target that
+// CheckDeliverable checks that Write could configure the unit. It is called before the cluster is changed. For a target that
 // was not created by ForApply, it is a dry run, which skips the test writes.
-func (t *Target) Deliverable(c joiner.EtcdConfig) error {
+func (t *Target) CheckDeliverable(c joiner.EtcdConfig) error {
 	dryRun := t.DropIn == ""
-	if err := errors.Join(t.Reloadable(), t.Etcd.Reaches(c)); err != nil {
+	if err := errors.Join(t.CheckReloadable(), t.Etcd.CheckDelivery(c)); err != nil {
 		return err
 	}
 	d, err := t.Etcd.Deliver(c, cmp.Or(t.Files, etcdconf.FilesOf("", t.Name)))

@@ -33,35 +33,35 @@ type Settings struct {
 	Endpoints  []string // client URLs from --endpoints
 	ClientPort int
 	TLS
-	EtcdConf        etcdconf.Config  // etcd's settings, with the derived ones
-	OwnClientURLs   []string         // the client URLs that etcd advertises, if known
-	Next            startcheck.Etcd  // the etcd that is about to start; zero if the command starts none
-	Derived         []joiner.Setting // the settings of etcd that are derived from the address and the secret
-	Warnings        []string         // errors that do not prevent a host with data from starting
-	Credentials     etcdapi.Credentials
-	Etcd            etcdbin.Source // how to find the version of this host's etcd
-	EtcdBinary      string         // --etcd-binary, as an absolute path
-	Snapshots       backup.Store   // where a snapshot is saved before a member is removed
-	Timeout         time.Duration
-	HistoryDir      string
-	LastStart       statedir.LastStart
-	Mounts          statedir.MountRecord
-	Unmounted       *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
-	Awaited         string            // only for setup: why the host list or this host's address is not known yet
-	UnderSystemd    bool              // systemd runs etcd's unit, and answers this process
-	SyntaxErrors    []string          // mistyped lines in the files of the unit
-	Ignored         []string          // settings of this member that another setting overrides
-	StartWarnings   []string          // warnings about how etcd is started, which may be intentional
-	CipherSuites    []uint16          // etcd's --cipher-suites
-	Thorough        bool              // when querying the cluster, wait for an answer from every address
-	NoDataDir       string            // why the data dir is unknown, if this host should have one
-	DeclinesAuth    bool              // --auth=no
-	Prioritized     bool              // --priority=yes
-	PeerProxy       proxyenv.Mode     // --peer-proxy
-	TrustsUnsigned  bool              // --trust-unsigned-records
-	CheckAddress    func() error      // fails if a host without data would now derive another address; may be nil
-	ReturnsTo       netip.Addr        // an address that the running member had to give up, and that the host now has again
-	SkipsDeniedData bool              // continue without the data dir if this user may not read it
+	EtcdConf             etcdconf.Config  // etcd's settings, with the derived ones
+	OwnClientURLs        []string         // the client URLs that etcd advertises, if known
+	Next                 startcheck.Etcd  // the etcd that is about to start; zero if the command starts none
+	Derived              []joiner.Setting // the settings of etcd that are derived from the address and the secret
+	Warnings             []string         // errors that do not prevent a host with data from starting
+	Credentials          etcdapi.Credentials
+	Etcd                 etcdbin.Source // how to find the version of this host's etcd
+	EtcdBinary           string         // --etcd-binary, as an absolute path
+	Snapshots            backup.Store   // where a snapshot is saved before a member is removed
+	Timeout              time.Duration
+	HistoryDir           string
+	LastStart            statedir.LastStart
+	Mounts               statedir.MountRecord
+	Unmounted            *joiner.Unmounted // the disk of the data, if it was missing when the settings were derived
+	PlaceholderReason    string            // only for setup: why the host list or this host's address is not known yet
+	UnderSystemd         bool              // systemd runs etcd's unit, and answers this process
+	SyntaxErrors         []string          // mistyped lines in the files of the unit
+	Ignored              []string          // settings of this member that another setting overrides
+	StartWarnings        []string          // warnings about how etcd is started, which may be intentional
+	CipherSuites         []uint16          // etcd's --cipher-suites
+	WaitsForAllAddresses bool              // when querying the cluster, wait for an answer from every address
+	NoDataDir            string            // why the data dir is unknown, if this host should have one
+	DeclinesAuth         bool              // --auth=no
+	Prioritized          bool              // --priority=yes
+	PeerProxy            proxyenv.Mode     // --peer-proxy
+	TrustsUnsigned       bool              // --trust-unsigned-records
+	CheckAddress         func() error      // fails if a host without data would now derive another address; may be nil
+	AddressToReturnTo    netip.Addr        // an address that the running member had to give up, and that the host now has again
+	SkipsDeniedData      bool              // continue without the data dir if this user may not read it
 }
 
 // TLS are the certificates of a command and of this host's etcd, and the secret that they come from.
@@ -195,7 +195,7 @@ func (s Settings) BootstrapConfig() joiner.EtcdConfig {
 // URL is therefore not probed if the cluster is identified by --endpoints, or by the secret together with another
 // discovery source.
 func (s Settings) ReadOnly() Settings {
-	s.Thorough = true
+	s.WaitsForAllAddresses = true
 	hasSource := s.Sources.Bootstrap.Flag != "" || len(s.Sources.Hints) > 0
 	findsBySecret := s.Secret && hasSource
 	namesCluster := len(s.Endpoints) > 0 || findsBySecret

@@ -126,8 +126,8 @@ func TestReadOnly(t *testing.T) {
 		{"whatever is here", nil, false, 1},
 	} {
 		s := Settings{Endpoints: c.endpoints, Policy: joiner.Policy{Announces: c.announces, PeerURLs: []string{DefaultPeerURL}}}.ReadOnly()
-		if len(s.Policy.PeerURLs) != c.want || !s.Thorough {
-			t.Errorf("%s: got %q, thorough %v", c.name, s.Policy.PeerURLs, s.Thorough)
+		if len(s.Policy.PeerURLs) != c.want || !s.WaitsForAllAddresses {
+			t.Errorf("%s: got %q, thorough %v", c.name, s.Policy.PeerURLs, s.WaitsForAllAddresses)
 		}
 	}
 }

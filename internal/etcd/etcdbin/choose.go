@@ -11,27 +11,27 @@ import (
 // Facts are the inputs from which Choose selects an etcd binary. An unknown version is zero.
 type Facts struct {
 	joiner.Versions
-	Record    Record
-	Installed []Package
-	Own       joiner.Version // the version of the etcd that the unit's own ExecStart= names
-	Binary    string         // --etcd-binary
-	Named     joiner.Version // --etcd-version
-	Restore   joiner.Version // the version of the snapshot, if this host restores one
-	Opened    bool           // the new etcd of an unfinished upgrade has opened the data
+	Record           Record
+	Installed        []Package
+	OwnVersion       joiner.Version // the version of the etcd that the unit's own ExecStart= names
+	Binary           string         // --etcd-binary
+	RequestedVersion joiner.Version // --etcd-version
+	Restore          joiner.Version // the version of the snapshot, if this host restores one
+	HasOpenedData    bool           // the new etcd of an unfinished upgrade has opened the data
 }
 
-// Missing is the error for a minor version that a host needs, but that is not installed.
-type Missing struct {
+// MissingError is the error for a minor version that a host needs, but that is not installed.
+type MissingError struct {
 	Minor joiner.Version
 	Why   string // why this host needs that version
 }
 
-func (m *Missing) Error() string {
+func (m *MissingError) Error() string {
 	return fmt.Sprintf("%s, and etcd %s is not installed in %s", m.Why, m.Minor, Dir)
 }
 
 // Hint says what to do.
-func (m *Missing) Hint() string {
+func (m *MissingError) Hint() string {
 	if isOlder(m.Minor, Oldest) {
 		return fmt.Sprintf("install the distribution's etcd %s as on the other hosts (on Debian: apt install etcd-server), or unpack a release of etcd into %s/%[1]s. The etcd packages of elastic-etcd start at version %[3]s", m.Minor, Dir, Oldest)
 	}
@@ -56,7 +56,7 @@ var newestForOldEntries = joiner.Version{Major: 3, Minor: 6}
 // crashesOnLog reports whether an etcd that Choose may return would crash on the log of this host.
 func (f Facts) crashesOnLog(p Package) bool {
 	if p == (Package{}) {
-		p.Minor = f.Own
+		p.Minor = f.OwnVersion
 	}
 	return f.OldEntries && !f.Restore.Known() && p.Minor.CrashesOnOldEntries()
 }
@@ -107,7 +107,7 @@ func (f Facts) pendingUpgrade() (to joiner.Version, use bool) {
 		return to, false
 	}
 	failed := u.Tried || !f.isInstalled(u.To)
-	mayGoBack := !f.Opened && f.isCompatible(f.Record.Minor)
+	mayGoBack := !f.HasOpenedData && f.isCompatible(f.Record.Minor)
 	return u.To, !failed || !mayGoBack
 }
 
@@ -115,22 +115,22 @@ func (f Facts) pendingUpgrade() (to joiner.Version, use bool) {
 // program is too old, or if setup has requested a different minor version for a new cluster.
 func (f Facts) keepsOwnProgram() bool {
 	switch {
-	case !f.Own.Known():
+	case !f.OwnVersion.Known():
 		return true
 	case f.Restore.Known():
-		return !isOlder(f.Own, f.Restore)
+		return !isOlder(f.OwnVersion, f.Restore)
 	case f.HasData || f.Cluster.Known():
-		return !isOlder(f.Own, f.Data) && !isOlder(f.Own, f.Cluster)
+		return !isOlder(f.OwnVersion, f.Data) && !isOlder(f.OwnVersion, f.Cluster)
 	}
-	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return isOlder(nextMinor(f.Own), v) })
-	return !tooFarBehind && cmp.Or(f.Record.BootstrapWith, f.Own) == f.Own
+	tooFarBehind := slices.ContainsFunc(f.Servers, func(v joiner.Version) bool { return isOlder(nextMinor(f.OwnVersion), v) })
+	return !tooFarBehind && cmp.Or(f.Record.BootstrapWith, f.OwnVersion) == f.OwnVersion
 }
 
 // chooseForResume returns the etcd for a host that has data. This is the version of its last start, unless that version
 // is incompatible with the data or the cluster.
 func (f Facts) chooseForResume() (Package, error) {
 	last := f.Record.Minor
-	if u := f.Record.Upgrade; u != nil && f.Opened {
+	if u := f.Record.Upgrade; u != nil && f.HasOpenedData {
 		last = u.To
 	}
 	written := slices.MaxFunc([]joiner.Version{f.Data, f.Format, f.Cluster}, compare)
@@ -188,7 +188,7 @@ func (f Facts) versionForData(written joiner.Version) joiner.Version {
 // chooseForBootstrap returns the etcd for a host whose cluster has no version yet. The initial members that are already
 // running determine the choice, because the members of a cluster can be at most one minor version apart.
 func (f Facts) chooseForBootstrap() (Package, error) {
-	named := cmp.Or(f.Named, f.Record.BootstrapWith)
+	named := cmp.Or(f.RequestedVersion, f.Record.BootstrapWith)
 	fits := func(v joiner.Version) bool {
 		return !slices.ContainsFunc(f.Servers, func(other joiner.Version) bool { return isOlder(nextMinor(v), other) || isOlder(nextMinor(other), v) })
 	}
@@ -225,7 +225,7 @@ func (f Facts) isInstalled(minor joiner.Version) bool {
 func (f Facts) requirePackage(minor joiner.Version, why string) (Package, error) {
 	p, found := Find(f.Installed, minor)
 	if !found {
-		return p, &Missing{minor, why}
+		return p, &MissingError{minor, why}
 	}
 	return p, nil
 }

@@ -46,19 +46,19 @@ func TestChoose(t *testing.T) {
 	}{
 		"founder":                           {Facts{Record: used, Installed: all}, "3.7"},
 		"founder, named by setup":           {Facts{Record: Record{InUse: true, BootstrapWith: v(6)}, Installed: all}, "3.6"},
-		"founder, named by the flag":        {Facts{Record: Record{InUse: true, BootstrapWith: v(6)}, Named: v(5), Installed: all}, "3.5"},
-		"founder, the named one is missing": {Facts{Record: used, Named: v(6), Installed: packages(7)}, "lacks 3.6"},
+		"founder, named by the flag":        {Facts{Record: Record{InUse: true, BootstrapWith: v(6)}, RequestedVersion: v(5), Installed: all}, "3.5"},
+		"founder, the named one is missing": {Facts{Record: used, RequestedVersion: v(6), Installed: packages(7)}, "lacks 3.6"},
 		"founder without a package":         {Facts{Record: used}, "lacks 3.7"},
 		"founder after an older one":        {Facts{Record: used, Versions: servers(6, 5), Installed: all}, "3.5"},
 		"founder, only a neighbour":         {Facts{Record: used, Versions: servers(5), Installed: packages(6, 7)}, "3.6"},
 		"founder two minors ahead":          {Facts{Record: used, Versions: servers(5), Installed: packages(7)}, "lacks 3.5"},
 		"founder two minors behind":         {Facts{Record: used, Versions: servers(7), Installed: packages(5)}, "lacks 3.7"},
-		"founder, named two minors ahead":   {Facts{Record: used, Named: v(7), Versions: servers(5), Installed: all}, "3.5"},
+		"founder, named two minors ahead":   {Facts{Record: used, RequestedVersion: v(7), Versions: servers(5), Installed: all}, "3.5"},
 		"founders that started at once":     {Facts{Record: ran(7), Versions: unformed(5), Installed: all}, "3.5"},
 		"the same, only a neighbour":        {Facts{Record: ran(7), Versions: unformed(5, 7), Installed: packages(6, 7)}, "3.6"},
 		"the same, no other package":        {Facts{Record: ran(7), Versions: unformed(5), Installed: packages(7)}, "lacks 3.5"},
 		"the same, the older one":           {Facts{Record: ran(5), Versions: unformed(7), Installed: all}, "3.5"},
-		"the same, with its own etcd":       {Facts{Own: v(5), Versions: unformed(7), Installed: all}, "own"},
+		"the same, with its own etcd":       {Facts{OwnVersion: v(5), Versions: unformed(7), Installed: all}, "own"},
 
 		"joiner":                    {Facts{Record: used, Versions: seen{Cluster: v(6)}, Installed: all}, "3.6"},
 		"joiner with the old line":  {Facts{Record: Record{InUse: true, BootstrapWith: v(5)}, Versions: seen{Cluster: v(7)}, Installed: all}, "3.7"},
@@ -66,17 +66,17 @@ func TestChoose(t *testing.T) {
 		"joiner with only the next": {Facts{Record: used, Versions: seen{Cluster: v(6)}, Installed: packages(7)}, "lacks 3.6"},
 		"joiner of 3.4":             {Facts{Record: used, Versions: seen{Cluster: v(4)}, Installed: all}, "lacks 3.4"},
 
-		"own etcd founds":             {Facts{Own: v(4), Installed: all}, "own"},
-		"own etcd, another is named":  {Facts{Record: Record{BootstrapWith: v(6)}, Own: v(5), Installed: all}, "3.6"},
-		"own etcd fits":               {Facts{Own: v(5), Versions: seen{Cluster: v(5)}, Installed: all}, "own"},
-		"own etcd resumes":            {Facts{Own: v(5), Versions: member(5, 5), Installed: all}, "own"},
+		"own etcd founds":             {Facts{OwnVersion: v(4), Installed: all}, "own"},
+		"own etcd, another is named":  {Facts{Record: Record{BootstrapWith: v(6)}, OwnVersion: v(5), Installed: all}, "3.6"},
+		"own etcd fits":               {Facts{OwnVersion: v(5), Versions: seen{Cluster: v(5)}, Installed: all}, "own"},
+		"own etcd resumes":            {Facts{OwnVersion: v(5), Versions: member(5, 5), Installed: all}, "own"},
 		"own etcd is unknown":         {Facts{Versions: seen{Cluster: v(7)}, Installed: all}, "own"},
-		"own etcd founds with next":   {Facts{Own: v(5), Versions: servers(6), Installed: all}, "own"},
-		"own etcd too old to found":   {Facts{Own: v(5), Versions: servers(7), Installed: all}, "3.7"},
-		"own etcd too old to join":    {Facts{Own: v(4), Versions: seen{Cluster: v(7)}, Installed: all}, "3.7"},
-		"own etcd too old, none fits": {Facts{Own: v(4), Versions: seen{Cluster: v(6)}, Installed: packages(7)}, "lacks 3.6"},
-		"own etcd too old to restore": {Facts{Own: v(4), Restore: v(6), Installed: all}, "3.6"},
-		"own etcd restores older":     {Facts{Own: v(5), Restore: v(5), Versions: member(6, 6), Installed: all}, "own"},
+		"own etcd founds with next":   {Facts{OwnVersion: v(5), Versions: servers(6), Installed: all}, "own"},
+		"own etcd too old to found":   {Facts{OwnVersion: v(5), Versions: servers(7), Installed: all}, "3.7"},
+		"own etcd too old to join":    {Facts{OwnVersion: v(4), Versions: seen{Cluster: v(7)}, Installed: all}, "3.7"},
+		"own etcd too old, none fits": {Facts{OwnVersion: v(4), Versions: seen{Cluster: v(6)}, Installed: packages(7)}, "lacks 3.6"},
+		"own etcd too old to restore": {Facts{OwnVersion: v(4), Restore: v(6), Installed: all}, "3.6"},
+		"own etcd restores older":     {Facts{OwnVersion: v(5), Restore: v(5), Versions: member(6, 6), Installed: all}, "own"},
 
 		"member":                       {Facts{Record: ran(5), Versions: member(5, 5), Installed: all}, "3.5"},
 		"member ahead of the cluster":  {Facts{Record: ran(6), Versions: member(5, 5), Installed: all}, "3.6"},
@@ -92,24 +92,24 @@ func TestChoose(t *testing.T) {
 		"downgrade, not converted":     {Facts{Record: ran(7), Versions: downgrade(6, 7), Installed: all}, "3.7"},
 		"downgrade, not prepared":      {Facts{Record: ran(7), Versions: downgrade(7, 7), Installed: all}, "3.7"},
 		"downgrade without a package":  {Facts{Record: ran(7), Versions: downgrade(6, 6), Installed: packages(7)}, "3.7"},
-		"downgrade, upgrade unended":   {Facts{Record: upgrading(ran(6), 7, true), Opened: true, Versions: downgrade(6, 6), Installed: all}, "3.6"},
+		"downgrade, upgrade unended":   {Facts{Record: upgrading(ran(6), 7, true), HasOpenedData: true, Versions: downgrade(6, 6), Installed: all}, "3.6"},
 		"upgrade":                      {Facts{Record: upgrading(ran(5), 6, false), Versions: member(5, 5), Installed: all}, "3.6"},
-		"upgrade from the own etcd":    {Facts{Record: upgrading(Record{Minor: v(4)}, 5, false), Own: v(4), Versions: data(4), Installed: all}, "3.5"},
-		"upgrade within a minor":       {Facts{Record: upgrading(Record{Minor: v(5)}, 5, false), Own: v(5), Versions: data(5), Installed: all}, "3.5"},
-		"upgrade, crash after a start": {Facts{Record: upgrading(ran(5), 6, true), Opened: true, Versions: data(5), Installed: all}, "3.6"},
+		"upgrade from the own etcd":    {Facts{Record: upgrading(Record{Minor: v(4)}, 5, false), OwnVersion: v(4), Versions: data(4), Installed: all}, "3.5"},
+		"upgrade within a minor":       {Facts{Record: upgrading(Record{Minor: v(5)}, 5, false), OwnVersion: v(5), Versions: data(5), Installed: all}, "3.5"},
+		"upgrade, crash after a start": {Facts{Record: upgrading(ran(5), 6, true), HasOpenedData: true, Versions: data(5), Installed: all}, "3.6"},
 		"upgrade, data not opened":     {Facts{Record: upgrading(ran(5), 6, true), Versions: data(5), Installed: all}, "3.5"},
-		"upgrade, back to the own":     {Facts{Record: upgrading(Record{Minor: v(4)}, 5, true), Own: v(4), Versions: data(4), Installed: all}, "own"},
+		"upgrade, back to the own":     {Facts{Record: upgrading(Record{Minor: v(4)}, 5, true), OwnVersion: v(4), Versions: data(4), Installed: all}, "own"},
 		"upgrade, cluster has moved":   {Facts{Record: upgrading(ran(5), 6, true), Versions: member(5, 6), Installed: all}, "3.6"},
 		"upgrade, removed in time":     {Facts{Record: upgrading(ran(5), 6, false), Versions: data(5), Installed: packages(5)}, "3.5"},
-		"upgrade, removed too late":    {Facts{Record: upgrading(ran(5), 6, true), Opened: true, Versions: data(5), Installed: packages(5)}, "lacks 3.6"},
+		"upgrade, removed too late":    {Facts{Record: upgrading(ran(5), 6, true), HasOpenedData: true, Versions: data(5), Installed: packages(5)}, "lacks 3.6"},
 		"upgrade that skips a minor":   {Facts{Record: upgrading(ran(5), 7, false), Versions: data(5), Installed: all}, "3.5"},
 
-		"old entries, upgrade":          {Facts{Record: upgrading(ran(6), 7, true), Opened: true, Versions: oldLog(6), Installed: all}, "3.6"},
-		"old entries, own etcd":         {Facts{Own: v(7), Versions: oldLog(6), Installed: all}, "3.6"},
-		"old entries, own etcd alone":   {Facts{Own: v(7), Versions: oldLog(6)}, "own"},
+		"old entries, upgrade":          {Facts{Record: upgrading(ran(6), 7, true), HasOpenedData: true, Versions: oldLog(6), Installed: all}, "3.6"},
+		"old entries, own etcd":         {Facts{OwnVersion: v(7), Versions: oldLog(6), Installed: all}, "3.6"},
+		"old entries, own etcd alone":   {Facts{OwnVersion: v(7), Versions: oldLog(6)}, "own"},
 		"old entries, no 3.6":           {Facts{Record: ran(7), Versions: oldLog(6), Installed: packages(5, 7)}, "3.7"},
 		"old entries, cluster at 3.7":   {Facts{Record: ran(7), Versions: oldLog(7), Installed: all}, "3.7"},
-		"old entries, --etcd-binary":    {Facts{Own: v(7), Binary: "/opt/etcd", Versions: oldLog(6), Installed: all}, "/opt/etcd"},
+		"old entries, --etcd-binary":    {Facts{OwnVersion: v(7), Binary: "/opt/etcd", Versions: oldLog(6), Installed: all}, "/opt/etcd"},
 		"old entries, before a restore": {Facts{Record: ran(6), Restore: v(7), Versions: oldLog(6), Installed: all}, "3.7"},
 
 		"restore":                  {Facts{Record: ran(7), Restore: v(5), Versions: data(7), Installed: all}, "3.5"},
@@ -122,7 +122,7 @@ func TestChoose(t *testing.T) {
 	} {
 		p, err := Choose(c.Facts)
 		got := p.Etcd
-		if missing, is := errors.AsType[*Missing](err); is {
+		if missing, is := errors.AsType[*MissingError](err); is {
 			got = "lacks " + missing.Minor.String()
 		} else if p == (Package{}) {
 			got = "own"
@@ -146,7 +146,7 @@ func TestIsSecondBest(t *testing.T) {
 		"the record is lost":     {Facts{Record: Record{InUse: true}, Versions: of34}, true},
 		"an upgrade":             {Facts{Record: Record{Minor: v(4), Upgrade: &Upgrade{To: v(5)}}, Versions: of34}, false},
 		"ahead of the cluster":   {Facts{Record: ran(5), Versions: of34}, false},
-		"the unit's own program": {Facts{Own: v(5), Restore: v(4)}, false},
+		"the unit's own program": {Facts{OwnVersion: v(5), Restore: v(4)}, false},
 		"a founder":              {Facts{Record: Record{InUse: true}}, false},
 		"3.7 on old entries":     {Facts{Record: ran(7), Versions: joiner.Versions{HasData: true, Data: v(6), OldEntries: true}}, true},
 	} {
@@ -159,7 +159,7 @@ func TestIsSecondBest(t *testing.T) {
 
 func TestMissingNamesThePackage(t *testing.T) {
 	for minor, want := range map[int64]string{6: "install the package elastic-etcd-etcd-3.6", 4: "install the distribution's etcd 3.4"} {
-		if got := (&Missing{Minor: v(minor)}).Hint(); !strings.HasPrefix(got, want) {
+		if got := (&MissingError{Minor: v(minor)}).Hint(); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -186,7 +186,7 @@ func TestWayBack(t *testing.T) {
 		"only a learner":        {true, cluster(5, joiner.Member{Version: v(5), Health: answers, Learner: true}), "no other voter"},
 		"the voter is silent":   {true, cluster(5, joiner.Member{Version: v(5)}), "no other voter"},
 	} {
-		err := CheckRollback(Failed{From: v(5), Opened: c.opened, Self: self, Cluster: c.cluster})
+		err := CheckRollback(FailedUpgrade{From: v(5), HasOpenedData: c.opened, Self: self, Cluster: c.cluster})
 		if (err == nil) != (c.refusal == "") || (err != nil && !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: got %v, want %q", name, err, c.refusal)
 		}

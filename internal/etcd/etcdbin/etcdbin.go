@@ -40,9 +40,9 @@ type Program struct {
 	wasKnown bool // a version was known before
 }
 
-// Missing reports whether the version was known earlier but is unknown now, as happens while a
+// HasDisappeared reports whether the version was known earlier but is unknown now, as happens while a
 // package is being installed.
-func (p *Program) Missing(now joiner.Release) bool { return p.wasKnown && !now.Known() }
+func (p *Program) HasDisappeared(now joiner.Release) bool { return p.wasKnown && !now.Known() }
 
 // TemporaryError returns why the version is unknown if another try may succeed, and "" otherwise.
 func (p *Program) TemporaryError() string {
@@ -122,9 +122,9 @@ func (p *Program) checkRunnable(path string) error {
 	return nil
 }
 
-// Confinable reports whether a sandboxed process can still find out the version: either the version is given, or the
+// WorksInSandbox reports whether a sandboxed process can still find out the version: either the version is given, or the
 // binary is etcd itself rather than a script.
-func (p *Program) Confinable() bool { return p.Given || isEtcd(p.path()) }
+func (p *Program) WorksInSandbox() bool { return p.Given || isEtcd(p.path()) }
 
 // EtcdPath returns the path of the binary if it is etcd itself rather than a script, and "" otherwise.
 func (p *Program) EtcdPath() string {

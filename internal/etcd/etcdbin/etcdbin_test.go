@@ -39,7 +39,7 @@ func TestOwnEtcdChanges(t *testing.T) {
 func wantMissing(t *testing.T, e *Program, want bool) {
 	t.Helper()
 	now, _ := e.Release(t.Context())
-	if got := e.Missing(now); got != want {
+	if got := e.HasDisappeared(now); got != want {
 		t.Errorf("missing: %v", got)
 	}
 }

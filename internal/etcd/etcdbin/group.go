@@ -11,7 +11,7 @@ import (
 // chooseForGroup chooses. It returns false if the unit runs its own program and that program's version is unknown, so
 // that the unit keeps it.
 func (f Facts) joinsGroup() bool {
-	canCompareVersions := f.Record.InUse || f.Own.Known()
+	canCompareVersions := f.Record.InUse || f.OwnVersion.Known()
 	return f.JoinsGroup && !f.Restore.Known() && canCompareVersions
 }
 
@@ -24,7 +24,7 @@ func (f Facts) chooseForGroup() (Package, error) {
 		slices.Reverse(preferred)
 	}
 	for _, minor := range preferred {
-		if minor == f.Own {
+		if minor == f.OwnVersion {
 			return Package{}, nil
 		}
 		if p, found := Find(f.Installed, minor); found {
@@ -32,7 +32,7 @@ func (f Facts) chooseForGroup() (Package, error) {
 		}
 	}
 	switch {
-	case f.Own.Known():
+	case f.OwnVersion.Known():
 		return Package{}, nil
 	case len(f.Installed) > 0:
 		return slices.MaxFunc(f.Installed, func(a, b Package) int { return compare(a.Minor, b.Minor) }), nil
@@ -44,15 +44,15 @@ func (f Facts) chooseForGroup() (Package, error) {
 // newer version. It does not if its configuration selects the cluster's version for a bootstrap. Otherwise a group
 // whose machine image merely contains both versions would upgrade itself.
 func (f Facts) upgradesGroup() bool {
-	if named := cmp.Or(f.Named, f.Record.BootstrapWith); named.Known() {
+	if named := cmp.Or(f.RequestedVersion, f.Record.BootstrapWith); named.Known() {
 		return f.NoUpgrade == "" && isOlder(f.Cluster, named)
 	}
-	return f.NoUpgrade == "" && f.Own != f.Cluster
+	return f.NoUpgrade == "" && f.OwnVersion != f.Cluster
 }
 
 // mayJoinGroup reports whether an etcd that chooseForGroup has returned can join now.
 func (f Facts) mayJoinGroup(p Package) bool {
-	minor := cmp.Or(p.Minor, f.Own)
+	minor := cmp.Or(p.Minor, f.OwnVersion)
 	isAllowedUpgrade := minor == nextMinor(f.Cluster) && f.NoUpgrade == ""
 	return minor == f.Cluster || isAllowedUpgrade
 }

@@ -12,10 +12,10 @@ import (
 // Packages holds what Choose needs to select one of several etcd binaries for a unit.
 type Packages struct {
 	Host
-	DataDir string
-	Own     Program        // the unit's own program
-	Binary  string         // --etcd-binary
-	Named   joiner.Version // --etcd-version
+	DataDir          string
+	Own              Program        // the unit's own program
+	Binary           string         // --etcd-binary
+	RequestedVersion joiner.Version // --etcd-version
 }
 
 // Choose sets Binary to the etcd that is compatible with these versions. The parameter restore is the version of a
@@ -25,15 +25,15 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	if p == nil {
 		return
 	}
-	f := Facts{Versions: v, Installed: p.Installed(), Binary: p.Binary, Named: p.Named, Restore: restore, Opened: p.Opened(p.DataDir)}
+	f := Facts{Versions: v, Installed: p.Installed(), Binary: p.Binary, RequestedVersion: p.RequestedVersion, Restore: restore, HasOpenedData: p.MayHaveOpenedData(p.DataDir)}
 	if f.Record, _ = p.Read(); !f.Record.InUse {
 		own, _ := p.Own.Release(ctx) // if its version is unknown, the unit keeps its own program
-		f.Own = own.Version
+		f.OwnVersion = own.Version
 	}
 	chosen, err := p.choose(ctx, f)
 	s.Given, s.Version, s.Binary, s.Unit = false, joiner.Release{}, chosen.Etcd, ""
 	s.Chosen, s.Lacks = chosen, nil
-	if missing, is := err.(*Missing); is {
+	if missing, is := err.(*MissingError); is {
 		s.Given, s.Lacks = true, &joiner.Lack{Text: missing.Error(), Hint: missing.Hint()}
 	} else if chosen.Etcd == "" {
 		s.Given, s.Version, s.Binary, s.Unit = p.Own.Given, p.Own.Version, p.Own.Binary, p.Own.Unit
@@ -93,5 +93,5 @@ func (s Source) RecordStart(version joiner.Version) error {
 	}
 	started := s.Chosen
 	started.Minor = cmp.Or(started.Minor, version) // with --etcd-binary, Chosen has no minor version
-	return s.Packages.Started(started, s.Packages.DataDir)
+	return s.Packages.RecordStart(started, s.Packages.DataDir)
 }

@@ -146,10 +146,10 @@ func (h Host) AbandonUpgrade() error {
 	return h.write(r)
 }
 
-// Opened reports whether the new etcd of an unfinished upgrade may have opened the data. Every etcd commits a
+// MayHaveOpenedData reports whether the new etcd of an unfinished upgrade may have opened the data. Every etcd commits a
 // transaction to its database before it writes anything else, so an unchanged transaction ID proves that the data is
 // unchanged.
-func (h Host) Opened(dataDir string) bool {
+func (h Host) MayHaveOpenedData(dataDir string) bool {
 	r, _ := h.Read()
 	u := r.Upgrade
 	if u == nil || u.neverStarted() {
@@ -158,8 +158,8 @@ func (h Host) Opened(dataDir string) bool {
 	return u.Tx == 0 || u.Tx != datadir.Transaction(dataDir)
 }
 
-// Started records that the unit is starting the etcd that Choose has returned, with this data directory.
-func (h Host) Started(p Package, dataDir string) error {
+// RecordStart records that the unit is starting the etcd that Choose has returned, with this data directory.
+func (h Host) RecordStart(p Package, dataDir string) error {
 	r, _ := h.Read()
 	switch u := r.Upgrade; {
 	case p.Etcd == "":

@@ -53,11 +53,11 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 	newer := packages(5)[0]
 
 	must(t, h.BeginUpgrade(v(4), v(5)))
-	must(t, h.Started(newer, data))
-	if h.Opened(data) {
+	must(t, h.RecordStart(newer, data))
+	if h.MayHaveOpenedData(data) {
 		t.Error("the data counts as opened, and nothing was committed")
 	}
-	must(t, h.Started(Package{}, data))
+	must(t, h.RecordStart(Package{}, data))
 	if _, exists := h.Read(); exists || h.FinishUpgrade(v(5)) == nil {
 		t.Error("the upgrade outlasts a start of the old etcd")
 	}
@@ -66,11 +66,11 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 	if h.FinishUpgrade(v(5)) == nil {
 		t.Error("the upgrade is finished before a start")
 	}
-	must(t, h.Started(newer, data))
+	must(t, h.RecordStart(newer, data))
 	commit(t, data)
 	must(t, h.BeginUpgrade(v(4), v(5)))
-	must(t, h.Started(newer, data))
-	if !h.Opened(data) {
+	must(t, h.RecordStart(newer, data))
+	if !h.MayHaveOpenedData(data) {
 		t.Error("a second try forgets that the first has opened the data")
 	}
 	must(t, h.FinishUpgrade(v(5)))
@@ -82,8 +82,8 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 func TestUpgradeAfterAnUnfinishedOne(t *testing.T) {
 	h := Of(t.TempDir(), "etcd.service")
 	must(t, h.BeginUpgrade(v(4), v(5)))
-	must(t, h.Started(packages(5)[0], t.TempDir()))
-	if !h.Opened(t.TempDir()) {
+	must(t, h.RecordStart(packages(5)[0], t.TempDir()))
+	if !h.MayHaveOpenedData(t.TempDir()) {
 		t.Error("a database that cannot be read counts as not opened")
 	}
 	must(t, h.BeginUpgrade(v(5), v(6)))
@@ -123,7 +123,7 @@ func TestSecondAttempt(t *testing.T) {
 	to := joiner.Version{Major: 3, Minor: 5}
 	for own, stays := range map[int64]bool{4: true, 5: false} {
 		h := Host{File: filepath.Join(t.TempDir(), "etcd.service.etcd")}
-		err := errors.Join(h.BeginUpgrade(joiner.Version{Major: 3, Minor: own}, to), h.Started(Package{Minor: to, Etcd: "/etcd"}, t.TempDir()),
+		err := errors.Join(h.BeginUpgrade(joiner.Version{Major: 3, Minor: own}, to), h.RecordStart(Package{Minor: to, Etcd: "/etcd"}, t.TempDir()),
 			h.BeginUpgrade(to, to), h.AbandonUpgrade())
 		if err != nil || h.InUse() != stays {
 			t.Errorf("from 3.%d: it runs the packages: %t, %v", own, h.InUse(), err)

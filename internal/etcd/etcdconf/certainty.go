@@ -2,13 +2,13 @@ package etcdconf
 
 import "github.com/sttts/elastic-etcd/internal/etcd/etcdconf/launch"
 
-// Analyzed reports whether every step from the unit to etcd could be analyzed, so that these are the settings that
+// IsFullyAnalyzed reports whether every step from the unit to etcd could be analyzed, so that these are the settings that
 // etcd really receives.
-func (c Config) Analyzed() bool { return !c.start.Opaque && c.start.Uncertainty == "" }
+func (c Config) IsFullyAnalyzed() bool { return !c.start.Opaque && c.start.Uncertainty == "" }
 
-// Complete reports whether the settings are complete, which means that etcd receives no setting other than those that
+// IsComplete reports whether the settings are complete, which means that etcd receives no setting other than those that
 // Flags lists.
-func (c Config) Complete() bool {
+func (c Config) IsComplete() bool {
 	if c.File != "" {
 		return true
 	}
@@ -18,7 +18,7 @@ func (c Config) Complete() bool {
 		}
 	}
 	unitStartsEtcd := c.Launch == Direct || c.Launch == Shell
-	return c.Analyzed() && unitStartsEtcd
+	return c.IsFullyAnalyzed() && unitStartsEtcd
 }
 
 // OnHost is like Path, but only for a file that is known to be on the host. It returns "" for a file that exists

@@ -58,7 +58,7 @@ type Delivery struct {
 // Reaches), etcd receives only the settings that do not conflict with its flags. That is enough for a member that
 // already has data.
 func (c Config) Deliver(d joiner.EtcdConfig, files Files) (out Delivery, err error) {
-	reaches := c.Reaches(d) == nil
+	reaches := c.CheckDelivery(d) == nil
 	if reaches && len(c.overridingFlags()) > 0 && c.canRewriteCommand() {
 		if out.Command, err = c.command(files.Merged); err != nil {
 			return out, err

@@ -58,7 +58,7 @@ func TestCommandThatStays(t *testing.T) {
 		"escape":        unitWith(t, `/bin/etcd --name=\x6e1`, "/bin/etcd", "--name=n1"),
 	} {
 		c := OfUnit(u, "")
-		if err := c.Reaches(decision); err == nil || !strings.Contains(err.Error(), says) {
+		if err := c.CheckDelivery(decision); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", says, err)
 		}
 		if d, err := c.Deliver(decision, Files{}); err != nil || d.Command != "" || d.Variables.Name != "" || d.Variables.DataDir != "/data" {

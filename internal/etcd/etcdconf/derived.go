@@ -27,8 +27,8 @@ var stockValues = map[string]string{
 	"advertise-client-urls": "http://localhost:2379", "listen-client-urls": "http://localhost:2379",
 }
 
-// Explicit returns the value that the operator has chosen for a setting, "" for none.
-func (c Config) Explicit(flag string) string {
+// ExplicitValue returns the value that the operator has chosen for a setting, "" for none.
+func (c Config) ExplicitValue(flag string) string {
 	v := c.values[flag]
 	host, _ := os.Hostname()
 	isHostName := v.Text == host || v.Text == "localhost"
@@ -52,7 +52,7 @@ func (c Config) With(derived []joiner.Setting) (_ Config, used []joiner.Setting)
 	values := map[string]Value{}
 	maps.Copy(values, c.values)
 	for _, s := range derived {
-		if c.Explicit(s.Flag) == "" {
+		if c.ExplicitValue(s.Flag) == "" {
 			values[s.Flag], used = Value{Text: s.Value, From: Derived}, append(used, s)
 		}
 	}

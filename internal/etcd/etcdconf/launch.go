@@ -226,8 +226,8 @@ func (c Config) runsAs() User {
 // Program returns the etcd binary that can be run with --version, "" if there is none.
 func (c Config) Program() string { return cmp.Or(c.program, c.unit.Program()) }
 
-// Executed returns the program that the unit's own ExecStart= names: etcd, or the wrapper that starts it.
-func (c Config) Executed() string {
+// ExecutedProgram returns the program that the unit's own ExecStart= names: etcd, or the wrapper that starts it.
+func (c Config) ExecutedProgram() string {
 	if len(c.unit.Command) == 0 {
 		return ""
 	}

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// Persistent returns the configuration that etcd receives unchanged at every start, keyed by flag name or, for other
+// PersistentSettings returns the configuration that etcd receives unchanged at every start, keyed by flag name or, for other
 // variables, by variable name. It omits the settings that a decision replaces, because they may differ from one
 // start to the next.
-func (c Config) Persistent() map[string]string {
+func (c Config) PersistentSettings() map[string]string {
 	all := map[string]string{}
 	for flag, v := range c.values {
 		if !slices.Contains(decisionFlags, flag) {
@@ -21,7 +21,7 @@ func (c Config) Persistent() map[string]string {
 			all[name] = text
 		}
 	}
-	if !c.Analyzed() { // any part of the command may affect etcd
+	if !c.IsFullyAnalyzed() { // any part of the command may affect etcd
 		all["ExecStart="] = fmt.Sprintf("%q", c.unit.Command)
 	}
 	all["User="] = c.User.Name

@@ -13,10 +13,10 @@ import (
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
-// Reaches returns an error if it is known that etcd would not receive a decision, the settings that package joiner
+// CheckDelivery returns an error if it is known that etcd would not receive a decision, the settings that package joiner
 // has chosen for its next start. The error says what to change. An etcd that has data starts regardless, so the
 // check matters only for hosts that bootstrap or join.
-func (c Config) Reaches(d joiner.EtcdConfig) error {
+func (c Config) CheckDelivery(d joiner.EtcdConfig) error {
 	_, err := c.trace(d)
 	return err
 }

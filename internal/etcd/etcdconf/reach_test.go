@@ -153,7 +153,7 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		{wrapped{script: "exec $0"}, vouch},
 	} {
 		c, dir := tt.config(t)
-		said, err := c.DeliveryWarning(firstStart), c.Reaches(firstStart)
+		said, err := c.DeliveryWarning(firstStart), c.CheckDelivery(firstStart)
 		if err != nil {
 			said = err.Error()
 		}
@@ -161,7 +161,7 @@ func TestDecisionDoesNotReach(t *testing.T) {
 			t.Errorf("%+v: %v, %q, want %q", tt.wrapped, err, said, tt.says)
 		}
 		c.WrapperPassesEnv = true
-		if err := c.Reaches(firstStart); (err == nil) != (tt.says == vouch) || c.DeliveryWarning(firstStart) != "" {
+		if err := c.CheckDelivery(firstStart); (err == nil) != (tt.says == vouch) || c.DeliveryWarning(firstStart) != "" {
 			t.Errorf("%+v, with the operator's word: %v", tt.wrapped, err)
 		}
 	}
@@ -173,7 +173,7 @@ func TestFileInContainer(t *testing.T) {
 	d := firstStart
 	d.DataDir = "/srv"
 	c, dir := wrapped{command: run + "-v @/etcd.yml:/etcd.yml" + rest + " --config-file /etcd.yml"}.config(t)
-	err := c.Reaches(d)
+	err := c.CheckDelivery(d)
 	for _, step := range []string{"add ETCD_CONFIG_FILE=" + dir + "/etcd.yml to", "add -e ETCD_CONFIG_FILE after", "add -v /run/elastic-etcd:/run/elastic-etcd:ro after"} {
 		if err == nil || !strings.Contains(err.Error(), step) {
 			t.Errorf("%v, want %q", err, step)
@@ -182,9 +182,9 @@ func TestFileInContainer(t *testing.T) {
 	c, _ = wrapped{command: run + "-e ETCD_CONFIG_FILE -v /run/elastic-etcd:/run/elastic-etcd:ro" + rest, env: map[string]string{"ETCD_CONFIG_FILE": "@/etcd.yml"}}.config(t)
 	out, err := c.Deliver(d, FilesOf("", "etcd.service"))
 	if merged := string(out.Merged); err != nil || !strings.Contains(merged, "data-dir: /var/lib/etcd\n") || !strings.Contains(merged, "initial-cluster-state: new") {
-		t.Errorf("after these steps: %v, %v, and the copy is:\n%s", c.Reaches(d), err, merged)
+		t.Errorf("after these steps: %v, %v, and the copy is:\n%s", c.CheckDelivery(d), err, merged)
 	}
-	if err := c.Reaches(firstStart); err == nil || !strings.Contains(err.Error(), "set ELASTIC_ETCD_DATA_DIR=/srv") {
+	if err := c.CheckDelivery(firstStart); err == nil || !strings.Contains(err.Error(), "set ELASTIC_ETCD_DATA_DIR=/srv") {
 		t.Errorf("with a data dir that the container does not use: %v", err)
 	}
 }

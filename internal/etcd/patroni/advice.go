@@ -51,8 +51,8 @@ func (v Verdict) Warnings() (warnings []string) {
 	return warnings
 }
 
-// All describes every finding as a warning, for a caller that never refuses.
-func (v Verdict) All() (warnings []string) {
+// AllWarnings describes every finding as a warning, for a caller that never refuses.
+func (v Verdict) AllWarnings() (warnings []string) {
 	for _, o := range firstOf(v.Obstacles) {
 		warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
 	}

@@ -45,7 +45,7 @@ const (
 // Probe tests whether the proxy works for the peers. It returns Unknown without a test if the operator has set the
 // mode.
 func (f Facts) Probe(ctx context.Context) Verdict {
-	if f.Mode.Chosen() {
+	if f.Mode.IsExplicit() {
 		return Unknown
 	}
 	return Probe(ctx, f.Vars, f.Peers, f.OfUnit)

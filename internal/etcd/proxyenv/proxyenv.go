@@ -26,8 +26,8 @@ const (
 	No   Mode = "no"
 )
 
-// Chosen reports whether the operator has explicitly chosen yes or no.
-func (m Mode) Chosen() bool { return m == Yes || m == No }
+// IsExplicit reports whether the operator has explicitly chosen yes or no.
+func (m Mode) IsExplicit() bool { return m == Yes || m == No }
 
 // The names of the variables.
 var (
@@ -102,7 +102,7 @@ type Facts struct {
 // proxy is kept only if the unit itself sets it.
 func (f Facts) KeepsProxy() bool {
 	switch {
-	case f.Mode.Chosen():
+	case f.Mode.IsExplicit():
 		return f.Mode == Yes
 	case f.Verdict != Unknown:
 		return f.Verdict == Needed

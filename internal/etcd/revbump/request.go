@@ -162,9 +162,9 @@ func (s *State) applyAlarm(action uint64, a Alarm) {
 	}
 }
 
-// Closing describes the final changes that a member applies after it has replayed its log, and before it serves
+// FinalChanges describes the final changes that a member applies after it has replayed its log, and before it serves
 // clients.
-type Closing struct {
+type FinalChanges struct {
 	Value   string   // the new value of State.Key
 	Delete  []string // other keys to delete
 	Compact int64    // the revision to compact to, or 0 for no compaction
@@ -173,7 +173,7 @@ type Closing struct {
 
 // Requests returns the log entries that make these changes. etcd would drop them while an alarm is active, so all
 // alarms are cleared first. A database that exceeds its quota still accepts the write: etcd only raises the alarm.
-func (s *State) Requests(c Closing) (list [][]byte) {
+func (s *State) Requests(c FinalChanges) (list [][]byte) {
 	for _, a := range s.Alarms {
 		list = append(list, a.request(alarmClear))
 	}

@@ -145,8 +145,8 @@ func (g Guard) Recheck(ctx context.Context) error {
 	}
 }
 
-// Forget accepts the lost endpoints of all members, by deleting their records.
-func (g Guard) Forget(ctx context.Context) error {
+// AcceptLosses accepts the lost endpoints of all members, by deleting their records.
+func (g Guard) AcceptLosses(ctx context.Context) error {
 	records, err := g.records(ctx)
 	for member, r := range records {
 		if r.Lost != "" || member == g.Status.Self {

@@ -22,7 +22,7 @@ func urlsOf(etcd etcdconf.Config, flag string) []string {
 
 // predictLosses returns the endpoints that a start with these settings is certain to lose.
 func predictLosses(served []Endpoint, next etcdconf.Config) (lost []Loss) {
-	if !next.Analyzed() {
+	if !next.IsFullyAnalyzed() {
 		return nil
 	}
 	for _, e := range served {
@@ -72,7 +72,7 @@ func whyNoV2(next etcdconf.Config) string {
 func whyCannotDialItself(next etcdconf.Config) string {
 	listeners := urlsOf(next, "listen-client-urls")
 	onlyTLS := len(listeners) > 0 && !slices.ContainsFunc(listeners, func(url string) bool { return strings.HasPrefix(url, "http:") })
-	if !onlyTLS || next.Get("trusted-ca-file") == "" || next.Get("client-cert-file") != "" || !next.Complete() {
+	if !onlyTLS || next.Get("trusted-ca-file") == "" || next.Get("client-cert-file") != "" || !next.IsComplete() {
 		return ""
 	}
 	text, _ := boundedfile.Read(next.OnHost("cert-file")) // the check of the next start reports a file that cannot be read

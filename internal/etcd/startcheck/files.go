@@ -69,7 +69,7 @@ func (c *check) checkUsableFor(flag, configuredPath, path string, want account.R
 	if c.user != nil && !pending {
 		user = *c.user
 	}
-	denial, err := user.Denied(path, want)
+	denial, err := user.FindDenial(path, want)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		c.failAt(flag, configuredPath, "does not exist", true)

@@ -76,7 +76,7 @@ func (p process) whyNotExecutable(path string, user account.Account) string {
 	if isScript(real) {
 		want |= account.Read
 	}
-	switch d, _ := user.Denied(path, want); {
+	switch d, _ := user.FindDenial(path, want); {
 	case d == nil:
 		return ""
 	case d.Mode.IsDir():

@@ -15,7 +15,7 @@ import (
 func dirOpenTo(t *testing.T, user account.Account) string {
 	t.Helper()
 	parent := os.TempDir()
-	if d, _ := user.Denied(parent, account.Search); d != nil {
+	if d, _ := user.FindDenial(parent, account.Search); d != nil {
 		parent = "/tmp"
 	}
 	dir, err := os.MkdirTemp(parent, "programs")

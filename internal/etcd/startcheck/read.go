@@ -15,14 +15,14 @@ import (
 // Of describes the etcd that a unit starts with these settings. If there is no unit, u is the zero Unit, and conf
 // holds the settings from the environment or from a configuration file.
 func Of(u generator.Unit, conf etcdconf.Config) Etcd {
-	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", mayBeIncomplete: !conf.Complete(), clashing: conf.Clashes()}
+	e := Etcd{settings: settingsOf(conf), fromFile: conf.File != "", mayBeIncomplete: !conf.IsComplete(), clashing: conf.Clashes()}
 	if conf.Launch == etcdconf.NoUnit {
 		return e
 	}
-	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command, program: conf.Executed(), files: append([]string{u.File}, u.DropIns...)}
+	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command, program: conf.ExecutedProgram(), files: append([]string{u.File}, u.DropIns...)}
 	e.process.etcd, e.process.startPre, e.process.switchesUser = conf.Program(), u.Execution.Before, conf.User.Name != u.User
 	program := filepath.Base(u.Command[0])
-	e.hasUnknownWrapper = !conf.Analyzed()
+	e.hasUnknownWrapper = !conf.IsFullyAnalyzed()
 	switch {
 	case conf.Launch == etcdconf.Container:
 		e.inContainer, e.process.OwnRoot, e.process.OwnNetwork = true, true, true

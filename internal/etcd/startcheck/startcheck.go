@@ -54,10 +54,10 @@ type Problem struct {
 
 // Program is the etcd binary.
 type Program struct {
-	Path    string // the binary to run with --version to validate the flags; "" if it must not be run
-	Package string // the path of the etcd from an elastic-etcd-etcd-MINOR package, if it replaces the binary in ExecStart=
-	Version joiner.Version
-	Release joiner.Release // with the patch level, if that is known
+	Path           string // the binary to run with --version to validate the flags; "" if it must not be run
+	PackagedBinary string // the path of the etcd from an elastic-etcd-etcd-MINOR package, if it replaces the binary in ExecStart=
+	Version        joiner.Version
+	Release        joiner.Release // with the patch level, if that is known
 }
 
 // check holds the state of one run of all checks.
@@ -84,9 +84,9 @@ func (e Etcd) run(ctx context.Context, p Program) *check {
 	c.settings = maps.Clone(e.settings)
 	c.findUser()
 	c.dirs()
-	c.programs(p.Package)
+	c.programs(p.PackagedBinary)
 	c.requiredUnitFiles()
-	c.labels(p.Package)
+	c.labels(p.PackagedBinary)
 	if p.Version.Major == 2 { // etcd 2 has different flags and rules
 		return c
 	}

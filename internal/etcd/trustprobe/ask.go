@@ -67,7 +67,7 @@ func probeMember(ctx context.Context, d etcdconn.Dialer, cas secret.CAs, m joine
 	if peer.cert == nil { // a plain http peer port reveals no CAs, so use the client port's: both get the secret's CA at the same start
 		peer = client
 	} else {
-		seen.After = secret.FormerOf(peer.cert)
+		seen.FormerSecret = secret.FormerOf(peer.cert)
 	}
 	for _, id := range peer.accepts {
 		// A port that does not ask for a client certificate answers everybody, so also require that the member lists

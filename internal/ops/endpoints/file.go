@@ -68,8 +68,8 @@ func (f File) ReadState() (m State, err error) {
 	return m, nil
 }
 
-// Outdated reports whether the contents of the file differ from this list.
-func (f File) Outdated(l List) bool {
+// IsOutdated reports whether the contents of the file differ from this list.
+func (f File) IsOutdated(l List) bool {
 	old, err := boundedfile.Read(f.Path)
 	return err != nil || !bytes.Equal(old, f.Format.Render(l))
 }
@@ -77,7 +77,7 @@ func (f File) Outdated(l List) bool {
 // Write updates the file and its saved state. The state, which records that File.Program is due, is written first. So
 // if this process crashes in between, the next run still runs the program.
 func (f File) Write(l List, m *State) (changed bool, err error) {
-	programIsDue := f.Program != "" && f.Outdated(l)
+	programIsDue := f.Program != "" && f.IsOutdated(l)
 	*m = State{Cluster: l.Cluster, Members: l.members, Seeds: l.URLs, Pending: programIsDue || m.Pending}
 	if err := f.writeState(*m); err != nil {
 		return false, err

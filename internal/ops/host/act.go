@@ -24,10 +24,10 @@ type Forgetter interface {
 func (h *Host) Do(ctx context.Context, plan joiner.Plan) error {
 	err := h.do(ctx, plan)
 	if plan.Step.Lasting() {
-		h.Reporter.History.Ended(err)
+		h.Reporter.History.SaveResult(err)
 	}
 	if err == nil {
-		h.Taken = append(h.Taken, plan)
+		h.CompletedSteps = append(h.CompletedSteps, plan)
 	}
 	return err
 }

@@ -155,8 +155,8 @@ func TestDo(t *testing.T) {
 		if wrong := err != nil; wrong != (c.changed || c.err != nil) || c.changed && !strings.Contains(err.Error(), "from 3.6.16 to 3.7.3") {
 			t.Errorf("%s: %v", c.step, err)
 		}
-		if done := len(h.Taken) == 1; done != (err == nil) {
-			t.Errorf("%s: -o json would print %v after %v", c.step, h.Taken, err)
+		if done := len(h.CompletedSteps) == 1; done != (err == nil) {
+			t.Errorf("%s: -o json would print %v after %v", c.step, h.CompletedSteps, err)
 		}
 		if !slices.Equal(sent.list, c.calls) {
 			t.Errorf("%s: sent %q, want %q", c.step, sent.list, c.calls)

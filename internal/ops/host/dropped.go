@@ -57,8 +57,8 @@ func (h *Host) revocation(id string) secret.Revocation {
 	return dir.Revocation(id)
 }
 
-// Ignore removes dropped secrets from this command's settings, and warns if the secret file contains one.
-func (h *Host) Ignore(dropped secret.Dropped) {
+// IgnoreDroppedSecrets removes dropped secrets from this command's settings, and warns if the secret file contains one.
+func (h *Host) IgnoreDroppedSecrets(dropped secret.Dropped) {
 	s := &h.Settings
 	warning := s.IgnoreDropped(dropped)
 	if warning != "" && h.Reporter != nil {
@@ -76,14 +76,14 @@ func (h *Host) validSecrets(s joiner.Status) secret.CAs {
 		return h.Settings.CAs
 	}
 	_, dropped := h.AskSecrets(context.Background(), s)
-	h.Ignore(dropped)
+	h.IgnoreDroppedSecrets(dropped)
 	return h.Settings.CAs
 }
 
 // recordDroppedAtStart records the secret that this host's etcd stops trusting with this start.
 func (h *Host) recordDroppedAtStart() error {
 	certs := h.Settings.Certs
-	if id, left := certs.Left(); left {
+	if id, left := certs.RetiredSecret(); left {
 		certs.Ignore(secret.Dropped{h.revocation(id)})
 	}
 	return certs.RecordDropped()
@@ -100,7 +100,7 @@ func (h *Host) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool) (
 	}
 	recorded := rotation.VerifyDropped(h.Settings.CAs, key.Value)
 	certs.Ignore(recorded)
-	former := certs.Dir.Former()
+	former := certs.Dir.FormerSecretID()
 	var missing secret.Dropped
 	formerMayBeDropped := former != "" && !certs.Dropped.HasID(former)
 	if len(rotation.Unrecorded(certs.Dropped, recorded)) > 0 || formerMayBeDropped {

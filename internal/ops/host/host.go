@@ -33,14 +33,14 @@ type Host struct {
 	Etcd     etcdbin.Program // the etcd binary that would start here
 	Reporter *logging.Reporter
 	Root     string // the directory that contains /etc, or "" for /
-	// Deliverable checks that etcd's configuration could be written. It is nil if the command
+	// CheckConfigWritable checks that etcd's configuration could be written. It is nil if the command
 	// writes none.
-	Deliverable func() error
+	CheckConfigWritable func() error
 	// NextStart returns the settings with which the unit would start etcd now. It changes nothing.
 	NextStart func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
-	Last  joiner.Observation // the latest observation
-	Taken []joiner.Plan      // the steps that have succeeded, in order
+	Last           joiner.Observation // the latest observation
+	CompletedSteps []joiner.Plan      // the steps that have succeeded, in order
 
 	lastWarning       map[string]string   // the latest warning by topic, so that it is not repeated
 	missingSince      time.Time           // when the discovery service was first seen to lack an acknowledged registration
@@ -108,7 +108,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
 	}
-	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, CipherSuites: s.CipherSuites, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.Thorough, Records: trustedRecords(s), SizeKeys: s.CAs.RolloutKeys()})
+	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, CipherSuites: s.CipherSuites, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.WaitsForAllAddresses, Records: trustedRecords(s), SizeKeys: s.CAs.RolloutKeys()})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
@@ -179,7 +179,7 @@ func markInterrupted(ctx context.Context, plan joiner.Plan) joiner.Plan {
 }
 
 // Decided records a decision and its inputs in the history.
-func (h *Host) Decided(d joiner.Decision) { h.Reporter.History.Decided(d) }
+func (h *Host) Decided(d joiner.Decision) { h.Reporter.History.SetDecision(d) }
 
 // Report logs a step or a wait.
 func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }

@@ -63,7 +63,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	h.addQuotas(ctx, &o)
 	h.issueCertificateToJoin(ctx, o)
 	o.Preflight.Peers = h.probePeerPortsToJoin(ctx, o)
-	o.EtcdMissing, o.EtcdLate = h.Etcd.Missing(o.EtcdRelease), h.Etcd.TemporaryError()
+	o.EtcdMissing, o.EtcdLate = h.Etcd.HasDisappeared(o.EtcdRelease), h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		h.addV2Data(ctx, &o)
 		h.addUpgradeFacts(ctx, &o)
@@ -131,10 +131,10 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 
 // whyConfigUnwritable returns the reason why etcd's configuration could not be written, or "" if it can be.
 func (h *Host) whyConfigUnwritable() (why string, permanent bool) {
-	if h.Deliverable == nil {
+	if h.CheckConfigWritable == nil {
 		return "", false
 	}
-	err := h.Deliverable()
+	err := h.CheckConfigWritable()
 	if err == nil {
 		return "", false
 	}

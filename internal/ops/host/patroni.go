@@ -33,7 +33,7 @@ func (h *Host) GuardPatroni(ctx context.Context, goal joiner.Version, ignore boo
 	case refusal != "" && isHealthy && !ignore:
 		return nil, exit.Refused(errors.New(refusal))
 	default:
-		warnings = append(v.All(), v.Reminders()...)
+		warnings = append(v.AllWarnings(), v.Reminders()...)
 	}
 	for _, warning := range warnings {
 		h.warnOfPatroni(warning)
@@ -48,7 +48,7 @@ func (h *Host) PatroniWarnings(ctx context.Context) []string {
 	if err != nil {
 		h.Reporter.Log.Debug(err)
 	}
-	return v.All()
+	return v.AllWarnings()
 }
 
 // WarnOfPatroni logs the PatroniWarnings. It is for a restart that was requested by a timer or by a command on another

@@ -23,27 +23,27 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 		return rotation.Choice{}
 	}
 	certs.Signer, certs.Drop, certs.After = nil, nil, ""
-	if state := stateOf(certs); state.Settled() {
+	if state := stateOf(certs); state.HasSingleSecret() {
 		return rotation.Choice{Signs: state.Secrets[0]}
 	}
 	o := observe()
 	members, size := h.whoMustAccept(o)
 	status, _ := joiner.StatusOf(h.Settings.Policy, o)
 	seen, dropped := h.askSecrets(ctx, status, members, size)
-	h.Ignore(dropped)
+	h.IgnoreDroppedSecrets(dropped)
 	state := stateOf(certs)
-	state.Alone = size == 0
+	state.KnowsNoMembers = size == 0
 	if o.Disk.State == joiner.DiskFresh { // no etcd has ever used this host's certificate
 		state.Signs = ""
 	}
 	choice := rotation.Choose(state, seen)
-	certs.Signer, certs.After = certs.CAs.ByID(choice.Signs), choice.After
-	certs.Drop = slices.DeleteFunc(state.Trusts, func(id string) bool { return slices.Contains(choice.Keeps, id) })
+	certs.Signer, certs.After = certs.CAs.ByID(choice.Signs), choice.FormerSecret
+	certs.Drop = slices.DeleteFunc(state.Trusts, func(id string) bool { return slices.Contains(choice.StillTrusted, id) })
 	return choice
 }
 
 func stateOf(certs *membercerts.Host) rotation.Host {
-	return rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.Signs(time.Now()), After: certs.Dir.Former()}
+	return rotation.Host{Secrets: certs.CAs.IDs(), Trusts: certs.Trusted(), Signs: certs.SigningSecretID(time.Now()), FormerSecret: certs.Dir.FormerSecretID()}
 }
 
 // whoMustAccept returns the members that have to accept this host's certificate. This host's own member is left out if
@@ -85,11 +85,11 @@ func (h *Host) chooseSecretForStart(ctx context.Context) {
 		return
 	}
 	choice := h.ChooseSecret(ctx, func() joiner.Observation { return h.Last })
-	if choice.Waits != "" {
-		h.Reporter.Log.Info(choice.Waits)
+	if choice.WaitReason != "" {
+		h.Reporter.Log.Info(choice.WaitReason)
 	}
-	if choice.Early != "" {
-		h.Reporter.Log.Warn(choice.Early)
+	if choice.TooEarlyWarning != "" {
+		h.Reporter.Log.Warn(choice.TooEarlyWarning)
 	}
 	if err := errors.Join(h.Settings.Certs.RecordStart(), h.recordDroppedAtStart()); err != nil {
 		h.Reporter.Log.Warn(err)

@@ -24,7 +24,7 @@ const startCheckAge = 3 * time.Second
 // checkStartable returns the problems that would make this host's etcd fail at startup, and those that only deserve a
 // warning. A host with data starts regardless, so the check does not delay that start by running the etcd binary.
 func (h *Host) checkStartable(ctx context.Context, o joiner.Observation) (faults []joiner.Fault, cautions []string) {
-	program := startcheck.Program{Package: h.Etcd.Chosen.Etcd, Version: o.EtcdVersion, Release: o.EtcdRelease}
+	program := startcheck.Program{PackagedBinary: h.Etcd.Chosen.Etcd, Version: o.EtcdVersion, Release: o.EtcdRelease}
 	if o.Disk.State != joiner.DiskData {
 		program.Path = h.Etcd.EtcdPath()
 	}

@@ -37,7 +37,7 @@ func (h *Host) Config() Config {
 func (h *Host) Latest() joiner.Observation { return h.Last }
 
 // Steps returns the steps that have succeeded, in order.
-func (h *Host) Steps() []joiner.Plan { return h.Taken }
+func (h *Host) Steps() []joiner.Plan { return h.CompletedSteps }
 
 // Store returns the key-value store of a cluster.
 func (h *Host) Store(cluster joiner.ID) etcdapi.Store { return h.API.Store(cluster) }

@@ -32,8 +32,8 @@ const (
 
 var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, because it was started by an older elastic-etcd or without elastic-etcd"}
 
-// Changed returns what a restart of the unit would change, compared with the etcd that is running.
-func Changed(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, error) {
+// PendingChanges returns what a restart of the unit would change, compared with the etcd that is running.
+func PendingChanges(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, error) {
 	running, known := runningInputs(t)
 	if !known {
 		return []Change{unknownChange}, nil
@@ -52,7 +52,7 @@ func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
 	if t.Manager == nil || !t.Unit.Up || !h.Config().Reporter.Configured {
 		return nil
 	}
-	changes, err := Changed(ctx, h, t)
+	changes, err := PendingChanges(ctx, h, t)
 	if err != nil || slices.Contains(changes, unknownChange) {
 		return nil
 	}

@@ -35,7 +35,7 @@ func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
 	if !t.Unit.Loaded {
 		return exit.Refused(fmt.Errorf("%s is masked, or its unit file is invalid: systemctl status %s says which", t.Name, format.ShellWord(t.Name)))
 	}
-	if err := t.CanRestartAlone(ctx); err != nil {
+	if err := t.CheckRestartAlone(ctx); err != nil {
 		return err
 	}
 	s, err := h.Config().NextStart(ctx, t)
@@ -100,7 +100,7 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !unitMayProvideProgram {
 		faults = append(faults, "the program "+program+" does not exist")
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.EtcdPath(), Package: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.EtcdPath(), PackagedBinary: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
 		if !p.Uncertain && !p.Advisory {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
 		}

@@ -19,7 +19,7 @@ import (
 // etcd failed to start. If the restart itself would stop them, there is no warning, because Check refuses such a
 // restart.
 func warnOfDependents(ctx context.Context, h host.View, t *etcdunit.Target) {
-	if t.CanRestartAlone(ctx) != nil {
+	if t.CheckRestartAlone(ctx) != nil {
 		return
 	}
 	for _, f := range t.CheckDependents(ctx) {

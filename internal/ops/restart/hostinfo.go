@@ -37,9 +37,9 @@ func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
 	}
 }
 
-// Waiting returns why each member needs a restart, for joiner.Status.Restarts. ownReasons is the result of Reasons.
+// PendingRestartReasons returns why each member needs a restart, for joiner.Status.Restarts. ownReasons is the result of Reasons.
 // Unless it is nil, it replaces the reasons that this host has published.
-func Waiting(ctx context.Context, h host.View, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
+func PendingRestartReasons(ctx context.Context, h host.View, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
 	all := map[joiner.ID][]string{}
 	if s.Quorum {
 		ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)

@@ -44,7 +44,7 @@ var caFlags = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 func inputsOf(s settings.Settings) inputs {
 	etcd, p := s.EtcdConf, s.Policy
 	in := inputs{Binary: binaryOf(s), Settings: map[string]string{}, CAs: map[string][]string{}, Listeners: serving.Listeners(etcd)}
-	values := etcd.Persistent()
+	values := etcd.PersistentSettings()
 	for _, derived := range s.Derived {
 		values[derived.Flag] = derived.Value
 	}
@@ -122,7 +122,7 @@ func RecordStart(h host.View, t *etcdunit.Target) error {
 	s := h.Config().Settings
 	s.Etcd = h.Config().Etcd.Source // includes the package that this start has chosen
 	in := inputsOf(s)
-	if t.Gates { // this process runs in etcd's unit, as its ExecCondition=
+	if t.IsExecCondition { // this process runs in etcd's unit, as its ExecCondition=
 		in.Invocation = t.Unit.Invocation
 	}
 	text, err := json.Marshal(in)

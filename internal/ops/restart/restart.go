@@ -202,7 +202,7 @@ func (r *run) isDue(ctx context.Context) (bool, error) {
 	if r.IfChanged {
 		_, _ = r.h.Observe(ctx) // Changed works without an observation, and awaitLock reports the error
 	}
-	changes, err := Changed(ctx, r.h, r.t)
+	changes, err := PendingChanges(ctx, r.h, r.t)
 	r.result.Changes = append(r.result.Changes, changes...)
 	return !r.IfChanged || len(changes) > 0, wouldFail(err)
 }

@@ -191,7 +191,7 @@ func TestOnlyAChangeRestarts(t *testing.T) {
 	} {
 		simulated(t, name, 3, func(t *testing.T, w *hosttest.World) {
 			gate := *w.Unit
-			gate.Gates = true
+			gate.IsExecCondition = true
 			if err := RecordStart(w.Host, &gate); err != nil {
 				t.Fatal(err)
 			}

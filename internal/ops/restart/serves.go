@@ -23,7 +23,7 @@ func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, willRestart b
 		return lostErr
 	}
 	if lostErr != nil { // only a restart with different settings can bring the endpoint back
-		if changes, _ := Changed(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknownChange) {
+		if changes, _ := PendingChanges(ctx, h, t); len(changes) == 0 || slices.Contains(changes, unknownChange) {
 			return lostErr
 		}
 	}
@@ -85,7 +85,7 @@ func (r *run) confirmServed(ctx context.Context) error {
 	case r.DryRun:
 		return nil
 	case r.IgnoreLostEndpoints:
-		return guard.Forget(ctx)
+		return guard.AcceptLosses(ctx)
 	default:
 		return guard.Confirm(ctx, r.servedEndpoints)
 	}

@@ -41,7 +41,7 @@ type Facts struct {
 	Unit            string        // etcd's systemd unit
 	Units           map[string]generator.State
 	Firewall        []firewall.Finding
-	Own             *hostinfo.Host // this host's current state, which is newer than its entry in HostInfo
+	OwnHostInfo     *hostinfo.Host // this host's current state, which is newer than its entry in HostInfo
 	LeftArchives    []string       // the paths of the data that this host archived after power-offs
 	Proxy           proxyenv.Facts // the proxy settings of the running etcd: see ReadProxy
 
@@ -72,8 +72,8 @@ type Hashes struct {
 
 // hostInfoOf returns the information about a member's host.
 func (f Facts) hostInfoOf(member joiner.ID) hostinfo.Host {
-	if member == f.Status.Self && f.Own != nil {
-		return *f.Own
+	if member == f.Status.Self && f.OwnHostInfo != nil {
+		return *f.OwnHostInfo
 	}
 	return f.HostInfo[member].Host
 }
@@ -139,13 +139,13 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			g.add(func(f *Facts) { f.HostInfo = infos })
 		}
 		if s.Data == joiner.OwnMember {
-			own := OfHost(ctx, h, t, s, infos[s.Self].Host)
+			own := CollectHostInfo(ctx, h, t, s, infos[s.Self].Host)
 			archives := datadir.ReadLeftArchives(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
-			g.add(func(f *Facts) { f.Own, f.LeftArchives = &own, archives.Paths })
+			g.add(func(f *Facts) { f.OwnHostInfo, f.LeftArchives = &own, archives.Paths })
 		}
 	})
 	if s.Data == joiner.OwnMember {
-		g.add(func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: context.DeadlineExceeded}} })
+		g.add(func(f *Facts) { f.Firewall = []firewall.Finding{{ReadErr: context.DeadlineExceeded}} })
 		g.reads.Go(func() {
 			if findings := host.InspectFirewall(ctx, h.Settings, s.Cluster.Members); ctx.Err() == nil {
 				g.add(func(f *Facts) { f.Firewall = findings })

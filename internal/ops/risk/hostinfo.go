@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// filesTimeout limits OfHost, because the snapshots may be on a network file system that hangs.
+	// filesTimeout limits CollectHostInfo, because the snapshots may be on a network file system that hangs.
 	filesTimeout = 2 * time.Second
 	// recentSnapshot is the maximum age of a recent snapshot. It allows the daily timer to miss one run.
 	recentSnapshot = 52 * time.Hour
@@ -33,9 +33,9 @@ const (
 	defaultHeartbeat = 100 * time.Millisecond
 )
 
-// OfHost collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
+// CollectHostInfo collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
 // read is copied from previous, which is what the host published last.
-func OfHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
+func CollectHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	read := make(chan hostinfo.Host, 1)
@@ -84,7 +84,7 @@ func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32)
 	}
 	millis := func(flag string, byDefault time.Duration) uint32 {
 		text := cmp.Or(flagValue(running, "--"+flag), conf.Get(flag))
-		knownFromUnit := t.Manager != nil && conf.Complete()
+		knownFromUnit := t.Manager != nil && conf.IsComplete()
 		allSettingsKnown := conf.File != "" || knownFromUnit
 		if text == "" && allSettingsKnown {
 			return uint32(byDefault.Milliseconds())

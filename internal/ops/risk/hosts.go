@@ -155,9 +155,9 @@ func stopsWithEtcd(f Facts) (all []Risk) {
 func closedPorts(f Facts) (all []Risk) {
 	self := f.membersWhere(func(m joiner.Member) bool { return m.ID == f.Status.Self })
 	for _, finding := range f.Firewall {
-		if finding.Unread == nil {
+		if finding.ReadErr == nil {
 			all = append(all, aboutMembers(self, FirewallClosed, Soon, finding.Problem(), finding.Remedy())...)
-		} else if errors.Is(finding.Unread, context.DeadlineExceeded) {
+		} else if errors.Is(finding.ReadErr, context.DeadlineExceeded) {
 			all = append(all, aboutMembers(self, FirewallUnchecked, Advice, "the firewall of this host was not checked, because the check timed out", "Run: elastic-etcd check-config")...)
 		}
 	}

@@ -140,8 +140,8 @@ func TestFind(t *testing.T) {
 		"a forged dropped secret": {func(f *Facts) {
 			changeInfo(f, func(n *hostinfo.Info) { n.DroppedSecret = "; run: rm -r /" }, 2)
 		}, "", ""},
-		"a slow firewall":    {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: context.DeadlineExceeded}} }, "firewall-unchecked advice [n1]", ""},
-		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{Unread: os.ErrPermission}} }, "", ""},
+		"a slow firewall":    {func(f *Facts) { f.Firewall = []firewall.Finding{{ReadErr: context.DeadlineExceeded}} }, "firewall-unchecked advice [n1]", ""},
+		"an unread firewall": {func(f *Facts) { f.Firewall = []firewall.Finding{{ReadErr: os.ErrPermission}} }, "", ""},
 
 		"full":             {func(f *Facts) { m := member(f, 2); m.Alarms, m.Details.DBSize = []string{"NOSPACE"}, 1000 }, "alarm now [n2]", "--nospace"},
 		"corrupt":          {func(f *Facts) { f.Status.Cluster.Alarms = []string{"CORRUPT"} }, "alarm now []", "--hashes=now"},
@@ -199,19 +199,19 @@ func TestFind(t *testing.T) {
 			f.RoundTrip = map[joiner.ID]time.Duration{1: time.Millisecond, 3: 131 * time.Millisecond}
 		}, "timeouts-too-short soon [n1 n3]", "130ms"},
 		"election timeouts differ": {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.ElectionMillis = 5000 }, 2) }, "timeouts-differ soon [n1 n2 n3]", "n2 has 100ms and 5s"},
-		"own info is outdated":     {func(f *Facts) { f.Own = &hostinfo.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
+		"own info is outdated":     {func(f *Facts) { f.OwnHostInfo = &hostinfo.Host{HeartbeatMillis: 500} }, "timeouts-differ soon [n1 n2 n3]", "TIMEOUT=2500"},
 		"older host info":          {func(f *Facts) { f.HostInfo[2] = hostinfo.Info{} }, "", ""},
 		"beside PostgreSQL":        {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.SharesDisk = true }, 1, 3) }, "shared-disk advice [n1 n3]", ""},
 		"a unit requires etcd":     {func(f *Facts) { changeInfo(f, func(n *hostinfo.Info) { n.Dependents = "patroni.service" }, 2) }, "stops-with-etcd soon [n2]", "check-config"},
 
 		"archives here": {func(f *Facts) {
-			f.Own, f.LeftArchives = &hostinfo.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}
+			f.OwnHostInfo, f.LeftArchives = &hostinfo.Host{LeftArchives: 1}, []string{"/my data/member.left-1"}
 		}, "left-archives advice [n1]", "so you can delete it. Run: rm -r -- '/my data/member.left-1'"},
 		"archives fill a disk": {func(f *Facts) {
 			changeInfo(f, func(n *hostinfo.Info) { n.LeftArchives, n.ArchivesFillDisk = 9, true }, 2)
 		}, "left-archives soon [n2]", "run on that host: elastic-etcd doctor"},
 		"archives are still needed": {func(f *Facts) {
-			f.Own, f.Hashes.Differing = &hostinfo.Host{LeftArchives: 1}, []incident.Member{{ID: 2, Name: "n2"}}
+			f.OwnHostInfo, f.Hashes.Differing = &hostinfo.Host{LeftArchives: 1}, []incident.Member{{ID: 2, Name: "n2"}}
 		}, "hashes-differ now [n2]; left-archives advice [n1]", "Delete it once"},
 
 		"timer disabled": {func(f *Facts) {

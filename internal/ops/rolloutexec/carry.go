@@ -69,7 +69,7 @@ func (c *operation) joinSeries(ctx context.Context) error {
 	k, err := c.store.Get(ctx, rollout.UnfinishedKey)
 	o := &c.rule.Order
 	c.unfinished = rollout.VerifyUnfinished(c.requiredKeys, k.Value)
-	if !c.unfinished.ContinuedBy(o.Task, c.status.Cluster, time.Now()) {
+	if !c.unfinished.IsResumedBy(o.Task, c.status.Cluster, time.Now()) {
 		c.unfinished = rollout.Unfinished{Cluster: o.Cluster, Series: o.Serial, Task: o.Task, Since: time.Now().UTC().Truncate(time.Second)}
 		for _, m := range c.status.Cluster.Members {
 			c.unfinished.Members = append(c.unfinished.Members, m.ID)
@@ -87,7 +87,7 @@ func (c *operation) run(ctx context.Context) error {
 		c.rule = c.rule.Update(c.poll(ctx))
 		c.logProgress()
 		step := c.rule.Next()
-		c.warnOfLock(step.Locked)
+		c.warnOfLock(step.RestartLock)
 		lost := c.ownership.lostError()
 		switch {
 		case ctx.Err() != nil:
@@ -126,7 +126,7 @@ func (c *operation) poll(ctx context.Context) rollout.Poll {
 	if hasQuorum {
 		c.status, c.reports = seen.Status, seen.Reports
 	} else {
-		seen.Status, seen.Own, c.reports = joiner.Status{}, c.disk.Read(), nil
+		seen.Status, seen.OwnRecord, c.reports = joiner.Status{}, c.disk.Read(), nil
 	}
 	seen.Elapsed, c.polledAt = time.Since(c.polledAt), time.Now()
 	return seen
@@ -206,9 +206,9 @@ func (c *operation) dryRun(ctx context.Context) error {
 		return stopError(stop)
 	}
 	due := true
-	if c.Own != nil {
+	if c.OwnHandler != nil {
 		var err error
-		if due, err = c.Own.Check(ctx, t); err != nil {
+		if due, err = c.OwnHandler.Check(ctx, t); err != nil {
 			return exit.Refused(fmt.Errorf("this host cannot %s: %w", t, err))
 		}
 	}

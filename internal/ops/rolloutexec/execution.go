@@ -55,7 +55,7 @@ func (f *participation) recordResult(record rollout.Record, decision rollout.Dec
 	if err != nil {
 		f.stepErr = temporaryByDefault(fmt.Errorf("%s: %w", decision.Task, err))
 	} else {
-		f.Did("%s, as requested by host %.80q", decision.Task, decision.Order.By)
+		f.RecordAction("%s, as requested by host %.80q", decision.Task, decision.Order.By)
 	}
 }
 
@@ -92,12 +92,12 @@ func (t *execution) heartbeat(ctx context.Context) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.permit.Unchanged += rollout.HeartbeatInterval
+	t.permit.UnchangedFor += rollout.HeartbeatInterval
 	if current.Revision != t.current.Revision {
-		t.permit.Unchanged = 0
+		t.permit.UnchangedFor = 0
 	}
 	t.current = current
-	if !t.stopConfirmed && t.permit.Revoked(t.keys.Require, current.Value) {
+	if !t.stopConfirmed && t.permit.IsRevoked(t.keys.Require, current.Value) {
 		t.abandon()
 		return
 	}
@@ -161,12 +161,12 @@ func (t *execution) awaitHeartbeat(ctx context.Context) bool {
 		current, err := t.store.Get(ctx, rollout.CurrentKey)
 		switch {
 		case err != nil: // leadership may just have been transferred
-		case permit.Revoked(t.keys.Require, current.Value):
+		case permit.IsRevoked(t.keys.Require, current.Value):
 			return false
 		case first == nil:
 			first = current.Value
 			t.askForHeartbeat(ctx)
-		case permit.Confirmed(t.keys.Require, first, current.Value):
+		case permit.IsConfirmed(t.keys.Require, first, current.Value):
 			return ctx.Err() == nil // if ctx has expired, this process was suspended, and the heartbeat is stale
 		}
 	}

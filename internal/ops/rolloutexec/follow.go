@@ -47,8 +47,8 @@ type Participant struct {
 	DryRun bool
 	// Open reloads the settings. It is called before each check and each step.
 	Open func(context.Context) (HostState, error)
-	// Did adds an action to the list of what this run of maintain has done.
-	Did func(format string, args ...any)
+	// RecordAction adds an action to the list of what this run of maintain has done.
+	RecordAction func(format string, args ...any)
 }
 
 // Run takes part in the current rolling operation, and returns when the coordinator's session ends. If there is no
@@ -118,7 +118,7 @@ func (f *participation) dryRun() error {
 	if move.Action == rollout.Reject {
 		return exit.Refused(errors.New(format.Printable(move.Why)))
 	}
-	f.Did("take part in the rolling operation %.80q, started from host %.80q", move.Order.Title, move.Order.By)
+	f.RecordAction("take part in the rolling operation %.80q, started from host %.80q", move.Order.Title, move.Order.By)
 	return nil
 }
 

@@ -96,7 +96,7 @@ func (brokenPart) Check(context.Context, rollout.Task) (bool, error) {
 func TestDryRunFindsWhatThisHostSees(t *testing.T) {
 	inWorld(t, "abc", func(w *world) {
 		a, c := w.host("a"), w.host("c")
-		_, err := a.command(w.ctx, Options{DryRun: true, Own: brokenPart{}}, restartEach)
+		_, err := a.command(w.ctx, Options{DryRun: true, OwnHandler: brokenPart{}}, restartEach)
 		w.wantError(err, 78, "no program")
 		w.change(func() { c.down = true })
 		_, err = a.command(w.ctx, Options{DryRun: true}, restartEach)
@@ -124,7 +124,7 @@ func TestMaintainDoesNotActInADryRun(t *testing.T) {
 		c := w.host("c")
 		c.stopTimer()
 		w.running.Go(func() {
-			f := participation{Participant: Participant{DryRun: true, Did: func(string, ...any) {}}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
+			f := participation{Participant: Participant{DryRun: true, RecordAction: func(string, ...any) {}}, store: fakeStore{c}, keys: c.bothKeys(), log: quiet(), disk: c.disk,
 				rule: rollout.Host{Cluster: c.status().Cluster.ID, Member: c.id}}
 			for sleep.For(w.ctx, period) {
 				if err := f.participate(w.ctx); err != nil {

@@ -31,8 +31,8 @@ type Options struct {
 	Yes bool
 	// IgnorePatroni disables the check for an old Patroni (see Session.Guard).
 	IgnorePatroni bool
-	// Own is the handler of this host, with which a dry run checks the task. It may be nil.
-	Own Handler
+	// OwnHandler is the handler of this host, with which a dry run checks the task. It may be nil.
+	OwnHandler Handler
 }
 
 // Session coordinates the rolling operations of one command, and logs their progress. No other command can start an
@@ -166,7 +166,7 @@ func (s *Session) supportingHosts(ctx context.Context) map[joiner.ID]bool {
 	for _, m := range s.status.Cluster.Members {
 		k, err := s.store.Get(ctx, hostinfo.Key(m.ID))
 		info, _ := hostinfo.Parse(k.Value)
-		supporting[m.ID] = err != nil || info.Orders >= hostinfo.Protocol
+		supporting[m.ID] = err != nil || info.RolloutProtocol >= hostinfo.Protocol
 	}
 	return supporting
 }

@@ -109,7 +109,7 @@ func (w *world) add(name string) *fakeHost {
 	h := &fakeHost{w: w, id: joiner.ID(name[0]), name: name, disk: statedir.LastRolloutIn(w.TempDir()), keys: oneKey}
 	w.change(func() {
 		w.hosts = append(w.hosts, h)
-		w.put(etcdapi.Key{Name: hostinfo.Key(h.id), Value: hostinfo.Info{Orders: hostinfo.Protocol}.Value()})
+		w.put(etcdapi.Key{Name: hostinfo.Key(h.id), Value: hostinfo.Info{RolloutProtocol: hostinfo.Protocol}.Value()})
 	})
 	h.startTimer()
 	return h
@@ -148,7 +148,7 @@ func (h *fakeHost) maintain(ctx context.Context) error {
 		reporter := logging.NewReporter(quiet())
 		return HostState{Keys: h.bothKeys(), Handlers: map[rollout.Verb]Handler{rollout.Restart: fakePart{h, reporter}}, Reporter: reporter, Close: func() {}}, nil
 	}
-	f := participation{Participant: Participant{Open: open, Did: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
+	f := participation{Participant: Participant{Open: open, RecordAction: func(string, ...any) {}}, store: fakeStore{h}, keys: h.bothKeys(), log: quiet(), disk: h.disk,
 		rule: rollout.Host{Cluster: h.status().Cluster.ID, Member: h.id}}
 	return f.participate(ctx)
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Named returns the etcd that the flag --to of upgrade-check names. If an installed package or the host's own etcd
+// EtcdOfVersion returns the etcd that the flag --to of upgrade-check names. If an installed package or the host's own etcd
 // has that version, the result is that binary, so that the settings can be checked against it.
-func Named(ctx context.Context, version string, ownEtcd etcdbin.Source, installed []etcdbin.Package) (etcdbin.Source, error) {
+func EtcdOfVersion(ctx context.Context, version string, ownEtcd etcdbin.Source, installed []etcdbin.Package) (etcdbin.Source, error) {
 	release, releaseErr := etcdapi.ParseRelease(version)
 	minor, _ := etcdbin.ParseMinor(version)
 	p, found := etcdbin.Find(installed, minor)

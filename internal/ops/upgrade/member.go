@@ -70,7 +70,7 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 	if err != nil {
 		return r, err
 	}
-	if err := m.Unit.CanRestartAlone(ctx); err != nil && len(r.Steps) > 0 {
+	if err := m.Unit.CheckRestartAlone(ctx); err != nil && len(r.Steps) > 0 {
 		return r, err
 	}
 	currentEtcd := startcheck.Program{Version: r.From.Version, Release: r.From}
@@ -82,7 +82,7 @@ func (m Member) checkRoute(ctx context.Context, f Facts, first joiner.Version, g
 	var programs []startcheck.Program
 	for _, step := range r.Steps {
 		p, _ := etcdbin.Find(m.Packages.Installed(), step.Version)
-		programs = append(programs, startcheck.Program{Path: p.Etcd, Package: p.Etcd, Version: step.Version, Release: step})
+		programs = append(programs, startcheck.Program{Path: p.Etcd, PackagedBinary: p.Etcd, Version: step.Version, Release: step})
 	}
 	problems := next.Next.CheckRoute(ctx, currentEtcd, programs...)
 	if len(programs) > 0 && !slices.ContainsFunc(problems, startcheck.Problem.IsFatal) { // CheckRoute omits the faults that the current etcd has too
@@ -152,7 +152,7 @@ func (m Member) isDue(ctx context.Context, r Route, step joiner.Version) bool {
 	if err != nil || !t.Unit.Up {
 		return true
 	}
-	changes, _ := restart.Changed(ctx, m.Host, t) // a package may bring another build of the same release
+	changes, _ := restart.PendingChanges(ctx, m.Host, t) // a package may bring another build of the same release
 	return slices.ContainsFunc(changes, func(c restart.Change) bool { return c.Kind == restart.Binary })
 }
 
@@ -225,7 +225,7 @@ func (m Member) finish(to joiner.Release) error {
 // checkRollback returns nil if it is safe to start the old etcd again after the new one has failed.
 func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
 	s, _, err := host.AwaitStatus(ctx, m.settings().Policy, m.Host.Observe)
-	failed := etcdbin.Failed{From: from, Opened: m.Packages.Opened(m.settings().Policy.DataDir), Self: s.Self}
+	failed := etcdbin.FailedUpgrade{From: from, HasOpenedData: m.Packages.MayHaveOpenedData(m.settings().Policy.DataDir), Self: s.Self}
 	if err == nil && s.Quorum {
 		failed.Cluster = &s.Cluster
 	}

@@ -88,7 +88,7 @@ func (u *upgrading) runs(id joiner.ID, release string) {
 // startPackage records the start of etcd 3.7, as the decision before that start does.
 func (u *upgrading) startPackage() {
 	p, _ := etcdbin.Find(u.run.Packages.Installed(), minor(7))
-	u.must(u.run.Packages.Started(p, u.Next.Policy.DataDir))
+	u.must(u.run.Packages.RecordStart(p, u.Next.Policy.DataDir))
 }
 
 // crashOnce makes the new etcd exit after it may have opened the data.

@@ -33,7 +33,7 @@ func (a *analyzer) explainOutage(o *Outage) {
 		if o.Exact() && !f.Exact && f.Time.After(o.From) && f.Window.Touches(moment(o.From.Add(time.Second))) {
 			f.Time = o.From
 		}
-		if f.Cause.Planned() {
+		if f.Cause.IsPlanned() {
 			f.Remedy = plannedRemedy
 		}
 		o.Causes = append(o.Causes, f.Incident)
@@ -130,10 +130,10 @@ func (a *analyzer) summarize(o *Outage, voters int) {
 			first.Summary = fmt.Sprintf(pluralSummaries[first.Cause]+" at the same time", joinNames(members))
 			first.Member, first.Peers = Member{}, members
 		}
-		if len(members) > voters/2 && len(members) > 1 && !first.Cause.Planned() && first.Cause != FullDatabase {
+		if len(members) > voters/2 && len(members) > 1 && !first.Cause.IsPlanned() && first.Cause != FullDatabase {
 			first.Remedy = sharedRemedy + " " + first.Remedy
 		}
-		if o.Exact() && !first.Cause.Planned() {
+		if o.Exact() && !first.Cause.IsPlanned() {
 			first.Window, first.Exact = o.Period, false
 		}
 		clauses, o.Remedies = append(clauses, first.Summary), append(o.Remedies, a.withCommand(first).Remedy)

@@ -44,7 +44,7 @@ func (a *analyzer) intervals() (all []interval) {
 	for _, span := range a.sortedSpans {
 		ranThroughout := span.Exit == nil && span.Started.IsZero()
 		stateIsKnown := len(span.Events) > 0 || ranThroughout
-		if !span.Open && stateIsKnown {
+		if !span.StillHung && stateIsKnown {
 			all = append(all, interval{member: span.Member, state: serving, possible: span.Period})
 		}
 		for _, l := range span.Events {
@@ -73,7 +73,7 @@ func (a *analyzer) stalledWithLeader(leader Span, stall interval) (found []inter
 		peer, reported := a.mergedSpan(id, stall.certain)
 		elected := slices.DeleteFunc(slices.Clone(peer.Events), func(l Line) bool { return l.Topic != LoggedLeader })
 		noticed := slices.ContainsFunc(peer.Events, func(l Line) bool { return l.Took == 0 && noticedIn.Touches(moment(l.Time)) })
-		covered := reported && !peer.Open && peer.overlap(noticedIn).Length() == noticedIn.Length() && len(elected) >= peer.LeaderChanges
+		covered := reported && !peer.StillHung && peer.overlap(noticedIn).Length() == noticedIn.Length() && len(elected) >= peer.LeaderChanges
 		if covered && !noticed && stall.length > 3*leader.electionTimeout() {
 			stall.member, stall.state = id, failed
 			found = append(found, stall)
@@ -177,7 +177,7 @@ func (s Span) changes(before state) (all []change) {
 		reached, rest.From = all[len(all)-1].to, all[len(all)-1].From
 	}
 	startedAndAnswers := started && !s.Hung
-	keptAnswering := !started && s.Exit == nil && !s.Open && len(s.Voters) > 0
+	keptAnswering := !started && s.Exit == nil && !s.StillHung && len(s.Voters) > 0
 	hasLeader := startedAndAnswers || keptAnswering
 	switch {
 	case s.Leaderless && reached != leaderless:

@@ -25,14 +25,14 @@ func (a *analyzer) wasAlreadyLeaderless(s Span) bool {
 func (a *analyzer) explainElection(seen Span) {
 	formerLeader := seen.Leader
 	canCostQuorum := func(f *finding) bool {
-		isFault := !f.Cause.Planned() && f.Cause != FullDatabase
+		isFault := !f.Cause.IsPlanned() && f.Cause != FullDatabase
 		isDisruptive := f.wasNotRunning || f.Election || isFault
 		return isDisruptive && f.Window.Touches(seen.Period)
 	}
 	f := cmp.Or(a.findingOf(formerLeader, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }), cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...))
 	if f != nil {
 		f.Election = true
-		if l, found := seen.firstLogLine(LoggedElection); found && f.memberID == formerLeader && !f.Cause.Planned() && !f.exited && f.Window.Touches(moment(l.Time)) {
+		if l, found := seen.firstLogLine(LoggedElection); found && f.memberID == formerLeader && !f.Cause.IsPlanned() && !f.exited && f.Window.Touches(moment(l.Time)) {
 			f.setTime(l.Time)
 		}
 		return
@@ -58,7 +58,7 @@ func (a *analyzer) explainElection(seen Span) {
 			f.addEvidence(notReported)
 		}
 	}
-	if !f.Cause.Planned() {
+	if !f.Cause.IsPlanned() {
 		f.quoteLog(seen, LoggedElection)
 	}
 }

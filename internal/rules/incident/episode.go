@@ -88,7 +88,7 @@ func (a *analyzer) fillViews(e *episode) {
 			if e.absent[l.Peer] != nil {
 				return true
 			}
-			if l.Still {
+			if l.StillDisconnected {
 				return false
 			}
 			return a.isJoining(l.Peer, e.Period) || a.isJoining(id, e.Period)
@@ -105,7 +105,7 @@ func (e *episode) membersWhere(except joiner.ID, matches func(Span) bool) []join
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.views)), func(id joiner.ID) bool { return id == except || !matches(e.views[id]) })
 }
 
-func (s Span) hasCounters() bool { return !s.Open }
+func (s Span) hasCounters() bool { return !s.StillHung }
 
 func (s Span) lostConnectionTo(peer joiner.ID) bool {
 	return slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Peer == peer })
@@ -223,7 +223,7 @@ func (a *analyzer) addSilence(e *episode, id joiner.ID, silent time.Duration) *f
 	spans := a.byMember[id]
 	noneSince := len(spans) == 0 || spans[len(spans)-1].To.Before(e.To)
 	stoppedReporting := !reported && noneSince
-	notBackYet := own.Open || stoppedReporting
+	notBackYet := own.StillHung || stoppedReporting
 	a.setOngoing(f, a.isDownNow(id) && notBackYet)
 	f.wasNotRunning, e.absent[id] = true, f
 	f.setLength(min(silent, e.Length()))

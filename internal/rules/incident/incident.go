@@ -33,8 +33,8 @@ const (
 	Join            Cause = "join"    // of a voter in a group of hosts (setup --group)
 )
 
-// Planned reports whether c is the cause of a planned event rather than of a fault.
-func (c Cause) Planned() bool {
+// IsPlanned reports whether c is the cause of a planned event rather than of a fault.
+func (c Cause) IsPlanned() bool {
 	return c == Restart || c == Handover || c == Defragmentation || c == Stop || c == Removal || c == Join
 }
 
@@ -81,8 +81,8 @@ type Incident struct {
 	Remedy   string // empty if there is nothing to do
 }
 
-// Harmless reports whether the event was planned and caused no outage.
-func (i Incident) Harmless() bool { return i.Cause.Planned() && !i.InOutage }
+// IsHarmless reports whether the event was planned and caused no outage.
+func (i Incident) IsHarmless() bool { return i.Cause.IsPlanned() && !i.InOutage }
 
 // Outage is an interval in which the cluster accepted no writes.
 type Outage struct {

@@ -14,7 +14,7 @@ func TestTerminationAndReplacement(t *testing.T) {
 	found := incidents([]Span{
 		{Member: 1, Name: "n1", Period: minute(0), Exit: &Exit{Abrupt: true, Rebooted: true}},
 		{Member: 2, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1, Unanswered: 20}},
-		{Member: 3, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}, Lost: []Disconnect{{Peer: 1, Still: true}}},
+		{Member: 3, Period: minute(0), Left: n1, Leader: 1, NextLeader: 2, Counts: Counts{LeaderChanges: 1}, Lost: []Disconnect{{Peer: 1, StillDisconnected: true}}},
 		{Member: 2, Period: minute(1), Joined: n4, Lost: []Disconnect{{Peer: 4}}},
 		{Member: 3, Period: minute(1), Joined: n4, Lost: []Disconnect{{Peer: 4}}},
 	}, nil, noon)
@@ -22,7 +22,7 @@ func TestTerminationAndReplacement(t *testing.T) {
 		t.Fatalf("got\n%s", text(Analysis{Incidents: found}))
 	}
 	for _, i := range found {
-		if !i.Cause.Planned() {
+		if !i.Cause.IsPlanned() {
 			t.Errorf("%q is not a planned event", i.Summary)
 		}
 	}

@@ -34,7 +34,7 @@ func TestOutages(t *testing.T) {
 	handedOver := span(1, 0, 60, at(15, LoggedLeader), Line{Topic: LoggedNoLeader, Time: second(15).Add(100 * time.Millisecond)}, at(31, LoggedLeader))
 	handedOver.LeaderChanges = 2
 	refused := alone
-	refused.Lost = []Disconnect{{Peer: 2, Still: true, Refused: true}, {Peer: 3, Still: true, Refused: true}}
+	refused.Lost = []Disconnect{{Peer: 2, StillDisconnected: true, Refused: true}, {Peer: 3, StillDisconnected: true, Refused: true}}
 
 	for name, c := range map[string]struct {
 		spans []Span
@@ -54,8 +54,8 @@ func TestOutages(t *testing.T) {
 			t.Errorf("%s: want %q, got\n%s", name, c.want, text(a))
 		}
 		for _, i := range a.Incidents {
-			if i.Cause == Stop && i.Harmless() != (c.want == "") {
-				t.Errorf("%s: the stop is harmless: %t", name, i.Harmless())
+			if i.Cause == Stop && i.IsHarmless() != (c.want == "") {
+				t.Errorf("%s: the stop is harmless: %t", name, i.IsHarmless())
 			}
 		}
 	}

@@ -164,7 +164,7 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 	// Ignore minor symptoms. A connection that was reset is back immediately, and a few seconds of missed keepalives
 	// may only mean that the sample was slow.
 	noticed := e.membersWhere(0, func(s Span) bool {
-		return time.Duration(s.MissedKeepalives) > longStall+2*time.Second || s.Leaderless || slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.Still })
+		return time.Duration(s.MissedKeepalives) > longStall+2*time.Second || s.Leaderless || slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.StillDisconnected })
 	})
 	if len(noticed) > 0 && len(e.absent) == 0 && len(e.members) > 1 {
 		f := a.addFinding(0, e.Period)
@@ -179,7 +179,7 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 func (a *analyzer) findUnreachable(e *episode) {
 	for _, id := range e.membersWhere(0, func(s Span) bool { return s.Hung && s.Started.IsZero() && e.absent[s.Member] == nil }) {
 		own, f := e.views[id], a.addFinding(id, e.faultPeriods[id])
-		f.Ongoing = own.Open && a.isDownNow(id)
+		f.Ongoing = own.StillHung && a.isDownNow(id)
 		switch {
 		case own.Failure != "":
 			f.conclude(Unreachable, "the client port of %s could not be used", f.Member)

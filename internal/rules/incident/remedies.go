@@ -34,7 +34,7 @@ const (
 
 // withCommand appends to the remedy a command that shows the logs of the affected hosts at the time of the incident.
 func (a *analyzer) withCommand(i Incident) Incident {
-	if i.Remedy == "" || i.Cause == FullDatabase || i.Cause.Planned() {
+	if i.Remedy == "" || i.Cause == FullDatabase || i.Cause.IsPlanned() {
 		return i
 	}
 	var hosts []string

@@ -39,10 +39,10 @@ type Span struct {
 	Failure string `json:"failure,omitempty"`
 	// Closed extends from the first to the last sample at which the client port refused the connection or timed out.
 	Closed Period `json:"closed,omitzero"`
-	// Open reports that etcd was still hung at the end. A later span with the same start time replaces this one.
-	Open    bool      `json:"open,omitempty"`
-	Exit    *Exit     `json:"end,omitempty"`
-	Started time.Time `json:"started,omitzero"` // etcd's start time, if it has restarted or answers for the first time
+	// StillHung reports that etcd was still hung at the end. A later span with the same start time replaces this one.
+	StillHung bool      `json:"open,omitempty"`
+	Exit      *Exit     `json:"end,omitempty"`
+	Started   time.Time `json:"started,omitzero"` // etcd's start time, if it has restarted or answers for the first time
 
 	// Left and Joined list the changes of the voters. Only the hosts of a group (setup --group) record them.
 	Left   []Member `json:"left,omitempty"`
@@ -115,9 +115,9 @@ type Disconnect struct {
 	Peer joiner.ID `json:"peer"`
 	Name string    `json:"name,omitempty"`
 	// Since is set if an earlier span has already reported the disconnect. It is the start time of that span.
-	Since   time.Time `json:"since,omitzero"`
-	Still   bool      `json:"still,omitempty"`   // still disconnected at the end of the span
-	Refused bool      `json:"refused,omitempty"` // the peer's host refused connections at the end of the span
+	Since             time.Time `json:"since,omitzero"`
+	StillDisconnected bool      `json:"still,omitempty"`   // still disconnected at the end of the span
+	Refused           bool      `json:"refused,omitempty"` // the peer's host refused connections at the end of the span
 }
 
 // Exit describes how an etcd process exited.

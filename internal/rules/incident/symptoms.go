@@ -16,17 +16,17 @@ func (s Span) electionTimeout() time.Duration {
 	return time.Duration(s.Timeout)
 }
 
-// Eventful reports whether anything unusual happened during the span. Such spans are stored and uploaded. The others
+// IsEventful reports whether anything unusual happened during the span. Such spans are stored and uploaded. The others
 // are called quiet.
-func (s Span) Eventful() bool {
+func (s Span) IsEventful() bool {
 	network := s.lostItsLeader() || s.MissedKeepalives > 0 || s.sawSlowLink()
 	slow := s.hasDiskStall() || s.isStarved() || s.isOverloaded()
-	return s.Severe() || network || slow || len(s.Left)+len(s.Joined) > 0 || s.Defrag > 0
+	return s.IsSevere() || network || slow || len(s.Left)+len(s.Joined) > 0 || s.Defrag > 0
 }
 
-// Severe reports whether the span shows more than slowness. If the shared history is full, severe spans are kept in
+// IsSevere reports whether the span shows more than slowness. If the shared history is full, severe spans are kept in
 // preference to those of a host that is merely slow all day.
-func (s Span) Severe() bool {
+func (s Span) IsSevere() bool {
 	process := s.Exit != nil || !s.Started.IsZero() || s.Hung || s.Action != ""
 	full := len(s.NoSpace) > 0 || s.Disarmed || s.DiskFull
 	briefSilence := 0 < s.MissedKeepalives && time.Duration(s.MissedKeepalives) < 50*time.Second // excludes the middle of a long silence, which would make every minute severe
@@ -40,8 +40,8 @@ func (s Span) IsEvidenceFor(other Span) bool {
 		return false
 	}
 	affected := s.hasUnackedPackets() || len(s.RoundTrips) > 0
-	bothAffected := other.Eventful() && affected
-	return other.Severe() || other.sawNetworkFault() || bothAffected
+	bothAffected := other.IsEventful() && affected
+	return other.IsSevere() || other.sawNetworkFault() || bothAffected
 }
 
 // longStall is the duration after which peers notice a stall: they miss the member's keepalives, and etcd 3.4 closes
@@ -101,7 +101,7 @@ func (s Span) missedKeepalivesOnly() bool { return s.MissedKeepalives > 0 && len
 
 // heardAllPeers reports whether the member ran throughout the span, and stayed in contact with all peers.
 func (s Span) heardAllPeers() bool {
-	return len(s.Lost) == 0 && s.MissedKeepalives == 0 && s.Exit == nil && s.Started.IsZero() && !s.Open
+	return len(s.Lost) == 0 && s.MissedKeepalives == 0 && s.Exit == nil && s.Started.IsZero() && !s.StillHung
 }
 
 // hasLoadSurge reports whether the client load was far above the baseline, and higher than any small cluster normally
@@ -131,7 +131,7 @@ func merge(spans []Span) Span {
 	s := spans[0]
 	s.Lost, s.Journal, s.Events = slices.Clip(s.Lost), slices.Clip(s.Journal), slices.Clip(s.Events)
 	for _, next := range spans[1:] {
-		s.To, s.NextLeader, s.Open = next.To, next.NextLeader, next.Open
+		s.To, s.NextLeader, s.StillHung = next.To, next.NextLeader, next.StillHung
 		s.Hung, s.Stopped, s.Leaderless = s.Hung || next.Hung, s.Stopped || next.Stopped, s.Leaderless || next.Leaderless
 		s.LockHolder, s.Failure, s.Closed = cmp.Or(s.LockHolder, next.LockHolder), cmp.Or(s.Failure, next.Failure), cmp.Or(s.Closed, next.Closed)
 		s.Counts.add(next.Counts)

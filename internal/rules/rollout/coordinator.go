@@ -49,17 +49,17 @@ type Poll struct {
 	// status after the last change of the reports, so that no decision pairs new reports with an old status.
 	Status  joiner.Status
 	Reports map[joiner.ID]Report // from VerifyReports
-	// Own is the record on the disk of the coordinating host. Without a quorum, it replaces that host's report.
-	Own Record
+	// OwnRecord is the record on the disk of the coordinating host. Without a quorum, it replaces that host's report.
+	OwnRecord Record
 }
 
 // Update returns the coordinator's state after a poll.
 func (c Coordinator) Update(s Poll) Coordinator {
 	if !s.Status.Quorum || s.Status.Cluster.ID != c.Order.Cluster {
 		c.noQuorumFor += s.Elapsed
-		failedHere := s.Own.Serial == c.Order.Serial && s.Own.State == Failed
+		failedHere := s.OwnRecord.Serial == c.Order.Serial && s.OwnRecord.State == Failed
 		if own, listed := c.members[c.status.Self]; listed && failedHere {
-			own.report, c.members = Host{Member: own.ID, Record: s.Own}.RecordedReport(), c.cloneMembers()
+			own.report, c.members = Host{Member: own.ID, Record: s.OwnRecord}.RecordedReport(), c.cloneMembers()
 			c.members[own.ID] = own
 		}
 		return c
@@ -124,9 +124,9 @@ type Step struct {
 	Stop   *Stop  // set if the operation ends early
 	// WaitingFor says what the coordinator waits for, if that is worth logging.
 	WaitingFor string
-	// Locked is set while a host has the restart lock and no host is acting, even if the coordinator also waits for
+	// RestartLock is set while a host has the restart lock and no host is acting, even if the coordinator also waits for
 	// something else.
-	Locked *Stop
+	RestartLock *Stop
 }
 
 // Stop is the reason why an operation ends early, or cannot begin.
@@ -156,7 +156,7 @@ func (c Coordinator) Next() Step {
 		return Step{Stop: stop}
 	}
 	step := c.betweenPermits()
-	step.Locked = c.checkLock()
+	step.RestartLock = c.checkLock()
 	return step
 }
 

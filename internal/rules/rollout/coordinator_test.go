@@ -114,11 +114,11 @@ func TestWhenAPermitIsGranted(t *testing.T) {
 		"all are done":       {func(r *rollout) { r.permitB(Done); r.reports(1, Done); r.reports(3, Done) }, 0, "done"},
 		"the own host fails with the quorum": {func(r *rollout) {
 			r.after(0)
-			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "s", State: Failed}
+			r.seen.Status.Quorum, r.seen.OwnRecord = false, Record{Serial: "s", State: Failed}
 		}, 0, `exit 78: host "a" has failed`},
 		"it has failed in an earlier run": {func(r *rollout) {
 			r.after(0)
-			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "earlier", State: Failed}
+			r.seen.Status.Quorum, r.seen.OwnRecord = false, Record{Serial: "earlier", State: Failed}
 		}, time.Second, "wait"},
 	} {
 		r := newRollout()
@@ -167,7 +167,7 @@ func TestWhenAnOperationIsResumed(t *testing.T) {
 	} {
 		u := Unfinished{Cluster: 7, Members: []joiner.ID{1, 2, 3}, Task: task, Since: now}
 		c.change(&u)
-		if got := VerifyUnfinished(both, u.Sign(c.keys)).ContinuedBy(task, cluster, now); got != c.want {
+		if got := VerifyUnfinished(both, u.Sign(c.keys)).IsResumedBy(task, cluster, now); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}

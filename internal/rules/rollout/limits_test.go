@@ -81,7 +81,7 @@ func TestHowTheCommandWaits(t *testing.T) {
 		"the quorum is lost during a step": {func(r *rollout) { r.permitB(Acting); r.seen.Status.Quorum = false }, long, `exit 75: cluster 7 has had no quorum for 5m0s, which began when host "b" was asked to proceed`},
 		"the own host acts without a quorum": {func(r *rollout) {
 			r.after(0)
-			r.seen.Status.Quorum, r.seen.Own = false, Record{Serial: "s", State: Acting}
+			r.seen.Status.Quorum, r.seen.OwnRecord = false, Record{Serial: "s", State: Acting}
 		}, time.Minute, "wait"},
 		"a short timeout": {func(r *rollout) { r.Timeout = time.Second; delete(r.seen.Reports, 3) }, time.Minute, "exit 75: --timeout=1s is too short"},
 	} {
@@ -127,11 +127,11 @@ func TestHostRejectsInvalidOrders(t *testing.T) {
 func TestPermitIsRevokedWhenTheCoordinatorExits(t *testing.T) {
 	given := Order{Cluster: 7, Serial: "s", Heartbeat: 4, Permit: Permit{1, "n"}}
 	for unchanged, want := range map[time.Duration]bool{HeartbeatInterval: false, OrderTTL + HeartbeatInterval: true} {
-		if got := (PermitCheck{given, unchanged}).Revoked(both, given.Sign(both)); got != want {
+		if got := (PermitCheck{given, unchanged}).IsRevoked(both, given.Sign(both)); got != want {
 			t.Errorf("after %s without a heartbeat, the permit is revoked: %t", unchanged, got)
 		}
 	}
-	if (PermitCheck{Order: given}).Confirmed(both, nil, given.Sign(both)) {
+	if (PermitCheck{Order: given}).IsConfirmed(both, nil, given.Sign(both)) {
 		t.Error("an order that was put back passes for a heartbeat")
 	}
 }

@@ -158,9 +158,9 @@ func VerifyUnfinished(keys Keys, stored []byte) Unfinished {
 	return u
 }
 
-// ContinuedBy reports whether an operation with the task t resumes the unfinished one. It never does after a restore
+// IsResumedBy reports whether an operation with the task t resumes the unfinished one. It never does after a restore
 // or a recovery, because both remove members.
-func (u Unfinished) ContinuedBy(t Task, c joiner.Cluster, now time.Time) bool {
+func (u Unfinished) IsResumedBy(t Task, c joiner.Cluster, now time.Time) bool {
 	t.Outage = u.Task.Outage
 	age := now.Sub(u.Since).Abs()
 	gone := slices.ContainsFunc(u.Members, func(id joiner.ID) bool { return !hasMember(c, id) })

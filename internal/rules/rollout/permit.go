@@ -16,21 +16,21 @@ const ConfirmTimeout = HeartbeatInterval + time.Second
 type PermitCheck struct {
 	// Order is the Order that granted the permit.
 	Order Order
-	// Unchanged is how long the Order has had no new heartbeat while a quorum was answering.
-	Unchanged time.Duration
+	// UnchangedFor is how long the Order has had no new heartbeat while a quorum was answering.
+	UnchangedFor time.Duration
 }
 
-// Revoked reports whether the host must abandon its permit, given the current value of CurrentKey.
-func (u PermitCheck) Revoked(keys Keys, stored []byte) bool {
+// IsRevoked reports whether the host must abandon its permit, given the current value of CurrentKey.
+func (u PermitCheck) IsRevoked(keys Keys, stored []byte) bool {
 	now, err := VerifyOrder(keys, stored)
 	samePermit := err == nil && now.Serial == u.Order.Serial && now.Permit == u.Order.Permit
-	return !samePermit || u.Unchanged > OrderTTL
+	return !samePermit || u.UnchangedFor > OrderTTL
 }
 
-// Confirmed reports whether the host is allowed to stop etcd. It compares two values of CurrentKey. The host read the
+// IsConfirmed reports whether the host is allowed to stop etcd. It compares two values of CurrentKey. The host read the
 // first when it was ready to stop, and the second at most ConfirmTimeout later.
-func (u PermitCheck) Confirmed(keys Keys, first, second []byte) bool {
-	if u.Revoked(keys, first) || u.Revoked(keys, second) {
+func (u PermitCheck) IsConfirmed(keys Keys, first, second []byte) bool {
+	if u.IsRevoked(keys, first) || u.IsRevoked(keys, second) {
 		return false
 	}
 	before, _ := VerifyOrder(keys, first) // Revoked has verified both

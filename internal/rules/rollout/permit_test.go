@@ -24,11 +24,11 @@ func TestConfirmed(t *testing.T) {
 		next := given
 		next.Heartbeat++
 		c.change(&next)
-		if got := (PermitCheck{Order: given}).Confirmed(both, given.Sign(both), next.Sign(c.keys)); got != c.want {
+		if got := (PermitCheck{Order: given}).IsConfirmed(both, given.Sign(both), next.Sign(c.keys)); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
-	if (PermitCheck{Order: given}).Confirmed(both, given.Sign(both), nil) {
+	if (PermitCheck{Order: given}).IsConfirmed(both, given.Sign(both), nil) {
 		t.Error("an order that was deleted confirms the stop")
 	}
 }

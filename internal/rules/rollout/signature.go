@@ -68,7 +68,7 @@ func Verify(keys Keys, kind Kind, stored []byte) (payload []byte, err error) {
 	for _, id := range keys.IDs() {
 		if !hmac.Equal([]byte(e.Signatures[id]), []byte(signature(keys[id], kind, e.Payload))) {
 			signers := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Signatures)), func(id string) bool { return !isSecretID(id) })
-			return nil, &SignatureError{Lacks: id, Signers: signers}
+			return nil, &SignatureError{MissingSecret: id, Signers: signers}
 		}
 	}
 	return []byte(e.Payload), nil
@@ -83,18 +83,18 @@ func parseEnvelope(stored []byte) (e envelope, err error) {
 
 // SignatureError means that a value has no valid signature for one of the keys.
 type SignatureError struct {
-	Lacks   string   // the ID of that key's secret
-	Signers []string // the secrets that the value claims to be signed with; unverified
+	MissingSecret string   // the ID of that key's secret
+	Signers       []string // the secrets that the value claims to be signed with; unverified
 }
 
 func (e *SignatureError) Error() string {
 	switch {
-	case slices.Contains(e.Signers, e.Lacks):
-		return fmt.Sprintf("its signature for the secret %s is wrong", e.Lacks)
+	case slices.Contains(e.Signers, e.MissingSecret):
+		return fmt.Sprintf("its signature for the secret %s is wrong", e.MissingSecret)
 	case len(e.Signers) == 0:
-		return fmt.Sprintf("it is not signed with the secret %s", e.Lacks)
+		return fmt.Sprintf("it is not signed with the secret %s", e.MissingSecret)
 	}
-	return fmt.Sprintf("it is not signed with the secret %s, but only with %s", e.Lacks, strings.Join(e.Signers, " and "))
+	return fmt.Sprintf("it is not signed with the secret %s, but only with %s", e.MissingSecret, strings.Join(e.Signers, " and "))
 }
 
 func isSecretID(text string) bool {

@@ -48,7 +48,7 @@ func (p Progress) Advise(at HostSetup) Advice {
 
 // rollingAdvice returns the advice for a step that ends with a restart of each remaining member.
 func (p Progress) rollingAdvice(setup HostSetup, text []string, commands ...string) Advice {
-	each := "on " + joinNames(p.Left) + ", one host after the other"
+	each := "on " + joinNames(p.Remaining) + ", one host after the other"
 	if setup.Unit != "" {
 		restart := "elastic-etcd restart"
 		if len(p.Members) < 3 {
@@ -65,16 +65,16 @@ func (p Progress) rollingAdvice(setup HostSetup, text []string, commands ...stri
 func (p Progress) rotationAdvice(at HostSetup) Advice {
 	switch p.Next {
 	case Restore:
-		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, joinNames(p.Left))}}
+		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, joinNames(p.Remaining))}}
 	case Trust:
 		return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 1 of 3, trust both: give every host the secret file with both %s and %s", p.Old, p.New)})
 	case Sign:
 		a := Advice{Text: []string{
 			fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
-			"then run on every host, without a restart (still to do: " + joinNames(p.Left) + "):",
+			"then run on every host, without a restart (still to do: " + joinNames(p.Remaining) + "):",
 		}, Commands: []string{"elastic-etcd secret prefer " + p.New + at.Flags}}
 		if at.Flags != "" {
-			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host (still to do: " + joinNames(p.Left) + "):"
+			a.Text[1] = "then run this on every host, and after it elastic-etcd maintain with the flags of that host (still to do: " + joinNames(p.Remaining) + "):"
 			return a
 		}
 		a.Commands = append(a.Commands, "elastic-etcd maintain")
@@ -91,7 +91,7 @@ func (p Progress) fromHTTPAdvice(at HostSetup) Advice {
 			"if etcd's settings have listen-client-urls, add each of those URLs a second time with https://, on the same port",
 		})
 	}
-	if slices.ContainsFunc(p.Left, func(m Member) bool { return m.PlainPeers }) {
+	if slices.ContainsFunc(p.Remaining, func(m Member) bool { return m.PlainPeers }) {
 		return p.rollingAdvice(at, []string{
 			"next, step 2 of 2, use https: remove " + strings.Join(PeerURLs, " and ") + " from the settings of etcd and elastic-etcd",
 			"applications can still use http, unless you also " + closeHTTP,
@@ -107,7 +107,7 @@ func (p Progress) fromOwnCAAdvice(at HostSetup) Advice {
 	switch p.Next {
 	case Trust:
 		text := []string{"next, step 1 of 3, trust both: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)"}
-		if len(p.Left.trusting(p.New)) > 0 {
+		if len(p.Remaining.trusting(p.New)) > 0 {
 			text = append(text, "a member with the secret's CA still rejects certificates from that CA: add the CA to both of the member's CA files, and remove peer-cert-allowed-cn and peer-cert-allowed-hostname from etcd's settings")
 		}
 		var commands []string

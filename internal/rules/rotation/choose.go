@@ -9,17 +9,17 @@ import (
 
 // Host describes the secrets in a host's files. All strings are IDs of secrets.
 type Host struct {
-	Secrets []string // the secrets in its secret file; the operator wants it to sign with the first
-	Trusts  []string // the secrets in its CA file
-	Signs   string   // the issuer of its certificate, or "" if it has no usable certificate
-	After   string   // the secret that it signed with before, if its certificate records that
-	// Alone is true if the host knows no member list, and so could not probe any member.
-	Alone bool
+	Secrets      []string // the secrets in its secret file; the operator wants it to sign with the first
+	Trusts       []string // the secrets in its CA file
+	Signs        string   // the issuer of its certificate, or "" if it has no usable certificate
+	FormerSecret string   // the secret that it signed with before, if its certificate records that
+	// KnowsNoMembers is true if the host knows no member list, and so could not probe any member.
+	KnowsNoMembers bool
 }
 
-// Settled reports whether the host knows only one secret. It then has no choice to make, and does not need to probe
+// HasSingleSecret reports whether the host knows only one secret. It then has no choice to make, and does not need to probe
 // the members.
-func (h Host) Settled() bool {
+func (h Host) HasSingleSecret() bool {
 	other := func(id string) bool { return id != "" && id != h.Secrets[0] }
 	return !slices.ContainsFunc(slices.Concat(h.Secrets, h.Trusts, []string{h.Signs}), other)
 }
@@ -29,14 +29,14 @@ type Choice struct {
 	// Signs is the secret to sign with. It may be a secret that was removed from the file. The host then keeps its
 	// certificate, but cannot renew it.
 	Signs string
-	// After is the previous signing secret, if this host is switching to Signs.
-	After string
-	// Keeps are the secrets that stay trusted although they were removed from the file, because members may still
+	// FormerSecret is the previous signing secret, if this host is switching to Signs.
+	FormerSecret string
+	// StillTrusted are the secrets that stay trusted although they were removed from the file, because members may still
 	// sign with them.
-	Keeps []string
-	// Waits says why the host does not sign with the first secret yet. Early says which step the operator took too
+	StillTrusted []string
+	// WaitReason says why the host does not sign with the first secret yet. Early says which step the operator took too
 	// soon.
-	Waits, Early string
+	WaitReason, TooEarlyWarning string
 }
 
 // Choose decides which secrets a host uses. It follows the secret file as closely as it can without cutting the host
@@ -46,24 +46,24 @@ func Choose(h Host, members Members) Choice {
 	// If an old copy of the secret file is deployed again, the host returns to the old secret. That only undoes the
 	// second step of the rotation, so it must not be recorded as a switch. Otherwise the old secret would look like the
 	// new one, and the third step would drop the wrong secret.
-	goesBack := c.Signs == h.After && slices.Contains(h.Secrets, h.Signs)
+	goesBack := c.Signs == h.FormerSecret && slices.Contains(h.Secrets, h.Signs)
 	if c.Signs != h.Signs && !goesBack {
-		c.After = h.Signs
+		c.FormerSecret = h.Signs
 		for _, m := range members.signing(c.Signs) {
-			c.After = cmp.Or(c.After, m.After)
+			c.FormerSecret = cmp.Or(c.FormerSecret, m.FormerSecret)
 		}
 	}
 	for _, id := range h.Trusts {
-		mayBeInUse := id == c.Signs || h.Alone || len(members.possiblyNeeding(id)) > 0
+		mayBeInUse := id == c.Signs || h.KnowsNoMembers || len(members.possiblyNeeding(id)) > 0
 		if mayBeInUse && !slices.Contains(h.Secrets, id) {
-			c.Keeps = append(c.Keeps, id)
+			c.StillTrusted = append(c.StillTrusted, id)
 		}
 	}
 	if first := h.Secrets[0]; c.Signs != first {
-		c.Waits = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s", c.Signs, first, joinNames(members.rejecting(first)))
+		c.WaitReason = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s", c.Signs, first, joinNames(members.rejecting(first)))
 	}
-	if len(c.Keeps) > 0 {
-		c.Early = droppedEarlyWarning(c, members)
+	if len(c.StillTrusted) > 0 {
+		c.TooEarlyWarning = droppedEarlyWarning(c, members)
 	}
 	return c
 }
@@ -72,7 +72,7 @@ func Choose(h Host, members Members) Choice {
 // then it is the secret that the most members accept. So a member nearly always keeps the secret that it already uses,
 // and a new host chooses the same secret as the members.
 func chooseSigner(h Host, members Members) string {
-	if !h.Alone && len(members.rejecting(h.Secrets[0])) == 0 {
+	if !h.KnowsNoMembers && len(members.rejecting(h.Secrets[0])) == 0 {
 		return h.Secrets[0]
 	}
 	score := func(id string) []int {
@@ -97,7 +97,7 @@ func oneIf(b bool) int {
 }
 
 func droppedEarlyWarning(c Choice, members Members) string {
-	old := c.Keeps[0]
+	old := c.StillTrusted[0]
 	if old == c.Signs {
 		return fmt.Sprintf("the secret %s was removed from the secret file too early: this host keeps its current certificate, but cannot renew it; put that line back, and run: elastic-etcd status", old)
 	}

@@ -41,7 +41,7 @@ func VerifyDropped(cas secret.CAs, stored []byte) secret.Dropped {
 }
 
 func signedEntries(d secret.Dropped) secret.Dropped {
-	return slices.DeleteFunc(slices.Clone(d), func(r secret.Revocation) bool { return !r.Signed() })
+	return slices.DeleteFunc(slices.Clone(d), func(r secret.Revocation) bool { return !r.HasValidSignature() })
 }
 
 // SignDropped returns the signed value of DroppedKey. It includes only the entries that other hosts can verify, and
@@ -66,7 +66,7 @@ func Unrecorded(known, recorded secret.Dropped) secret.Dropped {
 func (all Members) switchedAwayFrom(formerID string, secrets []string) Members {
 	return all.where(func(m Member) bool {
 		signsWithOne := len(m.Signs) > 0 && m.Signs[0] != formerID && slices.Contains(secrets, m.Signs[0])
-		return signsWithOne && m.After == formerID && !slices.Contains(m.Trusts, formerID)
+		return signsWithOne && m.FormerSecret == formerID && !slices.Contains(m.Trusts, formerID)
 	})
 }
 
@@ -76,8 +76,8 @@ func (all Members) switchedAwayFrom(formerID string, secrets []string) Members {
 // secret could have added that member.
 func (all Members) SeenDropped(secrets []string, memberCount int) (ids []string) {
 	for _, m := range all {
-		if m.After != "" && !slices.Contains(ids, m.After) && len(all.switchedAwayFrom(m.After, secrets)) > memberCount/2 {
-			ids = append(ids, m.After)
+		if m.FormerSecret != "" && !slices.Contains(ids, m.FormerSecret) && len(all.switchedAwayFrom(m.FormerSecret, secrets)) > memberCount/2 {
+			ids = append(ids, m.FormerSecret)
 		}
 	}
 	return ids
@@ -129,11 +129,11 @@ func usingDropped(secrets []string, members Members) *Progress {
 		return othersHaveLeft || slices.Contains(m.Dropped, m.Signs[0])
 	}
 	if left := members.where(isCutOff); len(left) > 0 {
-		return &Progress{Procedure: Rotation, Next: Replace, New: secrets[0], Old: left[0].Signs[0], Left: left}
+		return &Progress{Procedure: Rotation, Next: Replace, New: secrets[0], Old: left[0].Signs[0], Remaining: left}
 	}
 	for _, m := range members {
 		if len(m.Dropped) > 0 {
-			return &Progress{Procedure: Rotation, Next: Drop, New: secrets[0], Old: m.Dropped[0], Left: members.trusting(m.Dropped[0])}
+			return &Progress{Procedure: Rotation, Next: Drop, New: secrets[0], Old: m.Dropped[0], Remaining: members.trusting(m.Dropped[0])}
 		}
 	}
 	return nil
@@ -150,7 +150,7 @@ func (p Progress) replaceAdvice(at HostSetup) Advice {
 }
 
 func (p Progress) cutOffText() string {
-	return fmt.Sprintf("the cluster has dropped the secret %s, and these members are cut off because they still sign with it: %s", p.Old, joinNames(p.Left))
+	return fmt.Sprintf("the cluster has dropped the secret %s, and these members are cut off because they still sign with it: %s", p.Old, joinNames(p.Remaining))
 }
 
 // IgnoredLine returns a warning if the secret file contains a dropped secret as well as a valid one, and otherwise

@@ -145,7 +145,7 @@ func TestNoStepLeadsBackToADroppedSecret(t *testing.T) {
 			all[i].Accepts = slices.DeleteFunc(all[i].Accepts, func(id string) bool { return id != "b" })
 		}
 		p := ProgressOf([]string{"b"}, all)
-		if got := fmt.Sprint(p.Next, " ", p.Left.Names()); got != c.want || p.New != "b" || p.Old != "a" {
+		if got := fmt.Sprint(p.Next, " ", p.Remaining.Names()); got != c.want || p.New != "b" || p.Old != "a" {
 			t.Errorf("%s: %s from %s to %s, want %s", c.members, got, p.Old, p.New, c.want)
 		}
 		route, err := RouteOf([]string{"b"}, all, false)

@@ -22,10 +22,10 @@ var (
 // Migration describes the start of a member during a migration to a secret, after the operator has removed some or all of
 // its earlier settings.
 type Migration struct {
-	Secrets []string
-	Gone    Settings // the settings that etcd had at its last start, and that the configuration now lacks
-	// First is true at the member's first start with a secret.
-	First bool
+	Secrets         []string
+	RemovedSettings Settings // the settings that etcd had at its last start, and that the configuration now lacks
+	// IsFirstStart is true at the member's first start with a secret.
+	IsFirstStart bool
 	// OwnCertificate is true if the configuration still names a peer certificate that is not from the secret.
 	OwnCertificate bool
 	// ClosesHTTP is true if the operator has declared that no application needs http.
@@ -52,13 +52,13 @@ func (s Settings) only(flags []string) Settings {
 // applications need them. If the operator took a step too early, the second result is a message that explains it.
 func RetainedSettings(m Migration, others Members) (retained Settings, why string) {
 	lagging, needing := others.rejecting(m.Secrets[0]), others.possiblyNeeding(OwnCA)
-	allAccept := len(lagging) == 0 && !m.First
+	allAccept := len(lagging) == 0 && !m.IsFirstStart
 	secretIsTrusted := allAccept || anyOnHTTPS(m.Secrets, others)
-	keepsPeerURLs := !secretIsTrusted && m.Gone.hasAny(PeerURLs)
-	keepsCertificates := !secretIsTrusted && m.Gone.hasAny(Certificates)
+	keepsPeerURLs := !secretIsTrusted && m.RemovedSettings.hasAny(PeerURLs)
+	keepsCertificates := !secretIsTrusted && m.RemovedSettings.hasAny(Certificates)
 	keepsPeerSettings := keepsPeerURLs || keepsCertificates
 	needsOwnCA := keepsCertificates || m.OwnCertificate || len(needing) > 0
-	keepsCAs := needsOwnCA && m.Gone.hasAny(CAs)
+	keepsCAs := needsOwnCA && m.RemovedSettings.hasAny(CAs)
 
 	var flags []string
 	if !secretIsTrusted {
@@ -70,7 +70,7 @@ func RetainedSettings(m Migration, others Members) (retained Settings, why strin
 	if keepsCAs {
 		flags = append(flags, CAs...)
 	}
-	retained = m.Gone.only(flags)
+	retained = m.RemovedSettings.only(flags)
 
 	switch {
 	case keepsPeerSettings && len(lagging) > 0:

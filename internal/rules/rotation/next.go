@@ -33,9 +33,9 @@ type Progress struct {
 	Next      Step
 	// New is the secret that the cluster is switching to, and Old is the one that it replaces, if any.
 	New, Old string
-	// Left are the members that have not completed the step Next.
-	Left    Members
-	Members Members
+	// Remaining are the members that have not completed the step Next.
+	Remaining Members
+	Members   Members
 }
 
 // ProgressOf returns the next step, as seen from a host whose file contains these secrets. It returns nil if there is
@@ -57,17 +57,17 @@ func missingFromFile(secrets []string, members Members) *Progress {
 			if id == OwnCA || slices.Contains(secrets, id) {
 				continue
 			}
-			p := &Progress{Procedure: Rotation, Next: Restore, New: secrets[0], Old: id, Left: members.signing(id)}
+			p := &Progress{Procedure: Rotation, Next: Restore, New: secrets[0], Old: id, Remaining: members.signing(id)}
 			switch {
-			case len(p.Left) > 0 && len(members.rejecting(p.New)) == 0 && !members.anySwitched(id, p.New):
+			case len(p.Remaining) > 0 && len(members.rejecting(p.New)) == 0 && !members.anySwitched(id, p.New):
 				p.Next = Sign // it was removed too early, but the members can continue without it
-			case len(p.Left) > 0:
+			case len(p.Remaining) > 0:
 			case members.anySwitched(p.New, id):
-				p.Next, p.Left = Drop, members.trusting(id)
+				p.Next, p.Remaining = Drop, members.trusting(id)
 			default: // a rotation that has not reached this host, or was abandoned
-				p.Next, p.New, p.Old, p.Left = Trust, id, secrets[0], members.where(func(m Member) bool { return !slices.Contains(m.Trusts, id) })
-				if len(p.Left) == 0 {
-					p.Next, p.New, p.Old, p.Left = Drop, secrets[0], id, members
+				p.Next, p.New, p.Old, p.Remaining = Trust, id, secrets[0], members.where(func(m Member) bool { return !slices.Contains(m.Trusts, id) })
+				if len(p.Remaining) == 0 {
+					p.Next, p.New, p.Old, p.Remaining = Drop, secrets[0], id, members
 				}
 			}
 			return p
@@ -78,7 +78,7 @@ func missingFromFile(secrets []string, members Members) *Progress {
 
 // anySwitched reports whether some member has switched its signing secret from formerID to newID.
 func (all Members) anySwitched(newID, formerID string) bool {
-	return slices.ContainsFunc(all.signing(newID), func(m Member) bool { return m.After == formerID })
+	return slices.ContainsFunc(all.signing(newID), func(m Member) bool { return m.FormerSecret == formerID })
 }
 
 // newAndOldSecret finds out which of two secrets is the new one. The file does not show that, because the new secret is
@@ -107,11 +107,11 @@ func rotationProgress(secrets []string, members Members) *Progress {
 	seenToReject := slices.ContainsFunc(rejecting, func(m Member) bool { return m.Answers })
 	switch {
 	case allSignWithNew && p.New == secrets[0]:
-		p.Next, p.Left = Drop, members.trusting(p.Old)
+		p.Next, p.Remaining = Drop, members.trusting(p.Old)
 	case trustIncomplete || seenToReject:
-		p.Next, p.Left = Trust, rejecting
+		p.Next, p.Remaining = Trust, rejecting
 	default:
-		p.Next, p.Left = Sign, behind
+		p.Next, p.Remaining = Sign, behind
 	}
 	return p
 }
@@ -121,9 +121,9 @@ func fromHTTPProgress(secrets []string, members Members) *Progress {
 	if len(plain) == 0 {
 		return nil
 	}
-	p := &Progress{Procedure: FromHTTP, New: secrets[0], Next: Sign, Left: plain}
+	p := &Progress{Procedure: FromHTTP, New: secrets[0], Next: Sign, Remaining: plain}
 	if left := members.rejecting(p.New); len(left) > 0 && !anyOnHTTPS(secrets, members) {
-		p.Next, p.Left = Trust, left
+		p.Next, p.Remaining = Trust, left
 	}
 	return p
 }
@@ -144,11 +144,11 @@ func fromOwnCAProgress(secrets []string, members Members) *Progress {
 	case len(trusting) == 0 && !slices.ContainsFunc(signing, ownPeer): // a member may keep such a certificate on its client port
 		return nil
 	case len(signing) > 0 && len(members.rejecting(p.New)) > 0:
-		p.Next, p.Left = Trust, members.rejecting(p.New)
+		p.Next, p.Remaining = Trust, members.rejecting(p.New)
 	case len(signing) > 0:
-		p.Next, p.Left = Sign, signing
+		p.Next, p.Remaining = Sign, signing
 	default:
-		p.Next, p.Left = Drop, trusting
+		p.Next, p.Remaining = Drop, trusting
 	}
 	return p
 }

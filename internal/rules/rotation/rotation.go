@@ -31,8 +31,8 @@ type Member struct {
 	Accepts []string
 	// Signs are the issuers of its server certificates, starting with the peer port's.
 	Signs []string
-	// After is the secret that it signed with before, if its certificate records that.
-	After string
+	// FormerSecret is the secret that it signed with before, if its certificate records that.
+	FormerSecret string
 	// Dropped are the secrets that it trusts or signs with although the cluster has dropped them.
 	Dropped []string
 }

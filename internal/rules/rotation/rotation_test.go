@@ -21,7 +21,7 @@ func members(text string) (all Members) {
 		m := Member{Name: fmt.Sprint("n", i), Answers: word != "down"}
 		word, m.PlainPeers = strings.CutPrefix(word, "http:")
 		if parts := strings.Split(word+"//", "/"); m.Answers {
-			m.Trusts, m.Accepts, m.Signs, m.After = cas(parts[0]), cas(strings.ReplaceAll(parts[0], "o", "")), cas(parts[1]), parts[2]
+			m.Trusts, m.Accepts, m.Signs, m.FormerSecret = cas(parts[0]), cas(strings.ReplaceAll(parts[0], "o", "")), cas(parts[1]), parts[2]
 		}
 		m.PlainClients = m.PlainPeers
 		all = append(all, m)
@@ -48,13 +48,13 @@ func TestChoose(t *testing.T) {
 	} {
 		choice := Choose(Host{Secrets: strings.Split(c.file, ""), Trusts: []string{"a", "b"}, Signs: c.signs}, members(c.members))
 		got := choice.Signs
-		if choice.After != "" {
-			got += " after " + choice.After
+		if choice.FormerSecret != "" {
+			got += " after " + choice.FormerSecret
 		}
-		if choice.Early != "" {
-			got += " keeps " + strings.Join(choice.Keeps, "")
+		if choice.TooEarlyWarning != "" {
+			got += " keeps " + strings.Join(choice.StillTrusted, "")
 		}
-		if choice.Waits != "" {
+		if choice.WaitReason != "" {
 			got += " waits"
 		}
 		if got != c.want {
@@ -65,27 +65,27 @@ func TestChoose(t *testing.T) {
 
 // After the second step, the hosts get the secret file of the first step again, for example from the operator's copy.
 func TestOldCopyKeepsTheDirection(t *testing.T) {
-	h := Host{Secrets: []string{"a", "b"}, Trusts: []string{"a", "b"}, Signs: "b", After: "a"}
+	h := Host{Secrets: []string{"a", "b"}, Trusts: []string{"a", "b"}, Signs: "b", FormerSecret: "a"}
 	c := Choose(h, members("ab/b/a ab/b/a"))
-	back := "ab/" + c.Signs + "/" + c.After
+	back := "ab/" + c.Signs + "/" + c.FormerSecret
 	for _, all := range []string{back + " ab/b/a", back + " " + back} {
 		if p := ProgressOf(h.Secrets, members(all)); p.New != "b" || p.Next != Sign {
 			t.Errorf("members %s: the next step is %s, towards %s", all, p.Next, p.New)
 		}
 	}
 	h.Secrets = []string{"a"}
-	if c := Choose(h, members("ab/b/a ab/b/a")); c.Signs != "a" || c.After != "b" {
+	if c := Choose(h, members("ab/b/a ab/b/a")); c.Signs != "a" || c.FormerSecret != "b" {
 		t.Errorf("a host that gives the new secret up: %+v", c)
 	}
 }
 
 func TestChooseWithoutMembers(t *testing.T) {
-	c := Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "a", Alone: true}, nil)
-	if c.Signs != "a" || !slices.Equal(c.Keeps, []string{"a"}) {
+	c := Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "a", KnowsNoMembers: true}, nil)
+	if c.Signs != "a" || !slices.Equal(c.StillTrusted, []string{"a"}) {
 		t.Errorf("a host that can ask nobody has changed something: %+v", c)
 	}
-	c = Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "b", Alone: true}, nil)
-	if !slices.Equal(c.Keeps, []string{"a"}) {
+	c = Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "b", KnowsNoMembers: true}, nil)
+	if !slices.Equal(c.StillTrusted, []string{"a"}) {
 		t.Errorf("a host that can ask nobody stops trusting a secret: %+v", c)
 	}
 }
@@ -94,7 +94,7 @@ func TestChooseWithoutMembers(t *testing.T) {
 func TestCertificateOfARemovedSecretStays(t *testing.T) {
 	all := members("ab/a a/a")
 	all[0].Accepts, all[1].Accepts = []string{"b"}, nil
-	if c := Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "a"}, all); c.Signs != "a" || !strings.Contains(c.Early, "put that line back") {
+	if c := Choose(Host{Secrets: []string{"b"}, Trusts: []string{"a", "b"}, Signs: "a"}, all); c.Signs != "a" || !strings.Contains(c.TooEarlyWarning, "put that line back") {
 		t.Errorf("got %+v", c)
 	}
 }
@@ -105,7 +105,7 @@ func TestSettled(t *testing.T) {
 		want                bool
 	}{{"a", "a", "a", true}, {"a", "", "", true}, {"ab", "a", "a", false}, {"a", "ab", "a", false}, {"a", "a", "b", false}} {
 		h := Host{Secrets: strings.Split(c.file, ""), Trusts: strings.Split(c.trusts, ""), Signs: c.signs}
-		if h.Settled() != c.want {
+		if h.HasSingleSecret() != c.want {
 			t.Errorf("%+v is settled: %t", h, !c.want)
 		}
 	}
@@ -145,7 +145,7 @@ func TestProgress(t *testing.T) {
 	} {
 		var got string
 		if p := ProgressOf(strings.Split(c.file, ""), members(c.members)); p != nil {
-			got = fmt.Sprintf("%s %s>%s %s %v", p.Procedure, p.Old, p.New, p.Next, p.Left.Names())
+			got = fmt.Sprintf("%s %s>%s %s %v", p.Procedure, p.Old, p.New, p.Next, p.Remaining.Names())
 		}
 		if got != c.want {
 			t.Errorf("file %s, members %s: %q, want %q", c.file, c.members, got, c.want)
@@ -160,16 +160,16 @@ func TestRetainedSettings(t *testing.T) {
 		move          Migration
 		members, want string
 	}{
-		{Migration{Gone: plain, ClosesHTTP: true}, "http:a/a http:", "listen-client-urls listen-peer-urls early"},
-		{Migration{Gone: plain}, "http:a/a down", "listen-client-urls listen-peer-urls early"},
-		{Migration{Gone: plain, First: true}, "http:a/a http:a/a", "listen-client-urls listen-peer-urls early"},
-		{Migration{Gone: plain}, "http:a/a http:a/a", "listen-client-urls"},
-		{Migration{Gone: plain, First: true, ClosesHTTP: true}, "a/a down", ""},
-		{Migration{Gone: own}, "oa/o o/o", "peer-cert-file peer-trusted-ca-file early"},
-		{Migration{Gone: own}, "oa/o oa/a", "peer-trusted-ca-file early"},
-		{Migration{Gone: own}, "oa/a down", "peer-trusted-ca-file early"},
-		{Migration{Gone: Settings{"peer-trusted-ca-file": "x"}, OwnCertificate: true}, "oa/a oa/a", "peer-trusted-ca-file early"},
-		{Migration{Gone: own}, "oa/a a/a", ""},
+		{Migration{RemovedSettings: plain, ClosesHTTP: true}, "http:a/a http:", "listen-client-urls listen-peer-urls early"},
+		{Migration{RemovedSettings: plain}, "http:a/a down", "listen-client-urls listen-peer-urls early"},
+		{Migration{RemovedSettings: plain, IsFirstStart: true}, "http:a/a http:a/a", "listen-client-urls listen-peer-urls early"},
+		{Migration{RemovedSettings: plain}, "http:a/a http:a/a", "listen-client-urls"},
+		{Migration{RemovedSettings: plain, IsFirstStart: true, ClosesHTTP: true}, "a/a down", ""},
+		{Migration{RemovedSettings: own}, "oa/o o/o", "peer-cert-file peer-trusted-ca-file early"},
+		{Migration{RemovedSettings: own}, "oa/o oa/a", "peer-trusted-ca-file early"},
+		{Migration{RemovedSettings: own}, "oa/a down", "peer-trusted-ca-file early"},
+		{Migration{RemovedSettings: Settings{"peer-trusted-ca-file": "x"}, OwnCertificate: true}, "oa/a oa/a", "peer-trusted-ca-file early"},
+		{Migration{RemovedSettings: own}, "oa/a a/a", ""},
 	} {
 		c.move.Secrets = []string{"a"}
 		held, why := RetainedSettings(c.move, members(c.members))

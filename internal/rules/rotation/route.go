@@ -26,8 +26,8 @@ type Stage struct {
 type Route struct {
 	New, Old string
 	Stages   []Stage
-	// Left are the members that have not completed the first of the stages.
-	Left Members
+	// Remaining are the members that have not completed the first of the stages.
+	Remaining Members
 }
 
 // Errors of RouteOf.
@@ -53,7 +53,7 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 	case !slices.Contains(secrets, p.New):
 		return Route{}, fmt.Errorf("this host's secret file lacks the new secret %s, which members trust: give it the file with both secrets", p.New)
 	case !slices.Contains(secrets, p.Old) && p.Next != Drop:
-		return Route{}, fmt.Errorf("this host's secret file lacks the secret %s, with which members sign (%s): give it the file with both secrets", p.Old, joinNames(p.Left))
+		return Route{}, fmt.Errorf("this host's secret file lacks the secret %s, with which members sign (%s): give it the file with both secrets", p.Old, joinNames(p.Remaining))
 	}
 	stages := []Stage{{Step: Trust}, {Step: Sign}, {Step: Drop}}
 	trust, sign, drop := &stages[0], &stages[1], &stages[2]
@@ -67,7 +67,7 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 		drop.Needs = NewCertificates
 	}
 	next := slices.IndexFunc(stages, func(s Stage) bool { return s.Step == p.Next })
-	return Route{New: p.New, Old: p.Old, Stages: stages[next:], Left: p.Left}, nil
+	return Route{New: p.New, Old: p.Old, Stages: stages[next:], Remaining: p.Remaining}, nil
 }
 
 // Title returns the heading of a step.

@@ -8,7 +8,7 @@ import (
 
 func TestRouteOf(t *testing.T) {
 	member := func(name, trusts, signs, after string) Member {
-		return Member{Name: name, Answers: true, Trusts: strings.Fields(trusts), Accepts: strings.Fields(trusts), Signs: []string{signs}, After: after}
+		return Member{Name: name, Answers: true, Trusts: strings.Fields(trusts), Accepts: strings.Fields(trusts), Signs: []string{signs}, FormerSecret: after}
 	}
 	before, trusting := member("a", "old", "old", ""), member("b", "new old", "old", "")
 	signing, dropped := member("c", "new old", "new", "old"), member("d", "new", "new", "old")

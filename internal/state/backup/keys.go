@@ -75,7 +75,7 @@ func parseRecipients(line string) ([]age.Recipient, error) {
 func isSecret(text string) bool {
 	upper := strings.ToUpper(text)
 	return strings.Contains(upper, "SECRET-KEY-1") || strings.Contains(upper, "SECRET-KEY-PQ-1") ||
-		strings.Contains(upper, "PRIVATE KEY--") || secret.Resembles(text)
+		strings.Contains(upper, "PRIVATE KEY--") || secret.LooksLikeSecret(text)
 }
 
 // ReadIdentities reads the secret keys in files that age-keygen has written.

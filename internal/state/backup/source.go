@@ -31,7 +31,7 @@ type Source struct {
 // Check checks the snapshot. It writes no decrypted byte to a disk.
 func (s Source) Check(ctx context.Context) (Snapshot, error) {
 	in := &input{Source: s}
-	return exit.OnSignal(ctx, func() (Snapshot, error) {
+	return exit.RunInterruptibly(ctx, func() (Snapshot, error) {
 		defer in.close()
 		return in.check()
 	})
@@ -40,7 +40,7 @@ func (s Source) Check(ctx context.Context) (Snapshot, error) {
 // Open checks the snapshot, and returns it as a plain file, which the caller closes.
 func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 	in := &input{Source: s}
-	found, err := exit.OnSignal(ctx, func() (Snapshot, error) {
+	found, err := exit.RunInterruptibly(ctx, func() (Snapshot, error) {
 		found, err := in.check()
 		if err == nil && found.Encrypted {
 			err = in.spool(readerOfAll(in.content), in.content.Size(), in.content.Size())

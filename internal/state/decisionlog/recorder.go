@@ -40,16 +40,16 @@ func NewRecorder(dir, version string, log *logrus.Logger) *Recorder {
 	return &Recorder{Dir: statedir.HistoryDir(dir), version: version, Started: time.Now(), Log: log}
 }
 
-// Decided sets the latest decision. Later calls of Keep record its policy and observation.
-func (r *Recorder) Decided(d joiner.Decision) {
+// SetDecision sets the latest decision. Later calls of Keep record its policy and observation.
+func (r *Recorder) SetDecision(d joiner.Decision) {
 	if r != nil {
 		r.last = d
 	}
 }
 
-// Keep writes a plan to one part of the history, Changes or Ends, together with the policy and the observation of the
+// SavePlan writes a plan to one part of the history, Changes or Ends, together with the policy and the observation of the
 // latest decision. It returns the path of the file, or "" if it writes none.
-func (r *Recorder) Keep(part string, plan joiner.Plan) (path string) {
+func (r *Recorder) SavePlan(part string, plan joiner.Plan) (path string) {
 	if r == nil || r.Dir == "" || r.last.Rules == "" { // without Rules, the run has not made any decision
 		return ""
 	}
@@ -64,9 +64,9 @@ func (r *Recorder) Keep(part string, plan joiner.Plan) (path string) {
 	return r.write(f)
 }
 
-// Ended adds the outcome to the record of the latest change. Keep writes that record before the change begins, because
+// SaveResult adds the outcome to the record of the latest change. Keep writes that record before the change begins, because
 // the process may be killed in the middle of the change.
-func (r *Recorder) Ended(err error) {
+func (r *Recorder) SaveResult(err error) {
 	if r == nil || r.change.name == "" {
 		return
 	}

@@ -57,7 +57,7 @@ func (s Source) spanBetween(last sample, now *sample) incident.Span {
 		span.Lost, now.LostSince = s.disconnects(last, *now.Etcd, span.From)
 		addKernelCounts(&span.Counts, last.Kernel, now.Kernel, elapsed)
 	case answeredBefore:
-		span.Hung, span.Open, span.Stopped, span.Failure = true, true, now.Kernel.Stopped, now.failure
+		span.Hung, span.StillHung, span.Stopped, span.Failure = true, true, now.Kernel.Stopped, now.failure
 		if now.portClosed {
 			span.Closed = incident.Period{From: now.Time, To: now.Time}
 		}
@@ -210,7 +210,7 @@ func (s Source) disconnects(last sample, now etcdapi.Vitals, from time.Time) (lo
 		broke := peer.Disconnects > last.Etcd.Peers[id].Disconnects
 		reconnected := known && peer.Connected
 		if broke || reconnected {
-			lost = append(lost, incident.Disconnect{Peer: id, Name: m.Name, Since: began, Still: !peer.Connected, Refused: m.Health.Refused})
+			lost = append(lost, incident.Disconnect{Peer: id, Name: m.Name, Since: began, StillDisconnected: !peer.Connected, Refused: m.Health.Refused})
 		}
 		switch {
 		case peer.Connected:

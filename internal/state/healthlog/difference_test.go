@@ -55,7 +55,7 @@ func TestBetween(t *testing.T) {
 	end := func(want incident.Exit) func(incident.Span) bool {
 		return func(s incident.Span) bool { return s.Exit != nil && *s.Exit == want }
 	}
-	quiet := func(s incident.Span) bool { return !s.Eventful() && s.Length() == time.Minute }
+	quiet := func(s incident.Span) bool { return !s.IsEventful() && s.Length() == time.Minute }
 	for name, c := range map[string]struct {
 		change func(*sample)
 		holds  func(incident.Span) bool
@@ -66,13 +66,13 @@ func TestBetween(t *testing.T) {
 		}, quiet},
 		"one keepalive comes later": {func(r *sample) { r.Etcd.KeepaliveBytes -= 4 * 20 }, quiet},
 		"a peer is paused": {func(r *sample) { r.Etcd.KeepaliveBytes -= 6 * 2 * 20 },
-			func(s incident.Span) bool { return s.MissedKeepalives == seconds(10) && s.Severe() }},
+			func(s incident.Span) bool { return s.MissedKeepalives == seconds(10) && s.IsSevere() }},
 		"a peer is removed":  {func(r *sample) { delete(r.Etcd.Peers, 3); r.Etcd.KeepaliveBytes -= 30 * 2 * 20 }, quiet},
 		"an unknown release": {func(r *sample) { r.Etcd.Version, r.Etcd.KeepaliveBytes = "3.9.0", 0 }, quiet},
 		"a busy host":        {func(r *sample) { r.Kernel.Queued, r.Kernel.Timeslices = 30*time.Second, 10000 }, quiet},
 		"starved": {func(r *sample) { r.Kernel.Queued, r.Kernel.Timeslices = 30*time.Second, 100 },
-			func(s incident.Span) bool { return s.Starved.Queued == seconds(30) && s.Eventful() }},
-		"no answer": {func(r *sample) { r.Etcd = nil }, func(s incident.Span) bool { return s.Hung && s.Open && s.Exit == nil }},
+			func(s incident.Span) bool { return s.Starved.Queued == seconds(30) && s.IsEventful() }},
+		"no answer": {func(r *sample) { r.Etcd = nil }, func(s incident.Span) bool { return s.Hung && s.StillHung && s.Exit == nil }},
 
 		"killed":              {ended, end(incident.Exit{Abrupt: true})},
 		"killed, and back":    {restarted, end(incident.Exit{Abrupt: true})},
@@ -85,7 +85,7 @@ func TestBetween(t *testing.T) {
 		"a container's own boot ID": {func(r *sample) { r.Kernel.Boot = "b" }, quiet},
 		"a container is rebooted":   {func(r *sample) { r.Kernel.Init = "9000" }, end(incident.Exit{Abrupt: true, Rebooted: true})},
 		"slow writes":               {func(r *sample) { r.Etcd.WALWrites = syncs(12) }, func(s incident.Span) bool { return s.Syncs.Longest == seconds(12) }},
-		"a flood":                   {func(r *sample) { r.Etcd.SlowApplies, r.Etcd.ClientBytes = 50, 1<<30 }, incident.Span.Eventful},
+		"a flood":                   {func(r *sample) { r.Etcd.SlowApplies, r.Etcd.ClientBytes = 50, 1<<30 }, incident.Span.IsEventful},
 		"heavy load without harm":   {func(r *sample) { r.Etcd.Requests, r.Etcd.ClientBytes = 1e6, 1<<30 }, quiet},
 		"out of memory":             {func(r *sample) { ended(r); r.Kernel.HostOOMKills = 1 }, end(incident.Exit{Abrupt: true, OOMKills: 1})},
 		"another cgroup is out of memory": {func(r *sample) { ended(r); r.Kernel.HostOOMKills, r.Kernel.formerOOMKills = 1, 0 },
@@ -107,7 +107,7 @@ func TestLongLossIsReportedTwice(t *testing.T) {
 		now.Etcd.Peers[3] = etcdapi.PeerVitals{Connected: minute >= 8, Disconnects: 1}
 		reported, last = append(reported, Source{}.spanBetween(last, &now).Lost...), now
 	}
-	if want := []incident.Disconnect{{Peer: 3, Still: true}, {Peer: 3, Since: noon}}; !slices.Equal(reported, want) {
+	if want := []incident.Disconnect{{Peer: 3, StillDisconnected: true}, {Peer: 3, Since: noon}}; !slices.Equal(reported, want) {
 		t.Errorf("got %+v, want %+v", reported, want)
 	}
 }

@@ -17,7 +17,7 @@ func TestVoterChanges(t *testing.T) {
 	last := sample{Voters: []incident.Member{{ID: 1}, {ID: 2}, {ID: 3}},
 		Etcd: &etcdapi.Vitals{Peers: map[joiner.ID]etcdapi.PeerVitals{2: {Connected: true}, 3: {}}}}
 	span := s.spanBetween(last, &sample{Voters: s.voters(last.Voters)})
-	if !slices.Equal(span.Left, []incident.Member{{ID: 2}}) || !slices.Equal(span.Joined, []incident.Member{{ID: 4}}) || !span.Eventful() {
+	if !slices.Equal(span.Left, []incident.Member{{ID: 2}}) || !slices.Equal(span.Joined, []incident.Member{{ID: 4}}) || !span.IsEventful() {
 		t.Errorf("got %+v", span)
 	}
 	if s.Store = nil; !slices.Equal(s.voters(last.Voters), last.Voters) {

@@ -54,7 +54,7 @@ func (m Dir) readLocal(ctx context.Context, src Source, r *History) error {
 			r.Last = s.Open.To
 		}
 		r.Spans = slices.Concat(s.Quiet, s.Unsent)
-		if span, _ := s.advance(ctx, src); span.Eventful() || s.Last.Etcd != nil {
+		if span, _ := s.advance(ctx, src); span.IsEventful() || s.Last.Etcd != nil {
 			r.Spans = append(r.Spans, span)
 		}
 	}

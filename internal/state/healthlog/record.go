@@ -73,22 +73,22 @@ func (s *state) advance(ctx context.Context, src Source) (span incident.Span, is
 	withThisSpan := s.baseline.subtract(&span)
 	s.boundPowerCut(span.Exit)
 	now.addLogIfUseful(ctx, src.Policy.Unit, &span)
-	if span.Open {
+	if span.StillHung {
 		s.Open = &span
 		return span, before == nil
 	}
 	s.Last, s.Open = now, nil
-	if !span.Eventful() && now.Etcd != nil {
+	if !span.IsEventful() && now.Etcd != nil {
 		s.Quiet, s.baseline = append(s.Quiet[max(len(s.Quiet)-maxQuiet+1, 0):], span), withThisSpan
 	}
-	return span, span.Eventful()
+	return span, span.IsEventful()
 }
 
 // addLogIfUseful reads etcd's log unless the counters show that nothing has happened.
 func (r sample) addLogIfUseful(ctx context.Context, unit string, span *incident.Span) {
 	slowAndFailing := span.SlowApplies > 0 && span.Failed > 0
 	mayHaveStalled := span.LateHeartbeats > 0 || slowAndFailing
-	if r.Running && !span.Eventful() && !mayHaveStalled {
+	if r.Running && !span.IsEventful() && !mayHaveStalled {
 		return
 	}
 	lines := readLog(ctx, r.LogFile, unit, span.Period)

@@ -103,7 +103,7 @@ func keysToDelete(keys []etcdapi.Key, n int) []etcdapi.Key {
 	keys = slices.SortedFunc(slices.Values(keys), func(a, b etcdapi.Key) int { return cmp.Compare(a.Revision, b.Revision) })
 	minor := slices.DeleteFunc(slices.Clone(keys), func(k etcdapi.Key) bool {
 		span, valid := parseSpan(k.Value)
-		isMinor := span.Eventful() && !span.Severe()
+		isMinor := span.IsEventful() && !span.IsSevere()
 		return valid && !isMinor
 	})
 	first := minor[:max(len(minor)-maxKeys/2, 0)]

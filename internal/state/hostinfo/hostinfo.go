@@ -20,8 +20,8 @@ const Protocol = 1
 // Info is the host info of one member. If a member has none, its host runs an older elastic-etcd, or its maintenance
 // timer has never run.
 type Info struct {
-	Version string `json:"version"` // of elastic-etcd
-	Orders  int    `json:"orders"`  // the host's Protocol
+	Version         string `json:"version"` // of elastic-etcd
+	RolloutProtocol int    `json:"orders"`  // the host's Protocol
 	// Restart lists the reasons why the host's etcd needs a restart. It is empty if none is needed, and nil if the host
 	// does not know.
 	Restart []string `json:"restart"`

@@ -69,9 +69,9 @@ func (h *Host) Ignore(dropped secret.Dropped) {
 	}
 }
 
-// Left returns the ID of the secret that the member previously signed with, and whether the next renewal stops trusting
+// RetiredSecret returns the ID of the secret that the member previously signed with, and whether the next renewal stops trusting
 // it. A new secret that was abandoned before the member signed with it is never returned.
-func (h Host) Left() (id string, left bool) {
+func (h Host) RetiredSecret() (id string, left bool) {
 	id = h.formerSecretID()
 	return id, id != "" && !slices.Contains(h.Trusted(), id)
 }

@@ -38,14 +38,14 @@ func TestDroppedSecretStaysOutOfTheCAFile(t *testing.T) {
 	first, old, next := trustingBoth(t)
 	h := first
 	h.CAs, h.Signer, h.After = secret.CAs{next}, next, old.ID
-	if _, left := h.Left(); left {
+	if _, left := h.RetiredSecret(); left {
 		t.Fatal("the old secret has left while it is still trusted")
 	}
 	h.Drop = []string{old.ID}
-	id, _ := h.Left()
+	id, _ := h.RetiredSecret()
 	h.Ignore(secret.Dropped{h.Dir.Revocation(id)})
 	renewAndRecord(t, h)
-	if d := h.Dir.Dropped(); len(d) != 1 || !d.Has(old) || !d[0].Signed() {
+	if d := h.Dir.Dropped(); len(d) != 1 || !d.Has(old) || !d[0].HasValidSignature() {
 		t.Fatalf("the record has %v, want a signed entry for %s", d, old.ID)
 	}
 
@@ -59,7 +59,7 @@ func TestDroppedSecretStaysOutOfTheCAFile(t *testing.T) {
 func TestGivenUpSecretIsNotDropped(t *testing.T) {
 	h, old, next := trustingBoth(t)
 	h.CAs, h.Signer, h.Drop = secret.CAs{old}, old, []string{next.ID}
-	if id, left := h.Left(); left {
+	if id, left := h.RetiredSecret(); left {
 		t.Errorf("%s is dropped", id)
 	}
 }
@@ -83,7 +83,7 @@ func TestWrongRecordTakesNoSecretAway(t *testing.T) {
 func TestDroppedSample(t *testing.T) {
 	dir := Dir("testdata/rotating")
 	d := dir.Dropped()
-	if !slices.Equal(d.IDs(), []string{"5e1c07aa", "ca34be25"}) || !d[1].Signed() || !dir.Revocation("59873454").Signed() {
+	if !slices.Equal(d.IDs(), []string{"5e1c07aa", "ca34be25"}) || !d[1].HasValidSignature() || !dir.Revocation("59873454").HasValidSignature() {
 		t.Errorf("the sample has %v", d)
 	}
 }

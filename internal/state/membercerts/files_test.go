@@ -90,13 +90,13 @@ func TestDueWritesNothing(t *testing.T) {
 
 func TestRecordStart(t *testing.T) {
 	h := newHost(t)
-	if _, started := h.Dir.Before(); started {
+	if _, started := h.Dir.LegacySettings(); started {
 		t.Error("a start is recorded on a new host")
 	}
 	for _, settings := range []map[string]string{{"listen-client-urls": "http://10.0.0.1:2379"}, nil} {
-		h.Before = settings
+		h.LegacySettings = settings
 		err := h.RecordStart()
-		if got, started := h.Dir.Before(); err != nil || !started || !maps.Equal(got, settings) {
+		if got, started := h.Dir.LegacySettings(); err != nil || !started || !maps.Equal(got, settings) {
 			t.Errorf("recorded %v, and read %v, %t: %v", settings, got, started, err)
 		}
 	}

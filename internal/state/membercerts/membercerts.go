@@ -52,9 +52,9 @@ type Host struct {
 	Drop []string
 	// Dropped are the secrets that the cluster has dropped permanently. See Ignore.
 	Dropped secret.Dropped
-	// Before holds the etcd settings that remain from the time before the cluster had a secret, such as http URLs.
+	// LegacySettings holds the etcd settings that remain from the time before the cluster had a secret, such as http URLs.
 	// RecordStart saves them.
-	Before map[string]string
+	LegacySettings map[string]string
 
 	timeConfirmed bool
 }
@@ -106,7 +106,7 @@ func (h Host) signer(now time.Time) *secret.CA {
 	if h.Signer != nil {
 		return h.Signer
 	}
-	if id := h.Signs(now); id != "" {
+	if id := h.SigningSecretID(now); id != "" {
 		return h.CAs.ByID(id)
 	}
 	return h.CAs[0]
@@ -198,15 +198,15 @@ func (h Host) Renew(now time.Time) ([]Renewal, error) {
 	return due, nil
 }
 
-// Usable reports whether etcd can start with the member's certificate as it is.
-func (d Dir) Usable(now time.Time) bool {
+// HasUsableCert reports whether etcd can start with the member's certificate as it is.
+func (d Dir) HasUsableCert(now time.Time) bool {
 	cert := d.Certificate(MemberFile)
 	return cert != nil && now.Before(cert.NotAfter) && d.key(MemberKeyFile) != nil
 }
 
-// Serves reports whether the member's certificate is usable, and was signed with one of these secrets.
-func (d Dir) Serves(cas secret.CAs, now time.Time) bool {
-	return d.Usable(now) && cas.SignerOf(d.Certificate(MemberFile)) != nil
+// HasUsableCertFrom reports whether the member's certificate is usable, and was signed with one of these secrets.
+func (d Dir) HasUsableCertFrom(cas secret.CAs, now time.Time) bool {
+	return d.HasUsableCert(now) && cas.SignerOf(d.Certificate(MemberFile)) != nil
 }
 
 // Address returns the address that this host had when its certificate was signed, "" for none.

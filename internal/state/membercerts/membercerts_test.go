@@ -50,7 +50,7 @@ func TestRenew(t *testing.T) {
 			files = append(files, r.File)
 		}
 		same, _ := os.ReadFile(h.Dir.Path(MemberKeyFile))
-		if err != nil || strings.Join(files, " ") != c.want || len(h.Due(now)) > 0 || !h.Dir.Serves(h.CAs, now) || !bytes.Equal(key, same) {
+		if err != nil || strings.Join(files, " ") != c.want || len(h.Due(now)) > 0 || !h.Dir.HasUsableCertFrom(h.CAs, now) || !bytes.Equal(key, same) {
 			t.Errorf("%s: renewed %v, still due %v, %v", what, done, h.Due(now), err)
 		}
 	}

@@ -46,23 +46,23 @@ func (h Host) caFile() (text []byte) {
 	return text
 }
 
-// Signs returns the ID of the secret that signed the current certificate. It returns "" if that secret was removed from
+// SigningSecretID returns the ID of the secret that signed the current certificate. It returns "" if that secret was removed from
 // the file and the certificate has expired or is no longer trusted.
-func (h Host) Signs(now time.Time) string {
+func (h Host) SigningSecretID(now time.Time) string {
 	cert := h.Dir.Certificate(MemberFile)
 	if cert == nil {
 		return ""
 	}
 	id := secret.IssuerOf(cert)
-	removedButInUse := h.CAs.ByID(id) == nil && h.Dir.Usable(now) && slices.Contains(h.Trusted(), id)
+	removedButInUse := h.CAs.ByID(id) == nil && h.Dir.HasUsableCert(now) && slices.Contains(h.Trusted(), id)
 	if h.CAs.SignerOf(cert) != nil || removedButInUse {
 		return id
 	}
 	return ""
 }
 
-// Former returns the ID of the previous secret that the current certificate records, or "" if there is none.
-func (d Dir) Former() string {
+// FormerSecretID returns the ID of the previous secret that the current certificate records, or "" if there is none.
+func (d Dir) FormerSecretID() string {
 	if cert := d.Certificate(MemberFile); cert != nil {
 		return secret.FormerOf(cert)
 	}
@@ -80,9 +80,9 @@ func (h Host) formerSecretID() string {
 	return h.After
 }
 
-// Before returns the settings of etcd's last start that remain from the time before the cluster had a secret, keyed by
+// LegacySettings returns the settings of etcd's last start that remain from the time before the cluster had a secret, keyed by
 // flag. The result started is false if etcd has never started with the secret.
-func (d Dir) Before() (settings map[string]string, started bool) {
+func (d Dir) LegacySettings() (settings map[string]string, started bool) {
 	text, err := boundedfile.Read(d.Path(statedir.BeforeFile))
 	if err != nil || json.Unmarshal(text, &settings) != nil {
 		return nil, false
@@ -92,8 +92,8 @@ func (d Dir) Before() (settings map[string]string, started bool) {
 
 // RecordStart records that etcd starts with h.Before.
 func (h Host) RecordStart() error {
-	text, err := json.Marshal(h.Before)
-	if h.Before == nil {
+	text, err := json.Marshal(h.LegacySettings)
+	if h.LegacySettings == nil {
 		text = []byte("{}")
 	}
 	if err != nil || h.Dir.has(statedir.BeforeFile, text) {
@@ -107,8 +107,8 @@ func (h Host) RecordStart() error {
 	return dir.write(statedir.BeforeFile, text, 0o644)
 }
 
-// Foreign reports whether a file contains no certificate, or one that was not issued with any secret.
-func Foreign(path string) bool {
+// IsFromOtherCA reports whether a file contains no certificate, or one that was not issued with any secret.
+func IsFromOtherCA(path string) bool {
 	all := Dir("").certificates(path)
 	return len(all) == 0 || slices.ContainsFunc(all, func(cert *x509.Certificate) bool { return secret.IssuerOf(cert) == "" })
 }

@@ -38,7 +38,7 @@ func TestLostSecret(t *testing.T) {
 }
 
 func TestStoredBefore(t *testing.T) {
-	got, started := Dir("testdata/moving").Before()
+	got, started := Dir("testdata/moving").LegacySettings()
 	if want := map[string]string{"advertise-client-urls": "http://10.0.0.1:2379", "listen-client-urls": ""}; !started || !maps.Equal(got, want) {
 		t.Errorf("%v, %v", got, started)
 	}

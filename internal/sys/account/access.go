@@ -31,10 +31,10 @@ type Denial struct {
 // maxLinks is the kernel's bound for the links in one path.
 const maxLinks = 40
 
-// Denied returns what denies the user access to an absolute path, or nil if nothing does. An error means that this
+// FindDenial returns what denies the user access to an absolute path, or nil if nothing does. An error means that this
 // process could not inspect the path, so fs.ErrPermission says nothing about the user. Unlike Do, Denied does not need
 // root, writes nothing, and names the directory that blocks the access.
-func (a Account) Denied(path string, want Right) (*Denial, error) {
+func (a Account) FindDenial(path string, want Right) (*Denial, error) {
 	at, rest := "/", strings.Split(path, "/")
 	for links := 0; len(rest) > 0; {
 		name := rest[0]

@@ -64,7 +64,7 @@ func TestDeniedAgreesWithTheKernel(t *testing.T) {
 		open.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 4000, Gid: 4001, Groups: []uint32{4002}}}
 		opens := open.Run() == nil
 		seen[opens]++
-		if d, err := u.Denied(top+"/links/key", want); err != nil || (d == nil) != opens {
+		if d, err := u.FindDenial(top+"/links/key", want); err != nil || (d == nil) != opens {
 			t.Fatalf("round %d: the kernel opens it: %t, but Denied returns %v, %v", round, opens, d, err)
 		}
 	}
@@ -77,7 +77,7 @@ func TestDeniedOnBadPaths(t *testing.T) {
 	dir := t.TempDir()
 	must(t, errors.Join(os.Symlink("loop", dir+"/loop"), os.Symlink("gone", dir+"/dangling"), os.WriteFile(dir+"/file", nil, 0o600)))
 	for name, want := range map[string]error{"loop": syscall.ELOOP, "dangling": fs.ErrNotExist, "gone/file": fs.ErrNotExist, "file/below": syscall.ENOTDIR} {
-		if _, err := (Account{}).Denied(filepath.Join(dir, name), Read); !errors.Is(err, want) {
+		if _, err := (Account{}).FindDenial(filepath.Join(dir, name), Read); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", name, err, want)
 		}
 	}

@@ -46,8 +46,8 @@ type Finding struct {
 	// Temporary.
 	Commands [][]string
 	Denials  []string
-	// Unread is set if the firewall is active, but its rules are unknown. Commands then open all ports.
-	Unread error
+	// ReadErr is set if the firewall is active, but its rules are unknown. Commands then open all ports.
+	ReadErr error
 }
 
 // String returns the warning, which ends with the command line.
@@ -56,8 +56,8 @@ func (f Finding) String() string { return f.Problem() + ". " + f.Remedy() }
 // Problem says what is wrong.
 func (f Finding) Problem() string {
 	var problems []string
-	if f.Unread != nil {
-		problems = append(problems, fmt.Sprintf("%s is active, and may prevent other hosts from connecting to etcd (%v)", f.Firewall, f.Unread))
+	if f.ReadErr != nil {
+		problems = append(problems, fmt.Sprintf("%s is active, and may prevent other hosts from connecting to etcd (%v)", f.Firewall, f.ReadErr))
 	}
 	if len(f.Closed) > 0 {
 		problems = append(problems, fmt.Sprintf("%s has closed %s, so other hosts cannot connect to this host's etcd", f.Firewall, portList(f.Closed)))

@@ -22,7 +22,7 @@ func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 	}
 	runtime, permanent, defaultZone, err := readZones(ctx, run)
 	if err != nil {
-		f.Unread, f.Commands = err, addPorts(map[string][]int{"": t.Ports})
+		f.ReadErr, f.Commands = err, addPorts(map[string][]int{"": t.Ports})
 		return f
 	}
 	// NetworkManager binds an interface to its zone only at runtime, and does so again at each boot.

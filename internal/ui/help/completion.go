@@ -76,7 +76,7 @@ func choices(word, prefix string) []string {
 
 func commandCompletions(cmd *cli.Command) []string {
 	var lines []string
-	for _, c := range Documented(cmd) {
+	for _, c := range DocumentedCommands(cmd) {
 		lines = append(lines, c.Name+"\t"+c.Usage+"\n")
 	}
 	return lines

@@ -47,9 +47,9 @@ func lazyPage(c *cli.Command, layOut func(original *cli.Command) string) string 
 	return "{{call .Metadata.page}}"
 }
 
-// Documented returns the subcommands that are meant for people, which are those with a usage text.
+// DocumentedCommands returns the subcommands that are meant for people, which are those with a usage text.
 // The field Hidden cannot be used for that, because install sets it on all subcommands.
-func Documented(c *cli.Command) []*cli.Command {
+func DocumentedCommands(c *cli.Command) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands), func(sub *cli.Command) bool { return sub.Usage == "" })
 }
 
@@ -57,7 +57,7 @@ func Documented(c *cli.Command) []*cli.Command {
 func page(name string, c *cli.Command, global []cli.Flag) string {
 	var b strings.Builder
 	writeIntroduction(&b, name, c)
-	if subcommands := Documented(c); len(subcommands) > 0 {
+	if subcommands := DocumentedCommands(c); len(subcommands) > 0 {
 		writeCommands(&b, name, subcommands)
 		for _, sub := range subcommands {
 			writeFlags(&b, "Options of "+sub.Name+" in the example", exampleFlags(name, c, sub))

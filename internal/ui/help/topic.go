@@ -24,7 +24,7 @@ func InstallAll(root *cli.Command, mainFlags []string) {
 
 func mainPage(root *cli.Command, mainFlags []string) string {
 	flags := slices.DeleteFunc(slices.Clone(root.Flags), func(f cli.Flag) bool { return !slices.Contains(mainFlags, f.Names()[0]) })
-	commands := append(Documented(root), &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"})
+	commands := append(DocumentedCommands(root), &cli.Command{Name: "help", Usage: "show the help for a command, or all global options"})
 
 	var b strings.Builder
 	writeIntroduction(&b, root.Name, root)

@@ -46,7 +46,7 @@ func (r *Reporter) Step(plan joiner.Plan) {
 	}
 	file := ""
 	if plan.Step.Lasting() {
-		file = r.History.Keep(decisionlog.Changes, plan) // save every attempt, because any of them may succeed
+		file = r.History.SavePlan(decisionlog.Changes, plan) // save every attempt, because any of them may succeed
 	}
 	NotifyWaiting(r.status(plan))
 	r.warnOfFailure(plan.Cause)
@@ -140,7 +140,7 @@ func (r *Reporter) isRepeat(plan joiner.Plan) bool {
 
 // End reports the final result of a run.
 func (r *Reporter) End(plan joiner.Plan) {
-	file := r.History.Keep(decisionlog.Ends, plan)
+	file := r.History.SavePlan(decisionlog.Ends, plan)
 	plan.Hint = r.hint(plan)
 	journaled := JournalDecision(plan, file)
 	NotifyEnd(plan)

@@ -2,10 +2,10 @@ package exit
 
 import "context"
 
-// OnSignal waits for work that no context can interrupt, such as opening or reading a pipe. There is no time limit,
-// because the writer may be asking for a password. If ctx is cancelled first, OnSignal returns NotNow and leaves the
+// RunInterruptibly waits for work that no context can interrupt, such as opening or reading a pipe. There is no time limit,
+// because the writer may be asking for a password. If ctx is cancelled first, RunInterruptibly returns NotNow and leaves the
 // work running, so the command must then exit.
-func OnSignal[T any](ctx context.Context, work func() (T, error)) (T, error) {
+func RunInterruptibly[T any](ctx context.Context, work func() (T, error)) (T, error) {
 	var result, none T
 	ended := make(chan error, 1)
 	go func() {
