@@ -42,8 +42,9 @@ func (s *Server) authorizeDelete(r *http.Request, dir Directory) (status int, wh
 	return http.StatusForbidden, "this is not the admin secret of the token"
 }
 
-// limitRemovals limits the rate at which one address deletes registrations. etcd keeps the history
-// of deleted keys, so a client could otherwise fill it by registering and deleting repeatedly.
+// limitRemovals limits the rate at which one address deletes registrations. If the Store is an
+// etcd cluster, it keeps the history of deleted keys, so a client could otherwise fill it by
+// registering and deleting repeatedly.
 func (s *Server) limitRemovals(w http.ResponseWriter, r *http.Request, entries int) error {
 	if s.removals.take(r.RemoteAddr, time.Now(), entries) {
 		return nil

@@ -9,7 +9,7 @@ import (
 // store.
 type Quota struct {
 	Tokens int   // number of tokens; 0 = no limit
-	Bytes  int64 // sum of their Directory.Charge; 0 = no limit, see Eighth
+	Bytes  int64 // sum of their Directory.Charge; 0 = no limit, Eighth = an eighth of the store's size limit
 }
 
 // Eighth is a special value for Quota.Bytes that stands for an eighth of the store's size limit.

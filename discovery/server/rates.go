@@ -14,8 +14,8 @@ const (
 	// address.
 	burstSeconds = 10
 
-	// maxAddresses limits the number of buckets in each of the two generations, because a single
-	// client may have many addresses.
+	// maxAddresses limits the size of each of the two maps of per-address limiters in rates, because
+	// a single client may have many addresses.
 	maxAddresses = 10000
 )
 

@@ -79,8 +79,8 @@ type Options struct {
 	// it creates per second. Both allow a burst of ten seconds' worth. A request over the limit
 	// gets a 503, on which etcd's clients back off, or a 429 if it exceeds NewRate for a new token.
 	//
-	// NewRate also limits the number of registrations that an address deletes per second, with a
-	// burst that is enough for one full token. Default: no limits.
+	// NewRate also limits the number of registrations that an address deletes per second. The burst
+	// allows deleting all registrations of one discovery token at once. Default: no limits.
 	Rate, NewRate float64
 
 	// Version is the version of the program, and Ages are the ages at which tokens expire. Both are
@@ -88,7 +88,7 @@ type Options struct {
 	Version string
 	Ages    Ages
 
-	// Served is called after every request has been answered.
+	// Served is called with a description of each request, after it has been answered.
 	Served func(Served)
 
 	// Report is called for every failure of the service: for requests that got a 500, for errors of

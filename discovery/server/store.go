@@ -46,11 +46,11 @@ type Store interface {
 	// Touch records the day of a token's last use. It does not change the index.
 	Touch(ctx context.Context, token string, at time.Time) error
 
-	// Expire deletes the incomplete tokens that were created before the time open, and the complete
-	// tokens that were last used before the time idle (see Directory.Idle and Directory.Complete).
+	// Expire deletes the incomplete tokens that were created before createdBefore, and the complete
+	// tokens that were last used before usedBefore (see Directory.Idle and Directory.Complete).
 	// A zero time deletes no tokens of that kind. Expire returns the number of deleted tokens, and
 	// makes all calls of Wait for them return.
-	Expire(ctx context.Context, open, idle time.Time) (int, error)
+	Expire(ctx context.Context, createdBefore, usedBefore time.Time) (int, error)
 
 	// Alive records that the service is running at the time now. It returns the time since which
 	// the service has run without a long interruption, see Span.
@@ -87,7 +87,7 @@ var (
 // Directory is a token with its entries.
 type Directory struct {
 	Index   uint64  // of the last change
-	Created uint64  // index of the token itself
+	Created uint64  // the value of Index when the token was created
 	Size    int     // number of initial members
 	Entries []Entry // sorted by index, which is the order of their slots
 	By      string  // address that created it, "" = unknown

@@ -53,7 +53,7 @@ func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 		return nil
 	}
 	var err error
-	c.client, err = clientv3.New(etcdconn.Config(url, config, etcdconn.For(s).Dial, maxAnswer))
+	c.client, err = clientv3.New(etcdconn.Config(url, config, etcdconn.NewDialer(s).Dial, maxAnswer))
 	if err != nil {
 		return nil, exit.NotNow(fmt.Errorf("connect to %s: %w", url, err))
 	}

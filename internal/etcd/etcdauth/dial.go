@@ -13,7 +13,7 @@ import (
 // handshake checks that an https URL serves with a certificate from the secret. It sends no request.
 func (c *Cluster) handshake(ctx context.Context, url string) error {
 	address := strings.TrimPrefix(url, "https://")
-	conn, err := etcdconn.For(c.Status).Dial(ctx, address)
+	conn, err := etcdconn.NewDialer(c.Status).Dial(ctx, address)
 	if err != nil {
 		return err
 	}

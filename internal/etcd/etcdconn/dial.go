@@ -30,8 +30,8 @@ type Dialer struct {
 	listeners func(port uint16) []netip.AddrPort // if nil, the kernel is asked
 }
 
-// For returns the dialer for the members in a status. It sets Own only if the local member has answered.
-func For(s joiner.Status) (d Dialer) {
+// NewDialer returns a Dialer for the cluster that s describes. It sets Own only if the local member has answered.
+func NewDialer(s joiner.Status) (d Dialer) {
 	for _, m := range s.Cluster.Members {
 		if m.ID == s.Self && m.Health.Reached != "" {
 			d.Own = m

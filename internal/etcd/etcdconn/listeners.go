@@ -13,7 +13,8 @@ import (
 )
 
 // listenersOn returns the addresses at which this host listens on a TCP port, IPv4 first. It omits loopback
-// addresses, because each of them may belong to a different member. It returns nothing if /proc is not available.
+// addresses, because several members may run on one machine, at 127.0.0.1, 127.0.0.2 and so on. It returns
+// nothing if /proc is not available.
 func listenersOn(port uint16) (found []netip.AddrPort) {
 	for _, path := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} { // ProcSubset=pid hides /proc/net
 		if table, err := os.Open(path); err == nil {

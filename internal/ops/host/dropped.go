@@ -22,7 +22,7 @@ func (h *Host) AskSecrets(ctx context.Context, s joiner.Status) (rotation.Member
 // cluster.
 func (h *Host) askSecrets(ctx context.Context, s joiner.Status, asked []joiner.Member, memberCount int) (rotation.Members, secret.Dropped) {
 	cas := h.Settings.CAs
-	members := trustprobe.Members(ctx, etcdconn.For(s), cas, asked)
+	members := trustprobe.Members(ctx, etcdconn.NewDialer(s), cas, asked)
 	var dropped secret.Dropped
 	if certs := h.Settings.Certs; certs != nil {
 		dropped = certs.Dropped

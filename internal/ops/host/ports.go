@@ -29,7 +29,7 @@ func (h *Host) WarnOfOpenPorts(ctx context.Context, o joiner.Observation) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownPortTimeout)
 	defer cancel()
-	m, etcd, dialer := s.Cluster.Members[ownIndex], h.Settings.EtcdConf, etcdconn.For(s)
+	m, etcd, dialer := s.Cluster.Members[ownIndex], h.Settings.EtcdConf, etcdconn.NewDialer(s)
 	// During a migration to a secret, the settings omit these checks on purpose.
 	if etcd.Get("trusted-ca-file") != "" {
 		if url, answers, askedForCertificate := tryPort(ctx, dialer, m.ClientURLs, h.Settings.CAs.ClientTLS(secret.Admin())); answers && !askedForCertificate {

@@ -103,7 +103,7 @@ func (h *Host) withHTTPS(s joiner.Status) joiner.Status {
 		return s
 	}
 	s.Cluster.Members = slices.Clone(s.Cluster.Members)
-	for i, seen := range trustprobe.Members(context.Background(), etcdconn.For(s), h.Settings.CAs, s.Cluster.Members) {
+	for i, seen := range trustprobe.Members(context.Background(), etcdconn.NewDialer(s), h.Settings.CAs, s.Cluster.Members) {
 		if m := &s.Cluster.Members[i]; seen.PlainClients && len(seen.Accepts) > 0 {
 			m.ClientURLs = strings.Split(strings.ReplaceAll(strings.Join(m.ClientURLs, ","), "http://", "https://"), ",")
 		}

@@ -35,7 +35,8 @@ func Update(path string, content []byte, mode fs.FileMode) (changed bool, err er
 	}
 	owner := old.Sys().(*syscall.Stat_t)
 	return write(path, content, func(f *os.File) error {
-		if err := f.Chmod(old.Mode().Perm()); err != nil { // first: only CAP_FOWNER could do it afterwards
+		// Chmod comes before Chown, because it needs CAP_FOWNER once the file has another owner.
+		if err := f.Chmod(old.Mode().Perm()); err != nil {
 			return err
 		}
 		if f.Chown(int(owner.Uid), int(owner.Gid)) != nil {

@@ -11,8 +11,8 @@ import (
 const publicDir = 0o755
 
 // MakeDirs creates a directory and its missing parents so that every user can read them, whatever
-// the umask is. Our units have UMask=0077, and applications, node_exporter and etcd's user read what
-// they write. A directory that exists keeps its mode.
+// the umask is. Our units run with UMask=0077, but the files that they write must be readable by
+// applications, node_exporter and etcd's user. A directory that exists keeps its mode.
 func MakeDirs(path string) error {
 	path = filepath.Clean(path)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
