@@ -35,6 +35,11 @@ func (g *group) launchAndWaitForSignal() {
 	g.Helper()
 	g.launch(1)
 	m := g.hosts[len(g.hosts)-1]
+	// This stands for the group's grace period. Until etcd has started, the check can pass on a learner.
+	g.waitFor("etcd to start on "+m.Name, func() error {
+		_, err := m.Try("systemctl", "is-active", "etcd")
+		return err
+	})
 	checker := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext:       func(ctx context.Context, _, addr string) (net.Conn, error) { return g.Dial(ctx, addr) },
@@ -74,6 +79,9 @@ func (g *group) replaceAllLaunchFirst() {
 func TestGroupTerminateFirst(t *testing.T) {
 	g := newGroup(t)
 	g.bootstrap()
+	for _, m := range g.hosts {
+		m.Run("systemctl", "start", "elastic-etcd-maintain.service") // the history begins with the first sample
+	}
 	for range 3 {
 		g.terminate(g.hosts[0])
 		g.launchAndWaitForSignal()

@@ -93,6 +93,8 @@ func preparesDowngrade(f *systemd.Fleet, m *machine.Machine) {
 	foundsAlone(f, m)
 	version := "curl -s --noproxy '*' http://localhost:2379/version | grep "
 	systemd.RetryScript(m, version+`'"etcdcluster":"3.6'`)
-	f.FollowManual(m, "docs/restart.md", "### Downgrade etcd", withoutSecret...)
+	// The manual downgrades from 3.7. This host runs 3.6, and has no package of an older etcd.
+	onlyPrepare := []string{"elastic-etcd upgrade --to=3.6", "true", " 3.6", " 3.5"}
+	f.FollowManual(m, "docs/restart.md", "### Downgrade etcd", append(onlyPrepare, withoutSecret...)...)
 	systemd.RetryScript(m, version+`'"etcdcluster":"3.5'`)
 }

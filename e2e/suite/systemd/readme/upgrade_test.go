@@ -47,8 +47,8 @@ func TestOperationsUpgrade(t *testing.T) {
 	s.Shell(first, "elastic-etcd upgrade --to 3.7", "78", second.Addr, "/etc/default/etcd: ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK would be ignored by etcd 3.7: upgrade to 3.6 first")
 	wantAll("/usr/bin/etcd")
 
-	// The new etcd fails on one host, before it opens the data.
-	third.Shell("mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nInaccessiblePaths=" + systemd.PackagesDir + "/3.6\n' >/etc/systemd/system/etcd.service.d/broken.conf")
+	// The new etcd fails on one host, before it opens the data. No check looks at NoExecPaths=.
+	third.Shell("mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nNoExecPaths=" + systemd.PackagesDir + "/3.6\n' >/etc/systemd/system/etcd.service.d/broken.conf")
 	s.Shell(first, "elastic-etcd upgrade --to 3.6", "78", third.Addr, "saved /var/backups/etcd/", "etcd runs again as it did before")
 	s.WantEtcdProgram(third, systemd.PackagesDir+"/3.5/etcd")
 	third.Shell("rm /etc/systemd/system/etcd.service.d/broken.conf")
