@@ -27,13 +27,7 @@ type maintainCmd struct {
 	assumeRoom bool
 }
 
-func maintainCommand(a *app) *cli.Command {
-	cmd := &maintainCmd{app: a}
-	return a.command(&cli.Command{
-		Name:      "maintain",
-		Usage:     "run the maintenance tasks that are due on this host",
-		UsageText: "elastic-etcd maintain [--nospace] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
-		Description: `elastic-etcd-maintain.timer runs this command once a minute. Its tasks are:
+const maintainDescription = `elastic-etcd-maintain.timer runs this command once a minute. Its tasks are:
 - Renew the certificates that are derived from the secret, after half of their lifetime. This
   needs neither a quorum nor a restart.
 - Enable authentication, once, in a cluster that was bootstrapped with a secret.
@@ -78,7 +72,15 @@ EXAMPLES:
 EXIT STATUS:
     0   all tasks that were due are done
    75   a task is due but has to wait; the next run tries again
-   78   a task needs an operator`,
+   78   a task needs an operator`
+
+func maintainCommand(a *app) *cli.Command {
+	cmd := &maintainCmd{app: a}
+	return a.command(&cli.Command{
+		Name:        "maintain",
+		Usage:       "run the maintenance tasks that are due on this host",
+		UsageText:   "elastic-etcd maintain [--nospace] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
+		Description: maintainDescription,
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the tasks that are due, and change nothing"},
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "only free up space in a cluster that has reached its quota"},

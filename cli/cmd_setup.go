@@ -30,13 +30,7 @@ type setupCmd struct {
 	dailySnapshot                      string
 }
 
-func setupCommand(a *app) *cli.Command {
-	cmd := &setupCmd{app: a}
-	return a.command(&cli.Command{
-		Name:      "setup",
-		Usage:     "make this host a member of a cluster with mutual TLS and authentication",
-		UsageText: "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
-		Description: `Installs the secret so that only root can read it, writes and checks
+const setupDescription = `Installs the secret so that only root can read it, writes and checks
 /etc/elastic-etcd/elastic-etcd.conf, and enables and starts etcd and the timer that renews its
 certificates. It then waits until etcd is serving, and shows what etcd is waiting for. Ctrl-C
 stops only this wait.
@@ -84,7 +78,15 @@ EXIT STATUS:
     2   invalid input, such as --group with --new and a host list; nothing was changed
    75   the host is set up, but is not a voter after --dead-after plus --timeout; it keeps trying
    78   the host already has other data, another configuration or another secret, or the start
-        of etcd was refused`,
+        of etcd was refused`
+
+func setupCommand(a *app) *cli.Command {
+	cmd := &setupCmd{app: a}
+	return a.command(&cli.Command{
+		Name:        "setup",
+		Usage:       "make this host a member of a cluster with mutual TLS and authentication",
+		UsageText:   "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
+		Description: setupDescription,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.dailySnapshot, Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only show the changes, and make none"},
