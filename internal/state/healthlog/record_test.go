@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -62,9 +63,13 @@ func newHost(t *testing.T, id joiner.ID, l *list) *host {
 
 func (h *host) record() {
 	h.Helper()
-	time.Sleep(2 * time.Millisecond) // a span is identified by the millisecond in which it starts
 	if _, err := h.Record(h.Context(), h.Source); err != nil {
 		h.Fatal(err)
+	}
+	// A span is identified by the millisecond in which it starts, so the next sample needs a later one.
+	now := func() time.Time { return time.Now().Round(time.Millisecond) }
+	for sampled := now(); now().Equal(sampled); {
+		runtime.Gosched()
 	}
 }
 
