@@ -34,7 +34,7 @@ func TestResize(t *testing.T) {
 
 			l.WantOutput(hosts[0], 0, "resize --dry-run 5", "would have the size 5")
 			l.WantOutput(hosts[3], 75, "plan", "the limit is 3", "elastic-etcd resize 5")
-			l.WantOutput(hosts[0], 0, "resize 4", "has the size 4", "uses this size, although its own configuration says 3", "may still use its own configuration", "use 3 or 5", "--cluster-size 4")
+			l.WantOutput(hosts[0], 0, "resize 4", "has the size 4", "uses this size, which overrides the 3 in its own configuration", "may still use its own configuration", "use 3 or 5", "--cluster-size 4")
 			l.BootAll("join-listed", "flags", hosts[3:4])
 			l.WaitVoters(4)
 			l.WantOutput(hosts[4], 75, "plan --cluster-size=7", "the limit is 4 (set by elastic-etcd resize)")

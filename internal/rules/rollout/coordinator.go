@@ -332,7 +332,7 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 }
 
 // NoHostInfo explains why a host may not have published any host info in the cluster.
-const NoHostInfo = "its elastic-etcd is too old for rolling operations, or its maintenance timer has never run"
+const NoHostInfo = "its maintenance timer has not run yet, or its elastic-etcd is too old for rolling operations"
 
 func (c Coordinator) describeWait(missing []memberState) string {
 	var names []string

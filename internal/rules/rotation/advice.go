@@ -67,7 +67,7 @@ func (p Progress) rotationAdvice(at HostSetup) Advice {
 	case Restore:
 		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, joinNames(p.Remaining))}}
 	case Trust:
-		return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 1 of 3, trust both: give every host the secret file with both %s and %s", p.Old, p.New)})
+		return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 1 of 3, trust both secrets: on every host, install the secret file that contains both %s and %s", p.Old, p.New)})
 	case Sign:
 		a := Advice{Text: []string{
 			fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
@@ -87,7 +87,7 @@ func (p Progress) rotationAdvice(at HostSetup) Advice {
 func (p Progress) fromHTTPAdvice(at HostSetup) Advice {
 	if p.Next == Trust {
 		return p.rollingAdvice(at, []string{
-			"next, step 1 of 2, trust the secret: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)",
+			"next, step 1 of 2, trust the secret: " + installSecret,
 			"if etcd's settings have listen-client-urls, add each of those URLs a second time with https://, on the same port",
 		})
 	}
@@ -101,12 +101,15 @@ func (p Progress) fromHTTPAdvice(at HostSetup) Advice {
 	return p.rollingAdvice(at, []string{"next, close http: first switch every application to https, with a certificate from elastic-etcd client add", closeHTTP})
 }
 
-const closeHTTP = "remove advertise-client-urls and listen-client-urls from etcd's settings, and set ELASTIC_ETCD_CLOSE_HTTP=true (--close-http)"
+const (
+	installSecret = "on every host, install the secret file and set ELASTIC_ETCD_SECRET_FILE (--secret-file) to its path"
+	closeHTTP     = "remove advertise-client-urls and listen-client-urls from etcd's settings, and set ELASTIC_ETCD_CLOSE_HTTP=true (--close-http)"
+)
 
 func (p Progress) fromOwnCAAdvice(at HostSetup) Advice {
 	switch p.Next {
 	case Trust:
-		text := []string{"next, step 1 of 3, trust both: give every host the secret file and ELASTIC_ETCD_SECRET_FILE (--secret-file)"}
+		text := []string{"next, step 1 of 3, trust both CAs: " + installSecret}
 		if len(p.Remaining.trusting(p.New)) > 0 {
 			text = append(text, "a member with the secret's CA still rejects certificates from that CA: add the CA to both of the member's CA files, and remove peer-cert-allowed-cn and peer-cert-allowed-hostname from etcd's settings")
 		}

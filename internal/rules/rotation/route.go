@@ -74,7 +74,7 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 func (r Route) Title(s Step) string {
 	switch s {
 	case Trust:
-		return "step 1 of 3, trust both"
+		return "step 1 of 3, trust both secrets"
 	case Sign:
 		return "step 2 of 3, sign with " + r.New
 	}

@@ -152,7 +152,7 @@ func (r Resize) effectOn(h resizedHost) string {
 	case !h.SupportsResize:
 		return "may still use its own configuration: its elastic-etcd is too old, or its timer has not run yet"
 	case h.FileSize != nil && *h.FileSize != *r.Size:
-		return fmt.Sprintf("uses this size, although its own configuration says %d", *h.FileSize)
+		return fmt.Sprintf("uses this size, which overrides the %d in its own configuration", *h.FileSize)
 	}
 	return "uses this size"
 }

@@ -26,7 +26,7 @@ func fiveMembers() joiner.Status {
 func TestResize(t *testing.T) {
 	notes := map[joiner.ID]hostinfo.Info{1: {Size: 3}, 3: {Size: 7}, 4: {}, 5: {Size: 5}}
 	for size, want := range map[int][]string{
-		7: {"has the size 7, with 5 members", `"n1"  uses this size, although its own configuration says 3`, `"n2"  may still use its own configuration`, "\"n3\"  uses this size\n", "\"n4\"  uses this size\n",
+		7: {"has the size 7, with 5 members", `"n1"  uses this size, which overrides the 3 in its own configuration`, `"n2"  may still use its own configuration`, "\"n3\"  uses this size\n", "\"n4\"  uses this size\n",
 			"room for 2 more", "setup --secret-file etcd.secret --hosts n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3,n4=10.0.0.4,n5=10.0.0.5 --cluster-size 7\n", "warnings: []"},
 		2: {"Remove 3", "is down: elastic-etcd evict 2\n" + `  on "n3": elastic-etcd leave && systemctl disable --now etcd.service` + "\n" + `  on "n1": `, "use 1 or 3"},
 		1: {"\n" + `  on "n4": elastic-etcd leave && systemctl disable --now etcd.service` + "\nwarnings", "survives no failure"},

@@ -100,7 +100,7 @@ func TestStatusLines(t *testing.T) {
 		{"a downgrade", func(c *joiner.Cluster, _ *joiner.Observation) { c.Downgrading = true }, "version 3.6 (a downgrade is enabled), leader"},
 		{"unread data", func(_ *joiner.Cluster, o *joiner.Observation) { o.Disk.Unread = "denied: run this command with sudo" }, "\nthe data directory of this host was not read: denied: run this command with sudo\n"},
 		{"who joins", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToJoin, Left: 90 * second}), "\n\"n9\" is changing the membership (join), for 1m30s at most\n"},
-		{"who replaces", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToJoin, Replaces: 2, Left: 90 * second}), "\n\"n9\" is changing the membership (join, replaces 2), for 1m30s at most\n"},
+		{"who replaces", intent(joiner.Intent{Name: "n9", Purpose: joiner.ToJoin, Replaces: 2, Left: 90 * second}), "\n\"n9\" is changing the membership (join, replacing member 2), for 1m30s at most\n"},
 		{"who died over it", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.PendingJoin = &joiner.Intent{Name: "n9\x07", PeerURLs: []string{"http://10.0.0.9:2380"}, Purpose: joiner.ToJoin, Size: 4, Of: []joiner.ID{1, 2, 3, 9}}
 		}, "\nthe join of \"n9\\a\" is not complete: the next host that joins completes it\n"},

@@ -327,7 +327,7 @@ func lockLine(c joiner.Cluster) string {
 	case i.Purpose == joiner.ToCompare:
 		return fmt.Sprintf("%q is comparing the hashes of the members, and no host may stop its etcd until that is done", i.Name)
 	case i.Replaces != 0:
-		return fmt.Sprintf("%q is changing the membership (%s, replaces %s), for %s at most", i.Name, i.Purpose, i.Replaces, i.Left.Round())
+		return fmt.Sprintf("%q is changing the membership (%s, replacing member %s), for %s at most", i.Name, i.Purpose, i.Replaces, i.Left.Round())
 	}
 	return fmt.Sprintf("%q is changing the membership (%s), for %s at most", i.Name, i.Purpose, i.Left.Round())
 }
