@@ -22,7 +22,8 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// patience bounds the whole test. It takes seconds, and many times as long beside the other tests.
+// patience is the timeout of the whole test. The test takes seconds on its own, but many times as long while other
+// tests are running.
 const patience = 8 * time.Minute
 
 // hostile are registrations that must be displayed as plain text. The service refuses
@@ -36,7 +37,7 @@ var hostile = []string{
 	"many" + strings.Repeat(",many=http://h:1", 120),
 }
 
-// TestPages loads the pages on a dark phone and on a light desktop. With
+// TestPages loads the pages at the width of a phone in dark mode, and at the width of a desktop in light mode. With
 // ELASTIC_ETCD_SCREENSHOTS=DIR it writes screenshots.
 func TestPages(t *testing.T) {
 	ctx := start(t)
@@ -75,8 +76,8 @@ func start(t *testing.T) context.Context {
 	return ctx
 }
 
-// serve returns the URL of a service and the paths of three tokens: one that waits for
-// founders, a complete one, and one with hostile texts.
+// serve returns the URL of a service and the paths of three tokens: one that still waits for initial members, a
+// complete one, and one with hostile texts.
 func serve(t *testing.T) (base string, tokens []string) {
 	t.Helper()
 	store, err := server.Open(filepath.Join(t.TempDir(), "discovery.db"))

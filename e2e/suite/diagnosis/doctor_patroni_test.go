@@ -28,7 +28,7 @@ func TestDoctorPatroni(t *testing.T) {
 
 	report := d.doctor()
 	for _, h := range stalled {
-		d.wantStory(report, h, "the outage lasted longer than the retry_timeout of 5s", "promoted first", "failsafe_mode would have kept")
+		d.wantPatroniFindings(report, h, "the outage lasted longer than the retry_timeout of 5s", "promoted first", "failsafe_mode would have kept")
 	}
 	d.enableFailsafe(report)
 	if after := d.doctor(); !strings.Contains(after.text, "failsafe_mode is currently on") || strings.Contains(after.text, "patroni-failsafe-off") {
@@ -36,7 +36,7 @@ func TestDoctorPatroni(t *testing.T) {
 	}
 }
 
-// postgresSite is a Patroni on three members, which have real disks.
+// postgresSite is one Patroni node that uses a cluster of three etcd members, which have real disks.
 type postgresSite struct {
 	*scenario.Scenario
 	net     *cluster.Net
@@ -71,9 +71,11 @@ func (d *postgresSite) maintainAll() {
 	}
 }
 
-// stall stops the disks of both followers while a function runs, so that the leader steps down. With a stalled
-// disk of its own it would not, and could go on renewing Patroni's lease. First, writes fail for ten seconds:
-// each follower then waits for its disk for longer than a pause could go unnoticed by its peers.
+// stall blocks the disks of both followers while meanwhile runs, so that the leader steps down. If the leader's own
+// disk were blocked, it would not step down, and could go on renewing Patroni's lease.
+//
+// Before it calls meanwhile, stall lets writes fail for ten seconds. Each follower then waits for its disk for so long
+// that its peers would have noticed if the process had been paused instead.
 func (d *postgresSite) stall(meanwhile func()) (followers []*cluster.Host) {
 	leader := d.Lab.WaitLeader(d.hosts...)
 	followers = scenario.Without(d.hosts, leader)
@@ -109,7 +111,8 @@ type patroniReport struct {
 	text string
 }
 
-// doctor asks until it has read Patroni's keys, for which a busy machine may not leave it the time.
+// doctor runs doctor repeatedly until the report covers Patroni's keys. On a busy machine, doctor may time out before
+// it has read them.
 func (d *postgresSite) doctor() (report patroniReport) {
 	d.Lab.WaitFor("a report about Patroni", func(context.Context) error {
 		r := d.onHost(d.hosts[1], "doctor", "-o", "json")
@@ -125,7 +128,7 @@ func (d *postgresSite) doctor() (report patroniReport) {
 	return report
 }
 
-func (d *postgresSite) wantStory(report patroniReport, h *cluster.Host, phrases ...string) {
+func (d *postgresSite) wantPatroniFindings(report patroniReport, h *cluster.Host, phrases ...string) {
 	d.Helper()
 	for _, i := range report.Incidents {
 		isMissing := func(phrase string) bool { return !strings.Contains(strings.Join(i.Patroni, "\n"), phrase) }

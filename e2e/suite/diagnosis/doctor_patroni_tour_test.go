@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestTourFailsafe shows that the remedy of TestDoctorPatroni works: the primary takes writes all through a
-// stall that outlasts three of Patroni's attempts.
+// TestTourFailsafe shows that the remedy of TestDoctorPatroni works: the primary accepts writes throughout a disk stall
+// that lasts longer than three of Patroni's attempts.
 func TestTourFailsafe(t *testing.T) {
 	for _, release := range []string{"installed", "4"} {
 		for _, version := range etcds.Some(t.Name()+release, etcds.Since("3.5")...) {
@@ -40,7 +40,7 @@ func TestTourFailsafe(t *testing.T) {
 					t.Fatalf("Patroni has demoted its primary:\n%s", log)
 				}
 				d.maintainAll()
-				d.wantStory(d.doctor(), stalled[0], "lasted longer than the retry_timeout", "failsafe_mode is currently on")
+				d.wantPatroniFindings(d.doctor(), stalled[0], "lasted longer than the retry_timeout", "failsafe_mode is currently on")
 			})
 		}
 	}

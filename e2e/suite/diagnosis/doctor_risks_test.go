@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestDoctorRisks provokes one risk after the other, and asks another member.
+// TestDoctorRisks provokes one risk after the other, and checks that doctor reports each on another member.
 func TestDoctorRisks(t *testing.T) {
 	slots.Parallel(t)
 	s := &scenario.Scenario{T: t, Lab: cluster.New(t)}

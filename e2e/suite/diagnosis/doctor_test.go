@@ -22,7 +22,8 @@ func doctor(s *scenario.Scenario, h *cluster.Host, args ...string) string {
 	return r.Stdout
 }
 
-// TestDoctorHealthy: a defragmentation and a replacement under a writing client are no incidents.
+// TestDoctorHealthy defragments one member and replaces one while a client writes. doctor must report neither as an
+// incident.
 func TestDoctorHealthy(t *testing.T) {
 	version := etcds.Some(t.Name(), etcds.Since("3.5")...)[0]
 	s := scenario.New(t, 3)
@@ -63,11 +64,12 @@ func TestDoctorHealthy(t *testing.T) {
 	doctor(s, hosts[0])
 	r := scenario.ParseDoctor(t, doctor(s, fresh, "-o=json"))
 	if _, told := scenario.LastDoctorEntry(r.Upkeep, defragmented.Name, "defragmentation"); !told || len(r.Unexplained()) > 0 || !r.Memory.Recording || !r.Memory.Shared {
-		t.Errorf("want a defragmentation of %s, no incident, and a memory: %+v", defragmented.Name, r)
+		t.Errorf("want a defragmentation of %s, no incident, and a history: %+v", defragmented.Name, r)
 	}
 }
 
-// TestDoctorAlone follows the advice for a host without a timer, with a CA of its own. Then the quorum is lost.
+// TestDoctorAlone follows doctor's advice on a host that has no timer for maintain, in a cluster with its own CA. It
+// then checks what doctor reports after the quorum is lost.
 func TestDoctorAlone(t *testing.T) {
 	slots.Parallel(t)
 	s := &scenario.Scenario{T: t, Lab: cluster.New(t)}

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestDoctorNamesWhatItCannotReach asks a healthy cluster with an expired client certificate, and from another
-// machine by a name that does not resolve.
+// TestDoctorNamesWhatItCannotReach runs doctor against a healthy cluster that it cannot reach: first with an expired
+// client certificate, and then from another machine, by a name that does not resolve.
 func TestDoctorNamesWhatItCannotReach(t *testing.T) {
 	slots.Parallel(t)
 	s := &scenario.Scenario{T: t, Lab: cluster.New(t)}

@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// follower is a host that has no etcd, and keeps an endpoints file with the same command line.
+// follower is a host without etcd that keeps an endpoints file up to date by running the same command line repeatedly.
 type follower struct {
 	*testing.T
 	lab  *cluster.Lab
@@ -48,7 +48,7 @@ func (f *follower) want(code int, list string, more ...string) cluster.Result {
 	return r
 }
 
-// TestEndpointsFollow replaces all three hosts in turn. The client knows only the first.
+// TestEndpointsFollow replaces all three hosts, one after the other. The client's command line names only the first.
 func TestEndpointsFollow(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.4")...)[0])
@@ -59,7 +59,7 @@ func TestEndpointsFollow(t *testing.T) {
 		old.Kill()
 		others := scenario.Without(hosts, old)
 		s.Lab.WaitLeader(others...)
-		f.want(0, clientURLsOf(hosts...)) // merely down
+		f.want(0, clientURLsOf(hosts...)) // a member that is only down stays in the file
 		hosts[i] = s.Lab.Host(old.Version)
 		s.Boot("join-listed", hosts[i], "-learner=always", "-dead-after=1s")
 		f.want(0, clientURLsOf(others...))
@@ -69,7 +69,8 @@ func TestEndpointsFollow(t *testing.T) {
 	}
 }
 
-// TestEndpointsNeedQuorum has only the files of client add. The list of a member that is cut off may be stale.
+// TestEndpointsNeedQuorum runs endpoints with only the credentials that client add has written. Without a quorum the
+// command must fail, because the member list of an isolated member may be stale.
 func TestEndpointsNeedQuorum(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.4", etcds.Some(t.Name(), etcds.Since("3.5")...)[0]} { // 3.4 lists the members without a quorum
@@ -92,8 +93,8 @@ func TestEndpointsNeedQuorum(t *testing.T) {
 	}
 }
 
-// TestEndpointsOfOtherCluster: a cluster at an old address is followed if it was restored from ours, or
-// is accepted.
+// TestEndpointsOfOtherCluster checks that endpoints switches to a different cluster at a known address only if that
+// cluster was restored from ours, or if --accept names it.
 func TestEndpointsOfOtherCluster(t *testing.T) {
 	util, err := etcds.Etcdutl()
 	if err != nil {
@@ -126,7 +127,8 @@ func TestEndpointsOfOtherCluster(t *testing.T) {
 	f.want(0, stranger.ClientURL())
 }
 
-// TestEndpointsProgram: the program runs until it has succeeded once, by the command and by maintain.
+// TestEndpointsProgram checks that the program of --run is run again on each call until it has succeeded once. It
+// checks this for both endpoints and maintain.
 func TestEndpointsProgram(t *testing.T) {
 	s := scenario.New(t, 1)
 	h := s.Lab.Host(etcds.Some(t.Name())[0])
@@ -163,8 +165,8 @@ func TestEndpointsProgram(t *testing.T) {
 	}
 }
 
-// TestEndpointsForPatroni: with use_proxies, a reload takes no new hosts, and a restart with the
-// variable does.
+// TestEndpointsForPatroni checks that a Patroni with use_proxies ignores new hosts on a reload, but picks them up when
+// it is restarted with PATRONI_ETCD3_HOSTS.
 func TestEndpointsForPatroni(t *testing.T) {
 	scenario.NeedPatroni(t)
 	s := scenario.New(t, 3)
@@ -185,7 +187,7 @@ func TestEndpointsForPatroni(t *testing.T) {
 	s.WantPostgresReadOnly(patroni)
 
 	hosts[1].Remove(lost.ID)                // Patroni 3.0.2 does not start while the first of its hosts is down
-	s.Lab.ReloadPatroni(patroni, kept, old) // the variable counts, not the file
+	s.Lab.ReloadPatroni(patroni, kept, old) // the variable takes precedence over the file
 	r := s.Lab.Elastic("endpoints", "-endpoints="+hosts[1].ClientURL(), "-o=env", "--variable=PATRONI_ETCD3_HOSTS", "--no-scheme")
 	s.Lab.RestartPatroni(patroni, strings.TrimSpace(r.Stdout))
 	s.WantPostgresWrites(patroni, hosts[1])

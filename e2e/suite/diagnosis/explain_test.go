@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestExplain: a dead member is replaced. The host that did it says when, why and on
-// whose word, and decides the same again.
+// TestExplain replaces a dead member. On the host that replaced it, explain must show when and why that happened and
+// which members supplied the evidence, and must reach the same decision again.
 func TestExplain(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")

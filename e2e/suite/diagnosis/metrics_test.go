@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestMetricsOfAStall: once a pause of the leader is over, the metrics of each host still name it.
+// TestMetricsOfAStall pauses the leader. After the pause is over, the metrics of each host must still name that member.
 func TestMetricsOfAStall(t *testing.T) {
 	s, hosts := scenario.NewWithSmallQuota(t, 3, scenario.VersionWithAuth(t))
 	run := func(h *cluster.Host, args ...string) cluster.Result {
@@ -20,7 +20,7 @@ func TestMetricsOfAStall(t *testing.T) {
 	}
 	maintain := func(hosts ...*cluster.Host) {
 		for _, h := range hosts {
-			run(h, "maintain", "--hashes=no", "--defrag=no") // other chores may fail while a member hangs
+			run(h, "maintain", "--hashes=no", "--defrag=no") // other tasks may fail while a member hangs
 		}
 	}
 	maintain(hosts...)
@@ -49,7 +49,7 @@ func TestMetricsOfAStall(t *testing.T) {
 	for _, h := range hosts {
 		r := run(h, "metrics")
 		if !named.MatchString(r.Stdout) || !strings.Contains(r.Stdout, "\nelastic_etcd_reading_timestamp_seconds ") {
-			t.Errorf("want an incident of %s, and the time of the last reading: %s", frozen.Name, r)
+			t.Errorf("want an incident of %s, and the time of the last sample: %s", frozen.Name, r)
 		}
 	}
 }

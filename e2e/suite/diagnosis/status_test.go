@@ -55,8 +55,8 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// TestStatusWithoutSource asks with nothing but the data dir, in a cluster that etcd alone
-// founded. The database of this release has no client URLs of the members.
+// TestStatusWithoutSource runs status with nothing but the data dir, in a cluster that was bootstrapped without
+// elastic-etcd. This release of etcd does not store the members' client URLs in its database.
 func TestStatusWithoutSource(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, scenario.DebianEtcd)
@@ -156,7 +156,7 @@ func TestStatusNewcomers(t *testing.T) {
 			s.WaitStatus(hosts[0], 3, 1, 0)
 			s.WantStatusSummary(hosts[0], 3, "1 of 1 voter healthy: no fault tolerance: a cluster of 1 never has any")
 			if strings.HasPrefix(version, "2.") {
-				return // 2.3 has no learners, and a second entry would take the quorum
+				return // 2.3 has no learners, and adding a second member would cost the quorum
 			}
 			learner := s.Lab.Host(version)
 			s.Boot("join-listed", learner, "-cluster-size=3", "-learner=always")
@@ -178,7 +178,7 @@ func learnerStatus(s *scenario.Scenario, voter, learner *cluster.Host) {
 		return nil
 	})
 	if r := s.RunStatus(voter, "text"); !strings.Contains(r.Stdout, "\n\""+learner.Name+"\" is changing the membership (join), for ") {
-		s.Fatalf("the learner's intent is not shown: %s", r)
+		s.Fatalf("the learner's membership lock is not shown: %s", r)
 	}
 }
 
@@ -241,7 +241,7 @@ func TestStatusElsewhere(t *testing.T) {
 					t.Fatalf("want code %d, %q: %s", code, stdout, r)
 				}
 			}
-			lab.WaitFor("a status that reads the intent, too", func(context.Context) error { // a login at etcd 2.3 is slow
+			lab.WaitFor("a status that reads the membership lock, too", func(context.Context) error { // a login at etcd 2.3 is slow
 				if r := look(scenario.LoginFlags(t, cluster.Root)...); r.Code != 0 || !strings.Contains(r.Stdout, "\n3 of 3 voters healthy: one may fail\n") ||
 					strings.Contains(r.Stdout, "cannot coordinate") {
 					return errors.New(r.String())

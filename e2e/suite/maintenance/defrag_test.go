@@ -25,22 +25,23 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestDefragInTurn: a burst fills most of the quota, and is deleted and compacted. The timers of three
-// hosts fire at once. All files shrink, one after the other, and a client loses no write.
-func TestDefragInTurn(t *testing.T) {
+// TestDefragOneAtATime fills most of the quota with a burst of writes, and then deletes the keys and compacts. The
+// timers of three hosts fire at once. All database files must shrink, one after the other, and a client must lose no
+// write.
+func TestDefragOneAtATime(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
 			const quota = 16 << 20
 			s := scenario.New(t, 3)
 			hosts := s.Lab.Hosts(3, version)
-			foundWithQuota(s.Lab, quota, hosts...)
+			bootstrapWithQuota(s.Lab, quota, hosts...)
 			putValues(t, hosts[0], "/burst/", quota*3/4)
 			deleteAndCompact(t, s.Lab, "/burst/", hosts...)
 			later := fmt.Sprintf("--defrag-hours=%d-%d", (time.Now().Hour()+2)%24, (time.Now().Hour()+23)%24)
-			wantUpkeep(s, hosts[0], "would defragment member", "--dry-run")
-			wantUpkeep(s, hosts[0], "nothing to do", "--defrag=no")
-			wantUpkeep(s, hosts[0], "nothing to do", later)
+			wantMaintainPrints(s, hosts[0], "would defragment member", "--dry-run")
+			wantMaintainPrints(s, hosts[0], "nothing to do", "--defrag=no")
+			wantMaintainPrints(s, hosts[0], "nothing to do", later)
 			if size := dbSize(t, hosts[0]); size < quota/2 {
 				t.Fatalf("the file has %d bytes before it is defragmented", size)
 			}
@@ -64,15 +65,15 @@ func TestDefragInTurn(t *testing.T) {
 				}
 			}
 			load.Verify(hosts...)
-			wantFollowersInTurn(s, hosts)
-			wantUpkeep(s, hosts[0], "nothing to do")
+			wantFollowersOneAtATime(s, hosts)
+			wantMaintainPrints(s, hosts[0], "nothing to do")
 			s.WantExit(s.Command("hold", hosts[0], "-timeout=20s").Wait(), 0, "hold-done")
 		})
 	}
 }
 
-// TestDefragSlow: while a defragmentation lasts, no host stops and no spare replaces the member, even
-// if the call fails or the lease is lost. A run that is killed leaves only a lease.
+// TestDefragSlow checks that, while a defragmentation lasts, no host may stop and no spare host replaces the member,
+// even if the call to etcd fails or the lease of the lock is lost. A run that is killed leaves only a lease behind.
 func TestDefragSlow(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.5")...) {
@@ -94,50 +95,51 @@ func TestDefragSlow(t *testing.T) {
 			cutConnections(s, run)
 			s.Lab.WaitFor("the call to fail", scenario.Logged(run, "the defragmentation lock is kept"))
 			expireIntent(s, others[0])
-			s.Lab.WaitFor("the hold to be taken again", func(ctx context.Context) error { return hasKey(ctx, others[0], joiner.IntentKey) })
-			slow.Freeze() // it does not even follow the log
+			s.Lab.WaitFor("the lock to be taken again", func(ctx context.Context) error { return hasKey(ctx, others[0], joiner.IntentKey) })
+			slow.Freeze() // it does not even replicate the log
 			s.WantSameMembers(others[0], func() {
 				s.Want(s.Elastic(s.Lab.Host(version), "-dead-after=1s", "-timeout=7s"), 75, "join-in-flight")
 			})
 			slow.Thaw()
 			letGo()
 			if r := run.Wait(); r.Code != 0 || !strings.Contains(r.Stdout, "done: defragment member") || hasKey(t.Context(), others[0], joiner.IntentKey) == nil {
-				t.Fatalf("want a defragmentation and no hold, got %s", r)
+				t.Fatalf("want a defragmentation and no lock, got %s", r)
 			}
 
 			run, letGo = slowDefrag(s, slow)
 			_ = syscall.Kill(run.Pid(), syscall.SIGKILL)
 			run.Wait()
 			expireIntent(s, others[0])
-			s.WantWait(defrag(s, others[0], "--defrag=now"), "quorum-at-risk") // etcd goes on
+			s.WantWait(defrag(s, others[0], "--defrag=now"), "quorum-at-risk") // etcd is still defragmenting
 			letGo()
 			s.WantExit(s.Command("hold", slow).Wait(), 0, "hold-done")
 			s.WantWait(defrag(s, slow, "--defrag=now"), "join-in-flight")
 			if err := hasKey(t.Context(), slow, joiner.HoldKey); err != nil {
-				t.Errorf("the operator's hold: %v", err)
+				t.Errorf("the operator's restart lock: %v", err)
 			}
 		})
 	}
 }
 
-// TestDefragConsent: the timer says once that Debian's etcd, alone in its cluster, needs consent.
+// TestDefragConsent runs maintain on Debian's etcd in a cluster of one, which is defragmented only with the operator's
+// consent (--defrag-despite). maintain must ask for that consent only once.
 func TestDefragConsent(t *testing.T) {
 	const quota = 4 << 20
 	s := scenario.New(t, 1)
 	h := s.Lab.Host(scenario.DebianEtcd)
-	foundWithQuota(s.Lab, quota, h)
+	bootstrapWithQuota(s.Lab, quota, h)
 	putValues(t, h, "/burst/", quota*5/8)
 	deleteAndCompact(t, s.Lab, "/burst/", h)
 	history := "-history-dir=" + t.TempDir()
 	for _, says := range []bool{true, false} {
-		if r := wantUpkeep(s, h, "nothing to do", history); strings.Contains(r.Stderr, "--defrag-despite=few-members,defect") != says {
+		if r := wantMaintainPrints(s, h, "nothing to do", history); strings.Contains(r.Stderr, "--defrag-despite=few-members,defect") != says {
 			t.Errorf("want a request for consent: %v, got %s", says, r)
 		}
 	}
 	if r := defrag(s, h, "--defrag=now", "--defrag-despite=few-members").Wait(); r.Code != 78 || !strings.Contains(r.Stderr, "defrag-corrupts") {
 		t.Errorf("want the defect to be named, got %s", r)
 	}
-	wantUpkeep(s, h, "done: defragment member", "-defrag-despite=few-members,defect", history)
+	wantMaintainPrints(s, h, "done: defragment member", "-defrag-despite=few-members,defect", history)
 	if size := dbSize(t, h); size > quota/4 {
 		t.Errorf("the file still has %d bytes", size)
 	}
@@ -146,13 +148,13 @@ func TestDefragConsent(t *testing.T) {
 	}
 }
 
-// defrag starts maintain without its daily comparison, which would report, too.
+// defrag starts maintain without the daily hash comparison, which would add output of its own.
 func defrag(s *scenario.Scenario, h *cluster.Host, more ...string) *cluster.Running {
 	s.Helper()
 	return s.Command("maintain", h, append(more, "--hashes=no")...)
 }
 
-func wantUpkeep(s *scenario.Scenario, h *cluster.Host, prints string, more ...string) cluster.Result {
+func wantMaintainPrints(s *scenario.Scenario, h *cluster.Host, prints string, more ...string) cluster.Result {
 	s.Helper()
 	r := defrag(s, h, more...).Wait()
 	if r.Code != 0 || !strings.Contains(r.Stdout, prints) {
@@ -188,7 +190,7 @@ func slowDefrag(s *scenario.Scenario, h *cluster.Host) (run *cluster.Running, le
 	return run, func() { _, _ = io.Copy(io.Discard, snapshot) } // an error ends the read, too
 }
 
-// cutConnections breaks all connections of a run, as a proxy does whose time is up.
+// cutConnections breaks all connections of a running command, as a proxy does when its timeout expires.
 func cutConnections(s *scenario.Scenario, run *cluster.Running) {
 	s.Helper()
 	process, err := unix.PidfdOpen(run.Pid(), 0)
@@ -198,7 +200,7 @@ func cutConnections(s *scenario.Scenario, run *cluster.Running) {
 	defer unix.Close(process)
 	for fd := 3; fd < 100; fd++ {
 		if socket, err := unix.PidfdGetfd(process, fd, 0); err == nil {
-			_ = unix.Shutdown(socket, unix.SHUT_RDWR) // it may be no socket
+			_ = unix.Shutdown(socket, unix.SHUT_RDWR) // the descriptor may not be a socket
 			unix.Close(socket)
 		}
 	}
@@ -212,9 +214,9 @@ func hasKey(ctx context.Context, h *cluster.Host, key string) error {
 	return err
 }
 
-// wantFollowersInTurn reads in the logs of etcd that each member was defragmented once, as a follower,
-// and while no other one was.
-func wantFollowersInTurn(s *scenario.Scenario, hosts []*cluster.Host) {
+// wantFollowersOneAtATime checks in the logs of etcd that each member was defragmented once, while it was a follower,
+// and while no other member was being defragmented.
+func wantFollowersOneAtATime(s *scenario.Scenario, hosts []*cluster.Host) {
 	s.Helper()
 	type event struct {
 		TS  time.Time
@@ -243,11 +245,11 @@ func wantFollowersInTurn(s *scenario.Scenario, hosts []*cluster.Host) {
 		order.WriteString(e.Msg + ". ")
 	}
 	if order.String() != strings.Repeat("starting defragment. finished defragment. ", len(hosts)) {
-		s.Errorf("the members did not take turns: %v", events)
+		s.Errorf("the members were not defragmented one at a time: %v", events)
 	}
 }
 
-func foundWithQuota(lab *cluster.Lab, quota int, hosts ...*cluster.Host) {
+func bootstrapWithQuota(lab *cluster.Lab, quota int, hosts ...*cluster.Host) {
 	for _, h := range hosts {
 		h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(hosts...), fmt.Sprint("--quota-backend-bytes=", quota))...)
 	}
@@ -263,7 +265,8 @@ func putValues(t testing.TB, h *cluster.Host, prefix string, bytes int) {
 	}
 }
 
-// deleteAndCompact waits until all members know their files to be mostly free.
+// deleteAndCompact deletes the keys below a prefix, compacts, and waits until each member reports that most of its
+// database file is free.
 func deleteAndCompact(t testing.TB, lab *cluster.Lab, prefix string, hosts ...*cluster.Host) {
 	t.Helper()
 	c := hosts[0].Client()
@@ -291,8 +294,8 @@ func deleteAndCompact(t testing.TB, lab *cluster.Lab, prefix string, hosts ...*c
 	}
 }
 
-// dbSize returns the space of the database on the disk. Its length says less: at the next write,
-// bbolt adds a hole of 16 MB.
+// dbSize returns the disk space that the database occupies. The length of the file would be misleading, because bbolt
+// adds a hole of 16 MB at the next write.
 func dbSize(t testing.TB, h *cluster.Host) int64 {
 	t.Helper()
 	info, err := os.Stat(filepath.Join(h.DataDir, "member/snap/db"))

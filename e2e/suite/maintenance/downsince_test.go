@@ -20,8 +20,9 @@ import (
 
 const byRecord = "according to the cluster's down-since record"
 
-// upkeep runs maintain on a host. It must say this of records, or with "" nothing.
-func upkeep(s *scenario.Scenario, h *cluster.Host, says string, more ...string) {
+// wantMaintainSays runs maintain on a host, and checks that its output contains says. If says is empty, the output must
+// not mention a record.
+func wantMaintainSays(s *scenario.Scenario, h *cluster.Host, says string, more ...string) {
 	s.Helper()
 	r := s.Command("maintain", h, more...).Wait()
 	if r.Code != 0 || !strings.Contains(r.Stdout, says) || says == "" && strings.Contains(r.Stdout, "record") {
@@ -29,7 +30,7 @@ func upkeep(s *scenario.Scenario, h *cluster.Host, says string, more ...string) 
 	}
 }
 
-// wantRecords counts the records of silence, and the leases: there are no others.
+// wantRecords checks the number of down-since records. There must be as many leases, because nothing else uses one.
 func wantRecords(s *scenario.Scenario, c *clientv3.Client, want int) {
 	s.Helper()
 	keys, err := c.Get(s.Context(), joiner.SilenceKeys, clientv3.WithPrefix())
@@ -42,7 +43,7 @@ func wantRecords(s *scenario.Scenario, c *clientv3.Client, want int) {
 	}
 }
 
-// awaitRecord waits until the only record of silence is older than a time.
+// awaitRecord waits until the only down-since record is older than age.
 func awaitRecord(s *scenario.Scenario, c *clientv3.Client, age time.Duration) {
 	s.Helper()
 	s.Lab.WaitFor("the record to age", func(ctx context.Context) error {
@@ -58,9 +59,9 @@ func awaitRecord(s *scenario.Scenario, c *clientv3.Client, age time.Duration) {
 	})
 }
 
-// TestSilenceRecord follows a record from the timer to the removal of its member. A member that
-// returns and a new leader each end a record.
-func TestSilenceRecord(t *testing.T) {
+// TestDownSinceRecord checks a down-since record from its creation by maintain to the removal of its member. A record
+// becomes outdated if the member returns, or if the leader changes.
+func TestDownSinceRecord(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", etcds.Newest()) {
 		t.Run(version, func(t *testing.T) {
@@ -73,23 +74,23 @@ func TestSilenceRecord(t *testing.T) {
 			const recorded, deleted = "done: record that member", "done: delete the outdated record"
 
 			victim.Kill()
-			upkeep(s, other, "would record that member", "--dry-run")
+			wantMaintainSays(s, other, "would record that member", "--dry-run")
 			wantRecords(s, c, 0)
-			upkeep(s, other, recorded)
-			upkeep(s, leader, "")
+			wantMaintainSays(s, other, recorded)
+			wantMaintainSays(s, leader, "")
 			wantRecords(s, c, 1)
 			victim.Resume()
 			s.Lab.WaitHealthy(3, hosts...)
-			upkeep(s, other, deleted)
+			wantMaintainSays(s, other, deleted)
 			wantRecords(s, c, 0)
 
 			victim.Kill()
-			upkeep(s, other, recorded)
+			wantMaintainSays(s, other, recorded)
 			next, _ := leader.Membership().Of(other)
 			if _, err := c.MoveLeader(t.Context(), next.ID); err != nil {
 				t.Fatal(err)
 			}
-			upkeep(s, other, deleted)
+			wantMaintainSays(s, other, deleted)
 			wantRecords(s, c, 1)
 
 			const window = 6 * time.Second
@@ -104,7 +105,8 @@ func TestSilenceRecord(t *testing.T) {
 	}
 }
 
-// TestUnsignedRecord: with auth on and no secret, a record counts only with the operator's consent.
+// TestUnsignedRecord checks that, with auth on and no secret, a down-since record is used only if the operator passes
+// --trust-unsigned-records.
 func TestUnsignedRecord(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6", etcds.Newest()) {
@@ -118,9 +120,9 @@ func TestUnsignedRecord(t *testing.T) {
 			plain := scenario.LoginFlags(t, cluster.Root)
 			consenting := append(slices.Clip(plain), "--trust-unsigned-records")
 
-			upkeep(s, leader, "", plain...)
-			upkeep(s, leader, "done: record that member", consenting...)
-			upkeep(s, leader, "", plain...)
+			wantMaintainSays(s, leader, "", plain...)
+			wantMaintainSays(s, leader, "done: record that member", consenting...)
+			wantMaintainSays(s, leader, "", plain...)
 			awaitRecord(s, leader.Client(), 2*time.Second)
 			s.WantTexts(s.Command("status", leader, consenting...).Wait(), 3, byRecord)
 			if r := s.Command("status", leader, plain...).Wait(); r.Code != 3 || strings.Contains(r.Stdout, byRecord) {
@@ -130,8 +132,8 @@ func TestUnsignedRecord(t *testing.T) {
 	}
 }
 
-// TestSignedRecord: with a secret, the record of another host counts, and one without its signature
-// does not.
+// TestSignedRecord checks that, with a secret, a host trusts the down-since record of another host, but ignores a
+// record without a signature.
 func TestSignedRecord(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {

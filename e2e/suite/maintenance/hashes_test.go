@@ -62,13 +62,13 @@ func TestHashes(t *testing.T) {
 		t.Errorf("the metrics after the repair: %s", r)
 	}
 
-	s.RaiseCorruptAlarm(h, h.Members()[0].ID) // --nospace advises the comparison under this alarm
+	s.RaiseCorruptAlarm(h, h.Members()[0].ID) // --nospace recommends the comparison if this alarm is raised
 	s.WantInOrder(h.Elastic("maintain", "--hashes=now"), 0, "3 of 3 members")
 }
 
-// TestHashesLackedWrite: with etcd#18667, the member that serves a transaction drops its write if it
-// also reads a compacted revision. That member has applied the whole log, and is one revision short.
-// An etcd without the defect leaves equal data, and then no member may be accused.
+// TestHashesLackedWrite provokes etcd#18667: the member that serves a transaction drops its write if the transaction
+// also reads a compacted revision. That member has then applied the whole log, but is one revision behind. An etcd
+// without the defect keeps the data equal, and then no member may be reported as different.
 func TestHashesLackedWrite(t *testing.T) {
 	s, hosts := scenario.NewWithSmallQuota(t, 3, "3.6")
 	odd := scenario.Without(hosts, s.Lab.WaitLeader(hosts...))[0]
@@ -86,8 +86,8 @@ func TestHashesLackedWrite(t *testing.T) {
 	s.WantInOrder(odd.Elastic("maintain"), 78, fmt.Sprintf("(%q) differs from", odd.Name))
 }
 
-// TestHashesAfterCompaction compares under writes and compactions, and then a cluster that takes no writes
-// since its last compaction, with a restarted member.
+// TestHashesAfterCompaction compares the hashes while a client writes and compacts. It then compares them in a cluster
+// that has accepted no write since its last compaction, and in which one member was restarted.
 func TestHashesAfterCompaction(t *testing.T) {
 	s, hosts := scenario.NewWithSmallQuota(t, 3, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
 	h, c := hosts[0], hosts[0].Client()

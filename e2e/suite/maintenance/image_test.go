@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestGroupUpgradesByImage takes a group of one host from etcd 3.5 to 3.7 by replacing that host. The
-// member with 3.6 gets the log of 3.5, on which 3.7 would crash, so its maintain must force a raft snapshot.
+// TestGroupUpgradesByImage takes a group of one host from etcd 3.5 to 3.7 by replacing that host. The member with 3.6
+// receives log entries that 3.5 wrote and that would crash 3.7, so its maintain must force a raft snapshot.
 func TestGroupUpgradesByImage(t *testing.T) {
 	s := scenario.New(t, 1)
 	member := s.Lab.Host("3.5")

@@ -34,7 +34,7 @@ func overfills(s *scenario.Scenario, h *cluster.Host, key func(int) string) {
 
 func oneKey(int) string { return "large" }
 
-// from runs a command on a host that is no member.
+// from runs a command against h from a host that is not a member.
 func from(s *scenario.Scenario, h *cluster.Host, args ...string) cluster.Result {
 	s.Helper()
 	return s.Lab.Elastic(append(args, "-endpoints="+h.ClientURL())...)
@@ -47,7 +47,7 @@ func wantFull(s *scenario.Scenario, h *cluster.Host) {
 	}
 }
 
-// TestNoSpace goes from a full cluster with auth to one that takes writes, by one command.
+// TestNoSpace checks that one command makes a full cluster with auth accept writes again.
 func TestNoSpace(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -84,7 +84,8 @@ func TestNoSpace(t *testing.T) {
 	}
 }
 
-// TestNoSpaceLiveKeys follows the advice for a cluster of one that no compaction helps.
+// TestNoSpaceLiveKeys follows the printed advice in a cluster of one that is full of live keys, so that a compaction
+// does not help.
 func TestNoSpaceLiveKeys(t *testing.T) {
 	s, hosts := scenario.NewWithSmallQuota(t, 1, scenario.VersionWithAuth(t))
 	h := hosts[0]
@@ -110,7 +111,8 @@ func TestNoSpaceLiveKeys(t *testing.T) {
 	}
 }
 
-// TestNoSpaceMemberDown: a member that is down is left out, unless etcd has the defect.
+// TestNoSpaceMemberDown checks that --nospace skips a member that is down, unless this etcd has the defect by which a
+// defragmentation can corrupt data.
 func TestNoSpaceMemberDown(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range append(etcds.WithDefects(), etcds.Newest()) {

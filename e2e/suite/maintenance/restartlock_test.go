@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestHold: three hosts want to reboot at once. One may. The others wait until its etcd is
-// back, and then the next one may.
+// TestHold lets three hosts ask for the restart lock at once. One gets it. The others wait until its etcd is back, and
+// then the next one gets it.
 func TestHold(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name()) {
@@ -39,8 +39,8 @@ func TestHold(t *testing.T) {
 	}
 }
 
-// TestHoldOutlastsItsLease: a host is let go, and takes its time. No other one is, until that etcd
-// has started again in any way, or the host gives up.
+// TestHoldOutlastsItsLease lets a host take the restart lock and then delay its restart beyond the lease. No other host
+// gets the lock until that etcd has started again, with or without elastic-etcd, or its host releases the lock.
 func TestHoldOutlastsItsLease(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name()) {
@@ -63,14 +63,14 @@ func TestHoldOutlastsItsLease(t *testing.T) {
 			s.Lab.WaitHealthy(3, hosts...)
 			s.WantExit(s.Command("hold", next).Wait(), 0, "hold-done")
 			next.Kill()
-			next.Resume() // the same while the intent has its lease
+			next.Resume() // the same, before the lease of the membership lock has expired
 			s.Lab.WaitHealthy(3, hosts...)
 			s.WantExit(s.Command("hold", slow).Wait(), 0, "hold-done") // its -timeout is shorter than the lease
 		})
 	}
 }
 
-// wantMayNotStop checks that status --can-stop never lets a host go, and names this cause.
+// wantMayNotStop checks that status --can-stop does not allow the host to stop, and names this cause.
 func wantMayNotStop(s *scenario.Scenario, h *cluster.Host, cause string) {
 	s.Helper()
 	r := s.RetryWhileUnsure(func() cluster.Result { return s.RunStatus(h, "text", "--can-stop") },
@@ -80,7 +80,8 @@ func wantMayNotStop(s *scenario.Scenario, h *cluster.Host, cause string) {
 	}
 }
 
-// heldForLong lets a host go, ends the lease of its intent as time would, and sees another one wait.
+// heldForLong takes the restart lock on h, revokes the lease of its membership lock as if it had expired, and checks
+// that the other host still has to wait.
 func heldForLong(s *scenario.Scenario, h, other *cluster.Host) {
 	s.Helper()
 	s.WantExit(s.Command("hold", h).Wait(), 0, "hold-done")
@@ -88,28 +89,28 @@ func heldForLong(s *scenario.Scenario, h, other *cluster.Host) {
 	s.WantWait(s.Command("hold", other), "join-in-flight")
 }
 
-// expireIntent ends the lease of the intent. etcd 2.3 has none.
+// expireIntent revokes the lease of the membership lock. etcd 2.3 has no leases, so there it deletes the key.
 func expireIntent(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	if strings.HasPrefix(h.Version, "2.") {
 		r, _ := http.NewRequestWithContext(s.Context(), http.MethodDelete, h.ClientURL()+"/v2/keys/"+joiner.IntentKey, nil)
 		res, err := http.DefaultClient.Do(r)
 		if err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusOK {
-			s.Fatalf("delete the intent: %v, %v", res, err)
+			s.Fatalf("delete the membership lock: %v, %v", res, err)
 		}
 		return
 	}
 	client := h.Client()
 	intent, err := client.Get(s.Context(), joiner.IntentKey)
 	if err != nil || len(intent.Kvs) != 1 {
-		s.Fatalf("the intent: %v, %v", intent, err)
+		s.Fatalf("the membership lock: %v, %v", intent, err)
 	}
 	if _, err := client.Revoke(s.Context(), clientv3.LeaseID(intent.Kvs[0].Lease)); err != nil {
 		s.Fatal(err)
 	}
 }
 
-// held lets all hosts ask at once, and returns the only one that may stop.
+// held runs hold on all hosts at once, and returns the only one that gets the restart lock.
 func held(s *scenario.Scenario, hosts []*cluster.Host) *cluster.Host {
 	s.Helper()
 	var runs []*cluster.Running
@@ -129,7 +130,7 @@ func held(s *scenario.Scenario, hosts []*cluster.Host) *cluster.Host {
 	return hosts[first]
 }
 
-// TestFleetLock asks as Zincati does.
+// TestFleetLock sends the requests that Zincati sends before and after a reboot.
 func TestFleetLock(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: the service answers only root and the users of services")
@@ -142,7 +143,7 @@ func TestFleetLock(t *testing.T) {
 	}
 	s.WantFleetLockAnswer(hosts[0], "steady-state", 200, "")
 	s.WantFleetLockAnswer(hosts[0], "pre-reboot", 200, "")
-	s.WantPromoted(s.Promote(hosts[0])) // it may still run since the last boot
+	s.WantPromoted(s.Promote(hosts[0])) // the promote of the last boot may still be running
 	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 409, `"kind":"join-in-flight"`)
 	expireIntent(s, hosts[0])
 	s.WantFleetLockAnswer(hosts[1], "pre-reboot", 409, "holds the restart lock")

@@ -41,7 +41,7 @@ func fits(old, joiner string) bool {
 	}[etcds.Minor(old)+" "+etcds.Minor(joiner)]
 }
 
-// skewRefused joins all unsuitable versions to a cluster with room.
+// skewRefused lets each unsuitable version try to join a cluster that has a free slot.
 func skewRefused(t *testing.T, old string) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(2, old)
@@ -78,9 +78,8 @@ func TestSkewListed(t *testing.T) {
 	}
 }
 
-// TestSkewResume boots a member whose etcd was upgraded by two minors at once. It is
-// refused with and without a quorum, because it would crash the others. An upgrade by
-// one minor is accepted.
+// TestSkewResume boots a member whose etcd was upgraded by two minor versions at once. It is refused with and without a
+// quorum, because it would crash the others. An upgrade by one minor version is accepted.
 func TestSkewResume(t *testing.T) {
 	slots.Parallel(t)
 	for old, steps := range map[string][2]string{"3.4": {"3.5", "3.6"}, "3.5": {"3.6", "3.7"}} {
@@ -105,8 +104,8 @@ func TestSkewResume(t *testing.T) {
 	}
 }
 
-// TestDowngrade joins during a downgrade. The host waits, because its etcd could not
-// start after the others are older.
+// TestDowngrade lets a host join during a downgrade. The host must wait, because its etcd could no longer start once
+// the other members run the older version.
 func TestDowngrade(t *testing.T) {
 	slots.Parallel(t)
 	for version, to := range map[string]string{"3.6": "3.5.0", "3.7": "3.6.0"} {
@@ -126,8 +125,8 @@ func TestDowngrade(t *testing.T) {
 	}
 }
 
-// TestOlderFormat replaces etcd before the newer one has converted its data for it. It ends, and
-// the warning says why.
+// TestOlderFormat installs an older etcd before the newer one has converted the data to the older format. The older
+// etcd exits with an error, and the warning of elastic-etcd says why.
 func TestOlderFormat(t *testing.T) {
 	s := scenario.New(t, 1)
 	h := s.Lab.Host("3.7")
@@ -148,7 +147,7 @@ func TestOlderFormat(t *testing.T) {
 	}
 	h.StartWith(r.Stdout)
 	if code := h.WaitExit(); code == 0 {
-		s.Error("etcd 3.6 ended without an error")
+		s.Error("etcd 3.6 exited without an error")
 	}
 	h.Version = "3.7"
 	s.Boot(scenario.ResumeReasons, h)

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestStandbyUpgraded upgrades the etcd package of a standby host. The version at the
-// time of the join counts.
+// TestStandbyUpgraded upgrades the etcd package of a spare host while it waits. The version check must use the version
+// that is installed at the time of the join.
 func TestStandbyUpgraded(t *testing.T) {
 	slots.Parallel(t)
 	t.Run("too far", func(t *testing.T) {

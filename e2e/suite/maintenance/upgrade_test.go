@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestRollingUpgrade upgrades a cluster under a client that writes from 3.4 to 3.7, one
-// host at a time and as upgrade-check says.
+// TestRollingUpgrade upgrades a cluster from 3.4 to 3.7 while a client writes. It upgrades one host at a time, when
+// upgrade-check allows it.
 func TestRollingUpgrade(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.4")
@@ -36,8 +36,8 @@ func TestRollingUpgrade(t *testing.T) {
 	s.WaitVersion(hosts[0], "3.7")
 }
 
-// TestRollingDowngrade goes back from 3.6 to 3.5 under a client that writes. An etcd that
-// is replaced too early must not start: the cluster would stay between the versions.
+// TestRollingDowngrade goes back from 3.6 to 3.5 while a client writes. An etcd that is replaced too early must not
+// start, because the cluster would be stuck between the versions.
 func TestRollingDowngrade(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
@@ -56,7 +56,7 @@ func TestRollingDowngrade(t *testing.T) {
 	l.Stop()
 	l.Verify(hosts...)
 	s.WaitVersion(hosts[0], "3.5")
-	s.WaitUpgradable(hosts[0], "3.6") // etcd has ended the downgrade
+	s.WaitUpgradable(hosts[0], "3.6") // etcd has finished the downgrade
 }
 
 // roll replaces the etcd of one host after the other, with the commands of

@@ -10,12 +10,12 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
 )
 
-// TestDoctorCauses does harm to one, two or all members of three while a client writes at each, and compares
-// doctor's report with what was done and with what the clients saw. It plays the usual rows on one release,
-// and with ELASTIC_ETCD_ALL_VERSIONS all rows on all. With ELASTIC_ETCD_RECORD=DIR it saves what the hosts have
-// seen, as cases for internal/rules/incident/testdata.
+// TestDoctorCauses injects a fault into one, two or all of three members while a client writes to each. It compares
+// doctor's report with the injected fault and with what the clients saw. By default it runs a selection of the cases on
+// one release of etcd, and with ELASTIC_ETCD_ALL_VERSIONS all cases on all releases. With ELASTIC_ETCD_RECORD=DIR it
+// saves the hosts' health samples as test cases for internal/rules/incident/testdata.
 //
-// Its rows run beside each other, but not beside other tests, whose load would be a cause of its own.
+// The cases run in parallel with each other, but not with other tests, whose load would cause incidents of its own.
 func TestDoctorCauses(t *testing.T) {
 	netns.Need(t)
 	board := newScoreboard(t)
@@ -50,7 +50,7 @@ func TestDoctorCauses(t *testing.T) {
 	}
 }
 
-// play does the harm to the victim, and checks doctor's report.
+// play injects the fault into the victim, and checks doctor's report.
 func (w harm) play(t *testing.T, version string, leads, logged bool) outageScore {
 	if w.needs != nil {
 		w.needs(t)
@@ -93,7 +93,7 @@ func (p *patient) wantDiagnosis(e examination, w harm, done injectedFault) {
 		slices.Sort(named)
 		right := d.Cause == done.cause && slices.Equal(named, done.members)
 		found = found || (right && d.Time.Sub(done.from).Abs() < time.Minute)
-		if !right && d.Cause != w.remedy && d.Cause != "unknown" { // a busy machine has elections of its own
+		if !right && d.Cause != w.remedy && d.Cause != "unknown" { // a busy machine causes elections too
 			p.Errorf("a wrong diagnosis: %+v", d)
 		}
 	}

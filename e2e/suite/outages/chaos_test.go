@@ -30,7 +30,7 @@ func TestDoctorChaos(t *testing.T) {
 	board := newScoreboard(t)
 	t.Cleanup(func() {
 		total := board.total
-		// A gap may leave no trace, so a single miss is no failure.
+		// A gap may leave no trace, so a single missed outage does not fail the test.
 		if total.missed > max(total.found, 2) {
 			t.Error("doctor has missed most outages")
 		}
@@ -48,7 +48,7 @@ func TestDoctorChaos(t *testing.T) {
 	}
 }
 
-// doctorRound is all that a seed decides.
+// doctorRound holds all the random choices that are derived from one seed.
 type doctorRound struct {
 	size    int
 	logged  bool
@@ -60,10 +60,10 @@ type doctorRound struct {
 type plannedFault struct {
 	kind         faultKind
 	victims      []int
-	calm, length time.Duration // the calm comes first
+	calm, length time.Duration // the time without a fault, and then the length of the fault
 }
 
-// randomFaults lacks the flood, which would starve the other clusters on the machine.
+// randomFaults leaves out floodFault, which would starve the other clusters on the machine.
 var randomFaults = []faultKind{stopFault, killFault, powerFault, sigstopFault, pauseFault, partitionFault, diskFault, clientPortFault}
 
 func planDoctorRound(seed uint64) doctorRound {

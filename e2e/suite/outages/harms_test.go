@@ -17,14 +17,14 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// harm is one way to a cause.
+// harm is one way to provoke an incident with a given cause on a single member.
 type harm struct {
 	cause, name string
 	do          func(*patient)
-	peers       int    // the other ends of a lost link
+	peers       int    // the number of peers at the other end of a lost link
 	rare        bool   // "make test" leaves it out
-	undecided   bool   // the evidence need not decide, but must not mislead
-	remedy      string // the cause of a planned event that ends the harm
+	undecided   bool   // doctor need not find the cause, but must not name a wrong one
+	remedy      string // the cause of the planned event that ends the fault
 
 	needs      func(*testing.T)
 	realDisk   bool
@@ -108,7 +108,7 @@ var harms = []harm{
 	{cause: "out-of-memory", name: "cgroup", controller: "memory", needs: needCgroup("memory"), do: func(p *patient) {
 		p.group.Set("memory.swappiness", "0")
 		p.group.LimitMemory()
-		p.fillUntil("the end of etcd", func(error) bool { return !p.victim.Running() })
+		p.fillUntil("etcd to exit", func(error) bool { return !p.victim.Running() })
 		p.resume()
 	}},
 
@@ -121,7 +121,7 @@ var harms = []harm{
 	}},
 	{cause: "full-disk", name: "filler", do: func(p *patient) {
 		p.script(`cat /dev/zero >"$1/filler" || true`)()
-		p.fillUntil("the end of etcd", func(error) bool { return !p.victim.Running() })
+		p.fillUntil("etcd to exit", func(error) bool { return !p.victim.Running() })
 		p.Lab.WaitLeader(p.other, p.witness)
 	}},
 
@@ -133,7 +133,7 @@ var harms = []harm{
 	{cause: "stop", name: "sigterm", rare: true, do: func(p *patient) { p.victim.Stop(); p.resume() }},
 }
 
-// stallTime is that of the stalls that cost Patroni its primary.
+// stallTime is as long as the stalls that make Patroni demote its primary.
 const stallTime = 10 * time.Second
 
 func (p *patient) stall(begin, end func()) {
@@ -145,7 +145,8 @@ func (p *patient) stall(begin, end func()) {
 	p.Lab.WaitHealthy(3, p.hosts...)
 }
 
-// script runs on the victim, with its data dir and the addresses of its peers.
+// script returns a function that runs a shell script on the victim. Its arguments are the victim's data dir and the
+// addresses of its peers.
 func (p *patient) script(text string) func() {
 	return func() { p.net.OnHost(p.victim, text, p.victim.DataDir, p.other.Addr, p.witness.Addr) }
 }
@@ -167,7 +168,7 @@ func (p *patient) delaySyncs(by time.Duration) {
 		}
 	}, func() {
 		_ = strace.Process.Signal(syscall.SIGTERM)
-		_ = strace.Wait() // it ends by that signal
+		_ = strace.Wait() // that signal kills it, so Wait returns an error
 	})
 }
 
@@ -196,7 +197,7 @@ func (p *patient) exceedQuota() {
 	})
 }
 
-// disarm frees the space that fillUntil has taken, and ends the alarm.
+// disarm frees the space that fillUntil has used, and clears the alarm.
 func (p *patient) disarm() {
 	client, ctx := p.victim.Client(), p.Context()
 	if _, err := client.Delete(ctx, "large", clientv3.WithPrefix()); err != nil {

@@ -45,7 +45,7 @@ var (
 	}}
 	pauseFault = faultKind{cause: "paused", name: "machine", haltsHost: true, begin: func(p *patient, victims []*cluster.Host) func() {
 		thaw := sigstopFault.begin(p, victims)
-		time.Sleep(300 * time.Millisecond) // what is under way arrives: a paused kernel would not send it again
+		time.Sleep(300 * time.Millisecond) // lets packets in flight arrive, which a paused kernel would not retransmit
 		p.isolate(victims)
 		return func() { p.net.Heal(); thaw() }
 	}}
@@ -68,19 +68,19 @@ var (
 	floodFault = faultKind{cause: "overload", name: "ranges", begin: (*patient).flood}
 )
 
-// clusterHarm is a row of the table of causes that involves several members. The first host leads, unless the
-// row says otherwise.
+// clusterHarm is a test case whose fault involves several members. The first host is the leader, unless followers is
+// set.
 type clusterHarm struct {
 	kind      faultKind
 	name      string
-	victims   int            // the first hosts
+	victims   int            // how many hosts are hit, counted from the first
 	length    time.Duration  // 0 means stallTime
 	do        func(*patient) // replaces the plain fault
-	followers bool           // the witness leads
+	followers bool           // the witness is the leader
 	harmless  bool           // the writers need not see a gap
 	traceless bool           // only a sample during the fault shows it
 	onlySlow  bool           // etcd still commits, too late for the writers, so doctor need only report an incident
-	usual     string         // the variant that "make test" plays
+	usual     string         // the variant that "make test" runs
 }
 
 var clusterHarms = []clusterHarm{
@@ -119,7 +119,7 @@ var clusterHarms = []clusterHarm{
 	}},
 }
 
-// sampleInterval is the interval of maintain in the rows that take samples during the fault.
+// sampleInterval is the interval of maintain in the cases that take samples during the fault.
 const sampleInterval = 10 * time.Second
 
 // play injects the fault, and scores doctor's report.
@@ -153,7 +153,7 @@ func (w clusterHarm) play(t *testing.T, version string, sampled, logged bool) ou
 	p.record(seen, p.truth())
 	score := p.score(seen)
 	if !w.harmless && score.found+score.missed == 0 {
-		t.Error("the fault has caused no long gap, so this row tests nothing")
+		t.Error("the fault has caused no long gap, so this case tests nothing")
 	}
 	leavesTrace := logged && (sampled || !w.traceless)
 	if w.onlySlow {
@@ -166,7 +166,7 @@ func (w clusterHarm) play(t *testing.T, version string, sampled, logged bool) ou
 	return score
 }
 
-// inject keeps a fault up while a function runs.
+// inject keeps a fault in place while meanwhile runs.
 func (p *patient) inject(kind faultKind, victims []*cluster.Host, meanwhile func()) {
 	if kind.haltsHost {
 		for _, h := range victims {

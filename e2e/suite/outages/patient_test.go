@@ -24,7 +24,7 @@ type patient struct {
 	*scenario.Scenario
 	net                    *cluster.Net
 	hosts                  []*cluster.Host
-	victim, other, witness *cluster.Host // other leads if the victim does not
+	victim, other, witness *cluster.Host // other is the leader if the victim is not
 	group                  cluster.Cgroup
 
 	writers *memberWriters
@@ -83,15 +83,16 @@ func (p *patient) beginWatching() {
 	p.maintainAll()
 }
 
-// maintainAll is one round of the timers, the witness's first: it must not depend on their order. Other chores
-// may fail while a member is down.
+// maintainAll runs maintain once on each host, as the timers would. The witness goes first, because its report must not
+// depend on the order of the runs. Exit codes are ignored, because other maintenance tasks may fail while a member is
+// down.
 func (p *patient) maintainAll() {
 	for _, h := range slices.Backward(p.hosts) {
 		h.Elastic("maintain", "--hashes=no", "--defrag=no")
 	}
 }
 
-// maintainTimer stands for elastic-etcd-maintain.timer. The interval counts from the end of a run.
+// maintainTimer simulates elastic-etcd-maintain.timer. The interval is measured from the end of a run.
 type maintainTimer struct {
 	host            *cluster.Host
 	first, interval time.Duration
@@ -158,7 +159,8 @@ func (p *patient) examine() examination {
 	return e
 }
 
-// examineAfterTwoRounds leaves each host a run in which it can answer what the others have reported.
+// examineAfterTwoRounds runs maintain twice on each host before it runs doctor, so that each host can publish its
+// samples for the intervals in which the others have reported a problem.
 func (p *patient) examineAfterTwoRounds() examination {
 	p.maintainAll()
 	p.maintainAll()
@@ -185,7 +187,7 @@ func (p *patient) score(e examination) outageScore {
 	return score
 }
 
-// spans returns the spans that doctor has on the witness, one in each line.
+// spans returns the health samples that doctor can read on the witness, one per line.
 func (p *patient) spans() string {
 	shared, err := p.witness.Client().Get(p.Context(), "_elastic-etcd/incidents/", clientv3.WithPrefix(), clientv3.WithSerializable())
 	if err != nil {
@@ -219,7 +221,8 @@ func (p *patient) spans() string {
 	return strings.Join(lines, "\n")
 }
 
-// truth returns the line of a recorded case that names its only fault, or else a line for each fault.
+// truth returns the header of a recorded test case: a "truth:" line if there was exactly one fault, and otherwise a
+// "fault:" line for each.
 func (p *patient) truth() string {
 	if len(p.faults) != 1 {
 		return p.faultLines()

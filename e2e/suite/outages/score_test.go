@@ -16,11 +16,12 @@ const (
 	longGap = 5 * time.Second
 	// writerResolution allows for the writers' interval, their reconnection, and the delays of a busy machine.
 	writerResolution = 1500 * time.Millisecond
-	// recoveryTime is how long after its end a fault may still begin a gap, as by the election of a member that returns.
+	// recoveryTime is how long after the end of a fault a gap may still be due to it, for example because a returning
+	// member causes an election.
 	recoveryTime = 3 * time.Second
 )
 
-// injectedFault is what a test really did.
+// injectedFault is a fault that the test has injected.
 type injectedFault struct {
 	period
 	cause   string
@@ -49,7 +50,7 @@ func (o reportedOutage) String() string {
 	return fmt.Sprintf("within %v, %s, %v on %v: %s", period{o.From, o.To}, length, o.Causes, o.Members, o.Summary)
 }
 
-// fits reports whether the least length of the outage lies in the gap, at a time that the outage admits.
+// fits reports whether the gap overlaps the time window of the outage by at least the outage's minimum length.
 func (o reportedOutage) fits(gap period) bool {
 	window := period{o.From, o.To}
 	if o.Ongoing {
@@ -59,8 +60,8 @@ func (o reportedOutage) fits(gap period) bool {
 	return shared > 0 && o.MinSeconds <= (shared+writerResolution).Seconds()
 }
 
-// hasLengthOf reports whether a stated length is within a quarter of the gap's. Without one, the bounds must
-// include it. The lower bound is checked by fits.
+// hasLengthOf reports whether the stated length of the outage differs from that of the gap by at most a quarter. If the
+// outage states only bounds, the gap's length must lie within them. The lower bound is checked by fits.
 func (o reportedOutage) hasLengthOf(gap period) bool {
 	if o.Seconds != nil {
 		stated := time.Duration(*o.Seconds * float64(time.Second))
@@ -117,8 +118,8 @@ func (s outageScore) String() string {
 		s.found, s.missed, s.rightCauses, s.unknownCauses, s.wrongCauses, s.wrongLengths, s.falseOutages)
 }
 
-// scoreOutages lets each outage account for one gap. If its bounds admit several, it takes the one that
-// it describes best.
+// scoreOutages matches each outage with one gap. If an outage fits several gaps, it is matched with the one that it
+// describes best.
 func scoreOutages(outages []reportedOutage, gaps []period, faults []injectedFault) (total outageScore) {
 	type match struct {
 		gap   period
@@ -144,7 +145,8 @@ func scoreOutages(outages []reportedOutage, gaps []period, faults []injectedFaul
 			total.falseOutages++
 			continue
 		}
-		// A long gap comes first, or a wrong length could pass as that of an election nearby.
+		// Prefer a long gap. Otherwise an outage with a wrong length could be matched with the short gap of a nearby
+		// election.
 		best := slices.MinFunc(matches, func(a, b match) int {
 			return cmp.Or(b.score.found-a.score.found, a.score.errors()-b.score.errors())
 		})

@@ -20,7 +20,7 @@ import (
 const (
 	writeInterval = 200 * time.Millisecond
 	writeTimeout  = 2 * time.Second
-	// shortestGap is more than a busy machine delays a write, and less than an election takes.
+	// shortestGap is longer than a busy machine delays a write, and shorter than an election takes.
 	shortestGap = 750 * time.Millisecond
 )
 
@@ -89,7 +89,8 @@ func (w *memberWriters) write(ctx context.Context, client *clientv3.Client) {
 	}
 }
 
-// gaps returns the periods in which no writer was served. One that still lasts ends now.
+// gaps returns the periods in which no write was acknowledged. A gap that is still open is reported up to the current
+// time.
 func (w *memberWriters) gaps() (gaps []period) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

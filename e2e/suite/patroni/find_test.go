@@ -18,8 +18,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 )
 
-// TestPatroniIsFound hides the key of a node behind more keys than a search reads, which also share a lease, and
-// beside values that are too large to read.
+// TestPatroniIsFound checks that the search for Patroni finds the key of a node under bad conditions: the key sorts
+// after more keys than the search reads, those keys also have a lease, which they share, and another value is too large
+// to read.
 func TestPatroniIsFound(t *testing.T) {
 	slots.Parallel(t)
 	lab := cluster.New(t)
@@ -62,7 +63,7 @@ func TestPatroniIsFound(t *testing.T) {
 	}
 }
 
-// TestPatroniIsUnread asks doctor as a user without a role, who cannot see whether there is a Patroni.
+// TestPatroniIsUnread runs doctor as a user without a role, who cannot see whether a Patroni uses the cluster.
 func TestPatroniIsUnread(t *testing.T) {
 	slots.Parallel(t)
 	lab := cluster.New(t)

@@ -10,10 +10,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// In each of these tests, one Patroni runs from the beginning to the end: nobody restarts it.
+// In each of these tests, one Patroni runs from the beginning to the end, and is never restarted.
 
-// TestPatroniAfterReplace replaces a member while Patroni runs, and then loses another one. The
-// quorum on which Patroni depends has the new host in it.
+// TestPatroniAfterReplace replaces a member while Patroni runs, and then kills another one. The quorum on which Patroni
+// depends then includes the new host.
 func TestPatroniAfterReplace(t *testing.T) {
 	scenario.NeedPatroni(t)
 	s := scenario.New(t, 3)
@@ -31,9 +31,9 @@ func TestPatroniAfterReplace(t *testing.T) {
 	s.WantPostgresWrites(patroni, fresh)
 }
 
-// TestPatroniDuringUpkeep compares the hashes and defragments all members, the leader too. Patroni
+// TestPatroniDuringMaintenance compares the hashes and defragments all members, the leader too. Patroni
 // keeps its lease, and never demotes PostgreSQL.
-func TestPatroniDuringUpkeep(t *testing.T) {
+func TestPatroniDuringMaintenance(t *testing.T) {
 	scenario.NeedPatroni(t)
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), etcds.Since("3.6")...)[0])
@@ -49,16 +49,16 @@ func TestPatroniDuringUpkeep(t *testing.T) {
 		return found.Kvs[0].CreateRevision, found.Kvs[0].Lease
 	}
 	created, lease := leaderKey()
-	upkeep := func(h *cluster.Host, says string, flags ...string) {
+	maintain := func(h *cluster.Host, says string, flags ...string) {
 		s.WantInOrder(s.Command("maintain", h, flags...).Wait(), 0, says)
 		if err := patroni.TryWrite(t.Context()); err != nil {
 			t.Fatalf("after %q: %v\n%s", flags, err, patroni.Log())
 		}
 	}
 
-	upkeep(hosts[0], "3 of 3 members", "--hashes=now")
+	maintain(hosts[0], "3 of 3 members", "--hashes=now")
 	for _, h := range hosts {
-		upkeep(h, "defragment member", "--defrag=now", "--hashes=no")
+		maintain(h, "defragment member", "--defrag=now", "--hashes=no")
 	}
 	s.WantPostgresWrites(patroni, hosts[0])
 	if c, l := leaderKey(); c != created || l != lease || strings.Contains(strings.ToLower(patroni.Log()), "demot") {
@@ -66,8 +66,8 @@ func TestPatroniDuringUpkeep(t *testing.T) {
 	}
 }
 
-// TestPatroniAfterRecover recovers from a survivor that has missed elections and writes. Patroni 4
-// takes a member for stale whose raft term is lower than one that it has seen.
+// TestPatroniAfterRecover recovers from a survivor that has missed elections and writes. Patroni 4 treats a member as
+// stale if its raft term is lower than one that Patroni has seen before.
 func TestPatroniAfterRecover(t *testing.T) {
 	scenario.NeedPatroni(t)
 	modules := scenario.Patroni4Modules(t)
@@ -92,8 +92,8 @@ func TestPatroniAfterRecover(t *testing.T) {
 	s.WantPostgresWrites(patroni, survivor)
 }
 
-// TestPatroniAfterRestore restores a cluster with auth. Patroni's token has a raft index of the
-// former cluster in it, and etcd waits for that index before it looks at the token.
+// TestPatroniAfterRestore restores a cluster with auth. Patroni's auth token contains a raft index of the former
+// cluster, and etcd waits for that index before it validates the token.
 func TestPatroniAfterRestore(t *testing.T) {
 	scenario.NeedPatroni(t)
 	util, err := etcds.Etcdutl()

@@ -35,15 +35,14 @@ func TestAbandon(t *testing.T) {
 	select {}
 }
 
-// TestNothingLeftBehind ends a test process during a test, like a Ctrl-C, a crash or a
-// CI timeout.
+// TestNothingLeftBehind terminates a test process during a test, as a Ctrl-C, a crash or a CI timeout would.
 func TestNothingLeftBehind(t *testing.T) {
 	slots.Parallel(t)
 	for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL} {
 		t.Run(sig.String(), func(t *testing.T) {
 			slots.Parallel(t)
 			peer, dir := abandon(t, sig)
-			err := cluster.TryWaitFor(time.Minute, "etcd to end", func(context.Context) error {
+			err := cluster.TryWaitFor(time.Minute, "etcd to exit", func(context.Context) error {
 				return refuses(peer)
 			})
 			if err != nil {

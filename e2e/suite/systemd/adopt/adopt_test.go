@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdAdopt brings a cluster with a static list under elastic-etcd, as
-// docs/adopt.md says, while a client writes. The role of Ansible does so on one host.
+// TestSystemdAdopt adopts a cluster with a static member list as docs/adopt.md describes, while a client writes. On one
+// of the hosts, the Ansible role does it.
 func TestSystemdAdopt(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	hosts := f.StaticHosts(3)
@@ -41,13 +41,13 @@ func TestSystemdAdopt(t *testing.T) {
 			t.Errorf("elastic-etcd did not start etcd:\n%s", log)
 		}
 	}
-	doctorGetsMemory(f, hosts[0])
+	doctorGetsHistory(f, hosts[0])
 	givesUp(f, hosts[2])
 	f.WantHealthy(hosts)
 	load.Verify(hosts)
 }
 
-// adopted types the commands of docs/adopt.md.
+// adopted runs the commands of docs/adopt.md.
 func adopted(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	started := systemd.EtcdProperty(m, "InvocationID")

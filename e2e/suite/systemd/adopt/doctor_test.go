@@ -5,11 +5,11 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// doctorGetsMemory follows the advice of doctor on an adopted host.
-func doctorGetsMemory(f *systemd.Fleet, m *machine.Machine) {
+// doctorGetsHistory follows doctor's advice on how to record a history on an adopted host.
+func doctorGetsHistory(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	const doctor = "elastic-etcd doctor || test $? = 4"
-	m.Shell("rm -r /var/lib/elastic-etcd/history/vitals") // restart has taken a reading
+	m.Shell("rm -r /var/lib/elastic-etcd/history/vitals") // restart has taken a health sample
 	f.Shell(m, doctor, "0", "3 of 3 voters healthy", "This host has no history")
 	f.Shell(m, "setpriv --reuid=nobody --regid=nogroup --clear-groups "+doctor, "0", "3 of 3 voters healthy", "Run this as root")
 	f.Shell(m, `eval "$(elastic-etcd doctor | sed -n 's/^To record a history, .*: //p')"`, "0")

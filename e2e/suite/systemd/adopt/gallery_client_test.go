@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// client connects to members of the host's cluster, as root if it shall log in.
+// client connects to members of the host's cluster. If login is set, it logs in as root.
 func (h *shapedHost) client(login bool, addrs ...string) (c *clientv3.Client) {
 	h.Helper()
 	config := clientv3.Config{

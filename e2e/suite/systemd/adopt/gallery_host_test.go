@@ -24,7 +24,7 @@ import (
 // The addresses of the three members. The files of the shapes name the first.
 const shapedAddr, secondAddr, thirdAddr = "10.99.0.1", "10.99.0.12", "10.99.0.13"
 
-// shapedHost is a machine of some shape, in a cluster with two plain processes of etcd.
+// shapedHost is a machine with the files of one shape. The other two members of its cluster are plain etcd processes.
 type shapedHost struct {
 	*testing.T
 	shape
@@ -34,7 +34,7 @@ type shapedHost struct {
 	etcd   string // the binary
 	values shapeValues
 	files  map[string]shapeFile // by path
-	own    *clientv3.Client     // asks this host only
+	own    *clientv3.Client     // connects to this host only
 }
 
 // newShapedHost returns a host whose etcd runs. elastic-etcd is installed, and not configured.
@@ -75,7 +75,7 @@ func (h *shapedHost) url(addr string, port int) string {
 	return fmt.Sprintf("https://%s:%d", addr, port)
 }
 
-// shapeValues are what the files of a shape, which are templates, leave open.
+// shapeValues are the values for the files of a shape, which are templates.
 type shapeValues struct {
 	Founders, Token, Password, Version, Image string
 
@@ -135,7 +135,7 @@ func (h *shapedHost) readFiles(name string) {
 	}
 }
 
-// sortedFiles has each directory before its files.
+// sortedFiles returns the files by path, so that each directory comes before its files.
 func (h *shapedHost) sortedFiles() []shapeFile {
 	return slices.SortedFunc(maps.Values(h.files), func(a, b shapeFile) int { return strings.Compare(a.path, b.path) })
 }
@@ -208,7 +208,7 @@ func (h *shapedHost) startPlainMembers() {
 	}
 }
 
-// fingerprint has the owner, the mode and the content of each file of the shape.
+// fingerprint returns the owner, the mode and a checksum of each file of the shape.
 func (h *shapedHost) fingerprint() string {
 	h.Helper()
 	stat, sum := []string{"stat", "--format=%n %U:%G %a"}, []string{"sha256sum"}

@@ -13,11 +13,12 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// shape is a way in which etcd gets onto a host. Its files are in e2e/testdata/gallery/NAME.txtar.
+// shape is one way in which a distribution or a tool installs etcd on a host. Its files are in
+// e2e/testdata/gallery/NAME.txtar.
 type shape struct {
 	name      string
-	like      string // a shape whose files it has too, unless it replaces them
-	version   string // of etcd: one that the original has
+	like      string // another shape whose files this one inherits, unless it replaces them
+	version   string // a version of etcd that the real distribution or tool ships
 	program   string // where etcd is installed; "" if it is in an image of docker
 	unit      string
 	member    string
@@ -26,7 +27,7 @@ type shape struct {
 	auth      bool
 	immutable bool // /usr is read-only, so elastic-etcd is one file in /opt/bin
 
-	// What docs/hosts.md says that it needs.
+	// What such a host needs, according to docs/hosts.md.
 	adoptFlags    string
 	dockerOptions string // after "docker run" in /usr/local/bin/etcd
 }
@@ -35,7 +36,7 @@ type tlsMode int
 
 const (
 	noTLS    tlsMode = iota
-	caOnly           // a trusted CA, with which etcd asks for certificates, but takes none for a login
+	caOnly           // etcd requires certificates from a trusted CA, but does not use them as logins
 	certAuth         // --client-cert-auth
 )
 
@@ -58,9 +59,9 @@ var shapes = []shape{
 	{name: "flatcar-flags", like: "flatcar", version: "3.5", unit: "etcd-member", member: "m1", dataDir: "/var/lib/etcd", immutable: true},
 }
 
-// TestSystemdGallery takes each host of docs/hosts.md as it is. Plain etcd has founded a cluster
-// on it and on two other addresses. While a client writes, the host is adopted, restarted, and
-// loses its data. Then it saves a snapshot.
+// TestSystemdGallery tests each kind of host in docs/hosts.md with its original files. The host and two other members
+// bootstrap a cluster without elastic-etcd. While a client writes, the host is adopted, is restarted, and loses its
+// data. Then it saves a snapshot.
 func TestSystemdGallery(t *testing.T) {
 	slots.Parallel(t)
 	for _, s := range shapes {
@@ -170,16 +171,17 @@ func (h *shapedHost) types(line string) string {
 	return out
 }
 
-// decided checks that the journal of this boot has a decision.
+// decided checks that the journal of this boot contains a decision with this reason.
 func (h *shapedHost) decided(reason string) {
 	h.Helper()
 	h.m.Run("journalctl", "--sync")
 	if h.m.Run("journalctl", "--quiet", "ELASTIC_ETCD_REASON="+reason) == "" {
-		h.Fatalf("no start ended in %s", reason)
+		h.Fatalf("no start had the reason %s", reason)
 	}
 }
 
-// etcdPID is that of the server, which below a shell or docker is not the unit's main process.
+// etcdPID returns the process ID of the etcd server. If a shell or docker starts it, that is not the unit's main
+// process.
 func (h *shapedHost) etcdPID() string {
 	h.Helper()
 	return strings.TrimSpace(h.m.Shell(`for p in /proc/[0-9]*; do if [ -e $p/exe ] && read -r name <$p/comm && [ "$name" = etcd ]; then echo ${p#/proc/}; fi; done 2>/dev/null`))

@@ -17,7 +17,7 @@ func TestSystemdAdoptGuards(t *testing.T) {
 	m.Copy(f.Elastic, "/opt/bin/elastic-etcd")
 	m.Link("/opt/bin/elastic-etcd", "/usr/bin/elastic-etcd")
 	m.Copy(f.Etcd, "/opt/dcs/etcd")
-	m.Write("/opt/dcs/run", "#!/usr/bin/perl\nexec '/opt/dcs/etcd';\n", 0o755) // elastic-etcd follows only a shell
+	m.Write("/opt/dcs/run", "#!/usr/bin/perl\nexec '/opt/dcs/etcd';\n", 0o755) // elastic-etcd can read only shell scripts
 	m.Write("/etc/systemd/system/dcs.service", "[Service]\nType=notify\nEnvironmentFile=/etc/dcs.env\nExecStart=/opt/dcs/run\n", 0o644)
 	m.Write("/etc/dcs.env", strings.ReplaceAll(`ETCD_NAME=one
 ETCD_DATA_DIR=/var/lib/dcs
@@ -67,7 +67,8 @@ func copyFiles(f *systemd.Fleet, m *machine.Machine, files map[string]string) {
 	}
 }
 
-// adoptTakesBack masks the generator, which only the check after the reload can notice.
+// adoptTakesBack masks the generator. adopt can notice that only after it has reloaded systemd, and must then undo its
+// changes.
 func adoptTakesBack(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	const mask = "/run/systemd/system-generators/elastic-etcd-generator"

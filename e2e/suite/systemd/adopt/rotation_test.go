@@ -43,8 +43,8 @@ func TestSystemdOntoSecret(t *testing.T) {
 	rotateSecret(f, hosts, file, next)
 }
 
-// rotateSecret takes a cluster with an application through secret rotate. One host gets its file late,
-// and cannot change it by itself.
+// rotateSecret runs secret rotate in a cluster that has an application as a client. One host gets the new secret late,
+// and its secret file is read-only for elastic-etcd.
 func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string) {
 	f.Helper()
 	const rotate, renew = "elastic-etcd secret rotate --timeout=2m", "elastic-etcd client renew app --out etcd-app"
@@ -85,7 +85,8 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 	odd.Shell("rm -r " + dropIn + " && systemctl daemon-reload")
 	typed(rotate+" --clients-have=both-cas", "78", renew, "--clients-have=new-certificates")
 
-	// A host that has dropped the old secret can still order the others to. This one asks on a terminal.
+	// A host that has already dropped the old secret can still coordinate that step for the others. This run asks for
+	// confirmation on a terminal.
 	first.Shell(strings.Split(nextStep(f, first, "rotation drop"), "\n")[0])
 	typed("echo y | script -qec '"+rotate+"' /dev/null", "0", "[y/N]", "the rotation is finished")
 	nextStep(f, first, "")
@@ -104,7 +105,7 @@ func rotateSecret(f *systemd.Fleet, hosts []*machine.Machine, file, next string)
 	}
 }
 
-// takeStep changes all hosts by a script, and then runs the commands of the next step on each.
+// takeStep runs a script on all hosts, and then runs on each the commands that status prints for the next step.
 func takeStep(f *systemd.Fleet, hosts []*machine.Machine, step, script string) {
 	f.Helper()
 	for _, h := range hosts {
@@ -120,7 +121,7 @@ func takeStep(f *systemd.Fleet, hosts []*machine.Machine, step, script string) {
 	}
 }
 
-// nextStep returns the commands that status prints. Their step must be the given one, "" for none.
+// nextStep returns the commands that status prints for the next step. That step must be want, where "" means none.
 func nextStep(f *systemd.Fleet, m *machine.Machine, want string) string {
 	f.Helper()
 	var status struct {

@@ -123,7 +123,7 @@ func (g *group) waitForStatus() (s groupStatus) {
 	return s
 }
 
-// wantNoWriteLost stops the application, and checks that the cluster has all that it has acknowledged.
+// wantNoWriteLost stops the application, and checks that the cluster has every write that it has acknowledged.
 func (g *group) wantNoWriteLost() {
 	g.Helper()
 	n := g.app.writer.Stop()

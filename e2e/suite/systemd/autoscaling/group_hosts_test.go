@@ -27,13 +27,13 @@ type group struct {
 	hosts    []*machine.Machine // those that are on, the oldest first
 	launched []*machine.Machine // all, for their journals
 
-	// operator is no member. It has the secret, and serves the token and the uploaded snapshots.
+	// operator is not a member. It has the secret, and serves the token and the uploaded snapshots.
 	operator            *machine.Machine
 	discovery, userData string
 	app                 *groupClient
 }
 
-// newGroup prepares what must exist before the first host. The user data gives the flags to setup.
+// newGroup prepares what must exist before the first host boots. The user data passes flags to setup.
 func newGroup(t *testing.T, flags ...string) *group {
 	t.Helper()
 	slots.Parallel(t)
@@ -59,7 +59,7 @@ const groupBucket = "/srv/bucket"
 // remote is the name of groupBucket for rclone.
 func (g *group) remote() string { return `:webdav,url="http://` + g.operator.Addr + `:8080":` }
 
-// fillUserData does what the comment of the example says.
+// fillUserData fills in the example user data, as the comment in that file describes.
 func (g *group) fillUserData(flags []string) string {
 	g.Helper()
 	example, err := os.ReadFile(repo.Path("contrib/cloud-config/cloud-init.yaml"))
@@ -67,7 +67,7 @@ func (g *group) fillUserData(flags []string) string {
 		g.Fatal(err)
 	}
 	systemd.PutFile(g.operator, "/root/cloud-init.yaml", strings.NewReplacer(
-		"@REPOSITORY_URL@", "https://packages.example.org", // not asked, because the image has the packages
+		"@REPOSITORY_URL@", "https://packages.example.org", // never contacted, because the image has the packages
 		"@DISCOVERY_URL@", g.discovery,
 		"@SNAPSHOT_RECIPIENT@", strings.TrimSpace(g.operator.Run("age-keygen", "-y", "/root/etcd-backup.key")),
 		"@SNAPSHOT_REMOTE@", g.remote(),
@@ -76,7 +76,7 @@ func (g *group) fillUserData(flags []string) string {
 	return g.operator.Shell(`cd /root; sed -n 's/^#   //p' cloud-init.yaml | sh -e; cat user-data`)
 }
 
-// cloudConfig leaves cloud-init one data source, and the modules that the user data needs.
+// cloudConfig restricts cloud-init to one data source, and to the modules that the user data needs.
 const cloudConfig = `datasource_list: [NoCloud]
 datasource: {NoCloud: {fs_label: null}}
 network: {config: disabled}

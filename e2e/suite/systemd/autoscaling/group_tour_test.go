@@ -35,7 +35,7 @@ func (g *group) launchAndWaitForSignal() {
 	g.Helper()
 	g.launch(1)
 	m := g.hosts[len(g.hosts)-1]
-	// This stands for the group's grace period. Until etcd has started, the check can pass on a learner.
+	// This wait simulates the group's grace period. Until etcd has started, the check can pass on a learner.
 	g.waitFor("etcd to start on "+m.Name, func() error {
 		_, err := m.Try("systemctl", "is-active", "etcd")
 		return err
@@ -211,7 +211,7 @@ func TestGroupRestore(t *testing.T) {
 	g := newGroup(t)
 	g.bootstrap()
 	g.waitForUpload()
-	g.waitForWrite() // which that snapshot lacks
+	g.waitForWrite() // a write that is not in that snapshot
 	g.app.writer.Stop()
 	before := g.uploaded()
 	g.terminate(g.hosts...)

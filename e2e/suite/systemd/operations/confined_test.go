@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// intruder is a program in place of elastic-etcd. It does what elastic-etcd has no need for,
-// and prints what is refused.
+// intruder is installed in place of elastic-etcd. It tries operations that elastic-etcd does not need, and prints which
+// of them were denied.
 const intruder = `#!/bin/sh
 refused=
 cat /root/secret >/dev/null 2>&1 || refused="$refused read"
@@ -20,8 +20,8 @@ busctl --system list >/dev/null 2>&1 || refused="$refused connect"
 echo "refused:$refused."
 `
 
-// TestSystemdConfined: the units of contrib keep their programs from what they do not need.
-// Those of root talk to systemd.
+// TestSystemdConfined checks that the sandboxes of contrib's units deny operations that their programs do not need. The
+// units that run as root may connect to D-Bus, because they talk to systemd.
 func TestSystemdConfined(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		m := f.Machine()
@@ -43,7 +43,7 @@ func TestSystemdConfined(t *testing.T) {
 			f.Fatalf("without a unit: %s", got)
 		}
 		for unit, refused := range units {
-			_, _ = m.Try("systemctl", "start", unit) // the program ends, which fails a service
+			_, _ = m.Try("systemctl", "start", unit) // the program exits, so the start may fail
 			_, _ = m.Try("systemctl", "stop", unit)
 			if log := m.Shell("journalctl --sync; journalctl --no-pager -o cat -u " + unit); !strings.Contains(log, "refused: "+refused+".\n") {
 				f.Errorf("%s: want refused: %s\n%s", unit, refused, log)
@@ -52,8 +52,8 @@ func TestSystemdConfined(t *testing.T) {
 	})
 }
 
-// TestSystemdTimersAsShell: under their units the commands take the same settings as in a shell, and
-// reach the paths that these name.
+// TestSystemdTimersAsShell checks that the commands use the same settings under their units as in a shell, and that the
+// sandboxes let them reach the paths in those settings.
 func TestSystemdTimersAsShell(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	m := f.BootWithPackage()

@@ -7,8 +7,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdEndpoints keeps a file on a member, and on a host that has neither etcd nor a configuration.
-// The sandboxes of the units must let it keep the owner, and let its program use systemctl.
+// TestSystemdEndpoints maintains an endpoints file on a member, and on a host that has neither etcd nor a
+// configuration. The sandboxes of the units must allow the file to keep its owner, and the program of --run to use
+// systemctl.
 func TestSystemdEndpoints(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	member, client := f.NewHost(f.NewToken(1), "ELASTIC_ETCD_ENDPOINTS_FILE=/var/lib/app/endpoints"), f.Discovery

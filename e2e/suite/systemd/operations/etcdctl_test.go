@@ -14,13 +14,13 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestOperationsEtcdctl types the commands of the pages that need etcdctl.
+// TestOperationsEtcdctl runs those commands of the manual that need etcdctl.
 func TestOperationsEtcdctl(t *testing.T) {
 	slots.Parallel(t)
 	for name, test := range map[string]func(*systemd.Fleet, *machine.Machine){
 		"localhost": getsAddress,
 		"space":     freesSpace,
-		"mark":      setsMark,
+		"mark":      setsRecoveryMarker,
 		"auth":      switchesAuthOn,
 		"downgrade": preparesDowngrade,
 	} {
@@ -33,7 +33,8 @@ func TestOperationsEtcdctl(t *testing.T) {
 	}
 }
 
-// withoutSecret leaves etcdctl at its default endpoint, because these hosts have no admin's files.
+// withoutSecret is a replacement that leaves etcdctl at its default endpoint, because these hosts have no admin
+// credentials.
 var withoutSecret = []string{`eval "$(elastic-etcd client env)"`, "true"}
 
 // etcdctl builds the etcdctl of the system extension.
@@ -44,8 +45,8 @@ func etcdctl(f *systemd.Fleet) string {
 	return program
 }
 
-// foundsAlone boots a cluster of one, which also listens at localhost.
-func foundsAlone(f *systemd.Fleet, m *machine.Machine, settings ...string) {
+// bootstrapsAlone boots a cluster of one, which also listens at localhost.
+func bootstrapsAlone(f *systemd.Fleet, m *machine.Machine, settings ...string) {
 	f.Enable(m, f.NewToken(1), append(settings, "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379")...)
 	m.Boot()
 	systemd.WaitActive(m)
@@ -62,22 +63,22 @@ func getsAddress(f *systemd.Fleet, m *machine.Machine) {
 
 func freesSpace(f *systemd.Fleet, m *machine.Machine) {
 	const write = "printf %0100000d 0 | etcdctl put large"
-	foundsAlone(f, m, "ETCD_QUOTA_BACKEND_BYTES=16000000")
+	bootstrapsAlone(f, m, "ETCD_QUOTA_BACKEND_BYTES=16000000")
 	m.Shell("while " + write + "; do :; done")
 	f.WantCommand(m, "etcdctl alarm list", "0", "NOSPACE")
 	f.FollowManual(m, "docs/space.md", "When a database reaches")
 	f.WantCommand(m, write, "0", "OK")
 }
 
-func setsMark(f *systemd.Fleet, m *machine.Machine) {
-	foundsAlone(f, m)
+func setsRecoveryMarker(f *systemd.Fleet, m *machine.Machine) {
+	bootstrapsAlone(f, m)
 	f.FollowManual(m, "docs/disaster.md", "the marker yourself", withoutSecret...)
 	f.WantCommand(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
 }
 
 func switchesAuthOn(f *systemd.Fleet, m *machine.Machine) {
 	m.Write("/etc/elastic-etcd/password", "secret\n", 0o600)
-	foundsAlone(f, m, "ELASTIC_ETCD_USER=root", "ELASTIC_ETCD_PASSWORD_FILE=/etc/elastic-etcd/password")
+	bootstrapsAlone(f, m, "ELASTIC_ETCD_USER=root", "ELASTIC_ETCD_PASSWORD_FILE=/etc/elastic-etcd/password")
 	for _, b := range []page.Block{
 		page.After(f, "docs/tls-and-auth.md", "2. Make a user for each client"),
 		page.After(f, "docs/tls-and-auth.md", "3. Switch auth on"),
@@ -90,7 +91,7 @@ func switchesAuthOn(f *systemd.Fleet, m *machine.Machine) {
 }
 
 func preparesDowngrade(f *systemd.Fleet, m *machine.Machine) {
-	foundsAlone(f, m)
+	bootstrapsAlone(f, m)
 	version := "curl -s --noproxy '*' http://localhost:2379/version | grep "
 	systemd.RetryScript(m, version+`'"etcdcluster":"3.6'`)
 	// The manual downgrades from 3.7. This host runs 3.6, and has no package of an older etcd.

@@ -11,12 +11,11 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// leaveAsDocumented is what docs/systemd.md tells the admin to type first.
+// leaveAsDocumented is the first command that docs/systemd.md tells the admin to run.
 const leaveAsDocumented = "elastic-etcd leave"
 
-// TestSystemdLeave takes hosts out for good, first the leader, then another
-// one. Their etcd ends by itself, systemd does not start it again, and it does
-// not come back with a reboot, but when it is enabled again.
+// TestSystemdLeave removes hosts permanently, first the leader and then another one. Their etcd exits by itself, and
+// systemd does not restart it. It stays down after a reboot, and joins again only when the unit is enabled again.
 func TestSystemdLeave(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	hosts := f.Bootstrap(f.NewToken(3), 3)
@@ -34,7 +33,7 @@ func TestSystemdLeave(t *testing.T) {
 		staysAway(f, gone)
 		f.WantHealthy(hosts)
 	}
-	_, _ = gone.Try("systemctl", "enable", "--now", "etcd.service") // a try that ends with 75 fails, and is made again
+	_, _ = gone.Try("systemctl", "enable", "--now", "etcd.service") // an attempt that exits with 75 fails, and is retried
 	gone.WaitFor("the host to come back as a member", "etcd.service", func() error {
 		if names := f.Members(hosts[0]); len(names) != 2 {
 			return fmt.Errorf("the members are %q", names)
@@ -44,33 +43,33 @@ func TestSystemdLeave(t *testing.T) {
 	f.WantHealthy([]*machine.Machine{hosts[0], gone})
 }
 
-// alwaysRestarted has systemd restart etcd after whatever end, as it does after a
-// panic. The restart comes after what leave takes to see the end.
+// alwaysRestarted makes systemd restart etcd however it exits, as it does after a panic. The restart delay is longer
+// than leave needs to notice that etcd has exited.
 func alwaysRestarted(m *machine.Machine) {
 	m.Run("mkdir", "-p", "/run/systemd/system/etcd.service.d")
 	m.Shell("printf '[Service]\\nRestart=always\\nRestartSec=5s\\n' >/run/systemd/system/etcd.service.d/50-always.conf")
 	m.Run("systemctl", "daemon-reload")
 }
 
-// leaves has a host leave, and waits for the end of its etcd.
+// leaves runs leave on a host, and waits until its etcd has exited.
 func leaves(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
-	before := systemd.EtcdProperty(m, "NRestarts") // a founder may have been started again
+	before := systemd.EtcdProperty(m, "NRestarts") // an initial member may have been restarted
 	if said := m.Shell(leaveAsDocumented); !strings.Contains(said, "disable its etcd") {
 		f.Fatalf("it does not say what to do next: %s", said)
 	}
-	m.WaitFor("the removed etcd to end", "etcd.service", func() error {
+	m.WaitFor("the removed etcd to exit", "etcd.service", func() error {
 		if state := systemd.EtcdProperty(m, "ActiveState"); state != "inactive" {
 			return errors.New("it is " + state)
 		}
 		return nil
 	})
 	if result, restarts := systemd.EtcdProperty(m, "Result"), systemd.EtcdProperty(m, "NRestarts"); result != "success" || restarts != before {
-		f.Fatalf("etcd ended with %s after %s restarts, %s before\n%s", result, restarts, before, m.Shell("journalctl -u etcd.service -n 60 --no-pager"))
+		f.Fatalf("etcd exited with the result %s after %s restarts, %s before\n%s", result, restarts, before, m.Shell("journalctl -u etcd.service -n 60 --no-pager"))
 	}
 }
 
-// staysAway disables etcd, as the admin is told to.
+// staysAway disables etcd, as leave advises, and checks that it stays down after a reboot.
 func staysAway(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Run("systemctl", "disable", "--now", "etcd.service")

@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperations types the commands of the pages on clusters of three, and checks their effect.
+// TestOperations runs the commands of the manual on clusters of three, and checks their effect.
 func TestOperations(t *testing.T) {
 	slots.Parallel(t)
 	needJQ(t)
@@ -40,7 +40,7 @@ func TestOperations(t *testing.T) {
 func needJQ(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("jq"); err != nil {
-		t.Skip("NOT TESTED: the commands of the pages need jq")
+		t.Skip("NOT TESTED: the commands of the manual need jq")
 	}
 }
 
@@ -99,7 +99,7 @@ func (o *operated) measure() {
 	o.WantContains(o.FollowManual(m, "docs/metrics.md", "without a file"), "# TYPE elastic_etcd")
 }
 
-// fire starts the unit of an enabled timer before its time.
+// fire starts the service of an enabled timer without waiting for the timer.
 func (o *operated) fire(m *machine.Machine, timer string) {
 	m.Shell("systemctl is-enabled " + timer + " && systemctl is-active " + timer)
 	m.Run("systemctl", "start", systemd.UnitProperty(m, timer, "Unit"))
@@ -160,7 +160,8 @@ func (o *operated) evict() {
 	o.hosts = o.hosts[:2]
 }
 
-// uninstall takes one of two hosts out. The other one may not leave, and must keep its configuration.
+// uninstall removes one of two hosts from the cluster. The other one is not allowed to leave, and must keep its
+// configuration.
 func (o *operated) uninstall() {
 	script := page.After(o, "docs/removal.md", "### Take the host out of the cluster").Script()
 	o.WantCommand(o.hosts[1], script, "0", "")
@@ -225,7 +226,7 @@ func (o *operated) recoverFirst() {
 	o.FollowManual(behind, "docs/disaster.md", "## Hosts that a recovery left behind")
 }
 
-// TestOperationsAlone types the commands that need no cluster of three.
+// TestOperationsAlone runs those commands of the manual that need no cluster of three.
 func TestOperationsAlone(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := f.Install()
@@ -236,7 +237,7 @@ func TestOperationsAlone(t *testing.T) {
 	f.WantContains(f.FollowManual(f.Discovery, "docs/discovery.md", "Then ask it for a token", "discovery.example.org", m.Addr), m.Addr+":8087/")
 }
 
-// TestOperationsApt upgrades a package of etcd that is on hold. It must stay on hold.
+// TestOperationsApt upgrades an etcd package that is pinned with apt-mark hold. The package must stay pinned.
 func TestOperationsApt(t *testing.T) {
 	f := systemd.NewFleet(t, machine.Root(t, "trixie"))
 	token := f.NewToken(3)

@@ -10,8 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdPlainCommands types the commands of docs/systemd.md on a host with a
-// configuration, without any flag.
+// TestSystemdPlainCommands runs the commands of docs/systemd.md without any flag, on a host with a configuration file.
 func TestSystemdPlainCommands(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := f.NewHost(f.NewToken(1))
@@ -41,7 +40,7 @@ func TestSystemdPlainCommands(t *testing.T) {
 	packageIsRemoved(f, m)
 }
 
-// startsAlone starts etcd with the commands of docs/removal.md, as elastic-etcd is broken.
+// startsAlone starts etcd with the commands of docs/removal.md while elastic-etcd is broken.
 func startsAlone(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	f.WriteKey(m)
@@ -53,8 +52,8 @@ func startsAlone(f *systemd.Fleet, m *machine.Machine) {
 	systemd.WaitActive(m)
 }
 
-// measured writes metrics by the unit of the timer, and asks the unit for Zincati whether the
-// host may reboot.
+// measured writes metrics by starting the service of the timer. It also asks the fleetlock service whether the host may
+// reboot, as Zincati does.
 func measured(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	for _, unit := range []string{"elastic-etcd-metrics.service", "elastic-etcd-fleetlock.service"} {
@@ -67,8 +66,8 @@ func measured(f *systemd.Fleet, m *machine.Machine) {
 	f.WantCommand(m, "runuser -u nobody -- "+ask, "0", "not-a-service")
 }
 
-// restoresSnapshot saves a snapshot by the unit of the timer, and restores it as
-// docs/disaster.md says.
+// restoresSnapshot saves a snapshot by starting the service of the timer, and restores it as docs/disaster.md
+// describes.
 func restoresSnapshot(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	util, err := etcds.Etcdutl()
@@ -86,7 +85,8 @@ func restoresSnapshot(f *systemd.Fleet, m *machine.Machine) {
 	f.WantKey(m)
 }
 
-// mistakesAreFound: check-config and the journal name file, line and remedy.
+// mistakesAreFound checks that check-config and the journal name the file, the line and the remedy of a mistake in the
+// configuration.
 func mistakesAreFound(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Shell("cp " + systemd.ConfigFile + " /root/good && sed -i s/ELASTIC_ETCD_DISCOVERY=/ELASTIC_ETCD_DISCOVRY=/ " + systemd.ConfigFile)

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdRecover loses two of three hosts for good, and types what docs/disaster.md and
-// the plan say. Then two fresh hosts boot, and join.
+// TestSystemdRecover loses two of three hosts permanently, and runs the commands of docs/disaster.md and of the
+// recovery plan. Then two new hosts boot and join.
 func TestSystemdRecover(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	token := f.NewToken(3)
@@ -27,7 +27,7 @@ func TestSystemdRecover(t *testing.T) {
 	plan := survivor.Shell("cd /root && elastic-etcd recover plan --lost=" + lost[0].Name + "," + lost[1].Name + " n1.json")
 	command := regexp.MustCompile(`elastic-etcd recover apply .*`).FindString(plan)
 	start := time.Now()
-	said := survivor.Shell("cd /root && " + command + " --timeout=5m 2>&1") // the host has a shorter one, for its boot
+	said := survivor.Shell("cd /root && " + command + " --timeout=5m 2>&1") // the host's configuration has a shorter timeout, meant for its boot
 	page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover apply").Check(t, said)
 	f.WantKey(survivor)
 	members := []*machine.Machine{survivor}

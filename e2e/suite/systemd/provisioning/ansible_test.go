@@ -9,11 +9,11 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// ansible is a way of the tour.
+// ansible is one of the installation methods that TestTour tests.
 var ansible = way{"/", asAnsible, byPlaybook, ".deb", "\netcd is not installed\n", "apt install elastic-etcd=9.0.0"}
 
-// TestSystemdAnsible applies the role of contrib to a host, which founds a cluster. The second
-// time nothing changes, and a wrong setting fails the playbook.
+// TestSystemdAnsible applies the role of contrib to a host, which bootstraps a cluster. A second run must change
+// nothing, and a wrong setting must fail the playbook.
 func TestSystemdAnsible(t *testing.T) {
 	if _, err := exec.LookPath("ansible-playbook"); err != nil {
 		t.Skip("NOT TESTED: needs ansible-core, a package of Debian and Fedora (.ci/run installs it)")
@@ -26,7 +26,7 @@ func TestSystemdAnsible(t *testing.T) {
 	wantPlayed(f, host, "ftp://mistaken", false, "Check the configuration", "failed=1")
 }
 
-// asAnsible has the role and the playbook.
+// asAnsible prepares a Debian machine that has the role and the playbook.
 func asAnsible(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	asDebian(f, m)
@@ -34,7 +34,7 @@ func asAnsible(f *systemd.Fleet, m *machine.Machine) {
 	quickly(f, m)
 }
 
-// quickly spares a machine what takes long.
+// quickly disables slow steps on a machine that the tests do not need.
 func quickly(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Write("/etc/resolv.conf", "", 0o644) // no server: a query fails at once
@@ -43,9 +43,9 @@ func quickly(f *systemd.Fleet, m *machine.Machine) {
 	m.Write("/etc/apt/apt.conf.d/20packagekit", "", 0o644)
 }
 
-// byPlaybook runs the playbook on a machine, for this machine.
+// byPlaybook returns a script that runs the playbook on a machine, with that machine as its only target.
 func byPlaybook(f *systemd.Fleet, m *machine.Machine, token string) string {
-	return "rmdir /var/lib/etcd 2>/dev/null || true\n" + // this machine may have one, of root
+	return "rmdir /var/lib/etcd 2>/dev/null || true\n" + // the test machine may have one that belongs to root
 		"ansible-playbook -c local -i " + m.Name + ", -e ansible_python_interpreter=/usr/bin/python3" +
 		" -e elastic_etcd_discovery='" + token + "' -e elastic_etcd_address=" + m.Addr +
 		" -e elastic_etcd_repository=http://packages.example.org" +

@@ -12,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdContainers has a plain host, one with docker and one with podman. Scripts run their
-// containers with a fixed environment file, so both are refused until the scripts have what the
-// message says. A shutdown that must wait leaves both containers running.
+// TestSystemdContainers has a plain host, one with docker and one with podman. Scripts start the two containers with a
+// fixed environment file, so both starts are refused until the options from the error message are added to the scripts.
+// A shutdown that has to wait for the restart lock must leave both containers running.
 func TestSystemdContainers(t *testing.T) {
 	need.Programs(t, "etcd in containers", "dockerd", "/usr/bin/docker", "/usr/bin/podman")
 	f := systemd.NewFleet(t, "/")
@@ -58,7 +58,7 @@ func TestSystemdContainers(t *testing.T) {
 			}
 			return err
 		})
-		f.WriteKey(m) // it takes both
+		f.WriteKey(m) // the quorum needs both containers
 	}
 }
 
@@ -85,10 +85,11 @@ ETCD_INITIAL_CLUSTER_STATE=new
 	for _, file := range []string{"elastic-etcd-hold.service", "libpod-.scope.d/10-elastic-etcd-hold.conf"} {
 		m.Copy(units+file, "/etc/systemd/system/"+file)
 	}
-	// A machine has no firewall, may lack controllers, and its root is an overlay already.
+	// A test machine has no firewall, may lack cgroup controllers, and its root file system is already an overlay.
 	m.Write("/etc/docker/daemon.json", `{"bridge": "none", "iptables": false, "ip-forward": false, "storage-driver": "vfs"}`, 0o644)
 	m.Write("/etc/containers/storage.conf", "[storage]\ndriver = \"vfs\"\nrunroot = \"/run/containers/storage\"\ngraphroot = \"/var/lib/containers/storage\"\n", 0o644)
-	// Podman takes Docker's runc, because crun raises a limit of locked memory, which a machine may not.
+	// Podman uses Docker's runc, because crun raises the limit on locked memory, which a test machine is not allowed to
+	// do.
 	m.Write("/etc/containers/containers.conf", "[containers]\npids_limit = 0\n[engine]\nruntime = \"runc\"\n", 0o644)
 	m.Copy(f.Etcd, "/root/image/etcd")
 	m.Boot()

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/setup"
 )
 
-// hostTLSDir is where a host keeps what it signs with the secret.
+// hostTLSDir is where a host keeps the certificates that it signs with the secret.
 const hostTLSDir = "/var/lib/elastic-etcd/tls"
 
 // withSecret returns a new directory that has the file etcd.secret, and the secret.
@@ -27,7 +27,7 @@ func withSecret(f *systemd.Fleet) (dir, secret string) {
 	return dir, strings.TrimSpace(secret)
 }
 
-// WantVoters waits until a host, by its own configuration, sees that many healthy voters and no other.
+// wantVoters waits until status on a host, with that host's configuration, shows exactly n voters, all healthy.
 func wantVoters(m *machine.Machine, n int) {
 	m.WaitFor(fmt.Sprintf("%d healthy voters", n), "etcd*", func() error {
 		var s systemd.ClusterStatus

@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestFedoraCoreOS boots three hosts with the one disk that Ignition creates from contrib's file.
-// podman runs their etcds, which found a secure cluster. One host at a time may reboot.
+// TestFedoraCoreOS boots three hosts from the same disk, which Ignition creates from contrib's file. podman runs their
+// etcds, which bootstrap a secure cluster. Only one host at a time may reboot.
 func TestFedoraCoreOS(t *testing.T) {
 	f := systemd.NewFleet(t, machine.Root(t, "trixie"))
 	dir, secret := withSecret(f)

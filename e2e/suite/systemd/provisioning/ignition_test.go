@@ -15,9 +15,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestIgnition boots three hosts with the disks that Ignition creates from contrib's
-// Flatcar file, one of them from an earlier release. They bootstrap a secure cluster. One host reboots, and one
-// is lost and replaced. Until then, no other one goes down. The test uses its own etcd unit instead of the distribution's.
+// TestIgnition boots three hosts with the disks that Ignition creates from contrib's Flatcar file, one of them from an
+// earlier release. They bootstrap a secure cluster. One host reboots, and one is lost and replaced. Until the
+// replacement has joined, no other host may shut down. The test uses its own etcd unit instead of the distribution's.
 func TestIgnition(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	dir, secret := withSecret(f)
@@ -48,7 +48,8 @@ func TestIgnition(t *testing.T) {
 	wantVoters(fresh, 3)
 }
 
-// earlierExamples has examples from which hosts were made, so they never change. It is relative to contrib.
+// earlierExamples is the directory, relative to contrib, with the examples of earlier releases. Hosts were created from
+// them, so they must never change.
 const earlierExamples = "../e2e/suite/systemd/provisioning/testdata/userdata/"
 
 const flatcarTLSDir = "/etc/ssl/certs/elastic-etcd"
@@ -73,7 +74,7 @@ func ignite(f *systemd.Fleet, dir, text, download string) (disk string) {
 	return work + "/disk"
 }
 
-// example is filled, for a test in a hurry: the default of -dead-after is a minute.
+// example is like filled, but shortens -dead-after, whose default of a minute is too long for a test.
 func example(f *systemd.Fleet, file, token string) string {
 	f.Helper()
 	return regexp.MustCompile(`(?m)^( +)ELASTIC_ETCD_DISCOVERY=`).ReplaceAllString(filled(f, file, token), "${1}ELASTIC_ETCD_DEAD_AFTER=3s\n$0")

@@ -14,8 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdInventory lets the role found a cluster from its inventory and a secret. A wiped host
-// founds no second one while the other is unreachable. Plays are slow, so the tour has the other cases.
+// TestSystemdInventory lets the role bootstrap a cluster from its inventory and a secret. A wiped host must not
+// bootstrap a second cluster while the other host is unreachable. Plays are slow, so the other cases run only in "make
+// tour".
 func TestSystemdInventory(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
@@ -33,10 +34,10 @@ func TestSystemdInventory(t *testing.T) {
 
 	b.PowerOff()
 	a.Shell("systemctl stop etcd && rm -rf /etc/elastic-etcd /var/lib/etcd && systemctl daemon-reload")
-	inv.wantNoFounding(a, secretIn(dir))
+	inv.wantNoBootstrap(a, secretIn(dir))
 }
 
-// secretIn is the argument of docs/provisioning.md that gives a play the file etcd.secret of a directory.
+// secretIn returns the argument, as in docs/provisioning.md, that passes the file etcd.secret in dir to a play.
 func secretIn(dir string) string {
 	return `--extra-vars=elastic_etcd_secret="{{ lookup('file', '` + dir + `/etcd.secret') }}"`
 }
@@ -93,8 +94,8 @@ func (inv inventory) write(dir string) string {
 	return file
 }
 
-// wantNoFounding runs a play that must leave a host without data waiting for its cluster.
-func (inv inventory) wantNoFounding(m *machine.Machine, args ...string) {
+// wantNoBootstrap runs a play that must leave a host without data waiting for its cluster.
+func (inv inventory) wantNoBootstrap(m *machine.Machine, args ...string) {
 	inv.Helper()
 	if out := inv.play(false, append(args, "-e", "elastic_etcd_start_timeout=0")...); !strings.Contains(out, "This play has founded no cluster") {
 		inv.Fatalf("the play has failed for another reason:\n%s", out)

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestInventoryAdopts lets the role adopt a cluster that plain etcd has founded. Then a host is
-// added, one is installed anew, and at last all lose their data.
+// TestInventoryAdopts lets the role adopt a cluster that was bootstrapped without elastic-etcd. Then a host is added,
+// one is reinstalled, and finally all lose their data.
 func TestInventoryAdopts(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
@@ -66,14 +66,14 @@ func TestInventoryOfPackages(t *testing.T) {
 	f.WantCommand(inv.hosts[0], "test -e "+systemd.ConfigFile, "1", "")
 }
 
-// TestInventoryFoundsOnce: a play for a part of the hosts founds nothing, and a second play for all
-// changes nothing.
-func TestInventoryFoundsOnce(t *testing.T) {
+// TestInventoryBootstrapsOnce checks that a play for only some of the hosts bootstraps no cluster, and that a second
+// play for all hosts changes nothing.
+func TestInventoryBootstrapsOnce(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
 	inv := inventory{f, []*machine.Machine{booted(f), booted(f)}}
 	limit := "--limit=" + inv.hosts[0].Name
-	inv.wantNoFounding(inv.hosts[0], limit)
+	inv.wantNoBootstrap(inv.hosts[0], limit)
 	inv.play(true)
 	f.WantHealthy(inv.hosts)
 	inv.wantUnchanged()
@@ -84,8 +84,8 @@ func TestInventoryFoundsOnce(t *testing.T) {
 	f.WantCommand(inv.hosts[0], "grep -r -e https -e elastic-etcd-1- /etc/elastic-etcd", "1", "")
 }
 
-// TestInventoryKeepsSecret: a play changes nothing with the same secret, and fails with another or none.
-// Check mode passes before and after the first play.
+// TestInventoryKeepsSecret checks that a play changes nothing if it has the same secret, and fails if it has another
+// one or none. Check mode must pass before and after the first play.
 func TestInventoryKeepsSecret(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
@@ -100,7 +100,7 @@ func TestInventoryKeepsSecret(t *testing.T) {
 	inv.wantUnchanged(secretIn(own))
 	inv.wantUnchanged(secretIn(own), "--check")
 
-	// A host without the defaults of setup, as an earlier role has left it, stays so.
+	// An earlier version of the role did not apply the defaults of setup. The role must not add them to such a host.
 	inv.hosts[0].Shell("sed -Ei '/defaults|PRIORITY|PRE_VOTE/d' " + systemd.ConfigFile + " && systemctl disable --now elastic-etcd-snapshot.timer")
 	inv.wantUnchanged(secretIn(own))
 }

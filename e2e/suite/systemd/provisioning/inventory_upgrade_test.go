@@ -21,14 +21,15 @@ func withVersion(version string, more ...string) []string {
 	return append([]string{"-e", "elastic_etcd_repository=http://packages.example.org", "-e", "elastic_etcd_etcd_version=" + version}, more...)
 }
 
-// reachesSite prepares a machine that has not booted.
+// reachesSite lets a machine install packages from the test's web site. Call it before the machine boots.
 func reachesSite(f *systemd.Fleet, m *machine.Machine) {
 	m.Write("/etc/hosts", "127.0.0.1 localhost\n"+systemd.PackageSiteAddr+" packages.example.org deb.debian.org\n", 0o644)
 	asDebian(f, m)
 	quickly(f, m)
 }
 
-// TestInventoryUpgrades takes a cluster without a secret from the etcd of Debian 13 to 3.7, by one variable.
+// TestInventoryUpgrades upgrades a cluster without a secret from the etcd of Debian 13 to 3.7, by setting one variable
+// of the role.
 func TestInventoryUpgrades(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook")
 	f := systemd.NewFleet(t, "/")
@@ -64,8 +65,8 @@ func TestInventoryUpgrades(t *testing.T) {
 	f.Shell(first, "dpkg --force-hold --remove elastic-etcd-etcd-3.6", "0")
 }
 
-// TestInventoryOnRHEL founds a cluster with a secret on a host without any etcd, and upgrades it to a
-// release. The host is a Debian with dnf.
+// TestInventoryOnRHEL bootstraps a cluster with a secret on a host without any etcd, and upgrades it to an exact patch
+// release. The host is really a Debian with dnf.
 func TestInventoryOnRHEL(t *testing.T) {
 	need.Programs(t, "the role for Ansible", "ansible-playbook", "dnf")
 	f := systemd.NewFleet(t, "/")

@@ -19,8 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSecured makes three hosts with certificates of their own, by the examples for Ignition, cloud-init
-// and Ansible. They found one cluster. Once auth is on, each host still gets its status.
+// TestSecured creates three hosts with certificates of their own, from the examples for Ignition, cloud-init and
+// Ansible. They bootstrap one cluster. After auth is switched on, status must still work on each host.
 func TestSecured(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	var err error
@@ -148,8 +148,8 @@ func (s *secured) sh(script string) {
 	s.RunLocal("sh", "-ec", `cd "$0" && PATH=$PATH:.`+"\n"+script, s.dir)
 }
 
-// disk makes a certificate for a machine. Then it copies what a script puts into the directory
-// disk.
+// disk creates a certificate for a machine, and runs a script. It then copies to the machine whatever the script has
+// put into the directory named disk.
 func (s *secured) disk(m *machine.Machine, script string) {
 	s.Helper()
 	script = page.After(s, "docs/tls-and-auth.md", "certificate for each host").Script() + "\nmkdir -p disk/root\n" + script
@@ -171,8 +171,8 @@ func (s *secured) host(unit, script string) *machine.Machine {
 	return m
 }
 
-// ignition is a script that does what Ignition does with an example. The tests have the parser
-// of butane without its command line.
+// ignition returns a script that does what Ignition does with an example. The tests have the parser of butane but not
+// its command, so the script creates a stand-in.
 func (s *secured) ignition(file string) string {
 	s.Helper()
 	pipe(s.Fleet, os.DevNull, repo.Path("contrib/check"), "go", "build", "-o", s.dir+"/ignite", "./cmd/ignite")
@@ -189,7 +189,7 @@ func (s *secured) byCloudInit() *machine.Machine {
 // runCloudInit does what the units of cloud-init do at a boot.
 const runCloudInit = "cloud-init init --local; cloud-init init; cloud-init modules --mode=config; cloud-init modules --mode=final"
 
-// seedUserData ends a script that has made the file user-data. It gives that to cloud-init.
+// seedUserData is appended to a script that has created the file user-data. It passes that file to cloud-init.
 const seedUserData = `
 seed=disk/var/lib/cloud/seed/nocloud
 mkdir -p $seed disk/etc/cloud/cloud.cfg.d
@@ -229,13 +229,13 @@ func (s *secured) byAnsible() *machine.Machine {
 	return m
 }
 
-// written is a script that writes an example, as it is in a release, to a file.
+// written returns a script that writes an example to a file, as the example appears in a release.
 func (s *secured) written(name, file string) string {
 	s.Helper()
 	return "cat >" + name + " <<'EXAMPLE'\n" + example(s.Fleet, file, s.token) + "EXAMPLE\n"
 }
 
-// followed is written, and then runs the commands in the comment of the example.
+// followed returns the script of written, followed by the commands in the comment of the example.
 func (s *secured) followed(name, file string) string {
 	s.Helper()
 	script := s.written(name, file)
@@ -245,7 +245,7 @@ func (s *secured) followed(name, file string) string {
 	return script
 }
 
-// enableAuth does what etcdctl does by the commands of docs/tls-and-auth.md.
+// enableAuth has the same effect as the etcdctl commands in docs/tls-and-auth.md.
 func enableAuth(m *machine.Machine, certs string) {
 	for _, request := range []string{`user/add {"name": "root", "password": "secret"}`, `role/add {"name": "root"}`, `user/grant {"user": "root", "role": "root"}`, `enable {}`} {
 		path, body, _ := strings.Cut(request, " ")

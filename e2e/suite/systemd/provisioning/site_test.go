@@ -17,10 +17,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// webSite serves what the targets of the Makefile build, as the pages say.
+// webSite serves what the targets of the Makefile build, as the manual describes.
 type webSite struct {
 	http.ServeMux
-	tampered atomic.Pointer[string] // the end of a path: that file has one wrong byte
+	tampered atomic.Pointer[string] // the file whose path has this suffix is served with one wrong byte
 }
 
 // openSite lets the machines of a fleet reach the site.
@@ -66,7 +66,7 @@ func (s *webSite) files(dir string) http.Handler {
 	})
 }
 
-// siteMinors are the minors of etcd whose packages the site has. Only the tour needs any.
+// siteMinors are the minor versions of etcd whose packages the site serves. Only "make tour" needs any.
 var siteMinors string
 
 // siteDir builds the site, once. It returns the directory.

@@ -36,7 +36,7 @@ func copied(f *systemd.Fleet, images string) {
 	m.Copy(only(f, images+"/etcd-*.raw"), "/var/lib/extensions/etcd.raw")
 	m.Boot()
 	if _, err := m.Try("systemctl", "start", "etcd.service"); err == nil || systemd.EtcdProperty(m, "ActiveState") != "failed" {
-		f.Errorf("the start of etcd without elastic-etcd ends with %v, and the unit is %s", err, systemd.EtcdProperty(m, "ActiveState"))
+		f.Errorf("the start of etcd without elastic-etcd returns %v, and the unit is %s", err, systemd.EtcdProperty(m, "ActiveState"))
 	}
 	staysDown(f, m, "elastic-etcd has not configured it")
 
@@ -131,7 +131,7 @@ func gpgKey(f *systemd.Fleet) string {
 	return home
 }
 
-// only returns the one file with a pattern.
+// only returns the only file that matches a pattern.
 func only(f *systemd.Fleet, pattern string) string {
 	f.Helper()
 	files, err := filepath.Glob(pattern)

@@ -7,13 +7,13 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// way is how fresh hosts get etcd and elastic-etcd from a web site.
+// way is a method by which new hosts install etcd and elastic-etcd from a web site.
 type way struct {
 	root     string                                                          // of the distribution: "/" or a suite of Debian
-	prepare  func(f *systemd.Fleet, m *machine.Machine)                      // what the distribution brings
-	script   func(f *systemd.Fleet, m *machine.Machine, token string) string // what the operator types
-	artefact string                                                          // the end of the path of what has elastic-etcd
-	refusal  string                                                          // what a script says if that is tampered with
+	prepare  func(f *systemd.Fleet, m *machine.Machine)                      // installs what comes with the distribution
+	script   func(f *systemd.Fleet, m *machine.Machine, token string) string // the commands that the operator runs
+	artefact string                                                          // the path suffix of the file that contains elastic-etcd
+	refusal  string                                                          // what the script prints if that file was tampered with
 	newer    string                                                          // a command that insists on a version that the site does not have
 }
 
@@ -28,7 +28,7 @@ func guest(f *systemd.Fleet, w way) *machine.Machine {
 	return m
 }
 
-// enter types the script on hosts at once, because founders wait for others.
+// enter runs the script on all hosts at once, because the initial members wait for each other.
 func enter(f *systemd.Fleet, w way, token string, hosts ...*machine.Machine) {
 	f.Helper()
 	var all sync.WaitGroup
@@ -52,7 +52,7 @@ func login(m *machine.Machine, script string) string {
 	return out
 }
 
-// asDebian has a mirror with the few packages of Debian that the tour needs.
+// asDebian points apt at a mirror with the few Debian packages that the tests need.
 func asDebian(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Write("/etc/apt/sources.list.d/debian.sources", "", 0o644)

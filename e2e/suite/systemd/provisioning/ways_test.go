@@ -22,8 +22,8 @@ var ways = map[string]way{
 	"podman":     {"trixie", asPodman, byQuadlet, ".deb", "Hash Sum mismatch", "apt install elastic-etcd=9.0.0"},
 }
 
-// TestTour installs hosts from one web site, with the commands of the pages. Each way ends
-// in a cluster of three, of which one host is replaced.
+// TestTour installs hosts from one web site, with the commands of the manual. Each installation method must result in a
+// cluster of three, of which one host is then replaced.
 func TestTour(t *testing.T) {
 	slots.Parallel(t)
 	for name, w := range ways {
@@ -45,8 +45,9 @@ func TestTour(t *testing.T) {
 	}
 }
 
-// tour founds a cluster of three hosts, and replaces one. Before that, the new host gets a
-// file that was tampered with, and asks for a newer one. It must not start etcd.
+// tour bootstraps a cluster of three hosts, and replaces one. Before the new host is installed properly, it is served a
+// file that was tampered with, and it requests a version that the site does not have. It must not start etcd in either
+// case.
 func tour(f *systemd.Fleet, site *webSite, w way, token string) *machine.Machine {
 	f.Helper()
 	hosts := []*machine.Machine{guest(f, w), guest(f, w), guest(f, w)}
@@ -80,7 +81,7 @@ func byApt(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return commands(f.T, "docs/install.md", "On Debian 12") + configured(f, m, token) + "apt install --yes etcd-server\n"
 }
 
-// fedoraUnit is etcd.service of Fedora, and fedoraConf what counts in its etcd.conf.
+// fedoraUnit is Fedora's etcd.service, and fedoraConf has the effective lines of its etcd.conf.
 const (
 	fedoraUnit = `[Unit]
 Description=Etcd Server
@@ -125,24 +126,26 @@ func byDNF(f *systemd.Fleet, m *machine.Machine, token string) string {
 		commands(f.T, "docs/systemd.md", "3. Check it, and start etcd")
 }
 
-// bySysupdate goes on after a failure: the image of etcd keeps etcd down.
+// bySysupdate returns a script that continues after a failure, because the image of etcd itself must keep etcd from
+// starting.
 func bySysupdate(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return "set +e\n" + commands(f.T, "docs/provisioning.md", "1. On every host") + configured(f, m, token) +
 		commands(f.T, "docs/provisioning.md", "3. Install the images")
 }
 
-// asPodman has podman, and the image of etcd, which is from quay.io otherwise.
+// asPodman prepares a machine with podman, and with the files for the image of etcd, which would normally come from
+// quay.io.
 func asPodman(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	asDebian(f, m)
-	m.Link("/usr/libexec/podman/quadlet", "/etc/systemd/system-generators/quadlet") // a machine masks those of the distribution
+	m.Link("/usr/libexec/podman/quadlet", "/etc/systemd/system-generators/quadlet") // a test machine masks the distribution's generators
 	m.Write("/etc/containers/storage.conf", "[storage]\ndriver = \"vfs\"\nrunroot = \"/run/containers/storage\"\ngraphroot = \"/var/lib/containers/storage\"\n", 0o644)
-	// A machine may lack the controller, and has no firewall.
+	// A test machine may lack the pids controller, and has no firewall.
 	m.Write("/etc/containers/containers.conf", "[containers]\npids_limit = 0\nnetns = \"host\"\n", 0o644)
 	m.Copy(f.Etcd, "/srv/etcd/usr/local/bin/etcd")
 }
 
-// byQuadlet goes on after a failure: the quadlet keeps etcd down.
+// byQuadlet returns a script that continues after a failure, because the quadlet itself must keep etcd from starting.
 func byQuadlet(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return "set +e; tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16\n" +
 		commands(f.T, "docs/install.md", "On Debian 12") + configured(f, m, token) + "cd /usr/share/elastic-etcd\n" +
@@ -178,7 +181,8 @@ func tokenOfContainer(f *systemd.Fleet, site *webSite) string {
 	return token
 }
 
-// intruder is a program of the tests of cli. It prints what the kernel refuses to a command line.
+// intruder builds the test binary of the package cli. Given a command line, it prints which operations the kernel
+// denies to that command.
 func intruder(f *systemd.Fleet) string {
 	f.Helper()
 	program := f.TempDir() + "/intruder"
@@ -191,17 +195,18 @@ func download(suffix string) string {
 	return "curl -fsSO http://packages.example.org/releases/elastic-etcd-" + systemd.PackageVersion + "-" + suffix + "\n"
 }
 
-// commands returns the commands in a block of a page. The site has no certificate.
+// commands returns the commands in a code block of the manual. It changes https to http, because the site has no
+// certificate.
 func commands(t *testing.T, file, after string) string {
 	t.Helper()
 	return strings.ReplaceAll(strings.Join(page.After(t, file, after).Commands, "\n"), "https://", "http://") + "\n"
 }
 
-// configured writes the file of docs/systemd.md.
+// configured returns a script that writes the configuration file shown in docs/systemd.md.
 func configured(f *systemd.Fleet, m *machine.Machine, token string) string {
 	f.Helper()
 	conf := strings.NewReplacer("=n1\n", "="+m.Name+"\n", "10.0.0.1", m.Addr, "http://discovery.example.org:8087/94335f89031375125337a4cfa662e4e5", token).
 		Replace(page.After(f.T, "docs/systemd.md", "2. Write `/etc/elastic-etcd/elastic-etcd.conf`").Text)
 	return "mkdir -p /etc/elastic-etcd; cat >/etc/elastic-etcd/elastic-etcd.conf <<'EOF'\n" + conf +
-		"ELASTIC_ETCD_DEAD_AFTER=3s\nEOF\n" // the test is in a hurry
+		"ELASTIC_ETCD_DEAD_AFTER=3s\nEOF\n" // the default is too long for a test
 }

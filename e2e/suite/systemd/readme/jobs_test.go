@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsFromSetup types the jobs of the manual's second part on the README's cluster.
+// TestOperationsFromSetup runs the procedures of the manual's second part on the cluster that the README creates.
 func TestOperationsFromSetup(t *testing.T) {
 	for name, job := range map[string]func(*systemd.ReadmeFleet, []*machine.Machine){
 		"size":    growAndShrink,
@@ -23,7 +23,7 @@ func TestOperationsFromSetup(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}
-			hosts := found(s)
+			hosts := bootstrap(s)
 			s.FollowManual(hosts[0], "README.md", "Give an application")
 			s.Shell(hosts[0], `eval "$(elastic-etcd client env)"; etcdctl put /service/city Heidelberg`, "0")
 			job(s, hosts)
@@ -31,7 +31,8 @@ func TestOperationsFromSetup(t *testing.T) {
 	}
 }
 
-// job types a block with the addresses of the site, and with a short wait in each setup.
+// job runs a code block of the manual with the addresses of the test network, and with a short --dead-after for each
+// setup.
 func job(s *systemd.ReadmeFleet, m *machine.Machine, file, words string, pairs ...string) string {
 	s.Helper()
 	return s.FollowManual(m, file, words, append(pairs, "10.0.0.", "10.99.0.", " setup ", " setup --dead-after "+shortWait.String()+" ")...)
@@ -61,7 +62,7 @@ func handOverToSpare(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	wantCity(s, spare)
 }
 
-// restoreElsewhere tries a snapshot, and restores it on hosts with other addresses.
+// restoreElsewhere does a trial restore of a snapshot, and then restores it on hosts with other addresses.
 func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 	snapshot := old[0].Shell(`gzip <"$(elastic-etcd snapshot save)" | base64`)
 	password := old[0].Run("cat", "/etc/patroni/etcd/password")

@@ -13,7 +13,7 @@ const etcdRecord = "/var/lib/elastic-etcd/etcd.service.etcd"
 
 func etcdOfPackage(minor string) string { return systemd.PackagesDir + "/" + minor + "/etcd" }
 
-// withMinors boots a machine with the packages of some minors, and with the secret of its site.
+// withMinors boots a machine with the etcd packages of these minor versions, and with the secret.
 func withMinors(f *systemd.Fleet, secret string, minors ...string) *machine.Machine {
 	f.Helper()
 	m := f.BootWithPackage()
@@ -22,15 +22,16 @@ func withMinors(f *systemd.Fleet, secret string, minors ...string) *machine.Mach
 	return m
 }
 
-// waitForMinor waits until the etcd of a machine serves, which must be that of a package.
+// waitForMinor waits until the etcd of a machine is active, and checks that it is the one from the package of this
+// minor version.
 func waitForMinor(f *systemd.Fleet, m *machine.Machine, minor string) {
 	f.Helper()
 	systemd.WaitActive(m)
 	f.WantEtcdProgram(m, etcdOfPackage(minor))
 }
 
-// TestSystemdChosenMinor founds a cluster with a minor that is not the newest. A host with Debian's older
-// etcd joins it, and keeps that minor whatever happens to its packages.
+// TestSystemdChosenMinor bootstraps a cluster with a minor version that is not the newest. A host with Debian's older
+// etcd joins it, and keeps the cluster's minor version whatever happens to its packages.
 func TestSystemdChosenMinor(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	secret := newSecretText(f)
@@ -62,14 +63,14 @@ func TestSystemdChosenMinor(t *testing.T) {
 	debian.Shell("mv /root/3.6 " + systemd.PackagesDir)
 	waitForMinor(f, debian, "3.6")
 
-	// The power fails once an upgrade is recorded, and the new etcd ends before it opens the data.
+	// The power fails just after an upgrade was recorded, and the new etcd exits before it opens the data.
 	const begun = `echo '{"in_use":true,"minor":{"major":3,"minor":6},"upgrade":{"to":{"major":3,"minor":7}}}' >` + etcdRecord
 	debian.Shell(begun + "; echo DAEMON_ARGS=--experimental-initial-corrupt-check >>/etc/default/etcd")
 	debian.Reboot()
 	waitForMinor(f, debian, "3.6")
 	f.Shell(debian, "journalctl -b -u etcd | grep 'flag provided but not defined' && ! grep upgrade "+etcdRecord, "0")
 
-	// The snapshot is restored by the etcdutl of a package, for the minor that wrote it.
+	// The snapshot is restored with the etcdutl of a package, for the minor version that wrote the snapshot.
 	f.Shell(founder, admin+"etcdctl put city Heidelberg && elastic-etcd snapshot save", "0")
 	debian.PowerOff()
 	f.Shell(founder, "systemctl stop etcd && sed -i 's/\"minor\":6/\"minor\":7/' "+etcdRecord+" && elastic-etcd restore --yes /var/backups/etcd", "0")
@@ -98,7 +99,7 @@ func TestSystemdJoinWithDebiansEtcd(t *testing.T) {
 
 	f.Shell(late, "elastic-etcd restart --yes", "0")
 	f.WantEtcdProgram(late, "/usr/bin/etcd")
-	late.Shell("cp /usr/bin/etcdctl " + systemd.PackagesDir + "/3.6") // the tests build none
+	late.Shell("cp /usr/bin/etcdctl " + systemd.PackagesDir + "/3.6") // the packages of the tests have no etcdctl
 	f.Shell(late, `eval "$(elastic-etcd client env)"; command -v etcdctl`, "0", systemd.PackagesDir+"/3.6/etcdctl")
 }
 

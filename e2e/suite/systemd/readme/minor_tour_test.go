@@ -9,16 +9,17 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsFounderMinors founds a cluster of hosts whose newest packages are two minors apart.
-func TestOperationsFounderMinors(t *testing.T) {
-	found := func(f *systemd.Fleet) (hosts []*machine.Machine, setup string) {
+// TestOperationsInitialMemberMinors bootstraps a cluster of hosts whose newest etcd packages are two minor versions
+// apart.
+func TestOperationsInitialMemberMinors(t *testing.T) {
+	bootstrap := func(f *systemd.Fleet) (hosts []*machine.Machine, setup string) {
 		secret := newSecretText(f)
 		hosts = []*machine.Machine{withMinors(f, secret, "3.5"), withMinors(f, secret, "3.5", "3.7"), withMinors(f, secret, "3.6", "3.7")}
 		return hosts, "elastic-etcd setup --secret-file etcd.secret --new --no-block --dead-after 1s --hosts " + hosts[0].Addr + "," + hosts[1].Addr + "," + hosts[2].Addr
 	}
 	t.Run("one after the other", func(t *testing.T) {
 		f := systemd.NewDebianFleet(t)
-		hosts, setup := found(f)
+		hosts, setup := bootstrap(f)
 		f.Shell(hosts[0], setup, "0")
 		f.WaitStatusText(hosts[0], "is starting a new election")
 		f.Shell(hosts[1], setup, "0")
@@ -29,7 +30,7 @@ func TestOperationsFounderMinors(t *testing.T) {
 	})
 	t.Run("without seeing each other", func(t *testing.T) {
 		f := systemd.NewDebianFleet(t)
-		hosts, setup := found(f)
+		hosts, setup := bootstrap(f)
 		for _, m := range hosts {
 			f.Shell(m, setup, "0")
 			f.WaitStatusText(m, "is starting a new election")

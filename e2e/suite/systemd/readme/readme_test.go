@@ -20,15 +20,15 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// shortWait replaces the minute of -dead-after.
+// shortWait replaces the default of -dead-after, which is a minute.
 const shortWait = 4 * time.Second
 
-// TestSystemdReadme takes three Debian hosts from the README's commands through a hold on all, the
-// loss of one host, a power cut, and the loss of two hosts and of all data. The list has names, and no
-// host ever gets another setting.
+// TestSystemdReadme sets up three Debian hosts with the README's commands. It then runs hold on all of them at once,
+// and goes through the loss of one host, a power cut, the loss of two hosts, and the loss of all data. --hosts lists
+// host names, and no host ever gets any other setting.
 func TestSystemdReadme(t *testing.T) {
 	s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t), ByName: true}
-	hosts := found(s)
+	hosts := bootstrap(s)
 	s.Shell(hosts[0], "grep -rh CERT_NAMES /etc/elastic-etcd", "0", "lb.example")
 	printed := s.FollowManual(hosts[0], "README.md", "Give an application")
 	_, etcdctl, _ := strings.Cut(printed, "# For etcdctl:\n")
@@ -50,7 +50,7 @@ func TestSystemdReadme(t *testing.T) {
 		}
 	}
 
-	cutPower(s, hosts) // after the replacement, so that it meets members by name and by address
+	cutPower(s, hosts) // after the replacement, so that some members are listed by name and one by address
 	wantServed(s, client, hosts[0])
 	if err := client.Check(t.TempDir()); err != nil {
 		t.Fatal(err)
@@ -79,15 +79,15 @@ func withSecret(s *systemd.ReadmeFleet, m *machine.Machine) *machine.Machine {
 	return m
 }
 
-// later returns the line for a host that is no founder.
+// later returns the setup command for a host that is not an initial member.
 func later(s *systemd.ReadmeFleet) string { return strings.Replace(s.Setup, " --new", "", 1) }
 
-// found types the line on three hosts at once, and logs how long the cluster takes.
-func found(s *systemd.ReadmeFleet) []*machine.Machine {
-	return foundOn(s, newHost(s), newHost(s), newHost(s))
+// bootstrap runs the README's setup command on three hosts at once, and logs how long the cluster takes to start.
+func bootstrap(s *systemd.ReadmeFleet) []*machine.Machine {
+	return bootstrapOn(s, newHost(s), newHost(s), newHost(s))
 }
 
-func foundOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.Machine {
+func bootstrapOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.Machine {
 	s.Setup = strings.ReplaceAll(page.After(s, "README.md", "Run this line on each").Commands[0], "10.0.0.", "10.99.0.") + " --cert-names lb.example --dead-after " + shortWait.String()
 	if s.ByName {
 		s.Setup = strings.ReplaceAll(s.Setup, "10.99.0.", "m")
@@ -105,7 +105,7 @@ func foundOn(s *systemd.ReadmeFleet, hosts ...*machine.Machine) []*machine.Machi
 	if typing.Wait(); s.Failed() {
 		s.FailNow()
 	}
-	s.Logf("all three hosts serve %s beyond the founders' wait", (time.Since(start) - shortWait).Round(100*time.Millisecond))
+	s.Logf("all three hosts serve %s after the wait before the bootstrap", (time.Since(start) - shortWait).Round(100*time.Millisecond))
 	s.WantVoters(hosts...)
 	return hosts
 }
@@ -146,7 +146,7 @@ func wantLeader(s *systemd.ReadmeFleet, p *cluster.Patroni, m *machine.Machine) 
 	s.Helper()
 	const ask = `eval "$(elastic-etcd client env)"
 		etcdctl lease timetolive $(printf %x $(etcdctl get -w fields /service/test/leader | sed -n 's/"Lease" : //p')) | sed -n 's/.*remaining(\([0-9]*\)s).*/\1/p'`
-	var ends time.Time // the latest end of the lease, as first seen
+	var ends time.Time // the latest time at which the lease can expire, according to the first query
 	m.WaitFor("Patroni to renew its leader key", "etcd.service", func() error {
 		asked := time.Now()
 		out, _ := m.Try("sh", "-c", ask)
@@ -163,7 +163,8 @@ func wantLeader(s *systemd.ReadmeFleet, p *cluster.Patroni, m *machine.Machine) 
 	})
 }
 
-// rejoinWiped types the founders' line on a founder that has lost all that it had.
+// rejoinWiped runs the setup command of the initial members, including --new, on one of them that has lost its data and
+// its configuration.
 func rejoinWiped(s *systemd.ReadmeFleet, m *machine.Machine, hosts []*machine.Machine) {
 	m.Shell("systemctl stop etcd; rm -r /var/lib/etcd/* /var/lib/elastic-etcd /etc/elastic-etcd/*; systemctl daemon-reload")
 	s.Shell(m, s.Setup, "0", "etcd serves")
@@ -176,7 +177,7 @@ func wantCity(s *systemd.ReadmeFleet, m *machine.Machine) {
 	s.Shell(m, `eval "$(elastic-etcd client env)"; etcdctl get /service/city`, "0", "Heidelberg")
 }
 
-// recoverCluster loses the disks of all hosts but the first.
+// recoverCluster deletes the data of all hosts but the first, and recovers the cluster from that one.
 func recoverCluster(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	for _, m := range hosts[1:] {
 		m.Shell("systemctl stop etcd; rm -r /var/lib/etcd/default/member")

@@ -32,18 +32,18 @@ type patroniSite struct {
 	nodes   []*cluster.Patroni // the primary first
 	primary string             // its start time and timeline
 	current bool               // Patroni is 4.1.1 or later
-	checked float64            // until when the outages are checked
+	checked float64            // the time up to which the outages have been checked
 }
 
-// TestSystemdOrdersUnderPatroni takes Debian 12's etcd to 3.7 by one command, replaces a host, restarts all
-// members and rotates the secret. It types what the orders ask for. No write is lost, no two members are down at
-// once, and PostgreSQL's primary keeps running.
+// TestSystemdRolloutsUnderPatroni upgrades Debian 12's etcd to 3.7 with one command, replaces a host, restarts all
+// members and rotates the secret. It runs the commands that these rolling operations ask for. No write may be lost, no
+// two members may be down at once, and PostgreSQL's primary must keep running.
 //
-// ELASTIC_ETCD_RESTARTS is the number of runs of restart --all, five in "make tour". Without it the test ends
-// after the replacement, in half the time. ELASTIC_ETCD_PATRONI is a directory with the Python modules of
-// Patroni 4.1.1 or later, for which no order may stop. ELASTIC_ETCD_ENTRIES is the --snapshot-count
-// from 3.5 on: 100000 is the default of that minor, and takes longer.
-func TestSystemdOrdersUnderPatroni(t *testing.T) {
+// ELASTIC_ETCD_RESTARTS is the number of runs of restart --all, five in "make tour". Without it the test ends after the
+// replacement, in half the time. ELASTIC_ETCD_PATRONI is a directory with the Python modules of Patroni 4.1.1 or later,
+// for which no rolling operation may stop to ask for a pause. ELASTIC_ETCD_ENTRIES is the --snapshot-count from 3.5 on.
+// 100000 is the default of 3.5, and takes longer.
+func TestSystemdRolloutsUnderPatroni(t *testing.T) {
 	scenario.NeedPatroni(t)
 	restarts, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTARTS"), "0"))
 	if err != nil {
@@ -52,12 +52,12 @@ func TestSystemdOrdersUnderPatroni(t *testing.T) {
 	s := newPatroniSite(t, os.Getenv("ELASTIC_ETCD_PATRONI"))
 	first := s.hosts[0]
 
-	// Monitoring leaves quorum reads of the v2 API in the log of 3.4, on which 3.6 would end.
+	// Monitoring leaves quorum reads of the v2 API in the log of 3.4, which would crash 3.6.
 	first.Shell(`eval "$(elastic-etcd client env)"; curl -fsS --noproxy '*' --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY https://` + first.Addr + ":2379/health")
 	for _, m := range s.hosts {
 		m.Shell("echo ETCD_SNAPSHOT_COUNT=" + cmp.Or(os.Getenv("ELASTIC_ETCD_ENTRIES"), "10000") + " >>/etc/default/etcd")
 	}
-	s.order(first, "elastic-etcd upgrade --to 3.7", "0", "keep the package etcd-server")
+	s.rollout(first, "elastic-etcd upgrade --to 3.7", "0", "keep the package etcd-server")
 	for _, m := range s.hosts {
 		s.WantEtcdProgram(m, systemd.PackagesDir+"/3.7/etcd")
 	}
@@ -65,7 +65,7 @@ func TestSystemdOrdersUnderPatroni(t *testing.T) {
 	s.replaceLastHost()
 
 	for range restarts {
-		s.order(s.hosts[1], "elastic-etcd restart --all", "0")
+		s.rollout(s.hosts[1], "elastic-etcd restart --all", "0")
 		s.wantUnharmed(3)
 	}
 	if restarts > 0 {
@@ -79,7 +79,7 @@ func TestSystemdOrdersUnderPatroni(t *testing.T) {
 
 func newPatroniSite(t *testing.T, modules string) *patroniSite {
 	s := &patroniSite{ReadmeFleet: &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}, current: modules != ""}
-	s.hosts = foundOn(s.ReadmeFleet, s.withOldEtcd(), s.withOldEtcd(), s.withOldEtcd())
+	s.hosts = bootstrapOn(s.ReadmeFleet, s.withOldEtcd(), s.withOldEtcd(), s.withOldEtcd())
 	first := s.hosts[0]
 	s.client = startClient(s.ReadmeFleet, first, 4)
 	printed := s.FollowManual(first, "README.md", "Give an application")
@@ -113,7 +113,8 @@ func (s *patroniSite) withPackages() *machine.Machine {
 	return m
 }
 
-// withOldEtcd also installs Debian 12's etcd-server. Without that file, it is Debian 13's with the program of 3.4.
+// withOldEtcd is like withPackages, but also installs Debian 12's etcd-server. If that package was not downloaded, it
+// installs Debian 13's package and replaces the binary with etcd 3.4.
 func (s *patroniSite) withOldEtcd() *machine.Machine {
 	m := s.withPackages()
 	built, err := etcds.Binary("3.4")
@@ -137,8 +138,9 @@ var (
 	resumeCommand = regexp.MustCompile(`systemctl restart patroni.*(patronictl -c \S+ resume --wait \w+)`)
 )
 
-// order types a command that restarts members. An old Patroni must stop it, and is paused and resumed as it says.
-func (s *patroniSite) order(on *machine.Machine, line, code string, parts ...string) string {
+// rollout runs a command that restarts members. With an old Patroni, the command must refuse at first. Patroni is then
+// paused, and later resumed, with the commands that it prints.
+func (s *patroniSite) rollout(on *machine.Machine, line, code string, parts ...string) string {
 	s.Helper()
 	if s.current {
 		out := s.Shell(on, line, code, parts...)
@@ -181,7 +183,7 @@ func (s *patroniSite) patronictl(printed string) {
 	}
 }
 
-// restartPatroni is for a Patroni that is paused.
+// restartPatroni restarts Patroni on all nodes. Patroni must be paused.
 func (s *patroniSite) restartPatroni() {
 	for _, p := range s.nodes {
 		s.lab.RestartPatroni(p)
@@ -196,7 +198,7 @@ func (s *patroniSite) restartPatroni() {
 	}
 }
 
-// nodesHave checks in how many keys of Patroni's nodes a text is.
+// nodesHave returns an error unless the keys of Patroni's nodes contain text exactly want times.
 func (s *patroniSite) nodesHave(text string, want int) error {
 	out, err := s.hosts[0].Try("sh", "-c", `eval "$(elastic-etcd client env)"; etcdctl get --prefix /service/test/members/`)
 	if err == nil && strings.Count(out, text) != want {
@@ -231,7 +233,8 @@ func (s *patroniSite) awaitReplication() (primary string) {
 	return primary
 }
 
-// wantUnharmed checks the applications, and that members have stopped this often since the last call, one at a time.
+// wantUnharmed checks that the applications still work, and that members have stopped this many times since the last
+// call, one at a time.
 func (s *patroniSite) wantUnharmed(stops int) {
 	s.Helper()
 	s.WantVoters(s.hosts...)
@@ -258,7 +261,7 @@ type downtime struct {
 	from, to float64
 }
 
-// newOutages reads from systemd's journals when etcd has been down since the last call, in the order of time.
+// newOutages reads from systemd's journals when etcd has been down since the last call. The result is sorted by time.
 func (s *patroniSite) newOutages() (all []downtime) {
 	s.Helper()
 	for _, m := range s.hosts {
@@ -282,8 +285,8 @@ func (s *patroniSite) newOutages() (all []downtime) {
 	return all
 }
 
-// replaceLastHost lets a host without an etcd of its own join by the README's line. An old Patroni must be told its
-// address, and is paused while it may lose its member.
+// replaceLastHost lets a host without a distribution's etcd join with the README's setup command. An old Patroni must
+// be configured with the new address, and is paused while it may lose the member that it is connected to.
 func (s *patroniSite) replaceLastHost() {
 	s.Helper()
 	lost, fresh := s.hosts[2], s.withPackages()
@@ -305,7 +308,7 @@ func (s *patroniSite) replaceLastHost() {
 	s.newOutages()
 }
 
-// rotate walks through a rotation, and gives both applications their new files when it asks for that.
+// rotate rotates the secret, and gives both applications their new files whenever the command asks for that.
 func (s *patroniSite) rotate() {
 	s.Helper()
 	const file = "/etc/elastic-etcd/secret"
@@ -319,11 +322,11 @@ func (s *patroniSite) rotate() {
 		copyPatroniFiles(s.ReadmeFleet, first, s.nodes[0].Dir())
 		loadAppTLS(s.ReadmeFleet, first)
 	}
-	s.order(first, "elastic-etcd secret rotate", "78", "client renew patroni", "--clients-have=both-cas")
+	s.rollout(first, "elastic-etcd secret rotate", "78", "client renew patroni", "--clients-have=both-cas")
 	renew()
 	s.Shell(first, "elastic-etcd secret rotate --clients-have=both-cas", "78", "client renew patroni", "--clients-have=new-certificates")
 	renew()
-	s.order(first, "elastic-etcd secret rotate --clients-have=new-certificates", "0", "the rotation is finished")
+	s.rollout(first, "elastic-etcd secret rotate --clients-have=new-certificates", "0", "the rotation is finished")
 	for _, m := range s.hosts {
 		if strings.TrimSpace(m.Run("cat", file)) != next {
 			s.Errorf("the secret file of %s does not have the new secret alone", m.Name)

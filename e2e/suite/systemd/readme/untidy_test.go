@@ -25,11 +25,11 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// holdAtOnce types hold on all hosts at once. Exactly one may get it, and that one restarts its etcd.
+// holdAtOnce runs hold on all hosts at once. Exactly one may get the restart lock, and that one restarts its etcd.
 func holdAtOnce(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	s.Helper()
 	var holders []*machine.Machine
-	hosts[0].WaitFor("a host to get the hold", "etcd.service", func() error { // on a busy machine, all may run out of time
+	hosts[0].WaitFor("a host to get the restart lock", "etcd.service", func() error { // on a busy machine, all may time out
 		errs := make([]error, len(hosts))
 		var typing sync.WaitGroup
 		for i, m := range hosts {
@@ -55,8 +55,9 @@ func holdAtOnce(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	s.WantVoters(hosts...)
 }
 
-// cutPower turns all hosts off and on. Their addresses come after the start of etcd has begun, which
-// sees only docker0 and eth1. It waits for --dead-after, so that is the README's minute meanwhile.
+// cutPower turns all hosts off and on. They get their addresses only after the start of etcd has begun, so at first
+// elastic-etcd sees only docker0 and eth1. It waits for the address for --dead-after, so the test restores the README's
+// default of a minute for this step.
 func cutPower(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	s.Helper()
 	for _, m := range hosts {
@@ -136,7 +137,8 @@ func wantServed(s *systemd.ReadmeFleet, client *history.Client, m *machine.Machi
 	})
 }
 
-// known returns what the cluster calls a host: the founders by name, later ones by address.
+// known returns the member name of a host: its host name for an initial member, and its address for one that joined
+// later.
 func known(s *systemd.ReadmeFleet, m *machine.Machine) string {
 	if slices.Contains(strings.FieldsFunc(s.Setup, func(r rune) bool { return r == ',' || r == ' ' }), m.Name) {
 		return m.Name

@@ -12,11 +12,11 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsUpgrade takes Debian's 3.5.16 to 3.7 past a missing package, a retired setting and an etcd
-// that fails, with the last step by --this-host on all hosts at once.
+// TestOperationsUpgrade upgrades Debian's 3.5.16 to 3.7. On the way it runs into a missing package, a setting that etcd
+// has dropped, and an etcd that fails to start. The last step uses --this-host on all hosts at once.
 func TestOperationsUpgrade(t *testing.T) {
 	s := &systemd.ReadmeFleet{Fleet: systemd.NewDebianFleet(t)}
-	hosts := found(s)
+	hosts := bootstrap(s)
 	first, second, third := hosts[0], hosts[1], hosts[2]
 	for _, m := range hosts {
 		m.Shell(`mkdir -p /etc/systemd/system/elastic-etcd-maintain.timer.d
@@ -47,7 +47,8 @@ func TestOperationsUpgrade(t *testing.T) {
 	s.Shell(first, "elastic-etcd upgrade --to 3.7", "78", second.Addr, "/etc/default/etcd: ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK would be ignored by etcd 3.7: upgrade to 3.6 first")
 	wantAll("/usr/bin/etcd")
 
-	// The new etcd fails on one host, before it opens the data. No check looks at NoExecPaths=.
+	// The new etcd fails on one host, before it opens the data. None of the checks before the upgrade detects
+	// NoExecPaths=.
 	third.Shell("mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nNoExecPaths=" + systemd.PackagesDir + "/3.6\n' >/etc/systemd/system/etcd.service.d/broken.conf")
 	s.Shell(first, "elastic-etcd upgrade --to 3.6", "78", third.Addr, "saved /var/backups/etcd/", "etcd runs again as it did before")
 	s.WantEtcdProgram(third, systemd.PackagesDir+"/3.5/etcd")

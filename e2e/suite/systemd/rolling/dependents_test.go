@@ -20,7 +20,8 @@ import (
 
 const patroniUnit = "patroni@15-main.service"
 
-// debianPatroniConfig takes the address of the host, the directory of PostgreSQL's programs, and the members.
+// debianPatroniConfig is a format string. Its arguments are the address of the host, the directory of PostgreSQL's
+// programs, and the addresses of the members.
 const debianPatroniConfig = `scope: 15-main
 name: db1
 restapi: {listen: "%[1]s:8008", connect_address: "%[1]s:8008"}
@@ -45,8 +46,8 @@ postgresql:
     replication: {username: replicator, password: test}
 `
 
-// hostsOfThisRoot boots a cluster on this machine's root, which has Patroni and Perl. Auth is off, so that
-// an old Patroni needs no pause.
+// hostsOfThisRoot boots a cluster on the root file system of the test machine, which has Patroni and Perl. Auth is off,
+// so that an old Patroni does not have to be paused.
 func hostsOfThisRoot(t *testing.T, n int) (f *systemd.Fleet, hosts []*machine.Machine) {
 	slots.Parallel(t)
 	need.Programs(t, "setup", "etcdctl")
@@ -98,8 +99,9 @@ func startDebianPatroni(f *systemd.Fleet, m *machine.Machine, hosts []*machine.M
 
 var printedRemedy = regexp.MustCompile(`which restarts nothing, run: (.*systemctl daemon-reload)`)
 
-// TestSystemdPatroniRequiresEtcd: a Patroni whose unit requires etcd keeps its primary through a rolling restart
-// and through a failed start. Where systemd cannot spare it, the restart is refused, and the printed command cures that.
+// TestSystemdPatroniRequiresEtcd checks that a Patroni whose unit requires etcd keeps its primary through a rolling
+// restart and through a failed start. If systemd cannot restart etcd without stopping Patroni, the restart is refused,
+// and the printed command removes the obstacle.
 func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	scenario.NeedPatroni(t)
 	f, hosts := hostsOfThisRoot(t, 3)
@@ -120,7 +122,7 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	}
 	wantSamePrimary()
 
-	// No check finds a port that is taken.
+	// The checks before a restart cannot detect a port that is in use.
 	db.Shell("echo ETCD_LISTEN_METRICS_URLS=http://" + db.Addr + ":8008 >>" + systemd.ConfigFile)
 	f.Shell(db, "elastic-etcd restart", "78", "address already in use", "etcd stays stopped")
 	if state := systemd.EtcdProperty(db, "SubState"); strings.HasPrefix(state, "auto-restart") {
@@ -145,7 +147,8 @@ func TestSystemdPatroniRequiresEtcd(t *testing.T) {
 	f.Shell(db, "systemctl is-active "+patroniUnit, "0")
 }
 
-// TestSystemdNeedrestart: after an update of etcd and of elastic-etcd, Debian's needrestart restarts neither.
+// TestSystemdNeedrestart checks that Debian's needrestart restarts neither etcd nor elastic-etcd after an update of
+// their binaries.
 func TestSystemdNeedrestart(t *testing.T) {
 	cache, _ := etcds.CacheDir()
 	debs, _ := filepath.Glob(filepath.Join(cache, "../debian/needrestart/*.deb"))
@@ -160,7 +163,8 @@ func TestSystemdNeedrestart(t *testing.T) {
 	}
 	m.Shell("for deb in /root/debs/*.deb; do dpkg-deb --fsys-tarfile $deb | tar -x -C / --keep-directory-symlink; done")
 
-	// Each of these units is found by another rule of our files. The last one shows that needrestart acts.
+	// Each of these units matches a different rule of our needrestart configuration. The last one matches none, and
+	// shows that needrestart does restart units.
 	const packaged = "/usr/libexec/elastic-etcd/etcd-3.5/etcd"
 	m.Shell("install -D /bin/sleep " + packaged + "; install /bin/sleep /usr/bin/other")
 	systemd.PutFile(m, "/run/systemd/generator/member@1.service.d/10-elastic-etcd.conf", "")

@@ -9,10 +9,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// awaitDoctor waits until doctor on one host tells of a cause on another.
+// awaitDoctor waits until doctor on the host asked reports an event with this cause on the host about.
 func awaitDoctor(f *systemd.Fleet, asked, about *machine.Machine, cause string) (r scenario.DoctorReport, found scenario.DoctorEntry) {
 	f.Helper()
-	asked.WaitFor("doctor to tell of "+cause, "elastic-etcd-maintain.service", func() error {
+	asked.WaitFor("doctor to report "+cause, "elastic-etcd-maintain.service", func() error {
 		out, err := asked.Try("sh", "-c", "elastic-etcd doctor -o json 2>/dev/null || test $? = 4")
 		if err != nil { // as during an election
 			return err
@@ -26,8 +26,9 @@ func awaitDoctor(f *systemd.Fleet, asked, about *machine.Machine, cause string) 
 	return r, found
 }
 
-// doctorTellsEnds ends an etcd in two ways. The readings come from the timer, and so from the sandbox of its service.
-func doctorTellsEnds(f *systemd.Fleet, asked, m *machine.Machine) {
+// doctorReportsStopAndKill stops an etcd cleanly and then kills it, and checks that doctor reports both. The health
+// samples are taken by the service of the timer, and so inside its sandbox.
+func doctorReportsStopAndKill(f *systemd.Fleet, asked, m *machine.Machine) {
 	f.Helper()
 	m.Shell("systemctl start elastic-etcd-maintain.service; systemctl restart etcd")
 	awaitDoctor(f, asked, m, "stop")
@@ -42,8 +43,9 @@ func doctorTellsEnds(f *systemd.Fleet, asked, m *machine.Machine) {
 	waitAllHealthy(asked)
 }
 
-// doctorTellsRestarts wants no incident since a time, in which restart --all has gone wrong only on failed.
-func doctorTellsRestarts(f *systemd.Fleet, hosts []*machine.Machine, failed *machine.Machine, since time.Time) {
+// doctorReportsRestarts checks that doctor reports a restart of each host, and no incident after since, except on
+// failed, the only host on which restart --all has gone wrong.
+func doctorReportsRestarts(f *systemd.Fleet, hosts []*machine.Machine, failed *machine.Machine, since time.Time) {
 	f.Helper()
 	var r scenario.DoctorReport
 	for _, m := range hosts {

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
-// rollingRestart is restart --all in the background of the first host. The timers of all hosts fire often.
+// rollingRestart runs restart --all in the background on the first host. The timers of all hosts must fire often.
 type rollingRestart struct {
 	*systemd.Fleet
 	hosts []*machine.Machine
@@ -37,7 +37,8 @@ func (r rollingRestart) end(signal string) {
 	}
 }
 
-// startBehindLock returns once the command has named a forgotten lock, and all hosts are ready.
+// startBehindLock starts the command while another host has a forgotten restart lock. It returns once the command has
+// named that lock, and all hosts are ready.
 func (r rollingRestart) startBehindLock() (release func()) {
 	holder := r.hosts[1]
 	r.Shell(holder, "elastic-etcd hold", "0")
@@ -48,8 +49,9 @@ func (r rollingRestart) startBehindLock() (release func()) {
 	return func() { r.Shell(holder, "elastic-etcd hold --release", "0") }
 }
 
-// endAfterTurnIsGiven ends the command while the hosts are frozen, so that one of them finds its turn afterwards.
-func (r rollingRestart) endAfterTurnIsGiven(signal string) {
+// endAfterHostMayProceed interrupts the command while maintain is frozen on all hosts, so that one host sees its
+// permission to restart only after the command has exited.
+func (r rollingRestart) endAfterHostMayProceed(signal string) {
 	release := r.startBehindLock()
 	r.signalMaintain("SIGSTOP")
 	release()
@@ -64,8 +66,8 @@ func (r rollingRestart) signalMaintain(signal string) {
 	}
 }
 
-// wantRestarted waits until no host follows the command any more. By then, n of the runs of etcd must
-// have ended, and no lock may be left.
+// wantRestarted waits until no host takes part in the rolling restart any more. By then, exactly n members must have
+// restarted, and no lock may be left.
 func (r rollingRestart) wantRestarted(before []string, n int) {
 	r.Helper()
 	for _, m := range r.hosts {

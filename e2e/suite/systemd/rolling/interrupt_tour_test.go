@@ -11,7 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsInterrupted ends restart --all at each step, and a restart of one host under its lock.
+// TestOperationsInterrupted interrupts restart --all at each of its steps. It also interrupts the restart of a single
+// host while that host has the restart lock.
 func TestOperationsInterrupted(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	r := rollingRestart{f, rolloutHosts(f, 3)}
@@ -24,7 +25,7 @@ func TestOperationsInterrupted(t *testing.T) {
 		for _, step := range []struct {
 			end      func(signal string)
 			restarts int
-		}{{r.endBeforeAllAnswer, 0}, {r.endBehindLock, 0}, {r.endAfterTurnIsGiven, 0}, {r.endWhileEtcdIsDown, 1}} {
+		}{{r.endBeforeAllAnswer, 0}, {r.endBehindLock, 0}, {r.endAfterHostMayProceed, 0}, {r.endWhileEtcdIsDown, 1}} {
 			before := etcdRuns(r.hosts)
 			step.end(signal)
 			r.wantRestarted(before, step.restarts)
@@ -67,7 +68,7 @@ func (r rollingRestart) endWhileEtcdIsDown(signal string) {
 	}
 }
 
-// endRestartOfLeader sends the signal during the pause between the handover and the stop.
+// endRestartOfLeader sends the signal during the pause between the transfer of the leadership and the stop of etcd.
 func (r rollingRestart) endRestartOfLeader(signal string) {
 	leader := leaderAmong(r.Fleet, r.hosts)
 	leader.Shell(": >/tmp/out; elastic-etcd restart >/tmp/out 2>&1 & while kill -0 $! && ! grep -q 'moving the leadership' /tmp/out; do sleep 0.05; done; " +

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsRestart restarts the members of a cluster with a secret by the command restart.
+// TestOperationsRestart uses the command restart on the members of a cluster with a secret.
 func TestOperationsRestart(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	r := &restarted{f, threeBySetup(f)}
@@ -36,7 +36,7 @@ const (
 	asAdmin     = `eval "$(elastic-etcd client env)"; `
 )
 
-// atOnce restarts all hosts at the same moment. No etcd may stop before the last one is ready again.
+// atOnce runs restart on all hosts at the same moment. No etcd may stop before the previous one is ready again.
 func (r *restarted) atOnce() {
 	var all sync.WaitGroup
 	for _, m := range r.hosts {
@@ -59,10 +59,10 @@ func (r *restarted) atOnce() {
 	if downs[0][0] == 0 || downs[1][0] < downs[0][1] || downs[2][0] < downs[1][1] {
 		r.Errorf("two members were down at once: %v", downs)
 	}
-	r.wantNoHold()
+	r.wantNoRestartLock()
 }
 
-func (r *restarted) wantNoHold() {
+func (r *restarted) wantNoRestartLock() {
 	r.Helper()
 	r.Shell(r.hosts[0], asAdmin+`test -z "$(etcdctl get --keys-only _elastic-etcd/hold)"`, "0")
 }
@@ -78,7 +78,7 @@ func (r *restarted) showsWhatWaits() {
 	first := r.hosts[0]
 	r.Shell(first, asAdmin+"etcdctl put _elastic-etcd/hosts/1234 '{}'", "0")
 	for _, m := range r.hosts {
-		r.ShellWithoutChange(m, ifChanged, "0", "nothing to do") // although the first start was that of a founder
+		r.ShellWithoutChange(m, ifChanged, "0", "nothing to do") // although etcd's first start was a bootstrap
 		m.Shell("echo ETCD_AUTO_COMPACTION_RETENTION=5h >>" + systemd.ConfigFile)
 	}
 	r.wantWaiting(first, 1)
@@ -146,13 +146,13 @@ func (r *restarted) keepsSoundEtcd() {
 		r.Error("etcd was restarted")
 	}
 	r.Shell(r.hosts[1], "elastic-etcd restart -o json", "0", `"action": "start"`)
-	r.wantNoHold()
+	r.wantNoRestartLock()
 }
 
 func (r *restarted) reportsFailedStart() {
 	m := r.hosts[2]
 	r.Shell(m, "echo ETCD_LISTEN_METRICS_URLS=http://"+m.Addr+":2380 >>"+systemd.ConfigFile+"; elastic-etcd restart", "78", "etcd did not start", "address already in use")
-	r.wantNoHold()
+	r.wantNoRestartLock()
 	r.Shell(m, "cp /root/good.conf "+systemd.ConfigFile+"; elastic-etcd restart", "0", "its member is back")
 }
 
@@ -169,7 +169,7 @@ func (r *restarted) raisesQuota() {
 	r.Shell(r.hosts[0], asAdmin+"etcdctl alarm disarm && etcdctl put key value", "0")
 }
 
-// threeBySetup founds a cluster with a secret on three hosts with Debian's etcd. Their timers are off.
+// threeBySetup bootstraps a cluster with a secret on three hosts with Debian's etcd. Their timers are off.
 func threeBySetup(f *systemd.Fleet) (hosts []*machine.Machine) {
 	f.Helper()
 	var addrs []string

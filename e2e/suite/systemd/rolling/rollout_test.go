@@ -15,7 +15,7 @@ import (
 
 const restartAll = "elastic-etcd restart --all"
 
-// rolloutHosts founds a cluster with a secret. The timers of its hosts do not fire until timerEvery.
+// rolloutHosts bootstraps a cluster with a secret. The timers of its hosts do not fire until the test calls timerEvery.
 func rolloutHosts(f *systemd.Fleet, n int) (hosts []*machine.Machine) {
 	f.Helper()
 	var list []string
@@ -51,7 +51,7 @@ func etcdRuns(hosts []*machine.Machine) (ids []string) {
 	return ids
 }
 
-// waitAllHealthy waits until a voter may fail.
+// waitAllHealthy waits until status reports that the cluster can tolerate the failure of a voter.
 func waitAllHealthy(m *machine.Machine) {
 	m.WaitFor("a healthy cluster", "etcd.service", func() error {
 		_, err := m.Try("elastic-etcd", "status")
@@ -59,8 +59,8 @@ func waitAllHealthy(m *machine.Machine) {
 	})
 }
 
-// TestSystemdOrderFaults takes restart --all through the faults that an operator meets.
-func TestSystemdOrderFaults(t *testing.T) {
+// TestSystemdRolloutFaults takes restart --all through the faults that an operator meets.
+func TestSystemdRolloutFaults(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := rolloutHosts(f, 3)
 	a, b, c := hosts[0], hosts[1], hosts[2]
@@ -68,13 +68,13 @@ func TestSystemdOrderFaults(t *testing.T) {
 	timerEvery(a, "4s")
 	timerEvery(b, "4s")
 	waitAllHealthy(a)
-	doctorTellsEnds(f, a, b)
+	doctorReportsStopAndKill(f, a, b)
 	before, ordered := etcdRuns(hosts), time.Now()
 
-	// c has left no note, like a host with an older elastic-etcd. So this order waits.
+	// c has not published its host info, like a host with an older elastic-etcd. So this rolling restart waits.
 	f.Shell(a, restartAll+" --dry-run", "0", "would restart", `"`+c.Addr+`"  planned: its elastic-etcd is too old`)
 	a.Run("systemd-run", "--unit=typed", "--property=KillSignal=SIGINT", "--property=StandardOutput=file:/root/typed", "elastic-etcd", "restart", "--all")
-	b.WaitFor("status to show the order", "elastic-etcd-maintain.service", func() error {
+	b.WaitFor("status to show the rolling restart", "elastic-etcd-maintain.service", func() error {
 		_, err := b.Try("sh", "-c", `elastic-etcd status | grep -F 'ready: "`+a.Addr+`", "`+b.Addr+`"'`)
 		return err
 	})
@@ -90,8 +90,9 @@ func TestSystemdOrderFaults(t *testing.T) {
 		t.Fatalf("an etcd has restarted: %q, and before %q", now, before)
 	}
 
-	// No check finds a port that is taken. The leader has the last turn, so the others have had theirs.
-	// etcd opens this port before it joins its peers, so none of systemd's further tries looks like a healthy member.
+	// The checks before a restart cannot detect a port that is in use. The leader is restarted last, so the others are
+	// already done when it fails. etcd opens this port before it connects to its peers, so none of systemd's retries
+	// looks like a healthy member.
 	timerEvery(c, "4s")
 	broken := leaderAmong(f, hosts)
 	others := slices.DeleteFunc(slices.Clone(hosts), func(m *machine.Machine) bool { return m == broken })
@@ -118,7 +119,7 @@ func TestSystemdOrderFaults(t *testing.T) {
 	for i, m := range others {
 		hadTurn := slices.Contains(failed.Orders[0].Hosts, struct{ Name, State string }{m.Addr, "done"})
 		if restarted := systemd.EtcdProperty(m, "InvocationID") != halfway[i]; restarted == hadTurn {
-			t.Errorf("%s has had its turn: %v, and has restarted in the second run: %v", m.Addr, hadTurn, restarted)
+			t.Errorf("%s was done in the first run: %v, and has restarted in the second run: %v", m.Addr, hadTurn, restarted)
 		}
 	}
 	if systemd.EtcdProperty(broken, "InvocationID") == fixed {
@@ -131,11 +132,11 @@ func TestSystemdOrderFaults(t *testing.T) {
 	if now := etcdRuns(hosts); now[0] != before[0] || now[1] == before[1] || now[2] != before[2] {
 		t.Errorf("only the second host has changed, but the runs of etcd were %q, and are %q", before, now)
 	}
-	doctorTellsRestarts(f, hosts, broken, ordered)
+	doctorReportsRestarts(f, hosts, broken, ordered)
 
 	before = etcdRuns(hosts)
 	rolling := rollingRestart{f, hosts}
-	rolling.endAfterTurnIsGiven("SIGKILL")
+	rolling.endAfterHostMayProceed("SIGKILL")
 	rolling.wantRestarted(before, 0)
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestOperationsOutage restarts a cluster of two, whose command outlives the lost quorum. Then the host under
-// way, on which the command was typed, loses its power.
+// TestOperationsOutage restarts a cluster of two, so the command has to survive the loss of the quorum. In a second
+// run, the coordinating host loses its power while its own etcd is being restarted.
 func TestOperationsOutage(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := rolloutHosts(f, 2)
@@ -27,7 +27,7 @@ func TestOperationsOutage(t *testing.T) {
 	m := hosts[0]
 	systemd.PutFile(m, "/run/systemd/system/etcd.service.d/slow.conf", "[Service]\nExecStartPre=/bin/sleep 600\nTimeoutStartSec=1h\n")
 	m.Run("systemd-run", "elastic-etcd", "restart", "--all", "--yes")
-	m.WaitFor("its turn", "elastic-etcd-maintain.service", func() error {
+	m.WaitFor("its restart to begin", "elastic-etcd-maintain.service", func() error {
 		if state := systemd.EtcdProperty(m, "SubState"); state != "start-pre" {
 			return fmt.Errorf("etcd is in the state %s", state)
 		}

@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdServes: a setting that leaves raft healthy and takes an endpoint away reaches one member at most.
+// TestSystemdServes checks that a rolling restart applies a harmful setting to at most one member, if that setting
+// leaves raft healthy but disables an endpoint for clients.
 func TestSystemdServes(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := rolloutHosts(f, 3)

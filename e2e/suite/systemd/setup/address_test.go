@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdAddressComesBack starts a cluster of one while its address is missing for longer than it
-// waits. It serves at its second interface, and the timer takes it back.
+// TestSystemdAddressComesBack starts a cluster of one while its address is missing for longer than the host waits for
+// it. The member then serves on its second interface. Once the address is back, maintain moves the member back to it.
 func TestSystemdAddressComesBack(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	m := f.BootWithPackage()

@@ -7,8 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdDebianPackage installs the etcd-server of Debian on three hosts, in each
-// order that docs/systemd.md knows. They end in one cluster.
+// TestSystemdDebianPackage installs Debian's etcd-server on three hosts, in each order that docs/systemd.md describes.
+// All three must end up in one cluster.
 func TestSystemdDebianPackage(t *testing.T) {
 	f := systemd.NewFleet(t, machine.Root(t, "trixie"))
 	token := f.NewToken(3)
@@ -40,8 +40,8 @@ func TestSystemdDebianPackage(t *testing.T) {
 	f.WantMembers(after, before, after, masked)
 }
 
-// TestSystemdFirstHost types the commands that take a Debian host to a running etcd. They
-// work whether etcd is installed before or after the configuration is written.
+// TestSystemdFirstHost runs the commands that take a Debian host to a running etcd. They work whether etcd is installed
+// before or after the configuration is written.
 func TestSystemdFirstHost(t *testing.T) {
 	f := systemd.NewFleet(t, machine.Root(t, "trixie"))
 	install := func(m *machine.Machine) {

@@ -70,7 +70,8 @@ func doctorNamesClosedFirewall(f *systemd.Fleet, m *machine.Machine) {
 	m.Shell(forBoth + `ls "$program.out"*; mv $program.real $program; done`)
 }
 
-// TestSystemdSetupOnRHEL joins a host behind a real firewall, and one whose unit of promote cannot start.
+// TestSystemdSetupOnRHEL joins a host that is behind a real firewall, and on which the unit that runs promote cannot
+// start.
 func TestSystemdSetupOnRHEL(t *testing.T) {
 	f, first, m := withFirewalls(t)
 	setup := "elastic-etcd setup --dead-after 1s --secret-file etcd.secret --cluster-size 2 --hosts " + first.Addr

@@ -25,8 +25,9 @@ func withEtcd(f *systemd.Fleet, n int) (hosts []*machine.Machine) {
 	return hosts
 }
 
-// TestSystemdSetupMistakes founds a cluster by way of a wrong secret, a mistyped list, a forgotten
-// --new and a closed port. Each is named, and the corrected line is all that it takes.
+// TestSystemdSetupMistakes bootstraps a cluster after a series of mistakes: a wrong secret, a mistyped host list, a
+// forgotten --new and a closed port. setup must name each mistake, and running the corrected command must be enough to
+// fix it.
 func TestSystemdSetupMistakes(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := withEtcd(f, 2)
@@ -62,7 +63,7 @@ func TestSystemdSetupMistakes(t *testing.T) {
 	f.Shell(b, right+" --new", "0", "etcd serves")
 	(&systemd.ReadmeFleet{Fleet: f}).WantVoters(a, b)
 
-	// Once the cluster has formed, only the printed command gives it up.
+	// Once the cluster has formed, only the printed command abandons its data.
 	a.Shell("systemctl stop etcd")
 	f.ShellWithoutChange(a, setup+"wrong.secret", "78", "is a member of a cluster")
 	_, giveUp, _ := strings.Cut(f.Shell(a, setup+"wrong.secret", "78"), "abandon the data of this host, run: ")
@@ -72,7 +73,8 @@ func TestSystemdSetupMistakes(t *testing.T) {
 	f.Shell(a, setup+"wrong.secret --new --hosts "+a.Addr+","+b.Addr, "0", "stays in it despite --new")
 }
 
-// TestSystemdSetupAfterTheOthers corrects the list of a founder once the others serve without it.
+// TestSystemdSetupAfterTheOthers corrects the host list of an initial member after the others have bootstrapped the
+// cluster without it.
 func TestSystemdSetupAfterTheOthers(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	hosts := withEtcd(f, 3)
@@ -118,7 +120,8 @@ func TestSystemdSetupForRestore(t *testing.T) {
 	f.Shell(old, "etcdctl --endpoints=https://"+old.Addr+":2379 --cacert="+tls+"ca.pem --cert="+tls+"admin.pem --key="+tls+"admin-key.pem get key", "0", "saved")
 }
 
-// TestSystemdSetupTooEarly runs setup as user data may: before the disk is there, and before DNS has the name.
+// TestSystemdSetupTooEarly runs setup as early as user data may run it: before the disk is attached, and before the
+// name is in DNS.
 func TestSystemdSetupTooEarly(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	m := withEtcd(f, 1)[0]

@@ -6,7 +6,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdSetupOwnUnit sets up a host whose only etcd is one of our packages. Its member outlasts the
+// TestSystemdSetupOwnUnit sets up a host whose only etcd is one of our packages. Its member must survive the
 // installation of Debian's etcd, and the removal of elastic-etcd.
 func TestSystemdSetupOwnUnit(t *testing.T) {
 	f := systemd.NewDebianFleet(t)

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// etcdVariables prints those of the running etcd.
+// etcdVariables is a command that prints the environment of the running etcd.
 const etcdVariables = `tr '\0' '\n' </proc/$(systemctl show -P MainPID etcd)/environ`
 
 // wantPriority checks the nice value and the I/O priority that the kernel has for etcd.
@@ -28,7 +28,7 @@ func wantOOMScoreAdjust(f *systemd.Fleet, m *machine.Machine, want string) {
 	f.Shell(m, "grep -x -e "+want+" /proc/$(systemctl show -P MainPID etcd)/oom_score_adj", "0")
 }
 
-// TestSystemdSetup takes one Debian host through all that setup may find there.
+// TestSystemdSetup runs setup on one Debian host, in each state in which it may find a host.
 func TestSystemdSetup(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	m := f.BootWithPackage()
@@ -68,7 +68,7 @@ func TestSystemdSetup(t *testing.T) {
 	f.ShellWithoutChange(m, strings.Replace(setup, "etcd.secret", "other.secret", 1), "78", "--secret-file: the secret belongs to another cluster")
 	m.Shell("mv /root/installed.secret /etc/elastic-etcd/secret")
 
-	// Without the timer and this line, the host is one from before the defaults.
+	// Without the timer and this line, the host looks like one that was set up before setup had these defaults.
 	f.Shell(m, setup+" --daily-snapshot=no && ! systemctl is-active elastic-etcd-snapshot.timer", "0", "Disabled and stopped")
 	m.Shell("sed -i /PRIORITY/d " + systemd.ConfigFile + "; systemctl daemon-reload")
 	f.ShellWithoutChange(m, setup+"; systemctl is-enabled elastic-etcd-snapshot.timer", "1", "Nothing was changed", "disabled")
@@ -88,9 +88,10 @@ func TestSystemdSetup(t *testing.T) {
 	wantPriority(f, m, "0", "none")
 }
 
-// TestSystemdSetupAnyOrder sets two founders up long after one another. The first one reboots while
-// it watches, and again while its etcd waits. It has Fedora's settings, and the second a YAML file.
-// Only the first may raise etcd's priority, and only the second has pre-vote, on etcd 3.4.
+// TestSystemdSetupAnyOrder sets up two initial members, the second long after the first. The first one reboots while it
+// is still checking for an existing cluster, and again while its etcd waits for the other. It has Fedora's settings,
+// and the second has a YAML file. Both run etcd 3.4. Only the first may raise etcd's priority, and only the second has
+// pre-vote.
 func TestSystemdSetupAnyOrder(t *testing.T) {
 	f := systemd.NewDebianFleet(t)
 	first, second := f.BootWithPackage(), f.BootWithPackage()
@@ -128,14 +129,15 @@ func TestSystemdSetupAnyOrder(t *testing.T) {
 	wantOOMScoreAdjust(f, second, "100")
 }
 
-// fedoraSettings are the lines of Fedora's /etc/etcd/etcd.conf that are no comments.
+// fedoraSettings are the lines of Fedora's /etc/etcd/etcd.conf that are not comments.
 const fedoraSettings = `ETCD_NAME=default
 ETCD_DATA_DIR="/var/lib/etcd/default.etcd"
 ETCD_LISTEN_CLIENT_URLS="http://localhost:2379"
 ETCD_ADVERTISE_CLIENT_URLS="http://localhost:2379"
 `
 
-// TestSystemdSetupByToken needs no list, and leaves a cluster alone that has another data dir.
+// TestSystemdSetupByToken runs setup with a discovery token instead of a host list. setup must not touch an existing
+// cluster that has another data dir.
 func TestSystemdSetupByToken(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := f.Install()

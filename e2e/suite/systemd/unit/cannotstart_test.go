@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdCannotStart: a host whose etcd cannot read its key leaves the members as they are.
-// Once it can, the host joins, in directories that only root could make.
+// TestSystemdCannotStart checks that a host whose etcd cannot read its key does not change the membership. Once etcd
+// can read the key, the host joins, with directories that only root could create.
 func TestSystemdCannotStart(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		token := f.NewToken(1)
@@ -63,7 +63,7 @@ func keyOfRoot(f *systemd.Fleet, m *machine.Machine) {
 	}
 }
 
-// unitsAreJudged tries directives that do or do not help etcd to its key.
+// unitsAreJudged runs check-config with various unit directives that do or do not give etcd access to its key.
 func unitsAreJudged(f *systemd.Fleet, m *machine.Machine) {
 	const dropIn = "/etc/systemd/system/etcd.service.d/try.conf"
 	for _, c := range []struct{ directives, code, says string }{
@@ -84,7 +84,8 @@ func unitsAreJudged(f *systemd.Fleet, m *machine.Machine) {
 	m.Shell("rm " + dropIn + " && systemctl daemon-reload")
 }
 
-// resumesDespiteFinding gives a member a setting that would keep a new host out. Its etcd starts.
+// resumesDespiteFinding gives a member a setting for which a new host would be refused. The member's etcd must still
+// start.
 func resumesDespiteFinding(f *systemd.Fleet, m *machine.Machine) {
 	systemd.PutFile(m, systemd.ConfigFile+".d/crl.conf", "ETCD_TRUSTED_CA_FILE=/etc/tls/cert.pem\nETCD_CLIENT_CRL_FILE=/etc/tls/missing.crl\n")
 	m.Shell("systemctl daemon-reload && systemctl restart etcd")

@@ -13,7 +13,7 @@ import (
 
 const yamlFile = "/etc/etcd.yml"
 
-// hostWithFile creates a machine whose etcd reads yamlFile. The file would found a cluster of one.
+// hostWithFile creates a machine whose etcd reads yamlFile. On its own, that file would bootstrap a cluster of one.
 func hostWithFile(f *systemd.Fleet, token, directives string) *machine.Machine {
 	f.Helper()
 	m := f.Install()
@@ -38,8 +38,8 @@ const (
 	fileByShell    = "ExecStart=\nExecStart=/bin/sh -c 'exec /usr/bin/etcd --config-file=" + yamlFile + "'"
 )
 
-// TestSystemdConfigFile takes hosts with a configuration file through a founding, a replacement, a
-// recovery and a restore.
+// TestSystemdConfigFile takes hosts with a configuration file through a bootstrap, a replacement, a recovery and a
+// restore.
 func TestSystemdConfigFile(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	token := f.NewToken(3)

@@ -10,8 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdLateDisk: the data of a cluster of one is on a disk. A mount unit fails at one boot, and at
-// the next nothing but a script knows the disk. Both times etcd starts by itself once it is there.
+// TestSystemdLateDisk keeps the data of a cluster of one on a separate disk. At one boot the mount unit fails. At the
+// next there is no mount unit, and only a script mounts the disk. Both times etcd must start by itself once the disk is
+// mounted.
 func TestSystemdLateDisk(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	m := f.NewHost(f.NewToken(1))
@@ -42,7 +43,8 @@ func TestSystemdLateDisk(t *testing.T) {
 	m.Run("mount", "--bind", "/srv/disk", "/var/lib/etcd")
 	resumed()
 
-	// Without the disk, the printed command lets the usual rules decide: this host has bootstrapped before.
+	// If the disk is gone for good, the printed command stops the wait for it. The usual rules then apply to this host,
+	// which has bootstrapped a cluster before.
 	m.Shell("systemctl stop etcd.service && umount /var/lib/etcd")
 	plan, _ := m.Try("elastic-etcd", "plan")
 	m.Shell(regexp.MustCompile(`rm /\S+`).FindString(plan))

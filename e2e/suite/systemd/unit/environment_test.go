@@ -31,12 +31,12 @@ func discoveryProxy(f *systemd.Fleet) (url string, forwarded *atomic.Int64) {
 		forward.ServeHTTP(w, r)
 	})}
 	l := f.Listen(systemd.PackageSiteAddr, 3128)
-	go func() { _ = server.Serve(l) }() // it ends with Close
+	go func() { _ = server.Serve(l) }() // until Close is called
 	f.Cleanup(func() { server.Close() })
 	return "http://" + l.Addr().String(), forwarded
 }
 
-// TestSystemdProxy: etcd bypasses a proxy that only elastic-etcd needs, wherever it is set.
+// TestSystemdProxy checks that etcd bypasses a proxy that only elastic-etcd needs, wherever that proxy is configured.
 func TestSystemdProxy(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		proxy, forwarded := discoveryProxy(f)
@@ -60,7 +60,7 @@ func TestSystemdProxy(t *testing.T) {
 		f.WantCommand(b, `tr '\0' '\n' </proc/`+systemd.EtcdProperty(b, "MainPID")+"/environ", "0", "NO_PROXY=localhost,"+b.Addr+":2379\n")
 		f.WantCommand(b, "sed -i /PEER_PROXY/d "+systemd.ConfigFile+"; { elastic-etcd doctor || true; }", "0", "dials its peers through the proxy "+systemd.PackageSiteAddr)
 
-		// The NO_PROXY of the last start reaches the next decision too, which must not obey it.
+		// The next decision inherits the NO_PROXY that was set for etcd's last start, and must ignore it.
 		a.Shell("systemctl stop etcd; mv /var/lib/etcd/default /var/lib/etcd/lost")
 		before := forwarded.Load()
 		a.Shell("systemctl start --no-block etcd")
@@ -73,8 +73,8 @@ func TestSystemdProxy(t *testing.T) {
 	})
 }
 
-// TestSystemdWithoutSettings: etcd stays down if systemd would start it without its configuration. The
-// static drop-in has no generator that could refuse.
+// TestSystemdWithoutSettings checks that etcd stays down if systemd would start it without its configuration. The host
+// uses the static drop-in, so there is no generator that could refuse the start.
 func TestSystemdWithoutSettings(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		const dropIns = "/etc/systemd/system/etcd.service.d"

@@ -24,7 +24,7 @@ func TestSystemdConfiguration(t *testing.T) {
 		m := f.Install()
 		m.Boot()
 		wantNoWiring(f, m)
-		mistakeIsMended(f, m)
+		mistakeIsFixed(f, m)
 		configuredValuesArrive(f, m)
 		kernelBeatsFile(f, m)
 	})
@@ -37,9 +37,9 @@ func wantNoWiring(f *systemd.Fleet, m *machine.Machine) {
 	}
 }
 
-// mistakeIsMended checks that a reload and a start are enough after a mistake is
+// mistakeIsFixed checks that a reload and a start are enough after a mistake is
 // corrected.
-func mistakeIsMended(f *systemd.Fleet, m *machine.Machine) {
+func mistakeIsFixed(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	systemd.PutFile(m, systemd.ConfigFile, "ELASTIC_ETCD_NAME: typo\n")
 	m.Run("systemctl", "daemon-reload")
@@ -89,8 +89,8 @@ func kernelBeatsFile(f *systemd.Fleet, m *machine.Machine) {
 	wantNoWiring(f, m)
 }
 
-// TestSystemdOverride sets a variable of the decision with systemctl edit. Its drop-in is read
-// after that of elastic-etcd, but the decision counts.
+// TestSystemdOverride uses a drop-in of systemctl edit to set a variable that the decision also sets. That drop-in is
+// read after the one of elastic-etcd, but the decision must take precedence.
 func TestSystemdOverride(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		m := f.NewHost(f.NewToken(1))
@@ -124,8 +124,8 @@ func TestSystemdNoStorm(t *testing.T) {
 	})
 }
 
-// TestSystemdUnnamed starts two founders that get their names late, as by DHCP. While both are
-// called localhost, none registers.
+// TestSystemdUnnamed starts two initial members that get their host names late, as with DHCP. While both are called
+// localhost, neither registers.
 func TestSystemdUnnamed(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	token := f.NewToken(2)
@@ -184,8 +184,8 @@ func decisions(m *machine.Machine, exit string) []time.Time {
 	return times
 }
 
-// TestSystemdDisturbed reloads and re-executes systemd while a founder waits. Its
-// decision must still take effect.
+// TestSystemdDisturbed reloads and re-executes systemd while an initial member waits. Its decision must still take
+// effect.
 func TestSystemdDisturbed(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		token := f.NewToken(2)
@@ -221,7 +221,7 @@ func TestSystemdRemovedMember(t *testing.T) {
 	}
 	gone := hosts[2]
 	removeMember(f, hosts[0], gone.Name)
-	gone.WaitFor("the removed etcd to end", "etcd.service", func() error {
+	gone.WaitFor("the removed etcd to exit", "etcd.service", func() error {
 		if state := systemd.EtcdProperty(gone, "ActiveState"); state != "inactive" {
 			return errors.New("the unit is " + state)
 		}
@@ -303,8 +303,7 @@ func TestSystemdTemplate(t *testing.T) {
 	}
 }
 
-// TestSystemdStop stops and restarts a host that waits for other founders or for a
-// place.
+// TestSystemdStop stops and restarts a host that waits for other initial members or for a free slot.
 func TestSystemdStop(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		token := f.NewToken(2)
@@ -326,7 +325,7 @@ func TestSystemdStop(t *testing.T) {
 	})
 }
 
-// TestSystemdCrash crashes the decision of a host, as a bug could. systemd tries again.
+// TestSystemdCrash crashes elastic-etcd while it makes the decision, as a bug could. systemd must try again.
 func TestSystemdCrash(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		m := f.NewHost(f.NewToken(2), "ELASTIC_ETCD_TIMEOUT=80s")
@@ -342,7 +341,7 @@ func TestSystemdCrash(t *testing.T) {
 	})
 }
 
-// TestSystemdStopOneshot does the same with contrib's elastic-etcd.service.
+// TestSystemdStopOneshot is like TestSystemdStop, but with contrib's elastic-etcd.service.
 func TestSystemdStopOneshot(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		f.Oneshot = true

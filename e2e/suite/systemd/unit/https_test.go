@@ -65,7 +65,7 @@ func TestSystemdHTTPS(t *testing.T) {
 	}
 }
 
-// endpoints names all members, the first of them with https.
+// endpoints returns the setting that lists all members. The first moved of them have https URLs.
 func endpoints(hosts []*machine.Machine, moved int) string {
 	var urls []string
 	for i, h := range hosts {
@@ -93,8 +93,7 @@ func certify(f *systemd.Fleet, m *machine.Machine, lab *cluster.Lab) {
 	}
 }
 
-// reconfigure edits the configuration of a member with sed, adds lines, and restarts etcd
-// as the pages say.
+// reconfigure edits the configuration of a member with sed, adds lines, and restarts etcd as the manual describes.
 func reconfigure(f *systemd.Fleet, m *machine.Machine, edit, more string) {
 	f.Helper()
 	m.Run("sed", "-i", "-e", edit, systemd.ConfigFile)

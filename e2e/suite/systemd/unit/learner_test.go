@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdLearner joins a second host as a learner. The wiring promotes it in a
-// separate unit. That unit ends, also after a reboot without anything to do.
+// TestSystemdLearner joins a second host as a learner. A separate unit promotes it. That unit must finish, also after a
+// reboot, when it has nothing to do.
 func TestSystemdLearner(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		_, second := oneAndSecond(f)
@@ -40,9 +40,8 @@ func oneAndSecond(f *systemd.Fleet) (one, second *machine.Machine) {
 	return one, second
 }
 
-// promotionEnds waits until the promotion of this boot has ended. It finds the journal
-// entry by its fields, because old journals do not know the unit of a process that has
-// ended.
+// promotionEnds waits until the promotion of this boot has finished. It finds the journal entry by its fields, because
+// old versions of journald do not know the unit of a process that has already exited.
 func promotionEnds(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.WaitFor("the promotion to end", systemd.PromotionUnit, func() error {
@@ -57,8 +56,8 @@ func promotionEnds(f *systemd.Fleet, m *machine.Machine) {
 	})
 }
 
-// TestSystemdPromotionGoesOn checks that a promotion is retried after its timeout. It
-// ends with etcd and does not start it.
+// TestSystemdPromotionGoesOn checks that a promotion is retried after its timeout. The promotion must stop when etcd
+// stops, and must not start etcd.
 func TestSystemdPromotionGoesOn(t *testing.T) {
 	systemd.OnRoots(t, etcds.Spread(t.Name(), systemd.Roots), func(f *systemd.Fleet) {
 		first, second := oneAndSecond(f)
@@ -79,7 +78,7 @@ func TestSystemdPromotionGoesOn(t *testing.T) {
 		if unit := second.Run("systemctl", "cat", systemd.PromotionUnit); strings.Contains(unit, "ExitStatus=") {
 			f.Fatalf("systemd 239 refuses a transient unit with a list of exit codes: %s", unit)
 		}
-		endsWithEtcd(f, second, promote)
+		stopsWithEtcd(f, second, promote)
 
 		first.Boot()
 		f.StartEtcd(second)
@@ -88,8 +87,8 @@ func TestSystemdPromotionGoesOn(t *testing.T) {
 	})
 }
 
-// endsWithEtcd stops etcd on a host during its promotion.
-func endsWithEtcd(f *systemd.Fleet, m *machine.Machine, promote []string) {
+// stopsWithEtcd stops etcd on a host during its promotion, and checks that the promotion stops too.
+func stopsWithEtcd(f *systemd.Fleet, m *machine.Machine, promote []string) {
 	f.Helper()
 	m.Run("systemctl", "stop", "etcd.service")
 	if state := systemd.UnitProperty(m, systemd.PromotionUnit, "ActiveState"); state != "inactive" {
@@ -97,14 +96,14 @@ func endsWithEtcd(f *systemd.Fleet, m *machine.Machine, promote []string) {
 	}
 	out, err := m.Try(promote...)
 	if err == nil || !strings.Contains(err.Error(), "exit status 75") || !strings.Contains(out, "etcd.service does not run") {
-		f.Fatalf("without etcd, the promotion ends with %v: %s", err, out)
+		f.Fatalf("without etcd, the promotion returns %v: %s", err, out)
 	}
 	if state := systemd.EtcdProperty(m, "ActiveState"); state != "inactive" {
 		f.Fatalf("the promotion started etcd: the unit is %s", state)
 	}
 }
 
-// WantVoters waits until the cluster has n voters.
+// wantVoters waits until the cluster has n voters.
 func wantVoters(f *systemd.Fleet, m *machine.Machine, n int) {
 	f.Helper()
 	m.WaitFor(fmt.Sprintf("%d voters", n), "etcd.service", func() error {

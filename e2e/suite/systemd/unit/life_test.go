@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdLife runs hosts with the package and one configuration file. They found a
-// cluster, reboot, survive a crash, and one is lost and replaced.
+// TestSystemdLife runs hosts with the package and one configuration file. They bootstrap a cluster, reboot, survive a
+// crash, and one is lost and replaced.
 func TestSystemdLife(t *testing.T) {
 	slots.Parallel(t)
 	for name, oneshot := range map[string]bool{"generator": false, "oneshot": true} {
@@ -85,8 +85,8 @@ func decisionsAreRecorded(f *systemd.Fleet, m *machine.Machine, reason string) {
 	}
 }
 
-// removalIsExplained checks that the host that took the place says why, and that its
-// journal names the file.
+// removalIsExplained checks that explain on the replacement host says why it removed the member, and that its journal
+// names the history file.
 func removalIsExplained(f *systemd.Fleet, by, lost *machine.Machine) {
 	f.Helper()
 	said := by.Run("elastic-etcd", "explain", "--member="+lost.Name)
@@ -199,7 +199,8 @@ func TestSystemdApply(t *testing.T) {
 	})
 }
 
-// runApply founds a new cluster each time. With a history, the host would miss its earlier data.
+// runApply returns a command line that bootstraps a new cluster each time. It disables the history, because the host
+// would otherwise notice that its earlier data is missing.
 func runApply(f *systemd.Fleet, more ...string) []string {
 	return append([]string{"elastic-etcd", "apply", "-discovery=" + f.NewToken(1), "-timeout=20s", "-dead-after=1s", "-history-dir=no"}, more...)
 }
@@ -268,8 +269,7 @@ func environmentFileIsOutdone(f *systemd.Fleet, m *machine.Machine) {
 	}
 }
 
-// flagsAreRefused checks that apply refuses a command line on which etcd would drop the other
-// members.
+// flagsAreRefused checks that apply refuses a command line with which etcd would drop the other members.
 func flagsAreRefused(f *systemd.Fleet, m *machine.Machine) {
 	f.Helper()
 	m.Shell("systemctl stop etcd; rm /etc/default/etcd; echo 'DAEMON_ARGS=\"--force-new-cluster\"' >/etc/default/etcd; systemctl daemon-reload")
@@ -282,8 +282,8 @@ func flagsAreRefused(f *systemd.Fleet, m *machine.Machine) {
 	}
 }
 
-// TestSystemdPatience lets a founder wait for longer than the start timeout of its
-// unit. systemd must not kill it.
+// TestSystemdPatience lets an initial member wait for longer than the start timeout of its unit. systemd must not kill
+// it.
 func TestSystemdPatience(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	token := f.NewToken(2)
@@ -313,8 +313,7 @@ func TestSystemdPatience(t *testing.T) {
 	}
 }
 
-// TestSystemdStandby runs a spare host that waits for a place. It joins when a member
-// dies.
+// TestSystemdStandby runs a spare host that waits for a free slot. It joins when a member dies.
 func TestSystemdStandby(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	token := f.NewToken(3)

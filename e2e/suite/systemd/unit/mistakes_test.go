@@ -18,7 +18,7 @@ import (
 // mistake is what an operator does wrong, and the words that say what to do about it.
 type mistake struct {
 	name   string
-	config []string // added to a good configuration: the last value of a variable counts
+	config []string // appended to a good configuration, so these values take precedence
 	before string   // a script that runs before the start
 	after  string   // one that undoes it
 	final  bool     // no retry helps, so the unit fails
@@ -165,7 +165,7 @@ exec etcd $flags --listen-client-urls=`+peer+`:3379 --advertise-client-urls=`+pe
 		"--listen-peer-urls="+peer+":5380", "--initial-advertise-peer-urls="+peer+":5380", "--initial-cluster=m53="+peer+":5380")
 }
 
-// make makes a mistake, and looks at the three places.
+// make makes a mistake, and checks the message on a terminal, in the journal and in systemctl status.
 func (s *mistakeSite) make(m mistake) {
 	s.Helper()
 	good := []string{

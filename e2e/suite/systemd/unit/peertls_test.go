@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdPeerCertificate lets check-config try the certificate with which the unit's etcd dials.
-// The host then joins, and an ordinary user finds its cluster although the endpoints are outdated.
+// TestSystemdPeerCertificate checks that check-config tests the certificate with which the unit's etcd connects to its
+// peers. The host then joins, and an ordinary user finds its cluster although the endpoints are outdated.
 func TestSystemdPeerCertificate(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	lab := cluster.New(t)

@@ -11,8 +11,8 @@ import (
 // packagedSettings belongs to etcd's user, as with PGDG's package.
 const packagedSettings = "/etc/etcd/etcd.conf"
 
-// TestSystemdTypedSettings edits etcd's own settings as people do. No mistake costs the host its
-// member, or keeps it down while it finds its data.
+// TestSystemdTypedSettings makes typical editing mistakes in etcd's own settings. No mistake may cost the host its
+// member, or keep etcd down as long as the host can find its data.
 func TestSystemdTypedSettings(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	token := f.NewToken(3)
@@ -44,7 +44,7 @@ func TestSystemdTypedSettings(t *testing.T) {
 	restartWith(f, m, "ETCD_DATA_DIR=/var/lib/etcd/b\nETCD_NAME=$HOSTNAME")
 	isRefused(f, m, packagedSettings+":2: ETCD_NAME has a variable")
 
-	// plan ends as the start does, also where only the way to etcd is wrong.
+	// plan must be refused like the start, even if the only problem is the command that starts etcd.
 	const wrapper = "/etc/systemd/system/etcd.service.d/wrapper.conf"
 	m.Shell(`mkdir -p /etc/systemd/system/etcd.service.d; printf '[Service]\nExecStart=\nExecStart=/usr/bin/sudo -u etcd /usr/bin/etcd\n' >` + wrapper + "; systemctl daemon-reload")
 	restartWith(f, m, "ETCD_DATA_DIR=/var/lib/etcd/b")
