@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestSurplusHosts boots more hosts than places at once. Exactly size of them become
-// members, and the others report a full cluster.
+// TestSurplusHosts boots more hosts at once than the cluster size allows. Exactly that many of them become members, and
+// the others report a full cluster.
 func TestSurplusHosts(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(6, "3.6")
@@ -22,7 +22,7 @@ func TestSurplusHosts(t *testing.T) {
 	}
 	members := s.StartAdmitted(hosts, runs)
 	if len(members) != 3 {
-		t.Fatalf("%d hosts founded the cluster, want 3", len(members))
+		t.Fatalf("%d hosts bootstrapped the cluster, want 3", len(members))
 	}
 	s.Lab.WaitHealthy(3, members...)
 	if n := len(members[0].Members()); n != 3 {
@@ -30,9 +30,9 @@ func TestSurplusHosts(t *testing.T) {
 	}
 }
 
-// TestFoundWithPlainEtcd founds a cluster of plain etcd and elastic-etcd with one
-// discovery URL, in both orders.
-func TestFoundWithPlainEtcd(t *testing.T) {
+// TestBootstrapWithPlainEtcd bootstraps a cluster from plain etcd and elastic-etcd hosts that share one discovery URL.
+// The plain etcd registers first in one case, and last in the other.
+func TestBootstrapWithPlainEtcd(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), "2.3", "3.4", "3.5", "3.6") {
 		for _, plainFirst := range []bool{true, false} {
@@ -60,9 +60,9 @@ func TestFoundWithPlainEtcd(t *testing.T) {
 	}
 }
 
-// TestFoundersOneByOne starts the etcd of the first founder before those of the others,
-// so that it has no quorum.
-func TestFoundersOneByOne(t *testing.T) {
+// TestInitialMembersOneByOne starts the etcd of the first initial member before those of the others, so that it has no
+// quorum.
+func TestInitialMembersOneByOne(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
 	var outputs []string
@@ -76,7 +76,7 @@ func TestFoundersOneByOne(t *testing.T) {
 		outputs = append(outputs, r.Stdout)
 	}
 	hosts[0].StartWith(outputs[0])
-	s.Lab.WaitFor("the first founder to answer", func(ctx context.Context) error {
+	s.Lab.WaitFor("the first initial member to answer", func(ctx context.Context) error {
 		_, err := scenario.HTTPGet(ctx, hosts[0].PeerURL()+"/members")
 		return err
 	})
@@ -86,9 +86,9 @@ func TestFoundersOneByOne(t *testing.T) {
 	s.Lab.WaitHealthy(3, hosts...)
 }
 
-// TestWipedFounder stops all members and deletes the data of one. It must not found a
-// second cluster, because acknowledged writes would be lost.
-func TestWipedFounder(t *testing.T) {
+// TestWipedInitialMember stops all members and deletes the data of one. That host must not bootstrap a second cluster,
+// because acknowledged writes would be lost.
+func TestWipedInitialMember(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
@@ -112,8 +112,8 @@ func TestWipedFounder(t *testing.T) {
 	}
 }
 
-// TestPartlyWiped deletes parts of the data dirs, but not the founder records beside
-// them. The logs are lost, so no host may found a cluster.
+// TestPartlyWiped deletes parts of the data directories, but keeps the bootstrap records. The logs are lost, so no host
+// may bootstrap a cluster.
 func TestPartlyWiped(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -142,8 +142,8 @@ func TestPartlyWiped(t *testing.T) {
 	}
 }
 
-// TestFailedFirstStart fails to start the etcd of a founder. It leaves files but no
-// WAL, so the founder counts as never started.
+// TestFailedFirstStart makes the first start of an initial member's etcd fail. That etcd leaves files behind but no
+// WAL, so the member is treated as never started.
 func TestFailedFirstStart(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Since("3.5") {

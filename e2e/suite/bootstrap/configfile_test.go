@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// etcdFile returns a configuration file as configuration management leaves it: with the founders,
-// and with the state new for good.
+// etcdFile returns a configuration file as configuration management tools write it: it lists the initial members, and
+// initial-cluster-state stays "new" forever.
 func etcdFile(h *cluster.Host, founders ...*cluster.Host) string {
 	text := fmt.Sprintf(`name: %s
 data-dir: %s
@@ -33,7 +33,8 @@ initial-cluster-state: new
 	return text
 }
 
-// TestConfigFile replaces the disk of a member with mutual TLS, with no other setting than its file.
+// TestConfigFile replaces the disk of a member that uses mutual TLS. elastic-etcd takes the member's settings only from
+// etcd's configuration file.
 func TestConfigFile(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -58,8 +59,8 @@ func TestConfigFile(t *testing.T) {
 	}
 }
 
-// TestConfigFileAsSaved gives files as people save them to etcd, and to elastic-etcd. Both must
-// read the same name, or both must reject the file.
+// TestConfigFileAsSaved passes configuration files, with the quirks that people and editors put into them, to both etcd
+// and elastic-etcd. Either both must read the same name, or both must reject the file.
 func TestConfigFileAsSaved(t *testing.T) {
 	slots.Parallel(t)
 	named := func(line string) func(string) string {
@@ -67,7 +68,7 @@ func TestConfigFileAsSaved(t *testing.T) {
 	}
 	with := func(line string) func(string) string { return func(text string) string { return text + line + "\n" } }
 	forms := []struct {
-		what, name string // etcd ends if the name is empty
+		what, name string // an empty name means that etcd rejects the file
 		save       func(string) string
 	}{
 		{"by Notepad", "n1", func(text string) string {
@@ -95,7 +96,7 @@ func TestConfigFileAsSaved(t *testing.T) {
 				if form.name == "" {
 					r := s.Lab.Elastic("-o=yaml", "--config-file="+file, s.VersionFlag(h))
 					if code := h.WaitExit(); code == 0 || r.Code != 78 || !strings.Contains(r.Stderr, file) {
-						t.Fatalf("etcd ends with %d, and elastic-etcd: %s", code, r)
+						t.Fatalf("etcd exited with status %d, and elastic-etcd: %s", code, r)
 					}
 					return
 				}

@@ -34,8 +34,8 @@ func TestMemberUndialable(t *testing.T) {
 	}
 }
 
-// undialable checks that a host is refused beside a member, with a hint, and that
-// neither the cluster nor the token has changed.
+// undialable checks that a host that tries to join the member is refused with a hint, and that neither the cluster nor
+// the token has changed.
 func undialable(s *scenario.Scenario, member, fresh *cluster.Host) {
 	s.Helper()
 	s.WantSameMembers(member, func() {
@@ -66,9 +66,9 @@ func TestMemberUndialableListed(t *testing.T) {
 	}
 }
 
-// TestFounderUndialable checks that a host that the others cannot reach, or without an
-// address, does not register.
-func TestFounderUndialable(t *testing.T) {
+// TestInitialMemberUndialable checks that a host does not register if it has no address, or one that the others cannot
+// reach.
+func TestInitialMemberUndialable(t *testing.T) {
 	s := scenario.New(t, 3)
 	h := s.Lab.Host("3.6")
 	flags := func(more ...string) cluster.Command {
@@ -91,9 +91,8 @@ func TestFounderUndialable(t *testing.T) {
 	s.Want(r, 78, "member-undialable")
 }
 
-// TestFounderByVariable checks that an address from a variable counts like one from a
-// flag.
-func TestFounderByVariable(t *testing.T) {
+// TestInitialMemberAddressFromEnv checks that an address from an environment variable is treated like one from a flag.
+func TestInitialMemberAddressFromEnv(t *testing.T) {
 	s := scenario.New(t, 3)
 	h := s.Lab.Host("3.6")
 	args := s.Flags(h, "-o=flags", "-name="+h.Name, "-data-dir="+h.DataDir)

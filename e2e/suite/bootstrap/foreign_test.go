@@ -33,9 +33,9 @@ func TestForeignCluster(t *testing.T) {
 	s.Lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 }
 
-// TestTwoEtcdsOnAHost founds a cluster on other ports of hosts whose default ports
-// belong to a cluster with a dead member. A host must not take that cluster for its own
-// because of the default client port.
+// TestTwoEtcdsOnAHost bootstraps a second cluster on non-default ports. The default ports of the same hosts belong to a
+// cluster with a dead member. A host must not mistake that cluster for its own just because it answers on the default
+// client port.
 func TestTwoEtcdsOnAHost(t *testing.T) {
 	s := scenario.New(t, 1)
 	hosts := s.Lab.Hosts(3, "3.6")

@@ -44,8 +44,8 @@ func launchByEnv(s *scenario.Scenario, h *cluster.Host, r cluster.Result) {
 	h.Launch(env, h.MachineFlags()...)
 }
 
-// launchByFile starts etcd with a configuration file. It adds the flags of the machine
-// to the file, because etcd ignores flags beside a file.
+// launchByFile starts etcd with a configuration file. It adds the flags of the machine to the file, because etcd
+// ignores its flags when it is given a file.
 func launchByFile(s *scenario.Scenario, h *cluster.Host, r cluster.Result) {
 	s.Helper()
 	s.Want(r, 0, scenario.BootstrapReasons)

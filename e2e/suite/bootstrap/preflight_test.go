@@ -26,7 +26,7 @@ func TestAdvertiseLoopback(t *testing.T) {
 	fourth.StartWith(r.Stdout)
 	s.Lab.WaitHealthy(4, append(hosts, fourth)...)
 
-	// The follower connects to the leader, so it continues to follow with a wrong URL.
+	// The follower connects to the leader, so it keeps replicating even though its peer URL is wrong.
 	moved, _ := hosts[0].Membership().Of(hosts[2])
 	s.Lab.WaitFor("a member to have an address on another host", func(ctx context.Context) error {
 		_, err := hosts[0].Client().MemberUpdate(ctx, moved.ID, []string{"http://192.0.2.7:2380"})

@@ -14,20 +14,20 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestReadme runs "A boot script" as it stands in docs/systemd.md. Then it types
-// the examples of other pages on this cluster, and compares what they print.
+// TestReadme runs "A boot script" exactly as it is printed in docs/systemd.md. Then it runs the examples of other pages
+// on this cluster, and compares their output with the manual.
 func TestReadme(t *testing.T) {
 	slots.Parallel(t)
 	e := newExample(t)
 	e.makeToken()
-	e.found()
+	e.bootstrap()
 	e.inspect()
 	e.replace()
 	e.rebootWithoutService()
 	e.leave()
 }
 
-// example has the machines of the pages: n1 to n5, and the discovery service.
+// example holds the machines that the manual's examples use: n1 to n5, and the discovery service.
 type example struct {
 	*testing.T
 	lab     *cluster.Lab
@@ -63,14 +63,15 @@ func (e *example) makeToken() {
 	e.token = token
 }
 
-// found registers the founders in the order that docs/discovery.md shows.
-func (e *example) found() {
+// bootstrap registers the initial members in the order that docs/discovery.md shows.
+func (e *example) bootstrap() {
 	for _, h := range []*cluster.Host{e.n[2], e.n[3]} {
 		e.lab.WaitFor(h.Name+" to register", scenario.Logged(e.boot(h), "reason=founders-missing "))
 	}
 	e.boot(e.n[1])
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[3])
-	(&scenario.Scenario{T: e.T, Lab: e.lab}).ExpireMembershipLock(e.n[1]) // a late founder may have left one
+	// An initial member that started late may have left the lock behind.
+	(&scenario.Scenario{T: e.T, Lab: e.lab}).ExpireMembershipLock(e.n[1])
 	e.n[1].Put("key", "value")
 }
 
@@ -78,26 +79,26 @@ func (e *example) inspect() {
 	e.shows(e.n[3], page.Pasted(e, "docs/operations.md", "resume-running").Plain(), e.adopted(e.n[3])...)
 	backups := append(e.adopted(e.n[1]), "ELASTIC_ETCD_SNAPSHOT_DIR=/var/backups/etcd")
 	save, check := page.Pasted(e, "docs/backup.md", "snapshot save"), page.Pasted(e, "docs/backup.md", "snapshot check").Plain()
-	e.lab.WaitFor("a snapshot with a version", func(context.Context) error { // etcd stores it after its start
+	e.lab.WaitFor("a snapshot with a version", func(context.Context) error { // etcd stores its version only after it has started
 		e.shows(e.n[1], save, backups...)
 		return check.Compare(e.run(e.n[1], check.Commands[0]))
 	})
 }
 
-// replace puts n4 in the place of n3. Then there is no room for n5.
+// replace replaces n3 with n4. After that, there is no free slot for n5.
 func (e *example) replace() {
 	source := "ELASTIC_ETCD_DISCOVERY=" + e.token
-	e.lead(e.n[2], e.n[1], e.n[3]) // spares an election
+	e.lead(e.n[2], e.n[1], e.n[3]) // avoids an election
 	e.n[3].Kill()
 	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "# elastic-etcd status\n").Plain(), "ELASTIC_ETCD_ENDPOINTS=http://10.0.0.1:2379")
 	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/systemd.md", "-o env"), source)
 	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/systemd.md", "Export them").Script()))
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])
-	e.ends(e.n[4], "elastic-etcd promote", "promote-done", append(e.named(e.n[4]), source))
+	e.wantReason(e.n[4], "elastic-etcd promote", "promote-done", append(e.named(e.n[4]), source))
 	e.shows(e.server, page.Pasted(e, "docs/discovery.md", "discovery show"))
 	if r := e.boot(e.n[5]).Wait(); r.Code != 75 {
-		e.Errorf("the script must end before etcd starts: %s", r)
+		e.Errorf("the script must exit before etcd starts: %s", r)
 	}
 }
 
@@ -115,7 +116,7 @@ func (e *example) rebootWithoutService() {
 
 func (e *example) leave() {
 	e.lead(e.n[2], e.n[1], e.n[4])
-	e.ends(e.n[2], "elastic-etcd leave", "leave-done", e.adopted(e.n[2]))
+	e.wantReason(e.n[2], "elastic-etcd leave", "leave-done", e.adopted(e.n[2]))
 }
 
 // lead makes a host the leader.
@@ -141,22 +142,22 @@ func (e *example) adopted(h *cluster.Host) []string {
 	return append(strings.Fields(page.After(e, "docs/adopt.md", "## Write the settings by hand").Text), e.named(h)...)
 }
 
-// named returns the settings that say which host this is.
+// named returns the settings that identify a host.
 func (e *example) named(h *cluster.Host) []string {
 	return []string{"ELASTIC_ETCD_NAME=" + h.Name, "ELASTIC_ETCD_DATA_DIR=/var/lib/etcd", "ELASTIC_ETCD_INITIAL_ADVERTISE_PEER_URLS=" + h.PeerURL()}
 }
 
-// ends runs a command, which must succeed and log a reason.
-func (e *example) ends(h *cluster.Host, command, reason string, env []string) {
+// wantReason runs a command, which must succeed and log the given reason.
+func (e *example) wantReason(h *cluster.Host, command, reason string, env []string) {
 	e.Helper()
 	if got := e.run(h, command, env...); !strings.Contains(got, "reason="+reason) {
-		e.Errorf("%s does not end in %s: %s", command, reason, got)
+		e.Errorf("%s did not log the reason %s: %s", command, reason, got)
 	}
 }
 
 var exampleToken = regexp.MustCompile(`http://discovery\.example\.org:8087/\w+`)
 
-// local puts the token, the addresses and the paths of the lab into a text of a page.
+// local replaces the token, the addresses and the paths in a text from the manual with those of the lab.
 func (e *example) local(h *cluster.Host, text string) string {
 	pairs := []string{"/var/", h.Dir() + "/var/", "discovery.example.org", e.server.Addr, "10.0.0.100", e.server.Addr}
 	for i, n := range e.n {
@@ -165,14 +166,14 @@ func (e *example) local(h *cluster.Host, text string) string {
 	return strings.NewReplacer(pairs...).Replace(exampleToken.ReplaceAllString(text, e.token))
 }
 
-// try runs a command of a page. It returns what a terminal shows, and the exit code.
+// try runs a command from the manual. It returns the output as a terminal would show it, and the exit code.
 func (e *example) try(h *cluster.Host, command string, env []string) (string, int) {
 	e.Helper()
 	r := h.Shell(e.local(h, "exec env "+strings.Join(env, " ")+" "+command+" 2>&1")).Wait()
 	return strings.TrimSpace(strings.ReplaceAll(r.Stdout, h.Dir(), "")), r.Code
 }
 
-// run is try for a command that must succeed.
+// run is like try, for a command that must succeed.
 func (e *example) run(h *cluster.Host, command string, env ...string) string {
 	e.Helper()
 	got, code := e.try(h, command, env)
@@ -193,7 +194,7 @@ func (e *example) shows(h *cluster.Host, b page.Block, env ...string) (got strin
 	return got
 }
 
-// showsOnce is shows for a command that changes the cluster.
+// showsOnce is like shows, but runs the command only once, because it changes the cluster.
 func (e *example) showsOnce(h *cluster.Host, b page.Block, env ...string) {
 	e.Helper()
 	b.Check(e, e.run(h, b.Commands[0], env...))

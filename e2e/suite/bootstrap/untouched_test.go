@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestUntouched: questions and restarts leave a cluster of one untouched. Whatever was stored
-// counts, also if it is gone again.
+// TestUntouched checks that a single-member cluster is still considered untouched after read-only requests and
+// restarts. Once anything has been stored, it is not, even if that has been deleted again.
 func TestUntouched(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Since("3.4") {
@@ -50,7 +50,7 @@ func TestUntouched(t *testing.T) {
 			if err := use(t.Context(), h.Client()); err != nil {
 				t.Fatal(err)
 			}
-			h.Kill() // the database may lack it
+			h.Kill() // the write may not have reached the database yet
 			if archives, err := datadir.ArchiveUntouched(h.DataDir, "", time.Now()); err == nil {
 				t.Errorf("archived as %q", archives)
 			}
@@ -58,7 +58,7 @@ func TestUntouched(t *testing.T) {
 	}
 }
 
-// traceless are uses of a cluster that its clients do not see afterwards.
+// traceless lists ways to write to a cluster that leave nothing that a client could see afterwards.
 var traceless = map[string]func(context.Context, *clientv3.Client) error{
 	"key": func(ctx context.Context, c *clientv3.Client) error {
 		_, put := c.Put(ctx, "key", "value")

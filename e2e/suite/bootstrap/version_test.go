@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 )
 
-// TestBuiltVersion asks for the version of etcds when no program can run. From 3.5 on, it
-// is in the build information of the binary.
+// TestBuiltVersion determines the version of etcd binaries when they cannot be executed. From 3.5 on, the version is in
+// the build information of the binary.
 func TestBuiltVersion(t *testing.T) {
 	slots.Parallel(t)
 	ended, cancel := context.WithCancel(t.Context())

@@ -19,10 +19,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestChaos lets hosts found a cluster, grow it and replace members during random
-// faults. After the faults, the cluster must reach its target size with all members
-// healthy, and no acknowledged write may be lost. "make chaos" runs more rounds. A seed
-// repeats a round. Every third round has untidy hosts with a secret.
+// TestChaos lets hosts bootstrap a cluster, grow it and replace members during random faults. After the faults, the
+// cluster must reach its target size with all members healthy, and no acknowledged write may be lost. "make chaos" runs
+// more rounds, and a round can be repeated by giving its seed. Every third round uses a secret, and hosts with a
+// realistic network configuration (see untidyRound).
 func TestChaos(t *testing.T) {
 	slots.Parallel(t)
 	rounds, seed := 2, uint64(1)
@@ -40,20 +40,20 @@ func TestChaos(t *testing.T) {
 // chaos is one round.
 type chaos struct {
 	*scenario.Scenario
-	net     *cluster.Net
-	random  *rand.Rand
-	nodes   []*node
-	size    int
-	learner string
-	auth    bool
-	access  []string // flags for the access to the cluster
-	load    *scenario.Load
-	undo    []func()
-	done    []string // the injected faults, for the log
-	timer   upkeepTimer
-	orders  orders
-	inFiles int  // the size that the hosts keep after resize, or zero
-	floats  bool // a host has the floating address
+	net            *cluster.Net
+	random         *rand.Rand
+	nodes          []*node
+	size           int
+	learner        string
+	auth           bool
+	access         []string // flags for the access to the cluster
+	load           *scenario.Load
+	undo           []func()
+	done           []string // the injected faults, for the log
+	timer          maintainTimer
+	rollouts       rollouts
+	configuredSize int  // the size that stays configured on the hosts after resize, or zero
+	floats         bool // a host has the floating address
 	*observer
 }
 
@@ -105,32 +105,33 @@ func (c *chaos) secure(how string) {
 }
 
 func (c *chaos) hostFlags() []string {
-	return append([]string{"-timeout=30s", fmt.Sprint("-cluster-size=", cmp.Or(c.inFiles, c.size)), "-learner=" + c.learner}, c.access...)
+	return append([]string{"-timeout=30s", fmt.Sprint("-cluster-size=", cmp.Or(c.configuredSize, c.size)), "-learner=" + c.learner}, c.access...)
 }
 
 func (c *chaos) live() {
 	c.Helper()
 	defer func() { c.Logf("faults: %s", strings.Join(c.done, ", ")) }()
-	c.founding()
+	c.bootstrap()
 	c.during(c.chaosTime())
 	c.settle("after the faults")
 	if spare := len(c.nodes) - c.size; spare >= 2 {
 		c.size += 2
 		if c.Lab.Untidy() {
-			c.inFiles = c.size - 2
+			c.configuredSize = c.size - 2
 			c.resize()
 		}
 		c.during(c.chaosTime() / 2)
 		c.settle("grown")
 	}
-	if c.hasOrders() {
-		c.completeOrder()
+	if c.hasRollouts() {
+		c.completeRollout()
 	}
 	c.end()
 }
 
-// hasOrders is true only for "make chaos", because an order takes half a minute. It needs a secret.
-func (c *chaos) hasOrders() bool { return scenario.IsLongChaosRun() && c.Lab.Untidy() }
+// hasRollouts reports whether the round includes rolling restarts. Only "make chaos" runs them, because each takes half
+// a minute, and only in rounds with a secret, which they require.
+func (c *chaos) hasRollouts() bool { return scenario.IsLongChaosRun() && c.Lab.Untidy() }
 
 func (c *chaos) chaosTime() time.Duration {
 	if scenario.IsLongChaosRun() {
@@ -139,12 +140,12 @@ func (c *chaos) chaosTime() time.Duration {
 	return 8 * time.Second
 }
 
-// founding injects only faults that keep all data. The loss of a disk before the
+// bootstrap forms the cluster, and meanwhile injects only faults that keep all data. The loss of a disk before the
 // cluster exists needs an operator.
-func (c *chaos) founding() {
+func (c *chaos) bootstrap() {
 	c.Helper()
 	c.loop(3*time.Second, func() bool { c.maybe(c.gentle()); return false })
-	c.settle("founded")
+	c.settle("bootstrapped")
 	if c.auth {
 		c.members()[0].EnableAuth()
 	}
@@ -154,14 +155,13 @@ func (c *chaos) founding() {
 func (c *chaos) during(d time.Duration) {
 	c.Helper()
 	faults := append(c.gentle(), c.wipe)
-	if c.hasOrders() {
-		faults = append(faults, c.order, c.order, c.killMaintain)
+	if c.hasRollouts() {
+		faults = append(faults, c.startOrInterruptRollout, c.startOrInterruptRollout, c.killMaintain)
 	}
 	c.loop(d, func() bool { c.maybe(faults); return false })
 }
 
-// loop steps all nodes until f returns true or the time is over. It reports whether f
-// did.
+// loop steps all nodes until f returns true or d has passed. It reports whether f returned true.
 func (c *chaos) loop(d time.Duration, f func() bool) bool {
 	c.Helper()
 	tick := time.NewTicker(50 * time.Millisecond)
@@ -171,8 +171,8 @@ func (c *chaos) loop(d time.Duration, f func() bool) bool {
 			m.step()
 		}
 		c.timer.step(c.nodes)
-		c.stepOrders()
-		c.note(c.nodes)
+		c.stepRollouts()
+		c.record(c.nodes)
 		if f() {
 			return true
 		}
@@ -180,7 +180,7 @@ func (c *chaos) loop(d time.Duration, f func() bool) bool {
 	return false
 }
 
-// settleTime is longer than an abandoned intent, with a reserve for a busy machine.
+// settleTime is longer than an abandoned membership lock takes to expire, with a margin for a busy machine.
 const settleTime = 10 * time.Minute
 
 // settle ends all faults and waits until the cluster has its target state.
@@ -193,7 +193,7 @@ func (c *chaos) settle(when string) {
 	if c.loop(settleTime, func() bool {
 		if now := time.Now(); now.After(next) {
 			err = c.check()
-			next = time.Now().Add(4 * time.Since(now)) // the members need the processor, too
+			next = time.Now().Add(4 * time.Since(now)) // leave CPU time for the members
 		}
 		return err == nil
 	}) {
@@ -217,14 +217,16 @@ func (c *chaos) undoFaults() {
 	}
 }
 
-// check asks all running members. A learner may remain: if a dead member returns, the
-// host that was added for it waits for a place. With auth, a member hashes the password for
-// each client, which takes seconds if nine of them share a busy machine.
+// check queries all running members, and returns nil if the cluster has its target state. A learner may remain: if a
+// dead member returns, the host that was added to replace it waits for a free slot. The timeout is long because, with
+// auth, a member hashes the password for each client, which takes seconds if nine of them share a busy machine.
 func (c *chaos) check() error {
 	ctx, cancel := context.WithTimeout(c.Context(), 20*time.Second)
 	defer cancel()
 	members := c.members()
-	if len(members) < c.size { // a founder that is alone would answer nothing, and keep the others from starting
+	// Do not query too early: a lone initial member would not answer, and waiting for it would keep the others from
+	// starting.
+	if len(members) < c.size {
 		return fmt.Errorf("%d members are running", len(members))
 	}
 	voters := withoutLearners(ctx, members)
@@ -299,7 +301,7 @@ func (c *chaos) maybe(faults []func(*node) string) {
 
 func (c *chaos) gentle() []func(*node) string {
 	faults := []func(*node) string{c.kill, c.killElastic, c.freeze, c.cut, c.lossy, c.firewall}
-	if c.Lab.Untidy() { // twice, as only these rounds have them
+	if c.Lab.Untidy() { // each is listed twice, because only these rounds have them
 		faults = append(faults, c.float, c.float, c.shiftClock, c.shiftClock, c.powerCut, c.powerCut)
 	}
 	return faults
@@ -352,7 +354,8 @@ func (c *chaos) cut(m *node) string {
 	return "cut off"
 }
 
-// firewall rejects new inbound connections. Half of the times etcd is killed, too, and loses the established ones.
+// firewall rejects new inbound connections. Half of the time it also kills etcd, which then loses its established
+// connections too.
 func (c *chaos) firewall(m *node) string {
 	c.Helper()
 	p := c.net.Port(m.h)

@@ -10,9 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestClocks runs hosts with wrong and different clocks. They found a cluster, restart,
-// replace a dead member, and are refused as with correct clocks. A client writes all
-// the time.
+// TestClocks runs hosts whose clocks are wrong and differ from each other. They bootstrap a cluster, restart, replace a
+// dead member, and are refused just as with correct clocks. A client writes all the time.
 func TestClocks(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.6", "2.3"} {
@@ -50,10 +49,9 @@ func wrongHosts(s *scenario.Scenario, version string, clocks ...time.Duration) [
 	return hosts
 }
 
-// oneMore lets several hosts with wrong clocks compete for one place. One joins, the
-// others exit with 75. With etcd 2.3 more than one may report success: an intent then
-// depends on the clocks of the servers, and another host may take over the unstarted
-// entry as an abandoned one.
+// oneMore lets several hosts with wrong clocks compete for one free slot. One joins, and the others exit with status
+// 75. With etcd 2.3, more than one may report success: there the membership lock depends on the clocks of the servers,
+// so another host may consider the unstarted member entry abandoned and take it over.
 func oneMore(s *scenario.Scenario, version string, hosts []*cluster.Host) {
 	s.Helper()
 	racers := wrongHosts(s, version, 0, -time.Hour, time.Hour, 48*time.Hour)
@@ -71,8 +69,8 @@ func oneMore(s *scenario.Scenario, version string, hosts []*cluster.Host) {
 			s.Fatalf("want exit code 0 or 75, got %s", r)
 		}
 	}
-	intents := !strings.HasPrefix(version, "2.")
-	if n := len(hosts[0].Members()); joined < 1 || intents && joined > 1 || n != 4 {
+	reliableLock := !strings.HasPrefix(version, "2.")
+	if n := len(hosts[0].Members()); joined < 1 || reliableLock && joined > 1 || n != 4 {
 		s.Fatalf("%d of %d hosts joined, and the cluster has %d members, want 4", joined, len(racers), n)
 	}
 }

@@ -45,20 +45,19 @@ func mute(_ *scenario.Scenario, n *cluster.Net, h *cluster.Host) {
 
 func reconnect(_ *scenario.Scenario, n *cluster.Net, _ *cluster.Host) { n.Heal() }
 
-// TestFaults lets a member fail in all ways. It is not replaced before it counts as
-// dead, and it is replaced after that. A client writes all the time, and no
-// acknowledged write may be lost.
+// TestFaults makes a member fail in each of several ways. It must not be replaced before it is considered dead, and
+// must be replaced after that. A client writes all the time, and no acknowledged write may be lost.
 func TestFaults(t *testing.T) {
 	slots.Parallel(t)
-	for turn, version := range allVersions {
+	for versionIndex, version := range allVersions {
 		t.Run(version, func(t *testing.T) {
 			s, n := scenario.NewWithNetwork(t, 3)
 			hosts := s.Lab.Hosts(3, version)
 			s.Lab.Found(hosts...)
 			load := s.StartLoad(hosts)
-			passing, lasting := faultsOf(turn)
+			passing, lasting := faultsOf(versionIndex)
 			for i, f := range passing {
-				healed(s, n, f, hosts, (turn+i)%2 == 0)
+				healed(s, n, f, hosts, (versionIndex+i)%2 == 0)
 			}
 			for _, f := range lasting {
 				hosts = failedOver(s, n, f, hosts)
@@ -71,16 +70,16 @@ func TestFaults(t *testing.T) {
 
 // faultsOf selects some faults for a version. Only "make chaos" runs all faults with
 // all versions, because that takes minutes.
-func faultsOf(turn int) (passing, lasting []fault) {
+func faultsOf(versionIndex int) (passing, lasting []fault) {
 	if scenario.IsLongChaosRun() {
 		return faults, faults
 	}
-	i := turn % len(faults)
-	j := (turn + 2) % len(faults)
-	return []fault{faults[i], faults[j]}, []fault{faults[j], faults[(turn+4)%len(faults)]}
+	i := versionIndex % len(faults)
+	j := (versionIndex + 2) % len(faults)
+	return []fault{faults[i], faults[j]}, []fault{faults[j], faults[(versionIndex+4)%len(faults)]}
 }
 
-// healed ends a fault before the member counts as dead.
+// healed injects a fault, and removes it before the member is considered dead.
 func healed(s *scenario.Scenario, n *cluster.Net, f fault, hosts []*cluster.Host, leader bool) {
 	s.Helper()
 	victim, others := s.PickVictim(hosts, leader)
@@ -98,8 +97,8 @@ func healed(s *scenario.Scenario, n *cluster.Net, f fault, hosts []*cluster.Host
 	})
 }
 
-// failedOver lets a new host replace the failed member. When that member's host
-// returns, the cluster has no place for it.
+// failedOver lets a new host replace the failed member. When that member's host returns, the cluster has no free slot
+// for it.
 func failedOver(s *scenario.Scenario, n *cluster.Net, f fault, hosts []*cluster.Host) []*cluster.Host {
 	s.Helper()
 	victim, others := s.PickVictim(hosts, f.name == "kill")

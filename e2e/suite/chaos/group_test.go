@@ -19,9 +19,9 @@ import (
 
 const chaosEvents = "ELASTIC_ETCD_CHAOS_EVENTS"
 
-// TestChaosGroup lets an auto-scaling group launch, terminate, kill and reboot hosts at random, while a
-// client writes and nobody logs in. The cluster must follow the group, and lose no acknowledged write.
-// A seed repeats the choices, but not their timing.
+// TestChaosGroup lets an auto-scaling group launch, terminate, kill and reboot hosts at random, while a client writes
+// and no operator intervenes. The cluster's membership must track the group, and no acknowledged write may be lost. The
+// same seed repeats the random choices, but not their timing.
 func TestChaosGroup(t *testing.T) {
 	if os.Getenv(chaosEvents) == "" {
 		t.Skip("NOT TESTED: it needs the number of events in " + chaosEvents + ", which make chaos-group sets")
@@ -37,7 +37,7 @@ func TestChaosGroup(t *testing.T) {
 	events := []func() string{g.scaleOut, g.scaleOut, g.launchFirst, g.terminateFirst, g.terminateFirst, g.scaleIn, g.killAndReplace, g.scaleInByKills, g.rebootOne}
 	for done, total := 0, scenario.IntFromEnv(t, chaosEvents); done < total; {
 		what := events[g.random.IntN(len(events))]()
-		if what == "" { // it is not possible now
+		if what == "" { // this event is not possible at the moment
 			g.runFor(200 * time.Millisecond)
 			continue
 		}
@@ -46,16 +46,16 @@ func TestChaosGroup(t *testing.T) {
 		if g.random.IntN(3) == 0 {
 			g.settle()
 		}
-		g.runFor(time.Duration(g.random.IntN(2000)) * time.Millisecond) // so the next event often meets this one
+		g.runFor(time.Duration(g.random.IntN(2000)) * time.Millisecond) // short, so that the next event often overlaps this one
 		g.await("a quorum", g.checkQuorum)
 	}
 	g.end()
 }
 
-// maxHosts spares the machine. The limit of a group has cases in package joiner.
+// maxHosts limits the load on the test machine. The size limit of a group is tested in package joiner.
 const maxHosts = 5
 
-// groupChaos has the random events. Each returns what it has done, or "".
+// groupChaos implements the random events. Each returns a description of what it did, or "" if it did nothing.
 type groupChaos struct {
 	*hostGroup
 	random *rand.Rand
@@ -73,7 +73,7 @@ func (g *groupChaos) launchFirst() string {
 	fresh := g.launch(1)
 	g.await("the new voter", func() error {
 		if voters, _ := g.voters(); !slices.Contains(voters, fresh[0]) {
-			return fmt.Errorf("%s is none", fresh[0].h.Name)
+			return fmt.Errorf("%s is not a voter", fresh[0].h.Name)
 		}
 		return nil
 	})
@@ -121,8 +121,8 @@ func (g *groupChaos) rebootOne() string {
 	return ""
 }
 
-// terminateSome terminates up to so many hosts at once, voters or learners. One voter stays. It keeps to the
-// documented limit: a termination within --dead-after of a kill can lose the quorum.
+// terminateSome terminates up to most hosts at once, voters or learners, and always keeps one voter. It respects the
+// documented limitation that a termination within --dead-after of a kill can lose the quorum.
 func (g *groupChaos) terminateSome(most int) []*node {
 	g.runFor(time.Until(g.killed.Add(2 * g.deadAfter)))
 	voters, _ := g.voters()
@@ -136,8 +136,8 @@ func (g *groupChaos) terminateSome(most int) []*node {
 	return gone
 }
 
-// killSome kills up to so many voters, as far as etcd can survive that. The count is reliable only
-// while no host is joining or leaving.
+// killSome kills up to most voters, but no more than etcd can survive. It kills none while a host is joining or
+// leaving, because the number of voters is unreliable then.
 func (g *groupChaos) killSome(most int) []*node {
 	voters, listed := g.voters()
 	if len(voters) < len(g.nodes) || len(g.leaving) > 0 {
@@ -148,7 +148,7 @@ func (g *groupChaos) killSome(most int) []*node {
 	return gone
 }
 
-// pick returns at least one host and at most so many, or none if that is impossible.
+// pick returns between one and most random hosts, or none if that is impossible.
 func (g *groupChaos) pick(from []*node, most int) []*node {
 	if most = min(most, len(from)); most < 1 {
 		return nil
@@ -165,7 +165,7 @@ func nodeNames(nodes []*node) string {
 	return strings.Join(all, " ")
 }
 
-// terminate begins to power hosts off. Each is destroyed when its leave has exited.
+// terminate begins to power hosts off. Each is destroyed once its leave command has exited.
 func (g *hostGroup) terminate(nodes ...*node) {
 	for _, m := range nodes {
 		g.retire(m, (*cluster.Process).TryStop)

@@ -18,18 +18,19 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestGroupShrinksByKills: maintain alone takes a group from five hosts back to three, and repairs its token.
+// TestGroupShrinksByKills kills two of a group's five hosts. maintain alone must shrink the cluster back to three
+// members, and repair the registrations in its discovery token.
 func TestGroupShrinksByKills(t *testing.T) {
 	g := newHostGroup(t, etcds.Some(t.Name(), etcds.Since("3.4")...)[0], time.Second)
-	founder, later := g.nodes[0], g.launch(2)
+	initialMember, later := g.nodes[0], g.launch(2)
 	g.settle()
 
-	g.kill(founder, later[0])
+	g.kill(initialMember, later[0])
 	g.editToken(http.MethodDelete, joiner.Registration(later[1].h.Name, []string{later[1].h.PeerURL()}, g.Token))
 	g.editToken(http.MethodPut, joiner.Registration("stale", []string{g.Lab.DeadURL()}, g.Token))
 	g.end()
-	if dump := g.Discovery.Dump(g.Token); !strings.Contains(dump, founder.h.PeerURL()) {
-		t.Errorf("the token has lost a founder: %s", dump)
+	if dump := g.Discovery.Dump(g.Token); !strings.Contains(dump, initialMember.h.PeerURL()) {
+		t.Errorf("the token has lost an initial member: %s", dump)
 	}
 
 	if err := g.Discovery.TryStop(); err != nil {
@@ -40,7 +41,7 @@ func TestGroupShrinksByKills(t *testing.T) {
 	}
 }
 
-// groupMinimum is the size of the token of a hostGroup.
+// groupMinimum is the cluster size in the discovery token of a hostGroup.
 const groupMinimum = 3
 
 // hostGroup is an auto-scaling group of hosts without systemd. They run only while the test is in await or runFor.
@@ -49,9 +50,9 @@ type hostGroup struct {
 	version   string
 	deadAfter time.Duration
 	nodes     []*node
-	leaving   map[*node]*cluster.Running // hosts that power off, with their runs of leave
+	leaving   map[*node]*cluster.Running // hosts that are powering off, each with its running leave command
 	killed    time.Time                  // when a host last vanished without leaving
-	timer     upkeepTimer
+	timer     maintainTimer
 	load      *scenario.Load
 }
 
@@ -93,7 +94,7 @@ func (g *hostGroup) kill(nodes ...*node) {
 	}
 }
 
-// retire takes a host out of the group, and stops all that runs there beside etcd.
+// retire takes a host out of the group, and stops all of its processes except etcd.
 func (g *hostGroup) retire(m *node, stop func(*cluster.Process) error) {
 	g.setNodes(slices.DeleteFunc(slices.Clone(g.nodes), func(other *node) bool { return other == m }))
 	runs := []*cluster.Running{m.run, m.promotion}
@@ -120,7 +121,7 @@ func (g *hostGroup) step() {
 	g.Helper()
 	for _, m := range g.nodes {
 		if m.step(); m.repairs {
-			g.Fatalf("a host needs a login: %s", m)
+			g.Fatalf("a host needs an operator: %s", m)
 		}
 	}
 	g.timer.step(g.nodes)
@@ -146,12 +147,12 @@ func (g *hostGroup) runFor(d time.Duration) {
 	}
 }
 
-// groupPatience is longer than an abandoned intent and an eviction together.
-const groupPatience = 5 * time.Minute
+// groupTimeout is longer than the expiry of an abandoned membership lock and an eviction take together.
+const groupTimeout = 5 * time.Minute
 
 func (g *hostGroup) await(what string, check func() error) {
 	g.Helper()
-	end := time.Now().Add(groupPatience)
+	end := time.Now().Add(groupTimeout)
 	for err := check(); err != nil; err = check() {
 		if time.Now().After(end) {
 			g.Fatalf("waiting for %s: %v\n%s", what, err, g.nodes)
@@ -186,7 +187,7 @@ func (g *hostGroup) voters() (voters []*node, listed int) {
 // settle waits until the members are exactly the hosts of the group, and all are healthy voters.
 func (g *hostGroup) settle() {
 	g.Helper()
-	g.await("the cluster to follow the group", func() error {
+	g.await("the members to match the group", func() error {
 		if running := len(g.running()); running < len(g.nodes) || len(g.leaving) > 0 {
 			return fmt.Errorf("%d of %d hosts run etcd, and %d are leaving", running, len(g.nodes), len(g.leaving))
 		}
@@ -207,7 +208,7 @@ func (g *hostGroup) end() {
 	g.load.Verify(hostsOfNodes(g.nodes)...)
 }
 
-// checkToken wants a registration for each member, and no other but those of the founders.
+// checkToken checks that each member has a registration, and that all other registrations belong to initial members.
 func (g *hostGroup) checkToken() error {
 	var token struct {
 		Entries []struct {

@@ -10,23 +10,22 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// node is a host that runs what its units would run: elastic-etcd, then etcd with the
-// promotion beside it. It restarts each of them after it ends. The test calls step
-// repeatedly.
+// node is a host that runs what its systemd units would run: first elastic-etcd, then etcd with promote alongside it.
+// It restarts each of them after it exits. The test calls step repeatedly.
 type node struct {
-	s     *scenario.Scenario
-	h     *cluster.Host
-	flags func() []string
-	line  *scenario.SecretGroup // nil if the host is told its name, URLs and certificates
+	s           *scenario.Scenario
+	h           *cluster.Host
+	flags       func() []string
+	secretGroup *scenario.SecretGroup // nil if the host gets its name, URLs and certificates as flags
 
 	run, promotion *cluster.Running
 	again          time.Time // time of the next attempt
 	said           string    // log of the last refusal
-	starts         int       // of etcd
-	told           int       // how often in a row elastic-etcd said that only repair helps
-	repairs        bool      // the run is that of the operator who does so
+	starts         int       // how often etcd has been started
+	repairHints    int       // how many consecutive runs of elastic-etcd advised a repair
+	repairs        bool      // the current run is the repair that an operator would then start
 	faulty         bool      // its etcd is frozen, or its network has faults
-	unleased       bool      // it lacks its address
+	unleased       bool      // it has lost its IP address
 }
 
 const restartAfter = 3 * time.Second
@@ -35,7 +34,7 @@ func (m *node) step() {
 	m.s.Helper()
 	switch {
 	case m.h.Running():
-		m.beside()
+		m.runPromotion()
 	case m.run == nil && time.Now().After(m.again):
 		m.run = m.next()
 	case m.run != nil && !m.run.Running():
@@ -44,11 +43,12 @@ func (m *node) step() {
 	}
 }
 
-// next starts etcd again. After a while, the operator does what the log says instead: if the data
-// knows too few of the members, their word moves no data (docs/strategies.md).
+// next runs elastic-etcd to start etcd again. If the log has advised a repair ten times in a row, it runs the repair
+// instead, as an operator would. That can be necessary because elastic-etcd does not archive data on the evidence of
+// members of which the data lists too few (docs/strategies.md).
 func (m *node) next() *cluster.Running {
 	m.s.Helper()
-	if m.repairs = m.told >= 10; m.repairs {
+	if m.repairs = m.repairHints >= 10; m.repairs {
 		return m.command("repair", "--yes")
 	}
 	return m.command("-o=flags")
@@ -64,14 +64,14 @@ func (m *node) decided(r cluster.Result) {
 		return
 	}
 	if m.repairs {
-		m.told = 0
+		m.repairHints = 0
 		return
 	}
-	if m.told++; !strings.Contains(r.Stderr, "stop etcd and run: elastic-etcd repair") {
-		m.told = 0
+	if m.repairHints++; !strings.Contains(r.Stderr, "stop etcd and run: elastic-etcd repair") {
+		m.repairHints = 0
 	}
 	m.starts++
-	if m.line != nil {
+	if m.secretGroup != nil {
 		m.h.Launch(scenario.AdvisedEnv(r), strings.Fields(r.Stdout)...)
 	} else {
 		m.h.StartWith(r.Stdout)
@@ -79,8 +79,8 @@ func (m *node) decided(r cluster.Result) {
 	m.promotion = nil
 }
 
-// beside runs the promotion until it succeeds.
-func (m *node) beside() {
+// runPromotion runs promote until it succeeds.
+func (m *node) runPromotion() {
 	m.s.Helper()
 	if strings.HasPrefix(m.h.Version, "2.") || m.promotion != nil && m.promotion.Running() {
 		return
@@ -91,13 +91,13 @@ func (m *node) beside() {
 	}
 }
 
-// command starts a command on the host, so that the faults of the host concern it too.
+// command starts a command on the host, so that the host's faults affect it too.
 func (m *node) command(name string, more ...string) *cluster.Running {
 	m.s.Helper()
-	if m.line != nil {
+	if m.secretGroup != nil {
 		m.h.Unitless = name == "maintain" || name == "restart"
 		defer func() { m.h.Unitless = false }()
-		return m.line.StartElastic(m.h, slices.Concat([]string{name, "-v=2"}, m.flags(), more)...)
+		return m.secretGroup.StartElastic(m.h, slices.Concat([]string{name, "-v=2"}, m.flags(), more)...)
 	}
 	return m.h.ElasticBare(slices.Concat([]string{name}, m.h.IdentityFlags(), m.s.Flags(m.h, m.flags()...), more)...)
 }

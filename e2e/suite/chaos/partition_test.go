@@ -13,8 +13,8 @@ import (
 
 var allVersions = etcds.Since("2.3")
 
-// TestCutOffJoiner cuts a new host off from a member that the others reach. The member
-// must not count as dead.
+// TestCutOffJoiner partitions a new host from a member that the other members can still reach. The member must not be
+// considered dead.
 func TestCutOffJoiner(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), allVersions...) {
@@ -48,8 +48,8 @@ func cutOffRefused(s *scenario.Scenario, n *cluster.Net, version string, hosts [
 	}
 }
 
-// TestReboot reboots a member's host in 45 s, while other hosts try to take its place.
-// With the default of -dead-after it keeps its place.
+// TestReboot takes a member's host down for 45 s, as for a reboot, while other hosts try to replace it. With the
+// default -dead-after, it stays a member.
 func TestReboot(t *testing.T) {
 	slots.Parallel(t)
 	const deadAfter, reboot = 60 * time.Second, 45 * time.Second

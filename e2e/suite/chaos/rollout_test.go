@@ -11,57 +11,58 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// orders are the runs of restart --all in a round with a secret. The command and maintain are the
-// product's, except that the test takes the place of systemd (harness/cluster/testdata/unitless.go).
-type orders struct {
+// rollouts tracks the runs of restart --all in a round with a secret. That command and maintain are the real ones,
+// except that the test stands in for systemd (harness/cluster/testdata/unitless.go).
+type rollouts struct {
 	command  *cluster.Running
-	timers   map[*node]*upkeepTimer // while an order lives, each host has its own
-	stopped  map[*node]int          // how often the etcd had started that an order has last stopped
+	timers   map[*node]*maintainTimer // during a rollout, each host has its own timer
+	stopped  map[*node]int            // each host's number of etcd starts when a rollout last stopped it
 	restarts int
-	complete bool // the last command has ended with 0
+	complete bool // the last command exited with status 0
 }
 
-// order types restart --all on a host. If the command runs already, it gets Ctrl-C or is killed.
-func (c *chaos) order(m *node) string {
-	if run := c.orders.command; run != nil {
+// startOrInterruptRollout runs restart --all on a host. If the command is already running, it gets SIGINT or SIGKILL
+// instead.
+func (c *chaos) startOrInterruptRollout(m *node) string {
+	if run := c.rollouts.command; run != nil {
 		signal := []syscall.Signal{syscall.SIGINT, syscall.SIGKILL}[c.random.IntN(2)]
-		_ = syscall.Kill(run.Pid(), signal) // it may have ended
-		return fmt.Sprint("sees the command of the order end: ", signal)
+		_ = syscall.Kill(run.Pid(), signal) // it may have exited
+		return fmt.Sprint("sees the rollout command stopped by a signal: ", signal)
 	}
 	if !m.h.Running() {
 		return ""
 	}
-	if c.orders.timers == nil {
-		c.orders.timers, c.orders.stopped = map[*node]*upkeepTimer{}, map[*node]int{}
+	if c.rollouts.timers == nil {
+		c.rollouts.timers, c.rollouts.stopped = map[*node]*maintainTimer{}, map[*node]int{}
 		for _, m := range c.nodes {
-			c.orders.timers[m] = new(upkeepTimer)
+			c.rollouts.timers[m] = new(maintainTimer)
 		}
 	}
-	c.orders.command, c.orders.complete = m.command("restart", "--all"), false
-	return "orders a restart"
+	c.rollouts.command, c.rollouts.complete = m.command("restart", "--all"), false
+	return "starts a rolling restart"
 }
 
-// killMaintain ends a run that may be in the middle of its turn.
+// killMaintain kills a run of maintain, which may be in the middle of its host's step of the rollout.
 func (c *chaos) killMaintain(m *node) string {
-	t := c.orders.timers[m]
+	t := c.rollouts.timers[m]
 	if t == nil || t.run == nil {
 		return ""
 	}
-	_ = t.run.TryKill() // it may have ended
+	_ = t.run.TryKill() // it may have exited
 	t.run = nil
 	return "maintain killed"
 }
 
-// stepOrders does the work of the timers and of systemd.
-func (c *chaos) stepOrders() {
+// stepRollouts does the work of the timers and of systemd.
+func (c *chaos) stepRollouts() {
 	c.Helper()
-	o := &c.orders
+	o := &c.rollouts
 	if o.command != nil && !o.command.Running() {
 		r := o.command.Wait()
 		if strings.Contains(r.Stderr, "panic") || !slices.Contains([]int{0, 75, 78, -1}, r.Code) {
 			c.Fatalf("restart --all fails: %s", r)
 		}
-		c.Logf("restart --all ends with %d: %s", r.Code, endOf(r.Stderr))
+		c.Logf("restart --all exited with status %d: %s", r.Code, endOf(r.Stderr))
 		o.command, o.complete = nil, r.Code == 0
 	}
 	for m, t := range o.timers {
@@ -70,7 +71,7 @@ func (c *chaos) stepOrders() {
 		}
 		request := m.h.DataDir + ".tls/restart"
 		if _, err := os.Stat(request); err == nil {
-			c.stopForOrder(m)
+			c.stopForRollout(m)
 			if err := os.Remove(request); err != nil {
 				c.Fatal(err)
 			}
@@ -78,59 +79,62 @@ func (c *chaos) stepOrders() {
 	}
 }
 
-// stopForOrder wants that the etcd of the last turn has started again. A spare may have taken its place.
-func (c *chaos) stopForOrder(m *node) {
+// stopForRollout restarts a host's etcd, as the rollout has requested. First it checks that the etcds that the rollout
+// stopped earlier have started again. The check is skipped if there are spare hosts, because one of them may have
+// replaced a stopped member.
+func (c *chaos) stopForRollout(m *node) {
 	c.Helper()
-	for other, starts := range c.orders.stopped {
+	for other, starts := range c.rollouts.stopped {
 		if other != m && other.starts == starts && len(c.nodes) == c.size {
-			c.Fatalf("an order stops %s, and %s is still down", m.h.Name, other.h.Name)
+			c.Fatalf("a rollout stops %s, and %s is still down", m.h.Name, other.h.Name)
 		}
 	}
 	m.reboot()
-	c.orders.stopped[m] = m.starts
-	c.orders.restarts++
+	c.rollouts.stopped[m] = m.starts
+	c.rollouts.restarts++
 }
 
-// completeOrder lets faults hit an order after its first turn. Then the same command must come to its end.
-func (c *chaos) completeOrder() {
+// completeRollout injects faults into a rollout after it has restarted its first host. Running the same command again
+// must then complete the rollout.
+func (c *chaos) completeRollout() {
 	c.Helper()
-	o := &c.orders
-	typeAgain := func() {
+	o := &c.rollouts
+	runAgain := func() {
 		if o.command == nil {
-			c.order(c.nodes[c.random.IntN(len(c.nodes))])
+			c.startOrInterruptRollout(c.nodes[c.random.IntN(len(c.nodes))])
 		}
 	}
 	before := o.restarts
-	if !c.loop(settleTime, func() bool { typeAgain(); return o.restarts > before }) {
-		c.Fatal("no host gets its turn")
+	if !c.loop(settleTime, func() bool { runAgain(); return o.restarts > before }) {
+		c.Fatal("the rollout restarts no host")
 	}
 	c.during(3 * time.Second)
-	c.settle("in the middle of an order")
+	c.settle("in the middle of a rollout")
 	o.complete = false
 	ended := c.loop(settleTime, func() bool {
 		if !o.complete {
-			typeAgain()
+			runAgain()
 		}
 		return o.complete
 	})
 	if !ended {
-		c.Fatal("the order does not come to its end")
+		c.Fatal("the rollout does not complete")
 	}
 	for _, m := range c.nodes {
 		if _, had := o.stopped[m]; !had && len(c.nodes) == c.size {
-			c.Fatalf("the order has ended, and %s had no turn", m.h.Name)
+			c.Fatalf("the rollout is complete, but %s was not restarted", m.h.Name)
 		}
 	}
-	c.settle(fmt.Sprintf("after %d restarts by orders", o.restarts))
+	c.settle(fmt.Sprintf("after %d restarts by rollouts", o.restarts))
 }
 
-// resize sets the size in the cluster. The hosts keep theirs.
+// resize stores the new size in the cluster. The size that is configured on the hosts does not change.
 func (c *chaos) resize() {
 	c.Helper()
 	var r cluster.Result
 	done := c.loop(settleTime, func() bool {
 		if members := c.members(); len(members) > 0 {
-			r = c.nodes[0].line.StartElastic(members[c.random.IntN(len(members))], "resize", fmt.Sprint(c.size)).Wait()
+			r = c.nodes[0].secretGroup.StartElastic(members[c.random.IntN(len(members))], "resize", fmt.Sprint(c.size)).Wait()
 			return r.Code == 0
 		}
 		return false

@@ -22,15 +22,15 @@ func TestSlow(t *testing.T) {
 			s.Lab.Found(hosts...)
 			slow, others := s.PickVictim(hosts, false)
 			load := s.StartLoad(others)
-			s.WantSameMembers(others[0], func() { refusedBeside(s, slow, others) })
+			s.WantSameMembers(others[0], func() { refusedWhileSlow(s, slow, others) })
 			s.Lab.WaitHealthy(3, hosts...)
 			load.Verify(hosts...)
 		})
 	}
 }
 
-// refusedBeside runs new hosts for several times -dead-after.
-func refusedBeside(s *scenario.Scenario, slow *cluster.Host, others []*cluster.Host) {
+// refusedWhileSlow makes a member slow, and lets new hosts try to replace it for several times -dead-after.
+func refusedWhileSlow(s *scenario.Scenario, slow *cluster.Host, others []*cluster.Host) {
 	s.Helper()
 	defer stutter(s, slow)()
 	for range 3 {

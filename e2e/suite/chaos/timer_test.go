@@ -7,32 +7,32 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// upkeepTimer runs maintain on one member after the other. One timer for each would take the
-// processor from the members.
-type upkeepTimer struct {
+// maintainTimer runs maintain on one member after the other. A separate timer for each member would take too much CPU
+// time from the members.
+type maintainTimer struct {
 	run  *cluster.Running
 	on   *node
-	etcd *cluster.Process // of that host, when the run began
-	turn int
+	etcd *cluster.Process // that host's etcd when the run began
+	nth  int
 	next time.Time
 }
 
-func (t *upkeepTimer) step(nodes []*node) {
+func (t *maintainTimer) step(nodes []*node) {
 	switch {
 	case t.run != nil && !t.run.Running():
-		t.ended(t.run.Wait())
+		t.checkResult(t.run.Wait())
 		t.run, t.next = nil, time.Now().Add(time.Second)
 	case t.run == nil && time.Now().After(t.next):
-		t.turn++
-		if m := nodes[t.turn%len(nodes)]; m.h.Running() {
+		t.nth++
+		if m := nodes[t.nth%len(nodes)]; m.h.Running() {
 			t.run, t.on, t.etcd = m.command("maintain"), m, m.h.Etcd()
 		}
 	}
 }
 
-// ended wants that no fault fails the unit, except a disk that vanished during the run. A member
-// that has moved to eth1 gets the restart that maintain does by itself under systemd.
-func (t *upkeepTimer) ended(r cluster.Result) {
+// checkResult checks that no fault makes the maintain unit fail, except a disk that vanished during the run. If the
+// member has moved to eth1, it restarts the member, as maintain would do by itself under systemd.
+func (t *maintainTimer) checkResult(r cluster.Result) {
 	if strings.Contains(r.Stdout+r.Stderr, "restart etcd to move it back") {
 		t.on.reboot()
 		return

@@ -19,7 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner/simulator"
 )
 
-// observer notes whether the etcds run.
+// observer records when each host's etcd is running.
 type observer struct {
 	begun   time.Time
 	servers map[*node][]simulator.Server
@@ -29,7 +29,7 @@ func newObserver() *observer {
 	return &observer{begun: time.Now(), servers: map[*node][]simulator.Server{}}
 }
 
-func (o *observer) note(nodes []*node) {
+func (o *observer) record(nodes []*node) {
 	now := o.at(time.Now())
 	for _, m := range nodes {
 		state := "up"
@@ -48,18 +48,18 @@ func (o *observer) note(nodes []*node) {
 	}
 }
 
-// at returns the time in the round, which lasts less than an hour, also by one of the wrongClocks.
+// at returns the time since the start of the round, modulo one hour. A round lasts less than an hour, so the result is
+// also correct for a time that was read from one of the wrongClocks.
 func (o *observer) at(t time.Time) time.Duration {
 	since := t.Sub(o.begun)
 	return ((since%time.Hour + time.Hour) % time.Hour).Truncate(time.Millisecond)
 }
 
-// conforms checks that the simulator can do what the hosts and the etcds did in this round.
-// If it cannot, either the simulator, the trace or elastic-etcd is wrong. The trace that it
-// prints can be copied to a test of the simulator.
+// conforms checks that the simulator can reproduce what the hosts and the etcds did in this round. If it cannot, either
+// the simulator, the trace or elastic-etcd is wrong. The trace that it prints can be copied to a test of the simulator.
 func (c *chaos) conforms(end *cluster.Host) {
 	c.Helper()
-	c.note(c.nodes)
+	c.record(c.nodes)
 	w := &tracer{observer: c.observer, hosts: map[string]int{}, members: map[joiner.ID]int{}}
 	if err := w.write(c.nodes); err != nil {
 		c.Fatal(err)
@@ -117,12 +117,12 @@ func (w *tracer) host(peerURL string) int {
 	return w.hosts[peerURL]
 }
 
-// readLogs reads the changes of the members from the raft logs of all hosts. A log ends
-// early if its member was removed or its disk was lost.
+// readLogs reads the membership changes from the raft logs of all hosts. A log ends early if its member was removed or
+// its disk was lost.
 func (w *tracer) readLogs(nodes []*node) error {
 	entries := map[uint64]raftlog.Change{}
 	for _, m := range nodes {
-		dirs, _ := filepath.Glob(m.h.DataDir + "*/member*/wal") // also of lost and archived data
+		dirs, _ := filepath.Glob(m.h.DataDir + "*/member*/wal") // including lost and archived data
 		for _, dir := range dirs {
 			if err := readLog(dir, entries); err != nil {
 				return fmt.Errorf("read %s: %w", dir, err)
@@ -201,7 +201,7 @@ func (w *tracer) change(c raftlog.Change) (change simulator.Change, err error) {
 	return simulator.Change{Verb: "publish", N: w.members[id]}, err
 }
 
-// decision is a file of the history of a host.
+// decision is the content of one file in a host's history.
 type decision struct {
 	Time, Run   time.Time
 	Observation joiner.Observation
@@ -216,7 +216,8 @@ func (w *tracer) readHistory(host int, h *cluster.Host) error {
 	files, _ := filepath.Glob(h.Dir() + "/history/*/*.json")
 	var decisions []decision
 	for _, file := range files {
-		if dir := filepath.Base(filepath.Dir(file)); dir == "hashes" || dir == "vitals" { // what maintain remembers
+		// maintain keeps its own history in these directories, which hold no decisions.
+		if dir := filepath.Base(filepath.Dir(file)); dir == "hashes" || dir == "vitals" {
 			continue
 		}
 		text, err := os.ReadFile(file)
@@ -229,7 +230,8 @@ func (w *tracer) readHistory(host int, h *cluster.Host) error {
 		}
 		decisions = append(decisions, d)
 	}
-	slices.SortStableFunc(decisions, func(a, b decision) int { return cmp.Compare(w.at(a.Time), w.at(b.Time)) }) // the names follow the host's clock
+	// The file names depend on the host's clock.
+	slices.SortStableFunc(decisions, func(a, b decision) int { return cmp.Compare(w.at(a.Time), w.at(b.Time)) })
 	for _, d := range decisions {
 		w.addLists(host, d)
 		w.addCall(host, d)
@@ -261,8 +263,8 @@ func (w *tracer) list(members []joiner.Member) (list []string) {
 	return list
 }
 
-// addCall adds a change that a host asked for. Of many attempts in a row, the history has
-// only the first and the last.
+// addCall adds a membership change that a host requested. If there were many attempts in a row, the history has only
+// the first and the last.
 func (w *tracer) addCall(host int, d decision) {
 	call := simulator.Call{Host: host, Span: simulator.Span{From: w.at(d.Time), To: simulator.Forever}, Answer: "unknown"}
 	if call.Change = w.asked(host, d.Plans[0]); call.Verb == "" {
@@ -282,7 +284,7 @@ func (w *tracer) addCall(host int, d decision) {
 	w.Calls = append(w.Calls, call)
 }
 
-// asked returns the change of a plan, or none.
+// asked returns the membership change that a plan requests, or the zero Change if it requests none.
 func (w *tracer) asked(host int, plan joiner.Plan) simulator.Change {
 	switch plan.Step {
 	case joiner.StepAdd:
@@ -306,12 +308,12 @@ func (w *tracer) numbers(ids []joiner.ID) (list []int) {
 	return list
 }
 
-// answerOf returns the verdict of etcd in the result of a step.
+// answerOf extracts etcd's answer from the result of a step.
 func answerOf(result string) string {
 	if result == "" {
 		return "ok"
 	}
-	if !strings.Contains(result, ": at http") { // which server refused it
+	if !strings.Contains(result, ": at http") { // if a server refused the request, the error names that server
 		return "unasked"
 	}
 	for _, a := range scenario.EtcdAnswers {

@@ -13,33 +13,33 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// untidyRound is a round whose hosts have only the README's flags. They derive their addresses,
-// names and certificates, while addresses come and go and clocks jump.
+// untidyRound runs a round whose hosts get only the flags from the README. They detect their addresses, and derive
+// their names and certificates, while addresses come and go and clocks jump.
 func (c *chaos) untidyRound(t *testing.T, seed uint64) {
-	// More hosts would replace all that --hosts lists.
+	// With more hosts, all those that --hosts lists could end up being replaced.
 	of := []crowd{{3, 3}, {5, 5}, {5, 3}}[c.random.IntN(3)]
 	versions := etcds.Since("3.4")
 	version := versions[c.random.IntN(len(versions))]
 	c.Scenario, c.net = scenario.NewWithUntidyNetwork(t)
 	c.size, c.learner = of.size, "auto"
 	hosts := c.Lab.Hosts(of.hosts, version)
-	founders := hosts[:of.size]
+	initialMembers := hosts[:of.size]
 	if seed%2 == 0 {
-		scenario.UseDNSNames(founders)
+		scenario.UseDNSNames(initialMembers)
 	}
-	line := scenario.NewSecretGroup(c.Scenario, founders)
-	c.Lab.UseSecret(line.CAs().ClientTLS(secret.Admin()))
+	secretGroup := scenario.NewSecretGroup(c.Scenario, initialMembers)
+	c.Lab.UseSecret(secretGroup.CAs().ClientTLS(secret.Admin()))
 	c.Lab.BuildClocks()
 	c.observer = newObserver()
-	t.Logf("seed %d (%s): %d untidy hosts with etcd %s and a secret, %s", seed, scenario.ChaosSeedEnv, of.hosts, version, scenario.HostsFlag(founders))
+	t.Logf("seed %d (%s): %d untidy hosts with etcd %s and a secret, %s", seed, scenario.ChaosSeedEnv, of.hosts, version, scenario.HostsFlag(initialMembers))
 	for _, h := range hosts {
 		flags := func() []string {
-			if c.load == nil && slices.Contains(founders, h) { // until the cluster is founded
+			if c.load == nil && slices.Contains(initialMembers, h) { // until the cluster is bootstrapped
 				return append(c.hostFlags(), "--new")
 			}
 			return c.hostFlags()
 		}
-		c.nodes = append(c.nodes, &node{s: c.Scenario, h: h, flags: flags, line: line})
+		c.nodes = append(c.nodes, &node{s: c.Scenario, h: h, flags: flags, secretGroup: secretGroup})
 	}
 	c.live()
 }
@@ -65,7 +65,7 @@ func (c *chaos) float(m *node) string {
 	return "has " + prefix + c.sometimesReboot(m)
 }
 
-// powerCut starts a host again without its address.
+// powerCut reboots a host, which comes up without its IP address.
 func (c *chaos) powerCut(m *node) string {
 	m.reboot()
 	c.net.LoseAddress(m.h)
@@ -77,11 +77,11 @@ func (c *chaos) powerCut(m *node) string {
 	return "boots without its address"
 }
 
-// wrongClocks are whole hours, which observer.at takes out again.
+// wrongClocks are offsets of whole hours, so that observer.at can remove them again.
 var wrongClocks = []time.Duration{2 * time.Hour, -2 * time.Hour, 400 * 24 * time.Hour, -400 * 24 * time.Hour}
 
-// shiftClock sets the clock of a host wrong. A process keeps the clock that it started with, so
-// those that started meanwhile end when the clock is set right.
+// shiftClock sets the clock of a host to a wrong time. A process keeps the clock offset that it started with, so
+// processes that have started in the meantime are killed when the clock is corrected.
 func (c *chaos) shiftClock(m *node) string {
 	if m.h.Clock != 0 {
 		return ""
@@ -97,7 +97,7 @@ func (c *chaos) shiftClock(m *node) string {
 	return fmt.Sprint("has a clock off by ", m.h.Clock, c.sometimesReboot(m))
 }
 
-// sometimesReboot lets a start meet the fault, and not only the timer.
+// sometimesReboot reboots a host at random, so that the fault also affects a start, and not only maintain.
 func (c *chaos) sometimesReboot(m *node) string {
 	if c.random.IntN(3) == 0 {
 		return ""
@@ -106,11 +106,11 @@ func (c *chaos) sometimesReboot(m *node) string {
 	return " and boots"
 }
 
-// reboot ends etcd and what starts it. The next start comes at once.
+// reboot kills etcd and the elastic-etcd commands that start and promote it. The next start follows immediately.
 func (m *node) reboot() {
 	for _, run := range []*cluster.Running{m.run, m.promotion} {
 		if run != nil {
-			_ = run.TryKill() // it may have ended
+			_ = run.TryKill() // it may have exited
 		}
 	}
 	if m.h.Running() {

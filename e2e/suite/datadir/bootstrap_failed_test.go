@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestFirstStartLeavesEmptyWAL lets etcd fail after it has created its WAL, on which etcd alone would
-// never bootstrap. It fails twice, as under systemd, before the cause is removed.
+// TestFirstStartLeavesEmptyWAL makes etcd fail after it has created its WAL. On its own, etcd would never bootstrap
+// with that WAL. It fails twice, as it would under systemd, before the cause is removed.
 func TestFirstStartLeavesEmptyWAL(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {

@@ -14,11 +14,12 @@ import (
 
 const aheadWarning = "has the data up to entry"
 
-// aheadKeys is how many keys only the database of a member has.
+// aheadKeys is the number of keys that are in a member's database but not in its WAL.
 const aheadKeys = 20
 
-// putAhead leaves a stopped follower with a database that has keys which its WAL lacks, as a kill
-// does before a slow write. But it has acknowledged them, as long as this leader leads.
+// putAhead returns a stopped follower whose database has keys that its WAL lacks, as after a kill during a slow WAL
+// write. Unlike in that case, the follower has acknowledged the entries, and the current leader knows that for as long
+// as it stays the leader.
 func putAhead(s *scenario.Scenario, hosts []*cluster.Host) *cluster.Host {
 	s.Helper()
 	s.Bootstrap(hosts...)
@@ -44,21 +45,21 @@ func wantText(s *scenario.Scenario, r cluster.Result, code int, text string) {
 	}
 }
 
-// TestDataAhead has a database that is ahead of its WAL. If the leader knows that the member had
-// these entries, etcd ends. After a power cut of all members nobody does, and the member catches up.
+// TestDataAhead tests a database that is ahead of its WAL. If the leader knows that the member had these entries, etcd
+// crashes. After a power cut of all members, no member knows that, and the member catches up.
 func TestDataAhead(t *testing.T) {
 	slots.Parallel(t)
-	for _, version := range etcds.Some(t.Name(), minors3...) {
+	for _, version := range etcds.Some(t.Name(), v3Versions...) {
 		t.Run(version, func(t *testing.T) {
 			s := scenario.New(t, 3)
 			hosts := s.Lab.Hosts(3, version)
 			h := putAhead(s, hosts)
-			wantText(s, besideLeader(s, h), 78, "was rolled back")
-			lenient := besideLeader(s, h, "-data-check=warn")
+			wantText(s, runWithLeader(s, h), 78, "was rolled back")
+			lenient := runWithLeader(s, h, "-data-check=warn")
 			wantText(s, lenient, 0, "was rolled back")
 			h.StartWith(lenient.Stdout)
 			if code := h.WaitExit(); code == 0 || !strings.Contains(h.Log(), "is out of range [lastIndex(") {
-				t.Fatalf("etcd ended with %d", code)
+				t.Fatalf("etcd exited with status %d", code)
 			}
 			for _, other := range hosts {
 				other.Kill()
@@ -72,8 +73,8 @@ func TestDataAhead(t *testing.T) {
 	}
 }
 
-// besideLeader runs elastic-etcd until it has heard the leader. Without that, it only warns.
-func besideLeader(s *scenario.Scenario, h *cluster.Host, more ...string) cluster.Result {
+// runWithLeader repeats elastic-etcd until it gets an answer from the leader. Without that answer, it only warns.
+func runWithLeader(s *scenario.Scenario, h *cluster.Host, more ...string) cluster.Result {
 	s.Helper()
 	return s.RetryWhileUnsure(func() cluster.Result { return s.Elastic(h, more...) }, func(r cluster.Result) bool {
 		return r.Code == 0 && strings.Contains(r.Stderr, aheadWarning) && !strings.Contains(r.Stderr, "was rolled back")
@@ -95,11 +96,11 @@ func bootAll(s *scenario.Scenario, hosts []*cluster.Host) {
 	s.Lab.WaitHealthy(len(hosts), hosts...)
 }
 
-// TestRecoverAhead recovers a cluster from a disk whose database is ahead of its WAL. Its
-// directories are links to other disks.
+// TestRecoverAhead recovers a cluster from a disk whose database is ahead of its WAL. Its directories are symbolic
+// links to other disks.
 func TestRecoverAhead(t *testing.T) {
 	slots.Parallel(t)
-	for _, version := range etcds.Some(t.Name(), minors3...) {
+	for _, version := range etcds.Some(t.Name(), v3Versions...) {
 		t.Run(version, func(t *testing.T) {
 			s := scenario.New(t, 3)
 			hosts := s.Lab.Hosts(3, version)
@@ -111,7 +112,7 @@ func TestRecoverAhead(t *testing.T) {
 			link(d, []string{path(d, "member/wal"), path(d, "member/snap"), h.DataDir})
 			l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: h, Survivors: []*cluster.Host{h}}
 			if plan := l.MakePlan(); plan.Chosen.LastIndex < aheadKeys {
-				t.Errorf("the survivor counts with %d entries", plan.Chosen.LastIndex)
+				t.Errorf("the plan credits the survivor with %d entries", plan.Chosen.LastIndex)
 			}
 			l.WantApplied(l.Recover())
 			h.Put("key", "value")
@@ -126,12 +127,12 @@ func TestRecoverAhead(t *testing.T) {
 	}
 }
 
-// TestDataCheckWarn starts etcd on damaged data. That never lets the host give up its data, nor
-// start without its log.
+// TestDataCheckWarn starts etcd on damaged data with -data-check=warn. The flag must never make the host give up its
+// data, or start without its log.
 func TestDataCheckWarn(t *testing.T) {
 	s := scenario.New(t, 3)
-	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), minors3...)[0])
-	h := ruined(s, hosts...)
+	hosts := s.Lab.Hosts(3, etcds.Some(t.Name(), v3Versions...)[0])
+	h := bootstrapAndCorrupt(s, hosts...)
 	const warn = "-data-check=warn"
 	wantText(s, s.Elastic(h), 78, "ELASTIC_ETCD_DATA_CHECK=warn")
 	wantText(s, s.Command("plan", h, warn).Wait(), 0, "it is truncated")

@@ -31,7 +31,7 @@ func TestDamagedData(t *testing.T) {
 			slots.Parallel(t)
 			d := newDamaging(t, cluster.New(t), version)
 			makeData(d, 70, "value", 20)
-			if !strings.HasPrefix(version, "2.") { // each case copies it, and 64 MB are allocated
+			if !strings.HasPrefix(version, "2.") { // etcd preallocates 64 MB for the WAL, and each case copies it
 				truncate(d, d.Files(scenario.WALSegments), 1<<20)
 			}
 			tryAll(d, slices.Concat(leftovers, damagedDatabases, damagedLogs))
@@ -70,7 +70,7 @@ func makeData(d *scenario.DataDamager, keys int, value string, count int) {
 		d.Host.Put("large", value)
 		d.Host.Put(fmt.Sprint("small", i), "value")
 	}
-	d.Host.Stop() // after a kill, it would be left to chance how much the database has
+	d.Host.Stop() // after a kill, how much of the data is in the database would be left to chance
 }
 
 func tryAll(d *scenario.DataDamager, list []damage) {
@@ -81,7 +81,7 @@ func tryAll(d *scenario.DataDamager, list []damage) {
 		if c.on != nil && !slices.Contains(c.on, minor) {
 			continue
 		}
-		if slices.Contains(c.spares, minor) {
+		if slices.Contains(c.toleratedBy, minor) {
 			c.refusal = ""
 		}
 		d.T.Run(c.name, func(t *testing.T) {
@@ -113,13 +113,13 @@ func wantVerdict(d *scenario.DataDamager, t *testing.T, c damage) {
 	}
 }
 
-// wantOutcome starts etcd, which must end if and only if the data is refused.
+// wantOutcome starts etcd, which must exit if and only if the data is refused.
 func wantOutcome(d *scenario.DataDamager, t *testing.T, c damage) {
 	before := len(d.Host.Log())
 	d.Host.Start(append(d.Host.IdentityFlags(), d.SnapshotCount, "--heartbeat-interval=10", "--election-timeout=100")...)
 	defer d.Host.Kill()
 	err := cluster.TryWaitFor(time.Minute, "etcd to serve", func(ctx context.Context) error {
-		if begun, _ := filepath.Glob(path(d, scenario.WALSegments)); c.forgets && len(begun) > 0 {
+		if begun, _ := filepath.Glob(path(d, scenario.WALSegments)); c.startsNewLog && len(begun) > 0 {
 			return nil
 		}
 		return cluster.CheckHealthy(ctx, 1, d.Host)
@@ -128,8 +128,8 @@ func wantOutcome(d *scenario.DataDamager, t *testing.T, c damage) {
 	case c.refusal == "" && err != nil:
 		log := d.Host.Log()[before:]
 		timelimit.Test(t).Fatalf("%v: %s", err, log[max(0, len(log)-3000):])
-	case c.refusal != "" && d.Host.Running() && (err != nil || !c.forgets):
-		t.Errorf("etcd %s does not end on data that is refused (%v)", d.Host.Version, err)
+	case c.refusal != "" && d.Host.Running() && (err != nil || !c.startsNewLog):
+		t.Errorf("etcd %s does not exit on data that is refused (%v)", d.Host.Version, err)
 	}
 }
 
@@ -172,7 +172,7 @@ func garbage(d *scenario.DataDamager, files []string) {
 	}
 }
 
-// restore replaces files with their copies from an early point.
+// restore replaces files with the older copies in d.Old.
 func restore(d *scenario.DataDamager, files []string) {
 	d.Each(files, func(file string) error {
 		remove(d, []string{file})

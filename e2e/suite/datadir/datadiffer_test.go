@@ -20,12 +20,11 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// roundsEnv sets the rounds of TestVerdictsAfterKills on each minor ("make verdicts").
+// roundsEnv sets the number of rounds that TestVerdictsAfterKills runs on each minor version ("make verdicts").
 const roundsEnv = "ELASTIC_ETCD_VERDICT_ROUNDS"
 
-// TestVerdictsAfterKills kills members at random under load, also while their WAL or their
-// database is on a slow disk. elastic-etcd must refuse a disk, for a start or a recovery, only
-// if etcd ends on a copy of it.
+// TestVerdictsAfterKills kills members at random under load, also while their WAL or their database is on a slow disk.
+// elastic-etcd may refuse a disk, for a start or a recovery, only if etcd fails on a copy of it.
 func TestVerdictsAfterKills(t *testing.T) {
 	slots.Parallel(t)
 	if _, err := exec.LookPath("strace"); err != nil {
@@ -37,7 +36,7 @@ func TestVerdictsAfterKills(t *testing.T) {
 		if rounds, err = strconv.Atoi(text); err != nil {
 			t.Fatal(err)
 		}
-		versions = etcds.Some(t.Name(), minors3...)
+		versions = etcds.Some(t.Name(), v3Versions...)
 	}
 	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
@@ -47,13 +46,13 @@ func TestVerdictsAfterKills(t *testing.T) {
 	}
 }
 
-// oracle is a cluster under load, whose etcds judge the disks that kills leave.
+// oracle is a cluster under load. Its real etcds show whether the data that a kill leaves behind is usable.
 type oracle struct {
 	*killing
 	version string
 	written *writer
 
-	disks, ahead, refused, ended int
+	disks, ahead, refused, failed int
 }
 
 func newOracle(t *testing.T, version string) *oracle {
@@ -68,7 +67,8 @@ func newOracle(t *testing.T, version string) *oracle {
 	return o
 }
 
-// flags make etcd commit its database often, and send snapshots where it can be told to.
+// flags make etcd commit its database often and, in the versions that have a flag for it, send snapshots to a member
+// that lags.
 func (o *oracle) flags() []string {
 	flags := []string{"--backend-batch-interval=10ms", "--heartbeat-interval=50", "--election-timeout=500", "--pre-vote"}
 	if o.appliesEarly() {
@@ -100,23 +100,24 @@ func (o *oracle) steadyLoad() *writer {
 	return w
 }
 
-// play goes on after its rounds until a database was ahead of its WAL, on the minors that do that.
+// play runs the given number of rounds. On versions in which a database can get ahead of its WAL, it continues until
+// that has happened.
 func (o *oracle) play(rounds int) {
-	const patience = 40 // rounds
+	const maxExtraRounds = 40 // rounds
 	round := 0
 	for ; round < rounds || o.appliesEarly() && o.ahead == 0; round++ {
-		if round > rounds+patience {
+		if round > rounds+maxExtraRounds {
 			o.t.Fatal("no kill has left a database ahead of its WAL")
 		}
 		o.round(round)
 	}
 	o.written.stop()
 	o.lab.WaitSame(o.hosts...)
-	o.t.Logf("etcd %s: %d rounds, %d disks, %d with the database ahead, %d snapshots received; etcd ended on %d, %d were refused",
-		o.version, round, o.disks, o.ahead, strings.Count(o.hosts[2].Log(), "applied snapshot"), o.ended, o.refused)
+	o.t.Logf("etcd %s: %d rounds, %d disks, %d with the database ahead, %d snapshots received; etcd failed on %d, %d were refused",
+		o.version, round, o.disks, o.ahead, strings.Count(o.hosts[2].Log(), "applied snapshot"), o.failed, o.refused)
 }
 
-// round kills the member with the slow disk, and now and then the leader, or all at once.
+// round kills the member with the slow disk. Some rounds kill the leader instead, or all members at once.
 func (o *oracle) round(n int) {
 	victims := o.hosts[2:]
 	switch n % 8 {
@@ -143,7 +144,7 @@ func (o *oracle) writes(n int) {
 	})
 }
 
-// kill also waits for the lock of the database, because strace may end before its etcd.
+// kill kills the hosts and waits until their databases are unlocked, because strace may exit before its etcd does.
 func (o *oracle) kill(hosts ...*cluster.Host) {
 	for _, h := range slices.Backward(hosts) {
 		h.Kill()
@@ -155,7 +156,7 @@ func (o *oracle) kill(hosts ...*cluster.Host) {
 	}
 }
 
-// killCatchingUp kills a member that is behind soon after it has heard of its leader.
+// killCatchingUp restarts a member that is behind, and kills it soon after it has learned who the leader is.
 func (o *oracle) killCatchingUp(h *cluster.Host) {
 	o.writes(o.random.IntN(40))
 	before := len(h.Log())
@@ -170,9 +171,9 @@ func (o *oracle) killCatchingUp(h *cluster.Host) {
 	o.kill(h)
 }
 
-// restart starts etcd. The last host gets a disk on which each write to the WAL, or each sync of
-// the database, takes up to 100 ms, or a fast one. Until a kill has left a database ahead, it is
-// the slowest WAL.
+// restart starts etcd. The last host gets one of three disks at random: one on which each write to the WAL takes up to
+// 100 ms, one on which each sync of the database does, or a fast one. Until a kill has left a database ahead of its
+// WAL, the host always gets the slowest WAL.
 func (o *oracle) restart(h *cluster.Host) {
 	h.Wrapper = nil
 	if h == o.hosts[2] {
@@ -195,7 +196,7 @@ func delaying(call string, delay time.Duration, file string) []string {
 	return []string{"strace", "-f", "--seccomp-bpf", "-o", os.DevNull, "-P", file, "-e", "trace=" + call, "-e", fmt.Sprintf("inject=%s:delay_enter=%d", call, delay.Microseconds())}
 }
 
-// compare gives elastic-etcd the disks, and etcd copies that were made before.
+// compare lets elastic-etcd check the victims' disks, and then starts etcd on copies that were made before the check.
 func (o *oracle) compare(victims []*cluster.Host) {
 	refusals := map[*cluster.Host]string{}
 	for _, h := range victims {
@@ -211,8 +212,8 @@ func (o *oracle) compare(victims []*cluster.Host) {
 		case serves && refusals[h] != "":
 			o.t.Fatalf("etcd serves on a disk of %s that was refused: %s", h.Name, refusals[h])
 		case !serves:
-			o.ended++
-			o.t.Logf("etcd ended on the disk of %s, of which elastic-etcd said: %q", h.Name, refusals[h])
+			o.failed++
+			o.t.Logf("etcd failed on the disk of %s, of which elastic-etcd said: %q", h.Name, refusals[h])
 			o.replace(h)
 		}
 	}
@@ -237,9 +238,9 @@ func (o *oracle) verdict(h *cluster.Host) string {
 	return ""
 }
 
-// serves waits until etcd answers a linearizable read, or ends.
+// serves waits until etcd answers a linearizable read or exits, and reports whether it is running.
 func (o *oracle) serves(h *cluster.Host) bool {
-	o.lab.WaitFor(h.Name+" to serve, or to end", func(ctx context.Context) error {
+	o.lab.WaitFor(h.Name+" to serve, or to exit", func(ctx context.Context) error {
 		if err := cluster.CheckHealthy(ctx, len(o.hosts), h); err != nil && h.Running() {
 			return err
 		}

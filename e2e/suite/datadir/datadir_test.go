@@ -17,8 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestDataDir runs real etcds in a data dir with a founder record, and reads the data
-// that they leave.
+// TestDataDir runs real etcds in a data directory with a bootstrap record, and reads the data that they leave.
 func TestDataDir(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Versions() {
@@ -52,9 +51,9 @@ func dataDirLife(t *testing.T, lab *cluster.Lab, version, walDir string) {
 	h.Put("key", "value")
 	d.want("while etcd runs", joiner.DiskData, true)
 	d.wantSpent("while etcd runs", true)
-	id, founder := h.ClusterID(), h.Members()[0].ID
-	if got := d.read(); uint64(got.ClusterID) != id || uint64(got.MemberID) != uint64(founder) {
-		t.Errorf("read member %s of cluster %s, etcd says %x of %x", got.MemberID, got.ClusterID, founder, id)
+	id, memberID := h.ClusterID(), h.Members()[0].ID
+	if got := d.read(); uint64(got.ClusterID) != id || uint64(got.MemberID) != uint64(memberID) {
+		t.Errorf("read member %s of cluster %s, etcd says %x of %x", got.MemberID, got.ClusterID, memberID, id)
 	}
 	h.Stop()
 	d.want("after etcd stopped", joiner.DiskData, false)
@@ -68,15 +67,15 @@ func dataDirLife(t *testing.T, lab *cluster.Lab, version, walDir string) {
 	}
 	h.Kill()
 	d.want("after etcd was killed", joiner.DiskData, false)
-	d.archiveAndFoundAnew(lab)
+	d.archiveAndBootstrapAgain(lab)
 	d.loseWAL()
 	if !strings.HasPrefix(version, "2.") && walDir == "" {
 		disk{t, lab.Host(version), ""}.loseWALMarker(lab)
 	}
 }
 
-// loseWALMarker checks the order of etcd's first start, on which the founder record relies once its
-// marker in the WAL dir is gone: only an etcd that has created its WAL commits the bucket "key".
+// loseWALMarker checks the sequence of steps in etcd's first start: etcd commits the bucket "key" only after it has
+// created its WAL. The bootstrap record relies on this once its marker in the WAL directory is gone.
 func (d disk) loseWALMarker(lab *cluster.Lab) {
 	d.t.Helper()
 	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.Record{Token: "static", MemberID: 1, WALMarker: true}); err != nil {
@@ -140,9 +139,8 @@ func (d disk) wantSpent(when string, spent bool) {
 	}
 }
 
-// archiveAndFoundAnew archives the data. etcd then starts as on an empty disk and does
-// not touch the archive.
-func (d disk) archiveAndFoundAnew(lab *cluster.Lab) {
+// archiveAndBootstrapAgain archives the data. etcd then starts as on an empty disk, and does not touch the archive.
+func (d disk) archiveAndBootstrapAgain(lab *cluster.Lab) {
 	d.t.Helper()
 	made, err := datadir.Archive(d.h.DataDir, d.walDir, time.Unix(1e9, 0))
 	if err != nil {
@@ -161,8 +159,8 @@ func (d disk) archiveAndFoundAnew(lab *cluster.Lab) {
 	d.h.Kill()
 }
 
-// loseWAL simulates the failure of a separate WAL disk. etcd 3 is recognized by its
-// database, etcd 2.3 only by the founder record.
+// loseWAL simulates the failure of a separate WAL disk. That etcd 3 has run is evident from its database. With etcd
+// 2.3, only the bootstrap record shows it.
 func (d disk) loseWAL() {
 	d.t.Helper()
 	if err := datadir.WriteRecord(d.h.DataDir, "", joiner.Record{Token: "static", MemberID: 1}); err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// This file writes what only a broken disk or a wrong copy leaves in the files of an etcd 3:
-// WAL records with a right checksum and wrong content, and broken pages of the database.
+// The helpers in this file write what only a broken disk or a faulty copy would leave in the files of an etcd 3: WAL
+// records with a correct checksum but wrong content, and broken database pages.
 
 // The types of WAL records.
 const (
@@ -27,7 +27,7 @@ const (
 	checksumRecord
 )
 
-// endOfWAL is the end of a WAL segment, to which records can be added.
+// walEnd is the end of a WAL segment, to which records can be added.
 type walEnd struct {
 	d      *scenario.DataDamager
 	file   string
@@ -53,7 +53,8 @@ func endOfWAL(d *scenario.DataDamager) *walEnd {
 	}
 }
 
-// protoFields returns the numbers of a protobuf message by their fields, and its last bytes.
+// protoFields returns the numeric values of a protobuf message by field number, and the content of its last bytes
+// field.
 func protoFields(b []byte) (numbers map[uint64]uint64, data []byte) {
 	numbers = map[uint64]uint64{}
 	for len(b) > 0 {
@@ -125,7 +126,7 @@ func keyPages(d *scenario.DataDamager, change func(branch, leaf dbPage)) {
 	write(d, path(d, scenario.DatabaseFile), b)
 }
 
-// child returns the bytes that name a child of a branch page.
+// child returns the bytes that hold the page number of a branch page's child.
 func (p dbPage) child(i int) []byte { return p[16+16*i+8:][:8] }
 
 // key returns a key of a leaf page.
@@ -136,7 +137,7 @@ func (p dbPage) key(i int) []byte {
 
 func ones(b []byte) { copy(b, bytes.Repeat([]byte{0x7f}, len(b))) }
 
-// cutFreePages lets the database grow by pages that are free again, and cuts some of them off.
+// cutFreePages grows the database by pages that it then frees again, and truncates the file in the middle of them.
 func cutFreePages(d *scenario.DataDamager) {
 	var size int64
 	inDatabase(d, &bbolt.Options{NoFreelistSync: true}, func(db *bbolt.DB) error {

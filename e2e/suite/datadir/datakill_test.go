@@ -33,7 +33,7 @@ func TestDataDirOnRealEtcds(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			slots.Parallel(t)
 			k := newKilling(t, version)
-			k.founding()
+			k.killDuringBootstrap()
 			for i := range kills(t) {
 				switch i % 3 {
 				case 0:
@@ -77,9 +77,9 @@ func newKilling(t *testing.T, version string) *killing {
 	return &killing{t, lab, lab.Hosts(3, version), rand.New(rand.NewPCG(1, 2))}
 }
 
-// founding kills a founder as soon as it has a WAL. An etcd 2.3 creates the file before
-// it writes the header, and cannot start without one.
-func (k *killing) founding() {
+// killDuringBootstrap kills an initial member as soon as it has a WAL. With etcd 2.3 it also waits for the WAL's
+// header, because that version creates the file before it writes the header, and cannot start without one.
+func (k *killing) killDuringBootstrap() {
 	for _, h := range k.hosts {
 		k.start(h, "--initial-cluster="+cluster.InitialCluster(k.hosts...))
 	}
@@ -126,7 +126,7 @@ func (k *killing) whileSent(h *cluster.Host) {
 	h.Kill()
 	k.load(k.hosts[0], 45).stop()
 	for _, other := range k.hosts {
-		if other != h { // a restart, or the log would still be in memory
+		if other != h { // restart the others, or they would still have the log in memory
 			other.Stop()
 			k.start(other)
 		}

@@ -25,13 +25,13 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// origins are the ways in which data comes about, with the minors that a cluster may begin with.
-// etcdctl is that of 3.4, which leaves the former members in the database.
+// origins are the ways in which a data directory can come about, each with the minor versions that the cluster may
+// begin with. The etcdctl is that of 3.4, whose restore leaves the former members in the database.
 var origins = []struct {
 	name   string
 	minors []string
 	steps  []func(*origin)
-	quick  string // the minor that make test tries, if any
+	quick  string // the minor version that make test runs, if any
 }{
 	{"founded", etcds.Since("3.4"), nil, ""},
 	{"restored by etcdctl", []string{"3.4", "3.5"}, steps((*origin).byEtcdctl), ""},
@@ -40,7 +40,7 @@ var origins = []struct {
 	{"restored by etcdutl, then by etcdctl", []string{"3.4"}, steps((*origin).byEtcdutl, (*origin).replaced, (*origin).byEtcdctl), ""},
 	{"restored by etcdctl, then recovered", []string{"3.4", "3.5"}, steps((*origin).byEtcdctl, (*origin).recovered), "3.4"},
 	{"restored by etcdctl, then upgraded", []string{"3.4"}, steps((*origin).byEtcdctl, (*origin).upgraded), ""},
-	// etcd 3.6 would take the second member for removed, if that were not replaced again.
+	// The second member is replaced again, because etcd 3.6 would otherwise consider it removed.
 	{"restored by etcdctl, then upgraded twice", []string{"3.4"}, steps((*origin).byEtcdctl, (*origin).replaced, (*origin).upgraded, (*origin).upgraded), ""},
 	{"restored by us", []string{"3.4", "3.5", "3.6"}, steps((*origin).byUs), ""},
 	{"recovered", etcds.Since("3.4"), steps((*origin).recovered), ""},
@@ -71,7 +71,7 @@ func TestOrigins(t *testing.T) {
 	}
 }
 
-// tried reports whether this run of the tests tries an origin on a minor.
+// tried reports whether this test run covers an origin on the given minor version.
 func tried(minor, quick string) bool {
 	if etcds.All() || os.Getenv(etcds.VersionsEnv) != "" {
 		return slices.Contains(etcds.Some("", etcds.Since("3.4")...), minor)
@@ -85,7 +85,7 @@ type origin struct {
 	hosts []*cluster.Host
 }
 
-// unchecked spares the five seconds for which etcd takes a new member for unhealthy.
+// unchecked avoids waiting for the five seconds during which etcd considers a new member unhealthy.
 const unchecked = "--strict-reconfig-check=false"
 
 func newOrigin(t *testing.T, minor string) *origin {
@@ -161,8 +161,8 @@ func (o *origin) etcdutl() string {
 	return util
 }
 
-// restoredBy restores with the list and the token of the founding. So the member that was
-// removed is back, with its ID.
+// restoredBy restores a snapshot with the member list and the token of the original bootstrap. As a result, the member
+// that was removed comes back with its old ID.
 func (o *origin) restoredBy(tool string) {
 	o.Helper()
 	file := o.saved()
@@ -187,7 +187,7 @@ func (o *origin) byUs() {
 	o.startAll()
 }
 
-// recovered goes on with the second host, whose ID the database may list as removed.
+// recovered recovers the cluster from the second host, whose ID the database may list as removed.
 func (o *origin) recovered() {
 	for _, h := range o.hosts {
 		h.Kill()
@@ -218,7 +218,7 @@ func (o *origin) downgraded() {
 	o.movedBy(-1)
 }
 
-// minor returns a minor that is some steps away from the present one.
+// minor returns the minor version that is the given number of steps away from the current one.
 func (o *origin) minor(steps int) string {
 	all := etcds.Since("3.4")
 	return all[slices.Index(all, etcds.Minor(o.hosts[0].Version))+steps]
@@ -233,8 +233,8 @@ func (o *origin) movedBy(steps int) {
 	o.startAll()
 }
 
-// compare adds two learners, of which etcd rejects the second. Then it reads the data in
-// all ways.
+// compare adds two learners, of which etcd rejects the second. Then it reads the data in each way that elastic-etcd
+// does, and compares the results with what etcd lists.
 func (o *origin) compare() {
 	first, last := o.hosts[0], o.hosts[len(o.hosts)-1]
 	o.Lab.WaitFor("a learner too many", func(ctx context.Context) error {
@@ -274,7 +274,7 @@ func described[M any](of, self joiner.ID, members []M, convert func(M) recovery.
 	return fmt.Sprintf("member %s of cluster %s\n%s", self, of, strings.Join(lines, "\n"))
 }
 
-// readsAs compares what a start reads.
+// readsAs compares what elastic-etcd reads from the data directory before a start with want.
 func readsAs(h *cluster.Host, want string) error {
 	d, err := datadir.Read(h.DataDir, "")
 	got := described(d.ClusterID, d.MemberID, d.Members, func(m joiner.Member) recovery.Member {
@@ -299,8 +299,8 @@ func (o *origin) collected(h *cluster.Host) string {
 	return described(s.Cluster, s.Member, s.Members, func(m recovery.Member) recovery.Member { return m })
 }
 
-// wantSnapshot checks that a snapshot has the version of its cluster, and all its members. It
-// may have former ones, too: a database alone does not tell them apart.
+// wantSnapshot checks that a snapshot has the version of its cluster, and all its members. It may list former members
+// too, because the database alone does not distinguish them from current ones.
 func (o *origin) wantSnapshot(listed cluster.Membership) {
 	o.Helper()
 	r := o.Lab.Elastic("snapshot", "check", "-o=json", o.saved())

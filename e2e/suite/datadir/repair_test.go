@@ -14,20 +14,20 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// ruined founds a cluster and damages the data of one host, so that etcd cannot start
-// on it. The WAL still identifies the member.
-func ruined(s *scenario.Scenario, hosts ...*cluster.Host) *cluster.Host {
+// bootstrapAndCorrupt bootstraps a cluster and damages the data of one host, so that etcd cannot start on it. The WAL
+// still identifies the member.
+func bootstrapAndCorrupt(s *scenario.Scenario, hosts ...*cluster.Host) *cluster.Host {
 	s.Helper()
 	s.Bootstrap(hosts...)
 	hosts[0].Put("key", "value")
 	h := hosts[len(hosts)-1]
 	h.Kill()
-	ruin(s, h)
+	corruptData(s, h)
 	return h
 }
 
-// ruin damages the data of a host whose etcd is not running.
-func ruin(s *scenario.Scenario, h *cluster.Host) {
+// corruptData damages the data of a host whose etcd is not running.
+func corruptData(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	d := &scenario.DataDamager{T: s.T, Lab: s.Lab, Host: h}
 	if strings.HasPrefix(h.Version, "2.") {
@@ -45,13 +45,13 @@ func TestRepair(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			s := scenario.New(t, 3)
 			hosts := s.Lab.Hosts(3, version)
-			h := ruined(s, hosts...)
+			h := bootstrapAndCorrupt(s, hosts...)
 			former, _ := hosts[0].Membership().Of(h)
 			s.WantFilesKept(h, func() {
 				if r := s.Elastic(h); r.Code != 78 || !strings.Contains(r.Stderr, "reason=data-damaged ") || !strings.Contains(r.Stderr, "run: elastic-etcd repair") {
 					t.Errorf("before: %s", r)
 				}
-				unasked(s, h)
+				wantStepsOnly(s, h)
 			})
 			s.WantSameMembers(hosts[0], func() { s.WantExit(s.Repair(h, "--yes"), 0, "repair-done") })
 			archives := s.Archives(h)
@@ -67,8 +67,8 @@ func TestRepair(t *testing.T) {
 	}
 }
 
-// unasked checks that a repair without --yes only shows its steps.
-func unasked(s *scenario.Scenario, h *cluster.Host) {
+// wantStepsOnly checks that a repair without --yes only shows its steps.
+func wantStepsOnly(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	r := s.Repair(h)
 	s.WantExit(r, 78, "repair-unasked")
@@ -104,7 +104,7 @@ func TestRepairRefused(t *testing.T) {
 	s.Bootstrap(hosts...)
 	s.WantFilesKept(hosts[2], func() { s.WantExit(s.Repair(hosts[2], "--yes"), 78, "repair-running") })
 	hosts[2].Kill()
-	ruin(s, hosts[2])
+	corruptData(s, hosts[2])
 	stranger := scenario.NewIn(t, s.Lab, 1)
 	stranger.Bootstrap(s.Lab.Host("3.6"))
 	s.WantFilesKept(hosts[2], func() { s.WantExit(stranger.Repair(hosts[2], "--yes"), 78, "data-foreign") })
@@ -126,7 +126,7 @@ func TestRepairRefused(t *testing.T) {
 func TestRepairOfTwo(t *testing.T) {
 	s := scenario.New(t, 2)
 	hosts := s.Lab.Hosts(2, "3.6")
-	h := ruined(s, hosts...)
+	h := bootstrapAndCorrupt(s, hosts...)
 	s.WantFilesKept(h, func() {
 		r := s.WantWait(s.Command("repair", h, "--yes"), "no-quorum")
 		if !strings.Contains(r.Stderr, "stop etcd there, and run: elastic-etcd recover collect") {
@@ -154,7 +154,7 @@ func TestRepairLearner(t *testing.T) {
 	s.WaitCaughtUp(hosts[0], h)
 	former, _ := hosts[0].Membership().Of(h)
 	h.Kill()
-	ruin(s, h)
+	corruptData(s, h)
 	s.WantExit(s.Repair(h, append(flags, "--yes")...), 0, "repair-done")
 	s.Boot("join-listed", h, flags...)
 	s.WaitCaughtUp(hosts[0], h)
@@ -185,7 +185,7 @@ func TestRepairRemoved(t *testing.T) {
 func TestRepairKilled(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
-	h := ruined(s, hosts...)
+	h := bootstrapAndCorrupt(s, hosts...)
 	former, _ := hosts[0].Membership().Of(h)
 	s.WantFilesKept(h, func() {
 		run := s.Command("repair", h, "--yes", "-dead-after=60s")
@@ -201,7 +201,7 @@ func TestRepairKilled(t *testing.T) {
 		}
 		return nil
 	})
-	_ = run.TryKill() // it may have ended
+	_ = run.TryKill() // it may have exited
 	if len(s.Archives(h)) != 1 {
 		t.Fatalf("archives %q", s.Archives(h))
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestDiskRolledBack gives a follower an older copy of its disk. etcd panics on it
-// while the leader leads. A repair fixes the host.
+// TestDiskRolledBack gives a follower an older copy of its disk. etcd panics on it for as long as the leader does not
+// change. A repair fixes the host.
 func TestDiskRolledBack(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name()) {

@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestUnformed: the data of a founder counts as unformed until its first leader, and no longer.
+// TestUnformed checks that the data of an initial member is considered unformed until the cluster elects its first
+// leader, and not after that.
 func TestUnformed(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Since("3.4") {
@@ -22,7 +23,7 @@ func TestUnformed(t *testing.T) {
 			h := hosts[0]
 			unformed := func(context.Context) error { return datadir.Unformed(h.DataDir, "") }
 			h.Start(append(h.IdentityFlags(), "--initial-cluster="+h.Name+"="+h.PeerURL()+",typo="+lab.DeadURL())...)
-			lab.WaitFor("the data of a founder", unformed)
+			lab.WaitFor("the data of an initial member", unformed)
 			if _, err := datadir.ArchiveUnformed(h.DataDir, "", time.Now()); !errors.Is(err, datadir.ErrRunning) {
 				t.Errorf("while etcd runs: %v", err)
 			}

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// startWithV2 starts etcd 3.5 or older with the v2 API, as a founder or on its data.
+// startWithV2 starts etcd 3.5 or older with the v2 API, as an initial member or on its existing data.
 func startWithV2(s *scenario.Scenario, hosts ...*cluster.Host) {
 	s.Helper()
 	for _, h := range hosts {
@@ -24,15 +24,15 @@ func startWithV2(s *scenario.Scenario, hosts ...*cluster.Host) {
 	s.ListFlags = []string{"-endpoints=" + hosts[0].ClientURL(), fmt.Sprint("-cluster-size=", len(hosts))}
 }
 
-// TestV2Upgrade compares the verdicts on data of the v2 API with etcd 3.6: first while the
-// requests are in the log, then after the restart that the hint names.
+// TestV2Upgrade checks that elastic-etcd refuses data of the v2 API exactly if etcd 3.6 fails on it: first while the
+// requests are in the log, then after the restart that the hint recommends.
 func TestV2Upgrade(t *testing.T) {
 	slots.Parallel(t)
 	const key = "PUT keys/service/config?value=1"
 	for name, c := range map[string]struct {
 		requests []string
 		says     string
-		stays    bool // etcd ends on the raft snapshot, too
+		stays    bool // etcd also fails on the raft snapshot
 	}{
 		"a key":              {[]string{key}, `"/service"`, true},
 		"an empty directory": {[]string{key, "DELETE keys/service/config"}, `"/service"`, true},
@@ -56,8 +56,8 @@ func TestV2Upgrade(t *testing.T) {
 	}
 }
 
-// wantV2Verdict asks upgrade-check, stops the host, and starts etcd 3.6 on a copy of its data.
-func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, ends bool, says string) {
+// wantV2Verdict runs upgrade-check, stops the host, and starts etcd 3.6 on a copy of its data.
+func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, fails bool, says string) {
 	s.Helper()
 	to, err := etcds.Full("3.6")
 	if err != nil {
@@ -73,7 +73,7 @@ func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, ends bool, says string
 	h.Stop()
 	start := s.Elastic(h, "-etcd-version="+to)
 	oracle := onCopy(s, h, "3.6")
-	if !ends {
+	if !fails {
 		s.WantTexts(check, 0)
 		s.Want(start, 0, scenario.ResumeReasons)
 		oracle.Put("key", "value")
@@ -82,12 +82,12 @@ func wantV2Verdict(s *scenario.Scenario, h *cluster.Host, ends bool, says string
 	s.WantTexts(check, 78, "reason=version-skew", says)
 	s.WantTexts(start, 78, "reason=version-skew", says)
 	if oracle.WaitExit(); !strings.Contains(oracle.Log(), "detected disallowed") {
-		s.Fatalf("etcd 3.6 has ended for another reason: %s", oracle.Log())
+		s.Fatalf("etcd 3.6 has exited for another reason: %s", oracle.Log())
 	}
 }
 
-// TestOldEntriesBefore37 compares the verdict on entries of etcd 3.5 with etcd 3.7: first while they are in
-// the log, then after the restart that the hint names.
+// TestOldEntriesBefore37 checks that elastic-etcd refuses log entries of etcd 3.5 exactly if etcd 3.7 fails on them:
+// first while they are in the log, then after the restart that the hint recommends.
 func TestOldEntriesBefore37(t *testing.T) {
 	s := scenario.New(t, 1)
 	old := s.Lab.Host("3.5")
@@ -127,8 +127,8 @@ func onCopy(s *scenario.Scenario, h *cluster.Host, version string) *cluster.Host
 	return other
 }
 
-// TestV2Cluster: a host with etcd 3.6 does not replace a member of a cluster with keys of the
-// v2 API. A snapshot is said to lack the keys, and a recovery keeps them.
+// TestV2Cluster tests a cluster that has keys of the v2 API. A host with etcd 3.6 does not replace one of its members,
+// snapshot save warns that the snapshot lacks those keys, and a recovery keeps them.
 func TestV2Cluster(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.5")
@@ -144,7 +144,8 @@ func TestV2Cluster(t *testing.T) {
 	l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: hosts[0], Survivors: hosts[:1]}
 	l.MakePlan()
 	l.WantSuccess(l.Recover())
-	s.WantTexts(snapshotOf(s, l.Survivor), 0, `"/service"`, "snapshots do not include them") // only the data dir tells now
+	// At this point, only the data directory shows that there are v2 keys.
+	s.WantTexts(snapshotOf(s, l.Survivor), 0, `"/service"`, "snapshots do not include them")
 	l.Survivor.Stop()
 	startWithV2(s, l.Survivor)
 	s.RequestV2(l.Survivor, "GET keys/service/config")

@@ -8,9 +8,10 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestFounderBesideFrozenEtcd: a founder cannot tell whether a frozen etcd has acknowledged writes, so
-// it waits. Once that etcd answers as a founder without a quorum, its silent client port is no obstacle.
-func TestFounderBesideFrozenEtcd(t *testing.T) {
+// TestBootstrapWithFrozenEtcd checks that an initial member waits while another etcd is frozen, because it cannot know
+// whether that etcd has acknowledged writes. Once that etcd answers as an initial member without a quorum, the
+// bootstrap continues, even though its client port still does not respond.
+func TestBootstrapWithFrozenEtcd(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
 		t.Run(version, func(t *testing.T) {

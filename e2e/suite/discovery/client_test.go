@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestDiscoveryClient founds a cluster with a real etcd 2.3 as discovery service. One
-// host registers with elastic-etcd's client, two run plain etcd.
+// TestDiscoveryClient bootstraps a cluster with a real etcd 2.3 as discovery service. One host registers with
+// elastic-etcd's client, and two run plain etcd.
 func TestDiscoveryClient(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range discoveryVersions() {
@@ -36,7 +36,7 @@ func TestDiscoveryClient(t *testing.T) {
 			checkRegister(t, source, hosts[0], u)
 			startDiscovering(hosts[1], u)
 			startDiscovering(hosts[2], u)
-			foundFrom(lab, waitEntries(lab, source, 3), hosts[0])
+			bootstrapFrom(lab, waitEntries(lab, source, 3), hosts[0])
 			lab.WaitHealthy(3, hosts...)
 		})
 	}
@@ -88,9 +88,8 @@ func waitEntries(lab *cluster.Lab, source *discovery.V2, n int) (d joiner.Discov
 	return d
 }
 
-// foundFrom starts etcd with the registrations that the client read. They must match
-// what the plain etcds read.
-func foundFrom(lab *cluster.Lab, d joiner.Discovery, h *cluster.Host) {
+// bootstrapFrom starts etcd with the registrations that the client read. They must match what the plain etcds read.
+func bootstrapFrom(lab *cluster.Lab, d joiner.Discovery, h *cluster.Host) {
 	values := make([]string, len(d.Entries))
 	for i, e := range d.Entries {
 		values[i] = e.Value
@@ -111,9 +110,9 @@ func TestDiscoveryClientOfOurService(t *testing.T) {
 	}
 }
 
-// TestSourcesRegistryBehind asks a member of the registry that lags and has no quorum.
-// It knows neither the newest token nor its registrations. A host must not conclude
-// that a place is free or that the token is wrong.
+// TestSourcesRegistryBehind queries a member of the registry that lags and has no quorum. That member has neither the
+// newest token nor the latest registrations. A host must not conclude that there is a free slot or that the token is
+// wrong.
 func TestSourcesRegistryBehind(t *testing.T) {
 	s := newSourced(t)
 	registry := s.Lab.Hosts(3, "2.3")
@@ -123,7 +122,8 @@ func TestSourcesRegistryBehind(t *testing.T) {
 		return registry[i].ClientURL() + "/v2/keys/_etcd/registry/" + path.Base(token)
 	}
 	known := v.made("--v2", "--server", registry[2].ClientURL())
-	v.made("--v2", "--server", registry[2].ClientURL()) // so that it knows that the previous token is committed
+	// A second write, so that the member learns that the previous token is committed.
+	v.made("--v2", "--server", registry[2].ClientURL())
 	registry[2].Kill()
 	s.Lab.WaitFor("the registry to have a leader again", func(ctx context.Context) error {
 		return registry[0].TryPut(ctx, "led", "anew")

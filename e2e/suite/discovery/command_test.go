@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestSourcesCommand checks that a command leads to a cluster but founds none. Its
-// failure is logged, and does not prevent a restart.
+// TestSourcesCommand checks that a discovery command leads to an existing cluster, but never bootstraps one. If the
+// command fails, that is logged, and does not prevent a restart.
 func TestSourcesCommand(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"2.3", "3.5", etcds.Newest()} {

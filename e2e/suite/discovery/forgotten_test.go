@@ -10,9 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestRegistrationLost rolls the discovery service back to before the registration of a
-// founder. That founder must not register again, because others that registered may
-// already run.
+// TestRegistrationLost rolls the discovery service back to before the registration of an initial member. That host must
+// not register again, because others that registered may already be running.
 func TestRegistrationLost(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(2, "3.6")

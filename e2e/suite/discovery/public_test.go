@@ -19,10 +19,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// publicService imitates the current code of discovery.etcd.io
-// (etcd-io/discoveryserver), which differs from etcd: successes return 200, and
-// failures return 400 with a text. A PUT always overwrites, and makes its entry the
-// youngest. A poll ends after a minute with an empty 200.
+// publicService imitates the current code of discovery.etcd.io (etcd-io/discoveryserver), which differs from etcd:
+// successes return 200, and failures return 400 with a text. A PUT always overwrites, and makes its entry the newest. A
+// long poll times out after a minute with an empty 200.
 type publicService struct {
 	mu      sync.Mutex
 	tokens  map[string]*publicToken
@@ -148,9 +147,8 @@ func answer(w http.ResponseWriter, node any) {
 	_ = json.NewEncoder(w).Encode(map[string]any{"action": "get", "node": node})
 }
 
-// TestSourcesPublic founds and joins with the answers of the public service, also with
-// a plain etcd among the founders. A host that returns without a new registration keeps
-// its place.
+// TestSourcesPublic bootstraps and joins a cluster through an imitation of the public service, with a plain etcd among
+// the initial members. A host that runs again keeps its slot without a new registration.
 func TestSourcesPublic(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range discoveryVersions() {
@@ -179,8 +177,7 @@ func TestSourcesPublic(t *testing.T) {
 	}
 }
 
-// unknownToken checks the message for an unknown token. The service reports only that
-// it cannot read it.
+// unknownToken checks the message for an unknown token. The service reports only that it cannot read the token.
 func (s *sourced) unknownToken(token, version string) {
 	s.Helper()
 	u, err := url.Parse(token)

@@ -43,9 +43,8 @@ func (c *clientAt) ask(ctx context.Context, method, url string, form url.Values)
 	return res.StatusCode, string(body), err
 }
 
-// TestDiscoveryServiceOneAddress creates and completes tokens from one address until
-// the service refuses. That happens after an eighth of the store. Other addresses are
-// still served, also after a restart.
+// TestDiscoveryServiceOneAddress creates and completes tokens from one address until the service refuses, which it does
+// once that address has used an eighth of the store. Other addresses are still served, also after a restart.
 func TestDiscoveryServiceOneAddress(t *testing.T) {
 	slots.Parallel(t)
 	for name, store := range map[string]func(*cluster.Lab) []string{
@@ -126,8 +125,8 @@ func (s *oneService) want(from *clientAt, want int) {
 	}
 }
 
-// TestDiscoveryServiceDelete boots hosts with a deleted token. A new host is refused.
-// The founded members continue.
+// TestDiscoveryServiceDelete boots hosts with a deleted token. A new host is refused. The members of the existing
+// cluster keep working.
 func TestDiscoveryServiceDelete(t *testing.T) {
 	s := scenario.New(t, 1)
 	secret := s.Lab.Dir() + "/secret"
@@ -173,7 +172,7 @@ func TestDiscoveryServiceSweep(t *testing.T) {
 	if err := create(150); !errors.Is(err, server.ErrQuota) {
 		t.Errorf("one more: %v", err)
 	}
-	for n := 20; n < 150; n++ { // more than one transaction handles
+	for n := 20; n < 150; n++ { // more than fit into one transaction
 		if _, err := at.Client().Delete(t.Context(), fmt.Sprintf("/elastic-etcd/discovery-v1/tokens/%032x", n)); err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// etcdRequests finds the answered requests for keys in the metrics of an etcd.
+// etcdRequests matches the counters of handled KV requests in the metrics of an etcd.
 var etcdRequests = regexp.MustCompile(`(?m)^grpc_server_handled_total\{.*grpc_service="etcdserverpb.KV".*\} (\d+)$`)
 
 // TestDiscoveryServiceRequests counts the requests to the etcd that keeps the tokens.
@@ -57,11 +57,11 @@ func TestDiscoveryServiceRequests(t *testing.T) {
 	}{
 		{"the first token of an address", func() error { return create("a") }, 2},
 		{"another token", func() error { return create("b") }, 1},
-		{"a founder", func() error { return register(one, 1) }, 1},
-		{"a founder at another instance", func() error { return register(other, 2) }, 2},
+		{"an initial member", func() error { return register(one, 1) }, 1},
+		{"an initial member at another instance", func() error { return register(other, 2) }, 2},
 		{"a read", func() error { _, err := one.Load(t.Context(), "a"); return err }, 1},
-		{"a founder after a read", func() error { return register(one, 3) }, 1},
-		{"a host behind the founders", func() error { return register(one, 4) }, 2},
+		{"an initial member after a read", func() error { return register(one, 3) }, 1},
+		{"a host after the initial members", func() error { return register(one, 4) }, 2},
 	} {
 		before := requests()
 		if err := c.do(); err != nil {

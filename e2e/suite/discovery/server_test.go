@@ -17,9 +17,8 @@ import (
 // protocol. 3.7 has none.
 func discoveryVersions() []string { return []string{"2.3", "3.4", "3.5", "3.6"} }
 
-// TestDiscoveryServerFounds founds clusters of plain etcds with only the URL of
-// elastic-etcd's service.
-func TestDiscoveryServerFounds(t *testing.T) {
+// TestDiscoveryServerBootstraps bootstraps clusters of plain etcds with only the URL of elastic-etcd's service.
+func TestDiscoveryServerBootstraps(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range discoveryVersions() {
 		t.Run(version, func(t *testing.T) {
@@ -36,13 +35,13 @@ func TestDiscoveryServerFounds(t *testing.T) {
 				t.Errorf("got %q", got)
 			}
 			checkFull(t, lab, url, version)
-			checkFounderLostItsDisk(t, hosts[1], url)
+			checkInitialMemberLostItsDisk(t, hosts[1], url)
 			waitRegistered(lab, url, 3)
 		})
 	}
 }
 
-// checkFull checks that a surplus etcd gets no place.
+// checkFull checks that a surplus etcd is turned away because the cluster is full.
 func checkFull(t *testing.T, lab *cluster.Lab, url, version string) {
 	t.Helper()
 	late := lab.Host(version)
@@ -52,15 +51,14 @@ func checkFull(t *testing.T, lab *cluster.Lab, url, version string) {
 	}
 }
 
-// checkFounderLostItsDisk checks that a founder without its data does not get its place
-// back.
-func checkFounderLostItsDisk(t *testing.T, founder *cluster.Host, url string) {
+// checkInitialMemberLostItsDisk checks that an initial member without its data does not get its slot back.
+func checkInitialMemberLostItsDisk(t *testing.T, initial *cluster.Host, url string) {
 	t.Helper()
-	founder.Kill()
-	founder.Wipe()
-	startDiscovering(founder, url)
-	if code := founder.WaitExit(); code != 1 || !strings.Contains(founder.Log(), "registered with discovery service") {
-		t.Errorf("a founder without its disk: exit code %d", code)
+	initial.Kill()
+	initial.Wipe()
+	startDiscovering(initial, url)
+	if code := initial.WaitExit(); code != 1 || !strings.Contains(initial.Log(), "registered with discovery service") {
+		t.Errorf("an initial member without its disk: exit code %d", code)
 	}
 }
 

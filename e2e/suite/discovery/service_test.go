@@ -34,8 +34,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestDiscoveryServiceOneName registers two plain etcds with one name at the same time.
-// One ends, and the token still founds a cluster.
+// TestDiscoveryServiceOneName registers two plain etcds with the same name at the same time. One exits, and the token
+// can still bootstrap a cluster.
 func TestDiscoveryServiceOneName(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range discoveryVersions() {
@@ -47,7 +47,7 @@ func TestDiscoveryServiceOneName(t *testing.T) {
 			hosts[1].Name = hosts[0].Name
 			startDiscovering(hosts[0], url)
 			startDiscovering(hosts[1], url)
-			lost := waitEnded(lab, hosts[:2])
+			lost := waitExited(lab, hosts[:2])
 			if !strings.Contains(lost.Log(), "registered") && !strings.Contains(lost.Log(), "duplicate") {
 				t.Errorf("the log of %s does not name the cause", lost.Name)
 			}
@@ -57,18 +57,18 @@ func TestDiscoveryServiceOneName(t *testing.T) {
 	}
 }
 
-// waitEnded waits until the etcd of one host ends, and returns that host.
-func waitEnded(lab *cluster.Lab, hosts []*cluster.Host) (ended *cluster.Host) {
-	lab.WaitFor("one of the etcds to end", func(context.Context) error {
+// waitExited waits until the etcd of one host exits, and returns that host.
+func waitExited(lab *cluster.Lab, hosts []*cluster.Host) (exited *cluster.Host) {
+	lab.WaitFor("one of the etcds to exit", func(context.Context) error {
 		for _, h := range hosts {
 			if !h.Running() {
-				ended = h
+				exited = h
 				return nil
 			}
 		}
 		return errors.New("all are running")
 	})
-	return ended
+	return exited
 }
 
 // TestDiscoveryServiceOneNameElastic does the same with elastic-etcd, which names the
@@ -162,8 +162,7 @@ func (s *instances) newToken(size int) string {
 	return strings.TrimPrefix(made, "http://"+s.addrs[0])
 }
 
-// balance starts a simple load balancer. It distributes connections in turn over the
-// instances that accept them.
+// balance starts a simple load balancer. It distributes connections round-robin over the instances that accept them.
 func (s *instances) balance() (addr string) {
 	s.Helper()
 	l, err := net.Listen("tcp", s.lab.Addr()+":8087")
@@ -222,9 +221,8 @@ func ask(ctx context.Context, method, url string, form url.Values) (string, erro
 	return string(body), err
 }
 
-// TestDiscoveryServiceInstances founds a cluster of plain etcd and elastic-etcd through
-// two instances. One instance and the leader of its etcd are killed while the founders
-// wait.
+// TestDiscoveryServiceInstances bootstraps a cluster of plain etcd and elastic-etcd through two instances. One instance
+// and the leader of its etcd are killed while the initial members wait.
 func TestDiscoveryServiceInstances(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"2.3", "3.5"} {
@@ -441,8 +439,8 @@ func (v *verbs) byURL(token string) {
 	}
 }
 
-// byWord uses a token of etcd's v3 discovery.
-func (v *verbs) byWord(token string, at *cluster.Host) {
+// byV3Token uses a token of etcd's v3 discovery.
+func (v *verbs) byV3Token(token string, at *cluster.Host) {
 	v.token = []string{"-discovery-token=" + token, "-discovery-endpoints=" + at.ClientURL()}
 	v.source = v.token
 	prefix := "/_etcd/registry/" + token + "/members/"
@@ -461,8 +459,8 @@ func (v *verbs) byWord(token string, at *cluster.Host) {
 	}
 }
 
-// TestDiscoveryVerbs creates a token, founds a cluster with it, and runs show and gc.
-// It does so with elastic-etcd's service, an etcd 2.3 and an etcd 3.7.
+// TestDiscoveryVerbs creates a token, bootstraps a cluster with it, and runs show and gc. It does so with
+// elastic-etcd's service, an etcd 2.3 and an etcd 3.7.
 func TestDiscoveryVerbs(t *testing.T) {
 	slots.Parallel(t)
 	for name, prepare := range map[string]func(*verbs){
@@ -475,7 +473,7 @@ func TestDiscoveryVerbs(t *testing.T) {
 		"v3": func(v *verbs) {
 			at := v.Lab.Host(etcds.Newest())
 			v.Lab.Found(at)
-			v.byWord(v.made("--endpoints", at.ClientURL()), at)
+			v.byV3Token(v.made("--endpoints", at.ClientURL()), at)
 			if r := v.discovery("new", "--v2", "--server", at.ClientURL()); r.Code != 78 || !strings.Contains(r.Stderr, "serves no v2 keys") {
 				t.Errorf("v2 keys of a 3.7: %s", r)
 			}
@@ -532,7 +530,7 @@ func (v *verbs) checkShow() {
 		v.Fatalf("shown: %+v", s)
 	}
 	for i, e := range s.Entries {
-		if founder := i < 3; e.Founder != founder || (e.State == "member") != founder || (e.Member != nil) != founder {
+		if initial := i < 3; e.Founder != initial || (e.State == "member") != initial || (e.Member != nil) != initial {
 			v.Errorf("entry %d: %+v", i, e)
 		}
 	}
@@ -544,8 +542,8 @@ func (v *verbs) checkShow() {
 	}
 }
 
-// checkGC checks that a removed founder keeps its registration, and that later entries
-// are deleted, but only while the cluster has a quorum.
+// checkGC checks that a removed initial member keeps its registration, and that later entries are deleted, but only
+// while the cluster has a quorum.
 func (v *verbs) checkGC() {
 	v.Helper()
 	gc := func(code int, stdout string, args ...string) {
@@ -663,8 +661,8 @@ func TestDiscoveryVerbsRefuse(t *testing.T) {
 	}
 }
 
-// startOnFullDisk runs the service on a small private disk, which ends with the
-// service. The returned file fills most of the disk.
+// startOnFullDisk runs the service on a small private disk, which disappears when the service exits. The returned file
+// fills most of the disk.
 func startOnFullDisk(t *testing.T, lab *cluster.Lab, addr string) (filler string) {
 	t.Helper()
 	need.Namespaces(t, "a full disk")
@@ -751,9 +749,9 @@ func TestDiscoveryServiceFullDisk(t *testing.T) {
 	a.check(t, addr, tokens)
 }
 
-// TestDiscoveryDownIsTold replaces a member and restarts another one while the
-// discovery service is down. Both only log a warning.
-func TestDiscoveryDownIsTold(t *testing.T) {
+// TestDiscoveryDownIsReported replaces a member and restarts another one while the discovery service is down. Both only
+// log a warning.
+func TestDiscoveryDownIsReported(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
 	s.Bootstrap(hosts...)
@@ -828,7 +826,7 @@ func TestDiscoveryServiceFullEtcd(t *testing.T) {
 			})
 			for _, id := range []string{"/1", "/2"} {
 				if err := isAnswered(t.Context(), http.MethodPut, made+id, "n"+id[1:]+"=http://h"+id[1:]+":1", ""); err != nil {
-					t.Errorf("register a founder: %v", err)
+					t.Errorf("register an initial member: %v", err)
 				}
 			}
 			for what, err := range map[string]error{

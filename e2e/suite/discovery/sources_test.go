@@ -55,8 +55,8 @@ func (s *sourced) all(reason string, hosts ...*cluster.Host) {
 	}
 }
 
-// TestSourcesStatic founds one cluster from a fixed list, with a plain etcd among the
-// hosts and a late one. No host founds a second cluster.
+// TestSourcesStatic bootstraps one cluster from a fixed list. One of the hosts runs plain etcd, and another starts
+// late. No host bootstraps a second cluster.
 func TestSourcesStatic(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
@@ -77,13 +77,13 @@ func TestSourcesStatic(t *testing.T) {
 	}
 }
 
-// wipeOne deletes the data of a founder while the others are down.
+// wipeOne deletes the data of an initial member while the others are down.
 func (s *sourced) wipeOne(hosts []*cluster.Host) {
 	s.Helper()
 	for _, h := range hosts[:3] {
 		h.Kill()
 	}
-	scenario.RemoveAll(s.T, hosts[0].DataDir+"/member") // the founder record stays and is spent
+	scenario.RemoveAll(s.T, hosts[0].DataDir+"/member") // the bootstrap record stays, but does not allow another bootstrap
 	s.WantWait(s.ask(hosts[0]), "founder-lost-disk")
 	hosts[0].Wipe()
 	s.bring(scenario.ResumeReasons, hosts[2])
@@ -98,8 +98,8 @@ func (s *sourced) wipeOne(hosts []*cluster.Host) {
 	s.WantKey(hosts[0], "value")
 }
 
-// TestSourcesStaticWipedFirst boots a founder without its data before the others. It
-// must not found a second cluster, and no acknowledged write may be lost.
+// TestSourcesStaticWipedFirst boots an initial member without its data before the others. It must not bootstrap a
+// second cluster, and no acknowledged write may be lost.
 func TestSourcesStaticWipedFirst(t *testing.T) {
 	slots.Parallel(t)
 	for version, reason := range map[string]string{"3.5": "founder-lost-disk", "3.7": "founder-watch"} {
@@ -114,7 +114,7 @@ func TestSourcesStaticWipedFirst(t *testing.T) {
 				h.Kill()
 			}
 			hosts[0].Wipe()
-			if reason == "founder-watch" { // the record beside the data dir is lost too
+			if reason == "founder-watch" { // the bootstrap record next to the data directory is lost too
 				if err := os.Remove(hosts[0].DataDir + ".elastic-etcd-founder.json"); err != nil {
 					s.Fatal(err)
 				}
@@ -144,8 +144,8 @@ func (s *sourced) answers(h *cluster.Host) {
 	})
 }
 
-// TestSourcesStaticHints checks that a list without -initial-cluster-state=new founds
-// no cluster, but leads to an existing one.
+// TestSourcesStaticHints checks that a list without -initial-cluster-state=new bootstraps no cluster, but leads to an
+// existing one.
 func TestSourcesStaticHints(t *testing.T) {
 	s := newSourced(t)
 	hosts := s.Lab.Hosts(4, "3.6")
@@ -169,8 +169,8 @@ func TestSourcesStaticTogether(t *testing.T) {
 	s.all(scenario.BootstrapReasons, hosts[:3]...)
 	s.Lab.WaitHealthy(3, hosts[:3]...)
 	for _, h := range hosts[:3] {
-		if told := s.Outputs[h]; strings.Contains(told, "=new") && !strings.Contains(told, cluster.InitialCluster(hosts[:3]...)+" -initial-cluster-state=new -initial-cluster-token=static") {
-			t.Errorf("%s did not get the list as it was given: %s", h.Name, told)
+		if output := s.Outputs[h]; strings.Contains(output, "=new") && !strings.Contains(output, cluster.InitialCluster(hosts[:3]...)+" -initial-cluster-state=new -initial-cluster-token=static") {
+			t.Errorf("%s did not get the list as it was given: %s", h.Name, output)
 		}
 	}
 	s.Want(surplus.Wait(), 75, "full")

@@ -107,8 +107,8 @@ func newZoned(t *testing.T) (*sourced, *zone) {
 	return s, newZone(t, s.Lab)
 }
 
-// TestSourcesSRV founds a cluster with DNS records, with a plain etcd among the
-// founders. The hosts wait until the records are complete.
+// TestSourcesSRV bootstraps a cluster from DNS records, with a plain etcd among the initial members. The hosts wait
+// until the records are complete.
 func TestSourcesSRV(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {
@@ -139,8 +139,8 @@ func TestSourcesSRV(t *testing.T) {
 	}
 }
 
-// replaceListed replaces a dead founder with a host without an SRV record. If DNS
-// fails, a host with data still resumes.
+// replaceListed replaces a dead initial member with a host that has no SRV record. If DNS fails, a host with data still
+// resumes.
 func (s *sourced) replaceListed(hosts []*cluster.Host, z *zone) {
 	s.Helper()
 	hosts[0].Kill()
@@ -171,8 +171,8 @@ func TestSourcesSRVBroken(t *testing.T) {
 	s.bring("found", h)
 }
 
-// TestSourcesSRVClients checks that client records lead to a cluster on any ports, but
-// found none.
+// TestSourcesSRVClients checks that client SRV records lead to an existing cluster on any ports, but never bootstrap
+// one.
 func TestSourcesSRVClients(t *testing.T) {
 	s, z := newZoned(t)
 	s.source = []string{"-discovery-srv=" + domain, "-discovery-srv-name=prod"}

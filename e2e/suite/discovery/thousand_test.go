@@ -25,9 +25,9 @@ const (
 	perToken     = 10
 )
 
-// TestThousandHosts boots 1000 hosts at once with the real service, client and
-// decision, but without disks and etcd. Each token must have exactly its founders with
-// one list. The surplus hosts wait.
+// TestThousandHosts boots 1000 hosts at once with the real service, client and decision logic, but without disks and
+// etcd. Each token must get exactly as many initial members as its size, all with the same member list. The surplus
+// hosts wait.
 func TestThousandHosts(t *testing.T) {
 	slots.Parallel(t)
 	lab := cluster.New(t)
@@ -40,11 +40,10 @@ func TestThousandHosts(t *testing.T) {
 		boots.Go(func() { bootTogether(t, i, token) })
 	}
 	boots.Wait()
-	t.Logf("%d hosts, %d founders: %s in all, %d bytes a host", thousand, thousand/perToken*thousandSize, time.Since(start).Round(time.Millisecond), meter.bytes.Load()/thousand)
+	t.Logf("%d hosts, %d initial members: %s in all, %d bytes a host", thousand, thousand/perToken*thousandSize, time.Since(start).Round(time.Millisecond), meter.bytes.Load()/thousand)
 }
 
-// bootTogether boots the hosts of one token. The surplus hosts end when they have to
-// wait.
+// bootTogether boots the hosts of one token. The surplus hosts stop as soon as they have to wait.
 func bootTogether(t *testing.T, nth int, token string) {
 	plans := make(chan joiner.Plan, perToken)
 	for i := range perToken {
@@ -58,29 +57,29 @@ func bootTogether(t *testing.T, nth int, token string) {
 			plans <- plan
 		}()
 	}
-	var founded []joiner.Plan
+	var bootstrapped []joiner.Plan
 	for range perToken {
 		switch plan := <-plans; plan.Reason {
 		case joiner.Found:
-			founded = append(founded, plan)
-		case joiner.ClusterUnreachable: // the founders have registered, but none answers yet
+			bootstrapped = append(bootstrapped, plan)
+		case joiner.ClusterUnreachable: // the initial members have registered, but none answers yet
 		default:
-			t.Errorf("%s: a host ends with %s: %s", token, plan.Reason, plan.Text)
+			t.Errorf("%s: a host stopped with the reason %s: %s", token, plan.Reason, plan.Text)
 		}
 	}
-	wantOneList(t, token, founded)
+	wantOneList(t, token, bootstrapped)
 }
 
-func wantOneList(t *testing.T, token string, founded []joiner.Plan) {
-	if len(founded) != thousandSize {
-		t.Errorf("%s: %d founders", token, len(founded))
+func wantOneList(t *testing.T, token string, bootstrapped []joiner.Plan) {
+	if len(bootstrapped) != thousandSize {
+		t.Errorf("%s: %d initial members", token, len(bootstrapped))
 		return
 	}
-	for _, plan := range founded {
-		c, first := plan.Config, founded[0].Config
+	for _, plan := range bootstrapped {
+		c, first := plan.Config, bootstrapped[0].Config
 		if c.InitialClusterState != joiner.StateNew || c.InitialClusterToken != token || len(c.InitialCluster) != thousandSize ||
 			!reflect.DeepEqual(c.InitialCluster, first.InitialCluster) {
-			t.Errorf("%s: two founders got %v and %v", token, c, first)
+			t.Errorf("%s: two initial members got %v and %v", token, c, first)
 		}
 	}
 }
@@ -96,15 +95,15 @@ func thousandPolicy(nth, i int) joiner.Policy {
 type thousandHost struct {
 	source *discovery.V2
 	disk   joiner.Disk
-	told   func() // called when the host has to wait
+	onWait func() // called when the host has to wait
 }
 
-func newThousandHost(t *testing.T, token string, told func()) *thousandHost {
+func newThousandHost(t *testing.T, token string, onWait func()) *thousandHost {
 	source, err := discovery.NewV2(token, discovery.Config{})
 	if err != nil {
 		t.Error(err)
 	}
-	return &thousandHost{source: source, disk: joiner.Disk{State: joiner.DiskFresh}, told: told}
+	return &thousandHost{source: source, disk: joiner.Disk{State: joiner.DiskFresh}, onWait: onWait}
 }
 
 func (h *thousandHost) Observe(ctx context.Context) (joiner.Observation, error) {
@@ -132,7 +131,7 @@ func (h *thousandHost) Wait(ctx context.Context, d time.Duration) bool {
 
 func (h *thousandHost) Report(plan joiner.Plan) {
 	if plan.Reason == joiner.ClusterUnreachable {
-		h.told()
+		h.onWait()
 	}
 }
 

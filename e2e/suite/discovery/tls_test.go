@@ -12,8 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestDiscoveryTLS founds a cluster with a service that requires client certificates,
-// and a secret for new tokens.
+// TestDiscoveryTLS bootstraps a cluster with a service that requires client certificates, and a secret for new tokens.
 func TestDiscoveryTLS(t *testing.T) {
 	slots.Parallel(t)
 	lab := cluster.New(t)

@@ -67,8 +67,8 @@ func (r *registry) waitRegistered(n int) {
 	})
 }
 
-// TestSourcesV3 founds clusters of plain etcd and elastic-etcd with one token, in both
-// orders and with all v3 registries.
+// TestSourcesV3 bootstraps clusters of plain etcd and elastic-etcd with one token. It varies which of them registers
+// first, and uses each v3 version as the registry.
 func TestSourcesV3(t *testing.T) {
 	slots.Parallel(t)
 	for _, c := range []struct {
@@ -100,9 +100,9 @@ func TestSourcesV3(t *testing.T) {
 				plain()
 			}
 			for i, run := range runs {
-				told := run.Wait()
-				r.Want(told, 0, scenario.BootstrapReasons)
-				hosts[c.plain+i].StartWith(told.Stdout)
+				result := run.Wait()
+				r.Want(result, 0, scenario.BootstrapReasons)
+				hosts[c.plain+i].StartWith(result.Stdout)
 			}
 			r.Lab.WaitHealthy(3, hosts...)
 			r.oneCluster(hosts)
@@ -130,8 +130,8 @@ func (r *registry) oneCluster(hosts []*cluster.Host) {
 	}
 }
 
-// TestSourcesV3Surplus runs more hosts than places. The surplus ones find a full
-// cluster, and join when it may grow.
+// TestSourcesV3Surplus runs more hosts than the cluster size allows. The surplus ones find a full cluster, and join
+// when it may grow.
 func TestSourcesV3Surplus(t *testing.T) {
 	r := newRegistry(t, "3.6", 3)
 	hosts := r.Lab.Hosts(6, etcds.Newest())
@@ -141,7 +141,7 @@ func TestSourcesV3Surplus(t *testing.T) {
 	}
 	members := r.StartAdmitted(hosts, runs)
 	if len(members) != 3 {
-		t.Fatalf("%d hosts founded the cluster, want 3", len(members))
+		t.Fatalf("%d hosts bootstrapped the cluster, want 3", len(members))
 	}
 	r.Lab.WaitHealthy(3, members...)
 	late := scenario.Without(scenario.Without(scenario.Without(hosts, members[0]), members[1]), members[2])[0]
@@ -161,9 +161,9 @@ func TestSourcesV3Registrants(t *testing.T) {
 	}
 	others := []*cluster.Running{r.ask(hosts[1]), r.ask(hosts[2])}
 	for i, run := range others { // they do not wait for the dead host, which has registered
-		told := run.Wait()
-		r.Want(told, 0, scenario.BootstrapReasons)
-		hosts[i+1].StartWith(told.Stdout)
+		result := run.Wait()
+		r.Want(result, 0, scenario.BootstrapReasons)
+		hosts[i+1].StartWith(result.Stdout)
 	}
 	r.Lab.WaitLeader(hosts[1], hosts[2])
 	hosts[1].Put("key", "value")
@@ -186,8 +186,8 @@ func TestSourcesV3Registrants(t *testing.T) {
 	})
 }
 
-// TestSourcesV3Never kills a registered host for good. The others found the cluster
-// without it, and a surplus host takes its place.
+// TestSourcesV3Never kills a registered host, which never returns. The others bootstrap the cluster without it, and a
+// surplus host replaces it.
 func TestSourcesV3Never(t *testing.T) {
 	r := newRegistry(t, "3.6", 3)
 	hosts := r.Lab.Hosts(4, etcds.Newest())
@@ -202,8 +202,8 @@ func TestSourcesV3Never(t *testing.T) {
 	r.Lab.WaitHealthy(3, hosts[1:]...)
 }
 
-// TestSourcesV3Down checks that without the registry no host founds a cluster, but all
-// hosts with data resume. An unknown token is reported as such.
+// TestSourcesV3Down checks that without the registry no host bootstraps a cluster, but all hosts with data resume. An
+// unknown token is reported as such.
 func TestSourcesV3Down(t *testing.T) {
 	r := newRegistry(t, "3.6", 1)
 	h := r.Lab.Host("3.6")
@@ -224,16 +224,16 @@ func TestSourcesV3Down(t *testing.T) {
 	r.Lab.WaitHealthy(1, h)
 }
 
-// TestGCHostile registers keys that look like other ones. gc must not free the place of
-// a founder or delete other keys.
+// TestGCHostile registers keys that look like other ones. gc must not free the slot of an initial member, or delete
+// other keys.
 func TestGCHostile(t *testing.T) {
 	r := newRegistry(t, "3.6", 1)
 	hosts := r.Lab.Hosts(1, "3.6")
 	r.all(scenario.BootstrapReasons, hosts...)
 	r.Lab.WaitHealthy(1, hosts...)
-	founder := fmt.Sprintf("%x", hosts[0].Members()[0].ID)
-	before := r.etcd.Get(r.key("members/" + founder))
-	for _, hostile := range []string{"members//" + founder, "members/../_config/size", "members/./" + founder, "members2/abc", "members/" + founder + " "} {
+	initial := fmt.Sprintf("%x", hosts[0].Members()[0].ID)
+	before := r.etcd.Get(r.key("members/" + initial))
+	for _, hostile := range []string{"members//" + initial, "members/../_config/size", "members/./" + initial, "members2/abc", "members/" + initial + " "} {
 		r.etcd.Put(r.key(hostile), "x=http://127.99.99.99:2380")
 	}
 	r.etcd.Put(r.key("members/abc"), "late=http://127.99.99.98:2380")
@@ -246,10 +246,10 @@ func TestGCHostile(t *testing.T) {
 			t.Errorf("gc: %s", r)
 		}
 	}
-	if n, err := r.registered(t.Context()); err != nil || n != 5 { // the founder and the hostile keys below members/
+	if n, err := r.registered(t.Context()); err != nil || n != 5 { // the initial member and the hostile keys below members/
 		t.Errorf("%d registrations, %v", n, err)
 	}
-	if after := r.etcd.Get(r.key("members/" + founder)); after != before || r.etcd.Get(r.key("_config/size")) != "1" {
-		t.Errorf("the founder is %q, was %q", after, before)
+	if after := r.etcd.Get(r.key("members/" + initial)); after != before || r.etcd.Get(r.key("_config/size")) != "1" {
+		t.Errorf("the initial member's registration is %q, was %q", after, before)
 	}
 }

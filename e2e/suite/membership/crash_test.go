@@ -83,7 +83,7 @@ type crash struct {
 	hosts    []*cluster.Host // the members that stay
 	sameHost bool
 
-	killed, removed, added int // how far the killed runs came
+	killed, removed, added int // how far the killed runs got
 }
 
 func (c *crash) at(b boundary) {
@@ -107,12 +107,11 @@ func (c *crash) at(b boundary) {
 	}
 	c.Want(c.joined(fresh), 0, "join-listed")
 	c.allSent(fresh)
-	c.endsWell(fresh, b)
+	c.checkAndRemove(fresh, b)
 }
 
-// allSent waits until the kernel has sent all data of the killed run. This takes
-// seconds. In production, an intent blocks other changes during that time. Only this
-// test removes a member that was just added.
+// allSent waits until the kernel has sent all data of the killed run, which takes seconds. In production, the
+// membership lock blocks other changes during that time. Only this test removes a member that was just added.
 func (c *crash) allSent(h *cluster.Host) {
 	c.Helper()
 	c.Lab.WaitFor("the kernel to send all data", func(context.Context) error {
@@ -178,8 +177,8 @@ func (c *crash) count(r cluster.Result, fresh, gone *cluster.Host) {
 	c.killed++
 }
 
-// endsWell checks the members and removes the new one again.
-func (c *crash) endsWell(fresh *cluster.Host, b boundary) {
+// checkAndRemove checks the member list, and removes the new member again.
+func (c *crash) checkAndRemove(fresh *cluster.Host, b boundary) {
 	c.Helper()
 	list := c.hosts[0].Membership()
 	m, listed := list.Of(fresh)

@@ -11,8 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestEvict takes a dead member out of a cluster, from a host that is no member. A member
-// that runs stays.
+// TestEvict removes a dead member from a cluster, from a host that is not a member. A running member is not removed.
 func TestEvict(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name()) {

@@ -14,8 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestMembersThatCannotReachEachOther: the leader may stop beside one closed follower, and the others then
-// take writes. It may not beside two, or while its followers are partitioned from each other.
+// TestMembersThatCannotReachEachOther checks when the leader may stop. It may if one follower is behind a firewall that
+// rejects inbound connections, and the others then accept writes. It may not if both followers are behind such a
+// firewall, or while they are partitioned from each other.
 func TestMembersThatCannotReachEachOther(t *testing.T) {
 	netns.NeedFirewall(t)
 	s, n := scenario.NewWithNetwork(t, 3)
@@ -74,7 +75,9 @@ func TestMembersThatCannotReachEachOther(t *testing.T) {
 	leader.Resume()
 	s.Lab.WaitHealthy(3, hosts...)
 
-	for s.Lab.WaitLeader(hosts...) == followers[0] { // a leader must be open to tell who is healthy, and this one may win again
+	// The leader must be reachable to report who is healthy. The follower behind the firewall may win more than one
+	// election.
+	for s.Lab.WaitLeader(hosts...) == followers[0] {
 		rebootClosed(followers[0])
 	}
 	leader, others := s.PickVictim(hosts, true)

@@ -51,8 +51,8 @@ func TestGrow(t *testing.T) {
 	}
 }
 
-// TestReplaceWhileGrowing loses a member of a cluster that is to grow. A host beside it would
-// put the quorum at risk, so it takes the place of the dead one.
+// TestReplaceWhileGrowing loses a member of a cluster that is about to grow. Adding a host while the dead member is
+// still listed would put the quorum at risk, so the new host replaces it.
 func TestReplaceWhileGrowing(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, etcds.Newest())
@@ -63,9 +63,9 @@ func TestReplaceWhileGrowing(t *testing.T) {
 	s.Lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 }
 
-// TestFoundersGone replaces all founders in turn. The discovery service must still lead
-// to the cluster.
-func TestFoundersGone(t *testing.T) {
+// TestInitialMembersGone replaces all initial members, one after the other. The discovery service must still lead to
+// the cluster.
+func TestInitialMembersGone(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
 	s.Bootstrap(hosts...)
@@ -77,8 +77,7 @@ func TestFoundersGone(t *testing.T) {
 		hosts = append(hosts[1:], fresh)
 		s.Lab.WaitHealthy(3, hosts...)
 	}
-	// The registrations of the founders stay. Of the others, only those of members are
-	// left.
+	// The registrations of the initial members stay. Of the later ones, only those of current members are left.
 	if n := strings.Count(s.Discovery.Dump(s.Token), "http://127."); n != 3+3 {
 		t.Fatalf("%d registrations in %s", n, s.Discovery.Dump(s.Token))
 	}
@@ -127,8 +126,8 @@ func TestCrashBetweenAddAndStart(t *testing.T) {
 	s.Lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 }
 
-// TestPruneTwo removes two dead members in one join. This leaves a place for one more
-// host, but not for a third, although no host has a target size.
+// TestPruneTwo removes two dead members in one join. This leaves a free slot for one more host, but not for a third,
+// although no host has a target size.
 func TestPruneTwo(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"2.3", "3.6"} {
@@ -198,9 +197,9 @@ func thawsInTime(s *scenario.Scenario, hosts []*cluster.Host, frozen, fresh *clu
 	s.Lab.WaitHealthy(3, hosts...)
 }
 
-// TestSecondVoter adds a second voter to a cluster of one, as an administrator does. The
-// cluster serves again once the etcd of that host runs. If the host then loses its data, it
-// must not come back as that member: a first member that has restarted may list it as unused.
+// TestSecondVoter adds a second voter to a cluster of one, as an administrator would. The cluster serves again once the
+// etcd of that host runs. If the host then loses its data, it must not come back as the same member, even though the
+// first member may list that member as unused after a restart.
 func TestSecondVoter(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Since("3.4") {

@@ -71,12 +71,11 @@ func TestLearnerReplaces(t *testing.T) {
 	}
 }
 
-// TestLearnerBeside replaces a dead member in a full cluster of five. A learner is
-// added first, and the dead member is removed when the learner has caught up. Here the
-// dead member returns meanwhile, so the new one stays a learner until the other is dead
-// again. No host has a target size, and the new etcd starts after the intent has
-// expired.
-func TestLearnerBeside(t *testing.T) {
+// TestLearnerBeforeRemoval replaces a dead member in a full cluster of five. A learner is added first, and the dead
+// member is removed when the learner has caught up. Here the dead member returns in the meantime, so the new one stays
+// a learner until the other is dead again. No host has a target size, and the new etcd starts after the membership lock
+// has expired.
+func TestLearnerBeforeRemoval(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Since("3.5") {
 		t.Run(version, func(t *testing.T) {
@@ -137,8 +136,8 @@ func TestJoinInFlight(t *testing.T) {
 	}
 }
 
-// TestJoinAbandoned adds a host that never starts. It is removed after its intent has
-// expired and it was silent for -dead-after.
+// TestJoinAbandoned adds a host that never starts. It is removed once its membership lock has expired and it has been
+// unreachable for -dead-after.
 func TestJoinAbandoned(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
@@ -164,7 +163,7 @@ func TestDeadLearnerOfOne(t *testing.T) {
 			hosts := s.Lab.Hosts(1, version)
 			s.Bootstrap(hosts...)
 			s.Want(s.Elastic(s.Lab.Host(version), "-cluster-size=3"), 0, "join-listed")
-			if _, err := hosts[0].Client().Delete(t.Context(), "_elastic-etcd/intent"); err != nil { // like the end of its lease
+			if _, err := hosts[0].Client().Delete(t.Context(), "_elastic-etcd/intent"); err != nil { // as if its lease had expired
 				t.Fatal(err)
 			}
 			second := s.Lab.Host(version)
@@ -185,7 +184,8 @@ func TestPlanTouchesNothing(t *testing.T) {
 			hosts := s.Lab.Hosts(3, version)
 			s.Bootstrap(hosts...)
 			hosts[2].Kill()
-			s.ExpireMembershipLock(hosts[0]) // a late founder may have left one, which could expire during the test
+			// An initial member that started late may have left the lock behind, and it could expire during the test.
+			s.ExpireMembershipLock(hosts[0])
 			revision, registered := hosts[0].Revision(), s.Discovery.Dump(s.Token)
 			s.WantSameMembers(hosts[0], func() {
 				for _, strategy := range []string{"prepare", "add", "replace", "prune"} {

@@ -53,29 +53,29 @@ func riskyLeaveIsRefused(s *scenario.Scenario, hosts []*cluster.Host) []*cluster
 	return hosts
 }
 
-// TestLeaveByData leaves without a peer URL, by the data alone. The intent of another
-// host without a usable URL must not count as this host's.
+// TestLeaveByData runs leave without a peer URL, so that only the data identifies the member. The host must not mistake
+// the membership lock of another host without a usable URL for its own.
 func TestLeaveByData(t *testing.T) {
 	s := scenario.New(t, 4)
 	hosts := s.Lab.Hosts(4, "3.6")
 	s.Bootstrap(hosts...)
-	s.ExpireMembershipLock(hosts[0]) // a late founder may have left one
+	s.ExpireMembershipLock(hosts[0]) // an initial member that started late may have left the lock behind
 	leave := func(h *cluster.Host) *cluster.Running {
 		return s.Lab.ElasticStart(cluster.Command{Args: append([]string{"leave", "-name=" + h.Name, "-data-dir=" + h.DataDir}, s.Flags(h, scenario.EndpointsFlag(hosts[:2]))...)})
 	}
 	for _, url := range []string{hosts[3].PeerURL(), "http://localhost:2380"} {
-		intends(s, hosts[0], joiner.Intent{Name: hosts[3].Name, PeerURLs: []string{url}, Purpose: joiner.ToLeave})
+		putMembershipLock(s, hosts[0], joiner.Intent{Name: hosts[3].Name, PeerURLs: []string{url}, Purpose: joiner.ToLeave})
 		s.WantSameMembers(hosts[0], func() { s.WantWait(leave(hosts[2]), "join-in-flight") })
 	}
 	s.ExpireMembershipLock(hosts[0])
 	s.WantExit(leave(hosts[2]).Wait(), 0, "leave-done")
 	if kept, err := hosts[0].Client().Get(t.Context(), joiner.IntentKey); err != nil || len(kept.Kvs) > 0 {
-		t.Fatalf("its intent still exists: %v, %v", kept, err)
+		t.Fatalf("its membership lock still exists: %v, %v", kept, err)
 	}
 }
 
-// intends writes the intent of another host to a cluster.
-func intends(s *scenario.Scenario, h *cluster.Host, i joiner.Intent) {
+// putMembershipLock writes the membership lock of another host to a cluster.
+func putMembershipLock(s *scenario.Scenario, h *cluster.Host, i joiner.Intent) {
 	s.Helper()
 	value, err := json.Marshal(i)
 	if err != nil {
@@ -104,7 +104,9 @@ func TestCorrupt(t *testing.T) {
 			s.Want(s.Elastic(fresh, "-cluster-size=5"), 78, "alarm-corrupt")
 			s.WantExit(s.Leave(hosts[2]), 0, "leave-done")
 			alarm(s, hosts[0], pb.AlarmRequest_DEACTIVATE, hosts[2])
-			s.ExpireMembershipLock(hosts[0]) // a late founder may have left one, because the alarm prevents its deletion
+			// An initial member that started late may have left the lock behind, because the alarm prevents its
+			// deletion.
+			s.ExpireMembershipLock(hosts[0])
 			s.Boot("join-listed", fresh)
 			s.Lab.WaitHealthy(3, hosts[0], hosts[1], fresh)
 		})
@@ -154,8 +156,8 @@ func TestCorruptForAll(t *testing.T) {
 	}
 }
 
-// TestLeaveCopy runs leave on a copy of a member's data. This must not remove the
-// member, and no other command may take the host for that member.
+// TestLeaveCopy runs leave on a copy of a member's data. This must not remove the member, and no other command may
+// mistake the host for that member.
 func TestLeaveCopy(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")

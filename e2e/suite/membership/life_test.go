@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestLife tests the main use case on all etcd versions: found a cluster, restart
-// members, lose disks, and replace dead members. No acknowledged write may be lost.
+// TestLife tests the main use case on all etcd versions: bootstrap a cluster, restart members, lose disks, and replace
+// dead members. No acknowledged write may be lost.
 func TestLife(t *testing.T) {
 	slots.Parallel(t)
 	for _, c := range []struct{ version, strategy string }{
@@ -42,16 +42,16 @@ func TestLife(t *testing.T) {
 	}
 }
 
-// restarts restarts a member through elastic-etcd, and with the previous output.
+// restarts restarts a member, first through elastic-etcd, and then directly with the output of earlier runs.
 func restarts(s *scenario.Scenario, hosts []*cluster.Host) {
 	s.Helper()
 	h := hosts[0]
 	h.Stop()
 	same := s.Boot("resume-member", h)
 	s.Lab.WaitHealthy(3, hosts...)
-	for _, told := range []string{same, s.Outputs[h]} {
+	for _, output := range []string{same, s.Outputs[h]} {
 		h.Kill()
-		h.StartWith(told)
+		h.StartWith(output)
 		s.Lab.WaitHealthy(3, hosts...)
 	}
 }

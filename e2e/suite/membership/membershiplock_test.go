@@ -13,9 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestIntentAfterNoSpace runs two hosts. The first cannot write its intent because the
-// store is full. Later it must still respect the intent of the second.
-func TestIntentAfterNoSpace(t *testing.T) {
+// TestMembershipLockAfterNoSpace runs two hosts. The first cannot write the membership lock because the store is full.
+// Later it must still respect the lock that the second host takes.
+func TestMembershipLockAfterNoSpace(t *testing.T) {
 	s := scenario.New(t, 1)
 	h := s.Lab.Host("3.6")
 	r := s.Elastic(h)
@@ -25,7 +25,7 @@ func TestIntentAfterNoSpace(t *testing.T) {
 	s.ExceedQuota(h)
 	first := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
 	second := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
-	claims(first, "first")
+	claimMembershipLock(first, "first")
 	if c := first.Cluster(); c.NoIntent == "" || c.Intent != nil {
 		t.Fatalf("without space: %+v, %q", c.Intent, c.NoIntent)
 	}
@@ -36,7 +36,7 @@ func TestIntentAfterNoSpace(t *testing.T) {
 	if _, err := client.AlarmDisarm(t.Context(), &clientv3.AlarmMember{}); err != nil {
 		t.Fatal(err)
 	}
-	claims(second, "second")
+	claimMembershipLock(second, "second")
 	for _, w := range []scenario.Observer{first, second} {
 		if c := w.Cluster(); c.Intent == nil || c.Intent.Name != "second" {
 			t.Errorf("with space: %+v, %q", c.Intent, c.NoIntent)
@@ -44,9 +44,9 @@ func TestIntentAfterNoSpace(t *testing.T) {
 	}
 }
 
-// TestIntentBesideLongValue checks that a value that is too long to be received does
-// not hide an intent.
-func TestIntentBesideLongValue(t *testing.T) {
+// TestMembershipLockWithLongValue checks that a value that is too long to be received does not hide the membership
+// lock.
+func TestMembershipLockWithLongValue(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name()) {
 		t.Run(version, func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestIntentBesideLongValue(t *testing.T) {
 			s.Bootstrap(h)
 			first := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
 			second := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
-			claims(first, "first")
+			claimMembershipLock(first, "first")
 			h.Put(joiner.PendingJoinKey, strings.Repeat("x", 1_200_000))
 			c := second.Cluster()
 			if strings.HasPrefix(version, "2.") {
@@ -75,7 +75,7 @@ func TestIntentBesideLongValue(t *testing.T) {
 	}
 }
 
-func claims(w scenario.Observer, name string) {
+func claimMembershipLock(w scenario.Observer, name string) {
 	w.T.Helper()
 	i := joiner.Intent{Name: name, PeerURLs: []string{"http://" + name + ":2380"}, Purpose: joiner.ToJoin}
 	if err := w.API.Claim(w.T.Context(), w.Cluster().ID, &i); err != nil {

@@ -47,7 +47,7 @@ func leadsTo(s *scenario.Scenario, h *cluster.Host) {
 	}
 }
 
-// TestMovedAloneFound joins a single member that has moved twice, with only the token.
+// TestMovedAloneFound joins a single member that has moved twice. The new host has only the token to find it.
 func TestMovedAloneFound(t *testing.T) {
 	s := scenario.New(t, 1)
 	at := s.Lab.Host("3.6")
@@ -115,8 +115,8 @@ func TestMovedOnto(t *testing.T) {
 	}
 }
 
-// TestMovedPrepared moves a member with strategy prepare, which does not change the
-// membership. So the peer URLs are not updated.
+// TestMovedPrepared moves a member with the join strategy prepare, which never changes the membership, so the peer URLs
+// are not updated.
 func TestMovedPrepared(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")
@@ -127,8 +127,8 @@ func TestMovedPrepared(t *testing.T) {
 	s.WantSameMembers(hosts[0], func() { s.Want(s.Elastic(moved, "-join-strategy=prepare"), 78, "not-prepared") })
 }
 
-// TestArchivesEnough reaches the maximum number of archives. The plan already reports
-// that.
+// TestArchivesEnough checks that a host that already has the maximum number of archives is refused, and that plan
+// reports this in advance.
 func TestArchivesEnough(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")

@@ -46,7 +46,7 @@ func TestOutdatedEndpoints(t *testing.T) {
 			want("", "evict", "--dead")
 			want("", "hold")
 			want("", "hold", "--release")
-			// This is all that a user knows who may not read the data dir.
+			// A user who may not read the data directory can pass no more than these flags.
 			if r := lab.Elastic("status", s.ListFlags[0], "-initial-advertise-peer-urls="+h.PeerURL()); r.Code != 0 {
 				t.Errorf("status without the data dir: %s", r)
 			}

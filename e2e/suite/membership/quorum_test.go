@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// newFrozen founds a cluster of three and freezes a follower. From 3.5 on, etcd
-// considers a frozen member healthy, so the two others are the only quorum.
+// newFrozen bootstraps a cluster of three and freezes a follower. From 3.5 on, etcd considers a frozen member healthy,
+// although the two others are the only possible quorum.
 func newFrozen(t *testing.T, version string) (s *scenario.Scenario, healthy []*cluster.Host, frozen *cluster.Host) {
 	t.Helper()
 	s = scenario.New(t, 3)
@@ -27,8 +27,8 @@ func newFrozen(t *testing.T, version string) (s *scenario.Scenario, healthy []*c
 	return s, append([]*cluster.Host{leader}, scenario.Without(scenario.Without(hosts, leader), frozen)...), frozen
 }
 
-// refusals are joins that must be refused beside a frozen member. Each would need a
-// majority that does not exist, or remove a member that is not dead yet.
+// refusals are joins that must be refused while a member is frozen. Each would need a majority that does not exist, or
+// remove a member that is not dead yet.
 var refusals = [][]string{
 	{"-join-strategy=add", "-cluster-size=3"},
 	{"-join-strategy=add", "-cluster-size=5"},
@@ -57,8 +57,8 @@ func TestQuorum(t *testing.T) {
 	}
 }
 
-// refusedAtOnce runs all refusals at once. Those with a long -dead-after are still
-// watching at the end, and are interrupted.
+// refusedAtOnce runs all refusals concurrently. Those with a long -dead-after are still watching the frozen member at
+// the end, and are interrupted.
 func refusedAtOnce(s *scenario.Scenario, healthy []*cluster.Host, version string) {
 	s.Helper()
 	var short, long []*cluster.Running
@@ -80,7 +80,7 @@ func refusedAtOnce(s *scenario.Scenario, healthy []*cluster.Host, version string
 	}
 }
 
-// interrupted ends a run that is waiting.
+// interrupted terminates a run that is waiting.
 func interrupted(s *scenario.Scenario, run *cluster.Running) {
 	s.Helper()
 	if err := syscall.Kill(run.Pid(), syscall.SIGTERM); err != nil {

@@ -12,9 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestRepointed redirects the addresses of a dead member to another member, as a
-// changed DNS record would. The answers must not count for the dead member, which is
-// replaced.
+// TestRepointed redirects the addresses of a dead member to another member, as a changed DNS record would. The answers
+// must not be attributed to the dead member, which is replaced.
 func TestRepointed(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("2.3")...) {

@@ -19,8 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestResize grows a cluster whose hosts all keep the line of three. Then its size is forged, and lives
-// through the beginning of a rotation.
+// TestResize grows a cluster whose hosts all stay configured for three members. Then it checks that the stored size
+// survives the beginning of a secret rotation, and that a forged size is ignored.
 func TestResize(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -75,8 +75,9 @@ func TestResize(t *testing.T) {
 	}
 }
 
-// maintainUntil repeats maintain, as its timer does, until that or a command after it prints a text. On a
-// busy machine, a run may find no quorum.
+// maintainUntil repeats maintain, as its timer does, until the output contains text. If command is not empty, it runs
+// after each maintain, and its output is checked instead. The repetition is needed because a run may find no quorum on
+// a busy machine.
 func maintainUntil(l *scenario.SecretGroup, h *cluster.Host, command, text string) {
 	l.Helper()
 	l.Lab.WaitFor(text, func(context.Context) error {

@@ -11,9 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestStaleList starts a new member while only a member with an old list answers. etcd then
-// takes the ID that its host had before, whose member was removed, and ends. The next start
-// must join again without a human.
+// TestStaleList starts a new member while only a member with an outdated member list answers. etcd then adopts the ID
+// of the host's previous member, which has been removed, and exits. The next start must join again without an operator.
 func TestStaleList(t *testing.T) {
 	s := scenario.New(t, 5)
 	hosts := s.Lab.Hosts(5, "3.6")
@@ -41,7 +40,7 @@ func TestStaleList(t *testing.T) {
 	wiped.StartWith(r.Stdout)
 	s.Lab.WaitFor("etcd to take the old ID", func(context.Context) error {
 		starts := strings.Count(wiped.Log(), fmt.Sprintf(`"starting local member","local-member-id":"%x"`, former.ID))
-		if starts < 2 { // the first founded the cluster
+		if starts < 2 { // the first start was the bootstrap
 			return errors.New("it has not")
 		}
 		return nil

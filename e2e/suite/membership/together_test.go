@@ -58,9 +58,8 @@ func joinTogether(s *scenario.Scenario, hosts []*cluster.Host, version string) {
 	}
 }
 
-// TestTwins registers two hosts with the same name at the same time. One is refused,
-// and the token stays usable: with its own name that host founds the cluster with the
-// others.
+// TestTwins registers two hosts with the same name at the same time. One is refused, and the token stays usable: under
+// its own name, that host then bootstraps the cluster together with the others.
 func TestTwins(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"2.3", etcds.Newest()} {
@@ -72,13 +71,13 @@ func TestTwins(t *testing.T) {
 				runs = append(runs, s.Start(h, "-name=twin"))
 			}
 			refused := s.FirstToExit(runs)
-			founder := 1 - refused
+			accepted := 1 - refused
 			s.Want(runs[refused].Wait(), 78, "name-in-use")
 			rest := []*cluster.Running{s.Start(hosts[refused]), s.Start(hosts[2])}
-			for i, run := range append(rest, runs[founder]) {
+			for i, run := range append(rest, runs[accepted]) {
 				r := run.Wait()
 				s.Want(r, 0, scenario.BootstrapReasons)
-				[]*cluster.Host{hosts[refused], hosts[2], hosts[founder]}[i].StartWith(r.Stdout)
+				[]*cluster.Host{hosts[refused], hosts[2], hosts[accepted]}[i].StartWith(r.Stdout)
 			}
 			s.Lab.WaitHealthy(3, hosts...)
 		})

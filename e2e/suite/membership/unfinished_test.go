@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// These tests check who cleans up after several hosts have died during their joins. No
-// host has a target size, so the cluster has to remember it.
+// These tests check who cleans up after several hosts have died during their joins. No host has a target size, so the
+// size has to be stored in the cluster.
 
 // TestTwoCrashes kills two hosts between the removal and the add.
 func TestTwoCrashes(t *testing.T) {
@@ -57,9 +57,9 @@ func TestCrashThenLeave(t *testing.T) {
 	s.Lab.WaitHealthy(3, all[0], all[1], fresh)
 }
 
-// TestBesideAbandoned replaces a dead member and the learner that was to replace it.
-// That learner died or never started.
-func TestBesideAbandoned(t *testing.T) {
+// TestReplacementLearnerAbandoned replaces a dead member and the learner that was to replace it. That learner died or
+// never started.
+func TestReplacementLearnerAbandoned(t *testing.T) {
 	slots.Parallel(t)
 	for _, started := range []bool{false, true} {
 		t.Run(fmt.Sprint("started ", started), func(t *testing.T) {
@@ -85,9 +85,9 @@ func TestBesideAbandoned(t *testing.T) {
 	}
 }
 
-// TestBesideLeft leaves a running learner beside a dead member without a promotion. The
-// next host completes the replacement, and then finds a full cluster.
-func TestBesideLeft(t *testing.T) {
+// TestReplacementLearnerUnpromoted leaves a running learner unpromoted, while the dead member that it was to replace is
+// still listed. The next host completes the replacement, and then finds a full cluster.
+func TestReplacementLearnerUnpromoted(t *testing.T) {
 	s := scenario.New(t, 5)
 	hosts := s.Lab.Hosts(5, "3.6")
 	s.Bootstrap(hosts...)
@@ -119,9 +119,9 @@ func TestMoreRoom(t *testing.T) {
 	s.Lab.WaitHealthy(6, append(hosts, fresh)...)
 }
 
-// TestCutLearner cuts a learner that has caught up off from the others, but not from
-// this host. It must not be promoted, although etcd would accept that.
-func TestCutLearner(t *testing.T) {
+// TestPartitionedLearner partitions a learner that has caught up from the other members, but not from the host that
+// runs promote. It must not be promoted, although etcd would accept that.
+func TestPartitionedLearner(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), scenario.VersionsWithLearners...) {
 		t.Run(version, func(t *testing.T) {

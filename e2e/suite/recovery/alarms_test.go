@@ -18,13 +18,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestRecoverUnderAlarms loses a cluster with auth whose database is over its quota. A lost member
-// and the survivor have the alarm CORRUPT. The mark is there, and the printed commands end the alarms.
+// TestRecoverUnderAlarms recovers a cluster with auth whose database is over its quota. A lost member and the survivor
+// both have a CORRUPT alarm. The recovery marker must be written anyway, and the printed commands must clear the
+// alarms.
 func TestRecoverUnderAlarms(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := siteOfRound(t, 3)
+			s := newRoundScenario(t, 3)
 			hosts := s.Lab.Hosts(3, version)
 			s.Bootstrap(hosts...)
 			h, root := hosts[0], scenario.LoginFlags(t, cluster.Root)
@@ -42,8 +43,8 @@ func TestRecoverUnderAlarms(t *testing.T) {
 	}
 }
 
-// TestRestoreUnderAlarms restores the snapshot of a full database with auth. It was saved during a
-// recovery, whose alarm nobody else would clear.
+// TestRestoreUnderAlarms restores the snapshot of a full database with auth. The snapshot was saved during a recovery,
+// so it contains the recovery's alarm, which nothing but the restore would clear.
 func TestRestoreUnderAlarms(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), restorable...) {
@@ -85,7 +86,7 @@ func fills(s *scenario.Scenario, h *cluster.Host, hosts []*cluster.Host) {
 
 var alarmAdvice = regexp.MustCompile(`the alarm (\w+) remains.* while etcd is running: (etcdctl .*)`)
 
-// clearsAlarms checks that a command has named the alarms that the cluster has, and types what it said.
+// clearsAlarms checks that the output of a command names the cluster's alarms, and runs the commands that it suggests.
 func clearsAlarms(s *scenario.Scenario, h *cluster.Host, r cluster.Result, kinds ...string) {
 	s.Helper()
 	list, err := h.Client().AlarmList(s.Context())
@@ -107,8 +108,9 @@ func clearsAlarms(s *scenario.Scenario, h *cluster.Host, r cluster.Result, kinds
 		s.Skip("NOT TESTED: the printed commands need etcdctl (.ci/run installs it)")
 	}
 	for _, command := range commands {
-		typed := strings.ReplaceAll(command, "--user=root", `--user=root --password="$PASSWORD"`) // it would ask at a terminal
-		ok(s, h.Shell(typed, "PASSWORD="+cluster.Root.Password).Wait())
+		// etcdctl would otherwise prompt for the password.
+		script := strings.ReplaceAll(command, "--user=root", `--user=root --password="$PASSWORD"`)
+		ok(s, h.Shell(script, "PASSWORD="+cluster.Root.Password).Wait())
 	}
 	h.Put("after", "the alarms")
 }

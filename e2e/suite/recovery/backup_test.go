@@ -15,15 +15,15 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// offsite is a cluster with a secret, and an operator's directory that outlives its hosts. It has
-// the identity, and the remote of rclone.
+// offsite is a cluster with a secret, and an operator's directory that outlives the cluster's hosts. The directory
+// holds the age identity and the rclone remote.
 type offsite struct {
 	*scenario.SecretGroup
 	home, recipient string
 }
 
-// TestBackupOutlivesHosts follows docs/backup.md. All hosts are destroyed twice. The cluster comes
-// back on other hosts from the remote and the identity: with its secret, and then with a new one.
+// TestBackupOutlivesHosts follows docs/backup.md. All hosts are destroyed twice. Each time, the cluster is restored on
+// other hosts from the rclone remote and the age identity: first with its old secret, and then with a new one.
 func TestBackupOutlivesHosts(t *testing.T) {
 	need.Programs(t, "the recipe for backups", "age", "age-keygen", "rclone", "etcdctl")
 	s := scenario.New(t, 3)
@@ -32,21 +32,21 @@ func TestBackupOutlivesHosts(t *testing.T) {
 	o.prepare()
 	o.BootAll(scenario.BootstrapReasons, "flags", old, "--new")
 	o.WaitVoters(1)
-	o.typed("elastic-etcd client add app --prefix /app/ --out app")
+	o.mustRun("elastic-etcd client add app --prefix /app/ --out app")
 	o.asApp(old[0], "put /app/key plain-as-day")
 	o.upload()
 	o.destroy(old)
 
 	same := s.Lab.Hosts(3, "3.6")
 	o.SharedFlags[1] = "--hosts=" + same[0].Addr + "," + same[1].Addr + "," + same[2].Addr
-	o.typed(o.recipe("To get the newest one back"))
+	o.mustRun(o.recipe("To get the newest one back"))
 	o.wantFaultsNamed(same[0])
 	o.comeBack(same, "elastic-etcd restore --identity etcd-backup.key download")
 	o.wantKey(same[2])
 	for _, h := range same {
 		h.Kill()
 	}
-	again := o.typed("elastic-etcd restore --identity etcd-backup.key download" + o.restoreFlags(same[0]) + " || test $? = 78")
+	again := o.mustRun("elastic-etcd restore --identity etcd-backup.key download" + o.restoreFlags(same[0]) + " || test $? = 78")
 	if !strings.Contains(again, "restore --yes --identity=etcd-backup.key download/") {
 		t.Errorf("the printed command lacks the identity: %s", again)
 	}
@@ -56,7 +56,7 @@ func TestBackupOutlivesHosts(t *testing.T) {
 	o.SecretGroup = scenario.NewSecretGroup(s, fresh)
 	o.comeBack(fresh, `rclone --config=rclone.conf cat backup:etcd | age -d -i etcd-backup.key | age -a -r `+o.recipient+
 		` | elastic-etcd restore --identity etcd-backup.key -`)
-	o.typed("elastic-etcd client renew app --out app")
+	o.mustRun("elastic-etcd client renew app --out app")
 	o.wantKey(fresh[0])
 }
 
@@ -76,7 +76,7 @@ func (o *offsite) try(script string) (string, error) {
 	return string(out), err
 }
 
-func (o *offsite) typed(script string) string {
+func (o *offsite) mustRun(script string) string {
 	o.Helper()
 	out, err := o.try(script)
 	if err != nil {
@@ -86,8 +86,8 @@ func (o *offsite) typed(script string) string {
 }
 
 func (o *offsite) prepare() {
-	o.typed("age-keygen -o etcd-backup.key; age-keygen -o other.key")
-	o.recipient = strings.TrimSpace(o.typed("age-keygen -y etcd-backup.key"))
+	o.mustRun("age-keygen -o etcd-backup.key; age-keygen -o other.key")
+	o.recipient = strings.TrimSpace(o.mustRun("age-keygen -y etcd-backup.key"))
 	for file, after := range map[string]string{"rclone.conf": "To try it with a directory", "etcd-upload": "with mode 755"} {
 		if err := os.WriteFile(filepath.Join(o.home, file), []byte(o.recipe(after)), 0o700); err != nil {
 			o.Fatal(err)
@@ -95,22 +95,22 @@ func (o *offsite) prepare() {
 	}
 }
 
-// upload saves snapshots. Only an upload that succeeds counts in the metric.
+// upload saves snapshots, and checks that only a successful upload updates the metric.
 func (o *offsite) upload() {
 	o.Helper()
 	save := "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + o.recipient + " elastic-etcd snapshot save --dir=local --keep=1 --metrics-dir=. --run="
-	metric := func(script string) string { return o.typed(script + "; tail -n 1 elastic-etcd-upload.prom") }
+	metric := func(script string) string { return o.mustRun(script + "; tail -n 1 elastic-etcd-upload.prom") }
 	fails := save + "/bin/false >/dev/null 2>&1 || test $? = 75"
 	never := metric(fails)
-	o.typed(save + "./etcd-upload")
+	o.mustRun(save + "./etcd-upload")
 	once := metric("true")
 	if later := metric(fails); !strings.HasSuffix(never, " 0\n") || once == never || later != once {
 		o.Errorf("after a failure: %q, a success: %q, and a failure: %q", never, once, later)
 	}
-	if files := strings.Fields(o.typed("ls -A local; ! grep -r plain-as-day local remote")); len(files) != 1 || !strings.HasSuffix(files[0], ".db.age") {
+	if files := strings.Fields(o.mustRun("ls -A local; ! grep -r plain-as-day local remote")); len(files) != 1 || !strings.HasSuffix(files[0], ".db.age") {
 		o.Errorf("the host has %q", files)
 	}
-	o.typed("rm -r local")
+	o.mustRun("rm -r local")
 }
 
 func (o *offsite) destroy(hosts []*cluster.Host) {
@@ -129,10 +129,10 @@ func (o *offsite) restoreFlags(h *cluster.Host) string {
 	return " --etcdutl=" + util + " --address=" + h.Addr + " --data-dir=" + h.DataDir + " " + o.VersionFlag(h)
 }
 
-// wantFaultsNamed: a restore that cannot decrypt says why, and writes nothing.
+// wantFaultsNamed checks that a restore that cannot decrypt the snapshot says why, and writes nothing.
 func (o *offsite) wantFaultsNamed(h *cluster.Host) {
 	o.Helper()
-	file := []byte(o.typed("cat download/*"))
+	file := []byte(o.mustRun("cat download/*"))
 	flipped := bytes.Clone(file)
 	flipped[len(file)/2] ^= 1
 	if err := os.WriteFile(filepath.Join(o.home, "flipped"), flipped, 0o600); err != nil {
@@ -144,7 +144,7 @@ func (o *offsite) wantFaultsNamed(h *cluster.Host) {
 		"--identity etcd-backup.key flipped":                    "is damaged",
 		"--identity etcd-backup.key <(head -c -100 download/*)": "is truncated",
 	} {
-		out := o.typed("elastic-etcd restore --yes " + args + o.restoreFlags(h) + " || test $? = 78")
+		out := o.mustRun("elastic-etcd restore --yes " + args + o.restoreFlags(h) + " || test $? = 78")
 		if made, _ := filepath.Glob(h.DataDir + "/*"); !strings.Contains(out, want) || made != nil {
 			o.Errorf("restore %s made %q: %s", args, made, out)
 		}
@@ -154,7 +154,7 @@ func (o *offsite) wantFaultsNamed(h *cluster.Host) {
 // comeBack restores on the first host, and lets the others join.
 func (o *offsite) comeBack(hosts []*cluster.Host, restore string) {
 	o.Helper()
-	o.Log(o.typed(restore + o.restoreFlags(hosts[0])))
+	o.Log(o.mustRun(restore + o.restoreFlags(hosts[0])))
 	o.BootAll(scenario.ResumeReasons, "flags", hosts[:1])
 	for i := 1; i < len(hosts); i++ {
 		o.BootAll("join-listed", "flags", hosts[i:i+1])
@@ -165,7 +165,7 @@ func (o *offsite) comeBack(hosts []*cluster.Host, restore string) {
 
 func (o *offsite) asApp(h *cluster.Host, args string) string {
 	o.Helper()
-	return o.typed(`etcdctl --command-timeout=1m --dial-timeout=1m --cacert=app/ca.pem --cert=app/client.pem --key=app/client-key.pem --user="app:$(cat app/password)"` +
+	return o.mustRun(`etcdctl --command-timeout=1m --dial-timeout=1m --cacert=app/ca.pem --cert=app/client.pem --key=app/client-key.pem --user="app:$(cat app/password)"` +
 		" --endpoints=https://" + h.Addr + ":2379 " + args)
 }
 

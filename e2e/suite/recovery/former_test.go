@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// These tests are about servers that do not say what they are, beside a restore or a recovery.
+// These tests run a restore or a recovery while there are servers that cannot be identified.
 
 // eachDisaster runs a test on a cluster of three that has saved a snapshot.
 func eachDisaster(t *testing.T, test func(d *disaster)) {
@@ -24,7 +24,7 @@ func eachDisaster(t *testing.T, test func(d *disaster)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6") { // etcdutl takes no snapshot of a newer etcd
+	for _, version := range etcds.Some(t.Name(), "3.4", "3.5", "3.6") { // etcdutl does not accept a snapshot of a newer etcd
 		t.Run(version, func(t *testing.T) {
 			s := scenario.New(t, 3)
 			d := &disaster{Scenario: s, hosts: s.Lab.Hosts(3, version), util: util}
@@ -35,16 +35,16 @@ func eachDisaster(t *testing.T, test func(d *disaster)) {
 	}
 }
 
-// restoreAlone restores on a host that has no source of members.
+// restoreAlone restores on a host that has no discovery source.
 func (d *disaster) restoreAlone(h *cluster.Host, more ...string) cluster.Result {
 	d.Helper()
 	return d.Command("restore", h, slices.Concat([]string{"--yes", "--etcdutl=" + d.util, "-discovery="}, more, []string{d.snapshot})...).Wait()
 }
 
-// isUnsure reports whether a run has ended as it does beside a server that does not answer.
+// isUnsure reports whether a run exited with status 75, as it does if a server does not answer.
 func isUnsure(r cluster.Result) bool { return r.Code == 75 }
 
-// advised returns the first group of a pattern in the log of a run.
+// advised returns the first capture group of a pattern in the log of a run.
 func (d *disaster) advised(r cluster.Result, pattern string) string {
 	d.Helper()
 	found := regexp.MustCompile(pattern).FindStringSubmatch(r.Stderr)
@@ -54,8 +54,8 @@ func (d *disaster) advised(r cluster.Result, pattern string) string {
 	return found[1]
 }
 
-// TestRestoreOnFreshHost: only the snapshot says where the members are, and nothing says the client
-// port of the new host.
+// TestRestoreOnFreshHost restores on a host that was never a member. Only the snapshot contains the addresses of the
+// members, and no setting names the client port of the new host.
 func TestRestoreOnFreshHost(t *testing.T) {
 	eachDisaster(t, func(d *disaster) {
 		fresh, last := d.Lab.Host(d.hosts[0].Version), d.hosts[2]
@@ -74,8 +74,9 @@ func TestRestoreOnFreshHost(t *testing.T) {
 	})
 }
 
-// TestRecoverBesideFrozen: recover apply follows the same rule, and both take the word of an operator.
-func TestRecoverBesideFrozen(t *testing.T) {
+// TestRecoverWithFrozenMember checks that recover apply, like restore, does not proceed while a former member does not
+// answer, and that both trust an operator who declares that server unrelated.
+func TestRecoverWithFrozenMember(t *testing.T) {
 	eachDisaster(t, func(d *disaster) {
 		first, frozen := d.hosts[0], d.hosts[2]
 		frozen.Freeze()
@@ -84,7 +85,7 @@ func TestRecoverBesideFrozen(t *testing.T) {
 		l := &scenario.QuorumLoss{Scenario: d.Scenario, Hosts: d.hosts, Survivor: first, Survivors: d.hosts[:1]}
 		l.MakePlan()
 		if r := l.Apply(first).Wait(); r.Code != 75 || !strings.Contains(r.Stderr, "does not answer") {
-			d.Fatalf("beside a frozen member: %s", r)
+			d.Fatalf("with a frozen member: %s", r)
 		}
 		unrelated := "-unrelated=" + frozen.PeerURL()
 		if r := l.Apply(first, unrelated).Wait(); r.Code != 78 || !strings.Contains(r.Stderr, "not-confirmed") {
@@ -95,14 +96,14 @@ func TestRecoverBesideFrozen(t *testing.T) {
 		d.Boot(scenario.ResumeReasons, d.hosts[1], "-discovery=")
 		d.Lab.WaitHealthy(1, d.hosts[1])
 		if r := d.RetryWhileUnsure(func() cluster.Result { return l.Apply(first, l.ConfirmFlag()).Wait() }, isUnsure); r.Code != 78 || !strings.Contains(r.Stderr, "was restored as cluster") {
-			d.Fatalf("beside a restored cluster: %s", r)
+			d.Fatalf("while a restored cluster runs: %s", r)
 		}
 	})
 }
 
-// TestOldDataBesideLockedRestore: the old hosts cannot read the mark of the restore, for one cause
-// after the other. They neither start nor restore again.
-func TestOldDataBesideLockedRestore(t *testing.T) {
+// TestOldDataWithUnreadableMarker makes the recovery marker of a restored cluster unreadable for the old hosts, for one
+// cause after the other. They must neither start nor restore again.
+func TestOldDataWithUnreadableMarker(t *testing.T) {
 	eachDisaster(t, func(d *disaster) {
 		first, old := d.hosts[0], d.hosts[1]
 		d.losesAll()

@@ -23,14 +23,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestRecoverJumps recovers a cluster with auth from a survivor that is behind in its term, and whose
-// database lacks transactions that compare revisions. They keep their outcome, and nothing that a
-// client remembers goes back. Then the cluster grows, and is lost and recovered again.
+// TestRecoverJumps recovers a cluster with auth from a survivor whose raft term is behind. Some transactions that
+// compare revisions are only in the survivor's log, not in its database. They must keep their outcome, and no revision,
+// index or term that a client has seen may go backwards. Then the cluster grows, and is lost and recovered again.
 func TestRecoverJumps(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := siteOfRound(t, 3)
+			s := newRoundScenario(t, 3)
 			hosts, root := s.Lab.Hosts(3, version), scenario.LoginFlags(t, cluster.Root)
 			s.Bootstrap(hosts...)
 			h := hosts[0]
@@ -51,7 +51,7 @@ func TestRecoverJumps(t *testing.T) {
 			recoveredFrom(s, h, hosts, root, nil)
 			wantCounted(s, h, 20)
 			wantAbove(s, h, seen)
-			wantNoIntent(s, h)
+			wantNoLocks(s, h)
 
 			again := grownTo(s, 3, h, root)
 			h.Kill()
@@ -69,7 +69,7 @@ func TestRecoverJumps(t *testing.T) {
 	}
 }
 
-// TestRestoreJumps restores one snapshot twice, under a client that is logged in. Then a host joins.
+// TestRestoreJumps restores one snapshot twice while a client is logged in. Then a host joins.
 func TestRestoreJumps(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), restorable...) {
@@ -87,7 +87,7 @@ func TestRestoreJumps(t *testing.T) {
 				d.restoredAgain()
 				wantCounted(d.Scenario, h, 5)
 				wantAbove(d.Scenario, h, seen)
-				wantNoIntent(d.Scenario, h)
+				wantNoLocks(d.Scenario, h)
 			}
 			d.ListFlags = []string{"-endpoints=" + h.ClientURL(), "-cluster-size=2"}
 			d.Lab.WaitSame(grownTo(d.Scenario, 2, h, root)...)
@@ -95,9 +95,9 @@ func TestRestoreJumps(t *testing.T) {
 	}
 }
 
-// TestJoinIdleAfterJump: the etcd of a new member starts although nobody writes to the cluster.
-// Under systemd, promote runs only after that. A start hangs if its request to publish arrives as
-// part of the raft snapshot, which is the rule with etcd 3.6.
+// TestJoinIdleAfterJump checks that the etcd of a new member starts although nobody writes to the cluster. Under
+// systemd, promote runs only after that start. A start hangs if the member's own publish request reaches it as part of
+// the raft snapshot, which is the usual case with etcd 3.6.
 func TestJoinIdleAfterJump(t *testing.T) {
 	slots.Parallel(t)
 	d := smallDisaster(t, "3.6")
@@ -107,15 +107,15 @@ func TestJoinIdleAfterJump(t *testing.T) {
 	d.ListFlags = []string{"-endpoints=" + h.ClientURL(), "-cluster-size=2"}
 	fresh := d.Lab.Host(h.Version)
 	d.Boot("join-listed", fresh)
-	// The intent expires after two minutes, and that is an entry too.
+	// Wait for less than two minutes: after that the membership lock expires, which also writes a raft entry.
 	d.Lab.WaitForWithin(90*time.Second, "the new member to serve clients", func(ctx context.Context) error {
 		_, err := fresh.Client().Get(ctx, counter, clientv3.WithSerializable())
 		return err
 	})
 }
 
-// TestRestoreBump: a number that the operator gives is the jump of the revision. The index and the
-// term jump in any case.
+// TestRestoreBump checks that the revision increases by the number that the operator passes to --bump-revision. The
+// raft index and the term jump in any case.
 func TestRestoreBump(t *testing.T) {
 	slots.Parallel(t)
 	d := smallDisaster(t, "3.6")
@@ -126,24 +126,24 @@ func TestRestoreBump(t *testing.T) {
 	for _, bump := range []int64{0, 1000} {
 		d.restoredAgain(fmt.Sprint("--bump-revision=", bump))
 		_, err := h.Client().Get(d.Context(), counter, clientv3.WithRev(saved-1))
-		const mark = 1
-		if now := remembered(d.Scenario, h); now.revision != saved+bump+mark || now.term < 1e9 || errors.Is(err, rpctypes.ErrCompacted) != (bump > 0) {
+		const marker = 1
+		if now := remembered(d.Scenario, h); now.revision != saved+bump+marker || now.term < 1e9 || errors.Is(err, rpctypes.ErrCompacted) != (bump > 0) {
 			t.Errorf("--bump-revision=%d after revision %d: %+v, an old revision: %v", bump, saved, now, err)
 		}
 	}
 }
 
-// restorable are the minors whose snapshots the etcdutl of the tests can restore.
+// restorable are the minor versions whose snapshots the etcdutl of the tests can restore.
 var restorable = []string{"3.4", "3.5", "3.6"}
 
-// smallDisaster has one member.
+// smallDisaster returns a disaster whose cluster has one member.
 func smallDisaster(t *testing.T, version string) *disaster {
 	t.Helper()
 	util, err := etcds.Etcdutl()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := siteOfRound(t, 1)
+	s := newRoundScenario(t, 1)
 	d := &disaster{Scenario: s, hosts: s.Lab.Hosts(1, version), util: util, snapshot: t.TempDir()}
 	s.Bootstrap(d.hosts...)
 	return d
@@ -168,7 +168,7 @@ func (d *disaster) restoredAgain(more ...string) cluster.Result {
 	return r
 }
 
-// recoveredFrom kills all hosts, and recovers the cluster from one. It returns what recover apply said.
+// recoveredFrom kills all hosts, and recovers the cluster from one. It returns the result of recover apply.
 func recoveredFrom(s *scenario.Scenario, h *cluster.Host, hosts []*cluster.Host, flags, ofEtcd []string) cluster.Result {
 	s.Helper()
 	for _, h := range hosts {
@@ -202,8 +202,9 @@ func grownTo(s *scenario.Scenario, size int, first *cluster.Host, flags []string
 
 const counter = "counter"
 
-// counts raises the counter n times, each time if its revision is the last one. It also tries
-// to spoil the counter under conditions that are false only at the true revisions.
+// counts increments the counter n times, each time in a transaction that requires the revision it read last. It also
+// tries to overwrite the counter under a condition that is false only at the original revisions, so a replay at other
+// revisions would corrupt the counter.
 func counts(s *scenario.Scenario, h *cluster.Host, n int) {
 	s.Helper()
 	client := h.Client()
@@ -213,7 +214,7 @@ func counts(s *scenario.Scenario, h *cluster.Host, n int) {
 		return err == nil && done.Succeeded, err
 	}
 	for value := first + 1; value <= first+n; value++ {
-		// An election fails a request, which may take effect all the same. So the counter is read again.
+		// A request that fails because of an election may still take effect, so the counter is read again.
 		s.Lab.WaitFor("the counter to rise", func(context.Context) error {
 			_, err := when("=", strconv.Itoa(value))
 			return err
@@ -253,7 +254,7 @@ func wantCounted(s *scenario.Scenario, h *cluster.Host, n int) {
 	}
 }
 
-// elects lets two members take the lead in turns, so that the term rises.
+// elects transfers the leadership back and forth between two members, so that the term rises.
 func elects(s *scenario.Scenario, two []*cluster.Host) {
 	s.Helper()
 	for range 4 {
@@ -262,7 +263,7 @@ func elects(s *scenario.Scenario, two []*cluster.Host) {
 	counts(s, two[0], 3)
 }
 
-// clientMemory is what a client remembers of a cluster.
+// clientMemory is what a client has last seen of a cluster.
 type clientMemory struct {
 	revision    int64
 	index, term uint64
@@ -283,7 +284,8 @@ func remembered(s *scenario.Scenario, h *cluster.Host) clientMemory {
 	return clientMemory{h.Revision(), status.RaftIndex, status.RaftTerm, (*pb.AuthenticateResponse)(login).GetToken()}
 }
 
-// wantAbove checks that a client with this memory is told at once to begin anew.
+// wantAbove checks that the revision, the index and the term are above what a client has seen, and that the client's
+// watch and auth token are rejected immediately, so that it starts over.
 func wantAbove(s *scenario.Scenario, h *cluster.Host, seen clientMemory) {
 	s.Helper()
 	if now := remembered(s, h); now.revision <= seen.revision || now.index <= seen.index || now.term <= seen.term {
@@ -305,7 +307,7 @@ func wantAbove(s *scenario.Scenario, h *cluster.Host, seen clientMemory) {
 	}
 }
 
-func wantNoIntent(s *scenario.Scenario, h *cluster.Host) {
+func wantNoLocks(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	for _, key := range []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey} {
 		if _, found, err := h.TryGet(s.Context(), key); found || err != nil {
@@ -314,18 +316,18 @@ func wantNoIntent(s *scenario.Scenario, h *cluster.Host) {
 	}
 }
 
-// wantBarred checks how many members the marks of a cluster bar.
+// wantBarred checks how many members the recovery markers of a cluster exclude.
 func wantBarred(s *scenario.Scenario, h *cluster.Host, n int) {
 	s.Helper()
-	marks, err := h.Client().Get(s.Context(), joiner.RecoveredKey, clientv3.WithRange(joiner.RestoredKeysEnd), clientv3.WithSerializable())
+	markers, err := h.Client().Get(s.Context(), joiner.RecoveredKey, clientv3.WithRange(joiner.RestoredKeysEnd), clientv3.WithSerializable())
 	if err != nil {
 		s.Fatal(err)
 	}
 	var barred []joiner.ID
-	for _, kv := range marks.Kvs {
+	for _, kv := range markers.Kvs {
 		barred = append(barred, joiner.ParseRecovered(kv.Value).Barred...)
 	}
 	if len(barred) != n {
-		s.Errorf("the marks bar %v, want %d members", barred, n)
+		s.Errorf("the recovery markers exclude %v, want %d members", barred, n)
 	}
 }

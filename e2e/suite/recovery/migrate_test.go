@@ -51,13 +51,13 @@ func TestHTTPToHTTPS(t *testing.T) {
 }
 
 // restartWith restarts etcd through elastic-etcd with additional flags.
-func restartWith(s *scenario.Scenario, h *cluster.Host, told string, more []string, all []*cluster.Host) {
+func restartWith(s *scenario.Scenario, h *cluster.Host, output string, more []string, all []*cluster.Host) {
 	s.Helper()
 	h.Stop()
 	r := s.Elastic(h)
 	s.Want(r, 0, "resume-member")
-	if r.Stdout != told {
-		s.Logf("the output for %s is %q, was %q", h.Name, r.Stdout, told)
+	if r.Stdout != output {
+		s.Logf("the output for %s is %q, was %q", h.Name, r.Stdout, output)
 	}
 	h.StartWith(r.Stdout, more...)
 	s.Lab.WaitHealthy(len(all), all...)
@@ -118,9 +118,8 @@ func TestRestored(t *testing.T) {
 	}
 }
 
-// TestOneSurvivor turns the last of five members into a new cluster. New hosts join it
-// with only the token, although four founders are dead. A former member that returns
-// does no harm.
+// TestOneSurvivor turns the last of five members into a new cluster. New hosts join it with only the token, although
+// four initial members are dead. A former member that returns does no harm.
 func TestOneSurvivor(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.5", "3.6"} { // versions before 3.4 have no learners, so a cluster of one cannot grow
@@ -129,7 +128,9 @@ func TestOneSurvivor(t *testing.T) {
 			hosts := s.Lab.Hosts(5, version)
 			s.Bootstrap(hosts...)
 			hosts[0].Put("key", "value")
-			hosts[0].Put("last", "value") // --force-new-cluster loses the last write: the WAL says with the next one that it is committed
+			// --force-new-cluster loses the last write, because the WAL records that a write is committed only with the
+			// next one.
+			hosts[0].Put("last", "value")
 			survivor := hosts[4]
 			s.Lab.WaitSame(hosts...)
 			for _, h := range hosts {

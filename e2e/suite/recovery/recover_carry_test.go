@@ -17,13 +17,13 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestRecoverAheadOfWAL recovers from a database that has writes and changes of the members which
-// its WAL lacks, as a follower leaves it that is killed while it catches up.
+// TestRecoverAheadOfWAL recovers from a database that has writes and membership changes which its WAL lacks. A follower
+// leaves such data behind if it is killed while it catches up.
 func TestRecoverAheadOfWAL(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.6")...) {
 		t.Run(version, func(t *testing.T) {
-			s := siteOfRound(t, 3)
+			s := newRoundScenario(t, 3)
 			hosts := s.Lab.Hosts(3, version)
 			s.Bootstrap(hosts...)
 			h := hosts[0]
@@ -56,13 +56,13 @@ func TestRecoverAheadOfWAL(t *testing.T) {
 	}
 }
 
-// TestRecoverV2Keys: the keys of the v2 API are in the snapshot file and in the log after it. A
-// write there may depend on the index of an earlier one.
+// TestRecoverV2Keys checks that a recovery keeps the keys of the v2 API. They are stored in the raft snapshot file and
+// in the log after it, where a write may depend on the index of an earlier one.
 func TestRecoverV2Keys(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), "3.4", "3.5") {
 		t.Run(version, func(t *testing.T) {
-			s := siteOfRound(t, 3)
+			s := newRoundScenario(t, 3)
 			hosts, flags := s.Lab.Hosts(3, version), []string{"--enable-v2", "--snapshot-count=20"}
 			s.Bootstrap(hosts...)
 			h := hosts[0]

@@ -13,17 +13,16 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestRecoverKilled kills everything that takes part in a recovery with SIGKILL, as soon
-// as it has done its next step: recover apply, the elastic-etcd that decides before etcd
-// starts, and etcd. The next run completes the recovery. No acknowledged write is lost,
-// and a member that has joined since is never taken out.
+// TestRecoverKilled kills each process that takes part in a recovery with SIGKILL, as soon as it has done its next
+// step: recover apply, the elastic-etcd that runs before etcd starts, and etcd. The next run completes the recovery. No
+// acknowledged write is lost, and a member that has joined since is never removed.
 func TestRecoverKilled(t *testing.T) {
 	slots.Parallel(t)
-	s := siteOfRound(t, 3)
+	s := newRoundScenario(t, 3)
 	l := killMajority(s, false, s.Lab.Hosts(3, "3.6"))
 	l.MakePlan()
 	h := l.Survivor
-	asked(l)
+	wantConfirmationRequired(l)
 	for _, name := range []string{"member.before-recovery-*.partial", "member.before-recovery-*Z", scenario.RecoveryRecord} {
 		killedAt(l, l.Apply(h, l.ConfirmFlag()), name, func() bool { return has(l, h, name) })
 	}
@@ -43,8 +42,8 @@ func TestRecoverKilled(t *testing.T) {
 	rejoinsOther(l)
 }
 
-// asked checks that recover apply changes nothing without the ID.
-func asked(l *scenario.QuorumLoss) {
+// wantConfirmationRequired checks that recover apply changes nothing unless the plan's ID is confirmed.
+func wantConfirmationRequired(l *scenario.QuorumLoss) {
 	l.Helper()
 	l.WantFilesKept(l.Survivor, func() {
 		r := l.Apply(l.Survivor).Wait()
@@ -54,12 +53,12 @@ func asked(l *scenario.QuorumLoss) {
 	})
 }
 
-// killedAt kills a run as soon as it has done something.
+// killedAt kills a run as soon as done reports true.
 func killedAt(l *scenario.QuorumLoss, run *cluster.Running, what string, done func() bool) {
 	l.Helper()
 	for !done() {
 		if !run.Running() && !done() {
-			l.Fatalf("it has ended before %s: %s", what, run.Wait())
+			l.Fatalf("it exited before %s: %s", what, run.Wait())
 		}
 	}
 	if err := run.TryKill(); err != nil {
@@ -77,7 +76,7 @@ func has(l *scenario.QuorumLoss, h *cluster.Host, pattern string) bool {
 	return len(files) > 0
 }
 
-// endOfWAL changes when something is added to the WAL.
+// endOfWAL returns a value that changes whenever something is appended to the WAL.
 func endOfWAL(l *scenario.QuorumLoss) string {
 	l.Helper()
 	files, err := filepath.Glob(filepath.Join(l.Survivor.DataDir, "member/wal/*.wal"))
@@ -91,8 +90,8 @@ func endOfWAL(l *scenario.QuorumLoss) string {
 	return fmt.Sprint(info.Size(), info.ModTime())
 }
 
-// rejoinsOther lets a host join whose disk was said to be lost, and is back. Then the
-// first member restarts, and the new one stays.
+// rejoinsOther lets a host join whose disk was declared lost but has come back. Then the first member restarts, and the
+// new one must stay a member.
 func rejoinsOther(l *scenario.QuorumLoss) {
 	l.Helper()
 	h := scenario.Without(l.Hosts, l.Survivor)[0]

@@ -15,19 +15,19 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestRecoverFromHostThatLeft lets two of three members leave, and loses the last voter. The newest data has
-// its own removal, either applied or only in its log. The other host that left joins the recovered cluster
-// without an operator.
+// TestRecoverFromHostThatLeft lets two of three members leave, and loses the last voter. The newest surviving data
+// contains the removal of its own member, either applied or only in its log. The other host that left joins the
+// recovered cluster without an operator.
 func TestRecoverFromHostThatLeft(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		for name, applied := range map[string]bool{"applied": true, "logged": false} {
 			t.Run(version+"/"+name, func(t *testing.T) {
 				slots.Parallel(t)
-				s := siteOfRound(t, 3)
+				s := newRoundScenario(t, 3)
 				hosts := s.Lab.Hosts(3, version)
 				s.Bootstrap(hosts...)
-				second := s.Lab.WaitLeader(hosts...) // a leader is sure to get its own removal
+				second := s.Lab.WaitLeader(hosts...) // a leader is sure to have its own removal in its log
 				first, last := scenario.Without(hosts, second)[0], scenario.Without(hosts, second)[1]
 				first.Kill()
 				s.Lab.WaitFor("the removal", func(ctx context.Context) error {
@@ -66,8 +66,8 @@ func TestRecoverFromHostThatLeft(t *testing.T) {
 	}
 }
 
-// removeItself lets the leader of a cluster of two propose its own removal, and ends its etcd. Unless the
-// removal is to be applied, the other member does not acknowledge it.
+// removeItself lets the leader of a cluster of two propose its own removal, after which its etcd exits or is killed. If
+// applied is false, the other member is frozen, so that it does not acknowledge the removal.
 func removeItself(s *scenario.Scenario, leader, other *cluster.Host, applied bool) {
 	s.Helper()
 	id := uint64(diskOf(s.T, leader).MemberID)
@@ -102,7 +102,7 @@ func diskOf(t *testing.T, h *cluster.Host) joiner.Disk {
 	return d
 }
 
-// recordDeparture writes the record of a host that has left at a power-off.
+// recordDeparture writes the record that a host writes when it leaves the cluster at power-off.
 func recordDeparture(t *testing.T, h *cluster.Host, remaining ...*cluster.Host) {
 	t.Helper()
 	d := diskOf(t, h)

@@ -60,8 +60,8 @@ func (l lostQuorum) wantRefusal(reason string, r cluster.Result) {
 	}
 }
 
-// TestRecoverPlan: of two survivors, the plan chooses the one with all acknowledged
-// writes. While an etcd runs there is no file, and with a quorum no plan.
+// TestRecoverPlan checks that, of two survivors, the plan chooses the one with all acknowledged writes. recover collect
+// refuses while etcd is running, and recover plan refuses if a quorum has survived.
 func TestRecoverPlan(t *testing.T) {
 	slots.Parallel(t)
 	l := loseQuorum(t, "3.6")

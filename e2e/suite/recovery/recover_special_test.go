@@ -35,8 +35,8 @@ func TestRecoverLearner(t *testing.T) {
 	}
 }
 
-// TestRecoverByList recovers a cluster that has no token. A host joins by a list that has its
-// new address, and then a host of the old list does without its data.
+// TestRecoverByList recovers a cluster that has no discovery token. A new host joins with a static list that includes
+// its address. Then a host from the old list joins without its data.
 func TestRecoverByList(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -63,11 +63,11 @@ func TestRecoverByList(t *testing.T) {
 	}
 }
 
-// TestRecover23 recovers an etcd 2.3. Its log has other records, and it has no alarm that keeps
-// it from taking writes at first.
+// TestRecover23 recovers an etcd 2.3. Its log has different records, and it has no alarm with which a recovery could
+// block writes at first.
 func TestRecover23(t *testing.T) {
 	slots.Parallel(t)
-	s := siteOfRound(t, 3)
+	s := newRoundScenario(t, 3)
 	l := killMajority(s, false, s.Lab.Hosts(3, "2.3"))
 	l.MakePlan()
 	l.WantApplied(l.Recover())
@@ -76,13 +76,13 @@ func TestRecover23(t *testing.T) {
 	}
 }
 
-// TestRecoverAuth recovers a cluster with auth on. The mark, which root's rights write, is
-// there before recover apply has asked etcd for anything.
+// TestRecoverAuth recovers a cluster with auth enabled. Writing the recovery marker takes root's permissions, yet it
+// must be there before recover apply has sent any request to etcd.
 func TestRecoverAuth(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := siteOfRound(t, 3)
+			s := newRoundScenario(t, 3)
 			hosts := s.Lab.Hosts(3, version)
 			s.Bootstrap(hosts...)
 			hosts[0].EnableAuth()
@@ -93,7 +93,7 @@ func TestRecoverAuth(t *testing.T) {
 			l := &scenario.QuorumLoss{Scenario: s, Hosts: hosts, Survivor: hosts[1], Survivors: hosts[1:2]}
 			l.MakePlan()
 			root := scenario.LoginFlags(t, cluster.Root)
-			run := begins(l, root...)
+			run := applyAndFreeze(l, root...)
 			l.Boot(scenario.ResumeReasons, l.Survivor)
 			s.Lab.WaitHealthy(1, l.Survivor)
 			s.Want(s.Elastic(hosts[2], append(root, "-endpoints="+l.Survivor.ClientURL())...), 78, "recovered-without-us")
@@ -104,13 +104,13 @@ func TestRecoverAuth(t *testing.T) {
 	}
 }
 
-// TestRecoverOldMemberRuns has an operator say that a member is lost, and its etcd runs. It has
-// a write that the survivor lacks, and with the survivor it is a quorum.
+// TestRecoverOldMemberRuns lets an operator declare a member lost although its etcd is running. That member has a write
+// that the survivor lacks, and together with the survivor it forms a quorum.
 func TestRecoverOldMemberRuns(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := siteOfRound(t, 3)
+			s := newRoundScenario(t, 3)
 			hosts := s.Lab.Hosts(3, version)
 			s.Bootstrap(hosts...)
 			hosts[1].Kill()
@@ -131,7 +131,7 @@ func TestRecoverOldMemberRuns(t *testing.T) {
 	}
 }
 
-// waitPeerPort waits for an etcd that has no quorum yet. It may not serve clients then.
+// waitPeerPort waits until an etcd answers on its peer port. It has no quorum yet, so it may not serve clients.
 func waitPeerPort(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	s.Lab.WaitFor(h.Name+" to answer peers", func(ctx context.Context) error {

@@ -26,16 +26,14 @@ import (
 // recoverRounds is the number of rounds of TestRecover ("make recover").
 const recoverRounds = "ELASTIC_ETCD_RECOVER_ROUNDS"
 
-// TestRecover kills most members of a cluster while clients write, and recovers it from the
-// newest survivor. All acknowledged writes that the WAL of a survivor has must be there.
-// Beside it, the same data starts with etcd's --force-new-cluster, and other tools choose a
-// survivor by their rules. Both may lose some of these writes. In some rounds fresh hosts
-// join.
+// TestRecover kills a majority of a cluster's members while clients write, and recovers it from the survivor with the
+// newest log. All acknowledged writes that are in the WAL of any survivor must be there afterwards. For comparison, the
+// test also starts the same data with etcd's --force-new-cluster, and chooses a survivor by the rules of other tools.
+// Both may lose some of these writes. In some rounds fresh hosts join.
 //
-// The rounds differ in the version of etcd and in the number of members. Of five, two
-// survive, and one of them lags. In every other round a client reads and writes until the
-// end, and its history is checked. Without it, no other write follows the last one, which is
-// then lost with --force-new-cluster.
+// The rounds differ in the version of etcd and in the number of members. Of five members, two survive, and one of them
+// lags. In every other round a second client reads and writes until the end, and its history is checked. Without that
+// client, no other write follows the last one, which --force-new-cluster then loses.
 func TestRecover(t *testing.T) {
 	slots.Parallel(t)
 	rounds, _ := strconv.Atoi(os.Getenv(recoverRounds))
@@ -46,10 +44,10 @@ func TestRecover(t *testing.T) {
 			version, size := versions[round/2%4], 3+2*(round/8%2)
 			t.Run(fmt.Sprintf("%d/%s/%d members", round, version, size), func(t *testing.T) {
 				slots.Parallel(t)
-				s := siteOfRound(t, size)
+				s := newRoundScenario(t, size)
 				l := killMajority(s, round%2 == 0, s.Lab.Hosts(size, version))
 				all.add(compared(l))
-				if round%17 == 0 { // of each version and size
+				if round%17 == 0 { // so that each version and size is covered
 					grown(l)
 				}
 				checked(l)
@@ -62,8 +60,8 @@ func TestRecover(t *testing.T) {
 	}
 }
 
-// losses count acknowledged writes that the WAL of a survivor has, and that are lost with
-// other means than recover apply.
+// losses counts the acknowledged writes that are in the WAL of a survivor, but that methods other than recover apply
+// lose.
 type losses struct {
 	mu                           sync.Mutex
 	held                         int // all of these writes
@@ -84,7 +82,7 @@ func (all *losses) String() string {
 		all.held, all.forced, all.byCommit, all.byRevision)
 }
 
-// compared recovers the cluster. No write may be lost. It returns what is lost otherwise.
+// compared recovers the cluster, which must lose no write. It returns what the other methods would lose.
 func compared(l *scenario.QuorumLoss) *losses {
 	l.Helper()
 	lost := &losses{held: len(l.InWAL)}
@@ -108,8 +106,8 @@ func compared(l *scenario.QuorumLoss) *losses {
 	return lost
 }
 
-// lostBy returns how many writes are missing on the survivor with the greatest rank, even if
-// its whole log is kept. Such a rule cannot tell equal ones apart, so the worst one counts.
+// lostBy returns how many writes are missing on the survivor with the greatest rank, even if its whole log is kept.
+// Such a rule cannot distinguish survivors of equal rank, so the worst of them is used.
 func lostBy(l *scenario.QuorumLoss, rank func(recovery.Survivor) uint64) (lost int) {
 	l.Helper()
 	best := uint64(0)
@@ -148,15 +146,15 @@ func storedRevision(t *testing.T, dataDir string) uint64 {
 	return binary.BigEndian.Uint64(key)
 }
 
-// siteOfRound is New for rounds that run one after the other.
-func siteOfRound(t *testing.T, size int) *scenario.Scenario {
+// newRoundScenario is like scenario.New, but does not mark the test as parallel, so that rounds can run one after the
+// other.
+func newRoundScenario(t *testing.T, size int) *scenario.Scenario {
 	t.Helper()
 	return scenario.NewIn(t, cluster.New(t), size)
 }
 
-// killMajority founds a cluster, and kills all its members after some writes. The survivor has
-// all acknowledged ones, as just a quorum runs. With loaded, another client reads and writes
-// all the time.
+// killMajority bootstraps a cluster, and kills all its members after some writes. The survivor has all acknowledged
+// writes, because only a bare quorum is running. If loaded is true, another client reads and writes all the time.
 func killMajority(s *scenario.Scenario, loaded bool, hosts []*cluster.Host) *scenario.QuorumLoss {
 	s.Helper()
 	s.Bootstrap(hosts...)
@@ -174,7 +172,7 @@ func killMajority(s *scenario.Scenario, loaded bool, hosts []*cluster.Host) *sce
 	write(l, leader, []int{1, 1, 5, 25}[rand.IntN(4)])
 	killAll(l, leader)
 	if l.Load != nil {
-		l.Load.Use([]*cluster.Host{leader}) // until the survivor takes writes
+		l.Load.Use([]*cluster.Host{leader}) // until the survivor accepts writes
 	}
 	for _, h := range l.Survivors {
 		l.InWAL = append(l.InWAL, inWAL(l, h)...)
@@ -186,8 +184,8 @@ func killMajority(s *scenario.Scenario, loaded bool, hosts []*cluster.Host) *sce
 	return l
 }
 
-// lag freezes a follower. Without other clients, its database is up to date then. The one of
-// the survivor will be some writes behind.
+// lag freezes a follower. If there is no other client, it first waits until the follower's database is up to date. The
+// survivor's database, in contrast, will be some writes behind its log.
 func lag(l *scenario.QuorumLoss, h *cluster.Host) {
 	l.Helper()
 	if l.Load == nil {
@@ -201,8 +199,8 @@ func lag(l *scenario.QuorumLoss, h *cluster.Host) {
 	h.Freeze()
 }
 
-// killAll kills the leader and the survivor at once: a follower that loses its leader
-// campaigns, and writes to its WAL how far the log was committed.
+// killAll kills all members, the leader and the survivor at the same moment. Otherwise the survivor would campaign
+// after losing its leader, and write to its WAL how far the log was committed.
 func killAll(l *scenario.QuorumLoss, leader *cluster.Host) {
 	l.Helper()
 	for _, h := range []*cluster.Host{leader, l.Survivor} {
@@ -292,7 +290,7 @@ func afterForceNewCluster(l *scenario.QuorumLoss) *cluster.Host {
 	return h
 }
 
-// grown lets fresh hosts join the recovered cluster until it has its size, and checks it.
+// grown lets fresh hosts join the recovered cluster until it has its original size, and checks it.
 func grown(l *scenario.QuorumLoss) {
 	l.Helper()
 	members := []*cluster.Host{l.Survivor}

@@ -14,9 +14,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestRecoverTwice has two operators, of whom each has one disk, and says that the others are
-// lost. Both apply their plans at once. Never do both hosts take writes: either none does, and
-// a human decides, or only the first one.
+// TestRecoverTwice has two operators, each of whom has one disk and declares the others lost. Both apply their plans at
+// the same time. The two hosts must never both accept writes: either neither does, and an operator has to decide, or
+// only the first one does.
 func TestRecoverTwice(t *testing.T) {
 	slots.Parallel(t)
 	for name, play := range map[string]func(one, other *scenario.QuorumLoss){"at once": atOnce, "one is late": oneIsLate} {
@@ -34,7 +34,7 @@ func TestRecoverTwice(t *testing.T) {
 // twoOperators returns the same lost cluster with two plans.
 func twoOperators(t *testing.T, version string) (one, other *scenario.QuorumLoss) {
 	t.Helper()
-	s := siteOfRound(t, 3)
+	s := newRoundScenario(t, 3)
 	one = killMajority(s, false, s.Lab.Hosts(3, version))
 	second := *one
 	second.Survivors = scenario.Without(one.Hosts, one.Survivor)[:1]
@@ -44,19 +44,19 @@ func twoOperators(t *testing.T, version string) (one, other *scenario.QuorumLoss
 	return one, &second
 }
 
-// atOnce starts both etcds before one of the operators can look at the other host.
+// atOnce starts both etcds before either run of recover apply can check the other host.
 func atOnce(one, other *scenario.QuorumLoss) {
 	one.Helper()
 	both := []*scenario.QuorumLoss{one, other}
 	var runs []*cluster.Running
-	var told []string
+	var output []string
 	for _, l := range both {
-		runs = append(runs, begins(l))
-		told = append(told, decided(l))
+		runs = append(runs, applyAndFreeze(l))
+		output = append(output, decided(l))
 	}
-	one.Survivor.StartWith(told[0])
+	one.Survivor.StartWith(output[0])
 	one.Lab.WaitHealthy(1, one.Survivor)
-	startsBeside(other, one, told[1])
+	startWhileOtherFrozen(other, one, output[1])
 	for i, l := range both {
 		takesNone(l)
 		thaw(l, runs[i].Process)
@@ -69,24 +69,24 @@ func atOnce(one, other *scenario.QuorumLoss) {
 	one.WantApplied(one.Apply(one.Survivor).Wait())
 }
 
-// oneIsLate starts an etcd after the other host has taken its first write. Its elastic-etcd
-// has looked before.
+// oneIsLate starts an etcd after the other host has accepted its first write. The elastic-etcd of the late host made
+// its decision before that.
 func oneIsLate(one, other *scenario.QuorumLoss) {
 	one.Helper()
-	run, told := begins(other), decided(other)
+	run, output := applyAndFreeze(other), decided(other)
 	one.WantApplied(one.Recover())
 	takesWrites(one)
-	startsBeside(other, one, told)
+	startWhileOtherFrozen(other, one, output)
 	thaw(other, run.Process)
 	other.WantExit(run.Wait(), 78, "served-twice")
 }
 
-// begins applies the plan until etcd has to start. The run is frozen then.
-func begins(l *scenario.QuorumLoss, more ...string) *cluster.Running {
+// applyAndFreeze runs recover apply up to the point at which etcd has to start, and freezes it there.
+func applyAndFreeze(l *scenario.QuorumLoss, more ...string) *cluster.Running {
 	l.Helper()
 	run := l.Apply(l.Survivor, append(more, l.ConfirmFlag())...)
 	l.WaitRecorded(run)
-	l.Lab.WaitFor("the end of its lock, which the next elastic-etcd needs", func(context.Context) error {
+	l.Lab.WaitFor("the release of its lock, which the next elastic-etcd needs", func(context.Context) error {
 		dir, err := os.Open(filepath.Join(l.Survivor.DataDir, "member"))
 		if err != nil {
 			return err
@@ -107,7 +107,7 @@ func thaw(l *scenario.QuorumLoss, p *cluster.Process) {
 	}
 }
 
-// decided returns what elastic-etcd tells etcd.
+// decided runs elastic-etcd on the survivor, and returns the flags that it prints for etcd.
 func decided(l *scenario.QuorumLoss) string {
 	l.Helper()
 	r := l.Elastic(l.Survivor)
@@ -115,12 +115,12 @@ func decided(l *scenario.QuorumLoss) string {
 	return r.Stdout
 }
 
-// startsBeside starts etcd while the other one does not answer. Otherwise it learns there that
-// it was removed, and ends.
-func startsBeside(l *scenario.QuorumLoss, other *scenario.QuorumLoss, told string) {
+// startWhileOtherFrozen starts etcd while the other survivor is frozen. Otherwise etcd would learn from that survivor
+// that it was removed, and exit.
+func startWhileOtherFrozen(l *scenario.QuorumLoss, other *scenario.QuorumLoss, output string) {
 	l.Helper()
 	other.Survivor.Freeze()
-	l.Survivor.StartWith(told)
+	l.Survivor.StartWith(output)
 	l.Lab.WaitHealthy(1, l.Survivor)
 	other.Survivor.Thaw()
 	l.Lab.WaitHealthy(1, other.Survivor)
@@ -136,12 +136,11 @@ func takesNone(l *scenario.QuorumLoss) {
 	ctx, cancel := context.WithTimeout(l.Context(), 3*time.Second)
 	defer cancel()
 	if err := l.Survivor.TryPut(ctx, "after", "another recovery"); err == nil {
-		l.Fatalf("%s takes writes", l.Survivor.Name)
+		l.Fatalf("%s accepts writes", l.Survivor.Name)
 	}
 }
 
-// givesUp restarts the host that has lost. It does not start with its data, and joins after a
-// repair.
+// givesUp restarts the host whose recovery did not win. It must not start with its data, and joins after a repair.
 func givesUp(l *scenario.QuorumLoss, to *scenario.QuorumLoss) {
 	l.Helper()
 	h := l.Survivor
@@ -156,14 +155,14 @@ func givesUp(l *scenario.QuorumLoss, to *scenario.QuorumLoss) {
 	}
 }
 
-// TestRecoverUnmarked kills recover apply before it has done more than to record its plan.
-// etcd starts alone, and the others come back, a quorum of their old list. They stay down
-// all the same: the recovered data has the mark from its first moment.
+// TestRecoverUnmarked kills recover apply when it has only recorded its plan. etcd starts alone, and the other hosts
+// come back, which form a quorum of their old member list. They must stay down anyway, because the recovered data
+// contains the recovery marker from the start.
 func TestRecoverUnmarked(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
-			s := siteOfRound(t, 3)
+			s := newRoundScenario(t, 3)
 			l := killMajority(s, false, s.Lab.Hosts(3, version))
 			l.MakePlan()
 			run := l.Apply(l.Survivor, l.ConfirmFlag())

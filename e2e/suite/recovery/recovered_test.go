@@ -14,9 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLeftBehind recovers one of three members alone. The other two are a quorum of their
-// old list, so neither may start with its old data. Without TLS they stay down until a
-// repair.
+// TestLeftBehind recovers one of three members alone. The other two form a quorum of their old member list, so neither
+// may start with its old data. Without TLS they stay down until a repair.
 func TestLeftBehind(t *testing.T) {
 	slots.Parallel(t)
 	st := scenario.NewLiarStage(t, cluster.New(t), false, 3, "3.6")
@@ -32,29 +31,28 @@ func TestLeftBehind(t *testing.T) {
 	st.WantPromoted(st.Promote(left[0]))
 	st.Lab.WaitHealthy(2, st.Hosts[:2]...)
 	st.WantKey(left[0], "recovered")
-	st.Want(st.Elastic(left[1]), 78, "recovered-without-us") // its data knows only one of the two members
+	st.Want(st.Elastic(left[1]), 78, "recovered-without-us") // its data lists only one of the two members
 	st.Want(st.Elastic(left[1], "-discovery="), 78, "recovered-without-us")
 	st.Hosts[0].EnableAuth()
-	named := "-endpoints=" + st.Hosts[0].ClientURL() // so that it gets the password
+	named := "-endpoints=" + st.Hosts[0].ClientURL() // so that elastic-etcd sends the password there
 	st.WantWait(st.Start(left[1], append(scenario.LoginFlags(t, cluster.Reader), named)...), "recovery-unclear")
 	st.Want(st.Elastic(left[1], append(scenario.LoginFlags(t, cluster.Root), named)...), 78, "recovered-without-us")
 }
 
-// TestLeftBehindUnnamed has a mark that names neither of the two, as if they had joined after the last
-// entry of the survivor. They stay down all the same.
+// TestLeftBehindUnnamed uses a recovery marker that names neither of the two old hosts, as if they had joined after the
+// survivor's last log entry. They must stay down anyway.
 func TestLeftBehindUnnamed(t *testing.T) {
 	slots.Parallel(t)
 	st := scenario.NewLiarStage(t, cluster.New(t), false, 3, "3.5")
-	mark := forceFirst(st)
-	mark.Barred = []joiner.ID{7, 8}
-	recoveryMark(st, st.Hosts[0], mark)
+	marker := forceFirst(st)
+	marker.Barred = []joiner.ID{7, 8}
+	putRecoveryMarker(st, st.Hosts[0], marker)
 	for _, run := range startRuns(st, st.Hosts[1:]) {
 		st.Want(run.Wait(), 78, "recovered-without-us")
 	}
 }
 
-// TestLeftBehindLocked: the recovered cluster has auth on, and the two old hosts cannot log in. They
-// wait.
+// TestLeftBehindLocked enables auth on the recovered cluster. The two old hosts cannot log in, so they wait.
 func TestLeftBehindLocked(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.5", "3.7"} {
@@ -99,14 +97,14 @@ func TestLeftBehindClientTLS(t *testing.T) {
 	st.WantWait(st.Start(st.Hosts[1], "-cacert="+certs.CA, "-endpoints="+url), "recovery-unclear")
 }
 
-// TestLeftBehindTLS is TestLeftBehind with TLS. One of the hosts was recovered too: a human
-// must give up its data. The other one archives its data by itself. Both join.
+// TestLeftBehindTLS is TestLeftBehind with TLS. One of the old hosts was recovered too, so an operator must discard its
+// data. The other one archives its data by itself. Both join.
 func TestLeftBehindTLS(t *testing.T) {
 	slots.Parallel(t)
 	st := scenario.NewLiarStage(t, cluster.New(t), true, 3, "3.4")
 	recoverFirst(st)
 	left := st.Hosts[1:]
-	st.Hosts[0].Kill() // it would end the etcd that is to be recovered
+	st.Hosts[0].Kill() // it would make the etcd that is recovered next exit
 	left[0].Start(append(left[0].IdentityFlags(), "--force-new-cluster")...)
 	st.Lab.WaitHealthy(1, left[0])
 	left[0].Kill()
@@ -140,14 +138,14 @@ func startRuns(st *scenario.LiarStage, hosts []*cluster.Host) (runs []*cluster.R
 	return runs
 }
 
-// recoverFirst is forceFirst with the mark of a recovery.
+// recoverFirst is like forceFirst, but also writes the recovery marker.
 func recoverFirst(st *scenario.LiarStage) {
 	st.Helper()
-	recoveryMark(st, st.Hosts[0], forceFirst(st))
+	putRecoveryMarker(st, st.Hosts[0], forceFirst(st))
 }
 
-// forceFirst founds a cluster, stops it, and starts only its first member again, as a cluster
-// of its own. It returns the mark that a recovery would write.
+// forceFirst bootstraps a cluster, stops it, and starts only its first member again, as a cluster of its own. It
+// returns the recovery marker that a recovery would write.
 func forceFirst(st *scenario.LiarStage) joiner.Recovered {
 	st.Helper()
 	st.BootstrapWith(st.Access, st.Hosts...)
@@ -159,15 +157,15 @@ func forceFirst(st *scenario.LiarStage) joiner.Recovered {
 	first.Start(append(first.IdentityFlags(), "--force-new-cluster")...)
 	st.Lab.WaitHealthy(1, first)
 	first.Put("key", "recovered")
-	mark := joiner.Recovered{Plan: "3f2a91c0", Member: joiner.ID(st.MemberID(first)), Time: time.Now()}
+	marker := joiner.Recovered{Plan: "3f2a91c0", Member: joiner.ID(st.MemberID(first)), Time: time.Now()}
 	for _, h := range st.Hosts[1:] {
-		mark.Barred = append(mark.Barred, joiner.ID(st.MemberID(h)))
+		marker.Barred = append(marker.Barred, joiner.ID(st.MemberID(h)))
 	}
-	return mark
+	return marker
 }
 
-// recoveryMark writes the mark of a recovery into the cluster of a host.
-func recoveryMark(st *scenario.LiarStage, h *cluster.Host, mark joiner.Recovered) {
+// putRecoveryMarker writes a recovery marker into the cluster of a host.
+func putRecoveryMarker(st *scenario.LiarStage, h *cluster.Host, marker joiner.Recovered) {
 	st.Helper()
 	config := etcdapi.Config{Endpoints: []string{h.ClientURL()}}
 	if st.Secure {
@@ -176,7 +174,7 @@ func recoveryMark(st *scenario.LiarStage, h *cluster.Host, mark joiner.Recovered
 	}
 	api := scenario.NewAPI(st.T, config)
 	for _, c := range api.Look(st.Context(), etcdapi.Where{}).Clusters {
-		if err := api.MarkRecovered(st.Context(), c.ID, mark); err != nil {
+		if err := api.MarkRecovered(st.Context(), c.ID, marker); err != nil {
 			st.Fatal(err)
 		}
 	}

@@ -70,9 +70,9 @@ func TestRestoredOnOneHost(t *testing.T) {
 	s.Lab.WaitSame(hosts...)
 }
 
-// TestOldDataAfterRestore restores a snapshot on one host. The other two still have their old
-// data, and are a quorum of the former cluster: they stay down. So it is after a snapshot of
-// the restored cluster is restored.
+// TestOldDataAfterRestore restores a snapshot on one host. The other two still have their old data, and form a quorum
+// of the former cluster, so they must stay down. The same applies after a snapshot of the restored cluster is itself
+// restored.
 func TestOldDataAfterRestore(t *testing.T) {
 	s := newDisaster(t)
 	for range 2 {
@@ -92,8 +92,8 @@ func TestOldDataAfterRestore(t *testing.T) {
 	}
 }
 
-// TestNewerMembersAfterRestore restores a snapshot from before two members were replaced. They
-// stay down, too: with their data they are a quorum of the former cluster.
+// TestNewerMembersAfterRestore restores a snapshot from before two members were replaced. The replacements must stay
+// down too, because with their data they form a quorum of the former cluster.
 func TestNewerMembersAfterRestore(t *testing.T) {
 	s := newDisaster(t)
 	s.saves()
@@ -104,8 +104,8 @@ func TestNewerMembersAfterRestore(t *testing.T) {
 	s.wantOthersDown()
 }
 
-// TestNewerMembersAfterSecondTry does the same after a first try that archived the data and
-// failed. The name of the snapshot does not say its cluster: only the archive does.
+// TestNewerMembersAfterSecondTry does the same after a first attempt that archived the data and then failed. The
+// snapshot's file name does not identify its cluster, so only the archive does.
 func TestNewerMembersAfterSecondTry(t *testing.T) {
 	s := newDisaster(t)
 	s.saves()
@@ -126,7 +126,7 @@ func TestNewerMembersAfterSecondTry(t *testing.T) {
 	s.wantOthersDown()
 }
 
-// renamesSnapshot gives the snapshot a name that says neither its time nor its cluster.
+// renamesSnapshot gives the snapshot a name that contains neither its time nor its cluster.
 func (d *disaster) renamesSnapshot() {
 	d.Helper()
 	files, err := filepath.Glob(filepath.Join(d.snapshot, "*.db"))
@@ -161,8 +161,8 @@ func (d *disaster) replacesOthers() {
 	}
 }
 
-// TestRestoreOnEachHost: the second host that restores a snapshot would found a second cluster.
-// If it restored before the first one started, it does not start.
+// TestRestoreOnEachHost checks that a second host does not restore the snapshot, because it would create a second
+// cluster. If it has restored before the first host started, it does not start.
 func TestRestoreOnEachHost(t *testing.T) {
 	s := newDisaster(t)
 	s.saves()
@@ -179,9 +179,9 @@ func TestRestoreOnEachHost(t *testing.T) {
 	s.WantExit(s.restore(s.hosts[2]), 78, "restore-running")
 }
 
-// TestRestoreBesideRecovery: another operator recovers the former cluster from a survivor before
-// the restored one starts. That would be a second cluster.
-func TestRestoreBesideRecovery(t *testing.T) {
+// TestRestoreWithConcurrentRecovery lets another operator recover the former cluster from a survivor before the
+// restored one starts. The restored host must not start, because there would be two clusters.
+func TestRestoreWithConcurrentRecovery(t *testing.T) {
 	s := newDisaster(t)
 	s.saves()
 	s.losesAll()
@@ -283,8 +283,8 @@ func savedUnderLoad(s *scenario.Scenario, hosts []*cluster.Host) (dir string, wr
 	return dir, written
 }
 
-// savedDespiteDamage breaks the page with the first keys in the database of a running etcd,
-// which does not read it again. The snapshot comes from another member then.
+// savedDespiteDamage breaks the page with the first keys in the database of a running etcd, which does not read it
+// again. The snapshot must then be taken from another member.
 func savedDespiteDamage(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	d := &scenario.DataDamager{T: s.T, Lab: s.Lab, Host: h}
@@ -303,7 +303,7 @@ func savedDespiteDamage(s *scenario.Scenario, h *cluster.Host) {
 	}
 }
 
-// noRoomForSnapshot checks that nothing is left on a disk that is too small.
+// noRoomForSnapshot checks that saving a snapshot to a disk that is too small fails, and leaves no file behind.
 func noRoomForSnapshot(s *scenario.Scenario, h *cluster.Host) {
 	s.Helper()
 	script := `mkdir full; mount -t tmpfs -o size=1m none full; code=0; "$@" || code=$?; ls -A full >&2; exit $code`
@@ -312,8 +312,7 @@ func noRoomForSnapshot(s *scenario.Scenario, h *cluster.Host) {
 	}
 }
 
-// restored checks that no key is missing, and that a client with an old revision is told
-// so.
+// restored checks that no key is missing, and that a client that watches from an old revision gets a compaction error.
 func restored(s *scenario.Scenario, h *cluster.Host, written, seen int64) {
 	s.Helper()
 	client := h.Client()

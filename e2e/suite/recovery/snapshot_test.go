@@ -28,7 +28,7 @@ func TestSnapshot(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			s := scenario.New(t, 3)
 			hosts := s.Lab.Hosts(3, version)
-			foundCompacting(s, hosts...)
+			bootstrapCompacting(s, hosts...)
 			fallsBehind(s, hosts[2], hosts[:2])
 			link := onlyToPeers(s, hosts[2])
 			waitSnapshot(s, s.Lab.WaitLeader(hosts[:2]...))
@@ -43,8 +43,8 @@ func TestSnapshot(t *testing.T) {
 	}
 }
 
-// foundCompacting founds a cluster that often snapshots its log.
-func foundCompacting(s *scenario.Scenario, hosts ...*cluster.Host) {
+// bootstrapCompacting bootstraps a cluster that takes raft snapshots often.
+func bootstrapCompacting(s *scenario.Scenario, hosts ...*cluster.Host) {
 	s.Helper()
 	for _, h := range hosts {
 		h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(hosts...),
@@ -71,8 +71,8 @@ func fallsBehind(s *scenario.Scenario, h *cluster.Host, others []*cluster.Host) 
 	s.Lab.WaitLeader(others...)
 }
 
-// peerLink is a proxy at the addresses of a member. It passes only peer connections,
-// and holds snapshots until the channel is closed.
+// peerLink is a proxy at the addresses of a member. It passes only peer connections, and delays snapshots until the
+// channel is closed.
 type peerLink struct {
 	member    *cluster.Host // at the address where its etcd listens
 	proxy     http.Handler
@@ -142,7 +142,7 @@ func waitSending(s *scenario.Scenario, run *cluster.Running) {
 			s.Fatalf("the run did not wait: %s", run.Wait())
 		}
 		for _, line := range sending.FindAllStringSubmatch(run.Log(), -1) {
-			if silent, err := time.ParseDuration(line[1]); err == nil && silent > 6*time.Second {
+			if unreachableFor, err := time.ParseDuration(line[1]); err == nil && unreachableFor > 6*time.Second {
 				return nil
 			}
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestSnapshotFirst: before the removal of one of three voters, a host that keeps snapshots
-// saves one, encrypted for its recipient. A host that cannot save it replaces a dead member all the same.
+// TestSnapshotFirst checks that a host with a snapshot directory saves a snapshot, encrypted for its recipient, before
+// it removes one of three voters. A host that cannot save the snapshot still replaces a dead member.
 func TestSnapshotFirst(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")

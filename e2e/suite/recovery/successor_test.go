@@ -14,19 +14,19 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// TestGroupAfterDisasters gives every host the same flags throughout. New hosts join the successor of
-// the token's cluster, then the successor of that, and then a recovery of it. They join no trial, and
-// wait while an earlier successor answers.
+// TestGroupAfterDisasters gives every host the same flags throughout. New hosts join the restored successor of the
+// token's cluster, then the successor of that, and then a recovery of it. They do not join a trial restore (one made
+// with --unrelated), and they wait while an earlier successor still answers.
 func TestGroupAfterDisasters(t *testing.T) {
 	g := newLostGroup(t)
 	hosts := g.Lab.Hosts(5, "3.6")
-	founder, first, waiting, second, late := hosts[0], hosts[1], hosts[2], hosts[3], hosts[4]
+	initial, first, waiting, second, late := hosts[0], hosts[1], hosts[2], hosts[3], hosts[4]
 	g.BootAll(scenario.BootstrapReasons, "flags", hosts[:1])
 	g.WaitVoters(1)
-	g.WantOutput(founder, 0, "client add app --prefix=/app/ --out="+filepath.Join(t.TempDir(), "app")) // auth is on from here
-	snapshot := g.save(founder)
-	founder.Kill()
-	founder.Wipe()
+	g.WantOutput(initial, 0, "client add app --prefix=/app/ --out="+filepath.Join(t.TempDir(), "app")) // auth is on from here
+	snapshot := g.save(initial)
+	initial.Kill()
+	initial.Wipe()
 
 	run := g.StartElastic(waiting, "-o=flags")
 	g.AwaitReason(run, "unreachable")
@@ -34,12 +34,12 @@ func TestGroupAfterDisasters(t *testing.T) {
 	g.joins(waiting, run, 2)
 	successor := strings.Fields(g.WaitVoters(2))[1]
 
-	snapshot = g.save(first) // it has the record of the first restore
+	snapshot = g.save(first) // it contains the successor record of the first restore
 	first.Kill()
 	waiting.Kill()
-	g.restore(founder, snapshot, "because --unrelated is given", "--unrelated="+successor) // at a registered address
+	g.restore(initial, snapshot, "because --unrelated is given", "--unrelated="+successor) // at a registered address
 	g.WantWait(g.StartElastic(late, "-o=flags"), "cluster-foreign")
-	founder.Kill()
+	initial.Kill()
 
 	g.restore(second, snapshot, "which is the successor of the cluster of", "")
 	g.WaitVoters(1)
@@ -130,7 +130,8 @@ func (g *lostGroup) recoverOn(survivor, lost *cluster.Host) {
 	}
 }
 
-// wantRecordSignedAgain begins a rotation. maintain adds the signature of the new secret once.
+// wantRecordSignedAgain begins a secret rotation, and checks that maintain signs the successor record with the new
+// secret exactly once.
 func (g *lostGroup) wantRecordSignedAgain(h *cluster.Host) {
 	g.Helper()
 	both := g.CAs()[0].Secret().Reveal() + "\n" + secret.New().Reveal() + "\n"
