@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// stage creates files, directories ("dir/") and links ("a -> b"), and then sets the
-// modes.
+// stage creates a temporary directory with the given files, directories ("dir/") and symlinks ("a -> b"), and then
+// sets their modes.
 func stage(t *testing.T, names []string, modes map[string]os.FileMode) string {
 	t.Helper()
 	root := t.TempDir()

@@ -32,7 +32,7 @@ func valid(t *testing.T, from, until time.Time) []byte {
 	return der
 }
 
-// The dates of the certificate and of its intermediates both count.
+// The validity period is checked both for the certificate and for its intermediates.
 func TestDatesShown(t *testing.T) {
 	now := time.Now()
 	good := valid(t, now.Add(-time.Hour), now.Add(time.Hour))
@@ -61,8 +61,9 @@ func TestDatesShown(t *testing.T) {
 	}
 }
 
-// A renewed certificate does not hide the expired one: the server rejected the old one.
-func TestDatesAreForgotten(t *testing.T) {
+// If a connection fails just after a renewal, the server may have rejected the old certificate. The expired
+// certificate is therefore still reported until blameWindow has passed.
+func TestExpiredCertificateIsReportedAfterRenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d Dates
 		now := time.Now()

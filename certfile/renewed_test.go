@@ -40,8 +40,8 @@ func selfSigned(t *testing.T, dir string, serial int64) (cert, key string) {
 	return cert, key
 }
 
-// Servers and clients use a renewed certificate without a restart. While only one file
-// is renewed, they keep the previous pair.
+// Servers and clients use a renewed certificate without a restart. While only one of the two files has been replaced,
+// they keep using the previous pair.
 func TestCertificateIsRenewed(t *testing.T) {
 	for name, shown := range map[string]func(*Renewed) (*tls.Certificate, error){
 		"server": func(r *Renewed) (*tls.Certificate, error) { return r.ForServer(nil) },

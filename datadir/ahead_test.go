@@ -12,14 +12,14 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// TestSurvivorAhead: the entries in a survivor's database take precedence. The conflicting entries in its
-// WAL, including their membership changes, come from a former leader.
+// TestSurvivorAhead: if a survivor's database is ahead of its WAL, the database takes precedence. The conflicting
+// entries in the WAL, including their membership changes, come from a former leader.
 func TestSurvivorAhead(t *testing.T) {
 	wal := string(forge.NewWAL(1, 2).Snapshot(0, 0).Entries(1, 9).Commit(9).Change(10, 1, 10, "").Entries(11, 12).Bytes)
 	for name, c := range map[string]struct {
 		db          string
 		term, index uint64
-		next        int // members after the changes that may still count
+		next        int // length of Next, the list after the uncommitted changes
 	}{
 		"not ahead":              {etcdDB(t, 9, "3.6.0", twoMembers), 1, 12, 1},
 		"more entries":           {etcdDB(t, 20, "3.6.0", twoMembers), 1, 20, 0},
@@ -34,7 +34,7 @@ func TestSurvivorAhead(t *testing.T) {
 	}
 }
 
-// inTerm returns a database whose last entry has a different term.
+// inTerm returns a copy of a database in which the term of the last entry is set to term.
 func inTerm(t *testing.T, term uint64, content string) string {
 	t.Helper()
 	path := filepath.Join(tree(t, map[string]string{"db": content}), "db")

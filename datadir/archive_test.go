@@ -65,8 +65,8 @@ func TestArchiveDamaged(t *testing.T) {
 	}
 }
 
-// TestArchiveWALDir starts after a crash between the two renames. The remaining WAL is
-// detected as data and archived too.
+// TestArchiveWALDir simulates a crash after the member directory was renamed, but before the separate WAL directory
+// was. The remaining WAL is detected as data and archived too.
 func TestArchiveWALDir(t *testing.T) {
 	dir, walDir := withWALDir(t)
 	if err := os.Rename(filepath.Join(dir, "member"), filepath.Join(dir, "member"+stamp)); err != nil {

@@ -11,7 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// authOf writes a database with the user app, and reads it.
+// authOf writes a database with the user "app", who has the given password and a permission for the given prefix. It
+// returns the data directory and the result of ReadAuth.
 func authOf(t *testing.T, password, prefix string) (dataDir string, a Auth) {
 	t.Helper()
 	dataDir = t.TempDir()

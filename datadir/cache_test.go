@@ -9,8 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestReadsAgain: after a change, a Reader skips the old segments only if they are unchanged. It compares
-// their size and modification time, so a change that preserves both reveals whether it read a segment.
+// TestReadsAgain: when the data has changed, a Reader skips the old WAL segments only if their size and modification
+// time are unchanged. The test damages a segment while preserving both, so that the result shows whether the segment
+// was read again.
 func TestReadsAgain(t *testing.T) {
 	for keepsTime, want := range map[bool]joiner.DiskState{true: joiner.DiskData, false: joiner.DiskDamaged} {
 		files := sound(t)

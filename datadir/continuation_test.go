@@ -44,9 +44,10 @@ func only(t *testing.T, dir, pattern string) (name, content string) {
 	return name, string(b)
 }
 
-// TestSequelAfterCrash recreates the files that a crash leaves after each step. The old data remains valid
-// until the segment is renamed into place, and another call completes the recovery.
-func TestSequelAfterCrash(t *testing.T) {
+// TestContinuationAfterCrash recreates the files that a crash leaves after each step of a recovery. The old data
+// remains valid until the new WAL segment is renamed into place, and another call of MakeAlone completes the
+// recovery.
+func TestContinuationAfterCrash(t *testing.T) {
 	done := tree(t, sound(t))
 	carryOut(t, done)
 	segment, log := only(t, done, "member/wal/*.wal")
@@ -76,8 +77,8 @@ func TestSequelAfterCrash(t *testing.T) {
 	}
 }
 
-// TestSequelCarries: the new segment has the entries that etcd still needs, and no other.
-func TestSequelCarries(t *testing.T) {
+// TestContinuationKeepsNeededEntries: the new WAL segment contains the entries that etcd still needs, and no others.
+func TestContinuationKeepsNeededEntries(t *testing.T) {
 	put := func(key string) []byte { return forge.Bytes(4, forge.Bytes(1, []byte(key))) }
 	v2 := slices.Concat(forge.Bytes(2, []byte("PUT")), forge.Bytes(3, []byte("/1/key of v2")))
 	first := forge.NewWAL(1, 2).Snapshot(0, 0).Entry(0, 1, put("applied")).Entry(0, 2, v2).Commit(2).
@@ -99,8 +100,8 @@ func TestSequelCarries(t *testing.T) {
 	}
 }
 
-// TestSequelOwner: root writes the files, and etcd runs as another user.
-func TestSequelOwner(t *testing.T) {
+// TestContinuationOwner: root writes the new files, but they must belong to the user that etcd runs as.
+func TestContinuationOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: only root can give files away")
 	}

@@ -39,7 +39,8 @@ func TestDepartureSample(t *testing.T) {
 	}
 }
 
-// TestLeftArchives powers a host off more often than the limit of archives allows.
+// TestLeftArchives: a host leaves its cluster at a power-off, more than maxArchives times. The limit does not apply
+// to these archives.
 func TestLeftArchives(t *testing.T) {
 	dir := tree(t, nil)
 	var made []string

@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestMarkFounder: the fallback copy survives the loss of the data directory, and is used only if there is
-// no bootstrap record.
+// TestMarkFounder: the fallback copy of the bootstrap record survives the loss of the data directory. It is used only
+// if the record itself is missing.
 func TestMarkFounder(t *testing.T) {
 	above := t.TempDir()
 	dir := filepath.Join(above, "default")
@@ -33,7 +33,7 @@ func TestMarkFounder(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := recordBeside(t, dir); got != nil {
-		t.Errorf("without the mark: %+v", got)
+		t.Errorf("without the fallback copy: %+v", got)
 	}
 }
 
@@ -46,9 +46,9 @@ func recordBeside(t *testing.T, dir string) *joiner.Record {
 	return d.Record
 }
 
-// TestFounderMarkHostile: any other file in place of the fallback copy is ignored. Symlinks are neither
+// TestHostileFallbackIsIgnored: any other file in place of the fallback copy is ignored. Symlinks are neither
 // read nor written through.
-func TestFounderMarkHostile(t *testing.T) {
+func TestHostileFallbackIsIgnored(t *testing.T) {
 	for name, plant := range map[string]func(path, other string) error{
 		"a link":      func(path, other string) error { return os.Symlink(other, path) },
 		"a directory": func(path, _ string) error { return os.Mkdir(path, 0o700) },
@@ -77,8 +77,8 @@ func TestFounderMarkHostile(t *testing.T) {
 	}
 }
 
-// TestFounderMarkOfRoot: a data directory without a parent has no fallback copy.
-func TestFounderMarkOfRoot(t *testing.T) {
+// TestNoFallbackForRootDirectory: the data directory "/" has no parent, and therefore no fallback copy.
+func TestNoFallbackForRootDirectory(t *testing.T) {
 	if err := MarkFounder("/", joiner.Record{}); err != nil {
 		t.Error(err)
 	}

@@ -20,7 +20,7 @@ func TestIncoming(t *testing.T) {
 	}{
 		{"db", 900, 0, 0},
 		{"tmp111", 30, 30, 0},
-		{"tmp999", 700, 30, time.Hour}, // a transfer that broke off earlier
+		{"tmp999", 700, 30, time.Hour}, // left over from an interrupted transfer
 	} {
 		path, at := filepath.Join(snap, step.file), time.Now().Add(-step.age)
 		if err := os.WriteFile(path, make([]byte, step.size), 0o600); err != nil {

@@ -57,8 +57,8 @@ var twoMembers = map[string]string{
 	"a": `{"id":10,"peerURLs":["http://n2:2380"],"name":"n2","isLearner":true}`,
 }
 
-// etcdDB returns a database of etcd 3.5, or of the given version, with the entries up
-// to index. Version "consistent_index" makes an invalid index. Each database is made once.
+// etcdDB returns a database of etcd 3.5, or of the given version, with the entries up to index. The special version
+// "consistent_index" gives the database an invalid index. The results are cached.
 func etcdDB(t *testing.T, index uint64, version string, members map[string]string, removed ...string) string {
 	t.Helper()
 	key := fmt.Sprint(index, version, members, removed)
@@ -160,7 +160,8 @@ func brokenTwice() map[string]string {
 	return map[string]string{wal0: string(wal), old: flip(file, len(file)-1)}
 }
 
-// TestLast checks the last entry: that of the WAL, or of the snapshot if no entry follows.
+// TestLast checks Disk.Last. It is the index of the last entry in the WAL, or that of the snapshot if no entry
+// follows the snapshot.
 func TestLast(t *testing.T) {
 	for name, c := range map[string]struct {
 		files map[string]string
@@ -306,8 +307,8 @@ func TestInspectLinks(t *testing.T) {
 	}
 }
 
-// TestReaderRemembers: only changed files are read again.
-func TestReaderRemembers(t *testing.T) {
+// TestReaderCaches: a Reader reads only changed files again.
+func TestReaderCaches(t *testing.T) {
 	data := tree(t, sound(t))
 	path := filepath.Join(data, wal1)
 	info, err := os.Stat(path)
@@ -343,8 +344,8 @@ func TestReaderRemembers(t *testing.T) {
 	want(joiner.DiskData, 2)
 }
 
-// TestRunningIsNotDamaged: the files of a running etcd may be incomplete. Its members
-// come from its database.
+// TestRunningIsNotDamaged: the files of a running etcd may be incomplete, so they are not reported as damaged. The
+// member list is read from the database.
 func TestRunningIsNotDamaged(t *testing.T) {
 	data := tree(t, sound(t, flipIn(wal1, "entry 7")))
 	file, err := bolt.Open(filepath.Join(data, db), 0o600, &bolt.Options{NoFreelistSync: true})
@@ -403,7 +404,7 @@ func TestMembers(t *testing.T) {
 	}
 }
 
-// TestOwnRemoval reads data that has the removal of its own member.
+// TestOwnRemoval reads a WAL that contains the removal of the member that it belongs to.
 func TestOwnRemoval(t *testing.T) {
 	for _, c := range []struct {
 		committed       uint64
@@ -487,8 +488,8 @@ func TestMembers23(t *testing.T) {
 	}
 }
 
-// TestLearnerBug: etcd 3.5.1 to 3.5.19 did not write a promotion to the member list.
-// The raft state has it.
+// TestLearnerBug: etcd 3.5.1 to 3.5.19 did not write the promotion of a learner to the member list. The promotion is
+// therefore taken from the raft state.
 func TestLearnerBug(t *testing.T) {
 	b := backend{members: []joiner.Member{{ID: 1}, {ID: 2, Learner: true}, {ID: 3, Learner: true}}}
 	b.markPromotedVoters([]byte(`{"voters":[1,2],"learners":[3],"auto_leave":false}`))
@@ -516,7 +517,7 @@ func FuzzMember(f *testing.F) {
 	})
 }
 
-// FuzzData replaces each file of an etcd by arbitrary content.
+// FuzzData replaces one file in the data directory of a real etcd with arbitrary content.
 func FuzzData(f *testing.F) {
 	all := forge.Real(f, "testdata")
 	names := []string{"member/wal/" + forge.Name(0, 0), "member/snap/0000000000000002-000000000000002a.snap", "member/snap/db", "member/snap/000000000000002a.snap.db"}

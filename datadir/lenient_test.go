@@ -10,9 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLeftToEtcd: damage that is left for etcd to judge is still reported, and so are the members, which
-// the rules against a second cluster need. Without a WAL that identifies the member, the data is always
-// reported as damaged.
+// TestLeftToEtcd: in some cases, etcd itself is left to decide whether it can start on damaged data. The damage is
+// then still described, and the members are still listed, because the checks that prevent a second cluster need them.
+// Without a WAL that identifies the member, the data is always reported as damaged.
 func TestLeftToEtcd(t *testing.T) {
 	of := func(minor int64) joiner.Version { return joiner.Version{Major: 3, Minor: minor} }
 	broken, purged := flipIn(wal1, "entry 7"), without(snap, old, wal0)
@@ -40,7 +40,8 @@ func TestLeftToEtcd(t *testing.T) {
 	}
 }
 
-// TestLinkedParts moves one part of restored data after the other to another disk.
+// TestLinkedParts moves each part of a restored data directory in turn to another disk, and leaves a symlink in its
+// place. The data can still be read, copied and archived.
 func TestLinkedParts(t *testing.T) {
 	files := sound(t, with("member/"+restoredFile, "{}"))
 	for _, name := range []string{".", "member", "member/wal", "member/snap", db, wal2} {

@@ -37,8 +37,8 @@ func TestLongWAL(t *testing.T) {
 	}
 }
 
-// endWithOnes adds entry 1 to a new segment that continues the checksum sum. Its last four bytes
-// cancel the checksum of all before them.
+// endWithOnes adds entry 1 to a new segment, whose initial checksum is sum. The last four bytes of the entry are
+// chosen so that the checksum of the segment ends up with all bits set.
 func endWithOnes(w *forge.WAL, sum uint32, size int) *forge.WAL {
 	entry := slices.Concat(forge.Number(2, 1), forge.Number(3, 1), forge.Bytes(4, make([]byte, size)))
 	entry = entry[:len(entry)-4]
@@ -46,8 +46,8 @@ func endWithOnes(w *forge.WAL, sum uint32, size int) *forge.WAL {
 	return w.Record(forge.Entry, binary.LittleEndian.AppendUint32(entry, ^sum))
 }
 
-// TestLeftovers: in a crash loop, etcd leaves a file at each start, and snapshots that its WAL
-// does not record.
+// TestLeftovers: an etcd in a crash loop leaves a temporary file behind at each start, and also snapshot files that
+// its WAL does not record. The data can still be copied and read.
 func TestLeftovers(t *testing.T) {
 	data := tree(t, sound(t, func(f map[string]string) {
 		delete(f, wal0)
@@ -64,8 +64,8 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// TestOwnBound: data that is too large for the reader is not reported as damaged, and the message says so.
-func TestOwnBound(t *testing.T) {
+// TestTooLargeIsNotDamaged: data that is too large for the reader is not reported as damaged, and the message says so.
+func TestTooLargeIsNotDamaged(t *testing.T) {
 	w := forge.NewWAL(1, 2).Snapshot(0, 0).Change(1, 0, 3, strings.Repeat(" ", 1<<20)).Commit(1)
 	data := tree(t, map[string]string{wal0: string(w.Bytes), db: etcdDB(t, 0, "", twoMembers)})
 	if d := read(t, data, ""); d.State != "data" || len(d.Members) != 2 {

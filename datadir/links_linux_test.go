@@ -43,8 +43,8 @@ func instead(t *testing.T, path, target string, owner int) {
 	}
 }
 
-// TestPlantedLinks: the etcd user replaces a directory by a link to one of another
-// owner. root neither reads nor writes there.
+// TestPlantedLinks: the etcd user replaces a directory with a symlink to a directory that another user owns. root
+// must neither read nor write there.
 func TestPlantedLinks(t *testing.T) {
 	needRoot(t)
 	for _, name := range []string{"member", "member/wal", "member/snap", ".", "walDir", "above/data"} {

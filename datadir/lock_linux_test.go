@@ -14,7 +14,7 @@ import (
 // TestReadRunningOFD uses the locks of etcd 3.
 func TestReadRunningOFD(t *testing.T) {
 	data := tree(t, map[string]string{seg0: wal(1, 2, 0)})
-	f := hold(t, filepath.Join(data, seg0))
+	f := keepOpen(t, filepath.Join(data, seg0))
 	if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestReadRunningOFD(t *testing.T) {
 // TestReadRunningFlock uses the locks of etcd 2.3.
 func TestReadRunningFlock(t *testing.T) {
 	data := tree(t, map[string]string{seg0: wal(1, 2, 0)})
-	f := hold(t, filepath.Join(data, seg0))
+	f := keepOpen(t, filepath.Join(data, seg0))
 	flock(t, f)
 	wantRunning(t, data, f)
 }
@@ -36,7 +36,7 @@ func flock(t *testing.T, f *os.File) {
 	}
 }
 
-func hold(t *testing.T, path string) *os.File {
+func keepOpen(t *testing.T, path string) *os.File {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -78,7 +78,7 @@ func TestLockOn(t *testing.T) {
 
 func TestArchiveRunning(t *testing.T) {
 	dir := tree(t, map[string]string{seg0: wal(1, 2, 0)})
-	f := hold(t, filepath.Join(dir, seg0))
+	f := keepOpen(t, filepath.Join(dir, seg0))
 	flock(t, f)
 	if made, err := Archive(dir, "", noon); err == nil || !strings.Contains(err.Error(), "a running etcd uses it") || made != nil {
 		t.Errorf("got %q, %v", made, err)

@@ -39,7 +39,8 @@ func TestStaleDatabase(t *testing.T) {
 	}
 }
 
-// TestRejectedLearner: the log also has the learners that etcd did not add.
+// TestRejectedLearner: the WAL also contains the additions of learners that etcd rejected. They are not listed as
+// members.
 func TestRejectedLearner(t *testing.T) {
 	w := forge.NewWAL(1, 2).Snapshot(0, 0).Change(1, 0, 1, twoMembers["1"]).Change(2, 3, 10, twoMembers["a"]).
 		Change(3, 3, 11, `{"id":11,"peerURLs":["http://n3:2380"],"isLearner":true}`).Commit(1)

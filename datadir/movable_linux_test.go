@@ -67,7 +67,8 @@ func ownedByNobody(dir string) error {
 	})
 }
 
-// wantUndone is for kernels without the mount point attribute.
+// wantUndone covers kernels that do not report the mount point attribute. The move of the WAL directory then fails,
+// and that of the member directory must be reverted.
 func wantUndone(t *testing.T, member, walDir string) {
 	t.Helper()
 	made, err := moveAll([]move{{member, member + stamp}, {walDir, walDir + stamp}})

@@ -203,7 +203,7 @@ func TestReadRunningBeforeTheWAL(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := read(t, data, ""); d.Running {
-		t.Errorf("after its end: %+v", d)
+		t.Errorf("after the database was closed: %+v", d)
 	}
 }
 

@@ -155,7 +155,8 @@ func TestMarkSpent(t *testing.T) {
 	}
 }
 
-// TestMarkRegistered: the acknowledgement is kept only with an unspent record.
+// TestMarkRegistered: the discovery service's acknowledgement is stored only in an existing, unspent bootstrap
+// record.
 func TestMarkRegistered(t *testing.T) {
 	empty := t.TempDir()
 	if err := MarkRegistered(empty); err != nil || list(t, empty) != list(t, t.TempDir()) {
@@ -179,12 +180,12 @@ func TestMarkRegistered(t *testing.T) {
 	}
 	wantRecord(t, "spent", dir, true)
 	if r := read(t, dir, "").Record; !r.Registered {
-		t.Errorf("it is forgotten: %+v", r)
+		t.Errorf("the registration was lost: %+v", r)
 	}
 }
 
-// TestWriteRecordCutOff stops after every step. No step leaves an unspent record, and
-// the next call writes one.
+// TestWriteRecordCutOff recreates the files that a crash leaves after each step of WriteRecord. None of these states
+// is read as an unspent record, and the next call writes one.
 func TestWriteRecordCutOff(t *testing.T) {
 	whole := recorded(t, nil)
 	marker, err := os.ReadFile(filepath.Join(whole, markerFile))
@@ -211,8 +212,8 @@ func TestWriteRecordCutOff(t *testing.T) {
 	}
 }
 
-// TestWriteRecordOverAnother fails while a record is replaced. The result must not look
-// like the record of an etcd that ran.
+// TestWriteRecordOverAnother makes WriteRecord fail while it replaces an existing record. The result must not look
+// like the record of an etcd that has run.
 func TestWriteRecordOverAnother(t *testing.T) {
 	dir := recorded(t, nil)
 	marker := filepath.Join(dir, markerFile)
@@ -350,8 +351,8 @@ func FuzzRecord(f *testing.F) {
 	})
 }
 
-// TestWALMarker: etcd 3 deletes the marker when it creates its WAL. So a lost WAL is detected wherever the
-// WAL directory was, even if an empty mount point is left.
+// TestWALMarker: etcd 3 deletes the marker in the WAL directory when it creates its WAL. The loss of a WAL is
+// therefore detected wherever the WAL directory was, even if an empty mount point is left.
 func TestWALMarker(t *testing.T) {
 	for _, elsewhere := range []bool{false, true} {
 		dir, wal := filepath.Join(t.TempDir(), "data"), ""

@@ -15,8 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestRecovery records a recovery, carries it out and ends it, on the data of every etcd
-// version.
+// TestRecovery runs BeginRecovery, MakeAlone and EndRecovery on the data of every etcd version.
 func TestRecovery(t *testing.T) {
 	for version, files := range forge.Real(t, "testdata") {
 		t.Run(version, func(t *testing.T) {
@@ -42,7 +41,7 @@ func TestRecovery(t *testing.T) {
 				t.Errorf("alone: %+v, recovery %+v", after, after.Recovery)
 			}
 			if err := GiveUpRecovery(dir, "", r.Plan); !errors.Is(err, ErrCarriedOut) || !Passing(err) {
-				t.Errorf("given up too late: %v", err)
+				t.Errorf("cancelled too late: %v", err)
 			}
 			if err := errors.Join(EndRecovery(dir, "other"), EndRecovery(dir, r.Plan), EndRecovery(dir, r.Plan)); err != nil {
 				t.Error(err)
@@ -111,7 +110,7 @@ func TestRecoveryWhileEtcdRuns(t *testing.T) {
 		t.Errorf("etcd runs on the old list: %+v", d.Recovery)
 	}
 	if err := GiveUpRecovery(dir, "", begun.Plan); err != nil {
-		t.Errorf("given up while etcd runs on the old list: %v", err)
+		t.Errorf("cancelled while etcd runs on the old list: %v", err)
 	}
 	if err := errors.Join(stop(), BeginRecovery(dir, "", begun), MakeAlone(dir, "", begun.Mark(time.Time{}))); err != nil {
 		t.Fatal(err)
@@ -121,7 +120,7 @@ func TestRecoveryWhileEtcdRuns(t *testing.T) {
 		t.Errorf("etcd runs alone: %+v", d.Recovery)
 	}
 	if err := GiveUpRecovery(dir, "", begun.Plan); !errors.Is(err, ErrCarriedOut) {
-		t.Errorf("given up too late: %v", err)
+		t.Errorf("cancelled too late: %v", err)
 	}
 }
 
@@ -196,7 +195,7 @@ func TestRecoveryUnmarked(t *testing.T) {
 		t.Errorf("unmarked: %+v", d.Recovery)
 	}
 	if err := GiveUpRecovery(dir, "", begun.Plan); !errors.Is(err, ErrCarriedOut) {
-		t.Errorf("given up too late: %v", err)
+		t.Errorf("cancelled too late: %v", err)
 	}
 	if err := MakeAlone(dir, "", begun.Mark(time.Time{})); err != nil {
 		t.Fatal(err)
@@ -209,8 +208,8 @@ func TestRecoveryUnmarked(t *testing.T) {
 	}
 }
 
-// TestRecoveryGivenUp: an etcd that starts while the plan is being cancelled must not carry it out.
-func TestRecoveryGivenUp(t *testing.T) {
+// TestRecoveryCancelled: an etcd that starts while the plan is being cancelled must not carry it out.
+func TestRecoveryCancelled(t *testing.T) {
 	dir := tree(t, sound(t))
 	begun := joiner.RecoveryRecord{Plan: "1234abcd", Cluster: 2, Member: 1, Barred: []joiner.ID{10}}
 	if err := errors.Join(BeginRecovery(dir, "", begun), GiveUpRecovery(dir, "", begun.Plan)); err != nil {
@@ -248,7 +247,7 @@ func TestCopy(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	dir := tree(t, sound(t))
 	copied := filepath.Join(dir, "member.before-recovery-20260102T030405Z")
-	// A killed run has left a part of a copy.
+	// A run that was killed has left a partial copy behind.
 	plant(t, copied+partialSuffix, map[string]string{"snap/db": "half"})
 	for range 2 {
 		paths, err := Copy(dir, "", at)
@@ -266,7 +265,7 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// TestCopySparse: the copy of a file with zeros is equal, and takes less room.
+// TestCopySparse: the copy of a file with long runs of zeros has the same content, but is sparse.
 func TestCopySparse(t *testing.T) {
 	files := sound(t)
 	for name, content := range map[string]string{"member/begin": strings.Repeat("\x00", 1<<20) + "end", "member/end": "begin" + strings.Repeat("\x00", 1<<20+7)} {
@@ -296,7 +295,7 @@ func same(t *testing.T, a, b string) {
 	}
 }
 
-// TestCopyWAL copies a WAL directory elsewhere, beside itself.
+// TestCopyWAL: a separate WAL directory is copied too, and the copy is placed next to it.
 func TestCopyWAL(t *testing.T) {
 	files := sound(t)
 	walFiles := map[string]string{}

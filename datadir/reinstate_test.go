@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestReinstate recovers from data that has its own removal as entry 6. Only the record of a departure
-// permits that.
+// TestReinstate recovers from the data of a member whose own removal is entry 6 of its log. That is allowed only if
+// there is a departure record.
 func TestReinstate(t *testing.T) {
 	other := map[string]string{"a": twoMembers["a"]}
 	for name, c := range map[string]struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// hashed adds the hash that etcd puts behind a snapshot.
+// hashed appends the hash that etcd appends to a snapshot.
 func hashed(db string) string {
 	sum := sha256.Sum256([]byte(db))
 	return db + string(sum[:])
@@ -75,7 +75,7 @@ func TestRestored(t *testing.T) {
 	for file, want := range map[string]joiner.Recovered{mark.Value(): mark, "{": {Plan: "unknown"}} {
 		dir := tree(t, sound(t))
 		if d := read(t, dir, ""); d.Restored {
-			t.Errorf("without a mark: %+v", d)
+			t.Errorf("without a recovery marker: %+v", d)
 		}
 		plant(t, dir, map[string]string{"member/" + restoredFile: file})
 		d := read(t, dir, "")

@@ -27,7 +27,8 @@ func TestShort(t *testing.T) {
 	}
 }
 
-// TestArchiveToRestore: the old data fills more than half of its disk.
+// TestArchiveToRestore: the old data fills more than half of its disk. Archive fails because a new member would have
+// no room, but ArchiveToRestore succeeds.
 func TestArchiveToRestore(t *testing.T) {
 	mountsApart(t)
 	dir := t.TempDir()

@@ -34,7 +34,7 @@ func TestSurvivor(t *testing.T) {
 	}
 }
 
-// TestSurvivorOfRealData: the data of every etcd version is read, and has its last term.
+// TestSurvivorOfRealData: ReadSurvivor reads the data of every etcd version, including the last term.
 func TestSurvivorOfRealData(t *testing.T) {
 	for version, files := range forge.Real(t, "testdata") {
 		s := survivor(t, files)
@@ -44,8 +44,8 @@ func TestSurvivorOfRealData(t *testing.T) {
 	}
 }
 
-// TestSurvivorChanges: every record changes the checksum, and a change that is not known
-// to be committed is in Next alone.
+// TestSurvivorChanges: every new WAL record changes the survivor's checksum. A membership change that is not known to
+// be committed appears only in Next, not in Members.
 func TestSurvivorChanges(t *testing.T) {
 	log := func(more func(*forge.WAL)) map[string]string {
 		w := forge.NewWAL(1, 2).Snapshot(0, 0).Entries(1, 9).Commit(9)
@@ -54,10 +54,10 @@ func TestSurvivorChanges(t *testing.T) {
 	}
 	before := survivor(t, log(func(*forge.WAL) {}))
 	if again := survivor(t, log(func(w *forge.WAL) { w.Allocated() })); !again.SameData(before) {
-		t.Errorf("another one without a new record: %+v, was %+v", again, before)
+		t.Errorf("the data differs without a new record: %+v, was %+v", again, before)
 	}
 	if state := survivor(t, log(func(w *forge.WAL) { w.Commit(9) })); state.SameData(before) || state.LastIndex != 9 {
-		t.Errorf("the same with a hard state more: %+v, was %+v", state, before)
+		t.Errorf("the data is the same after another hard state: %+v, was %+v", state, before)
 	}
 	removed := survivor(t, log(func(w *forge.WAL) { w.Change(10, 1, 10, "") }))
 	if len(removed.Members) != 2 || len(removed.Next) != 1 || removed.LastIndex != 10 || removed.Commit != 9 {

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestNoSpacePasses: a full disk is a temporary error. It leaves no record or a
-// complete one.
-func TestNoSpacePasses(t *testing.T) {
+// TestFullDiskIsTransient: a full disk is a transient error. Afterwards, the bootstrap record is either absent or
+// complete.
+func TestFullDiskIsTransient(t *testing.T) {
 	mountsApart(t)
 	dir := t.TempDir()
 	if err := unix.Mount("none", dir, "tmpfs", 0, "size=64k"); err != nil {
@@ -48,12 +48,12 @@ func fill(t *testing.T, file string) {
 func TestPassing(t *testing.T) {
 	for _, err := range []error{syscall.EDQUOT, syscall.EIO, syscall.ENOSPC, ErrRunning} {
 		if !Passing(wrap("write", &os.PathError{Op: "write", Path: "x", Err: err})) {
-			t.Errorf("%v does not pass", err)
+			t.Errorf("%v is not transient", err)
 		}
 	}
 	for _, err := range []error{nil, syscall.EACCES, syscall.EROFS, syscall.ENOTDIR, syscall.ELOOP, ErrLink, errMountPoint} {
 		if Passing(wrap("write", err)) {
-			t.Errorf("%v passes", err)
+			t.Errorf("%v is transient", err)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func TestReplaceableCommandIsNotRoot(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: this needs root")
 	}
-	dir, err := os.MkdirTemp("", "command") // other users cannot enter it, unlike t.TempDir
+	dir, err := os.MkdirTemp("", "command") // not t.TempDir, which other users cannot enter
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -99,7 +99,7 @@ func TestCommand(t *testing.T) {
 	for name, c := range map[string]struct {
 		line string
 		urls []string
-		says string // of the error; "" = none
+		says string // part of the error, "" for no error
 	}{
 		"addresses":          {"/bin/echo '10.0.0.1  10.0.0.2:1\nhttp://n3:2'", []string{"http://10.0.0.1:2380", "http://10.0.0.2:1", "http://n3:2"}, ""},
 		"nothing":            {"true", nil, `"true" printed no addresses`},
@@ -138,7 +138,7 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-// TestCommandWaitsBriefly: a child that keeps the output open hardly delays the answer.
+// TestCommandWaitsBriefly: a child process that keeps the command's output open delays the result only briefly.
 func TestCommandWaitsBriefly(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits")
@@ -180,7 +180,7 @@ func TestCommandHangs(t *testing.T) {
 	if h := cmd.Hint(ctx); !strings.Contains(h.Error, "context canceled") {
 		t.Errorf("got %+v", h)
 	}
-	wantEnded(t, child)
+	wantExited(t, child)
 }
 
 // TestCommandDeadline: if the caller's deadline passes, the error says so in plain words.
@@ -210,10 +210,10 @@ func TestCommandLeavesNoChildren(t *testing.T) {
 	if h := cmd.Hint(t.Context()); h.Error != "" || len(h.PeerURLs) != 1 {
 		t.Errorf("got %+v", h)
 	}
-	wantEnded(t, written(t.Context(), pid))
+	wantExited(t, written(t.Context(), pid))
 }
 
-func wantEnded(t *testing.T, pid string) {
+func wantExited(t *testing.T, pid string) {
 	t.Helper()
 	state := fmt.Sprintf("/proc/%s/stat", pid)
 	for end := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {

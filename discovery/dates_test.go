@@ -78,7 +78,7 @@ func TestExpiredClientCertificate(t *testing.T) {
 		}
 		checkDates(t, name+", v2", v2.Look(t.Context()), c.old, cert)
 		if !c.alert {
-			continue // gRPC speaks first, and gets no answer
+			continue // gRPC sends data first, and would get no answer
 		}
 		v3, err := NewV3(v3Config(func(conf *V3Config) {
 			conf.Endpoints, conf.CA, conf.Cert, conf.Key, conf.InsecureTransport = []string{url}, ca, cert, key, false

@@ -35,12 +35,12 @@ func TestFollow(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	told := make(chan bool)
-	go v.Follow(ctx, func() { told <- true })
+	notified := make(chan bool)
+	go v.Follow(ctx, func() { notified <- true })
 	p.events <- 8
-	<-told
+	<-notified
 	p.events <- 9
-	<-told
+	<-notified
 	cancel()
 }
 
@@ -54,7 +54,7 @@ func TestFollowWithoutPolls(t *testing.T) {
 		r.URL.RawQuery = q.Encode()
 		s.ServeHTTP(w, r)
 	}))+"/t")
-	v.Follow(t.Context(), func() { t.Error("told of nothing") })
+	v.Follow(t.Context(), func() { t.Error("notified without a change") })
 	if len(s.asked) != 1 {
 		t.Errorf("asked %q", s.asked)
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// proxied returns a token whose service is behind a proxy.
+// proxied returns a V2 that reaches the token's service through a proxy.
 func proxied(t *testing.T, token, proxy string) *V2 {
 	t.Helper()
 	at, err := url.Parse(proxy)
@@ -38,8 +38,8 @@ func refusing(t *testing.T) string {
 	return "http://" + l.Addr().String()
 }
 
-// TestProxyIsNamed: an error names a proxy that is down or answers itself, without its
-// password.
+// TestProxyIsNamed: if a proxy is down, or returns an error of its own, the error message names the proxy, without
+// its password.
 func TestProxyIsNamed(t *testing.T) {
 	answering := func(code int) string {
 		return serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -115,7 +115,7 @@ func TestSRVInvalidRecords(t *testing.T) {
 	}
 }
 
-// wantCorrected checks that the plan tells a human to correct the records.
+// wantCorrected checks that the plan asks the operator to correct the records.
 func wantCorrected(t *testing.T, d joiner.Discovery) {
 	t.Helper()
 	p := joiner.Policy{Name: "n1", PeerURLs: []string{"http://n1.x.test:2380"}}
@@ -170,8 +170,8 @@ func TestSRVListedWithBothSchemes(t *testing.T) {
 	wantCorrected(t, d)
 }
 
-// searching is a resolver with a search list. After a failure it tries another name,
-// and reports only that one.
+// searching is a resolver with a search list. If a lookup fails, it tries again with the search domain appended, and
+// returns only the result of that second lookup.
 type searching struct{ srvResolver }
 
 func (s searching) LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error) {

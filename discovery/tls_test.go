@@ -93,8 +93,7 @@ func TestTLSFiles(t *testing.T) {
 	}
 }
 
-// TestV3TLS: a client without trust in the server, or without a certificate, does not
-// read the token.
+// TestV3TLS: a client that does not trust the server, or has no client certificate, cannot read the token.
 func TestV3TLS(t *testing.T) {
 	https, cert, _ := tlsServer(t, tls.NoClientCert)
 	strict, strictCert, _ := tlsServer(t, tls.RequireAnyClientCert)
@@ -125,7 +124,7 @@ func TestPermanentTLSErrors(t *testing.T) {
 	for text, want := range map[string]bool{
 		"tls: failed to verify certificate: x509: certificate signed by unknown authority":                                 true,
 		"tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time ... is before": false,
-		"remote error: tls: expired certificate":                                                                           false, // of the client certificate, which is read again
+		"remote error: tls: expired certificate":                                                                           false, // the client certificate, whose file is read again
 		"remote error: tls: internal error":                                                                                false,
 		"net/http: TLS handshake timeout":                                                                                  false,
 		"dial tcp 127.0.0.1:1: connect: connection refused":                                                                false,

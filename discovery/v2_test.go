@@ -201,8 +201,8 @@ func TestLookNoSuchHost(t *testing.T) {
 	}
 }
 
-// TestLookDeadline uses services that hang before, within and after the header. The caller's
-// deadline is shorter than requestTimeout.
+// TestLookDeadline uses one service that hangs before the header, and one that hangs in the middle of the body. The
+// caller's deadline is shorter than requestTimeout.
 func TestLookDeadline(t *testing.T) {
 	t.Parallel()
 	for name, start := range map[string]string{"silent": "", "half an answer": `{"action":`} {

@@ -14,8 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// keyed reads "key=revision=value" entries in the order of their keys, as an etcd lists
-// them.
+// keyed converts "key=revision=value" entries to key-value pairs. Pass them sorted by key, as etcd lists them.
 func keyed(entries ...string) []*mvccpb.KeyValue {
 	var list []*mvccpb.KeyValue
 	for _, e := range entries {

@@ -37,7 +37,7 @@ func TestNewErrors(t *testing.T) {
 	}
 }
 
-func TestContacts(t *testing.T) {
+func TestEndpoints(t *testing.T) {
 	a := newTestAPI(t, longTimeout, "10.0.0.1:2379", "https://[::1]:2379/")
 	if got := []string{a.endpoints[0].url, a.endpoints[1].url}; got[0] != "http://10.0.0.1:2379" || got[1] != "https://[::1]:2379" {
 		t.Errorf("endpoints %q", got)

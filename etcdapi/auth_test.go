@@ -26,7 +26,7 @@ import (
 
 const rootPassword = "open sesame"
 
-// guard is a gRPC server with auth on. It implements what authConn uses.
+// guard is a fake gRPC server with authentication enabled. It implements only what authConn uses.
 type guard struct {
 	grpc.ClientConnInterface
 	mu     sync.Mutex      // protects the fields below
@@ -127,7 +127,7 @@ func TestAuthConn(t *testing.T) {
 			c.guard = &guard{}
 		}
 		c.guard.denies = func() {}
-		conn := newAuthConn(c.guard, c.as, tells(c.tell))
+		conn := newAuthConn(c.guard, c.as, passwordCheck(c.tell))
 		err := call(context.Background(), conn)
 		if (err != nil) != c.fails || denialReason(err) != c.reason || c.guard.count() != c.logins {
 			t.Errorf("%s: %v (%q) after %d logins, want %q after %d", c.name, err, denialReason(err), c.guard.count(), c.reason, c.logins)
@@ -142,7 +142,7 @@ func TestAuthConn(t *testing.T) {
 func TestAuthConnRenews(t *testing.T) {
 	const callers = 8
 	g := &guard{}
-	c := newAuthConn(g, Credentials{User: "root", Password: rootPassword}, tells(true))
+	c := newAuthConn(g, Credentials{User: "root", Password: rootPassword}, passwordCheck(true))
 	for _, g.old = range []bool{false, true} {
 		g.crowd = &sync.WaitGroup{}
 		g.crowd.Add(callers)
@@ -162,8 +162,8 @@ func TestAuthConnRenews(t *testing.T) {
 	}
 }
 
-// The password file may change before the cluster rejects the old password, or at the
-// same moment.
+// The password file may be updated either before the cluster rejects the old password, or at that very moment. In
+// both cases, the new password is used.
 func TestPasswordIsReadAgain(t *testing.T) {
 	for _, inTime := range []bool{true, false} {
 		as := inFile(t, rootPassword)
@@ -172,7 +172,7 @@ func TestPasswordIsReadAgain(t *testing.T) {
 		if inTime {
 			change()
 		}
-		c := newAuthConn(g, as, tells(true))
+		c := newAuthConn(g, as, passwordCheck(true))
 		if err := call(t.Context(), c); err != nil {
 			t.Errorf("in time %t: %v", inTime, err)
 		}
@@ -217,7 +217,7 @@ func writeFile(t *testing.T, path, text string) {
 // returns when its context is canceled, even while it waits for another caller with a longer timeout.
 func TestAuthConnIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newAuthConn(&guard{hangs: true}, Credentials{User: "root", Password: rootPassword}, tells(true))
+		c := newAuthConn(&guard{hangs: true}, Credentials{User: "root", Password: rootPassword}, passwordCheck(true))
 		start := time.Now()
 		var calls sync.WaitGroup
 		for _, patience := range []time.Duration{time.Hour, time.Second} {
@@ -269,8 +269,8 @@ func TestPasswordAllowed(t *testing.T) {
 	}
 }
 
-// tells returns a function that allows or denies sending the password.
-func tells(may bool) func() error {
+// passwordCheck returns a function that allows or denies sending the password.
+func passwordCheck(may bool) func() error {
 	return func() error {
 		if may {
 			return nil
@@ -302,8 +302,9 @@ func TestPasswordForListedAddress(t *testing.T) {
 	}
 }
 
-// A server that repeats the IDs of a list with its own address is not in that list. A
-// server that answers at two spellings of its address counts as one host.
+// The password is not sent because of a forged member list. A server that copies the member IDs of a real list, but
+// inserts its own address, does not become part of that list. A server that answers at two spellings of its address
+// counts as one host.
 func TestNoPasswordForForgedList(t *testing.T) {
 	member := func(id joiner.ID, host string) joiner.Member {
 		return joiner.Member{ID: id, PeerURLs: []string{"http://" + host + ":1"}, ClientURLs: []string{"http://" + host + ":11"}}

@@ -73,14 +73,14 @@ func TestChanges(t *testing.T) {
 			}
 			lookAt(t, a)
 			if err := c.do(a); err != nil {
-				t.Errorf("after another look: %v", err)
+				t.Errorf("after another Look: %v", err)
 			}
 		})
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			f := pair(t, seen.PeerURLs, nil)
-			f.rejectsChanges, f.failsAfterChange, f.intent = test.rejectsChanges, test.failsAfterChange, lockValue(mine)
+			f.rejectsChanges, f.failsAfterChange, f.membershipLock = test.rejectsChanges, test.failsAfterChange, lockValue(mine)
 			a := newTestAPI(t, longTimeout, f.url)
 			lookAt(t, a)
 			err := test.do(a)
@@ -94,9 +94,9 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestVictimIsNotAsked removes the leader through the other member, and through the
-// leader itself only if no other member answers.
-func TestVictimIsNotAsked(t *testing.T) {
+// TestMemberToRemoveIsNotAsked removes the leader. The request is sent to the other member, and goes to the leader
+// itself only if no other member answers.
+func TestMemberToRemoveIsNotAsked(t *testing.T) {
 	other := newFake(t, 2)
 	victim := pair(t, []string{"http://127.9.9.2:1"}, []string{other.url})
 	victim.second = ""
@@ -110,7 +110,7 @@ func TestVictimIsNotAsked(t *testing.T) {
 		}
 	}
 	if len(victim.requested()) != 0 || len(other.requested()) != 1 {
-		t.Errorf("changes %q, and at the victim %q", other.requested(), victim.requested())
+		t.Errorf("changes %q, and at the removed member %q", other.requested(), victim.requested())
 	}
 	other.leader = 0 // it lost its quorum
 	if err := late.Remove(t.Context(), 0xc1, victim.members[0], Under{}); err != nil || len(victim.requested()) != 1 {
@@ -146,9 +146,9 @@ func TestNoEndpoint(t *testing.T) {
 	}
 }
 
-// TestSuspendedWhileLooking suspends the machine right after the leader was asked for its progress. The
+// TestSuspendedDuringLook suspends the machine right after the leader was asked for its progress. The
 // dead member may have come back since then, although the Look has only just returned.
-func TestSuspendedWhileLooking(t *testing.T) {
+func TestSuspendedDuringLook(t *testing.T) {
 	dead := joiner.Member{ID: 2, PeerURLs: []string{"http://127.9.9.2:1"}}
 	f := pair(t, dead.PeerURLs, nil)
 	a := newTestAPI(t, longTimeout, f.url)

@@ -19,16 +19,16 @@ func TestDialed(t *testing.T) {
 	}
 	a.Look(t.Context(), Where{})
 	if got := a.resolved.ip(named); got != "127.0.0.1" || a.resolved.host(named) != got {
-		t.Errorf("%s led to %q", named, got)
+		t.Errorf("%s resolved to %q", named, got)
 	}
 	if got := a.resolved.ip(f.url); got != "" || a.resolved.host(f.url) != "127.0.0.1" {
-		t.Errorf("of an IP it says %q", got)
+		t.Errorf("for an IP address, it returns %q", got)
 	}
 }
 
-// TestNameLeadsElsewhere: a name that resolves first to one host and then to another is attributed to
+// TestNameResolvesToSeveralIPs: a name that resolves first to one host and then to another is attributed to
 // neither.
-func TestNameLeadsElsewhere(t *testing.T) {
+func TestNameResolvesToSeveralIPs(t *testing.T) {
 	d := dialedIPs{ipOf: map[string]string{}}
 	for i, want := range []string{"10.0.0.6", "10.0.0.6", joiner.SeveralIPs, joiner.SeveralIPs} {
 		to := []string{"10.0.0.6", "10.0.0.6", "10.0.0.1", "10.0.0.1"}[i]
@@ -51,6 +51,6 @@ func TestDialedByGRPC(t *testing.T) {
 		t.Error("etcd 2.3 answers by gRPC")
 	}
 	if got := a.resolved.ip(named); got != "127.0.0.1" {
-		t.Errorf("%s led to %q", named, got)
+		t.Errorf("%s resolved to %q", named, got)
 	}
 }

@@ -34,7 +34,7 @@ func TestUnsignedRecords(t *testing.T) {
 	} {
 		a := &API{records: Records{IfAuthIsOff: true}}
 		if got := a.recordTrust(t.Context(), farID, v3Client{auth: c.server}).Unsigned; got != c.count {
-			t.Errorf("%s: unsigned records count: %t", name, got)
+			t.Errorf("%s: unsigned records are trusted: %t", name, got)
 		}
 	}
 }

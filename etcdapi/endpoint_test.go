@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// The zone of a URL is kept in requests and in the guessed client port.
+// The IPv6 zone of a URL is kept in requests and in the guessed client URL.
 func TestZoneInURL(t *testing.T) {
 	const peer = "http://[fe80::1%25lo]:12380"
 	c, err := parseEndpoint(peerPort, peer)

@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// longTimeout is a probe timeout that no test reaches.
+// longTimeout is a probe timeout that is too long to expire in any test.
 const longTimeout = 30 * time.Second
 
 // fake is an etcd 2.3 with fixed answers. It uses one port for clients and peers.
@@ -25,19 +25,19 @@ type fake struct {
 	cluster joiner.ID
 	second  string // the client URL of member 3, which gives the same answers, "" for none
 
-	mu      sync.Mutex // protects the fields below
-	leader  joiner.ID
-	members []joiner.Member
-	vars    []string // bodies of /debug/vars, the last one repeats
-	changes []string
-	asked   int  // the number of requests
-	polled  bool // a request was for /debug/vars
-	locked  bool // reading keys needs a user
-	told    bool // a request had a password
+	mu          sync.Mutex // protects the fields below
+	leader      joiner.ID
+	members     []joiner.Member
+	vars        []string // bodies of /debug/vars, the last one repeats
+	changes     []string
+	asked       int  // the number of requests
+	polled      bool // a request was for /debug/vars
+	locked      bool // reading keys needs a user
+	gotPassword bool // a request had a password
 	// rejectsChanges makes every change fail. failsAfterChange applies a change and then reports an error.
 	rejectsChanges, failsAfterChange bool
-	intent                           string // the value of the membership lock, "" if absent; its index is 5
-	mark                             string // the value of the recovery marker, "" if absent; its index is 5 too
+	membershipLock                   string // the value of the membership lock, "" if absent; its index is 5
+	marker                           string // the value of the recovery marker, "" if absent; its index is 5 too
 }
 
 func newFake(t *testing.T, self joiner.ID) *fake {
@@ -97,7 +97,7 @@ func (f *fake) mux(as joiner.ID) http.Handler {
 		defer f.mu.Unlock()
 		f.asked++
 		_, _, given := r.BasicAuth()
-		f.told = f.told || given
+		f.gotPassword = f.gotPassword || given
 		mux.ServeHTTP(w, r)
 	})
 }
@@ -149,14 +149,14 @@ func (f *fake) putLock(w http.ResponseWriter, r *http.Request) {
 	f.changes = append(f.changes, "PUT the intent")
 	q := r.URL.Query()
 	switch prev := q.Get("prevValue"); {
-	case q.Get("prevExist") == "false" && f.intent != "":
+	case q.Get("prevExist") == "false" && f.membershipLock != "":
 		w.WriteHeader(http.StatusPreconditionFailed)
 		fmt.Fprint(w, `{"errorCode":105,"message":"Key already exists"}`)
-	case prev != "" && prev != f.intent, q.Get("prevIndex") != "" && q.Get("prevIndex") != "5":
+	case prev != "" && prev != f.membershipLock, q.Get("prevIndex") != "" && q.Get("prevIndex") != "5":
 		w.WriteHeader(http.StatusPreconditionFailed)
 		fmt.Fprint(w, `{"errorCode":101,"message":"Compare failed"}`)
 	default:
-		f.intent = r.FormValue("value")
+		f.membershipLock = r.FormValue("value")
 		fmt.Fprint(w, `{"action":"set","node":{"key":"/_elastic-etcd/intent"}}`)
 	}
 }
@@ -207,8 +207,8 @@ func vars(leader joiner.ID, commit uint64, match map[joiner.ID]uint64) string {
 	return string(body)
 }
 
-// pair returns a leader with its own fake, and a second member with only these
-// addresses.
+// pair returns a fake leader whose list has a second member with the given URLs. No server is started for that
+// member.
 func pair(t *testing.T, peerURLs, clientURLs []string) *fake {
 	f := newFake(t, 1)
 	f.members = []joiner.Member{

@@ -65,7 +65,7 @@ func (c *farCluster) startAt(t *testing.T, id uint64, host string) {
 	c.net.serve(t, host+":2380", s.pages(), nil)
 }
 
-// freeze stops or continues a member.
+// freeze suspends or resumes a member.
 func (c *farCluster) freeze(id uint64, frozen bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -90,7 +90,7 @@ func (s *farServer) header() *pb.ResponseHeader {
 	return &pb.ResponseHeader{ClusterId: farID, MemberId: s.id, RaftTerm: 7, Revision: int64(s.index)}
 }
 
-// agree waits for a quorum, and locks the cluster.
+// agree simulates the wait for a quorum, and returns with the cluster's mutex locked.
 func (s *farServer) agree(entries int) {
 	time.Sleep(s.net.trip)
 	if s.id != s.leader {

@@ -40,7 +40,7 @@ func (n *farNet) freeze(address string, frozen bool) {
 	n.frozen[address] = frozen
 }
 
-// close makes addresses refuse connections, until it is undone.
+// close makes the addresses refuse connections until undo is called.
 func (n *farNet) close(addresses ...string) (undo func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

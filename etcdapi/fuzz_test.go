@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// hostileURLs are peer and client URLs that no etcd has.
+// hostileURLs are peer and client URLs that no real etcd would advertise.
 const hostileURLs = `["http://h:1,evil=http://h:2","http://u:p@h:1","http://[fe80::1%25eth0]:1","http://h:1/\u0000\n","unix://x","HTTPS://H:65535/"," http://h:2380 ",""]`
 
 // FuzzPeerMembers: the list of a peer port is either rejected, or is valid, bounded and
@@ -98,8 +98,8 @@ func manyMembers(n int) string {
 	return "[" + strings.Join(list, ",") + "]"
 }
 
-// changeMembers modifies the members, so that the round trip detects parts that are
-// never read.
+// changeMembers modifies every field of the members except the ID, so that the round trip detects a field that the
+// parser never reads.
 func changeMembers(list []joiner.Member) {
 	for i, m := range list {
 		list[i].Name, list[i].Learner = m.Name+"x", !m.Learner
@@ -137,13 +137,13 @@ func checkEndpoint(t *testing.T, c endpoint) {
 	t.Helper()
 	again, err := parseEndpoint(c.port, c.url)
 	if err != nil || again != c {
-		t.Errorf("contact %q, read again %q, %v", c.url, again.url, err)
+		t.Errorf("endpoint %q, read again %q, %v", c.url, again.url, err)
 	}
 	if strings.ContainsFunc(c.url, func(r rune) bool { return unicode.IsControl(r) || unicode.IsSpace(r) }) || strings.Contains(c.url, "@") {
-		t.Errorf("contact %q", c.url)
+		t.Errorf("endpoint %q", c.url)
 	}
 	if !strings.HasPrefix(c.url, "http://") && !strings.HasPrefix(c.url, "https://") {
-		t.Errorf("contact %q", c.url)
+		t.Errorf("endpoint %q", c.url)
 	}
 }
 
@@ -179,7 +179,7 @@ func FuzzProgress(f *testing.F) {
 		if len(p.match) == 0 || len(p.match) != len(p.receiving) || len(p.match) > len(body) {
 			t.Fatalf("%d logs, %d of them receive", len(p.match), len(p.receiving))
 		}
-		for id := range p.match { // modify the logs, so that parts that are never read are detected
+		for id := range p.match { // modify the values, to detect fields that the parser never reads
 			p.match[id], p.receiving[id] = p.match[id]+1, !p.receiving[id]
 		}
 		p.commit, p.term = p.commit+1, p.term+1
@@ -252,13 +252,13 @@ func FuzzIntent(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value []byte) {
 		i := parseLock(value)
 		if i == nil {
-			t.Fatal("not an intent")
+			t.Fatal("not parsed as a membership lock")
 		}
 		if i.Lease != 0 || i.Revision != 0 || i.Left != 0 || i.Unclear != "" {
 			t.Errorf("the value sets %+v", i)
 		}
 		if len(i.Name)+len(i.Purpose)+len(i.PeerURLs)+len(i.Of) > 3*maxLockSize { // an invalid UTF-8 byte becomes three bytes
-			t.Errorf("%d bytes are an intent of %d, %d, %d and %d", len(value), len(i.Name), len(i.Purpose), len(i.PeerURLs), len(i.Of))
+			t.Errorf("%d bytes are parsed as a lock with fields of length %d, %d, %d and %d", len(value), len(i.Name), len(i.Purpose), len(i.PeerURLs), len(i.Of))
 		}
 		if len(i.Of) == 0 {
 			i.Of = nil // an empty list is never written

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestHangUp: a server that closes the connection after the handshake has rejected the
-// certificate, unless it refuses connections a moment later.
+// TestHangUp: if a server closes the connection after the TLS handshake, it is assumed to have rejected the
+// certificate. But if it refuses connections a moment later, it has died.
 func TestHangUp(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits")

@@ -46,7 +46,7 @@ func (s hashServer) MoveLeader(_ context.Context, r *pb.MoveLeaderRequest) (*pb.
 	return &pb.MoveLeaderResponse{Header: s.header()}, nil
 }
 
-// TestCopiesOfFollowers has three members, of which the first leads. The third is asked first.
+// TestCopiesOfFollowers uses three members. Member 1 is the leader, and member 3 is asked first.
 func TestCopiesOfFollowers(t *testing.T) {
 	const long, forever = 2 * longHash, 24 * time.Hour
 	for name, c := range map[string]struct {

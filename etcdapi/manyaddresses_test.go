@@ -33,9 +33,9 @@ func crowd(t *testing.T, ports int) (peerURLs []string) {
 	return peerURLs
 }
 
-// TestCrowdLeavesRoom: one host that answers for many clusters and names many
-// addresses does not keep the members from being asked, now or later.
-func TestCrowdLeavesRoom(t *testing.T) {
+// TestManyAddressesDoNotDisplaceMembers: one host that answers for many clusters and lists many addresses does not
+// prevent the real members from being asked, either in the first Look or in later ones.
+func TestManyAddressesDoNotDisplaceMembers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
 	}
@@ -49,10 +49,10 @@ func TestCrowdLeavesRoom(t *testing.T) {
 	for look := range 3 {
 		s := a.Look(t.Context(), where)
 		if len(s.Clusters) != 1 || s.Clusters[0].ID != f.cluster {
-			t.Fatalf("look %d: want the cluster of the members, got %+v after %d addresses", look, s.Clusters, s.Contacts)
+			t.Fatalf("Look %d: want the cluster of the members, got %+v after %d addresses", look, s.Clusters, s.Contacts)
 		}
 		if len(a.knownEndpoints) > maxClusters {
-			t.Errorf("look %d: %d clusters are remembered", look, len(a.knownEndpoints))
+			t.Errorf("Look %d: %d clusters are remembered", look, len(a.knownEndpoints))
 		}
 	}
 }
@@ -63,7 +63,7 @@ func TestOwnClusterIsRemembered(t *testing.T) {
 		t.Skip("NOT TESTED with -short: reads lists of 12 large clusters")
 	}
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
-	f.cluster = 0xfff // the last one in every order
+	f.cluster = 0xfff // sorts after all the other cluster IDs
 	a := newTestAPI(t, longTimeout, f.url)
 	a.Look(t.Context(), Where{Registered: crowd(t, 12)})
 	if _, known := a.knownEndpoints[f.cluster]; !known || len(a.knownEndpoints) != maxClusters {
@@ -96,7 +96,7 @@ func TestHangingHostIsAwaitedOnce(t *testing.T) {
 		}
 		a.slow = nil
 		if l.isDone() {
-			t.Error("the first look does not wait")
+			t.Error("the first Look does not wait")
 		}
 	}
 }
@@ -117,12 +117,12 @@ func TestForgedClientURLsDoNotEndTheWait(t *testing.T) {
 		b := joiner.Belief{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
 		l.acceptedLists[b.Cluster], l.evidence[b.Key()] = acceptedList{Belief: b}, evidence{linearizableReads: linearizableReads{quorumConfirmed: map[joiner.ID]bool{1: true}}}
 		if l.isDone() == awaited {
-			t.Errorf("the believed list has %s; want the client port awaited: %t", believedURL, awaited)
+			t.Errorf("the accepted list has %s; want the client port awaited: %t", believedURL, awaited)
 		}
 	}
 }
 
-// TestSlowAreRemembered: slow endpoints are remembered for as long as they are asked.
+// TestSlowAreRemembered: an endpoint is remembered as slow only for as long as it is still being asked.
 func TestSlowAreRemembered(t *testing.T) {
 	t.Parallel()
 	frozen, err := net.Listen("tcp", "127.0.0.66:0")
@@ -134,7 +134,7 @@ func TestSlowAreRemembered(t *testing.T) {
 	for i, want := range []bool{true, true, false} {
 		a.Look(t.Context(), Where{Registered: []string{stranger, stranger}[:2-i/2*2]})
 		if got := a.wasSlow(endpoint{peerPort, stranger}); got != want {
-			t.Errorf("look %d: %t", i, got)
+			t.Errorf("Look %d: %t", i, got)
 		}
 	}
 }

@@ -33,7 +33,8 @@ func TestParseLock(t *testing.T) {
 	}
 }
 
-// The sample is never rewritten: hosts of different versions share a cluster.
+// Never regenerate the sample file. Hosts with different versions of elastic-etcd share a cluster, so the format must
+// stay the same.
 func TestSampleOfRestartLock(t *testing.T) {
 	value, err := os.ReadFile("testdata/hold-1.json")
 	if err != nil {
@@ -90,7 +91,7 @@ func TestBusyIsNotUnusable(t *testing.T) {
 			t.Fatal(err)
 		}
 		known := a.conns.open[url]
-		known.calls = newAuthConn(busy{err: err}, Credentials{}, tells(true))
+		known.calls = newAuthConn(busy{err: err}, Credentials{}, passwordCheck(true))
 		a.conns.open[url] = known
 		read := a.readLocksAt(t.Context(), answer{endpoint: endpoint{clientPort, url}, cluster: 1, api: "v3"})
 		i, none := read.membershipLock, read.whyNoLocks
@@ -100,7 +101,8 @@ func TestBusyIsNotUnusable(t *testing.T) {
 	}
 }
 
-// shelf is a server with the membership lock and the join record. Some values are too long to receive.
+// shelf is a server that stores the membership lock and the join record. The values of the keys in long are too long
+// to receive.
 type shelf struct {
 	grpc.ClientConnInterface
 	long map[string]bool
@@ -118,7 +120,7 @@ func (s shelf) Invoke(_ context.Context, method string, args, reply any, _ ...gr
 		case !read.KeysOnly && s.long[string(read.Key)]:
 			return status.Error(codes.ResourceExhausted, "grpc: received message larger than max (1200150 vs. 1048576)")
 		case !read.KeysOnly:
-			kv.Value, kv.Lease = []byte(`{"name":"n1"}`), 7 // an etcd 3.7 returns it only with the value
+			kv.Value, kv.Lease = []byte(`{"name":"n1"}`), 7 // etcd 3.7 returns the lease only together with the value
 		}
 		found := &pb.RangeResponse{Kvs: []*mvccpb.KeyValue{kv}}
 		res := reply.(*pb.TxnResponse)
@@ -197,9 +199,9 @@ func (k *keys) client() v3Client {
 	return v3Client{keys: pb.NewKVClient(k), leases: pb.NewLeaseClient(k)}
 }
 
-// TestClaimOnlyWhatIsThere: the membership lock is written only if the key is absent or still has the
+// TestClaimChecksRevision: the membership lock is written only if the key is absent or still has the
 // revision that was read. The lease of a failed attempt is revoked.
-func TestClaimOnlyWhatIsThere(t *testing.T) {
+func TestClaimChecksRevision(t *testing.T) {
 	for _, c := range []struct{ there, seen int64 }{{0, 0}, {5, 5}, {5, 0}, {6, 5}, {0, 5}} {
 		k := &keys{revision: c.there}
 		err := k.client().claim(t.Context(), &joiner.Intent{Name: "n1", Revision: c.seen})
@@ -209,15 +211,15 @@ func TestClaimOnlyWhatIsThere(t *testing.T) {
 	}
 }
 
-// TestClaimOnlyWhatIsThere2 does the same for an etcd 2.
-func TestClaimOnlyWhatIsThere2(t *testing.T) {
+// TestClaimChecksRevisionV2 does the same for an etcd 2.
+func TestClaimChecksRevisionV2(t *testing.T) {
 	for _, c := range []struct {
 		there string
 		seen  int64
 		lost  bool
 	}{{"", 0, false}, {"another's", 0, true}, {"another's", 5, false}, {"another's", 4, true}} {
 		f := newFake(t, 1)
-		f.intent = c.there
+		f.membershipLock = c.there
 		client, err := newTestAPI(t, longTimeout, f.url).v2Client(f.url)
 		if err != nil {
 			t.Fatal(err)

@@ -70,8 +70,8 @@ func TestNoPasswordForLocalListener(t *testing.T) {
 		a := withUser(t, Config{Own: f.members[0].PeerURLs})
 		a.clientPort = portOf(t, f.url)
 		a.Look(t.Context(), Where{Data: f.cluster, Self: 1, Known: f.members, Running: running})
-		if f.told != running {
-			t.Errorf("etcd runs: %t; the server got the password: %t", running, f.told)
+		if f.gotPassword != running {
+			t.Errorf("etcd runs: %t; the server got the password: %t", running, f.gotPassword)
 		}
 	}
 }
@@ -89,8 +89,8 @@ func TestUntrustedServerCannotDeny(t *testing.T) {
 	}
 }
 
-// TestTwoNamesOfOneHost: a liar with two host names for one address counts once, like
-// the only voter of a cluster.
+// TestTwoNamesOfOneHost: a lying server with two host names for one address counts as one host. It therefore has no
+// more weight than the only voter of another cluster.
 func TestTwoNamesOfOneHost(t *testing.T) {
 	real := newFake(t, 9)
 	real.url = elsewhere(t, real.mux(9))

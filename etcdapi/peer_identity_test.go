@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestStreamRejected: only one answer of etcd shows that a peer port belongs to another
-// member.
+// TestStreamRejected: of all the ways in which etcd rejects a raft stream, only "to field mismatch" shows that the
+// peer port belongs to another member.
 func TestStreamRejected(t *testing.T) {
 	tests := map[string]struct {
 		server string
@@ -50,8 +50,8 @@ func TestStreamRejected(t *testing.T) {
 	}
 }
 
-// TestPeerPortOfAnother: if a member is not caught up and no client port identifies it, its peer port is
-// tested.
+// TestPeerPortOfAnother: if a member is not caught up and no client port identifies it, Look checks whether its peer
+// port belongs to another member.
 func TestPeerPortOfAnother(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
@@ -60,7 +60,7 @@ func TestPeerPortOfAnother(t *testing.T) {
 	const gone, refused, ours = "http://127.9.9.2:2", http.StatusPreconditionFailed, http.StatusNotFound
 	for _, c := range []struct {
 		name          string
-		match         uint64 // the leader has 10
+		match         uint64 // the leader's index is 10
 		status        int
 		client        string // "" for one that identifies as this member
 		reached, asks bool

@@ -101,8 +101,7 @@ func TestLoopbackIsNoMember(t *testing.T) {
 	}
 }
 
-// TestPlainLeader: with TLS files a leader is not asked for the progress over plain
-// http.
+// TestPlainLeader: if this host has TLS files, it does not ask the leader for the raft progress over plain http.
 func TestPlainLeader(t *testing.T) {
 	a := newTestAPI(t, longTimeout)
 	a.requiresTLS[clientPort] = true

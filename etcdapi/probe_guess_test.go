@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestGuess runs an etcd at the guessed client port. Its answer is used only if it is known to be in the
-// cluster of that member.
+// TestGuess runs an etcd at the client port that is guessed from a peer URL. Its answer is used only if it is known
+// to be in the same cluster as the member with that peer URL.
 func TestGuess(t *testing.T) {
 	const peer = "http://127.0.0.1:3" // no server listens there
 	tests := map[string]struct {
@@ -151,9 +151,9 @@ func portOf(t *testing.T, raw string) int {
 	return port
 }
 
-// TestProgressBesideLeader: the advertised client URL of the leader may lead to no
-// server, to a different one for each client, or to another member. The guessed client
-// port on its peer host still reports the progress.
+// TestProgressBesideLeader: the leader's advertised client URL may lead to no server, to a different server for each
+// client, or to another member. The raft progress is then still read from the guessed client port on the host of the
+// leader's peer URL.
 func TestProgressBesideLeader(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for half a second")

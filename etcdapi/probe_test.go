@@ -109,7 +109,7 @@ func TestHangingServers(t *testing.T) {
 	}
 }
 
-func TestLookEndsWithItsContext(t *testing.T) {
+func TestLookReturnsWhenCanceled(t *testing.T) {
 	frozen, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -164,7 +164,7 @@ func TestHealthy(t *testing.T) {
 		t.Errorf("the leader: %+v", one.Health)
 	}
 	if two.Health.Reached != "" || !two.Health.Following {
-		t.Errorf("one that only the leader hears of: %+v", two.Health)
+		t.Errorf("a member that only the leader reaches: %+v", two.Health)
 	}
 }
 
@@ -178,7 +178,8 @@ func TestReachedByIDOnly(t *testing.T) {
 	}
 }
 
-// TestForeignPeer has another cluster at the address of a member.
+// TestForeignPeer runs a server of another cluster at the peer URL of a member. That member is not reported as
+// reached.
 func TestForeignPeer(t *testing.T) {
 	for cluster, reached := range map[string]bool{"c1": true, "c2": false} {
 		other := httptest.NewServer(say(cluster, `[{"id":9,"peerURLs":["http://127.9.9.9:1"]}]`))
@@ -194,7 +195,7 @@ func TestForeignPeer(t *testing.T) {
 	}
 }
 
-// TestTLSFailureIsUnclear has members that reject this host's TLS.
+// TestTLSFailureIsUnclear: if TLS to a member fails, its health is reported as unclear, not as unreachable.
 func TestTLSFailureIsUnclear(t *testing.T) {
 	strange := httptest.NewUnstartedServer(http.NotFoundHandler())
 	strange.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -220,7 +221,7 @@ func TestTLSFailureIsUnclear(t *testing.T) {
 	}
 }
 
-// TestNoQuorum expects a view of one member only.
+// TestNoQuorum: without a quorum, Look returns no cluster, but only the view of the one member that answers.
 func TestNoQuorum(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	f.leader, f.second = 0, ""
@@ -262,8 +263,8 @@ func elsewhere(t *testing.T, h http.Handler) (url string) {
 	return server.URL
 }
 
-// TestMemory: the members stay known after the first address has failed.
-func TestMemory(t *testing.T) {
+// TestMembersStayKnown: the members stay known when the address through which they were found no longer answers.
+func TestMembersStayKnown(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	peer := httptest.NewServer(say("c1", fmt.Sprintf(`[{"id":1,"peerURLs":["http://127.9.9.1:1"],"clientURLs":[%q]}]`, f.url)))
 	a := newTestAPI(t, longTimeout)
@@ -284,8 +285,8 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestNamedAt counts the addresses that the operator gave, and those of them at which a
-// cluster answers. Members that were found through them do not count.
+// TestNamedAt checks two counts: the addresses that the operator gave, and those of them at which a cluster answers.
+// Members that were only found through those addresses are not counted.
 func TestNamedAt(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	other := newFake(t, 2)

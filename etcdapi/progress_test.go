@@ -81,14 +81,14 @@ func TestNamedLeader(t *testing.T) {
 	elsewhere := strings.Replace(liar.url, "127.0.0.1", "localhost", 1)
 	a := newTestAPI(t, longTimeout, f.url, elsewhere)
 	if c, _ := lookAt(t, a); len(c.Word) != 3 || c.ProgressUnknown == "" || c.Members[1].Health.Following {
-		t.Errorf("on the word of %s: %+v", c.Word, c)
+		t.Errorf("with the witnesses %s: %+v", c.Word, c)
 	}
 	if _, leads, others := a.clientsOf(f.cluster); len(leads) != 1 || leads[0].url != f.url || len(others) != 2 {
 		t.Errorf("changes are sent to %v, then to %v", leads, others)
 	}
 }
 
-// TestReceiving uses answers of old and new etcd versions while a snapshot is sent.
+// TestReceiving uses the answers that old and new etcd versions give while the leader sends a snapshot to a member.
 func TestReceiving(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")

@@ -22,42 +22,42 @@ import (
 func (f *fake) serveMarker(w http.ResponseWriter, r *http.Request) {
 	q, code := r.URL.Query(), http.StatusOK
 	switch {
-	case r.Method == http.MethodPut && (q.Get("prevIndex") == "5") != (f.mark != ""):
+	case r.Method == http.MethodPut && (q.Get("prevIndex") == "5") != (f.marker != ""):
 		w.WriteHeader(http.StatusPreconditionFailed)
 		fmt.Fprint(w, `{"errorCode":101,"message":"Compare failed"}`)
 		return
 	case r.Method == http.MethodPut:
-		f.mark, code = r.FormValue("value"), http.StatusCreated
-	case f.mark == "":
+		f.marker, code = r.FormValue("value"), http.StatusCreated
+	case f.marker == "":
 		w.WriteHeader(http.StatusNotFound)
 		fmt.Fprint(w, `{"errorCode":100,"message":"Key not found"}`)
 		return
 	}
 	w.WriteHeader(code)
-	value, _ := json.Marshal(f.mark)
+	value, _ := json.Marshal(f.marker)
 	fmt.Fprintf(w, `{"action":"x","node":{"key":"/x","value":%s,"modifiedIndex":5}}`, value)
 }
 
-// TestMarkSaysWhetherQuorumConfirms: a list without a quorum may be outdated, so it must not prevent a
+// TestMarkerSaysWhetherQuorumConfirms: a list without a quorum may be outdated, so it must not prevent a
 // member that joined later from starting.
-func TestMarkSaysWhetherQuorumConfirms(t *testing.T) {
+func TestMarkerSaysWhetherQuorumConfirms(t *testing.T) {
 	for leader, want := range map[joiner.ID]bool{1: true, 0: false} {
 		f := newFake(t, 1)
 		one := joiner.Member{ID: 1, Name: "one", PeerURLs: []string{f.url}, ClientURLs: []string{f.url}}
-		f.members, f.mark, f.leader = []joiner.Member{one}, "by-hand", leader
+		f.members, f.marker, f.leader = []joiner.Member{one}, "by-hand", leader
 		s := newTestAPI(t, longTimeout, f.url).Look(t.Context(), Where{Data: f.cluster, Self: 7})
 		if len(s.Recoveries) != 1 || s.Recoveries[0].Claims != want {
-			t.Errorf("with leader %s: got %+v, want one mark with Claims %v", leader, s.Recoveries, want)
+			t.Errorf("with leader %s: got %+v, want one marker with Claims %v", leader, s.Recoveries, want)
 		}
 	}
 }
 
-// TestOnlyDataLeadsToMark: a member that does not list this host is known only from the data directory, and
+// TestMarkerFoundOnlyThroughData: a member that does not list this host is known only from the data directory, and
 // the discovery sources lead elsewhere. Its list is used only if there is no other source.
-func TestOnlyDataLeadsToMark(t *testing.T) {
+func TestMarkerFoundOnlyThroughData(t *testing.T) {
 	f := newFake(t, 1)
 	one := joiner.Member{ID: 1, Name: "one", PeerURLs: []string{f.url}, ClientURLs: []string{f.url}}
-	f.members, f.mark = []joiner.Member{one}, "by-hand"
+	f.members, f.marker = []joiner.Member{one}, "by-hand"
 	where := Where{Data: f.cluster, Self: 7, Known: []joiner.Member{one, {ID: 7}}}
 	const elsewhere = "http://127.0.0.1:1"
 	if s := newTestAPI(t, longTimeout, elsewhere).Look(t.Context(), where); len(s.Recoveries) != 1 || !s.Recoveries[0].Bars(7) || len(s.Clusters)+len(s.Views) > 0 {

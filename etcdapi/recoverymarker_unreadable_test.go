@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLockedOut uses a peer port of cluster c1 that lists only member 1. The end-to-end test
-// TestLeftBehindLocked covers the same with real servers.
+// TestLockedOut: the recovery marker cannot be read from the client port, and the peer port, which is in cluster c1,
+// lists only member 1. The end-to-end test TestLeftBehindLocked covers the same with real servers.
 func TestLockedOut(t *testing.T) {
 	peer := peerListing(t, 1)
 	client := endpoint{clientPort, "http://127.0.0.1:1"}

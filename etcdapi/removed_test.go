@@ -15,7 +15,7 @@ func TestRemovedIsLeftAlone(t *testing.T) {
 	c, _ := lookAt(t, a)
 	m := c.Members[1]
 	if m.Health.Reached != two.url {
-		t.Fatalf("not met before: %+v", m.Health)
+		t.Fatalf("not reached before its removal: %+v", m.Health)
 	}
 	if err := a.Remove(t.Context(), c.ID, m, Under{}); err != nil {
 		t.Fatal(err)

@@ -25,7 +25,7 @@ func TestResumeHardlyWaits(t *testing.T) {
 		"another decision":                     {members: 3, change: func(_ *farCluster, w *Where) { w.Resumes = false }, want: defaultProbeTimeout},
 		"not a member any more":                {members: 3, change: func(c *farCluster, _ *Where) { c.members = c.members[:2] }, want: defaultProbeTimeout},
 		"a member that moved":                  {members: 3, change: func(c *farCluster, _ *Where) { c.members[2].PeerURLs = []string{"http://10.0.0.8:2380"} }, want: defaultProbeTimeout},
-		"a member that follows, but is silent": {members: 5, change: func(c *farCluster, _ *Where) { c.cut(2) }, want: defaultProbeTimeout},
+		"a member that follows, but is silent": {members: 5, change: func(c *farCluster, _ *Where) { c.partition(2) }, want: defaultProbeTimeout},
 		"a frozen member":                      {members: 5, change: func(c *farCluster, _ *Where) { c.freeze(2, true) }, want: catchUpTime + 6*time.Millisecond},
 		"no quorum":                            {members: 2, want: defaultProbeTimeout},
 		"this host alone":                      {members: 1, want: defaultProbeTimeout},
@@ -49,14 +49,14 @@ func TestResumeHardlyWaits(t *testing.T) {
 	}
 }
 
-// cut makes a member unreachable from this host.
-func (c *farCluster) cut(id uint64) {
+// partition makes a member unreachable from this host.
+func (c *farCluster) partition(id uint64) {
 	for _, port := range []string{":2379", ":2380"} {
 		c.net.freeze(farHost(id)+port, true)
 	}
 }
 
-// resuming stops the etcd of a member, and returns the Where with which its host would look. One of the
+// resuming stops the etcd of a member, and returns the API and the Where that its host would use for Look. One of the
 // registered addresses does not answer.
 func (c *farCluster) resuming(t *testing.T, id uint64) (*API, Where) {
 	t.Helper()

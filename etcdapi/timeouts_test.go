@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestThawIsNoticed lets a frozen member answer for a moment, at every point of a window:
-// during a Look, and between two of them.
+// TestThawIsNoticed lets a frozen member answer for a moment, at many different times: both during a Look and between
+// two Looks. The answer must always be noticed.
 func TestThawIsNoticed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for seconds")
@@ -31,7 +31,7 @@ func TestThawIsNoticed(t *testing.T) {
 			}
 			last := farLook(t, a).Members[2].Health
 			if answered = answered || last.Reached != ""; !answered || time.Duration(last.Silent) > time.Since(start)-at {
-				t.Errorf("a thaw after %s: answered %v, silent for %s", at, answered, last.Silent)
+				t.Errorf("a thaw after %s: answered %v, unreachable for %s", at, answered, last.Silent)
 			}
 		})
 	}
@@ -68,8 +68,8 @@ func farLook(t *testing.T, a *API) joiner.Cluster {
 	return s.Clusters[0]
 }
 
-// TestKeepsWhoIsBack: a dead member answers again after the last Look. It is not removed.
-func TestKeepsWhoIsBack(t *testing.T) {
+// TestAnsweringMemberIsNotRemoved: a dead member answers again after the last Look. It is not removed.
+func TestAnsweringMemberIsNotRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 3)
 		a := farAPI(t, c)
@@ -84,9 +84,9 @@ func TestKeepsWhoIsBack(t *testing.T) {
 	})
 }
 
-// TestKeepsWhoListens: a dead member refused connections in the last Look, and is started right before its
+// TestListeningMemberIsNotRemoved: a dead member refused connections in the last Look, and is started right before its
 // removal. It is not removed, even if its etcd does not answer yet.
-func TestKeepsWhoListens(t *testing.T) {
+func TestListeningMemberIsNotRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFarCluster(t, 3)
 		a := farAPI(t, c)
@@ -105,7 +105,7 @@ func TestKeepsWhoListens(t *testing.T) {
 			t.Error("removed a member that accepts connections")
 		}
 		c.net.close(farHost(3)+":2379", farHost(3)+":2380")
-		m.ClientURLs = append(m.ClientURLs, "http://"+farHost(2)+":2379") // of another host, and not asked as the member's
+		m.ClientURLs = append(m.ClientURLs, "http://"+farHost(2)+":2379") // another host's URL, which is not probed for this member
 		checkTrips(t, "remove a dead member", part{"remove it", 4, func() error { return a.Remove(t.Context(), farID, m, underFar(&intent, 1, 2, 3)) }})
 		if left := len(a.Look(t.Context(), Where{}).Clusters[0].Members); left != 2 {
 			t.Errorf("%d members are left", left)
@@ -113,7 +113,8 @@ func TestKeepsWhoListens(t *testing.T) {
 	})
 }
 
-// TestReachedBesideCopy: this host runs a copy of a member's data, and its address comes first.
+// TestReachedBesideCopy: this host runs a copy of a member's data, and its address sorts first. The member is still
+// reported as reached on its own host for as long as it answers there.
 func TestReachedBesideCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const here = "10.0.0.0"

@@ -46,7 +46,7 @@ func TestExpiredIsTemporary(t *testing.T) {
 		defer server.Close()
 		s := newTestAPI(t, longTimeout, server.URL).Look(t.Context(), Where{})
 		if len(s.Failures) != 1 || s.Failures[0].Denied == "" || s.Failures[0].Dated != want {
-			t.Errorf("ends in %s: %+v", end, s.Failures)
+			t.Errorf("expires in %s: %+v", end, s.Failures)
 		}
 	}
 }
@@ -78,8 +78,8 @@ func filesOf(t *testing.T, pair tls.Certificate) TLSFiles {
 	return TLSFiles{Cert: file, Key: file}
 }
 
-// wantsAnother returns a server that rejects client certificates. Without an alert it
-// closes the connection after the handshake, as with TLS 1.3.
+// wantsAnother returns a server that rejects client certificates. If alert is false, it sends no TLS alert, but
+// closes the connection after the handshake, as happens with TLS 1.3.
 func wantsAnother(t *testing.T, alert bool) *httptest.Server {
 	t.Helper()
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

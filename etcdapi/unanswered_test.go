@@ -10,9 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestLookTellsHangingFromUnreached: Look distinguishes a server that hangs from one that cannot be
+// TestLookDistinguishesHangingFromUnreachable: Look distinguishes a server that hangs from one that cannot be
 // reached. A bootstrapping host waits for the former, and only warns about the latter.
-func TestLookTellsHangingFromUnreached(t *testing.T) {
+func TestLookDistinguishesHangingFromUnreachable(t *testing.T) {
 	failsWith := func(err error) func(context.Context) (net.Conn, error) {
 		return func(context.Context) (net.Conn, error) { return nil, err }
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestVersionOutputIsBounded copies as os/exec does.
+// TestVersionOutputIsBounded fills the buffer with io.Copy, as os/exec does.
 func TestVersionOutputIsBounded(t *testing.T) {
 	out, long := &limitedBuffer{}, strings.NewReader(strings.Repeat("x", 2*maxVersionOutput))
 	if _, err := io.Copy(out, struct{ io.Reader }{long}); err != nil || out.kept.Len() != maxVersionOutput {

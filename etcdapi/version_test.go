@@ -130,7 +130,7 @@ func TestLocalVersionSlow(t *testing.T) {
 		}
 		_, err := localVersion(t.Context(), c.binary, timeout)
 		if err == nil || Passing(err) != c.passing {
-			t.Errorf("one that %s: %v, want passing %t", name, err, c.passing)
+			t.Errorf("one that %s: %v, want transient %t", name, err, c.passing)
 		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 
 var noon = time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 
-// keep writes a file for each label, one second after the other, and returns the labels
-// of those that stay.
+// keep writes a file for each label, with times one second apart, and returns the labels of the files that remain in
+// the ring.
 func keep(t *testing.T, r Ring, labels string) string {
 	t.Helper()
 	for i, l := range strings.Fields(labels) {
@@ -95,7 +95,8 @@ func TestUnfinished(t *testing.T) {
 	}
 }
 
-// A clock that was ahead, or is behind, gives the newest file an old name.
+// If the clock was ahead earlier, or is behind now, the newest file gets a name that sorts before the others. It must
+// be kept anyway.
 func TestNewestStaysUnderAWrongClock(t *testing.T) {
 	now := time.Now()
 	for what, labels := range map[string][]string{"in a row": {"add", "add", "add"}, "full": {"a", "b", "c", "d"}} {

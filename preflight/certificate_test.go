@@ -201,7 +201,7 @@ func TestCertificateUsage(t *testing.T) {
 	}
 }
 
-// The same certificate is judged by the given clock, not by that of the system.
+// The validity period is checked against the time that the caller passes, not against the system clock.
 func TestCertificateDates(t *testing.T) {
 	files := newAuthority(t, "peers", nil).issue()
 	for _, c := range []struct {
@@ -239,7 +239,7 @@ func TestCertificateChain(t *testing.T) {
 	}
 }
 
-// TestDatesOfTheCA: a CA that is not yet valid by this clock is also only a fault of the dates.
+// TestDatesOfTheCA: if the CA is not yet valid at the given time, that fault is marked as Dated too.
 func TestDatesOfTheCA(t *testing.T) {
 	files := newAuthority(t, "ca", nil).issue(func(c *x509.Certificate) { c.NotBefore = noon.AddDate(-3, 0, 0) })
 	if faults, _ := Certificate(files, []string{"https://10.0.0.4:2380"}, noon.AddDate(-2, 0, 0)); len(faults) != 1 || !faults[0].Dated {

@@ -130,7 +130,7 @@ func TestKilled(t *testing.T) {
 	if _, err := Open(dir); !errors.Is(err, ErrBusy) {
 		t.Errorf("beside another run: %v", err)
 	}
-	d.Close() // as the kernel does
+	d.Close() // as the kernel does when the process is killed
 	if newest, err := Newest(dir); err == nil || !strings.Contains(err.Error(), "give the path of the snapshot file") {
 		t.Errorf("the newest is %s, %v", newest, err)
 	}

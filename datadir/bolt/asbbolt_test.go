@@ -22,8 +22,8 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// seal sets the checksum of a meta page.
-func seal(m []byte) {
+// setChecksum sets the checksum of a meta page.
+func setChecksum(m []byte) {
 	sum := fnv.New64a()
 	_, _ = sum.Write(m[:56])
 	byteOrder.PutUint64(m[56:], sum.Sum64())
@@ -63,13 +63,13 @@ func opensWhole(path string) bool {
 	}) == nil
 }
 
-// TestAsBbolt damages files in many ways. Check reports no damage if bbolt opens the
-// file, and always reports it if bbolt crashes. One exception: bbolt misses a value
+// TestAsBbolt damages files in many ways, and compares Check with bbolt. Check must report no damage if bbolt opens
+// the file, and must report damage if bbolt crashes. There is one exception: bbolt does not notice that a value lies
 // outside its page until it reads that value.
 func TestAsBbolt(t *testing.T) {
 	files := 120
 	if testing.Short() {
-		files = 12 // a process starts for every other file
+		files = 12 // about every second file needs a new child process
 	}
 	whole := large(t)
 	random := rand.New(rand.NewPCG(1, 2))
@@ -164,7 +164,7 @@ func FuzzFile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, given []byte) {
 		b := bytes.Clone(given)
 		for at := 0; at+headerSize+metaSize <= len(b) && at <= 4096; at += 1024 {
-			seal(b[at+headerSize:]) // without a valid checksum, few files could be opened
+			setChecksum(b[at+headerSize:]) // without a valid checksum, few files could be opened
 		}
 		file, err := Open(bytes.NewReader(b), int64(len(b)))
 		if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// made returns a database as etcd creates it, without a freelist, after this change.
+// made creates a database without a freelist, as etcd does, applies the change, and returns the file's content.
 func made(t testing.TB, change func(tx *bolt.Tx) error) []byte {
 	t.Helper()
 	return paged(t, 4096, change)
@@ -114,7 +114,7 @@ func TestEach(t *testing.T) {
 	}
 }
 
-// TestReal: databases of real etcd servers are valid.
+// TestReal: the databases of real etcd servers pass the check.
 func TestReal(t *testing.T) {
 	for version, files := range forge.Real(t, "../testdata") {
 		if version[0] == '2' {
@@ -127,7 +127,7 @@ func TestReal(t *testing.T) {
 	}
 }
 
-// TestNewestMeta: the newer meta page is used. If it is incomplete, the older one is.
+// TestNewestMeta: the newer meta page is used, unless it is incomplete. In that case the older one is used.
 func TestNewestMeta(t *testing.T) {
 	b := made(t, filled("one", 1, 1))
 	newest := opened(t, b).Tx()
@@ -258,7 +258,7 @@ func forged(pages uint64, make2 func(id uint64) page) []byte {
 	byteOrder.PutUint64(m[16:], 2)
 	byteOrder.PutUint64(m[32:], noFreelist)
 	byteOrder.PutUint64(m[40:], pages)
-	seal(m)
+	setChecksum(m)
 	for id := uint64(2); id < pages; id++ {
 		copy(b[id*4096:], make2(id).b)
 	}

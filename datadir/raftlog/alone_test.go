@@ -8,11 +8,11 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// written returns the file with the tail, as the caller of Alone writes it.
+// written returns the file with the tail applied, as the caller of Alone would write it.
 func written(file []byte, t Tail) []byte { return append(bytes.Clone(file[:t.At]), t.Bytes...) }
 
-// TestAlone continues logs that end in different ways. Afterwards all entries are committed, and the other
-// members are removed. A log that ends in a partial record loses only that record.
+// TestAlone appends the result of Alone to logs that end in different ways. Afterwards all entries are committed, and
+// the other members are removed. A log that ends in a partial record loses only that record.
 func TestAlone(t *testing.T) {
 	padded := func(w *forge.WAL) []byte { return w.Allocated().Bytes }
 	for name, c := range map[string]struct {
@@ -57,7 +57,7 @@ func tornAfter(w *forge.WAL) []byte {
 	return append(w.Bytes[:good+100], make([]byte, 5000)...)
 }
 
-// TestAloneNewTerm loses the hard state of a new term, whose entries the log has.
+// TestAloneNewTerm uses a log that contains an entry of a new term, but has lost the hard state of that term.
 func TestAloneNewTerm(t *testing.T) {
 	entry := slices.Concat(forge.Number(1, 0), forge.Number(2, 5), forge.Number(3, 3))
 	file := forge.NewWAL(1, 2).Snapshot(0, 0).Entries(1, 2).Commit(2).Record(forge.Entry, entry).Bytes

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// TestMoveSnapshot moves the snapshots of real servers. Only the index and the term change.
+// TestMoveSnapshot gives the raft snapshots of real servers a new index and term. Nothing else may change.
 func TestMoveSnapshot(t *testing.T) {
 	for version, files := range forge.Real(t, "../testdata") {
 		for name, file := range files {

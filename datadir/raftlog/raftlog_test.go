@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir/internal/forge"
 )
 
-// segments returns WAL segments that begin with these entries.
+// segments returns the files as WAL segments. firsts holds the index of the first entry of each.
 func segments(firsts []uint64, files ...[]byte) []Segment {
 	var list []Segment
 	for i, b := range files {
@@ -149,7 +149,7 @@ func TestTorn(t *testing.T) {
 	}
 }
 
-// TestUnread: a log that is too large to read counts as intact.
+// TestUnread: a log that is too large to read is assumed to be intact.
 func TestUnread(t *testing.T) {
 	f := three()
 	l, err := Read(segments(firsts, f...), Etcd35, int64(len(f[0])))
@@ -169,8 +169,8 @@ func TestUnread(t *testing.T) {
 	}
 }
 
-// TestLargestRequest: etcd 3.4 accepts a request that it cannot read from its WAL. etcd 3.5
-// starts on that data.
+// TestLargestRequest: etcd 3.4 accepts a request that is too large for it to read back from its WAL. That is not
+// damage, because etcd 3.5 starts on that data.
 func TestLargestRequest(t *testing.T) {
 	w := forge.NewWAL(1, 2).Snapshot(0, 0).Entry(0, 1, bytes.Repeat([]byte("x"), 10<<20)).Commit(1)
 	if last, err := readAll(t, Etcd34, segments(firsts, w.Bytes)).OpenAt(Mark{}); err != nil || last != 1 {
@@ -225,7 +225,7 @@ func same(a, b Change) bool {
 	return a.Index == b.Index && a.Kind == b.Kind && a.Member == b.Member && bytes.Equal(a.JSON, b.JSON) && a.Name == b.Name && slices.Equal(a.ClientURLs, b.ClientURLs)
 }
 
-// TestTooManyChanges: only the oldest changes are forgotten.
+// TestTooManyChanges: if a log has more than maxChanges membership changes, only the oldest are dropped.
 func TestTooManyChanges(t *testing.T) {
 	const n = maxChanges + 1
 	w := forge.NewWAL(1, 2)
@@ -241,7 +241,8 @@ func TestTooManyChanges(t *testing.T) {
 	}
 }
 
-// TestCrashLoop: a member publishes its attributes at each start. That displaces no other change.
+// TestCrashLoop: a member publishes its attributes at each start. However often that happens, those entries must not
+// displace other membership changes.
 func TestCrashLoop(t *testing.T) {
 	const n = 2 * maxChanges
 	w := forge.NewWAL(1, 2).Change(1, 0, 11, "{}")
@@ -343,7 +344,7 @@ func FuzzLog(f *testing.F) {
 	})
 }
 
-// FuzzRecord makes valid checksums, which random input hardly ever has.
+// FuzzRecord wraps arbitrary data in records with valid checksums, which random input hardly ever has.
 func FuzzRecord(f *testing.F) {
 	f.Add(byte(2), []byte("\x08\x01\x10\x01\x18\x01\x22\x00"), byte(3), []byte{})
 	f.Fuzz(func(t *testing.T, kind1 byte, data1 []byte, kind2 byte, data2 []byte) {

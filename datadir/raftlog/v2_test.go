@@ -29,7 +29,8 @@ func v2Entry(request string) []byte {
 	return slices.Concat(forge.Number(1, 5), forge.Bytes(2, []byte(method)), forge.Bytes(3, []byte(path)))
 }
 
-// TestV2After has a snapshot of entry 1 with the key /old. The requests begin with entry 1.
+// TestV2After starts from a snapshot at entry 1 that contains the key /old. The first request of each case is entry
+// 1, so the snapshot already covers it.
 func TestV2After(t *testing.T) {
 	for requests, want := range map[string]string{
 		"PUT /1/before": "{[/old] false} false",
@@ -54,7 +55,7 @@ func TestV2After(t *testing.T) {
 	}
 }
 
-// TestV2Writes has a snapshot of entry 1.
+// TestV2Writes starts from a snapshot at entry 1, which covers the first request of each case.
 func TestV2Writes(t *testing.T) {
 	for requests, want := range map[string]bool{
 		"PUT /1/before,QGET ,PUT /0/version,QGET /1/a":                     false,
@@ -72,7 +73,8 @@ func TestV2Writes(t *testing.T) {
 	}
 }
 
-// TestV2Replaced: a request may be wrapped in another, and is ignored once a leader has replaced it.
+// TestV2Replaced: a v2 request is also found if it is wrapped in another request. It is ignored once a leader has
+// overwritten its entry.
 func TestV2Replaced(t *testing.T) {
 	w := forge.NewWAL(1, 2).Entry(0, 1, forge.Bytes(2, v2Entry("PUT /1/a"))).Entry(0, 2, v2Entry("PUT /1/b")).Entries(2, 3)
 	if now, _ := readAll(t, Etcd35, segments(firsts, w.Bytes)).V2After(Mark{}, V2{}); !slices.Equal(now.Keys, []string{"/a"}) {

@@ -46,7 +46,7 @@ func TestManyPollsShareOneRead(t *testing.T) {
 		far = append(far, s.poll(fmt.Sprintf("%s?wait=true&recursive=true&waitIndex=%d", token, changes+1)))
 	}
 	if n := c.loads.Load(); n != polls {
-		t.Errorf("%d polls began with %d looks", polls, n)
+		t.Errorf("%d polls began with %d reads", polls, n)
 	}
 	for i := range changes {
 		s.put(fmt.Sprintf("%s/%x", token, i+1), numbered(i))
@@ -57,7 +57,7 @@ func TestManyPollsShareOneRead(t *testing.T) {
 		}
 	}
 	if n := c.loads.Load() - polls; n > changes {
-		t.Errorf("%d changes cost %d looks", changes, n)
+		t.Errorf("%d changes cost %d reads", changes, n)
 	}
 	if n := c.waits.Load(); n > changes+1 {
 		t.Errorf("%d changes cost %d waits", changes, n)
@@ -74,10 +74,10 @@ func TestEarlierListenerGetsChange(t *testing.T) {
 	late.startFrom(Directory{Index: 6})
 	early.startFrom(Directory{Index: 5})
 	if dir, ok := early.next(t.Context()); !ok || dir.Index != 6 {
-		t.Errorf("told %+v, %v", dir, ok)
+		t.Errorf("received %+v, %v", dir, ok)
 	}
 	if len(late.updates) != 0 {
-		t.Error("who read it is told too")
+		t.Error("the listener that had already read the change was notified too")
 	}
 }
 
@@ -114,7 +114,7 @@ func TestFailingStoreEndsPolls(t *testing.T) {
 	close(b.fail)
 	for _, l := range all {
 		if dir, ok := l.next(t.Context()); ok {
-			t.Errorf("told %+v", dir)
+			t.Errorf("received %+v", dir)
 		}
 	}
 	if l := ts.listen("t"); l.broadcast == all[0].broadcast {
@@ -128,7 +128,7 @@ func TestFailingStoreEndsPolls(t *testing.T) {
 	}
 }
 
-// TestListenersComeAndGo: listeners subscribe and leave while the token changes. None
+// TestListenersComeAndGo: listeners subscribe and unsubscribe while members register with the token. No listener
 // misses the last change.
 func TestListenersComeAndGo(t *testing.T) {
 	const changes = 100
@@ -165,7 +165,7 @@ func TestListenersComeAndGo(t *testing.T) {
 	}
 }
 
-// seen records the values that were read from a store.
+// seen keeps a weak pointer to the entries that were last read from a store.
 type seen struct {
 	Store
 	first atomic.Pointer[weak.Pointer[Entry]]

@@ -13,8 +13,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// TestChangesTogether: changes in one transaction have separate results, unless the
-// transaction fails.
+// TestChangesTogether: changes that share a transaction each get their own result. If the transaction fails, they all
+// get its error.
 func TestChangesTogether(t *testing.T) {
 	db, err := bbolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, nil)
 	if err != nil {
@@ -84,7 +84,7 @@ func TestChangesAreBatched(t *testing.T) {
 	}
 }
 
-// TestAPanicAcknowledgesNothing: a change that panics does not acknowledge the others.
+// TestAPanicAcknowledgesNothing: if one change panics, the other changes in its transaction are not acknowledged.
 func TestAPanicAcknowledgesNothing(t *testing.T) {
 	db, err := bbolt.Open(filepath.Join(t.TempDir(), "db"), 0o600, nil)
 	if err != nil {
@@ -112,8 +112,8 @@ func TestAPanicAcknowledgesNothing(t *testing.T) {
 	}
 }
 
-// unsynced is a file whose last sync of a transaction hangs or fails. Its data can be
-// read.
+// unsynced is a database in which the last fsync of a transaction hangs or fails, although the data of the
+// transaction can already be read.
 type unsynced struct {
 	database
 	sync func() error
@@ -126,8 +126,7 @@ func (u *unsynced) Update(do func(*bbolt.Tx) error) error {
 	return u.sync()
 }
 
-// onUnsynced returns a store with the token "t". From now on, the test controls its
-// syncs.
+// onUnsynced returns a store with the token "t". All later syncs of the store call the given function.
 func onUnsynced(t *testing.T, sync func() error) *FileStore {
 	t.Helper()
 	store, err := Open(filepath.Join(t.TempDir(), "db"))
@@ -212,7 +211,7 @@ func TestAFailedChangeStopsNoReader(t *testing.T) {
 	}
 }
 
-// TestSyncMeta: the second sync writes the existing pages.
+// TestSyncMeta: resync writes the meta pages again, without changing the content of the file.
 func TestSyncMeta(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "db")
 	store, err := Open(path)
@@ -228,7 +227,7 @@ func TestSyncMeta(t *testing.T) {
 		t.Error(err)
 	}
 	if after, err := os.ReadFile(path); err != nil || string(after) != string(before) {
-		t.Errorf("the file is another, %v", err)
+		t.Errorf("the file has changed, %v", err)
 	}
 }
 

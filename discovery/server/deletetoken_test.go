@@ -34,8 +34,8 @@ func (s *service) remove(path, authorization string) reply {
 	return s.send(r)
 }
 
-// TestATokenIsDeletedByItsSecret: only the secret deletes the token, which is then
-// unknown.
+// TestATokenIsDeletedByItsSecret: deleting a token requires its admin secret, or that of the operator. Afterwards the
+// token is unknown.
 func TestATokenIsDeletedByItsSecret(t *testing.T) {
 	s := startService(t, Options{MayDelete: func(sent string) bool { return sent == "operator" }})
 	token, secret := s.made()
@@ -99,11 +99,11 @@ func TestATokenWithoutASecret(t *testing.T) {
 
 // TestSecretIsNotStored: neither the file nor later answers contain the secret.
 func TestSecretIsNotStored(t *testing.T) {
-	var told []string
-	s := startService(t, Options{Served: func(r Served) { told = append(told, fmt.Sprint(r)) }})
+	var reported []string
+	s := startService(t, Options{Served: func(r Served) { reported = append(reported, fmt.Sprint(r)) }})
 	token, secret := s.made()
 	for _, re := range []reply{s.do("GET", token, nil), s.do("HEAD", token, nil), s.do("GET", "/metrics", nil)} {
-		if all := re.body + fmt.Sprint(re.header) + strings.Join(told, ""); strings.Contains(all, secret) {
+		if all := re.body + fmt.Sprint(re.header) + strings.Join(reported, ""); strings.Contains(all, secret) {
 			t.Errorf("%s", all)
 		}
 	}
@@ -112,8 +112,8 @@ func TestSecretIsNotStored(t *testing.T) {
 	}
 }
 
-// TestRemovalsAreBounded: an address that keeps registering and removing is slowed
-// down. A deleted token counts with all its entries.
+// TestRemovalsAreBounded: removals are rate-limited for each address. Deleting a token also counts as removing all
+// its entries.
 func TestRemovalsAreBounded(t *testing.T) {
 	s := startService(t, Options{NewRate: 0.5, MaxEntries: 10, MaxSize: 5}) // up to eleven removals
 	token, secret := s.made()
@@ -133,7 +133,7 @@ func TestRemovalsAreBounded(t *testing.T) {
 	}
 }
 
-// TestPollOfDeletedToken: its long polls end, and later ones get an error.
+// TestPollOfDeletedToken: deleting a token ends its long polls. Later polls get an error.
 func TestPollOfDeletedToken(t *testing.T) {
 	s := startService(t, Options{})
 	token, secret := s.made()

@@ -31,8 +31,8 @@ func (panicking) Load(context.Context, string) (Directory, error) { panic("a bug
 
 // TestServeReportsErrors: errors outside of requests are reported, too.
 func TestServeReportsErrors(t *testing.T) {
-	told := make(chan error, 10)
-	s, err := New(panicking{}, Options{Report: func(err error) { told <- err }})
+	reported := make(chan error, 10)
+	s, err := New(panicking{}, Options{Report: func(err error) { reported <- err }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,8 +48,8 @@ func TestServeReportsErrors(t *testing.T) {
 		resp.Body.Close()
 	}
 	for _, want := range []string{"Accept error: accept: too many open files", "a bug"} {
-		if err := <-told; !strings.Contains(err.Error(), want) {
-			t.Errorf("told %v, want %s", err, want)
+		if err := <-reported; !strings.Contains(err.Error(), want) {
+			t.Errorf("reported %v, want %s", err, want)
 		}
 	}
 	cancel()
@@ -60,19 +60,19 @@ func TestServeReportsErrors(t *testing.T) {
 
 // TestErrorLogIsRateLimited: clients cannot fill the log.
 func TestErrorLogIsRateLimited(t *testing.T) {
-	var told []error
-	log := newErrorLog(func(err error) { told = append(told, err) })
+	var reported []error
+	log := newErrorLog(func(err error) { reported = append(reported, err) })
 	for range 100 {
 		log.Print("http: TLS handshake error from 10.0.0.1:1: EOF")
 		log.Print("http: URL query contains semicolon, which is no longer a supported separator")
 	}
-	if err := errors.Join(told...); err != nil {
-		t.Errorf("told %v", err)
+	if err := errors.Join(reported...); err != nil {
+		t.Errorf("reported %v", err)
 	}
 	for range 100 {
 		log.Print("http: panic serving 10.0.0.1:1: a bug\nmore")
 	}
-	if len(told) == 0 || len(told) > 10 || told[0].Error() != "http: panic serving 10.0.0.1:1: a bug\nmore" {
-		t.Errorf("told %d: %v", len(told), errors.Join(told...))
+	if len(reported) == 0 || len(reported) > 10 || reported[0].Error() != "http: panic serving 10.0.0.1:1: a bug\nmore" {
+		t.Errorf("reported %d: %v", len(reported), errors.Join(reported...))
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// TestExpireCountsWhatIsWritten: tokens do not count as expired if another change
-// undoes their transaction.
+// TestExpireCountsWhatIsWritten: tokens are not counted as expired if their transaction is rolled back because
+// another change in it fails.
 func TestExpireCountsWhatIsWritten(t *testing.T) {
 	f, err := Open(filepath.Join(t.TempDir(), "db"))
 	if err != nil {

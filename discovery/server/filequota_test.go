@@ -96,8 +96,8 @@ func (f *FileStore) fillToken(t *testing.T, by string, size, value, late int) bo
 	return true
 }
 
-// TestQuotaOfAClient: the response says what to do. Initial members and other addresses are still
-// accepted, and the quota survives a restart.
+// TestQuotaOfAClient: if an address has used up its quota, the response says what to do. Initial members and other
+// addresses are still accepted, and the quota survives a restart.
 func TestQuotaOfAClient(t *testing.T) {
 	s := startService(t, Options{})
 	quota := Quota{Tokens: 2, Bytes: 2 * Directory{Size: 1}.Charge()}
@@ -135,7 +135,7 @@ func TestQuotaOfAClient(t *testing.T) {
 	full("after a restart")
 	for _, token := range tokens {
 		if re := ask("10.0.0.1:1", "PUT", token+"/1", url.Values{"value": {"a=http://a:1"}}); re.status != 201 {
-			t.Errorf("a founder: %d %s", re.status, re.body)
+			t.Errorf("an initial member: %d %s", re.status, re.body)
 		}
 	}
 	re := reply{}
@@ -143,6 +143,6 @@ func TestQuotaOfAClient(t *testing.T) {
 		re = ask("10.0.0.1:1", "PUT", fmt.Sprintf("%s/%x", tokens[0], i), url.Values{"value": {longValue(i)}})
 	}
 	if re.errorCode() != codeTooMany || !strings.Contains(re.body, ErrQuota.Error()) {
-		t.Errorf("late ones: %d %s", re.status, re.body)
+		t.Errorf("later registrations: %d %s", re.status, re.body)
 	}
 }

@@ -44,7 +44,7 @@ func TestARestartChangesNothing(t *testing.T) {
 		t.Errorf("index %d after the restart, want %d", third, second+1)
 	}
 	if re := s.do("PUT", token+"/f?prevExist=false", url.Values{"value": {"first=http://first:1"}}); re.status != 412 {
-		t.Errorf("place taken before the restart: %d %s", re.status, re.body)
+		t.Errorf("slot taken before the restart: %d %s", re.status, re.body)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestOpenRefusesWhatIsNotADiscoveryStore(t *testing.T) {
 	}
 }
 
-// TestOpenRefusesADamagedFile: the error names the damage, without a stack.
+// TestOpenRefusesADamagedFile: the error says that the file is damaged, and contains no stack trace.
 func TestOpenRefusesADamagedFile(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "whole")
@@ -245,8 +245,8 @@ func TestOneMemberIsCreatedOnce(t *testing.T) {
 	}
 }
 
-// crashEnv makes the test binary register members until it is killed. It prints each
-// one after its acknowledgement.
+// crashEnv makes the test binary register members until it is killed. It prints each member once the store has
+// acknowledged it.
 const crashEnv = "DISCOVERY_SERVER_TEST_CRASH"
 
 func TestMain(m *testing.M) {
@@ -298,7 +298,7 @@ func TestNothingAcknowledgedIsLostInACrash(t *testing.T) {
 	}
 	_ = cmd.Wait() // always an error: it was killed
 	if len(acknowledged) < 50 {
-		t.Fatalf("the process ended after %d registrations", len(acknowledged))
+		t.Fatalf("the process exited after %d registrations", len(acknowledged))
 	}
 	store, err := Open(path)
 	if err != nil {

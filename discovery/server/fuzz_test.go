@@ -23,7 +23,7 @@ func FuzzRequest(f *testing.F) {
 	full, open := "/"+strings.Repeat("f", registry.TokenLen), "/"+strings.Repeat("0", registry.TokenLen)
 	addSeeds(f, full, open)
 	s, store := fuzzService(f, full[1:], open[1:])
-	want := founders(f, store, full[1:])
+	want := initialMembers(f, store, full[1:])
 	f.Fuzz(func(t *testing.T, method, target, contentType, body string) {
 		u, err := url.ParseRequestURI(target)
 		if err != nil {
@@ -34,7 +34,7 @@ func FuzzRequest(f *testing.F) {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, r.WithContext(t.Context()))
 		checkAnswer(t, r, w)
-		if got := founders(t, store, full[1:]); !reflect.DeepEqual(got, want) {
+		if got := initialMembers(t, store, full[1:]); !reflect.DeepEqual(got, want) {
 			t.Errorf("initial members: %+v, want %+v", got, want)
 		}
 	})
@@ -93,7 +93,7 @@ func fuzzService(f *testing.F, full, open string) (*Server, *FileStore) {
 	return s, store
 }
 
-func founders(t testing.TB, store *FileStore, token string) []Entry {
+func initialMembers(t testing.TB, store *FileStore, token string) []Entry {
 	t.Helper()
 	dir, err := store.Load(t.Context(), token)
 	if err != nil || len(dir.Entries) < dir.Size {

@@ -143,7 +143,7 @@ func TestMalformedRequests(t *testing.T) {
 	long := strings.Repeat("x", 1<<20)
 	for name, c := range map[string]struct {
 		sent string
-		code string // of the answer; "" = the connection is closed
+		code string // HTTP status; "" = the connection is closed
 	}{
 		"nothing HTTP":       {"\x16\x03\x01\x02\x00hello\r\n\r\n", "400"},
 		"no such version":    {"GET / HTTP/9.9\r\nHost: x\r\n\r\n", "505"},
@@ -193,13 +193,13 @@ func FuzzWire(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	s, store := fuzzService(f, full, open)
-	want := founders(f, store, full)
+	want := initialMembers(f, store, full)
 	server := httptest.NewServer(s)
 	f.Cleanup(server.Close)
 	addr := strings.TrimPrefix(server.URL, "http://")
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		exchange(t, addr, sent)
-		if got := founders(t, store, full); len(got) != len(want) || got[0] != want[0] {
+		if got := initialMembers(t, store, full); len(got) != len(want) || got[0] != want[0] {
 			t.Errorf("initial members: %+v, want %+v", got, want)
 		}
 		if resp, err := http.Get(server.URL + "/health"); err != nil || resp.StatusCode != 200 {

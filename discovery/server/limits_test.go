@@ -55,7 +55,7 @@ func TestWaitersOfAddress(t *testing.T) {
 	}
 	leave()
 	if _, ok := w.enter("c", one, bounds); !ok {
-		t.Error("one left, and no other may come")
+		t.Error("a new poll is refused although another has finished")
 	}
 }
 
@@ -95,7 +95,7 @@ func TestConnections(t *testing.T) {
 	clients[0].CloseIdleConnections()
 	for end := time.Now().Add(10 * time.Second); get(clients[2]) != nil; time.Sleep(10 * time.Millisecond) { // until the server has noticed it
 		if time.Now().After(end) {
-			t.Fatal("one is closed, and no other may come")
+			t.Fatal("a new connection is refused although another was closed")
 		}
 	}
 	for _, c := range clients {
@@ -122,10 +122,10 @@ func TestNoRoom(t *testing.T) {
 		t.Errorf("a token: %v", err)
 	}
 	if _, _, err := store.Register(t.Context(), "t", "1", "a=http://h:1", 10); err != nil {
-		t.Errorf("a founder: %v", err)
+		t.Errorf("an initial member: %v", err)
 	}
 	if _, _, err := store.Register(t.Context(), "t", "2", "b=http://h:2", 10); !errors.Is(err, ErrNoRoom) {
-		t.Errorf("a late one: %v", err)
+		t.Errorf("a later registration: %v", err)
 	}
 	s, err := New(store, Options{})
 	if err != nil {
@@ -140,8 +140,8 @@ func TestNoRoom(t *testing.T) {
 
 // TestFullStoreIsReported: a full store is logged, but not for every request.
 func TestFullStoreIsReported(t *testing.T) {
-	var told []string
-	s := startService(t, Options{Report: func(err error) { told = append(told, err.Error()) }})
+	var reported []string
+	s := startService(t, Options{Report: func(err error) { reported = append(reported, err.Error()) }})
 	token := s.newToken("1")
 	s.put(token+"/1", "a=http://h:1")
 	s.store.Bound(1)
@@ -153,12 +153,12 @@ func TestFullStoreIsReported(t *testing.T) {
 	s.srv.health.fullReportedAt = time.Now().Add(-fullReportInterval)
 	for range 10 {
 		if re := s.do("PUT", token+"/2", url.Values{"value": {"b=http://h:2"}}); re.status != 507 {
-			t.Errorf("a late one: %d %s", re.status, re.body)
+			t.Errorf("a later registration: %d %s", re.status, re.body)
 		}
 	}
 	want := []string{"create discovery token: " + ErrNoRoom.Error(), "register member: " + ErrNoRoom.Error()}
-	if !slices.Equal(told, want) {
-		t.Errorf("told %q, want %q", told, want)
+	if !slices.Equal(reported, want) {
+		t.Errorf("reported %q, want %q", reported, want)
 	}
 }
 
@@ -174,8 +174,7 @@ func (s stuck) Write(b []byte) (int, error) {
 	return s.ResponseRecorder.Write(b)
 }
 
-// longValue returns a registration of half a kilobyte, which has the same length as
-// JSON.
+// longValue returns a registration of half a kilobyte, which does not grow when it is encoded as JSON.
 func longValue(i int) string {
 	name := strings.Repeat("<", 240) + fmt.Sprint(i)
 	return fmt.Sprintf("%s=http://h%d:1,%[1]s=http://h%[2]d:2", name, i)
@@ -261,11 +260,11 @@ func TestLongValues(t *testing.T) {
 func TestLateRegistrationsAreBounded(t *testing.T) {
 	d := Directory{Size: 1, Entries: []Entry{{Value: strings.Repeat("x", maxBytes)}}}
 	if err := d.Admit("a=http://h:1", 10); !errors.Is(err, ErrFull) {
-		t.Errorf("behind the founders: %v", err)
+		t.Errorf("after the initial members: %v", err)
 	}
 	d.Size = 2
 	if err := d.Admit("a=http://h:1", 10); err != nil {
-		t.Errorf("a founder: %v", err)
+		t.Errorf("an initial member: %v", err)
 	}
 	if o := (Options{}).withDefaults(); o.MaxSize*o.MaxValue > maxBytes {
 		t.Errorf("initial members may have %d bytes", o.MaxSize*o.MaxValue)
@@ -302,8 +301,8 @@ func TestMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	var told []string
-	s, err := New(store, Options{Served: func(r Served) { told = append(told, r.What+" "+r.Method+" "+r.Token) }})
+	var reported []string
+	s, err := New(store, Options{Served: func(r Served) { reported = append(reported, r.What+" "+r.Method+" "+r.Token) }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -327,7 +326,7 @@ func TestMetrics(t *testing.T) {
 			}
 		}
 	}
-	if all := strings.Join(told, "\n"); strings.Contains(all, secret) || len(told) != 4 || !strings.HasPrefix(told[1], "token GET ") || len(told[1]) != len("token GET ")+8 {
-		t.Errorf("told %q", told)
+	if all := strings.Join(reported, "\n"); strings.Contains(all, secret) || len(reported) != 4 || !strings.HasPrefix(reported[1], "token GET ") || len(reported[1]) != len("token GET ")+8 {
+		t.Errorf("reported %q", reported)
 	}
 }

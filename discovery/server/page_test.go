@@ -87,7 +87,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestPageOfAServiceWithASecret: /new with curl alone would be refused.
+// TestPageOfAServiceWithASecret: if /new requires a secret, the page suggests --token-file. It does not show the
+// plain curl command, which would be refused.
 func TestPageOfAServiceWithASecret(t *testing.T) {
 	s := startService(t, Options{BaseURL: "https://disco/etcd", MayCreate: func(string) bool { return false }})
 	body := s.ask("GET", "/", firefox).body

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestParked: the http.Server no longer holds the connection of a long poll. With
-// HTTP/2, which has one connection for all requests, it does.
+// TestParked: with HTTP/1.1, the connection of a long poll is hijacked from the http.Server. With HTTP/2 it is not,
+// because all requests share one connection.
 func TestParked(t *testing.T) {
 	s := startService(t, Options{})
 	for proto, http2 := range map[string]bool{"HTTP/1.1": false, "HTTP/2.0": true} {

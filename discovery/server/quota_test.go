@@ -54,7 +54,7 @@ func TestCharge(t *testing.T) {
 		d.Entries = append(d.Entries, Entry{Value: strings.Repeat("x", maxValue)})
 	}
 	if got := d.Charge(); got != empty || got < 2*3*maxValue {
-		t.Errorf("with its founders %d, without %d", got, empty)
+		t.Errorf("with its initial members %d, without %d", got, empty)
 	}
 	late := 0
 	for range 40 {
@@ -66,7 +66,7 @@ func TestCharge(t *testing.T) {
 	}
 }
 
-func TestCreator(t *testing.T) {
+func TestQuotaAddress(t *testing.T) {
 	for remote, want := range map[string]string{
 		"10.0.0.1:80": "10.0.0.1/32", "[::ffff:10.0.0.1]:80": "10.0.0.1/32",
 		"[2001:db8:1:2:3::4]:80": "2001:db8:1:2::/64", "[fe80::1%eth0]:80": "fe80::/64", "@": "local", "": "local",

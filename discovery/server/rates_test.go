@@ -34,7 +34,7 @@ func TestRates(t *testing.T) {
 		}
 	}
 	if !newRates(0).allow("x", start) {
-		t.Error("no limit is one")
+		t.Error("a request is refused although there is no limit")
 	}
 }
 
@@ -48,7 +48,7 @@ func TestRatesAreBounded(t *testing.T) {
 	}
 }
 
-// TestBuckets: removals count by entry, and are remembered until a bucket is full.
+// TestBuckets: a removal is charged once for each entry, and the charge is kept until the bucket has refilled.
 func TestBuckets(t *testing.T) {
 	start := time.Unix(1e9, 0)
 	r := newBuckets(2, 100)
@@ -63,8 +63,8 @@ func TestBuckets(t *testing.T) {
 	}
 }
 
-// TestTooManyRequests: etcd's clients retry after a 503. New tokens are requested by
-// people and scripts, which get a 429.
+// TestTooManyRequests: a rate-limited request gets a 503, because etcd's clients retry after that status. Requests
+// for new tokens come from people and scripts, and get a 429.
 func TestTooManyRequests(t *testing.T) {
 	s := startService(t, Options{NewRate: 0.1})
 	token := s.newToken("1")

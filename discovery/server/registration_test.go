@@ -17,7 +17,7 @@ func TestCheckRegistration(t *testing.T) {
 		"a= http://h:1 ,a= http://h:2 ":                   true, // etcd trims URLs
 		"a_b-c.d=http://a_b.c-d.:1":                       true,
 		" a = http://h:1 , a = http://h:2 ":               false,
-		"a=http://h:1, a=http://h:2":                      false, // two names for etcd
+		"a=http://h:1, a=http://h:2":                      false, // etcd would read two different names
 		"a=http://h:1#":                                   false,
 		"a=http://h:1?":                                   false,
 		"a=http://<x>\"y:1":                               false,

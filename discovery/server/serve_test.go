@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// serving runs Serve, and returns its URL, a function that ends it, and its result.
+// serving runs Serve. It returns the base URL, a function that stops the server, and a channel for its result.
 func serving(t *testing.T) (base string, stop context.CancelFunc, ended <-chan error) {
 	t.Helper()
 	return servingWithin(t, defaultTimeouts())
@@ -80,7 +80,7 @@ func TestShutdownEndsPolls(t *testing.T) {
 			t.Errorf("Serve: %v", err)
 		}
 	case <-time.After(patience):
-		t.Fatal("Serve does not end")
+		t.Fatal("Serve does not return")
 	}
 	if resp, err := http.Get(base + "/health"); err == nil {
 		resp.Body.Close()
@@ -100,8 +100,7 @@ func TestServeFailsWithItsListener(t *testing.T) {
 	}
 }
 
-// TestPollOutlivesTheTimeoutsOfItsConnection: a long poll takes longer than the
-// timeouts of its connection.
+// TestPollOutlivesTheTimeoutsOfItsConnection: the server's read and write timeouts do not interrupt a long poll.
 func TestPollOutlivesTheTimeoutsOfItsConnection(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")

@@ -101,7 +101,7 @@ func TestOnlyLaterEntriesCanBeDeleted(t *testing.T) {
 	token := s.newToken("2")
 	s.put(token+"/1", "a=http://a:1")
 	if re := s.do("DELETE", token+"/1", nil); re.status != 403 {
-		t.Errorf("a founder before the token is full: %d %s", re.status, re.body)
+		t.Errorf("an initial member before the token is full: %d %s", re.status, re.body)
 	}
 	s.put(token+"/2", "b=http://b:1")
 	late := s.put(token+"/3", "c=http://c:1")
@@ -117,10 +117,10 @@ func TestOnlyLaterEntriesCanBeDeleted(t *testing.T) {
 		t.Errorf("again: %d %s", re.status, re.body)
 	}
 	if again := s.put(token+"/3", "c=http://c:1"); again != late+2 {
-		t.Errorf("back at index %d, want a new place %d", again, late+2)
+		t.Errorf("back at index %d, want the new index %d", again, late+2)
 	}
 	if re := s.do("DELETE", token+"/2", nil); re.status != 403 {
-		t.Errorf("a founder: %d %s", re.status, re.body)
+		t.Errorf("an initial member: %d %s", re.status, re.body)
 	}
 }
 

@@ -59,7 +59,7 @@ func (s *service) stop() {
 	}
 }
 
-// reply is an answer for a test.
+// reply is an HTTP response whose body has been read.
 type reply struct {
 	status int
 	header http.Header

@@ -27,7 +27,7 @@ func TestExpireEvery(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	told, done := make(chan int), sync.WaitGroup{}
+	reported, done := make(chan int), sync.WaitGroup{}
 	defer done.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -36,14 +36,14 @@ func TestExpireEvery(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			told <- n
+			reported <- n
 		})
 	})
 	for _, token := range []string{"a", "b"} { // a later round sees the second one
 		if err := store.Create(t.Context(), token, server.NewToken{Size: 1}); err != nil {
 			t.Fatal(err)
 		}
-		if n := <-told; n != 1 {
+		if n := <-reported; n != 1 {
 			t.Errorf("%d are gone", n)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/registry"
 )
 
-// TestSpan checks how long a service has run.
+// TestSpan formats and parses a Span, the service's uptime.
 func TestSpan(t *testing.T) {
 	now := time.Unix(1e9, 0).UTC()
 	for _, text := range []string{"", (Span{now, now.Add(time.Hour)}).String()} {
@@ -61,7 +61,7 @@ func TestExpireOnce(t *testing.T) {
 	round(age+2*useDay, 1)
 }
 
-// usedStore is a store whose days of use the test sets and reads.
+// usedStore is a store in which the test sets the day of a token's last use, and observes the calls of Touch.
 type usedStore struct {
 	Store
 	day     time.Time
@@ -116,7 +116,7 @@ func TestTheFirstReadOfADayIsRecorded(t *testing.T) {
 		}
 	}
 	now := time.Now()
-	read("", now.Add(-50*useDay), false) // it is incomplete
+	read("", now.Add(-50*useDay), false) // the token is incomplete
 	s.put(token+"/1", "a=http://a:1")
 	read("", UseDay(now).Add(useDay), false) // midnight may pass
 	for _, query := range []string{"", "/1", "/_config/size", "?wait=true&recursive=true&waitIndex=9"} {
@@ -128,6 +128,6 @@ func TestTheFirstReadOfADayIsRecorded(t *testing.T) {
 	read("", time.Time{}, true)
 	read("", time.Time{}, true)
 	if err := <-reports; !errors.Is(err, store.err) || len(reports) != 0 {
-		t.Errorf("told %v, and %d more", err, len(reports))
+		t.Errorf("reported %v, and %d more", err, len(reports))
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/discovery/server"
 )
 
-// TestGather: changes that wait share a transaction, up to its limit.
-func TestGather(t *testing.T) {
+// TestCollectBatch: waiting changes are collected into one transaction, up to batchSize.
+func TestCollectBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Store{writes: make(chan write)}
 		for range batchSize + 5 {
@@ -30,9 +30,9 @@ func TestGather(t *testing.T) {
 	})
 }
 
-// TestParts: changes that are charged to one address are applied together, within its quota. All
+// TestSplitBatch: changes that are charged to one address are applied together, within its quota. All
 // others are applied individually.
-func TestParts(t *testing.T) {
+func TestSplitBatch(t *testing.T) {
 	s := &Store{quota: server.Quota{Tokens: 3}}
 	s.usages.put("a", addressUsage{by: "a", used: server.Usage{Tokens: 1}})
 	token := func(by string) write {

@@ -56,7 +56,7 @@ func TestRetryStops(t *testing.T) {
 	}
 }
 
-// TestAnEtcdThatIsDownIsExplained: the error has the reason.
+// TestAnEtcdThatIsDownIsExplained: if etcd is down, the timeout error also says why the connection failed.
 func TestAnEtcdThatIsDownIsExplained(t *testing.T) {
 	s, err := Open(Config{Endpoints: []string{"http://127.0.0.1:1"}})
 	if err != nil {
@@ -85,9 +85,9 @@ func TestRecords(t *testing.T) {
 		t.Errorf("%q %q %v", mark, value, err)
 	}
 	if _, _, err := cutNonce("x"); err == nil {
-		t.Error("no mark is one")
+		t.Error("a value without a nonce is accepted")
 	}
 	if first, second := newNonce(), newNonce(); first == second {
-		t.Error("one mark twice")
+		t.Error("the same nonce twice")
 	}
 }
