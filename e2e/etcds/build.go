@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// Build builds the servers of the given versions that are missing. They are unchanged
-// but for a clock that ClockEnv shifts.
+// Build builds those of the given versions of etcd that are missing. The only change to their source is that ClockEnv
+// can shift their clock.
 func Build(ctx context.Context, versions []string, progress io.Writer) error {
 	missing, err := missing(versions)
 	if err != nil {
@@ -96,8 +96,8 @@ func compile(ctx context.Context, version, pkg, work, binary string, progress io
 	return run(cmd)
 }
 
-// moduleDir returns the directory of the module that pins a version. It is named after
-// the minor, or after the full version if the minor pins another one.
+// moduleDir returns the directory of the module that pins a version. It is named after the minor version, or after the
+// full version if the directory of the minor version pins another release.
 func moduleDir(version string) (string, error) {
 	root, err := RepositoryRoot()
 	if err != nil {
@@ -114,7 +114,7 @@ func goCommand(ctx context.Context, dir string, progress io.Writer, env ...strin
 	cmd := exec.CommandContext(ctx, "go")
 	cmd.Dir = dir
 	cmd.Stderr = progress
-	// On an interrupt, go ends its compilers first.
+	// On an interrupt, the go command stops its compilers before it exits.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "PWD="+dir)

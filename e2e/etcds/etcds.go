@@ -38,8 +38,8 @@ func Minor(version string) string {
 	return strings.Join(parts[:min(2, len(parts))], ".")
 }
 
-// Full returns the full version for a version such as 3.6 or 3.6.16. For a minor it
-// returns the one in Versions.
+// Full returns the full version for a version such as 3.6 or 3.6.16. For a minor version, it returns the release that
+// Versions lists.
 func Full(version string) (string, error) {
 	for _, v := range Versions() {
 		if v == version || Minor(v) == version {

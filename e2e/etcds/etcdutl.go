@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 )
 
-// The tests of restores use one etcdutl. The module of its minor pins it.
+// The restore tests all use the same release of etcdutl. It is pinned in the module of its minor version.
 const (
 	utlVersion = "3.6.16"
 	utlFile    = "etcdutl"

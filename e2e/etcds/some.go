@@ -11,15 +11,15 @@ import (
 // AllEnv set to 1 makes each test run on all versions ("make versions").
 const AllEnv = "ELASTIC_ETCD_ALL_VERSIONS"
 
-// VersionsEnv names the versions that tests run on, such as 3.5 or 2.3,3.7, instead of
-// those that each test chooses. So a test never passes because it skipped the version.
+// VersionsEnv names the variable that lists the versions on which tests run, such as 3.5 or 2.3,3.7. The list replaces
+// the versions that each test chooses, so that a test never passes merely because it skipped the version.
 const VersionsEnv = "ELASTIC_ETCD_VERSIONS"
 
 // All reports whether tests must run on all versions.
 func All() bool { return os.Getenv(AllEnv) == "1" }
 
-// Since returns the minors of Versions from a minor on, the oldest first. So a test that needs a
-// feature of etcd also runs on each minor that is added later.
+// Since returns the minor versions in Versions from first on, oldest first. A test that needs a feature of etcd uses it
+// so that it also runs on the minor versions that are added later.
 func Since(first string) (minors []string) {
 	for _, v := range slices.SortedFunc(slices.Values(Versions()), byAge) {
 		if byAge(Minor(v), first) >= 0 {
@@ -29,13 +29,12 @@ func Since(first string) (minors []string) {
 	return minors
 }
 
-// Newest returns the newest minor of Versions.
+// Newest returns the newest minor version in Versions.
 func Newest() string { return Minor(slices.MaxFunc(Versions(), byAge)) }
 
-// Some returns one of the given versions. The name of the test selects it, so that the
-// tests together cover all versions. A test that depends on the version names them itself.
-// With AllEnv Some returns all versions, with VersionsEnv the named ones. The default for
-// versions is Versions.
+// Some returns one of the given versions, which default to Versions. The name of the test selects it, so that the tests
+// together cover all versions. A test that depends on the version must name its versions itself. If AllEnv is set, Some
+// returns all versions, and if VersionsEnv is set, it returns the versions listed there.
 func Some(test string, versions ...string) []string {
 	if len(versions) == 0 {
 		versions = Versions()
@@ -46,8 +45,8 @@ func Some(test string, versions ...string) []string {
 	return Spread(test, slices.SortedFunc(slices.Values(versions), byAge))
 }
 
-// Spread returns the one of several environments that the name of a test selects, or all
-// with AllEnv.
+// Spread returns one of several environments, selected by the name of the test. If AllEnv is set, it returns all of
+// them.
 func Spread(test string, among []string) []string {
 	if All() {
 		return among

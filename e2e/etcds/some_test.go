@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestSome checks that a test keeps its version, and that all tests together cover all.
+// TestSome checks that a test always gets the same version, and that all tests together cover all versions.
 func TestSome(t *testing.T) {
 	met := map[string]bool{}
 	for name := 'A'; name <= 'Z'; name++ {

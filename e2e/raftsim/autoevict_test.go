@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
-// partitions are the faults of the network that an eviction must not mistake for a death, and real deaths.
+// partitions are the network faults that an eviction must not mistake for a dead member, together with the faults that
+// really stop a member.
 var partitions = []string{"cut", "split", "unlink", "close", "misname", "freeze", "kill", "mute"}
 
-// evictionScript returns a group that has grown from three hosts to five, on which maintain runs
-// during some faults for longer than an eviction takes.
+// evictionScript returns a script in which a group has grown from three hosts to five. maintain then runs during some
+// faults, for longer than an eviction takes.
 func evictionScript(t *testing.T, seed uint64) script {
 	r := rand.New(rand.NewPCG(seed, 3))
 	s := parsed(t, fmt.Sprintf("seed=%d size=3 group founded 0s:spare:0 0s:spare:0 40s:maintain:0", seed))
@@ -33,13 +34,13 @@ func (h *history) evictions() int {
 	return strings.Count(strings.Join(h.log[:end], "\n"), ": remove evict-dead")
 }
 
-// TestEvictionDuringPartition: the judge wants that no member is removed that follows the leader, and
-// that no removal costs the quorum.
+// TestEvictionDuringPartition checks, with the rules of the judge, that maintain removes no member that is caught up
+// with the leader, and that no removal breaks the quorum.
 func TestEvictionDuringPartition(t *testing.T) {
 	evictions := 0
 	for seed := range uint64(4 * seedsPerScript) {
 		h := play(t, evictionScript(t, seed), nil, nil)
-		if len(h.faults()) > 0 {
+		if len(h.violations()) > 0 {
 			h.report(t)
 		}
 		evictions += h.evictions()
@@ -62,7 +63,7 @@ func TestEvictionLimits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := play(t, parsed(t, "seed=1 "+tc.script), nil, nil)
-			if len(h.faults()) > 0 {
+			if len(h.violations()) > 0 {
 				h.report(t)
 			}
 			if got := h.evictions(); got != tc.want {

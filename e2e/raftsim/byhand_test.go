@@ -6,32 +6,32 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// prepare is grow with an operator who adds the new host by etcdctl member add, as a voter. Until
-// that runs, a cluster of one has no quorum, and its operator does nothing else.
+// prepare is like grow, but an operator first adds the new host as a voter with "etcdctl member add". A cluster of one
+// has no quorum until that host runs, so its operator does nothing else in the meantime.
 func (h *history) prepare(*server) {
-	if !h.mayGrow() || !h.whole() || h.calm != nil || !h.c.isSettled() || !h.allFound() {
+	if !h.mayGrow() || !h.isFullyHealthy() || h.allowedEvents != nil || !h.c.isSettled() || !h.allFound() {
 		return
 	}
 	if h.size == 1 {
-		h.calm = []string{"kill", "boot", "freeze", "thaw", "cut", "unlink", "hide", "reconnect", "crash", "lie", "drift"}
+		h.allowedEvents = []string{"kill", "boot", "freeze", "thaw", "cut", "unlink", "hide", "reconnect", "crash", "lie", "drift"}
 	}
 	h.resize(h.size + 1)
-	h.prepared = h.newHome()
+	h.prepared = h.addHost()
 	h.c.addByHand(h.prepared)
-	h.asks(h.prepared, "was added by hand", (*host).boot)
+	h.runRequested(h.prepared, "was added by hand", (*host).boot)
 }
 
 func (c *Cluster) addByHand(url string) {
 	change := addChange(membership.Member{ID: types.ID(c.nextID()), RaftAttributes: membership.RaftAttributes{PeerURLs: []string{url}}}, false)
 	change.ID, c.addedByHand = c.newProposal(nil), c.now
 	leader := c.leader()
-	_ = leader.node.ProposeConfChange(change) // or the host adds itself
+	_ = leader.node.ProposeConfChange(change) // if this fails, the host adds itself
 	leader.work()
 	c.deliver()
 }
 
-// startByHand starts the etcd of a second voter without elastic-etcd, as the hint says if the
-// first one has restarted.
+// startByHand starts the etcd of a second voter without elastic-etcd. The hint tells the operator to do that if the
+// first voter has restarted.
 func (h *history) startByHand(url string) {
 	if host := h.busy[url]; host != nil {
 		host.cancel()

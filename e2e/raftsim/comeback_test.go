@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// recordsDeparture lets the leave unit of a server write its record once its removal is confirmed. One time in
-// eight, the power goes a moment earlier.
+// recordsDeparture makes the leave unit of a server write its departure record once its removal is confirmed. In one
+// case out of eight, the host loses power just before that.
 func (h *history) recordsDeparture(unit *host, s *server) {
 	var left *joiner.Departure
 	decided := unit.onDecision
@@ -27,8 +27,8 @@ func (h *history) recordsDeparture(unit *host, s *server) {
 	}
 }
 
-// powerCycle powers all hosts off and boots them again, each in a random order. One in four gets a new address.
-// No operator helps, and the cluster must be whole again soon after the last boot.
+// powerCycle powers all hosts off and boots them again, both in random order. One host in four gets a new address.
+// Without help from an operator, the cluster must be fully healthy again soon after the last boot.
 func (h *history) powerCycle(*server) {
 	random := h.c.random
 	shuffled := func() []*server {
@@ -52,7 +52,7 @@ func (h *history) powerCycle(*server) {
 		}
 		h.pause(time.Duration(random.IntN(apart)) * time.Millisecond)
 	}
-	for end := h.c.now.Add(5 * time.Minute); !h.whole(); h.pause(5 * time.Second) {
+	for end := h.c.now.Add(5 * time.Minute); !h.isFullyHealthy(); h.pause(5 * time.Second) {
 		if h.c.now.After(end) {
 			h.c.violation("the cluster is not back after a power-off of all hosts: %s", h.state())
 			return
@@ -66,14 +66,15 @@ func (h *history) powerCycle(*server) {
 	h.pause(healthInterval + time.Second)
 }
 
-// TestPowerCycle: all hosts power off and boot again five times, and those that left wait for the last voter.
+// TestPowerCycle powers all hosts off and boots them again, five times. It checks that the hosts that left the cluster
+// wait for the last voter.
 func TestPowerCycle(t *testing.T) {
 	for _, size := range []int{2, 3, 5} {
 		s := parsed(t, fmt.Sprintf("seed=1 size=%d group founded tls%s 1s:reconnect:0", size, strings.Repeat(" 0s:powercycle:0", 5)))
 		waited := false
 		for ; s.seed <= seedsPerScript; s.seed++ {
 			h := play(t, s, nil, nil)
-			if len(h.faults()) > 0 {
+			if len(h.violations()) > 0 {
 				h.report(t)
 			}
 			log := strings.Join(h.log, "\n")

@@ -9,15 +9,15 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// timer runs maintain on a host some times, beside whatever else runs there. As with the defaults,
-// its pause is about -dead-after.
+// timer runs maintain several times on a host, alongside whatever else runs there. As with the default settings, the
+// interval is about as long as --dead-after.
 func (h *history) timer(s *server) {
 	host, most := h.host(s.url), 4
 	if h.group { // until well after an eviction is due
 		most = 20
 	}
 	h.c.Go(func() {
-		for runs := 0; runs < most && !h.ended && host.ctx.Err() == nil; runs++ {
+		for runs := 0; runs < most && !h.faultsEnded && host.ctx.Err() == nil; runs++ {
 			host.maintain()
 			host.pause(deadAfter/2 + time.Duration(h.c.random.Int64N(int64(deadAfter))))
 		}
@@ -26,12 +26,12 @@ func (h *history) timer(s *server) {
 
 // outage kills a server while the timer runs on another.
 func (h *history) outage(s *server) {
-	h.end(s.url)
+	h.stopEtcd(s.url)
 	h.timer(h.c.servers[(slices.Index(h.c.servers, s)+1)%len(h.c.servers)])
 }
 
-// misrecords each get a record that would count for a member, and make of it one that must not.
-var misrecords = []func(s joiner.Silence, granted time.Time) downSinceRecord{
+// invalidRecords are functions that each turn a valid down-since record into one that hosts must ignore.
+var invalidRecords = []func(s joiner.Silence, granted time.Time) downSinceRecord{
 	func(s joiner.Silence, granted time.Time) downSinceRecord { // signed with another key
 		return signDownSince(joiner.SilenceTrust{Keys: [][]byte{[]byte("a guess")}}, s, granted)
 	},
@@ -57,16 +57,17 @@ var misrecords = []func(s joiner.Silence, granted time.Time) downSinceRecord{
 	},
 }
 
-// misrecord kills a server. At once the cluster has an old record of it, and a spare boots.
+// misrecord kills a server, immediately writes an invalid down-since record for it that looks old, and boots a spare
+// host.
 func (h *history) misrecord(s *server) {
-	h.end(s.url)
+	h.stopEtcd(s.url)
 	leader := h.c.leader()
 	if leader == nil {
 		return
 	}
-	wrong := misrecords[h.event.at/len(h.c.servers)%len(misrecords)]
+	wrong := invalidRecords[h.event.at/len(h.c.servers)%len(invalidRecords)]
 	h.c.Go(func() {
-		h.pause(tick) // for the last acknowledgement
+		h.pause(tick) // let the server's last acknowledgement reach the leader
 		if !leader.isLeader() {
 			return
 		}
@@ -79,12 +80,13 @@ func (h *history) misrecord(s *server) {
 	h.spare(s)
 }
 
-// TestRecordShortens: the histories do remove members on the word of a record, so the rules judge that.
-func TestRecordShortens(t *testing.T) {
+// TestRemovalByDownSinceRecord checks that hosts in the histories really do remove members because of a down-since
+// record. Otherwise the safety rules would never be checked for such a removal.
+func TestRemovalByDownSinceRecord(t *testing.T) {
 	s := parsed(t, "seed=1 size=3 0s:outage:0 10s:spare:0 20s:reconnect:0")
 	for ; s.seed <= seedsPerScript; s.seed++ {
 		h := play(t, s, nil, nil)
-		if len(h.faults()) > 0 {
+		if len(h.violations()) > 0 {
 			h.report(t)
 		}
 		if slices.ContainsFunc(h.log, func(line string) bool {
@@ -93,5 +95,5 @@ func TestRecordShortens(t *testing.T) {
 			return
 		}
 	}
-	t.Error("no spare has removed a member by its record")
+	t.Error("no spare host has removed a member because of a down-since record")
 }

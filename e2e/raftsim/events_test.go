@@ -9,9 +9,9 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// events are the faults, and what an operator does, by name. Each happens to one server.
+// events maps the names in a script to faults and to actions of an operator. Each applies to one server.
 var events = map[string]func(h *history, s *server){
-	"kill":      func(h *history, s *server) { h.end(s.url) },
+	"kill":      func(h *history, s *server) { h.stopEtcd(s.url) },
 	"freeze":    func(_ *history, s *server) { s.frozen = true },
 	"thaw":      func(_ *history, s *server) { s.frozen = false },
 	"cut":       func(h *history, s *server) { h.c.isolate(s.url) },
@@ -19,7 +19,7 @@ var events = map[string]func(h *history, s *server){
 	"split":     (*history).split,
 	"unlink":    (*history).unlink,
 	"close":     (*history).close,
-	"reconnect": func(h *history, _ *server) { h.wholeNetwork() },
+	"reconnect": func(h *history, _ *server) { h.healNetwork() },
 	"boot": func(h *history, s *server) {
 		if !s.isRunning() {
 			h.boot(s.url, "boots")
@@ -27,7 +27,7 @@ var events = map[string]func(h *history, s *server){
 	},
 	"lose": func(h *history, s *server) {
 		if h.mayLose() {
-			h.end(s.url)
+			h.stopEtcd(s.url)
 			h.c.loseDisk(s.url)
 			h.boot(s.url, "comes back without data")
 		}
@@ -54,8 +54,8 @@ var events = map[string]func(h *history, s *server){
 	"restore":  (*history).restore,
 	"wipe": func(h *history, s *server) {
 		if h.mayLose() {
-			h.end(s.url)
-			h.c.archive(s.url, joiner.Plan{}) // the founder record stays
+			h.stopEtcd(s.url)
+			h.c.archive(s.url, joiner.Plan{}) // the bootstrap record stays
 			h.boot(s.url, "comes back with an empty data dir")
 		}
 	},
@@ -74,12 +74,12 @@ var events = map[string]func(h *history, s *server){
 	},
 	"reboot": func(h *history, s *server) {
 		if s.isRunning() {
-			h.asks(s.url, "reboots", (*host).reboot)
+			h.runRequested(s.url, "reboots", (*host).reboot)
 		}
 	},
 	"upgrade": func(h *history, s *server) {
 		if s.isRunning() {
-			h.asks(s.url, "may get a newer etcd", (*host).upgrade)
+			h.runRequested(s.url, "may get a newer etcd", (*host).upgrade)
 		}
 	},
 	"poweroff":    (*history).switchOff,
@@ -89,8 +89,8 @@ var events = map[string]func(h *history, s *server){
 	"launchfirst": (*history).launchFirst,
 	"powercycle":  (*history).powerCycle,
 
-	"order":     (*history).order,
-	"disorder":  (*history).troubledOrder,
+	"order":     (*history).startRollout,
+	"disorder":  (*history).disturbRollout,
 	"interrupt": (*history).interrupt,
 	"blackout":  (*history).blackout,
 	"replay":    (*history).replay,
@@ -102,29 +102,31 @@ var events = map[string]func(h *history, s *server){
 	"return":    (*history).comesBack,
 	"move":      (*history).move,
 	"unsure": func(h *history, s *server) {
-		h.asks(s.url, "would be repaired", func(host *host) { host.tryCommandsBlindly(h.event.at) })
+		h.runRequested(s.url, "would be repaired", func(host *host) { host.tryCommandsBlindly(h.event.at) })
 	},
 	"evict": func(h *history, s *server) {
 		if s.isRunning() {
-			h.asks(s.url, "takes out the dead", (*host).evict)
+			h.runRequested(s.url, "takes out the dead", (*host).evict)
 		}
 	},
 }
 
-// often are the events of random scripts, some more than once.
-var often = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "reconnect", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname", "order", "disorder", "disorder", "replay", "resize", "resize", "close", "firewalls"}
+// randomEventNames are the events from which random scripts choose. Some are listed several times, to make them more
+// likely.
+var randomEventNames = []string{"kill", "freeze", "thaw", "cut", "split", "unlink", "reconnect", "boot", "lose", "replace", "grow", "prepare", "hide", "crash", "mute", "lie", "lie", "forge", "leave", "evict", "disaster", "rivals", "restore", "return", "return", "undo", "wipe", "trouble", "trouble", "stranger", "stranger", "stranger", "reboot", "upgrade", "unsure", "move", "drift", "unnamed", "namesake", "unpromoted", "twice", "spare", "spare", "ruin", "maintain", "maintain", "outage", "outage", "misrecord", "misname", "order", "disorder", "disorder", "replay", "resize", "resize", "close", "firewalls"}
 
-// mayLose reports whether one more disk may be lost for good. A quorum of the voters must keep
-// theirs: without it, the cluster can be lost, whatever anyone does. A host that is about to take
-// a member out has counted on the disk.
+// mayLose reports whether one more disk may be lost permanently. A quorum of the voters must keep their disks, because
+// otherwise the cluster can be lost no matter what anyone does. No disk may be lost while a host is about to remove a
+// member either, because its decision relied on that disk.
 func (h *history) mayLose() bool {
-	if h.founding() || h.c.stepsInProgress > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.knowsAddressOf(s) }) {
+	if h.isBootstrapping() || h.c.stepsInProgress > 0 || h.c.shrinks() || h.mayAddVoter() || slices.ContainsFunc(h.c.servers, func(s *server) bool { return s.self() != nil && !s.knowsAddressOf(s) }) {
 		return false
 	}
-	return h.kept == nil && h.c.newest().maySpareOne() && (len(h.c.servers) == 1 || h.c.secondNewest().maySpareOne())
+	return h.mayRun == nil && h.c.newest().maySpareOne() && (len(h.c.servers) == 1 || h.c.secondNewest().maySpareOne())
 }
 
-// maySpareOne reports whether a quorum keeps its disks without one more, by the lists of a server.
+// maySpareOne reports whether a quorum of the voters would still have their disks if one more were lost, according to
+// this server's member lists.
 func (s *server) maySpareOne() bool {
 	now, next := s.disk.memberLists()
 	for _, list := range [][]recovery.Member{now, next} {
@@ -137,37 +139,37 @@ func (s *server) maySpareOne() bool {
 	return true
 }
 
-// secondNewest returns the server that counts if the newest one is lost. It may not know yet that a
-// third voter was promoted, and then votes as one of two.
+// secondNewest returns the server that has the newest log if the newest one is lost. It may not know yet that a third
+// voter was promoted, and then votes as one of two.
 func (c *Cluster) secondNewest() *server {
 	first := c.newest()
 	return slices.MaxFunc(slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return s == first }), compareLogs)
 }
 
-// ruin takes any number of disks, from that of a server on, and no operator helps. The cluster may
-// be lost then. Its hosts boot, and must not found it again. A list cannot prevent that
-// (docs/discovery.md).
+// ruin destroys the disks of s and of all servers after it, regardless of the quorum, and no operator helps. The
+// cluster may then be lost. Its hosts boot, and must not bootstrap it again. This needs a token, because a static list
+// cannot prevent a second bootstrap (docs/discovery.md).
 func (h *history) ruin(s *server) {
-	if !h.token || h.operates {
+	if !h.token || h.recovering {
 		return
 	}
-	h.ruined, h.calm = true, []string{"kill", "boot", "freeze", "thaw", "cut", "reconnect", "crash", "mute", "lie", "forge", "spare"}
+	h.mayBeLost, h.allowedEvents = true, []string{"kill", "boot", "freeze", "thaw", "cut", "reconnect", "crash", "mute", "lie", "forge", "spare"}
 	for _, s := range h.c.servers[slices.Index(h.c.servers, s):] {
-		h.end(s.url)
+		h.stopEtcd(s.url)
 		h.c.loseDisk(s.url)
 		h.boot(s.url, "comes back without data")
 	}
 }
 
-// shrinks reports whether a host may be taking a member out. One that was killed goes on under its
-// former intent. etcd itself refuses then, unless it admits every change.
+// shrinks reports whether a host may be removing a member. A host that was killed can continue under the membership
+// lock that it took for another purpose. etcd itself then rejects an unsafe removal, unless its checks are disabled.
 func (c *Cluster) shrinks() bool {
 	i := c.newest().disk.keys.membershipLock
 	return i != nil && (c.lax || i.Purpose == joiner.ToLeave || i.Purpose == joiner.ToEvict)
 }
 
-// mayAddVoter reports whether a host may add itself as a voter on a look from before now. Only a
-// trouble keeps it from being a learner first. etcd itself refuses, unless it admits every change.
+// mayAddVoter reports whether a host may add itself as a voter based on an earlier observation. Only a host with a
+// trouble does not join as a learner first. etcd itself rejects an unsafe addition, unless its checks are disabled.
 func (h *history) mayAddVoter() bool {
 	for url, host := range h.busy {
 		if h.lax && host.hasTrouble && h.c.serverAt(url) == nil {
@@ -177,48 +179,48 @@ func (h *history) mayAddVoter() bool {
 	return false
 }
 
-// replace takes a host away for good, and lets a new one boot.
+// replace removes a host permanently, and boots a new one.
 func (h *history) replace(s *server) {
 	if h.mayLose() {
 		h.dismiss(s.url)
-		h.boot(h.newHome(), "is new")
+		h.boot(h.addHost(), "is new")
 	}
 }
 
-// dismiss takes a host away for good.
+// dismiss removes a host permanently, with its disk.
 func (h *history) dismiss(url string) {
 	if host := h.busy[url]; host != nil {
 		host.cancel()
 	}
-	h.orders.endOn(url)
+	h.rollouts.cancelOn(url)
 	h.c.loseDisk(url)
-	h.homes = slices.DeleteFunc(h.homes, func(home string) bool { return home == url })
+	h.hostURLs = slices.DeleteFunc(h.hostURLs, func(home string) bool { return home == url })
 }
 
-// grow lets one more host boot.
+// grow raises the cluster size by one, and boots a new host.
 func (h *history) grow(*server) {
 	if h.mayGrow() {
 		h.resize(h.size + 1)
-		h.asks(h.newHome(), "is new", (*host).boot)
+		h.runRequested(h.addHost(), "is new", (*host).boot)
 	}
 }
 
-// mayGrow is false during a bootstrap from DNS: the hosts would rightly wait for an address that the
-// simulated name never gets.
+// mayGrow reports whether the cluster size may be raised. It is false during a bootstrap from DNS, because the hosts
+// would rightly wait for an address that the simulated name never gets.
 func (h *history) mayGrow() bool {
-	awaitsDNS := h.dns && h.founding()
+	awaitsDNS := h.dns && h.isBootstrapping()
 	return !h.token && h.size < 5 && !awaitsDNS
 }
 
-// resize gives all hosts a size.
+// resize configures all hosts with this cluster size.
 func (h *history) resize(size int) {
-	h.size, h.c.size, h.sized, h.inFiles = size, size, true, 0
+	h.size, h.c.size, h.sized, h.configuredSize = size, size, true, 0
 	for _, host := range h.busy {
 		host.policy.Size = size
 	}
 }
 
-// sizeAtOnce gives all hosts the size, and starts the runs again that began without one.
+// sizeAtOnce configures all hosts with the cluster size, and restarts the runs that began without one.
 func (h *history) sizeAtOnce() {
 	for _, host := range h.busy {
 		host.killed = host.killed || host.policy.Size == joiner.SizeOfDiscovery
@@ -226,106 +228,105 @@ func (h *history) sizeAtOnce() {
 	h.resize(h.size)
 }
 
-// spare lets a host boot for which the cluster has no place. It replaces a member that is down,
-// which may come back with its data.
-func (h *history) spare(*server) { h.asks(h.newHome(), "is a spare", (*host).boot) }
+// spare boots a host for which the cluster has no free slot. The host replaces a member that is down, and that member
+// may later come back with its data.
+func (h *history) spare(*server) { h.runRequested(h.addHost(), "is a spare", (*host).boot) }
 
-// dismissSpares takes the hosts without a place away, once the cluster has all its voters.
+// dismissSpares removes the hosts that did not get a slot, once the cluster has all its voters.
 func (h *history) dismissSpares() {
 	leader := h.c.leader()
-	if len(h.homes) <= h.wanted() || h.operates || leader == nil || h.c.countHealthy(voters(leader)) < h.wanted() {
+	if len(h.hostURLs) <= h.wanted() || h.recovering || leader == nil || h.c.countHealthy(voters(leader)) < h.wanted() {
 		return
 	}
-	for _, url := range slices.Clone(h.homes) {
+	for _, url := range slices.Clone(h.hostURLs) {
 		if s := h.c.serverAt(url); s == nil || !slices.Contains(voters(leader), s.id) {
 			h.dismiss(url)
 		}
 	}
 }
 
-// move gives a host another address. It boots with its data. If two hosts do that before the cluster
-// knows, they may not find each other, which an operator must fix.
+// move gives a host another address, and boots it with its data. It moves only one host at a time: if two hosts move
+// before the cluster knows about it, they may not find each other, and an operator has to fix that.
 func (h *history) move(s *server) {
-	if h.kept != nil || s == h.givenUp || s.disk.keys.alarm || !h.allFound() {
+	if h.mayRun != nil || s == h.givenUp || s.disk.keys.alarm || !h.allFound() {
 		return
 	}
 	h.relocate(s)
 }
 
 func (h *history) relocate(s *server) {
-	h.end(s.url)
+	h.stopEtcd(s.url)
 	if host := h.busy[s.url]; host != nil {
 		host.cancel()
 	}
-	i, to := slices.Index(h.homes, s.url), h.newHome()
-	h.note("%s moves to %s", s.name, to)
-	h.orders.move(s.url, to)
+	i, to := slices.Index(h.hostURLs, s.url), h.addHost()
+	h.logf("%s moves to %s", s.name, to)
+	h.rollouts.move(s.url, to)
 	h.c.records[to], h.c.upgraded[to], s.url = h.c.records[s.url], h.c.upgraded[s.url], to
 	s.moved = true
 	if i >= 0 {
-		h.homes = slices.Delete(h.homes, i, i+1)
+		h.hostURLs = slices.Delete(h.hostURLs, i, i+1)
 	}
 	h.boot(to, "boots")
 }
 
-// allFound reports whether the leader lists each server where it is.
+// allFound reports whether the leader knows the current address of every server.
 func (h *history) allFound() bool {
 	leader := h.c.leader()
 	return leader != nil && !slices.ContainsFunc(h.c.servers, func(s *server) bool { return !leader.knowsAddressOf(s) })
 }
 
-// restartTroubled restarts a host that has a trouble now. It may have lost its disk, too.
+// restartTroubled gives a host a trouble, and restarts it. The host may also lose its disk.
 func (h *history) restartTroubled(s *server) {
-	h.end(s.url)
+	h.stopEtcd(s.url)
 	if h.event.at/7%2 == 0 && h.mayLose() {
 		h.c.loseDisk(s.url)
 	}
-	h.give(s.url, troubleOf(h.event.at))
+	h.setTrouble(s.url, troubleOf(h.event.at))
 	h.boot(s.url, "boots")
 }
 
 // replaceBy replaces a host by one that has a trouble.
 func (h *history) replaceBy(s *server, t trouble) {
 	if h.mayLose() {
-		h.give(URL(h.hosts+1), t)
+		h.setTrouble(URL(h.hosts+1), t)
 		h.replace(s)
 	}
 }
 
-// asks runs a command that an operator asks for. One in four hosts has a trouble from then on. A
-// host whose recovery was given up is only repaired.
-func (h *history) asks(url, why string, command func(*host)) {
+// runRequested runs a command at an operator's request. One host in four also gets a trouble. Nothing runs on a host
+// whose recovery was abandoned, because such a host may only be repaired.
+func (h *history) runRequested(url, why string, command func(*host)) {
 	if h.isGivenUp(url) {
 		return
 	}
 	if h.event.at/7%4 == 1 && h.busy[url] == nil {
-		h.give(url, troubleOf(h.event.at))
+		h.setTrouble(url, troubleOf(h.event.at))
 	}
 	h.run(url, why, command)
 }
 
-func (h *history) give(url string, t trouble) {
-	h.note("the trouble of n%d: %s", hostNumber(url), t.name)
+func (h *history) setTrouble(url string, t trouble) {
+	h.logf("the trouble of n%d: %s", hostNumber(url), t.name)
 	h.c.troubles[url] = t
 }
 
-// fixAll ends all troubles. A run that began with one is over.
+// fixAll fixes the troubles of all hosts, and cancels the runs on those hosts.
 func (h *history) fixAll() {
 	for _, url := range h.c.troubledHosts() {
 		delete(h.c.troubles, url)
 		if host := h.busy[url]; host != nil {
 			host.cancel()
 		}
-		if slices.Contains(h.homes, url) {
+		if slices.Contains(h.hostURLs, url) {
 			h.boot(url, "is fixed")
 		}
 	}
 }
 
-// lie kills a server, and lets another host answer at its address, as this member or as the
-// leader.
+// lie kills a server, and puts the liar at its address. The liar poses as this member or as the leader.
 func (h *history) lie(s *server) {
-	h.end(s.url)
+	h.stopEtcd(s.url)
 	as := joiner.ID(s.id)
 	if leader := h.c.leader(); leader != nil && h.event.at/len(everyLie())%2 == 0 {
 		as = joiner.ID(leader.id)
@@ -333,11 +334,11 @@ func (h *history) lie(s *server) {
 	h.lieAt(s.url, as)
 }
 
-// forged is the host that forge registers.
+// forged is the number of the host that forge registers.
 const forged = 66
 
-// forge registers a host that is none, and lets it answer. It takes the place of a founder if
-// one is free, and the others are a quorum without it.
+// forge registers a fake host with the token, and puts the liar at its address. The fake host takes the slot of an
+// initial member if one is free, but only if the others can form a quorum without it.
 func (h *history) forge(*server) {
 	url := URL(forged)
 	if h.token && (h.size > 2 || len(h.c.registry.entries) >= h.size) {
@@ -358,14 +359,14 @@ func (h *history) lieAt(url string, as joiner.ID) {
 	lies := everyLie()
 	lie := lies[h.event.at%len(lies)]
 	if h.c.hadLiar = true; h.unsized && !h.tls && !lie.Foreign {
-		h.sizeAtOnce() // or a host may take the size of the liar's list (docs/strategies.md)
+		h.sizeAtOnce() // otherwise a host may take the size from the liar's member list (docs/strategies.md)
 	}
 	h.c.liar = &liar{Liar: simulator.Liar{Lie: lie, Host: hostNumber(url), As: as}, url: url}
-	h.note("%s", h.c.liar)
+	h.logf("%s", h.c.liar)
 }
 
-// split parts the network. Less than half of the servers, from this one on, are on one side. Half of
-// the times, the next new host is there, too.
+// split partitions the network. Fewer than half of the servers, starting with s, are on the smaller side. In half of
+// the cases, the next new host is on that side too.
 func (h *history) split(s *server) {
 	all := h.c.servers
 	first := slices.Index(all, s)
@@ -378,18 +379,18 @@ func (h *history) split(s *server) {
 	}
 }
 
-// unlink breaks the way between a server and another one. Both reach all others.
+// unlink breaks the link between s and one other server. Both still reach all the others.
 func (h *history) unlink(s *server) {
 	others := slices.DeleteFunc(slices.Clone(h.c.servers), func(o *server) bool { return o == s })
 	if len(others) > 0 {
 		other := others[h.event.at/len(h.c.servers)%len(others)]
-		h.note("%s and %s do not reach each other", s.name, other.name)
+		h.logf("%s and %s do not reach each other", s.name, other.name)
 		h.c.brokenLinks[link{s.url, other.url}], h.c.lastHarm = true, h.c.now
 	}
 }
 
-// close lets the firewall of a host reject new inbound connections. Half of the times, the established
-// ones are lost, too, as after a reboot.
+// close makes the firewall of a host reject new inbound connections. In half of the cases, the established connections
+// are lost too, as after a reboot.
 func (h *history) close(s *server) {
 	h.c.firewalled[s.url] = h.c.now
 	if h.event.at/60%2 == 0 {
@@ -398,7 +399,7 @@ func (h *history) close(s *server) {
 	h.c.lastHarm = h.c.now
 }
 
-// firewalls closes all followers, or all but one. Then the leader's host reboots or leaves.
+// firewalls closes the firewalls of all followers, or of all but one. Then the leader's host reboots or leaves.
 func (h *history) firewalls(spared *server) {
 	leader := h.c.leader()
 	if leader == nil {
@@ -412,35 +413,36 @@ func (h *history) firewalls(spared *server) {
 	if h.event.at/240%3 == 2 {
 		h.leave(leader)
 	} else {
-		h.asks(leader.url, "reboots", (*host).reboot)
+		h.runRequested(leader.url, "reboots", (*host).reboot)
 	}
 }
 
-// hide lets the only host that runs elastic-etcd lose its way to a server. Others have theirs.
+// hide makes a server unreachable for elastic-etcd, if that is running on exactly one host. The other hosts still reach
+// the server.
 func (h *history) hide(s *server) {
 	for url := range h.busy {
 		if url != s.url && len(h.busy) == 1 {
-			h.note("%s does not reach %s", url, s.name)
+			h.logf("%s does not reach %s", url, s.name)
 			h.c.hidden[link{url, s.url}] = true
 		}
 	}
 }
 
-// misname lets a host lose the way to its own member, which all others reach. It reboots, and so does
-// the next host.
+// misname makes a host unable to reach its own member, although all other hosts reach it. That host and the next one
+// then reboot.
 func (h *history) misname(s *server) {
-	h.note("%s does not reach its own member", s.name)
+	h.logf("%s does not reach its own member", s.name)
 	h.c.hidden[link{s.url, s.url}] = true
 	next := h.c.servers[(slices.Index(h.c.servers, s)+1)%len(h.c.servers)]
 	for _, s := range slices.Compact([]*server{next, s}) {
 		if s.isRunning() {
-			h.asks(s.url, "reboots", (*host).reboot)
+			h.runRequested(s.url, "reboots", (*host).reboot)
 		}
 	}
 }
 
 func (h *history) leave(s *server) {
-	h.asks(s.url, "leaves, and joins again", func(host *host) {
+	h.runRequested(s.url, "leaves, and joins again", func(host *host) {
 		if host.leave() {
 			host.boot()
 		}

@@ -2,7 +2,7 @@ package raftsim
 
 import "testing"
 
-// situations are what the hosts do, without any fault.
+// situations are the scripts into which TestEveryFault injects its faults.
 var situations = []string{
 	"size=1 token", "size=2 token", "size=3 token",
 	"size=1 0s:grow:0", "size=2 0s:grow:0",
@@ -11,8 +11,8 @@ var situations = []string{
 	"size=2 0s:disaster:0", "size=3 0s:disaster:0", "size=3 0s:rivals:0",
 }
 
-// strikes are the faults that may hit a step, and the servers that each can hit.
-func strikes(size int) (all []event) {
+// stepFaults returns the faults that can be injected at a step, once for each server that they can affect.
+func stepFaults(size int) (all []event) {
 	all = append(all, event{what: "crash"})
 	for _, what := range []string{"kill", "freeze", "cut", "hide", "lose"} {
 		for at := range size {
@@ -22,8 +22,8 @@ func strikes(size int) (all []event) {
 	return all
 }
 
-// TestEveryFault hits the steps of the hosts in each situation with each fault, and with pairs
-// of faults. ELASTIC_ETCD_DEPTH=2 plays each pair. Without it, a part of them.
+// TestEveryFault injects each fault, and pairs of faults, at each step that the hosts take in each situation. With
+// ELASTIC_ETCD_DEPTH=2 it runs all pairs. By default it runs only a sample of them.
 func TestEveryFault(t *testing.T) {
 	depth := setting(t, "ELASTIC_ETCD_DEPTH", 0)
 	all := search{T: t, counts: newSurvey(), part: 1}
@@ -41,26 +41,26 @@ func TestEveryFault(t *testing.T) {
 	t.Logf("one in %d of the %d scripts with %d faults was played", all.part, all.found, depth)
 }
 
-// search plays all histories of a kind.
+// search runs all histories that result from adding faults to a script.
 type search struct {
 	*testing.T
 	counts *survey
-	part   int // one of so many of the longest scripts is played
-	found  int // so many there are
+	part   int // one in this many of the scripts with the most faults is run
+	found  int // the number of scripts with the most faults
 }
 
-// part is that of go test.
+// part is the default for search.part, which a plain "go test" uses.
 const part = 499
 
-// from plays a script, and then with each fault more at each later step. It reports whether all
-// rules hold.
+// from runs a script, and then recursively adds each fault at each later step, up to depth more faults. It reports
+// whether all rules hold.
 func (all *search) from(s script, depth int) bool {
 	h := play(all.T, s, nil, all.counts)
 	if all.counts.judge(all.T, h); all.Failed() {
 		return false
 	}
 	for step := s.lastStep() + 1; depth > 0 && step <= h.steps; step++ {
-		for _, e := range strikes(h.size) {
+		for _, e := range stepFaults(h.size) {
 			e.step = step
 			if depth == 1 {
 				if all.found++; all.found%all.part != 0 {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// guide searches like a coverage-guided fuzzer. It keeps the scripts that reached a new state, and
-// plays variations of them. The same first seed gives the same search.
+// guide searches like a coverage-guided fuzzer. It keeps the scripts that reached a new state, and runs variations of
+// them. The same first seed always gives the same search.
 type guide struct {
 	*survey
 	seed uint64
@@ -15,15 +15,15 @@ type guide struct {
 }
 
 const (
-	variedEvery = 4 // one of so many scripts is a variation, the others are random
-	mostEvents  = 9 // in a variation
+	variedEvery = 4 // one script in this many is a variation, and the others are random
+	mostEvents  = 9 // the maximum number of events in a variation
 )
 
-// play plays the next history.
+// play runs the next history.
 func (g *guide) play(t *testing.T) *history {
 	known := len(g.states)
 	h := play(t, g.next(), nil, g.survey)
-	if len(g.states) > known && len(h.faults()) == 0 {
+	if len(g.states) > known && len(h.violations()) == 0 {
 		g.kept = append(g.kept, h.script)
 	}
 	return h
@@ -38,8 +38,8 @@ func (g *guide) next() script {
 	return g.kept[r.IntN(len(g.kept))].varied(r)
 }
 
-// varied returns the script with one event more, another event, or another time for one. The
-// seed stays, so the history is the same until then.
+// varied returns a copy of the script in which one event is added, replaced or given another delay. The seed is
+// unchanged, so the history is the same up to that event.
 func (s script) varied(r *rand.Rand) script {
 	s.events = slices.Clone(s.events)
 	i, e := r.IntN(len(s.events)), randomEvent(r)

@@ -10,32 +10,32 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// heal waits until the cluster is whole again, and has all acknowledged writes. A host whose data
-// knows too few of the present members needs a human for that (docs/strategies.md), and so does a
-// cluster with room whose quorum rests on a dead member.
+// heal waits until the cluster is fully healthy again, and checks that it has all acknowledged writes. Two cases need
+// an operator for that: a host whose data lists too few of the current members (docs/strategies.md), and a cluster with
+// a free slot whose quorum depends on a dead member.
 func (h *history) heal() {
 	c := h.c
-	for end := c.now.Add(20 * time.Minute); !h.whole(); h.waitsToHeal() {
+	for end := c.now.Add(20 * time.Minute); !h.isFullyHealthy(); h.pauseBetweenRounds() {
 		if c.now.After(end) {
 			c.violation("the cluster did not become whole again: %s", h.state())
 			return
 		}
-		if h.noteAftermath(); h.mayEndEarly() {
+		if h.recordAftermath(); h.mayEndEarly() {
 			h.client.verifyRead(c.leader())
-			h.abridged = true
+			h.endedEarly = true
 			return
 		}
-		h.tend()
+		h.operatorRound()
 	}
 	h.readAll()
 }
 
-// tend is one round of the operator.
-func (h *history) tend() {
+// operatorRound is one round of the operator's work after the faults have ended.
+func (h *history) operatorRound() {
 	c := h.c
 	h.resizeAgain()
 	h.dismissSpares()
-	for _, url := range h.homes {
+	for _, url := range h.hostURLs {
 		if s := c.serverAt(url); s != nil && s.isRunning() {
 			s.frozen = false
 		} else if c.now.Sub(h.tried[url]) > 30*time.Second {
@@ -43,13 +43,13 @@ func (h *history) tend() {
 			h.restart(url)
 		}
 	}
-	if c.now.Sub(c.lastEvent) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.whole() {
+	if c.now.Sub(c.lastEvent) > 6*time.Minute && c.now.Sub(h.advised) > time.Minute && !h.isFullyHealthy() {
 		h.advised = c.now
-		h.advise()
+		h.followHints()
 	}
 }
 
-// readAll lets the client read from the leader.
+// readAll makes the client read and check all its writes on the leader.
 func (h *history) readAll() {
 	c := h.c
 	for end := c.now.Add(time.Minute); c.leader() == nil || !h.client.check(c.leader()); h.pause(tick) {
@@ -60,17 +60,17 @@ func (h *history) readAll() {
 	}
 }
 
-// waitsToHeal pauses between two rounds of the operator.
-func (h *history) waitsToHeal() {
+// pauseBetweenRounds pauses between two calls of operatorRound.
+func (h *history) pauseBetweenRounds() {
 	if h.brisk {
-		h.waitUntil(5*time.Second, func() bool { return h.whole() || h.mayEndEarly() })
+		h.waitUntil(5*time.Second, func() bool { return h.isFullyHealthy() || h.mayEndEarly() })
 	} else {
 		h.pause(5 * tick)
 	}
 }
 
-// restart boots a host, with an etcd that is new enough, and without the data from before a restore.
-// Once it has stayed down for a minute with the data of a former member, an operator repairs it.
+// restart boots a host with a version of etcd that is new enough, and without any data that predates a restore. If the
+// host has the data of a former member, and is still down a minute after the last event, an operator repairs it.
 func (h *history) restart(url string) {
 	hasNewImage := h.group && slices.Contains(slices.Collect(maps.Values(h.c.upgraded)), true)
 	h.c.upgraded[url] = h.c.upgraded[url] || h.c.versionRaised || hasNewImage
@@ -78,7 +78,7 @@ func (h *history) restart(url string) {
 		h.c.loseDisk(url)
 	}
 	s := h.c.serverAt(url)
-	if s == nil && h.group { // no host publishes here that its data is ready, so a newer image would wait for good
+	if s == nil && h.group { // the simulated hosts do not publish that their data is ready, so a newer image would wait forever
 		h.c.upgraded[url] = h.c.versionRaised
 	}
 	if s == nil || !s.former() || h.c.now.Sub(h.c.lastEvent) < time.Minute {
@@ -88,8 +88,8 @@ func (h *history) restart(url string) {
 	h.run(url, "is repaired by the operator", (*host).repair)
 }
 
-// former reports whether the member of a server is removed, or left behind by a recovery. The data of
-// those that are left behind may have removed the recovered member, which does not count.
+// former reports whether the server's member was removed, or left behind by a recovery. After a recovery only the
+// leader's member list counts, because the data of those left behind may contain a removal of the recovered member.
 func (s *server) former() bool {
 	if leader := s.c.leader(); leader != nil && leader.disk.keys.marker != nil {
 		return leader.listedMember(s.id) == nil
@@ -97,11 +97,11 @@ func (s *server) former() bool {
 	return s.isRemoved()
 }
 
-// advise lets an operator do what the hints say, on one host.
-func (h *history) advise() {
+// followHints makes an operator do what the hints say, on one host.
+func (h *history) followHints() {
 	for _, s := range h.c.servers {
 		if s.isRunning() && s.former() {
-			h.end(s.url)
+			h.stopEtcd(s.url)
 			return
 		}
 	}
@@ -116,7 +116,7 @@ func (h *history) advise() {
 	case s == nil:
 	case h.c.hadLiar && !s.knowsAddressOf(s): // a liar may have told it that its address is up to date
 		h.boot(s.url, "starts again, and updates its address")
-	case h.token && h.again != s && !h.c.registry.has(s.url): // it moved while the service was down
+	case h.token && h.again != s && !h.c.registry.has(s.url): // it changed its address while the discovery service was down
 		h.again = s
 		h.boot(s.url, "starts again, and registers its address")
 	default:
@@ -124,25 +124,25 @@ func (h *history) advise() {
 	}
 }
 
-// whole reports whether the cluster has its size, and all members run and vote.
-func (h *history) whole() bool {
+// isFullyHealthy reports whether the cluster has the wanted size, and all its members are healthy voters.
+func (h *history) isFullyHealthy() bool {
 	leader := h.c.leader()
-	if leader == nil || len(h.busy)+len(h.poweringOff) > 0 || h.operates {
+	if leader == nil || len(h.busy)+len(h.poweringOff) > 0 || h.recovering {
 		return false
 	}
 	all := voters(leader)
 	return len(all) == h.wanted() && len(leader.memberList()) == h.wanted() && h.c.countHealthy(all) == h.wanted()
 }
 
-// wanted returns the number of voters of a whole cluster. That of a group follows its hosts.
+// wanted returns the number of voters that the cluster should have. In a group, that depends on the number of hosts.
 func (h *history) wanted() int {
 	if h.group {
-		return min(len(h.homes), joiner.GroupSize)
+		return min(len(h.hostURLs), joiner.GroupSize)
 	}
 	return h.size
 }
 
-// state describes what whole misses.
+// state describes the cluster, for the message that says that it is not fully healthy.
 func (h *history) state() string {
 	var all []string
 	for _, s := range h.c.servers {

@@ -17,49 +17,49 @@ import (
 
 const deadAfter = 4 * time.Second
 
-// history is one run of a cluster with faults, as its script says.
+// history is one run of the simulation: a cluster to which the events of a script happen.
 type history struct {
 	actor
 	script
-	size     int  // of the cluster now. The script has that of the start
-	sized    bool // an operator has given the hosts the size
-	resized  bool // an operator has set it in the cluster
-	misled   bool // the size was forged, or the files have got a larger one
-	inFiles  int  // the size that the hosts have instead, or zero
-	orders   orders
-	kinds    map[string]func(*history, *server)
-	client   *client
-	log      []string             // empty if there is a survey
-	busy     map[string]*host     // by the peer URLs of the hosts that run elastic-etcd
-	homes    []string             // the peer URLs of the hosts that should run etcd
-	hosts    int                  // so many were there
-	steps    int                  // of all hosts that run elastic-etcd
-	ended    bool                 // the faults
-	calm     []string             // the only events that may happen now; nil for all
-	event    event                // the last one
-	current  *host                // whose step is under way, nil for none
-	kept     []string             // the hosts whose etcd may run, while an operator recovers the cluster; nil for all
-	operates bool                 // an operator has not finished with the last disaster
-	ruined   bool                 // so many disks are lost that the cluster need not become whole
-	forgiven bool                 // the writes that only lost disks had
-	givenUp  *server              // whose recovery the operator gave up for another one
-	attic    []*server            // with disks that count as lost
-	justLost []*server            // those of the last disaster
-	tried    map[string]time.Time // when a host was booted, after the faults
-	advised  time.Time            // when the operator last did what a hint says
-	prepared string               // the peer URL of the last host that was added by hand
-	again    *server              // the one that started again to register
-	counts   *survey              // nil for none
-	passed   []uint64             // the new states after the faults (aftermath_test.go)
-	familiar bool                 // it has reached a known one
-	abridged bool                 // it has ended there
-	lasted   time.Duration
-	distort  func(*joiner.Cluster)
+	size           int  // the current cluster size; the script has the initial one
+	sized          bool // an operator has configured the hosts with the size
+	resized        bool // an operator has stored the size in the cluster
+	wrongSize      bool // the stored size was forged, or the hosts were configured with a larger one
+	configuredSize int  // the size in the hosts' configuration if that is not size, or else zero
+	rollouts       rollouts
+	kinds          map[string]func(*history, *server)
+	client         *client
+	log            []string             // empty if there is a survey
+	busy           map[string]*host     // the hosts on which elastic-etcd is running, by peer URL
+	hostURLs       []string             // the peer URLs of the hosts that should run etcd
+	hosts          int                  // the number of hosts that have been created so far
+	steps          int                  // the number of steps that elastic-etcd has taken, on all hosts
+	faultsEnded    bool                 // no more events happen
+	allowedEvents  []string             // the only events that may happen now; nil for all
+	event          event                // the most recent event
+	current        *host                // the host whose step is in progress, or nil
+	mayRun         []string             // during a recovery, the hosts on which etcd may run; nil for all
+	recovering     bool                 // an operator is still dealing with the last disaster
+	mayBeLost      bool                 // so many disks are lost that the cluster need not become healthy again
+	lossAccepted   bool                 // the loss of the writes that were only on lost disks has been accepted
+	givenUp        *server              // the server whose recovery the operator abandoned for another one
+	lostServers    []*server            // the servers whose disks are considered lost
+	justLost       []*server            // the servers that lost their disks in the last disaster
+	tried          map[string]time.Time // when each host was last booted after the faults had ended
+	advised        time.Time            // when the operator last did what a hint says
+	prepared       string               // the peer URL of the last host that was added by hand
+	again          *server              // the server that was restarted to register its address
+	counts         *survey              // may be nil
+	passed         []uint64             // the new states reached after the faults (aftermath_test.go)
+	inKnownState   bool                 // the history has reached a known state after the faults
+	endedEarly     bool                 // the history has ended early because of that
+	lasted         time.Duration
+	distort        func(*joiner.Cluster)
 
 	poweringOff []string // the peer URLs of the hosts whose leave unit runs
 }
 
-// play plays the history of a script. The survey may be nil.
+// play runs the history of a script. The survey may be nil.
 func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey) (h *history) {
 	etcd.Seed(s.seed)
 	synctest.Test(t, func(t *testing.T) {
@@ -80,7 +80,7 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 			c.staleHostCount = h.size
 		}
 		for h.hosts < h.size {
-			h.newHome()
+			h.addHost()
 		}
 		h.actor = actor{c: c, ctx: ctx}
 		h.client = &client{actor: h.actor}
@@ -88,8 +88,8 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 			c.registry = &registry{size: h.size}
 		}
 		c.Go(func() {
-			h.found()
-			h.live()
+			h.bootstrap()
+			h.runEvents()
 			h.lasted = c.elapsed
 			stop()
 		})
@@ -102,65 +102,65 @@ func play(t *testing.T, s script, distort func(*joiner.Cluster), counts *survey)
 	return h
 }
 
-func (h *history) note(format string, args ...any) {
+func (h *history) logf(format string, args ...any) {
 	if h.c.noLog {
 		return
 	}
 	h.log = append(h.log, fmt.Sprintf("%8.3f ", h.c.seconds())+fmt.Sprintf(format, args...))
 }
 
-// found starts the cluster, or lets the hosts do that with a token or a list.
-func (h *history) found() {
+// bootstrap starts the cluster directly, or boots the hosts so that they bootstrap it with a token or a static list.
+func (h *history) bootstrap() {
 	if h.list {
-		h.listFounders()
+		h.useStaticList()
 	}
-	if h.founded || !h.token && !h.list {
+	if h.bootstrapped || !h.token && !h.list {
 		h.c.startCluster(h.size)
 		h.pause(healthInterval + time.Second)
 		return
 	}
 	if h.token && h.seed%16 == 0 {
-		h.c.troubles[h.homes[0]] = registrationLost
+		h.c.troubles[h.hostURLs[0]] = registrationLost
 	}
-	for _, url := range h.homes {
+	for _, url := range h.hostURLs {
 		h.boot(url, "is new")
 	}
 }
 
-// listFounders gives all hosts the same list, until the cluster runs. Half of the lists have a
-// founder that never comes, and another host instead.
-func (h *history) listFounders() {
-	h.c.registry = staticList(h.homes)
+// useStaticList gives all hosts the same static list until the cluster is running. Half of the lists name an initial
+// member that never boots, and a host that is not listed boots instead.
+func (h *history) useStaticList() {
+	h.c.registry = staticList(h.hostURLs)
 	h.c.registry.dns, h.c.registry.unsized = h.dns, h.unsized
 	if h.size > 2 && h.seed%2 == 0 {
-		h.homes = h.homes[1:]
-		h.newHome()
+		h.hostURLs = h.hostURLs[1:]
+		h.addHost()
 	}
 	h.c.Go(func() {
 		h.waitUntil(time.Hour, func() bool { return h.c.leader() != nil })
 		h.c.registry.hadLeader = true
 		if h.unchanged {
-			h.waitUntil(time.Hour, func() bool { return h.ended || h.c.registry == nil })
+			h.waitUntil(time.Hour, func() bool { return h.faultsEnded || h.c.registry == nil })
 		}
-		h.c.registry = nil // -initial-cluster-state=existing
+		h.c.registry = nil // --initial-cluster-state=existing
 	})
 }
 
-// listed reports whether a list can still found the cluster.
-func (h *history) listed() bool { return h.c.registry != nil && h.c.registry.isStatic }
+// hasStaticList reports whether the hosts still have a static list from which they can bootstrap.
+func (h *history) hasStaticList() bool { return h.c.registry != nil && h.c.registry.isStatic }
 
-// founding reports whether it has not done that yet.
-func (h *history) founding() bool { return h.listed() && !h.c.registry.hadLeader }
+// isBootstrapping reports whether the hosts have a static list, and their cluster has not had a leader yet.
+func (h *history) isBootstrapping() bool { return h.hasStaticList() && !h.c.registry.hadLeader }
 
-// newHome returns the peer URL of a new host.
-func (h *history) newHome() string {
+// addHost creates a host, and returns its peer URL.
+func (h *history) addHost() string {
 	h.hosts++
-	h.homes = append(h.homes, URL(h.hosts))
+	h.hostURLs = append(h.hostURLs, URL(h.hosts))
 	return URL(h.hosts)
 }
 
-// live lets the events happen, ends all faults, and lets the cluster heal.
-func (h *history) live() {
+// runEvents runs the events of the script, ends all faults, and waits for the cluster to heal.
+func (h *history) runEvents() {
 	c := h.c
 	for _, e := range h.events {
 		if e.step == 0 {
@@ -169,25 +169,25 @@ func (h *history) live() {
 		}
 	}
 	if last := h.lastStep(); last > 0 { // the faults go on for a while
-		h.waitUntil(time.Minute, func() bool { return h.steps >= last || len(h.busy) == 0 && h.kept == nil })
+		h.waitUntil(time.Minute, func() bool { return h.steps >= last || len(h.busy) == 0 && h.mayRun == nil })
 		h.pause(2 * deadAfter)
 	}
-	h.wholeNetwork()
-	h.note("all faults end")
-	h.ended, c.staleHostCount = true, 0
+	h.healNetwork()
+	h.logf("all faults end")
+	h.faultsEnded, c.staleHostCount = true, 0
 	if h.unsized {
 		h.resize(h.size)
 	}
 	c.lastEvent = h.c.now
-	if h.ruined {
+	if h.mayBeLost {
 		h.pause(3 * deadAfter)
 		return
 	}
 	h.heal()
 }
 
-// end stops the etcd of a host, and with it the rest of its unit.
-func (h *history) end(url string) {
+// stopEtcd stops the etcd of a host, and with it the rest of its unit.
+func (h *history) stopEtcd(url string) {
 	if s := h.c.serverAt(url); s != nil {
 		s.node = nil
 	}
@@ -196,9 +196,9 @@ func (h *history) end(url string) {
 	}
 }
 
-// happen lets an event happen to one of the servers.
+// happen applies an event to one of the servers.
 func (h *history) happen(e event) {
-	if h.ended || h.calm != nil && !slices.Contains(h.calm, e.what) {
+	if h.faultsEnded || h.allowedEvents != nil && !slices.Contains(h.allowedEvents, e.what) {
 		return
 	}
 	s, name := &server{c: h.c}, "no server"
@@ -208,7 +208,7 @@ func (h *history) happen(e event) {
 	} else if !slices.Contains([]string{"crash", "forge", "mute"}, e.what) {
 		return
 	}
-	h.note("%s %s", e.what, name)
+	h.logf("%s %s", e.what, name)
 	h.event, h.c.lastEvent = e, h.c.now
 	healthy := h.c.allHealthy()
 	h.kinds[e.what](h, s)
@@ -217,7 +217,7 @@ func (h *history) happen(e event) {
 	}
 }
 
-// step counts the steps of all hosts, and lets happen what the script has for this one.
+// step counts the steps of all hosts, and triggers the events that the script schedules for this step.
 func (h *history) step(by *host) {
 	h.steps++
 	h.current = by
@@ -231,12 +231,12 @@ func (h *history) step(by *host) {
 
 func (h *history) decided(d joiner.Decision) {
 	if h.counts != nil {
-		h.counts.note(&d)
+		h.counts.recordDecision(&d)
 	}
 }
 
-func (h *history) wholeNetwork() {
-	h.note("the network is whole")
+func (h *history) healNetwork() {
+	h.logf("the network is whole")
 	h.c.liar = nil
 	clear(h.c.isolated)
 	clear(h.c.minoritySide)
@@ -249,8 +249,8 @@ func (h *history) wholeNetwork() {
 	h.fixAll()
 }
 
-// boot runs elastic-etcd and then etcd on a host, if it does not do that already. An operator
-// who gave up the recovery of this host repairs it first.
+// boot runs elastic-etcd and then etcd on a host, unless elastic-etcd is already running there. If the operator has
+// abandoned the recovery of this host, it is repaired first.
 func (h *history) boot(url, why string) {
 	if h.isGivenUp(url) {
 		h.run(url, "is repaired by the operator", (*host).repair)
@@ -266,12 +266,12 @@ func (h *history) isGivenUp(url string) bool {
 // run runs elastic-etcd on a host, if it does not run there already.
 func (h *history) run(url, why string, command func(*host)) {
 	before := h.busy[url]
-	if before != nil && before.ctx.Err() == nil || h.kept != nil && !slices.Contains(h.kept, url) {
+	if before != nil && before.ctx.Err() == nil || h.mayRun != nil && !slices.Contains(h.mayRun, url) {
 		return
 	}
 	boot := (*host).boot
 	host := h.host(url)
-	h.note("%s %s", host.policy.Name, why)
+	h.logf("%s %s", host.policy.Name, why)
 	h.busy[url] = host
 	h.c.Go(func() {
 		defer func() {
@@ -284,19 +284,19 @@ func (h *history) run(url, why string, command func(*host)) {
 			h.c.await(time.Hour, func() bool { return before.exited })
 		}
 		for !host.runUnlessKilled(command) {
-			h.note("%s was killed, and starts again", host.policy.Name)
+			h.logf("%s was killed, and starts again", host.policy.Name)
 			if host.pause(time.Second); host.etcdStarted {
-				command = boot // what its operator had asked for is done
+				command = boot // the command that the operator asked for is done
 			}
 		}
 	})
 }
 
-// host returns elastic-etcd on a host.
+// host returns a new instance of elastic-etcd for the host with this peer URL.
 func (h *history) host(url string) *host {
 	stop, cancel := context.WithCancel(h.ctx)
 	p := joiner.Policy{
-		Name: h.nameOf(url), PeerURLs: []string{url}, DataDir: "data", Strategy: joiner.Replace, Size: cmp.Or(h.inFiles, h.size), DeadAfter: joiner.Duration(deadAfter),
+		Name: h.nameOf(url), PeerURLs: []string{url}, DataDir: "data", Strategy: joiner.Replace, Size: cmp.Or(h.configuredSize, h.size), DeadAfter: joiner.Duration(deadAfter),
 		Promotes: true, Endpoints: true, Announces: true,
 	}
 	if h.token {
@@ -306,7 +306,7 @@ func (h *history) host(url string) *host {
 		p.Group, p.Strategy = true, joiner.Prune
 	}
 	t := h.c.troubles[url]
-	if h.unsized && !h.sized && t.observation == nil { // or it may count members that are not as it sees them
+	if h.unsized && !h.sized && t.observation == nil { // otherwise it could derive the size from a falsified member list
 		p.Size = joiner.SizeOfDiscovery
 	}
 	if t.policy != nil {
@@ -314,22 +314,22 @@ func (h *history) host(url string) *host {
 	}
 	return &host{
 		actor: actor{c: h.c, ctx: stop}, cancel: cancel,
-		policy: p, hasTrouble: t.name != "", witnesses: map[joiner.ID][]*answer{}, log: func(text string) { h.note("%s", text) }, distort: h.distort, onStep: h.step, onDecision: h.decided,
+		policy: p, hasTrouble: t.name != "", witnesses: map[joiner.ID][]*answer{}, log: func(text string) { h.logf("%s", text) }, distort: h.distort, onStep: h.step, onDecision: h.decided,
 	}
 }
 
-// nameOf returns the name of a host. After the faults, an operator renames one that has no data of
-// a member, if another server has its name.
+// nameOf returns the name of a host. After the faults have ended, an operator renames a host if another server has the
+// same name and the host does not have the data of a current member.
 func (h *history) nameOf(url string) string {
 	name, own := h.c.nameOf(url), h.c.serverAt(url)
 	taken := func(s *server) bool { return s != own && s.name == name }
-	if h.ended && slices.ContainsFunc(h.c.servers, taken) && (own == nil || own.former()) {
+	if h.faultsEnded && slices.ContainsFunc(h.c.servers, taken) && (own == nil || own.former()) {
 		return name + "b"
 	}
 	return name
 }
 
-// crash kills the run of elastic-etcd whose step is under way, or that of the server, or the
+// crash kills a run of elastic-etcd: the one whose step is in progress, or else the one on the host of s, or else the
 // first one.
 func (h *history) crash(s *server) {
 	victim := h.current

@@ -15,7 +15,7 @@ func TestImages(t *testing.T) {
 		s := parsed(t, "seed=1 size=3 group founded "+c.events)
 		for ; s.seed <= seedsPerScript; s.seed++ {
 			h := play(t, s, nil, nil)
-			if len(h.faults()) > 0 {
+			if len(h.violations()) > 0 {
 				h.report(t)
 			}
 			if inTime, _, _ := strings.Cut(strings.Join(h.log, "\n"), "all faults end"); !strings.Contains(inTime, c.want) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestMain lets the heap grow: histories leave much garbage, and keep little. One of them has
-// one thread of control, so another processor would only be woken in vain.
+// TestMain makes the garbage collector run less often, because histories produce much garbage and keep little. It also
+// uses only one processor: a history runs one task at a time, so a second processor would be woken up for nothing.
 func TestMain(m *testing.M) {
 	runtime.GOMAXPROCS(1)
 	runtime.MemProfileRate = 0

@@ -27,7 +27,7 @@ func (c *Cluster) deliver() {
 		c.inFlight[i] = c.inFlight[len(c.inFlight)-1]
 		c.inFlight = c.inFlight[:len(c.inFlight)-1]
 		switch chance := c.random.IntN(100); {
-		case m.Type == etcd.MsgSnap && c.isFrozen(m.From): // it goes on with that later
+		case m.Type == etcd.MsgSnap && c.isFrozen(m.From): // the sender continues the transfer once it is thawed
 			later = append(later, m)
 		case c.reliable:
 			c.reportDelivery(&m, c.handOver(&m))

@@ -13,7 +13,7 @@ import (
 // ofGroups are the events that only happen to a group.
 var ofGroups = []string{"poweroff", "terminate", "terminate", "scalein", "scalein", "shutdown", "launchfirst", "launchfirst"}
 
-// inGroup turns the hosts of a random script into a group, and half of its events into those of groups.
+// inGroup turns the hosts of a random script into a group, and replaces half of its events with events from ofGroups.
 func (s script) inGroup(r *rand.Rand) script {
 	s.group = true
 	for i := range s.events[:len(s.events)-1] {
@@ -24,29 +24,29 @@ func (s script) inGroup(r *rand.Rand) script {
 	return s
 }
 
-// powerOff shuts a host down: the leave unit runs beside whatever else does, and then the power goes.
-// afterwards is called unless the host has lost its data or its address meanwhile.
+// powerOff shuts a host down. The leave unit runs alongside whatever else is running there, and then the host loses
+// power. afterwards is called unless the host has lost its data or changed its address in the meantime.
 func (h *history) powerOff(s *server, afterwards func(left bool)) {
 	url := s.url
-	if !h.group || h.operates || slices.Contains(h.poweringOff, url) {
+	if !h.group || h.recovering || slices.Contains(h.poweringOff, url) {
 		return
 	}
 	h.poweringOff = append(h.poweringOff, url)
-	h.orders.endOn(url)
+	h.rollouts.cancelOn(url)
 	unit := h.host(url)
 	h.recordsDeparture(unit, s)
 	h.c.Go(func() {
 		var plan joiner.Plan
 		unit.runUnlessKilled(func(*host) { plan = unit.command(joiner.PowerOffTime+deadAfter, joiner.RunPowerOff) })
 		h.poweringOff = slices.DeleteFunc(h.poweringOff, func(other string) bool { return other == url })
-		if h.c.serverAt(url) != s || h.operates {
+		if h.c.serverAt(url) != s || h.recovering {
 			return
 		}
-		h.note("%s is off", s.name)
+		h.logf("%s is off", s.name)
 		if h.c.lastEvent = h.c.now; s.isHealthy() && !h.c.removedMembers[s.id] {
 			h.c.lastHarm = h.c.now
 		}
-		h.end(url)
+		h.stopEtcd(url)
 		if run := h.busy[url]; run != nil {
 			run.cancel()
 		}
@@ -57,16 +57,16 @@ func (h *history) powerOff(s *server, afterwards func(left bool)) {
 // switchOff powers a host off, and keeps its disk. It boots again later.
 func (h *history) switchOff(s *server) { h.powerOff(s, func(bool) {}) }
 
-// terminate powers a host off for good. If the cluster needs its disk, it boots again instead.
+// terminate powers a host off permanently. If the cluster needs its disk, the host boots again later instead.
 func (h *history) terminate(s *server) {
 	h.powerOff(s, func(left bool) {
-		if (left && len(h.homes) > 1 && h.othersKeepQuorum(s)) || h.mayLose() {
+		if (left && len(h.hostURLs) > 1 && h.othersKeepQuorum(s)) || h.mayLose() {
 			h.dismiss(s.url)
 		}
 	})
 }
 
-// othersKeepQuorum is false while a voter's log may still count on the vote of a server that has left.
+// othersKeepQuorum returns false while another voter still lists the server that has left, and so may need its vote.
 func (h *history) othersKeepQuorum(left *server) bool {
 	return !slices.ContainsFunc(h.c.servers, func(s *server) bool { return s != left && !s.isRemoved() && s.listedMember(left.id) != nil })
 }
@@ -85,20 +85,21 @@ func (h *history) shutDown(*server) {
 	}
 }
 
-// launchFirst lets a new host boot, and terminates an old one without waiting for the join.
+// launchFirst boots a new host, and terminates an old one without waiting for the new one to join.
 func (h *history) launchFirst(s *server) {
 	if !h.group {
 		return
 	}
 	h.spare(s)
 	h.c.Go(func() {
-		if h.pause(time.Duration(h.c.random.IntN(4000)) * time.Millisecond); !h.ended {
+		if h.pause(time.Duration(h.c.random.IntN(4000)) * time.Millisecond); !h.faultsEnded {
 			h.terminate(s)
 		}
 	})
 }
 
-// TestPowerOff: hosts do leave in time, and exactly one voter stays if all power off.
+// TestPowerOff checks that hosts leave the cluster before they lose power, and that exactly one voter stays if all
+// hosts power off.
 func TestPowerOff(t *testing.T) {
 	for _, c := range []struct {
 		events       string
@@ -120,7 +121,7 @@ func TestPowerOff(t *testing.T) {
 		s := parsed(t, "seed=1 group founded tls "+c.events+" 21s:reconnect:0")
 		for ; s.seed <= seedsPerScript; s.seed++ {
 			h := play(t, s, nil, nil)
-			if len(h.faults()) > 0 {
+			if len(h.violations()) > 0 {
 				h.report(t)
 			}
 			inTime, _, _ := strings.Cut(strings.Join(h.log, "\n"), "all faults end")

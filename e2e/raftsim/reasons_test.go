@@ -18,12 +18,13 @@ const (
 # Add a missing one by hand, or search it: go test -run TestEveryReason -update .
 
 `
-	// seedsPerReason keeps a script useful after a change that shifts the times in its history.
+	// seedsPerReason is the number of seeds with which a script is tried, so that it stays useful after a change that
+	// shifts the timing of its history.
 	seedsPerReason = 100
 	longestSearch  = 100_000 // histories
 )
 
-// TestEveryReason: the histories reach each reason of the decision.
+// TestEveryReason checks that every reason code of the decision rules is reached by some history.
 func TestEveryReason(t *testing.T) {
 	scripts, all := readReasons(t), allReasons(t)
 	for r, s := range scripts {
@@ -54,7 +55,7 @@ func reachesWithSomeSeed(t *testing.T, s script, r joiner.Reason) bool {
 
 func reaches(t *testing.T, s script, r joiner.Reason) bool {
 	counts := newSurvey()
-	if h := play(t, s, nil, counts); len(h.faults()) > 0 {
+	if h := play(t, s, nil, counts); len(h.violations()) > 0 {
 		h.report(t)
 	}
 	return counts.reasons[r]

@@ -14,16 +14,16 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// restore is disaster with an operator who restores a snapshot, as docs/disaster.md says. With a
-// token, all hosts would need other settings, unless they are a group with a secret.
+// restore is like disaster, but the operator restores a snapshot as docs/disaster.md describes. It does nothing if the
+// hosts use a token, because they would all need new settings, unless they are a group with a secret.
 func (h *history) restore(s *server) {
 	if (!h.token || (h.group && h.tls)) && !s.disk.keys.alarm {
-		h.strike(s, func(o *host) { h.restoreFrom(o, s) })
+		h.loseMostDisks(s, func(o *host) { h.restoreFrom(o, s) })
 	}
 }
 
-// restoreFrom restores a snapshot of a server on its host. The others come back with their old disks,
-// which may be a quorum, and then an operator moves the data away, as the hint says.
+// restoreFrom restores a snapshot of a server on its host. The other hosts come back with their old disks, which may be
+// enough for a quorum. Then an operator moves their data away, as the hint says.
 func (h *history) restoreFrom(o *host, s *server) {
 	all := h.justLost
 	h.justLost = nil
@@ -38,21 +38,21 @@ func (h *history) restoreFrom(o *host, s *server) {
 	if o.ctx.Err() != nil {
 		return
 	}
-	h.forgiven = false
-	h.forgive(h.c.serverAt(s.url))
-	h.kept = []string{s.url}
+	h.lossAccepted = false
+	h.acceptLostWrites(h.c.serverAt(s.url))
+	h.mayRun = []string{s.url}
 	h.returnAll(o, slices.DeleteFunc(slices.Clone(all), func(old *server) bool { return len(voters(old)) == 1 }))
-	h.kept = nil
-	for _, url := range h.homes {
+	h.mayRun = nil
+	for _, url := range h.hostURLs {
 		h.boot(url, "joins the restored cluster")
 	}
 }
 
-// returnAll lets hosts come back with their old disks for a while. Only the restored member keeps their
-// etcds from starting, so it must run, and they must reach it.
+// returnAll brings hosts back with their old disks for a while. Only the restored member keeps them from starting etcd,
+// so it must be running, and they must be able to reach it.
 func (h *history) returnAll(o *host, all []*server) {
-	h.wholeNetwork() // also no troubles, such as another CA: they could not read the mark
-	h.calm = []string{"crash"}
+	h.healNetwork() // also fixes troubles, such as another CA, that would keep them from reading the recovery marker
+	h.allowedEvents = []string{"crash"}
 	o.pause(2 * noticeDelay) // so that checkStartOnExcludedData applies to them
 	for _, old := range all {
 		h.comeBack(old)
@@ -60,7 +60,7 @@ func (h *history) returnAll(o *host, all []*server) {
 	o.waitUntil(10*time.Second, func() bool { return len(h.busy) == 0 })
 	for _, old := range all {
 		if h.c.serverAt(old.url) == old { // no other operator was faster
-			h.end(old.url)
+			h.stopEtcd(old.url)
 			h.c.loseDisk(old.url)
 		}
 	}
@@ -98,25 +98,26 @@ func (c *Cluster) restore(plan joiner.Plan, from *server, former []joiner.ID, su
 	_, mark := joiner.RestoredFrom(former, members, c.now)
 	if succession.Cluster != 0 {
 		mark.Succession = successionKeys.Sign(succession)
-		_ = c.registry.register(joiner.Registration(p.Name, p.URLs, token)) // as its start does
+		_ = c.registry.register(joiner.Registration(p.Name, p.URLs, token)) // as the host does when it starts
 	}
 	s := c.serverAt(p.URLs[0])
 	s.disk.keys, s.disk.restore = from.disk.keys.clone(), &mark
 	s.disk.keys.restored = append(slices.Clip(s.disk.keys.restored), mark)
-	s.snapshot(s.disk.applied, 0) // the log has no keys
+	s.snapshot(s.disk.applied, 0) // the keys are not in the log, so they must be in a raft snapshot
 }
 
-// TestRestoreInGroup: after one restore or two, between other faults, the group becomes whole with the same token.
+// TestRestoreInGroup checks that a group becomes fully healthy with the same token after one or two restores that are
+// mixed with other faults.
 func TestRestoreInGroup(t *testing.T) {
 	restores := 0
 	for seed := range uint64(4 * seedsPerScript) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		s := parsed(t, fmt.Sprintf("seed=%d size=3 token tls group founded 0s:maintain:0", seed))
-		for _, what := range []string{often[r.IntN(len(often))], "restore", often[r.IntN(len(often))], "restore", "reconnect"} {
+		for _, what := range []string{randomEventNames[r.IntN(len(randomEventNames))], "restore", randomEventNames[r.IntN(len(randomEventNames))], "restore", "reconnect"} {
 			s = s.with(event{after: 5 * randomPause(r), what: what, at: r.IntN(60 * 60)})
 		}
 		h := play(t, s, nil, nil)
-		if len(h.faults()) > 0 {
+		if len(h.violations()) > 0 {
 			h.report(t)
 		}
 		restores += strings.Count(strings.Join(h.log, "\n"), "joins the restored cluster")

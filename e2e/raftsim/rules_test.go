@@ -13,17 +13,18 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// corpus is built in: the file may get a script that fails with this build while a long search runs.
+// corpus is embedded because, while a long search runs, a script that fails with this build may be added to the file.
 //
 //go:embed testdata/corpus.txt
 var corpus string
 
-// seedsPerScript keeps a script of the corpus useful after a change that shifts the times in its history.
+// seedsPerScript is the number of seeds with which a script of the corpus runs, so that it stays useful after a change
+// that shifts the timing of its history.
 const seedsPerScript = 10
 
-// TestHistories plays histories with all rules: those of testdata/corpus.txt, and those of a guide.
-// ELASTIC_ETCD_HISTORIES is their number, ELASTIC_ETCD_SEED the first seed.
-// ELASTIC_ETCD_HISTORY is a script, and plays only that, with ELASTIC_ETCD_TRIES seeds.
+// TestHistories checks all rules in the histories of testdata/corpus.txt, and in those of a guided search.
+// ELASTIC_ETCD_HISTORIES sets the number of histories in that search, and ELASTIC_ETCD_SEED its first seed. If
+// ELASTIC_ETCD_HISTORY is set to a script, only that script runs, with ELASTIC_ETCD_TRIES seeds.
 func TestHistories(t *testing.T) {
 	if text := os.Getenv("ELASTIC_ETCD_HISTORY"); text != "" {
 		replay(t, parsed(t, text), setting(t, "ELASTIC_ETCD_TRIES", 1))
@@ -47,20 +48,20 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// replay plays a script with one seed after the other, and prints each history.
+// replay runs a script with consecutive seeds, and prints each history.
 func replay(t *testing.T, s script, tries uint64) {
 	for end := s.seed + tries; s.seed < end; s.seed++ {
 		h := play(t, s, nil, nil)
 		t.Log(strings.Join(h.log, "\n"))
-		if len(h.faults()) > 0 {
-			t.Errorf("%s:\n%s", s, strings.Join(h.faults(), "\n"))
+		if len(h.violations()) > 0 {
+			t.Errorf("%s:\n%s", s, strings.Join(h.violations(), "\n"))
 		}
 	}
 }
 
 // judge reports a history that broke a rule.
 func (s *survey) judge(t *testing.T, h *history) {
-	if len(h.faults()) == 0 {
+	if len(h.violations()) == 0 {
 		return
 	}
 	h.report(t)
@@ -103,9 +104,10 @@ func setting(t *testing.T, variable string, missing uint64) uint64 {
 	return n
 }
 
-func (h *history) faults() []string { return h.c.violations }
+func (h *history) violations() []string { return h.c.violations }
 
-// TestSeedRepeats: a history depends on nothing but its script, which survives as text.
+// TestSeedRepeats checks that a history depends only on its script, and that formatting and parsing a script does not
+// change it.
 func TestSeedRepeats(t *testing.T) {
 	for seed := range uint64(20) {
 		s := randomScript(seed)
@@ -120,8 +122,8 @@ func TestSeedRepeats(t *testing.T) {
 	}
 }
 
-// TestBrokenRules takes away what the decision rests on. Some history must then show why it
-// is there.
+// TestBrokenRules falsifies evidence on which the decision rules rely. Some history must then violate a safety rule,
+// which shows why that evidence is needed.
 func TestBrokenRules(t *testing.T) {
 	each := func(change func(*joiner.Member)) func(*joiner.Cluster) {
 		return func(c *joiner.Cluster) {
@@ -148,12 +150,12 @@ func TestBrokenRules(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for seed := range 100 {
 				s := parsed(t, fmt.Sprintf("seed=%d size=5 0s:replace:%d 0s:hide:%d 20s:thaw:0", seed, seed%5, seed%4))
-				if h := play(t, s, rule.distort, nil); strings.Contains(strings.Join(h.faults(), " "), rule.shows) {
+				if h := play(t, s, rule.distort, nil); strings.Contains(strings.Join(h.violations(), " "), rule.shows) {
 					t.Logf("found in history %d", seed)
 					return
 				}
 			}
-			t.Error("no history shows it")
+			t.Error("no history has the expected violation")
 		})
 	}
 }

@@ -12,28 +12,28 @@ import (
 
 // script says what happens in a history. The same script gives the same history.
 type script struct {
-	seed      uint64 // of the network and of the election timeouts
-	size      int
-	token     bool // the hosts found the cluster, with a discovery token
-	founded   bool // they have done that before the history begins
-	group     bool // they have --group, and a token: each host becomes a member, up to joiner.GroupSize
-	list      bool // the hosts found the cluster, with a list of the founders
-	dns       bool // that list comes from DNS, whose answer is incomplete at first
-	unchanged bool // their settings still have that list, until the faults end
-	stale     bool // the administrator names the first hosts, whichever there are now
-	unsized   bool // the hosts have no -cluster-size, until an operator gives them one
-	tls       bool // the members have certificates, and the liar has none
-	lax       bool // etcd admits every change
-	brisk     bool // most of the waiting is left out (brisk.go)
-	events    []event
+	seed         uint64 // seeds the network and the election timeouts
+	size         int
+	token        bool // the hosts bootstrap the cluster with a discovery token
+	bootstrapped bool // they have done that before the history begins
+	group        bool // they have --group, and a token: each host becomes a member, up to joiner.GroupSize
+	list         bool // the hosts bootstrap the cluster with a static list of the initial members
+	dns          bool // that list comes from DNS, whose answer is incomplete at first
+	unchanged    bool // their settings still have that list, until the faults end
+	stale        bool // the hosts are configured with the addresses of the original hosts, even if those are gone
+	unsized      bool // the hosts have no --cluster-size until an operator gives them one
+	tls          bool // the members have certificates, and the liar has none
+	lax          bool // etcd's own checks of membership changes are disabled
+	brisk        bool // most of the waiting is left out (brisk.go)
+	events       []event
 }
 
-// event is a fault, or what an operator does.
+// event is a fault, or an action of an operator.
 type event struct {
-	after time.Duration // the event before
-	step  int           // or else at this step of the hosts that run elastic-etcd, from 1
+	after time.Duration // the delay after the previous event
+	step  int           // if not 0, the event happens at this step of elastic-etcd instead, counted over all hosts from 1
 	what  string
-	at    int // which of the servers, by their number
+	at    int // selects the server, by its index
 }
 
 func (e event) String() string {
@@ -44,9 +44,9 @@ func (e event) String() string {
 	return fmt.Sprintf("%s:%s:%d", when, e.what, e.at)
 }
 
-// switches returns those of a script by their words.
+// switches returns the boolean options of a script, by their names in its text.
 func (s *script) switches() map[string]*bool {
-	return map[string]*bool{"token": &s.token, "founded": &s.founded, "group": &s.group, "list": &s.list, "dns": &s.dns, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
+	return map[string]*bool{"token": &s.token, "founded": &s.bootstrapped, "group": &s.group, "list": &s.list, "dns": &s.dns, "unchanged": &s.unchanged, "stale": &s.stale, "unsized": &s.unsized, "tls": &s.tls, "lax": &s.lax, "brisk": &s.brisk}
 }
 
 func (s script) String() string {
@@ -106,13 +106,13 @@ func parseEvent(word string) (e event, err error) {
 	return e, err
 }
 
-// unabridgedEvery says that one of so many random histories is not brisk.
+// unabridgedEvery means that one in this many random histories is not brisk.
 const unabridgedEvery = 32
 
-// foundingTime is about how long hosts take to found a cluster. A fault should meet them at it.
-const foundingTime = 4 * time.Second
+// bootstrapTime is about how long hosts take to bootstrap a cluster. The first fault should happen within that time.
+const bootstrapTime = 4 * time.Second
 
-// sizes are those of random scripts. Most clusters have three members.
+// sizes are the cluster sizes from which random scripts choose. Three is the most common.
 var sizes = []int{1, 1, 2, 2, 3, 3, 3, 4, 5, 5}
 
 // randomScript returns the script of a seed.
@@ -122,17 +122,17 @@ func randomScript(seed uint64) script {
 	for range 2 + r.IntN(5) {
 		s.events = append(s.events, randomEvent(r))
 	}
-	s.events = append(s.events, event{after: randomPause(r), what: "reconnect"}) // or the last fault would end at once
+	s.events = append(s.events, event{after: randomPause(r), what: "reconnect"}) // otherwise the last fault would end immediately
 	s.tls, s.lax = r.IntN(4) == 0, seed%4 == 3
 	s.list = !s.token && r.IntN(6) == 0
 	s.stale = !s.token && !s.list && r.IntN(4) == 0
 	s.brisk = r.IntN(unabridgedEvery) > 0
 	s.unsized = !s.token && r.IntN(4) == 0
-	s.founded = s.token && r.IntN(2) == 0
+	s.bootstrapped = s.token && r.IntN(2) == 0
 	s.unchanged = s.list && r.IntN(2) == 0
 	s.dns = s.list && seed%3 == 1
-	if s.token && !s.founded || s.list && !s.unchanged {
-		s.events[0].after %= foundingTime
+	if s.token && !s.bootstrapped || s.list && !s.unchanged {
+		s.events[0].after %= bootstrapTime
 	}
 	if s.token && seed%5 == 0 {
 		return s.inGroup(r)
@@ -141,10 +141,10 @@ func randomScript(seed uint64) script {
 }
 
 func randomEvent(r *rand.Rand) event {
-	return event{after: randomPause(r), what: often[r.IntN(len(often))], at: r.IntN(60 * 60)}
+	return event{after: randomPause(r), what: randomEventNames[r.IntN(len(randomEventNames))], at: r.IntN(60 * 60)}
 }
 
-// randomPause returns some seconds, or now and then enough for an intent to run out.
+// randomPause returns a few seconds, or occasionally enough time for a membership lock to expire.
 func randomPause(r *rand.Rand) time.Duration {
 	if r.IntN(50) == 0 {
 		return time.Duration(r.IntN(200)) * time.Second
@@ -158,7 +158,7 @@ func (s script) with(e event) script {
 	return s
 }
 
-// lastStep returns the last step that an event hits, 0 for none.
+// lastStep returns the last step at which an event happens, or 0 if there is none.
 func (s script) lastStep() (last int) {
 	for _, e := range s.events {
 		last = max(last, e.step)
@@ -166,7 +166,7 @@ func (s script) lastStep() (last int) {
 	return last
 }
 
-// without returns the script without one event. The others happen when they did.
+// without returns the script without event i. The other events still happen at the same times.
 func (s script) without(i int) script {
 	gone := s.events[i]
 	s.events = slices.Delete(slices.Clone(s.events), i, i+1)

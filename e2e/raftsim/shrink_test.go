@@ -15,15 +15,15 @@ func (h *history) report(t *testing.T) {
 	t.Helper()
 	short := h.shrunk(func(s script) bool { return play(t, s, h.distort, nil).breaksLike(h) })
 	small := play(t, short, h.distort, nil)
-	if len(small.faults()) == 0 {
-		t.Errorf("%s\nThe script was: %s\nIt ended early, and breaks no rule if it goes on", h.faults()[0], h.script)
+	if len(small.violations()) == 0 {
+		t.Errorf("%s\nThe script was: %s\nIt ended early, and breaks no rule if it goes on", h.violations()[0], h.script)
 		return
 	}
 	t.Errorf("%s\n%s\nThe script was: %s\nAt commit %s, this repeats it:\n  make histories ETCD=%d.%d HISTORY='%s'",
-		small.faults()[0], strings.Join(small.log, "\n"), h.script, commit(), etcd.Release.Major, etcd.Release.Minor, small.script)
+		small.violations()[0], strings.Join(small.log, "\n"), h.script, commit(), etcd.Release.Major, etcd.Release.Minor, small.script)
 }
 
-// shrunk drops one event after the other, and then hosts, while a condition holds.
+// shrunk minimizes a script. It drops events one at a time, and then hosts, for as long as a condition still holds.
 func (s script) shrunk(holds func(script) bool) script {
 	for i := 0; i < len(s.events); {
 		if smaller := s.without(i); holds(smaller) {
@@ -40,16 +40,17 @@ func (s script) shrunk(holds func(script) bool) script {
 	return s
 }
 
-// breaksLike reports whether two histories break the same rule. The texts differ in numbers.
+// breaksLike reports whether two histories violate the same rule. It compares the first words of their messages,
+// because the numbers in them differ.
 func (h *history) breaksLike(other *history) bool {
 	rule := func(h *history) string {
-		words := strings.FieldsFunc(h.faults()[0], func(r rune) bool { return r < 'a' || r > 'z' })
+		words := strings.FieldsFunc(h.violations()[0], func(r rune) bool { return r < 'a' || r > 'z' })
 		return fmt.Sprint(words[:min(len(words), 3)])
 	}
-	return len(h.faults()) > 0 && rule(h) == rule(other)
+	return len(h.violations()) > 0 && rule(h) == rule(other)
 }
 
-// commit returns that of the sources. A long search notes it at its start.
+// commit returns the commit of the sources. A long search records it in ELASTIC_ETCD_COMMIT when it starts.
 func commit() string {
 	if noted := os.Getenv("ELASTIC_ETCD_COMMIT"); noted != "" {
 		return noted

@@ -6,30 +6,31 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 )
 
-// setSize is resize. Mostly the cluster grows, and the files keep their size. Or its size stays, and the
-// files get a larger one, which must let no spare in. Or the size is forged.
+// setSize simulates the command resize, in one of three ways. Usually the cluster grows, while the hosts' configuration
+// keeps the old size. Or the stored size stays the same, and the configuration gets a larger one, which must not let a
+// spare host join. Or the stored size is forged.
 func (h *history) setSize(s *server) {
-	if h.token || h.listed() || h.operates || h.inFiles > h.size {
+	if h.token || h.hasStaticList() || h.recovering || h.configuredSize > h.size {
 		return
 	}
 	operator := h.host(s.url)
 	switch kind := h.event.at / 7 % 4; {
-	case kind == 3 && !h.misled:
-		h.misled = true
+	case kind == 3 && !h.wrongSize:
+		h.wrongSize = true
 		h.c.Go(func() { operator.writeSize(rollout.Keys{"5e1c07aa": []byte("a guess")}, 9) })
 		h.spare(s)
-	case kind == 2 && h.tls && !h.misled: // without TLS, a liar could hide the size
-		h.resized, h.misled = true, true
+	case kind == 2 && h.tls && !h.wrongSize: // without TLS, a liar could hide the size
+		h.resized, h.wrongSize = true, true
 		size, disturbed := h.size, h.c.lastEvent
 		h.c.Go(func() {
-			if operator.writeSize(signingKeys, size) && h.c.lastEvent == disturbed && !h.ended {
-				h.inFiles = size + 2
+			if operator.writeSize(signingKeys, size) && h.c.lastEvent == disturbed && !h.faultsEnded {
+				h.configuredSize = size + 2
 				h.spare(s)
 			}
 		})
 	case h.mayGrow():
-		if h.inFiles == 0 {
-			h.inFiles = h.size
+		if h.configuredSize == 0 {
+			h.configuredSize = h.size
 		}
 		h.size++
 		h.c.size, h.resized = h.size, true
@@ -42,7 +43,7 @@ func (h *history) setSize(s *server) {
 	}
 }
 
-// writeSize reports whether the size is certainly written.
+// writeSize stores a signed size in the cluster, and reports whether the write was acknowledged.
 func (h *host) writeSize(with rollout.Keys, size int) bool {
 	s := h.anyWithQuorum()
 	if s == nil {
@@ -52,7 +53,7 @@ func (h *host) writeSize(with rollout.Keys, size int) bool {
 	return h.writeKeys(s, probeTimeout, func(k *keys) error { k.size = sealed; return nil }) == nil
 }
 
-// resizeAgain is the operator's answer to a size that was lost, forged or restored.
+// resizeAgain makes the operator store the size again if it was lost, forged or reverted by a restore.
 func (h *history) resizeAgain() {
 	if s := h.c.leader(); h.resized && s != nil && s.storedSize().Size != h.size {
 		h.host(s.url).writeSize(signingKeys, h.size)

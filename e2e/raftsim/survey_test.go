@@ -12,14 +12,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// survey counts what histories have reached.
+// survey collects statistics about histories, and the states and reason codes that they have reached.
 type survey struct {
 	histories, operations int
 	events, decisions     int
 	broken                int             // histories that broke a rule
-	states                map[uint64]bool // by their hashes, which the garbage collector need not read
-	healed                map[uint64]int  // how many histories have gone on from a state after the faults
-	abridged              int             // histories that ended in such a state
+	states                map[uint64]bool // keyed by hash, so that the garbage collector need not scan the map
+	healed                map[uint64]int  // how many histories have continued from each state after the faults
+	endedEarly            int             // histories that ended in such a state
 	hash                  maphash.Seed
 	reasons               map[joiner.Reason]bool
 	longest               time.Duration // in virtual time
@@ -31,9 +31,9 @@ func newSurvey() *survey {
 	return &survey{states: map[uint64]bool{}, healed: map[uint64]int{}, hash: maphash.MakeSeed(), reasons: map[joiner.Reason]bool{}, start: time.Now()}
 }
 
-// note notes a decision. Its state is what the host sees of each member, in any order, with its
-// own disk, the intent, the rules and the reason.
-func (s *survey) note(d *joiner.Decision) {
+// recordDecision records the state in which a decision was made. The state consists of what the host has observed of
+// each member, regardless of their order, and of its own disk, the membership lock, the rules and the reason code.
+func (s *survey) recordDecision(d *joiner.Decision) {
 	s.decisions++
 	s.reasons[d.Plan.Reason] = true
 	o := &d.Observation
@@ -69,11 +69,11 @@ func (s *survey) add(h *history) {
 	s.histories++
 	s.events += len(h.events)
 	s.operations += h.client.operations
-	if h.abridged {
-		s.abridged++
+	if h.endedEarly {
+		s.endedEarly++
 	}
 	for _, state := range h.passed {
-		if len(h.faults()) == 0 {
+		if len(h.violations()) == 0 {
 			s.healed[state]++
 		}
 	}
@@ -86,7 +86,7 @@ func (s *survey) print(t *testing.T) {
 	all := allReasons(t)
 	missing := slices.DeleteFunc(slices.Clone(all), func(r joiner.Reason) bool { return s.reasons[r] })
 	t.Logf("%d histories, %.0f a second, with %d operations of clients and %d distinct states; %d broke a rule", s.histories, float64(s.histories)/time.Since(s.start).Seconds(), s.operations, len(s.states), s.broken)
-	t.Logf("they had %.1f events and %.1f decisions on average, and %d ended early, after a known state", s.each(s.events), s.each(s.decisions), s.abridged)
+	t.Logf("they had %.1f events and %.1f decisions on average, and %d ended early, after a known state", s.each(s.events), s.each(s.decisions), s.endedEarly)
 	t.Logf("the longest took %s of virtual time: %s", s.longest.Round(time.Second), s.longestOf)
 	t.Logf("%d of %d reasons were reached, and not these: %v", len(all)-len(missing), len(all), missing)
 }

@@ -13,8 +13,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/membership"
 )
 
-// TestVerdicts plays each row of joiner/simulator/testdata/verdicts.txt. The simulated servers
-// must answer as the real ones of this release do, and keep or lose their quorum like them.
+// TestVerdicts runs each row of joiner/simulator/testdata/verdicts.txt. The simulated servers must give the same
+// answers as real servers of this release, and must keep or lose their quorum in the same cases.
 func TestVerdicts(t *testing.T) {
 	_, rows, err := simulator.Rows()
 	if err != nil {
@@ -81,7 +81,8 @@ func (e *etcdctl) startMember(n int) {
 	e.c.byID(uint64(n)).boot()
 }
 
-// request asks the member that the step names, or else the leader, or else the first one.
+// request sends the membership change of a step to the member that the step names, or else to the leader, or else to
+// the first member.
 func (e *etcdctl) request(s simulator.Step) error {
 	at := cmp.Or(e.c.byID(uint64(s.Via)), e.c.leader(), e.c.servers[0])
 	plan := joiner.Plan{Step: joiner.Step(s.Verb), Learner: s.What == "learner", Member: &joiner.Member{ID: joiner.ID(s.N)}}
@@ -97,7 +98,7 @@ func (e *etcdctl) request(s simulator.Step) error {
 	return e.submit(at, change)
 }
 
-// verdict returns the word that the table has for the result of a request.
+// verdict returns the name that verdicts.txt uses for the result of a request.
 func (e *etcdctl) verdict(err error) string {
 	if e.pause(2 * healthInterval); err == nil && e.c.leader() == nil {
 		return "ok lost"

@@ -19,7 +19,7 @@ import (
 
 const key, value = "/service/city", "Heidelberg"
 
-// addClient returns how an application connects with the files of client add.
+// addClient runs "client add", and returns the configuration with which an application uses the resulting files.
 func (s *stage) addClient() clientv3.Config {
 	s.step("add the client patroni, for the keys below /service/")
 	dir := filepath.Join(s.lab.Dir(), "patroni")
@@ -39,7 +39,7 @@ func (s *stage) addClient() clientv3.Config {
 	}
 }
 
-// ask repeats requests of the application to a host until they succeed.
+// ask repeats the application's requests to a host until they succeed.
 func (s *stage) ask(app clientv3.Config, h *cluster.Host, what string, requests func(context.Context, *clientv3.Client) error) {
 	app.Endpoints = []string{"https://" + h.Addr + ":2379"}
 	s.lab.WaitFor(what, func(ctx context.Context) error {

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// window is short for the demo. The default is a minute.
+// window shortens --dead-after for the demo. The default is a minute.
 const window = "--dead-after=5s"
 
 // stage has the lab of the demo, and the flags that all hosts share.
@@ -113,7 +113,7 @@ func (s *stage) status() {
 	}
 }
 
-// must prints what elastic-etcd did, and fails if it failed.
+// must prints the output of a run of elastic-etcd, and fails the demo if the run failed.
 func (s *stage) must(r cluster.Result) {
 	s.ran(r)
 	if r.Code != 0 {

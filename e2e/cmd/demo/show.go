@@ -33,7 +33,7 @@ func (s *stage) ran(r cluster.Result) {
 	s.output(r.Stdout)
 }
 
-// narrow leaves out the columns of a table that have no room on a terminal.
+// narrow omits the columns of a table that do not fit on a terminal.
 func narrow(text string) string {
 	const width = 80
 	var b strings.Builder

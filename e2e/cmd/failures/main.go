@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxLines = 16 // for all tests, but each gets one at least
+	maxLines = 16 // shared by all tests, but each gets at least one
 	maxWidth = 400
 )
 
@@ -26,7 +26,7 @@ var (
 	routine = regexp.MustCompile(`, end of the log:$| processor time:| seconds for a slot$`)
 )
 
-// message is the lines of one call of t.Log or t.Error. go test does not say which it was.
+// message contains the lines of one call of t.Log or t.Error. go test does not say which of the two it was.
 type message []string
 
 type test struct {
@@ -70,7 +70,7 @@ func read(r io.Reader) (failed []*test, err error) {
 	}
 }
 
-// contains reports whether other is t or a part of it. The package is the test without a name.
+// contains reports whether other is t or one of its subtests. A test without a name stands for the whole package.
 func (t *test) contains(other *test) bool {
 	if t.suite != other.suite {
 		return false
@@ -88,8 +88,8 @@ func (t *test) add(line string) {
 	}
 }
 
-// summary returns up to n lines, but one at least. They have the first lines of the last messages, and
-// the end of the very last one, where elastic-etcd gives its reason.
+// summary returns up to n lines, and at least one. They are the first lines of the last messages, followed by the end
+// of the very last message, which is where elastic-etcd gives its reason.
 func (t *test) summary(n int) []string {
 	messages := slices.DeleteFunc(slices.Clone(t.messages), func(m message) bool { return routine.MatchString(m[0]) })
 	if len(messages) == 0 {

@@ -77,7 +77,7 @@ func (h *Host) tryEnableAuth(ctx context.Context) error {
 	return err
 }
 
-// enableAuth3 can be repeated.
+// enableAuth3 enables authentication with the v3 API. It is safe to repeat.
 func enableAuth3(ctx context.Context, c *clientv3.Client) error {
 	for _, u := range []User{Root, Reader} {
 		if _, err := c.UserAdd(ctx, u.Name, u.Password); err != nil && !errors.Is(err, rpctypes.ErrUserAlreadyExist) {
@@ -94,7 +94,8 @@ func enableAuth3(ctx context.Context, c *clientv3.Client) error {
 	return err
 }
 
-// enableAuth can be repeated, because the answer of an earlier attempt may be lost.
+// enableAuth enables authentication with the v2 API. It is safe to repeat, because the answer to an earlier attempt may
+// have been lost.
 func (v *v2) enableAuth(ctx context.Context) error {
 	if on, err := v.do(ctx, http.MethodGet, "/v2/auth/enable", "", nil); err != nil || strings.Contains(string(on.body), "true") {
 		return err

@@ -70,7 +70,7 @@ var clockBinary = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	binary := filepath.Join(work, "elastic-etcd")
-	// With -trimpath, Go takes the packages that it has compiled for the etcds.
+	// With -trimpath, Go reuses the packages that it has already compiled for the etcd servers.
 	return binary, slots.Exclusive("clock", func() error {
 		return BuildBinary(context.Background(), binary, "-trimpath", "-overlay", overlay)
 	})

@@ -88,8 +88,8 @@ func (ca *authority) clientConfig(t T) *tls.Config {
 	return &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{pair}}
 }
 
-// issue writes a certificate for a server at the addresses and for a client, because
-// etcd members are both to each other.
+// issue writes a certificate that is valid both for a server at these addresses and for a client, because etcd members
+// connect to each other in both roles.
 func (ca *authority) issue(t T, dir, name string, addrs ...string) *Certs {
 	t.Helper()
 	return ca.issueFor(t, time.Now().Add(-time.Hour), time.Now().Add(24*time.Hour), dir, name, addrs...)

@@ -36,7 +36,7 @@ func (h *Host) Confine(controller string) Cgroup {
 	t.Cleanup(func() {
 		left, _ := os.ReadFile(filepath.Join(dir, "cgroup.procs"))
 		for pid := range strings.FieldsSeq(string(left)) {
-			_ = os.WriteFile(filepath.Join(root, "cgroup.procs"), []byte(pid), 0) // it may have ended
+			_ = os.WriteFile(filepath.Join(root, "cgroup.procs"), []byte(pid), 0) // the process may have exited
 		}
 		_ = os.Remove(dir)
 	})

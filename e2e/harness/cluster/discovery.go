@@ -49,7 +49,7 @@ func (d *Discovery) Start() {
 	}
 	d.lab.WaitFor("discovery service to serve", func(ctx context.Context) error {
 		if !d.Running() {
-			return giveUp(fmt.Errorf("the service has ended: %s", d.logTail(1)))
+			return giveUp(fmt.Errorf("the service has exited: %s", d.logTail(1)))
 		}
 		_, err := d.get(ctx, "/health")
 		return err

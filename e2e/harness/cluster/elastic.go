@@ -100,7 +100,7 @@ func (l *Lab) ElasticStart(c Command) *Running {
 	return r
 }
 
-// Wait waits until the command ends. The test fails if that exceeds its timeout.
+// Wait waits until the command exits. The test fails if the command exceeds its timeout.
 func (r *Running) Wait() Result {
 	r.lab.t.Helper()
 	code, err := r.TryWait(r.timeout)

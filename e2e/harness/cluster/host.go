@@ -37,8 +37,7 @@ type Host struct {
 	wipes  int
 }
 
-// Host creates a host. Nothing runs on it yet. The version is one of etcds.Versions, or
-// only its minor, such as 3.6.
+// Host creates a host on which nothing runs yet. The version is one of etcds.Versions, or a minor version such as 3.6.
 func (l *Lab) Host(version string) *Host {
 	l.t.Helper()
 	full, err := etcds.Full(version)
@@ -103,7 +102,7 @@ func (h *Host) Start(args ...string) {
 	h.Launch(nil, slices.Concat(h.MachineFlags(), h.cheapLogins(), args)...)
 }
 
-// cheapLogins makes the password hash cheap, because a login is slow otherwise.
+// cheapLogins returns the flags that make password hashing cheap, because logins are slow otherwise.
 func (h *Host) cheapLogins() []string {
 	if strings.HasPrefix(h.Version, "2.") {
 		return nil
@@ -156,10 +155,10 @@ func (h *Host) Etcd() *Process { return h.etcd }
 // Running reports whether etcd runs on the host, frozen or not.
 func (h *Host) Running() bool { return h.etcd != nil && h.etcd.Running() }
 
-// Stop ends etcd with SIGTERM.
+// Stop stops etcd with SIGTERM.
 func (h *Host) Stop() { h.lab.t.Helper(); h.do((*Process).TryStop) }
 
-// Kill ends etcd with SIGKILL.
+// Kill kills etcd with SIGKILL.
 func (h *Host) Kill() { h.lab.t.Helper(); h.do((*Process).TryKill) }
 
 // Freeze stops etcd with SIGSTOP. The kernel still accepts connections, but etcd does
@@ -180,8 +179,7 @@ func (h *Host) do(what func(*Process) error) {
 	}
 }
 
-// WaitExit waits until etcd ends by itself. It returns the exit code, or -1 after a
-// signal.
+// WaitExit waits until etcd exits by itself. It returns the exit status, or -1 if a signal killed etcd.
 func (h *Host) WaitExit() int {
 	h.lab.t.Helper()
 	return h.WaitExitWithin(patience)

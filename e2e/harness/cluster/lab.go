@@ -37,7 +37,7 @@ type Lab struct {
 	ca       *authority  // nil if the hosts use plain HTTP
 	root     *User       // nil without auth
 	admin    *tls.Config // from UseSecret
-	gateway  *netns.Port // the only way to the hosts of an untidy Net
+	gateway  *netns.Port // this process can reach the hosts of a NewUntidyNet only through this port
 
 	mu        sync.Mutex // protects the fields below
 	closed    bool
@@ -46,8 +46,8 @@ type Lab struct {
 	processes []*Process
 }
 
-// New creates a Lab that ends with the test. If the test fails, it logs the last lines
-// of each process.
+// New creates a Lab that is closed at the end of the test. If the test fails, the Lab logs the last lines of each
+// process.
 func New(t T) *Lab {
 	t.Helper()
 	if test, isTest := t.(testing.TB); isTest {

@@ -6,9 +6,8 @@ import (
 	"syscall"
 )
 
-// launcher starts processes that die with this one. The kernel sends the death signal
-// when the thread that forked ends. So one goroutine forks all children and keeps its
-// thread.
+// launcher starts processes that die with this one. The kernel sends the parent-death signal when the thread that
+// forked the child exits, so a single goroutine forks all children, and stays locked to its thread.
 type launcher struct {
 	starts chan launch
 }
@@ -35,8 +34,8 @@ func newLauncher() *launcher {
 	return l
 }
 
-// start runs the command in its own process group. So a Ctrl-C at the terminal reaches
-// only this process, which then ends its children in order.
+// start runs the command in its own process group, so that a Ctrl-C at the terminal reaches only this process, which
+// then stops its children in order.
 func (l *launcher) start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	s := launch{cmd: cmd, err: make(chan error, 1)}
@@ -51,5 +50,5 @@ func (l *launcher) onThread(f func() error) error {
 	return <-s.err
 }
 
-// close must be called after all children have ended.
+// close must be called after all children have exited.
 func (l *launcher) close() { close(l.starts) }

@@ -38,7 +38,7 @@ func NewNet(t T) *Net {
 func newNet(t T, untidy bool) *Net {
 	t.Helper()
 	n := &Net{Lab: &Lab{}, Switch: netns.NewSwitch(), ports: map[string]*netns.Port{}, wanted: make(chan portRequest)}
-	t.Cleanup(n.closeNet) // runs after the cleanup of the Lab, when all processes have ended
+	t.Cleanup(n.closeNet) // runs after the cleanup of the Lab, when all processes have exited
 	n.Lab = New(t)
 	n.Lab.launcher.close()
 	n.Lab.launcher = &launcher{starts: make(chan launch)}
@@ -48,7 +48,7 @@ func newNet(t T, untidy bool) *Net {
 		t.Fatalf("create a network: %v", err)
 	}
 	if untidy {
-		n.gateway, n.addresses = n.Observer, 1 // no discovery service takes the first address
+		n.gateway, n.addresses = n.Observer, 1 // there is no discovery service that would take the first address
 	}
 	go n.launch(n.Lab.launcher.starts)
 	return n

@@ -16,7 +16,7 @@ import (
 // python is Debian's interpreter, which finds the modules of Debian's packages.
 const python = "/usr/bin/python3"
 
-// nobody runs PostgreSQL if the tests run as root, which PostgreSQL refuses.
+// nobody is the user ID that runs PostgreSQL if the tests run as root, because PostgreSQL refuses to run as root.
 const nobody = 65534
 
 // CanRunPatroni returns what this machine lacks to run Patroni with PostgreSQL, or nil.
@@ -44,7 +44,7 @@ func postgresDir() string {
 type Patroni struct {
 	*Process
 	name, dir, addr string
-	etcd            string // the lines about it
+	etcd            string // the etcd section of its configuration
 }
 
 // StartPatroni starts a Patroni that knows the hosts, and logs in as root if auth is on.
@@ -99,7 +99,7 @@ func (l *Lab) startPatroni(name, modules string, etcd func(dir string) string) *
 	return p
 }
 
-// patroniConfig has the shortest times that Patroni accepts.
+// patroniConfig is Patroni's configuration, with the shortest intervals and timeouts that it accepts.
 const patroniConfig = `scope: test
 name: %[5]s
 restapi: {listen: "%[1]s:8008", connect_address: "%[1]s:8008"}
@@ -145,7 +145,7 @@ func (p *Patroni) command(wrapper []string) *exec.Cmd {
 	return cmd
 }
 
-// remove also ends PostgreSQL, which Patroni starts in a session of its own.
+// remove cleans up after Patroni. It also stops PostgreSQL, which Patroni starts in a session of its own.
 func (p *Patroni) remove(t T) {
 	if p.Process != nil {
 		if err := p.TryKill(); err != nil {
@@ -155,7 +155,7 @@ func (p *Patroni) remove(t T) {
 	var pid int
 	if text, err := os.ReadFile(filepath.Join(p.dir, "data/postmaster.pid")); err == nil {
 		if _, err := fmt.Sscan(string(text), &pid); err == nil && pid > 0 {
-			_ = syscall.Kill(pid, syscall.SIGQUIT) // it may have ended already
+			_ = syscall.Kill(pid, syscall.SIGQUIT) // it may have exited already
 		}
 	}
 	if err := TryWaitFor(patience, "the end of PostgreSQL", func(context.Context) error { return os.RemoveAll(p.dir) }); err != nil {

@@ -23,7 +23,7 @@ func (l *Lab) ReloadPatroni(p *Patroni, old, with string) {
 	}
 }
 
-// RestartPatroni stops Patroni, and starts it with more variables.
+// RestartPatroni stops Patroni, and starts it again with additional environment variables.
 func (l *Lab) RestartPatroni(p *Patroni, env ...string) {
 	l.t.Helper()
 	if err := p.TryStop(); err != nil {

@@ -50,10 +50,10 @@ func startProcess(l *launcher, name, log string, cmd *exec.Cmd) (*Process, error
 // Pid returns the process ID.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
-// Done returns a channel that is closed when the process has ended.
+// Done returns a channel that is closed when the process has exited.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Running reports whether the process has not ended. A frozen process is running.
+// Running reports whether the process has not exited yet. A frozen process counts as running.
 func (p *Process) Running() bool {
 	select {
 	case <-p.done:
@@ -63,21 +63,21 @@ func (p *Process) Running() bool {
 	}
 }
 
-// TryWait waits until the process ends. It returns the exit code, or -1 after a signal.
+// TryWait waits until the process exits. It returns the exit status, or -1 if a signal killed the process.
 func (p *Process) TryWait(timeout time.Duration) (int, error) {
 	select {
 	case <-p.done:
 	case <-time.After(timeout):
-		return 0, timelimit.Errorf("wait for %s to end: still running after %v", p.name, timeout)
+		return 0, timelimit.Errorf("wait for %s to exit: still running after %v", p.name, timeout)
 	}
 	var exit *exec.ExitError
 	if p.err != nil && !errors.As(p.err, &exit) {
-		return 0, fmt.Errorf("wait for %s to end: %w", p.name, p.err)
+		return 0, fmt.Errorf("wait for %s to exit: %w", p.name, p.err)
 	}
 	return p.cmd.ProcessState.ExitCode(), nil
 }
 
-// TryStop sends SIGTERM and waits until the process ends.
+// TryStop sends SIGTERM and waits until the process exits.
 func (p *Process) TryStop() error {
 	if !p.Running() {
 		return nil
@@ -121,7 +121,7 @@ func (p *Process) TryFreeze() error {
 			return nil
 		}
 		if !p.Running() {
-			return fmt.Errorf("freeze %s: it has ended", p.name)
+			return fmt.Errorf("freeze %s: it has exited", p.name)
 		}
 	}
 	return fmt.Errorf("freeze %s: state is %q", p.name, p.state())

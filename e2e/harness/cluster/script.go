@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// Script runs f like a test, but in a program. It runs the cleanups when f ends, when f
-// fails, or when the context is done (Ctrl-C).
+// Script runs f like a test, but in an ordinary program. It runs the cleanups when f returns, when f fails, or when the
+// context is done (Ctrl-C).
 func Script(ctx context.Context, out io.Writer, f func(T)) error {
 	s := &script{out: out}
 	done := make(chan struct{})

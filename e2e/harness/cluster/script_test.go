@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestScriptEnds(t *testing.T) {
+func TestScriptCleansUp(t *testing.T) {
 	var order []string
 	var dir string
 	err := Script(t.Context(), io.Discard, func(s T) {

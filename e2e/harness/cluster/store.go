@@ -25,7 +25,7 @@ func (h *Host) Store() (history.Store, error) {
 	return &store3{a}, nil
 }
 
-// StoreOf returns a connection for history.Client that closes this client at its end.
+// StoreOf wraps a client as a connection for history.Client. Closing the connection closes the client.
 func StoreOf(client *clientv3.Client) history.Store { return &store3{&v3{client: client}} }
 
 type store3 struct{ *v3 }

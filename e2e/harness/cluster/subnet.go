@@ -19,13 +19,13 @@ const (
 type subnet struct {
 	a, b int
 	lock net.Listener
-	// inner makes it 10.a.b.0/24, which exists only in the namespaces of a Net.
+	// inner turns the subnet into 10.a.b.0/24, which exists only in the namespaces of a Net.
 	inner bool
 }
 
 func newSubnet() (*subnet, error) {
 	for range 100 {
-		// Not 127.0: other programs use it.
+		// Avoid 127.0.x.x, because other programs use it.
 		s := &subnet{a: 1 + rand.IntN(254), b: rand.IntN(256)}
 		lock, err := net.Listen("tcp", fmt.Sprintf("%s:%d", s.addr(254), peerPort))
 		if errors.Is(err, syscall.EADDRINUSE) {

@@ -2,9 +2,9 @@
 // standard ports of loopback addresses. The end-to-end tests, the benchmarks and the demo use it.
 // Package scenario adds the steps that tests share.
 //
-// All processes of a Lab end with it, and with the process that created it. Methods
-// that fail the test must be called on the goroutine of the test. The Try... methods
-// return an error instead and may be called from any goroutine.
+// All processes of a Lab are killed when the Lab is closed, or when the process that created it exits. Methods that
+// fail the test must be called on the goroutine of the test. The Try... methods return an error instead and may be
+// called from any goroutine.
 package cluster
 
 // T is the part of testing.TB that the harness needs. Script provides one for programs.

@@ -89,8 +89,8 @@ func CheckHealthy(ctx context.Context, members int, hosts ...*Host) error {
 	return nil
 }
 
-// serving returns the membership as a serving member reports it. The error is final if
-// etcd has ended, because it does not restart by itself.
+// serving returns the membership as a serving member reports it. The error is final if etcd has exited, because nothing
+// restarts it.
 func (h *Host) serving(ctx context.Context) (Membership, error) {
 	if !h.Running() {
 		return Membership{}, giveUp(fmt.Errorf("etcd on %s is not running", h.Name))

@@ -25,8 +25,8 @@ type input struct {
 }
 
 type output struct {
-	value   string // of get; "" means that the key does not exist
-	ok      bool   // of cas
+	value   string // the result of a get; "" means that the key does not exist
+	ok      bool   // the result of a compare-and-swap
 	unknown bool
 }
 
@@ -42,8 +42,8 @@ func perform(ctx context.Context, s Store, in input) (out output, err error) {
 	return out, err
 }
 
-// register models one key. An operation with an unknown outcome never returns. So if it
-// did not happen, the model places it last.
+// register is the model of one key. An operation with an unknown outcome is recorded as never returning, so if it did
+// not take effect, the checker can order it after all others.
 var register = porcupine.Model{
 	Partition: partition,
 	Init:      func() any { return "" },

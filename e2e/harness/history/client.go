@@ -18,7 +18,7 @@ import (
 type Store interface {
 	Put(ctx context.Context, key, value string) error
 	Get(ctx context.Context, key string) (value string, found bool, err error)
-	// CAS sets a key to value if it has the value old, and reports whether it had.
+	// CAS sets a key to value if its current value is old, and reports whether it did.
 	CAS(ctx context.Context, key, old, value string) (bool, error)
 	Close() error
 }
@@ -31,7 +31,7 @@ const (
 	keys    = 4
 	// opTimeout is longer than several elections.
 	opTimeout = 3 * time.Second
-	// pace leaves CPU time to the servers.
+	// pace slows the workers down, to leave CPU time to the servers.
 	pace = 200 * time.Millisecond
 )
 
@@ -119,15 +119,15 @@ func (w *worker) step() {
 		}
 	}
 	if !w.do(w.next()) {
-		// Continue with another server and as another process, because the old process
-		// may still have a pending write.
+		// Continue with another server, and as another process in the history, because the old process may still have a
+		// pending write.
 		w.hangUp()
 		w.process = w.client.newProcess()
 	}
 }
 
-// next returns a read after a failed operation. So each worker leaves one unknown write
-// per outage. The checker cannot handle hundreds.
+// next returns the next operation. After a failure that is always a read, so that each worker leaves only one write
+// with an unknown outcome per outage. The checker cannot handle hundreds of them.
 func (w *worker) next() input {
 	key := fmt.Sprint("history-", rand.IntN(keys))
 	kind := kinds[rand.IntN(len(kinds))]
@@ -171,8 +171,8 @@ func (c *Client) record(op porcupine.Operation) {
 	c.ops = append(c.ops, op)
 }
 
-// unanswered records a write without an answer. It may take effect at any later time,
-// or never. Reads do not matter.
+// unanswered records a write that got no answer. It may take effect at any later time, or never. Unanswered reads have
+// no effect, and need no record.
 func (c *Client) unanswered(process int, in input, call int64) {
 	if in.kind == get {
 		return

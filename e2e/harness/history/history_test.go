@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// fake is a store in memory. spoil may falsify its data or its answers.
+// fake is an in-memory store. Its spoil function may falsify its data or its answers.
 type fake struct {
 	mu    sync.Mutex
 	data  map[string]string

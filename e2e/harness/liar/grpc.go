@@ -14,8 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 )
 
-// v3 is the gRPC server of the liar. It reports calls that it does not implement as
-// such.
+// v3 is the gRPC server of the liar. It answers the calls that it does not implement with "unimplemented".
 type v3 struct {
 	pb.UnimplementedMaintenanceServer
 	pb.UnimplementedClusterServer
@@ -195,7 +194,7 @@ func (v *v3) do(ctx context.Context, op *pb.RequestOp) *pb.ResponseOp {
 	return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseRange{ResponseRange: res}}
 }
 
-// LeaseGrant pretends to succeed. elastic-etcd calls it to take the membership-change lock.
+// LeaseGrant pretends to succeed. elastic-etcd calls it to take the membership lock.
 func (v *v3) LeaseGrant(_ context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	v.changed("LeaseGrant %d", r.TTL)
 	return &pb.LeaseGrantResponse{Header: v.header(), ID: 0x1ea5e, TTL: r.TTL}, nil

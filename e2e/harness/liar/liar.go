@@ -24,8 +24,7 @@ type Story struct {
 	Cluster, Self, Leader uint64
 	Term                  uint64
 	Members               []cluster.Member
-	// Still is a member whose log does not progress in /debug/vars, while the others
-	// do.
+	// Still is the ID of a member whose log makes no progress in /debug/vars, while the logs of the others do.
 	Still  uint64
 	Alarms []Alarm
 	Wants  Wants // whether a user and password are required
@@ -68,7 +67,7 @@ const (
 // Ports are the listeners of an etcd.
 type Ports struct{ Client, Peer net.Listener }
 
-// Listen listens on the standard ports of an address, plus the offset higher.
+// Listen listens on the standard ports of an address, each increased by higher.
 func Listen(addr string, higher int) (Ports, error) {
 	client, err := net.Listen("tcp", net.JoinHostPort(addr, strconv.Itoa(2379+higher)))
 	if err != nil {

@@ -52,7 +52,7 @@ type Machine struct {
 	cgroup string
 	boots  int
 	outer  *exec.Cmd // unshare; nil while the machine is off
-	pid    int       // of its PID 1
+	pid    int       // the process ID of its PID 1, as seen from outside
 }
 
 // New creates a site whose machines boot a root directory ("/" is this machine's). The
@@ -120,8 +120,8 @@ func (m *Machine) Write(path, content string, mode os.FileMode) {
 	m.site.must(os.Chmod(full, mode))
 }
 
-// Copy installs a file of this machine, mode 0755. All machines of the site that are off share
-// one copy in memory, so they may replace the file, and must not write to it.
+// Copy installs a file from the machine that runs the tests, with mode 0755. All machines of the site that are off
+// share one copy in memory, so they may replace the file, but must not write to it.
 func (m *Machine) Copy(from, to string) {
 	m.site.t.Helper()
 	if m.outer != nil {
@@ -135,8 +135,8 @@ func (m *Machine) Copy(from, to string) {
 	m.site.must(os.Link(shared, m.place(to)))
 }
 
-// send lets a running machine write a file itself. A mounted overlay may not show what is written
-// to its upper layer from outside.
+// send makes a running machine write a file itself, because a mounted overlay may not show what is written to its upper
+// layer from outside.
 func (m *Machine) send(from, to string) error {
 	file, err := os.Open(from)
 	if err != nil {
@@ -231,8 +231,7 @@ func (m *Machine) start() error {
 	}
 	m.cgroup = group
 	_ = os.Remove(filepath.Join(m.disk, "booted"))
-	// The shell joins the cgroup before it unshares it. So systemd sees that group as
-	// the root.
+	// The shell joins the cgroup before it unshares the cgroup namespace, so that systemd sees that group as the root.
 	script := `echo 0 >"$1/cgroup.procs"; shift; exec unshare --cgroup -- "$@"`
 	argv := append([]string{"--pid", "--fork", "--kill-child", "--mount", "--uts", "--ipc", "--net", "--",
 		"sh", "-ec", script, "sh", group, "bash", filepath.Join(m.site.dir, "boot.sh"), m.site.lower, m.disk}, m.site.binds...)
@@ -270,7 +269,7 @@ func (m *Machine) PowerOff() {
 		return
 	}
 	if m.pid != 0 { // 0 if the machine never started; kill(0) would kill this process group
-		_ = syscall.Kill(m.pid, syscall.SIGKILL) // with PID 1, the kernel kills all other processes
+		_ = syscall.Kill(m.pid, syscall.SIGKILL) // when PID 1 dies, the kernel kills all other processes
 	}
 	_ = m.outer.Process.Kill()
 	_ = m.outer.Wait()

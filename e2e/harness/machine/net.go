@@ -30,8 +30,8 @@ func newNetwork(s *starter) (*network, error) {
 	return n, nsenter(holder.Process.Pid, "-n").ip("link add switch up type bridge", "link add storage up type bridge", "link set lo up")
 }
 
-// plug connects a machine, given by its PID 1. As many real hosts, it has a docker0 with the same
-// address as all others, and a second interface. The commands in early run before its first unit.
+// plug connects the machine whose PID 1 is pid. Like many real hosts, the machine gets a second interface, and a
+// docker0 with the same address as on all others. The commands in early run before its first unit starts.
 func (n *network) plug(pid int, name string, number int, early ...string) error {
 	err := nsenter(n.holder.Process.Pid, "-n").ip(
 		fmt.Sprintf("link add %s type veth peer name eth0 netns %d", name, pid),
@@ -63,7 +63,7 @@ func (m *Machine) LoseLease() {
 	m.site.must(nsenter(m.pid, "-n").ip("addr flush dev eth0"))
 }
 
-// Listen opens a port of this process that the machines reach. No machine has the address.
+// Listen opens a port in this process that the machines can reach. No machine may have the address.
 func (s *Site) Listen(addr string, port int) net.Listener {
 	s.t.Helper()
 	s.must(s.net.run("ip addr add " + addr + "/24 dev switch"))
@@ -73,7 +73,7 @@ func (s *Site) Listen(addr string, port int) net.Listener {
 	return l
 }
 
-// listen opens a socket on a thread that enters the network, and ends with its goroutine.
+// listen opens a socket in the network. It uses a thread that enters the namespace and exits with its goroutine.
 func (n *network) listen(addr string) (l net.Listener, err error) {
 	done := make(chan struct{})
 	go func() {

@@ -21,13 +21,13 @@ func (s *Site) Start(addr string, argv ...string) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 		s.t.Logf("%s: processor time: %s", addr, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
-		if cmd.ProcessState.Exited() { // not by the signal
-			s.t.Logf("%s ended with\n%s", addr, out.Bytes()[max(0, out.Len()-2000):])
+		if cmd.ProcessState.Exited() { // it exited by itself, before the signal
+			s.t.Logf("%s exited with this output:\n%s", addr, out.Bytes()[max(0, out.Len()-2000):])
 		}
 	})
 }
 
-// Dial connects this process to a TCP port on the network. It needs an address of Start or Listen.
+// Dial connects this process to a TCP port on the network. It works only after Start or Listen has added an address.
 func (s *Site) Dial(ctx context.Context, addr string) (conn net.Conn, err error) {
 	done := make(chan struct{})
 	go func() {

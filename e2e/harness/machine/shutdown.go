@@ -15,7 +15,7 @@ const (
 	sigReboot   = sigRTMin + 5
 )
 
-// PressPowerButton begins a clean power-off, as a cloud does to terminate a host. WaitOff waits for its end.
+// PressPowerButton begins a clean power-off, as a cloud does to terminate a host. WaitOff waits until it is complete.
 func (m *Machine) PressPowerButton() {
 	m.site.t.Helper()
 	m.site.must(m.signal(sigPowerOff))

@@ -6,11 +6,10 @@ import (
 	"syscall"
 )
 
-// starter starts children that end with this process. Each child is an unshare. It
-// passes the death signal on to PID 1 (--kill-child), which ends the machine. The
-// kernel sends the signal when the thread that forked ends, and threads of tests that
-// were in another namespace do end. So one thread forks all children of a site, and it
-// lives as long as the site.
+// starter starts children that die with this process. Each child is an unshare(1), which passes the parent-death signal
+// on to PID 1 (--kill-child), and so stops the machine. The kernel sends that signal when the thread that forked the
+// child exits, and the threads of tests that have entered another namespace do exit. Therefore a single thread forks
+// all children of a site, and lives as long as the site.
 type starter struct {
 	commands chan *exec.Cmd
 	errs     chan error

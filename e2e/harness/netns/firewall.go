@@ -20,7 +20,8 @@ func (p *Port) CloseFirewall(except ...*Port) error {
 	for _, from := range except {
 		rules = append(rules, "ip saddr "+from.Addr+" accept")
 	}
-	// The kernel tracks connections only while a rule asks for it. It takes an older one for new at first.
+	// The kernel tracks connections only while some rule needs that, so it first mistakes a connection that is older
+	// than these rules for a new one. Therefore accept all TCP packets that do not open a connection.
 	rules = append(rules, "tcp flags & (syn|ack) != syn accept", "reject with icmpx admin-prohibited; }; }")
 	return p.batch("nft", "-f", append([]string{"flush ruleset"}, rules...)...)
 }

@@ -40,8 +40,8 @@ func newNamespace() (*Namespace, error) {
 	return n, <-made
 }
 
-// live never unlocks its thread. So the thread ends with the goroutine. The namespace
-// ends with the thread and its last process.
+// live runs the thread of the namespace. It never unlocks that thread, so the thread exits with the goroutine. The
+// namespace is destroyed once the thread and its last process have exited.
 func (n *Namespace) live(made chan<- error) {
 	runtime.LockOSThread()
 	err := n.unshare()
@@ -73,7 +73,7 @@ func (n *Namespace) Do(f func() error) error {
 	return <-done
 }
 
-// visit runs f in the namespace, on a new thread. So f may block.
+// visit runs f in the namespace, on a new thread, so that f may block.
 func (n *Namespace) visit(f func() error) error {
 	done := make(chan error, 1)
 	go func() {

@@ -22,7 +22,7 @@ type Switch struct {
 // Link is the quality of a connection in one direction. The zero value is a good
 // connection.
 type Link struct {
-	Loss  float64 // 1 means a cut: frames are dropped, connections are not refused
+	Loss  float64 // 1 means a partition: frames are dropped, but connections are not refused
 	Delay time.Duration
 }
 
@@ -36,7 +36,7 @@ type Port struct {
 
 	tap     *os.File
 	mac     net.HardwareAddr
-	inspect func(payload []byte) (pass bool) // called with the lock of the switch
+	inspect func(payload []byte) (pass bool) // called while the switch is locked
 }
 
 // NewSwitch creates a switch without ports.
@@ -140,7 +140,7 @@ func (s *Switch) Heal() {
 	clear(s.links)
 }
 
-// Close closes the network. Call it after all processes in it have ended.
+// Close closes the network. Call it after all processes in it have exited.
 func (s *Switch) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,8 +202,8 @@ func payload(frame []byte) []byte {
 	return segment[min(len(segment), int(segment[12]>>4)*4):]
 }
 
-// loses decides at random. ARP always passes, because without it connections fail early
-// with "no route to host". A cut must look like a firewall that drops packets.
+// loses decides at random whether the link drops a frame. ARP always passes, because otherwise connections would fail
+// early with "no route to host", whereas a partition must look like a firewall that drops packets.
 func (l Link) loses(frame []byte) bool {
 	arp := frame[12] == 0x08 && frame[13] == 0x06
 	return l.Loss > 0 && !arp && rand.Float64() < l.Loss

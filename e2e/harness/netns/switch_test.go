@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestSwitch checks links with and without faults. A cut is silent and affects one
-// direction.
+// TestSwitch checks links with and without faults. A Cut link drops packets without reporting an error, and affects
+// only one direction.
 func TestSwitch(t *testing.T) {
 	Need(t)
 	s := NewSwitch()

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// sent are the states of a TCP socket without data to send, in the notation of
-// /proc/net/tcp: FIN_WAIT2, TIME_WAIT, CLOSE, LISTEN.
+// sent lists the states in which a TCP socket has no data left to send, in the notation of /proc/net/tcp: FIN_WAIT2,
+// TIME_WAIT, CLOSE, LISTEN.
 const sent = "05 06 07 0A"
 
-// Sending counts the TCP connections from the namespace that have data to send. The
-// kernel also sends the data of processes that have ended.
+// Sending counts the TCP connections from the namespace that have data to send. The kernel keeps sending the data of
+// processes that have exited.
 func (p *Port) Sending() (n int, err error) {
 	err = p.visit(func() error {
 		table, err := os.Open("/proc/thread-self/net/tcp")

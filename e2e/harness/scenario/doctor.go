@@ -122,7 +122,7 @@ func (s *Scenario) ExplainRemovals(by *cluster.Host) []Explanation {
 			continue
 		}
 		removals = append(removals, d)
-		delete(d.Plans[0], "cause") // an earlier attempt failed
+		delete(d.Plans[0], "cause") // only there because an earlier attempt failed
 		if d.Replay != "same" || !reflect.DeepEqual(d.Plans, d.Now) {
 			s.Errorf("%s decided %v, and again %v (%s)", by.Name, d.Plans, d.Now, d.Replay)
 		}

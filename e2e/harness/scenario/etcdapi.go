@@ -41,7 +41,7 @@ func (w Observer) Observe() etcdapi.Snapshot {
 	w.T.Helper()
 	start := time.Now()
 	s := w.API.Look(w.T.Context(), etcdapi.Where{Registered: []string{w.Peer}})
-	w.T.Logf("Look took %v", time.Since(start).Round(time.Millisecond))
+	w.T.Logf("the observation took %v", time.Since(start).Round(time.Millisecond))
 	return s
 }
 

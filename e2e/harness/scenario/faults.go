@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// ExpireMembershipLock deletes the key of the membership-change lock, as if its lease had expired.
+// ExpireMembershipLock deletes the key of the membership lock, as if its lease had expired.
 func (s *Scenario) ExpireMembershipLock(h *cluster.Host) {
 	s.Helper()
 	const key = "_elastic-etcd/intent"

@@ -19,7 +19,7 @@ import (
 func FillDatabase(b testing.TB, h *cluster.Host, valueSize int, inUse int64) {
 	c, value := h.Client(), strings.Repeat("x", valueSize)
 	for n := 0; ; n++ {
-		puts := make([]clientv3.Op, 128) // the most that etcd takes
+		puts := make([]clientv3.Op, 128) // the most that etcd accepts in one transaction
 		for i := range puts {
 			puts[i] = clientv3.OpPut(fmt.Sprint("/data/", n, "/", i), value)
 		}

@@ -40,7 +40,7 @@ func (s *Scenario) TransferLeadership(pair []*cluster.Host) {
 	s.Lab.WaitFor("the leader to hand over", func(context.Context) error {
 		leader := s.Lab.WaitLeader(pair...)
 		next, _ := leader.Membership().Of(Without(pair, leader)[0])
-		_, err := leader.Client().MoveLeader(s.Context(), next.ID) // fails if an election comes between
+		_, err := leader.Client().MoveLeader(s.Context(), next.ID) // fails if an election intervenes
 		return err
 	})
 }

@@ -86,7 +86,7 @@ func (l *QuorumLoss) WaitRecorded(run *cluster.Running) {
 	l.Lab.WaitFor("the record of the plan", func(context.Context) error {
 		_, err := os.Stat(filepath.Join(l.Survivor.DataDir, RecoveryRecord))
 		if !run.Running() {
-			l.Fatalf("recover apply has ended: %s", run.Wait())
+			l.Fatalf("recover apply has exited: %s", run.Wait())
 		}
 		return err
 	})

@@ -93,7 +93,7 @@ func (s *Scenario) RetryWhileUnsure(run func() cluster.Result, unsure func(clust
 func (s *Scenario) WantWait(run *cluster.Running, reason string) cluster.Result {
 	s.Helper()
 	s.AwaitReason(run, reason)
-	_ = syscall.Kill(run.Pid(), syscall.SIGTERM) // the run may have ended
+	_ = syscall.Kill(run.Pid(), syscall.SIGTERM) // the run may have exited
 	r := run.Wait()
 	s.Want(r, 75, reason)
 	return r

@@ -41,7 +41,7 @@ type ReadmeFleet struct {
 	*Fleet
 	Secret, Setup string
 	ByName        bool                       // --hosts has names
-	AppTLS        atomic.Pointer[tls.Config] // for the next connection of startClient
+	AppTLS        atomic.Pointer[tls.Config] // used for the next connection of startClient in suite/systemd/readme
 }
 
 // WantVoters waits until exactly these hosts are healthy voters, and none of them still has a
@@ -52,13 +52,13 @@ func (s *ReadmeFleet) WantVoters(hosts ...*machine.Machine) {
 		out, err := hosts[0].Try("elastic-etcd", "status")
 		for _, m := range hosts {
 			if !regexp.MustCompile(`(leader|voter) +answers, caught up .*//(` + regexp.QuoteMeta(m.Addr) + `|` + m.Name + `):2380`).MatchString(out) {
-				return errors.Join(errors.New(m.Addr+" is no healthy voter:\n"+out), err)
+				return errors.Join(errors.New(m.Addr+" is not a healthy voter:\n"+out), err)
 			}
 		}
 		if strings.Count(out, ":2380") != len(hosts) {
 			return errors.New("there are other members:\n" + out)
 		}
-		return nil // status ends with 3 for a cluster of two
+		return nil // ignore err, because status exits with status 3 for a cluster of two
 	})
 	for _, m := range hosts {
 		WaitPermitRemoved(m)

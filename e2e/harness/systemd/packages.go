@@ -127,7 +127,7 @@ func (f *Fleet) BootWithPackage() *machine.Machine {
 func WaitPermitRemoved(m *machine.Machine) {
 	m.WaitFor("--new to end", "etcd.service", func() error {
 		if _, err := m.Try("test", "-e", BootstrapPermit); err == nil {
-			return errors.New("the mark is there")
+			return errors.New("the bootstrap permit still exists")
 		}
 		return nil
 	})

@@ -21,7 +21,7 @@ type Writer struct {
 	f       *Fleet
 	stop    context.CancelFunc
 	last    chan int
-	slowest time.Duration // read it after last
+	slowest time.Duration // read it only after receiving from last
 }
 
 // StartWriter starts a Writer on these hosts.

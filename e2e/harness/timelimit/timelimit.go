@@ -1,8 +1,8 @@
-// Package timelimit distinguishes a test that ran out of time from one that failed. On a busy machine a
-// real cluster can be too slow, so "make test" tries the first kind once more.
+// Package timelimit distinguishes a test that ran out of time from one that failed. A real cluster can be too slow on a
+// busy machine, so "make test" retries such a test once.
 //
-// This applies only to the waits of the harness. Whatever elastic-etcd answers is a result, even exit
-// status 75 after its -timeout, because it may have waited for the wrong thing.
+// This applies only to the waits of the harness. Any answer of elastic-etcd counts as a result, even exit status 75
+// after its --timeout, because it may have waited for the wrong thing.
 package timelimit
 
 import (
@@ -14,8 +14,8 @@ import (
 	"testing"
 )
 
-// ListEnv names a file that gets the names of the tests to try again, one in each line. Without
-// it, a test that runs out of time fails.
+// ListEnv names the variable with the path of a file to which the tests to retry are added, one name per line. If it is
+// not set, a test that runs out of time fails.
 const ListEnv = "ELASTIC_ETCD_TRY_AGAIN"
 
 // Error is the error of a wait that ran out of time.
@@ -36,7 +36,7 @@ type test struct{ testing.TB }
 func (t *test) Fatalf(format string, args ...any) {
 	t.Helper()
 	if list := os.Getenv(ListEnv); list != "" && slices.ContainsFunc(args, ranOut) {
-		name, _, _ := strings.Cut(t.Name(), "/") // a subtest may need those before it
+		name, _, _ := strings.Cut(t.Name(), "/") // retry the whole test, because a subtest may depend on earlier ones
 		if err := appendLine(list, name); err != nil {
 			t.Error(err)
 		}

@@ -19,7 +19,7 @@ func runOutOfTime(t *testing.T) {
 	cluster.New(t).WaitForWithin(time.Millisecond, "a leader", func(context.Context) error { return errors.New("there is none") })
 }
 
-// scenes are ways in which a test ends, and whether it may be tried again.
+// scenes are the ways in which a test can fail, each with whether the test may be retried.
 var scenes = map[string]struct {
 	again bool
 	play  func(t *testing.T)
@@ -39,8 +39,8 @@ func TestScene(t *testing.T) {
 	}
 }
 
-// TestTryAgain: a first try passes only if time was all that it lacked, and then the test is on the
-// list. A second try, which has no list, never passes so.
+// TestTryAgain checks that a first attempt passes only if running out of time was its only failure, and that the test
+// is then on the retry list. A second attempt has no list, and must fail in every case.
 func TestTryAgain(t *testing.T) {
 	for name, scene := range scenes {
 		list := filepath.Join(t.TempDir(), "list")

@@ -24,8 +24,8 @@ example.com/sample/sample.go:7.22,7.24 0 0
 example.com/sample/sample.go:8.22,8.24 0 0
 `
 
-// TestMissed: methods that are passed as values and generic functions belong to the decision. What it
-// does not call does not.
+// TestMissed checks that generic functions, and methods that are passed as values, count as part of the decision rules.
+// Functions that the rules do not call must not count.
 func TestMissed(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"sample.go": sample, "cover": profile} {

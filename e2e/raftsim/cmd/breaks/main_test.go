@@ -2,7 +2,7 @@ package main
 
 import "testing"
 
-// TestBreaksFit: each break still changes a line of the source.
+// TestBreaksFit checks that each mutation still applies to a line of the source.
 func TestBreaksFit(t *testing.T) {
 	t.Chdir("../..")
 	changes, err := readChanges()
