@@ -36,7 +36,7 @@ const (
 	asAdmin     = `eval "$(elastic-etcd client env)"; `
 )
 
-// atOnce runs restart on all hosts at the same moment. No etcd may stop before the previous one is ready again.
+// atOnce runs restart on all hosts at the same moment. No etcd may stop before the previous one runs again.
 func (r *restarted) atOnce() {
 	var all sync.WaitGroup
 	for _, m := range r.hosts {
@@ -52,8 +52,8 @@ func (r *restarted) atOnce() {
 	var downs [][]int
 	for _, m := range r.hosts {
 		stops, _ := strconv.Atoi(systemd.EtcdProperty(m, "ActiveExitTimestampMonotonic"))
-		ready, _ := strconv.Atoi(systemd.EtcdProperty(m, "ExecMainStartTimestampMonotonic"))
-		downs = append(downs, []int{stops, ready})
+		starts, _ := strconv.Atoi(systemd.EtcdProperty(m, "ExecMainStartTimestampMonotonic"))
+		downs = append(downs, []int{stops, starts})
 	}
 	slices.SortFunc(downs, slices.Compare)
 	if downs[0][0] == 0 || downs[1][0] < downs[0][1] || downs[2][0] < downs[1][1] {
