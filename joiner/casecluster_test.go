@@ -33,7 +33,7 @@ func (s *scene) readCluster(a args) {
 	if c.Leader == 0 {
 		c.Leader = follower(c.Members)
 	}
-	c.Word = wordOf(c.Members)
+	c.Word = witnessesAmong(c.Members)
 	s.obs.Clusters = append(s.obs.Clusters, c)
 }
 

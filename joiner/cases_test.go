@@ -22,7 +22,7 @@ type testCase struct {
 
 // verbs are the commands of the cases.
 var verbs = map[string]func(Policy, Observation) []Plan{
-	"start": turn, "next": only(Decide), "plan": Foresee,
+	"start": nextSteps, "next": only(Decide), "plan": Foresee,
 	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.predict, "hold": RulesHold.predict, "repair": only(DecideRepair),
 	"restore": restoring, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
 	"power-off": powerOff,
@@ -56,8 +56,8 @@ func restoring(p Policy, o Observation) []Plan {
 	return []Plan{plan, Restored(p, o, plan)}
 }
 
-// turn returns the next step, and also the following ones if that step takes the lock or completes a join.
-func turn(p Policy, o Observation) []Plan {
+// nextSteps returns the next step, and also the following ones if that step takes the lock or completes a join.
+func nextSteps(p Policy, o Observation) []Plan {
 	plans := []Plan{Decide(p, o)}
 	for len(plans) < 5 && slices.Contains([]Step{StepClaim, StepForget}, last(plans).Step) {
 		o = o.predictAfter(p, last(plans))

@@ -192,7 +192,7 @@ func disk(state DiskState) func(*scene, args) {
 				d.MemberID, d.ClusterID = founderID(s.number(s.value(arg))), clusterID
 			case "knows":
 				d.Members = s.known(arg.Vals)
-			case "succeeds": // after cluster-id
+			case "succeeds": // must come after cluster-id
 				s.set(&d.Restore.Succession, datadriven.CmdArg{Key: "of", Vals: arg.Vals})
 				d.Restore.Succession.Cluster = d.ClusterID
 			case "former", "barred":

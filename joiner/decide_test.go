@@ -32,7 +32,7 @@ func TestEmitted(t *testing.T) {
 		token   string
 	}{
 		{"founding lists the founders in the order of registration", host(1),
-			foundingBy(1, "unspent", founder(2), founder(1), founder(3)),
+			beforeBootstrap(1, "unspent", founder(2), founder(1), founder(3)),
 			"n2=http://10.0.0.2:2380,n1=http://10.0.0.1:2380,n3=http://10.0.0.3:2380", token},
 		{"joining lists all members, also dead, unstarted and learners, each with a unique name", host(4),
 			observed(cluster("healthy dead", alsoMember(
@@ -68,8 +68,8 @@ func TestAddressesAsked(t *testing.T) {
 // removal is a command that removes a member.
 var removal = regexp.MustCompile(`(?:member remove|elastic-etcd evict) ([0-9a-f]+)`)
 
-// TestRemovalsOffered: only a member that is dead by the evidence is named in a command to
-// remove one.
+// TestRemovalsOffered: a message suggests a command to remove a member only if the evidence shows that this member is
+// dead.
 func TestRemovalsOffered(t *testing.T) {
 	offered := 0
 	for _, c := range allCases(t) {
@@ -130,7 +130,7 @@ func other(c *Cluster) { c.ID = 7 }
 
 func named(c *Cluster) { c.Named = true }
 
-// Without a target size, the size of the cluster to join counts. It is not fixed while the
+// Without a configured size, Settle uses the size of the cluster to join. It leaves the size open while the discovery
 // service may still report one.
 func TestSettle(t *testing.T) {
 	saying := func(d Discovery, cs ...Cluster) Observation {

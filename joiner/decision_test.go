@@ -15,8 +15,7 @@ var held3 = observed(cluster("healthy healthy dead", intent(4), begun(4, 1, 2, 3
 
 func on(r Rules, p Policy, o Observation) Decision { return Decision{r, p, o, r.Decide(p, o)} }
 
-// TestAlternatives: each case lists the single facts that change the decision, and what
-// it is then.
+// TestAlternatives: each case lists the facts that would change the decision on their own, and the resulting decisions.
 func TestAlternatives(t *testing.T) {
 	n2, n3 := "member "+describe(member(2, "healthy")), "member "+describe(member(3, "dead"))
 	for _, c := range []struct {
@@ -113,7 +112,7 @@ func TestReplay(t *testing.T) {
 
 // TestDiscreet: the history does not contain the token, and replaying a bootstrap decision requires it.
 func TestDiscreet(t *testing.T) {
-	d := on(RulesJoin, host(1), foundingBy(1, "unspent", founder(1), founder(2), founder(3)))
+	d := on(RulesJoin, host(1), beforeBootstrap(1, "unspent", founder(1), founder(2), founder(3)))
 	if d.Plan.Reason != Found {
 		t.Fatalf("reason %s", d.Plan.Reason)
 	}

@@ -2,7 +2,7 @@ package joiner
 
 import "testing"
 
-// Every defect is found on both sides of every boundary.
+// For every defect, the releases on both sides of each boundary are checked.
 func TestExposures(t *testing.T) {
 	for _, c := range []struct{ name, has, has2, before, after string }{
 		{"promotion-lost", "3.5.1", "3.5.19", "3.5.0", "3.5.20"},

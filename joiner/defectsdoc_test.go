@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestDefectsPage: docs/defects.md has the table as the code has it.
+// TestDefectsPage: the table in docs/defects.md matches the one in the code.
 func TestDefectsPage(t *testing.T) {
 	page, err := os.ReadFile("../docs/defects.md")
 	if err != nil {

@@ -29,7 +29,7 @@ func TestDecideTurn(t *testing.T) {
 			tt.change(&c)
 		}
 		if got := DecideTurn(Observation{Clusters: []Cluster{c}}, id, member); got != tt.want {
-			t.Errorf("%s: the turn %s, want that it %s", name, got, tt.want)
+			t.Errorf("%s: the defragmentation lock %s, want that it %s", name, got, tt.want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ var (
 	signer         = SilenceTrust{Keys: [][]byte{oldKey}}
 )
 
-// silenceIn returns the record that fits the third member, as stored three minutes ago.
+// silenceIn returns a down-since record that matches the third member, and was stored three minutes ago.
 func silenceIn(c Cluster, change func(*Silence)) StoredSilence {
 	s := Silence{Cluster: c.ID, Member: c.Members[2].ID, Leader: c.Leader, Term: c.Term, Match: c.Members[2].Health.Match, Lease: 7}
 	change(&s)
@@ -71,7 +71,7 @@ func TestSampleOfSilence(t *testing.T) {
 	}
 }
 
-func TestSilenceCountsOrGoes(t *testing.T) {
+func TestDownSinceRecordIsUsedOrDiscarded(t *testing.T) {
 	health := func(change func(*Health)) func(*Cluster) { return func(c *Cluster) { change(&c.Members[2].Health) } }
 	for _, c := range []struct {
 		name    string
@@ -163,7 +163,7 @@ func (w *keepingWorld) KeepSilences(_ context.Context, u SilenceUpkeep) {
 	w.kept = append(w.kept, u)
 }
 
-func TestWhoWritesSilence(t *testing.T) {
+func TestWhoWritesDownSinceRecords(t *testing.T) {
 	p := Policy{DeadAfter: Duration(time.Minute)}
 	w := &keepingWorld{seen: ownData(moment(10, 5, ""))}
 	if plans, _ := RehearseEvict(t.Context(), p, w); plans[0].Step != StepWatch || len(w.kept) > 0 {

@@ -46,16 +46,16 @@ func TestEveryCluster(t *testing.T) {
 					if who > 0 {
 						p.Evicts = c.Members[who-1].ID.String()
 					}
-					checkForeseen(t, RulesEvict, p, states, observed(c), reasons)
+					checkPredicted(t, RulesEvict, p, states, observed(c), reasons)
 				}
 				for self := 1; self <= n+1; self++ {
 					if self > 1 && self <= n && states[self-1] == states[self-2] {
-						continue // the same former self under another name
+						continue // equivalent to the previous former member, except for its name
 					}
 					for _, chosen := range Strategies() {
 						for _, size := range []int{SizeOfDiscovery, 0, 5} {
 							p := host(self, strategy(chosen), func(p *Policy) { p.Size = size })
-							checkForeseen(t, RulesJoin, p, states, observed(c), reasons)
+							checkPredicted(t, RulesJoin, p, states, observed(c), reasons)
 							seen++
 						}
 					}
@@ -65,7 +65,7 @@ func TestEveryCluster(t *testing.T) {
 	}
 	t.Logf("%d situations; reasons hit: %v", seen, reasons)
 	if !testing.Short() && seen < 25000 {
-		t.Errorf("only %d situations were looked at", seen)
+		t.Errorf("only %d situations were checked", seen)
 	}
 }
 
@@ -88,9 +88,9 @@ func largestCluster(t *testing.T) int {
 	return n
 }
 
-// checkForeseen checks a predicted sequence against the rules with independent
+// checkPredicted checks a predicted sequence against the rules with independent
 // arithmetic.
-func checkForeseen(t *testing.T, rules Rules, p Policy, states []string, o Observation, reasons map[Reason]int) {
+func checkPredicted(t *testing.T, rules Rules, p Policy, states []string, o Observation, reasons map[Reason]int) {
 	t.Helper()
 	plans := rules.predict(p, o)
 	fail := func(format string, args ...any) {

@@ -82,7 +82,7 @@ func decisions(t *testing.T, r replay) []byte {
 	}
 	all := append([]Plan{Decide(p, o), DecideLeave(p, o), DecidePromotion(p, o), WhyNot(p, o), DecideRepair(p, o), DecideEvict(p, o), DecideHold(p, o), DecideUpgrade(p, o)}, append(RepairSteps(p, o), foreseen...)...)
 	if len(all) == 0 || len(foreseen) > 64 {
-		t.Errorf("%d steps are foreseen", len(foreseen))
+		t.Errorf("%d steps are predicted", len(foreseen))
 	}
 	for i, plan := range all {
 		checkPlan(t, o, plan, i < 6)
@@ -106,11 +106,11 @@ func alternatives(p Policy, o Observation) []Plan {
 	return plans
 }
 
-// checkPlan checks that a plan can be executed. A first plan must concern an observed
-// cluster, unless it recovers that of the data.
+// checkPlan checks that a plan can be executed. A first plan must concern an observed cluster, unless it recovers the
+// cluster of this host's data.
 func checkPlan(t *testing.T, o Observation, plan Plan, first bool) {
 	t.Helper()
-	noBar := slices.ContainsFunc(o.Clusters, func(c Cluster) bool { return c.Denied != nil && c.Denied.Reason == "" }) // it is the reason
+	noBar := slices.ContainsFunc(o.Clusters, func(c Cluster) bool { return c.Denied != nil && c.Denied.Reason == "" }) // the plan takes its reason from the denial
 	if plan.Reason == "" && !noBar || strings.TrimSpace(plan.Text) == "" {
 		t.Errorf("a %s without a reason: %+v", plan.Step, plan)
 	}

@@ -49,7 +49,7 @@ func TestHintFlags(t *testing.T) {
 	}
 }
 
-// TestValueIsNoFlag: a name or a path of the user stays text, whatever it looks like.
+// TestValueIsNoFlag: a name or a path from the user is treated as plain text, even if it looks like a flag.
 func TestValueIsNoFlag(t *testing.T) {
 	plan := refuse(NameInUse, "text", "move away: /a -name %s")
 	if plan.Hint != "move away: /a -name %s" || len(plan.HintFlags()) > 0 {

@@ -30,7 +30,7 @@ func TestUnknownTokenIsQuoted(t *testing.T) {
 // listBy returns the observation of host n, which has a list of hosts 1 to 3 and
 // --initial-cluster-state=new.
 func listBy(n int, record string, change ...func(*Observation)) Observation {
-	o := foundingBy(n, record, founder(1), founder(2), founder(3))
+	o := beforeBootstrap(n, record, founder(1), founder(2), founder(3))
 	o.Discovery.Kind, o.Discovery.Source = KindStatic, "-initial-cluster"
 	o.Elapsed = window // without an answer
 	for _, f := range change {

@@ -52,7 +52,7 @@ func TestLedger(t *testing.T) {
 	} {
 		h := watchOver(&Ledger{}, c.moments)
 		if h.Silent != Duration(c.silent) || h.Stalled != Duration(c.stalled) {
-			t.Errorf("%s: silent %s, stalled %s; want %s, %s", c.name, h.Silent, h.Stalled, c.silent, c.stalled)
+			t.Errorf("%s: unreachable %s, stalled %s; want %s, %s", c.name, h.Silent, h.Stalled, c.silent, c.stalled)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestLedgerStartsAnewAfterAGap(t *testing.T) {
 	late := moment(12, 5, "")
 	l.Note(Times{Now: time.Unix(2, 0).Add(maxObservationGap)}, &late)
 	if h := late.Members[2].Health; h.Silent != 0 || h.Stalled != 0 {
-		t.Errorf("after a gap: silent %s, stalled %s; want 0, 0", h.Silent, h.Stalled)
+		t.Errorf("after a gap: unreachable %s, stalled %s; want 0, 0", h.Silent, h.Stalled)
 	}
 }
 
@@ -89,24 +89,24 @@ func TestLedgerUnstarted(t *testing.T) {
 	} {
 		h := watchOver(&Ledger{}, []Cluster{entry(), c.between, entry()})
 		if h.Unstarted != Duration(c.want) || h.Silent != 0 {
-			t.Errorf("%s: not started for %s, silent for %s; want %s", name, h.Unstarted, h.Silent, c.want)
+			t.Errorf("%s: not started for %s, unreachable for %s; want %s", name, h.Unstarted, h.Silent, c.want)
 		}
 	}
 }
 
 // A member counts as unreachable from the moment it was probed, and as stalled from the first report of its Match.
 // A single observation cannot show a stalled log.
-func TestLedgerCountsFromTheQuestion(t *testing.T) {
+func TestLedgerCountsFromTheProbe(t *testing.T) {
 	var l Ledger
 	start, third := time.Unix(0, 0), moment(10, 5, "").Members[2].ID
 	at := func(s int) time.Time { return start.Add(time.Duration(s) * time.Second) }
 	first, second := moment(10, 5, ""), moment(11, 5, "")
 	l.Note(Times{Now: at(4), Asked: map[ID]time.Time{third: at(1)}, Matched: map[ID]time.Time{third: at(2)}, Read: at(3)}, &first)
 	if h := first.Members[2].Health; h.Silent != Duration(3*time.Second) || h.Stalled != 0 {
-		t.Errorf("at first: silent %s, stalled %s; want 3s, 0s", h.Silent, h.Stalled)
+		t.Errorf("at first: unreachable %s, stalled %s; want 3s, 0s", h.Silent, h.Stalled)
 	}
 	l.Note(Times{Now: at(9), Asked: map[ID]time.Time{third: at(6)}, Matched: map[ID]time.Time{third: at(7)}, Read: at(8)}, &second)
 	if h := second.Members[2].Health; h.Silent != Duration(8*time.Second) || h.Stalled != Duration(6*time.Second) {
-		t.Errorf("then: silent %s, stalled %s; want 8s, 6s", h.Silent, h.Stalled)
+		t.Errorf("then: unreachable %s, stalled %s; want 8s, 6s", h.Silent, h.Stalled)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // A lock whose lease is longer than any that elastic-etcd creates is left to an operator.
-func TestIntentThatLasts(t *testing.T) {
+func TestMembershipLockWithLongLease(t *testing.T) {
 	for left, byHand := range map[time.Duration]bool{
 		time.Minute: false, IntentTime + 3*time.Second: false, 24 * time.Hour: true,
 	} {

@@ -2,7 +2,8 @@ package joiner
 
 import "testing"
 
-// TestMoveAway: a WAL that stays would still be the data of the old member.
+// TestMoveAway: the command also moves a separate WAL directory, because it would otherwise still hold the data of the
+// old member.
 func TestMoveAway(t *testing.T) {
 	const data = "mv /srv/etcd/member /srv/etcd/member.old"
 	for wal, want := range map[string]string{

@@ -13,7 +13,7 @@ func listedAt(n int, urls ...string) func(*Cluster) {
 
 // The hint is a command that an operator will type, so it contains nothing that a member claims, except an IP
 // address.
-func TestWayOutOfUndialable(t *testing.T) {
+func TestHintForUndialableMember(t *testing.T) {
 	for client, want := range map[string]string{
 		"http://10.77.0.1:2379":             "http://10.77.0.1:2380",
 		"http://[2001:db8::1]:2379":         "http://[2001:db8::1]:2380",

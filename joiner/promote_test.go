@@ -48,7 +48,7 @@ func TestRunPromotion(t *testing.T) {
 }
 
 // A host that gives up releases its membership lock, unless its etcd is about to start.
-func TestRunReleasesIntent(t *testing.T) {
+func TestRunReleasesMembershipLock(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		obs  Observation

@@ -28,8 +28,8 @@ func TestQuorumProofs(t *testing.T) {
 	}
 }
 
-// differences asks for a cluster of up to nine voters in which a definition differs from the
-// decision.
+// differences returns a solver query for a cluster of up to nine voters in which a definition in the file disagrees
+// with the decision code.
 func differences() string {
 	var some strings.Builder
 	for voters := 1; voters <= 9; voters++ {

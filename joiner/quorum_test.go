@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestDoubt: contradictory facts never make a member dead, or a voter healthy.
-func TestDoubt(t *testing.T) {
+// TestContradictoryFacts: contradictory facts never make a member dead, or a voter healthy.
+func TestContradictoryFacts(t *testing.T) {
 	unclear := member(3, "dead")
 	unclear.Health.Unclear = "tls: bad certificate"
 	c := cluster("healthy healthy")
@@ -31,7 +31,7 @@ func TestVerdict(t *testing.T) {
 		name, states string
 		change       []func(*Cluster)
 		want         string
-		part         Duration // of --dead-after
+		part         Duration // the evidence must last at least --dead-after divided by this
 	}{
 		{"alive", "healthy healthy healthy", nil, "alive", 0},
 		{"dead", "healthy healthy dead", nil, "dead", 1},

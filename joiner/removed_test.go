@@ -2,9 +2,9 @@ package joiner
 
 import "testing"
 
-// TestRemovedNeverFounds: the data of a removed member is archived, and then no other host answers for a long time.
-// The host must not bootstrap its cluster a second time from a static list.
-func TestRemovedNeverFounds(t *testing.T) {
+// TestRemovedMemberNeverBootstraps: the data of a removed member is archived, and then no other host answers for a
+// long time. The host must not bootstrap its cluster a second time from a static list.
+func TestRemovedMemberNeverBootstraps(t *testing.T) {
 	o := hasData(1, cluster("healthy healthy healthy", func(c *Cluster) { c.Members = c.Members[1:] }))
 	o.Discovery.Kind = KindStatic
 	plan := Decide(host(1), o)

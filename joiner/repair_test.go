@@ -47,7 +47,7 @@ func TestRepairRejoins(t *testing.T) {
 		}
 		end, first := last(steps), steps[0]
 		if end.Reason != JoinListed || first.Reason != Repair || len(first.Word) == 0 {
-			t.Errorf("%s: begins with %s on the word of %v, and ends with %s: %s", c.name, first.Reason, first.Word, end.Reason, end.Text)
+			t.Errorf("%s: begins with %s with the witnesses %v, and ends with %s: %s", c.name, first.Reason, first.Word, end.Reason, end.Text)
 		}
 		for _, step := range steps {
 			if step.Reason == JoinListed && strings.Contains(step.Text, c.obs.Disk.MemberID.String()) {

@@ -14,9 +14,9 @@ import (
 // repeats.
 type script struct {
 	world   []Observation
-	err     error // of Observe
+	err     error // the error that Observe returns
 	fail    int   // how many times Do fails
-	refusal bool  // and whether for good
+	refusal bool  // whether those failures are final
 	slow    time.Duration
 	steps   []string
 	reports int
@@ -66,7 +66,7 @@ var (
 	full      = observed(cluster("healthy healthy dead", intent(4), begun(4, 1, 2, 3)))
 	roomy     = observed(cluster("healthy healthy", intent(4), begun(4, 1, 2, 3)))
 	listed    = observed(cluster("healthy healthy", intent(4), alsoMember(member(4, "added"))))
-	founders2 = foundingBy(1, "unspent", founder(1), founder(2))
+	founders2 = beforeBootstrap(1, "unspent", founder(1), founder(2))
 )
 
 func TestRun(t *testing.T) {
@@ -83,8 +83,8 @@ func TestRun(t *testing.T) {
 		{"a step that happened in spite of its error is not repeated", script{world: []Observation{roomy, listed}, fail: 1}, "add", StepEmit, JoinListed, 0},
 		{"a refusal ends it", script{world: []Observation{full}, refusal: true}, "remove release", StepRefuse, StepFailed, 78},
 		{"a claim that is refused after it was made", script{world: []Observation{claimless, full}, refusal: true}, "claim release", StepRefuse, StepFailed, 78},
-		{"a wait ends with the time", script{world: []Observation{foundingBy(1, "unspent", founder(1))}}, "", StepWait, FoundersMissing, 75},
-		{"so does one that may need a human", script{world: []Observation{foundingBy(1, "none", founder(1), founder(2), founder(3))}}, "", StepWait, FounderLostDisk, 75},
+		{"a wait ends with the time", script{world: []Observation{beforeBootstrap(1, "unspent", founder(1))}}, "", StepWait, FoundersMissing, 75},
+		{"so does one that may need a human", script{world: []Observation{beforeBootstrap(1, "none", founder(1), founder(2), founder(3))}}, "", StepWait, FounderLostDisk, 75},
 		{"a looking that cannot be", script{world: []Observation{{}}, err: &Refusal{Err: errors.New("data: permission denied")}}, "", StepRefuse, StepFailed, 78},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -101,9 +101,9 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestRunLeavesTheIntentOfHold: a run beside a running etcd changes nothing, and the host
-// may be about to reboot.
-func TestRunLeavesTheIntentOfHold(t *testing.T) {
+// TestRunKeepsTheRestartLockOfHold: while etcd is running, a run changes nothing. It must not release the restart lock
+// that hold has taken, because the host may be about to reboot.
+func TestRunKeepsTheRestartLockOfHold(t *testing.T) {
 	o := observed(cluster("healthy healthy healthy", intent(1, toStop)))
 	o.Disk = Disk{State: DiskData, Running: true, ClusterID: clusterID, MemberID: founderID(1)}
 	w := &script{world: []Observation{o}}
@@ -139,8 +139,8 @@ func boolInt(b bool) int {
 	return 0
 }
 
-// A step that fails until the time is up ends in the plan step-failed.
-func TestRunTellsWhatKeptFailing(t *testing.T) {
+// If a step keeps failing until the timeout, the final plan has the reason step-failed.
+func TestRunReportsWhatKeptFailing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -155,8 +155,8 @@ func TestRunTellsWhatKeptFailing(t *testing.T) {
 	})
 }
 
-// The time is up during an observation. The effect of the step before it is not
-// confirmed, so the run has no success.
+// The run times out during an observation. The effect of the preceding step is not confirmed, so the run does not
+// succeed.
 func TestRunOutOfTimeAfterAStep(t *testing.T) {
 	for _, fail := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
@@ -176,7 +176,7 @@ func TestRunDropsAnObservationCutShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		w := &script{world: []Observation{foundingBy(1, "unspent", founder(1), founder(2), founder(3))}, slow: time.Minute}
+		w := &script{world: []Observation{beforeBootstrap(1, "unspent", founder(1), founder(2), founder(3))}, slow: time.Minute}
 		plan, err := Run(ctx, host(1), w)
 		if err != nil || plan.Step != StepWatch || plan.Exit != ExitNotNow {
 			t.Errorf("got %s %s %d, %v", plan.Step, plan.Reason, plan.Exit, err)
@@ -200,7 +200,7 @@ func TestRehearse(t *testing.T) {
 			t.Errorf("got %v, %v", plans, err)
 		}
 		if len(w.steps) != 0 || w.reports != 2 {
-			t.Errorf("a rehearsal did %q and reported %d times; it watched twice", w.steps, w.reports)
+			t.Errorf("a dry run did %q and reported %d times; it watched twice", w.steps, w.reports)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
@@ -223,7 +223,7 @@ func TestRehearse(t *testing.T) {
 
 // The time is up just after a step. The run observes once more and reverts an
 // unfinished change if possible.
-func TestRunLooksOnceMore(t *testing.T) {
+func TestRunObservesOnceMore(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		then  Observation
@@ -246,7 +246,7 @@ func TestRunLooksOnceMore(t *testing.T) {
 }
 
 // A run that ends during its first observation names the sources that had not answered.
-func TestTimeUpAtFirstLook(t *testing.T) {
+func TestTimeoutDuringFirstObservation(t *testing.T) {
 	down := Discovery{Kind: KindV2, Token: "http://h/t", Error: "http://h: no complete answer in time"}
 	hangs := []Hint{{Source: "fine"}, {Source: "-discovery-command", Error: "it did not end in time"}}
 	for says, o := range map[string]Observation{
@@ -287,7 +287,7 @@ func TestPauseEndsWithTheWindow(t *testing.T) {
 		t.Errorf("pauses for %s, want 300ms", got)
 	}
 	if due := observed(cluster("healthy healthy healthy")).untilVerdict(host(4)); due != 0 {
-		t.Errorf("without a silent member a verdict is due in %s", due)
+		t.Errorf("without an unreachable member a verdict is due in %s", due)
 	}
 }
 
@@ -329,7 +329,7 @@ func TestRunKnowsWhatItDid(t *testing.T) {
 }
 
 // A second dead member may have come back while the first was removed, so the run observes again.
-func TestRunLooksBeforeEachRemoval(t *testing.T) {
+func TestRunObservesBeforeEachRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		back := cluster("healthy healthy healthy dead healthy", intent(6), begun(6, 1, 2, 3, 4, 5))
 		back.Members = slices.Delete(back.Members, 3, 4)

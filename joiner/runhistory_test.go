@@ -33,13 +33,13 @@ func times(n int, o ...Observation) []Observation { return slices.Repeat(o, n) }
 
 func ledBy(i int) func(*Cluster) { return func(c *Cluster) { c.Leader = c.Members[i].ID } }
 
-// TestRunWatchesASilentLeader: the members name a dead leader until they elect a new one. Its host has lost its
+// TestRunWatchesAnUnreachableLeader: the members name a dead leader until they elect a new one. Its host has lost its
 // disk, and must not get a final refusal, however long the run has lasted before.
-func TestRunWatchesASilentLeader(t *testing.T) {
+func TestRunWatchesAnUnreachableLeader(t *testing.T) {
 	dead := observed(cluster("dead healthy healthy", noProof, ledBy(0)))
 	again := observed(cluster("dead healthy healthy", noProof, ledBy(0), func(c *Cluster) { c.Term++ }))
 	elected := observed(cluster("dead healthy healthy", noProof, ledBy(1)))
-	alone := foundingBy(1, "none", founder(1), founder(2), founder(3))
+	alone := beforeBootstrap(1, "none", founder(1), founder(2), founder(3))
 	wantEndings(t, host(1), map[string]ending{
 		"after a long wait":  {script{world: append(times(30, alone), dead, dead, elected)}, NoEvidence},
 		"around a long wait": {script{world: slices.Concat(times(1, dead), times(30, alone), times(1, dead, elected))}, NoEvidence},
@@ -61,10 +61,10 @@ func TestRunWaitsOutALateElection(t *testing.T) {
 	})
 }
 
-// TestRunFoundsAfterSilenceOnly: an initial member of a static list may have lost its disk. It bootstraps only
+// TestRunBootstrapsOnlyIfNobodyAnswers: an initial member of a static list may have lost its disk. It bootstraps only
 // after a whole --dead-after during which the others could have answered.
-func TestRunFoundsAfterSilenceOnly(t *testing.T) {
-	silent := with(foundingBy(1, "none", founder(1), founder(2), founder(3)), func(o *Observation) { o.Discovery.Kind = KindSRV })
+func TestRunBootstrapsOnlyIfNobodyAnswers(t *testing.T) {
+	silent := with(beforeBootstrap(1, "none", founder(1), founder(2), founder(3)), func(o *Observation) { o.Discovery.Kind = KindSRV })
 	member := with(silent, func(o *Observation) { o.Views = []View{served(2, "dead healthy dead")} })
 	quorate := with(silent, func(o *Observation) { o.Clusters = []Cluster{cluster("silent healthy healthy")} })
 	noList := with(silent, func(o *Observation) { o.Discovery = Discovery{Kind: KindSRV, Error: "no answer"} })
@@ -75,7 +75,7 @@ func TestRunFoundsAfterSilenceOnly(t *testing.T) {
 		"a port hangs":               {script{world: times(1, hung)}, ClusterUnreachable},
 		"it hangs, and closes":       {script{world: append(times(80, hung), silent)}, FounderWatch},
 		"it hangs, and is a founder": {script{world: append(times(80, hung), waiting), refusal: true}, StepFailed},
-		"silence":                    {script{world: times(1, silent), refusal: true}, StepFailed}, // of the record
+		"silence":                    {script{world: times(1, silent), refusal: true}, StepFailed}, // writing the bootstrap record fails
 		"a member, and silence":      {script{world: times(1, member, silent)}, ClusterUnreachable},
 		"a quorum, and silence":      {script{world: times(1, quorate, silent)}, ClusterUnreachable},
 		"no list for a long time":    {script{world: append(times(80, noList), silent)}, FounderWatch},

@@ -81,7 +81,7 @@ func TestStatusLag(t *testing.T) {
 	}
 	s, _ = StatusOf(host(1), hasData(1, cluster("healthy healthy dead", noProof)))
 	if _, known := s.Lag(s.Cluster.Members[2]); known {
-		t.Error("without the leader's word a lag is known")
+		t.Error("a lag is known without the leader's progress")
 	}
 }
 
@@ -124,7 +124,7 @@ func TestUnapplied(t *testing.T) {
 		{Details{Committed: 7}, 0, false},
 		{Details{Committed: 7, Applied: 5}, 2, true},
 		{Details{Committed: 7, Applied: 7}, 0, true},
-		{Details{Committed: 7, Applied: 8}, 0, true}, // it went on between the two
+		{Details{Committed: 7, Applied: 8}, 0, true}, // etcd made progress between the two reads
 	} {
 		if got, known := c.d.Unapplied(); got != c.want || known != c.known {
 			t.Errorf("%+v: got %d, %v", c.d, got, known)
@@ -252,7 +252,7 @@ func TestMayStopEverywhere(t *testing.T) {
 			}
 			upgrade := DecideUpgrade(host(n+1), with(hasData(n+1, c), func(o *Observation) { o.EtcdVersion = c.Version.next() }))
 			if ready := healthy == len(states)-1 && (len(states) > 2 || states[n] == "healthy"); (upgrade.Reason == UpgradeReady) != ready {
-				t.Fatalf("member %d of %s: the upgrade ends with %s", n+1, states, upgrade.Reason)
+				t.Fatalf("member %d of %s: the upgrade has the reason %s", n+1, states, upgrade.Reason)
 			}
 			if held := DecideHold(host(n+1), with(hasData(n+1, c), func(o *Observation) { o.Disk.Members = c.Members })).Step; states[n] == "healthy" && (held == StepClaim) != (healthy == len(states)-1 && len(states) > 2) {
 				t.Fatalf("member %d of %s: hold takes step %s", n+1, states, held)

@@ -55,7 +55,7 @@ func TestSucceeds(t *testing.T) {
 	}
 }
 
-// No host finds a successor that is not in the token.
+// A successor cluster registers before it starts, because other hosts can find it only through the discovery token.
 func TestSuccessorRegistersBeforeItStarts(t *testing.T) {
 	const data = "data of=n4 knows=(n4) cluster-id=c0ffee restored"
 	for scene, registers := range map[string]bool{

@@ -18,7 +18,7 @@ func TestNoTextHasTheToken(t *testing.T) {
 			}
 			shown += strings.Count(texts, word[:8]+"...")
 			if plan.Config != nil && plan.Config.InitialClusterState == StateNew && !strings.HasSuffix(plan.Config.InitialClusterToken, c.obs.Discovery.Token) {
-				t.Errorf("%s: etcd is told %q", c.name, plan.Config.InitialClusterToken)
+				t.Errorf("%s: etcd is given %q", c.name, plan.Config.InitialClusterToken)
 			}
 		}
 	}

@@ -23,8 +23,8 @@ func says(n int, list []Member, change ...func(*Testimony)) Testimony {
 func overTLS(t *Testimony)   { t.Verified = true }
 func byAddress(t *Testimony) { t.Named = true }
 
-// inDoubt marks an answer as given without a quorum.
-func inDoubt(t *Testimony) { t.Alone = true }
+// givenWithoutQuorum marks an answer as given without a quorum.
+func givenWithoutQuorum(t *Testimony) { t.Alone = true }
 
 // barring adds the marker of a recovery that left these hosts behind.
 func barring(hosts ...int) func(*Testimony) {
@@ -76,7 +76,7 @@ func TestBelieve(t *testing.T) {
 	for name, c := range map[string]struct {
 		said     []Testimony
 		known    []Member
-		believed []Member // nil if no list is believed
+		believed []Member // nil if no list is trusted
 		disputed bool
 	}{
 		"a quorum": {said: []Testimony{says(1, real), says(2, real)}, believed: real},
@@ -93,11 +93,11 @@ func TestBelieve(t *testing.T) {
 		"two leaders":                                     {said: []Testimony{says(1, real), says(2, real, leading(founderID(2)))}},
 		"two lists":                                       {said: []Testimony{says(1, real), says(2, knownMembers(2))}},
 		"another's name":                                  {said: []Testimony{says(1, real), says(2, real, from(liarURL))}},
-		"none with a quorum":                              {said: []Testimony{says(1, real, inDoubt), says(2, real, inDoubt)}},
+		"none with a quorum":                              {said: []Testimony{says(1, real, givenWithoutQuorum), says(2, real, givenWithoutQuorum)}},
 		"one of three is behind":                          {said: []Testimony{says(1, real), says(2, real), says(3, real, inTerm(1))}, believed: real},
-		"one of three is cut off":                         {said: []Testimony{says(1, real), says(2, real), says(3, knownMembers(4), inDoubt)}, believed: real},
+		"one of three is cut off":                         {said: []Testimony{says(1, real), says(2, real), says(3, knownMembers(4), givenWithoutQuorum)}, believed: real},
 		"behind, all on one host":                         {said: []Testimony{says(7, oneHost), says(8, oneHost, from("http://10.0.0.7:12379")), says(7, oneHost, inTerm(1), from("http://10.0.0.7:2389"), byAddress)}, believed: oneHost},
-		"without a quorum, as another":                    {said: []Testimony{says(1, onlyHost(1)), says(2, real, inDoubt, from(liarURL))}, believed: onlyHost(1)},
+		"without a quorum, as another":                    {said: []Testimony{says(1, onlyHost(1)), says(2, real, givenWithoutQuorum, from(liarURL))}, believed: onlyHost(1)},
 		"at the port guessed":                             {said: []Testimony{says(1, real), says(2, real, from("http://10.0.0.2:2389"), guessedFor(hostURL(2)))}, believed: real},
 		"at a port guessed of none":                       {said: []Testimony{says(1, real), says(2, real, from(liarURL), guessedFor(hostURL(9)))}},
 		"at the admin's address":                          {said: []Testimony{says(1, real), says(2, real, from("http://lb:2379"), byAddress)}, believed: real},
@@ -109,8 +109,8 @@ func TestBelieve(t *testing.T) {
 		"a liar that calls others unstarted":                                  {said: []Testimony{says(1, real), says(2, real), says(9, unstarted)}, believed: real},
 		"a liar among too few":                                                {said: []Testimony{says(1, real), says(9, append(real[:3:3], member(9, "healthy")))}},
 		"a liar, and one of three":                                            {said: []Testimony{says(1, real), says(9, onlyHost(9))}, disputed: true},
-		"a liar, and one without a quorum":                                    {said: []Testimony{says(1, real, inDoubt, leading(0)), says(9, onlyHost(9))}, disputed: true},
-		"a liar without a quorum":                                             {said: []Testimony{says(1, real), says(2, real), says(9, onlyHost(9), inDoubt)}, believed: real},
+		"a liar, and one without a quorum":                                    {said: []Testimony{says(1, real, givenWithoutQuorum, leading(0)), says(9, onlyHost(9))}, disputed: true},
+		"a liar without a quorum":                                             {said: []Testimony{says(1, real), says(2, real), says(9, onlyHost(9), givenWithoutQuorum)}, believed: real},
 		"a liar at a founder's address":                                       {said: []Testimony{says(1, real), says(2, real), says(3, onlyHost(3))}, believed: real},
 		"a liar at two ports of one host":                                     {said: []Testimony{says(1, real), says(2, real), says(7, oneHost), says(8, oneHost, from("http://10.0.0.7:12379"))}, believed: real},
 		"a liar beside all that came later":                                   {said: []Testimony{says(4, later), says(5, later), says(9, onlyHost(9))}, believed: later},
@@ -128,20 +128,20 @@ func TestBelieve(t *testing.T) {
 		"the same, and our data knows that one":                               {said: []Testimony{says(1, onlyHost(1)), says(9, onlyHost(9))}, known: knownMembers(1), believed: onlyHost(1)},
 		"the same, and the admin named that one":                              {said: []Testimony{says(1, onlyHost(1), byAddress), says(9, onlyHost(9))}, believed: onlyHost(1)},
 		"one that came later, a liar at a founder's":                          {said: []Testimony{says(4, onlyHost(4)), says(3, onlyHost(3))}, disputed: true},
-		"recovered alone, and one left behind runs, over TLS":                 {said: []Testimony{says(1, onlyHost(1), overTLS, barring(2, 3)), says(2, real, overTLS, inDoubt)}, believed: onlyHost(1)},
-		"the same, without TLS":                                               {said: []Testimony{says(1, onlyHost(1), barring(2, 3)), says(2, real, inDoubt)}, disputed: true},
+		"recovered alone, and one left behind runs, over TLS":                 {said: []Testimony{says(1, onlyHost(1), overTLS, barring(2, 3)), says(2, real, overTLS, givenWithoutQuorum)}, believed: onlyHost(1)},
+		"the same, without TLS":                                               {said: []Testimony{says(1, onlyHost(1), barring(2, 3)), says(2, real, givenWithoutQuorum)}, disputed: true},
 		"one that came later is left, and a liar":                             {said: []Testimony{says(4, onlyHost(4)), says(9, onlyHost(9))}, disputed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			slices.Reverse(c.said) // the order of answers says nothing
+			slices.Reverse(c.said) // the order of the answers must not matter
 			beliefs, disputes := Believe(c.said, c.known, disco(founder(1), founder(2), founder(3)))
 			switch {
 			case len(disputes) > 0 != c.disputed:
 				t.Errorf("disputes: %+v", disputes)
 			case c.believed == nil && len(beliefs) > 0:
-				t.Errorf("believed: %+v", beliefs)
+				t.Errorf("trusted: %+v", beliefs)
 			case c.believed != nil && (len(beliefs) != 1 || !slices.Equal(ids(beliefs[0].Members), ids(c.believed))):
-				t.Errorf("believed: %+v", beliefs)
+				t.Errorf("trusted: %+v", beliefs)
 			}
 		})
 	}
@@ -155,14 +155,14 @@ func TestWord(t *testing.T) {
 		plan := Decide(c.policy, c.obs)
 		joins := plan.Step == StepEmit && plan.Config.InitialClusterState == StateExisting && len(plan.Config.InitialCluster) > 0
 		if (plan.Step.Lasting() || joins) && len(plan.Word) == 0 && !c.obs.Disk.Removed {
-			t.Errorf("%s: %s %s rests on no word", c.name, plan.Step, plan.Reason)
+			t.Errorf("%s: %s %s has no witnesses", c.name, plan.Step, plan.Reason)
 		}
 	}
 }
 
 func TestOurLease(t *testing.T) {
 	if !OurLease(IntentTime) || OurLease(9e9*1e9) || OurLease(2*IntentTime+1) {
-		t.Error("a lease of ours is IntentTime long, and none is over twice as long")
+		t.Error("OurLease must accept IntentTime, and reject anything over twice as long")
 	}
 }
 

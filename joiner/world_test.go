@@ -28,7 +28,7 @@ func host(n int, change ...func(*Policy)) Policy {
 func strategy(s Strategy) func(*Policy) { return func(p *Policy) { p.Strategy = s } }
 func size(n int) func(*Policy)          { return func(p *Policy) { p.Size = n } }
 
-// initial member gives the entry of host n in the token.
+// founder returns the registration of host n in the discovery token.
 func founder(n int) Entry { return Registration(hostName(n), []string{hostURL(n)}, token) }
 
 func founderID(n int) ID { return FounderID([]string{hostURL(n)}, token) }
@@ -46,15 +46,15 @@ func member(n int, state string) Member {
 	switch state {
 	case "healthy":
 		m.Health = Health{Reached: hostURL(n), QuorumConfirmed: true, Match: 100, Following: true}
-	case "unreached": // from here only
+	case "unreached": // unreachable only from this host
 		m.Health = Health{Match: 100, Following: true, Silent: window}
-	case "stalled": // it answers, but its log stands still
+	case "stalled": // it answers, but its log does not advance
 		m.Health = Health{Reached: hostURL(n), Match: 50, Stalled: window}
-	case "behind": // its log moves on
+	case "behind": // its log advances
 		m.Health = Health{Reached: hostURL(n), Match: 50}
-	case "silent": // not yet for long enough
+	case "silent": // unreachable, but not yet for long enough to be dead
 		m.Health = Health{Match: 50, Silent: window - 1, Stalled: window - 1}
-	case "cutoff": // silent to us alone: its log moves on in the leader's
+	case "cutoff": // unreachable only from this host: in the leader's view, its log advances
 		m.Health = Health{Match: 50, Silent: window, Stalled: window - 1}
 	case "dead":
 		m.Health = Health{Match: 50, Silent: window, Stalled: window}
@@ -92,7 +92,7 @@ func cluster(states string, change ...func(*Cluster)) Cluster {
 	if c.Leader == 0 {
 		c.Leader = follower(c.Members)
 	}
-	c.Word = wordOf(c.Members)
+	c.Word = witnessesAmong(c.Members)
 	return c
 }
 
@@ -116,8 +116,8 @@ func knownMembers(n int) []Member {
 	return list
 }
 
-// wordOf returns the members that answer with a quorum, as witnesses.
-func wordOf(list []Member) Word {
+// witnessesAmong returns the members that answer with a quorum, as witnesses.
+func witnessesAmong(list []Member) Word {
 	var word Word
 	for _, m := range list {
 		if m.Health.QuorumConfirmed && m.Started() {
@@ -139,8 +139,8 @@ func observed(cs ...Cluster) Observation {
 	return Observation{Disk: Disk{State: DiskFresh}, Discovery: disco(founder(1), founder(2), founder(3)), Clusters: cs, EtcdVersion: Version{3, 6}}
 }
 
-// foundingBy is the observation of a host before any cluster answers.
-func foundingBy(n int, record string, entries ...Entry) Observation {
+// beforeBootstrap is the observation of a host before any cluster answers.
+func beforeBootstrap(n int, record string, entries ...Entry) Observation {
 	o := Observation{Disk: Disk{State: DiskFresh}, Discovery: disco(entries...), EtcdVersion: Version{3, 6}}
 	if record != "none" {
 		o.Disk.Record = &Record{Token: token, MemberID: founderID(n), Spent: record == "spent"}

@@ -11,9 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestApplyCases: the cases in testdata/apply show the next step of a plan on a host. All
-// members without a line are lost. After a change on purpose, run it with -rewrite and
-// read the diff.
+// TestApplyCases: the cases in testdata/apply show the next step of a plan on a host. All members without a line are
+// lost. After an intended change, run it with -rewrite and read the diff.
 func TestApplyCases(t *testing.T) {
 	datadriven.Walk(t, "testdata/apply", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
@@ -31,8 +30,8 @@ func TestApplyCases(t *testing.T) {
 	})
 }
 
-// TestAsksOthers: no host takes writes before it has asked whether another one was recovered
-// at the same time, also if etcd has started since the disk was read.
+// TestAsksOthers: no host accepts writes before it has checked whether another host was recovered at the same time.
+// This also applies if etcd has started since the disk was read.
 func TestAsksOthers(t *testing.T) {
 	p := Plan{ID: "this", Chosen: Survivor{Member: 1}}
 	for _, c := range []struct {
@@ -123,7 +122,7 @@ func readHost(t *testing.T, d *datadriven.TestData, p Plan) (h Host, confirmed s
 	return h, confirmed
 }
 
-// planNamed is the ID of another plan, or of this one.
+// planNamed returns text as the ID of another plan, or the ID of p if text is empty.
 func planNamed(text string, p Plan) string {
 	if text == "" {
 		return p.ID
@@ -187,7 +186,7 @@ func TestNextOfEditedPlan(t *testing.T) {
 	}
 }
 
-// TestTrusted: one stranger cannot make a host give up a plan that it has begun.
+// TestTrusted: a single answer from an unknown address cannot make a host abandon a plan that it has begun.
 func TestTrusted(t *testing.T) {
 	p := Plan{Cluster: 7}
 	known := []joiner.Member{{ID: 1}, {ID: 2, ClientURLs: []string{"http://10.0.0.2:2379"}}, {ID: 3, ClientURLs: []string{"http://10.0.0.3:2379"}}}

@@ -17,14 +17,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// testCase is a case of testdata: the survivors, and what the human says.
+// testCase is a case of testdata: the survivors, and the options that the operator gives.
 type testCase struct {
 	survivors []Survivor
 	Options
 }
 
-// TestCases: the cases in testdata end as their files say. After a change on purpose, run
-// it with -rewrite and read the diff.
+// TestCases checks that the cases in testdata give the results in their files. After an intended change, run it with
+// -rewrite and read the diff.
 func TestCases(t *testing.T) {
 	for _, file := range caseFiles(t) {
 		t.Run(filepath.Base(file), func(t *testing.T) {
@@ -52,7 +52,7 @@ func caseFiles(t *testing.T) []string {
 	return files
 }
 
-// allCases are all cases, for tests of what holds in each of them.
+// allCases returns all cases, for tests of properties that hold in each of them.
 func allCases(t *testing.T) map[string]testCase {
 	t.Helper()
 	all := map[string]testCase{}
@@ -196,8 +196,7 @@ func idOf(name string) joiner.ID {
 	return id
 }
 
-// TestOrder: the order of the files makes no difference, and the plan and its files are
-// intact after a way through JSON.
+// TestOrder: the order of the files makes no difference, and the plan and its files survive a round trip through JSON.
 func TestOrder(t *testing.T) {
 	for at, c := range allCases(t) {
 		want, wantErr := Choose(c.survivors, c.Options)

@@ -44,7 +44,7 @@ func recoveries() (facts string) {
 	return facts
 }
 
-// choices says when the second of two survivors is chosen. Of equal ones, it is the first.
+// choices says when the second of two survivors is chosen. If both are equal, the first is chosen.
 func choices(t *testing.T) (facts string) {
 	ends := []logEnd{{2, 4}, {2, 5}, {2, 6}, {3, 4}, {3, 5}, {3, 6}, {4, 4}, {4, 5}, {4, 6}}
 	for _, one := range ends {

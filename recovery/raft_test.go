@@ -6,12 +6,12 @@ import (
 	"testing"
 )
 
-// entry is an entry of a raft log, unlike any other.
+// entry is an entry of a raft log. No two entries are equal.
 type entry struct{ term, number uint64 }
 
 // node is a voter in a model of raft.
 type node struct {
-	term   uint64 // the latest that it has seen
+	term   uint64 // the latest term that it has seen
 	log    []entry
 	commit int // entries that it knows to be committed
 }
@@ -61,7 +61,7 @@ func (g *group) propose(term uint64) {
 	g.leads[term].log = append(slices.Clip(g.leads[term].log), entry{term, g.numbers})
 }
 
-// write has a leader, of today or of before, add an entry and send its log to some nodes.
+// write makes a current or former leader append an entry and send its log to some nodes.
 func (g *group) write(r *rand.Rand) {
 	var terms []uint64
 	for term, n := range g.leads {
@@ -105,7 +105,7 @@ func TestNewestHasAll(t *testing.T) {
 	for round := range 2000 {
 		g := &group{leads: map[uint64]*node{}}
 		for range 5 {
-			g.nodes = append(g.nodes, &node{term: 1}) // as founders start
+			g.nodes = append(g.nodes, &node{term: 1}) // initial members start in term 1
 		}
 		for range 5 + r.IntN(25) {
 			if r.IntN(4) == 0 {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestReasons: docs/disaster.md has a row of each reason.
+// TestReasons: docs/disaster.md has a row for each reason.
 func TestReasons(t *testing.T) {
 	page, declared := readFile(t, "../docs/disaster.md"), regexp.MustCompile(`(?m)^\t[A-Za-z]+ +Reason = "([a-z-]+)"`).FindAllStringSubmatch(sources(t), -1)
 	if len(declared) == 0 {
@@ -22,13 +22,13 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// TestReasonsHaveCases: a case ends with each reason of Choose.
+// TestReasonsHaveCases: each reason of Choose is the result of at least one case.
 func TestReasonsHaveCases(t *testing.T) {
 	cases := readFile(t, "testdata/refuse.txt")
 	for _, m := range regexp.MustCompile(`refusef\(([A-Za-z]+),`).FindAllStringSubmatch(readFile(t, "rules.go"), -1) {
 		code := regexp.MustCompile(`\t` + m[1] + ` +Reason = "([a-z-]+)"`).FindStringSubmatch(sources(t))
 		if code == nil || !strings.Contains(cases, "refused: "+code[1]+"\n") {
-			t.Errorf("no case ends with %s %q", m[1], code)
+			t.Errorf("no case results in %s %q", m[1], code)
 		}
 	}
 }
@@ -58,8 +58,8 @@ func readFile(t *testing.T, path string) string {
 	return string(b)
 }
 
-// TestLostNamesakes: a new host was added beside a dead one of the same name. The option in the hint
-// must be accepted.
+// TestLostNamesakes: a new host was added while a dead member with the same name was still listed. The option that the
+// hint suggests must be accepted.
 func TestLostNamesakes(t *testing.T) {
 	s := readSurvivor(t, "n1", nil)
 	s.Members = append(s.Members, Member{ID: 0xabc, Name: "n3", Learner: true})

@@ -25,7 +25,7 @@ func TestObserveBothWays(t *testing.T) {
 				for self := 1; self <= n+1; self++ {
 					h := c.NewHost(self, joiner.Policy{})
 					h.Unreached, h.ProgressUnknown = sees.unreached, sees.noProof
-					for _, look := range looksOf(c, h, d) {
+					for _, look := range variantsOf(c, h, d) {
 						o := c.Observe(look)
 						if all := c.observeAll(look); !reflect.DeepEqual(o, all) {
 							t.Fatalf("etcd %s, %s, host %d:\n%+v\nby joiner.Believe:\n%+v", v, states, self, o, all)
@@ -38,14 +38,14 @@ func TestObserveBothWays(t *testing.T) {
 			})
 		}
 	}
-	t.Logf("%d looks, %d lists believed", looks, believed)
+	t.Logf("%d observations, %d lists trusted", looks, believed)
 	if !testing.Short() && (looks < 10000 || believed < 2000 || data == 0) {
-		t.Errorf("%d looks, %d lists believed, %d members known", looks, believed, data)
+		t.Errorf("%d observations, %d lists trusted, %d members known", looks, believed, data)
 	}
 }
 
-// looksOf returns the variants of a host that affect which answers it trusts.
-func looksOf(c *Cluster, h *Host, d joiner.Discovery) (looks []*Host) {
+// variantsOf returns the variants of a host that affect which answers it trusts.
+func variantsOf(c *Cluster, h *Host, d joiner.Discovery) (looks []*Host) {
 	for range 2 {
 		token, named, data := h.Clone(), h.Clone(), h.Clone()
 		token.Discovery = d

@@ -71,12 +71,12 @@ func (e explorer) everySelf(c *Cluster, states []string, sees sight, p joiner.Po
 // crash kills the first host's run at this point.
 func (e explorer) crash(w *world, p joiner.Policy, sees sight) {
 	again := w.clone()
-	again.tell("killed; again on the same host")
+	again.logEvent("killed; again on the same host")
 	again.actors[0].restart()
 	e.run(again, nil)
 
 	other := w.clone()
-	other.tell("killed; another host")
+	other.logEvent("killed; another host")
 	other.c.Watch(Horizon)
 	stranger := newActor(other, 9, p, sees)
 	other.actors = []*actor{stranger}
@@ -105,13 +105,13 @@ func (e explorer) run(w *world, crashed func(*world)) {
 		case a.pending != nil:
 			e.act(w, a)
 			if a.lastErr != nil { // etcd rejects the change for now, so the host retries
-				a.waited += oneLook
-				w.pass(oneLook)
+				a.waited += pollInterval
+				w.pass(pollInterval)
 			}
-		case e.look(w, a):
+		case e.observeAndDecide(w, a):
 			waits = a.why
-			a.waited += oneLook
-			w.pass(oneLook)
+			a.waited += pollInterval
+			w.pass(pollInterval)
 		}
 		if crashed != nil && (waits == "" || waits != waited) {
 			crashed(w)

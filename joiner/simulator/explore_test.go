@@ -18,9 +18,9 @@ import (
 // independently of joiner.
 
 const (
-	deadAfter = time.Minute
-	oneLook   = 20 * time.Second // between two observations of a waiting host
-	timeout   = 5 * time.Minute
+	deadAfter    = time.Minute
+	pollInterval = 20 * time.Second // between two observations of a waiting host
+	timeout      = 5 * time.Minute
 )
 
 // phase is the progress of a host.
@@ -45,8 +45,8 @@ type actor struct {
 	hung    bool          // the test suspended its etcd
 	lastErr error
 	settled joiner.Policy // the policy of this run
-	why     joiner.Reason // of the last plan
-	last    joiner.Step   // of the plan before the last one
+	why     joiner.Reason // the reason of the last plan
+	last    joiner.Step   // the step of the plan before the last one
 	evicts  bool          // it runs elastic-etcd evict --dead
 }
 
@@ -95,7 +95,7 @@ type line struct {
 
 func (l line) String() string { return fmt.Sprintf(l.format, l.args...) }
 
-func (w *world) tell(format string, args ...any) { w.trail = &line{w.trail, format, args} }
+func (w *world) logEvent(format string, args ...any) { w.trail = &line{w.trail, format, args} }
 
 func (w *world) story() string {
 	text := ""
@@ -148,8 +148,8 @@ func (e explorer) fail(w *world, format string, args ...any) {
 	e.Fatalf("%s: %s\nafter:%s", e.what, fmt.Sprintf(format, args...), w.story())
 }
 
-// look lets a host decide. It reports whether the host waits for time to pass.
-func (e explorer) look(w *world, a *actor) (waits bool) {
+// observeAndDecide lets a host decide. It reports whether the host waits for time to pass.
+func (e explorer) observeAndDecide(w *world, a *actor) (waits bool) {
 	o := w.c.Observe(a.Host)
 	o.Disk.Running = a.phase == promoting
 	decide := joiner.Decide
@@ -163,7 +163,7 @@ func (e explorer) look(w *world, a *actor) (waits bool) {
 	plan := decide(a.settled, o)
 	a.why = plan.Reason
 	e.reasons[plan.Reason]++
-	w.tell("%s: %s %s: %s", a.Policy.Name, plan.Step, plan.Reason, plan.Text)
+	w.logEvent("%s: %s %s: %s", a.Policy.Name, plan.Step, plan.Reason, plan.Text)
 	if plan.Text == "" || plan.Reason == "" {
 		e.fail(w, "a plan without a reason")
 	}
@@ -193,7 +193,7 @@ func (e explorer) act(w *world, a *actor) {
 		e.mayGo(w, before, a, plan.Member.ID)
 	}
 	if a.lastErr != nil {
-		w.tell("  failed: %v", a.lastErr)
+		w.logEvent("  failed: %v", a.lastErr)
 	}
 	e.check(w, before, plan)
 }
@@ -237,7 +237,7 @@ func (e explorer) start(w *world, a *actor) {
 	if errors.Is(err, ErrWrongList) && a.since < joiner.IntentTime/2 {
 		e.fail(w, "another host changed the members before %s could start", a.Policy.Name)
 	}
-	w.tell("%s: etcd starts: %v", a.Policy.Name, err)
+	w.logEvent("%s: etcd starts: %v", a.Policy.Name, err)
 	switch {
 	case err != nil:
 		a.lastErr = err
@@ -255,7 +255,7 @@ func (e explorer) start(w *world, a *actor) {
 //   - hidden: like unreached, and the leader
 //   - parted: reachable for the observing hosts, but not for other members
 //   - mute: the leader, which does not report the other members' logs
-//   - inflight: being added by a host that has an intent
+//   - inflight: being added by a host that holds the membership lock
 var begins = []string{"mute", "hidden", "healthy", "unreached", "parted", "dead", "frozen", "cutoff", "lately", "unstarted", "inflight", "learner", "deadlearner"}
 
 // sight limits what the observing hosts see.
@@ -349,9 +349,9 @@ func newActor(w *world, n int, policy joiner.Policy, sees sight) *actor {
 	return &actor{Host: h, settled: h.Policy}
 }
 
-// extent is the variable that says how much a campaign covers. Without it, "go test" looks
-// at small clusters, which takes seconds. "make test" sets "usual". A number is the largest
-// cluster of a thorough campaign ("make enumerate").
+// extent is the environment variable that says how much a campaign covers. Without it, "go test" checks only small
+// clusters, which takes seconds. "make test" sets it to "usual". A number is the size of the largest cluster in a
+// thorough campaign ("make enumerate").
 const extent = "ELASTIC_ETCD_ENUMERATE"
 
 func quick() bool    { return os.Getenv(extent) == "" }

@@ -39,7 +39,7 @@ func TestIntent(t *testing.T) {
 	want(t, "renew a replaced intent", c.Renew(first), ErrIntentLost)
 	want(t, "release a replaced intent", c.Release(first), nil)
 	if i := c.Intent(); i == nil || i.Name != "n5" || i.Left != intentTime {
-		t.Fatalf("intent: %+v", i)
+		t.Fatalf("membership lock: %+v", i)
 	}
 	c.Kill(2)
 	c.Kill(3)

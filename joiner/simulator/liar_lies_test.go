@@ -88,7 +88,7 @@ func (a *at) hear(w *world, place Liar, lie Lie) told {
 	return t
 }
 
-// believed reports whether the host believes a list that the liar supports.
+// believed reports whether the host trusts a member list that the liar supports.
 func (t told) believed() bool { return slices.ContainsFunc(t.o.Clusters, t.vouches) }
 
 func (t told) vouches(c joiner.Cluster) bool {

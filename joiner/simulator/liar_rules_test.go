@@ -8,7 +8,7 @@ import (
 
 // ruling has the decisions of a host with and without a liar.
 type ruling struct {
-	who   looker
+	who   observerHost
 	w     *world
 	liar  *Liar
 	o     joiner.Observation
@@ -87,7 +87,7 @@ func (r ruling) refusesData() bool {
 //   - The data was really removed, as the liar says.
 //   - The liar answers at the address of a member in the data, so that member counts as alive.
 //   - The liar answers there with an etcd version that this host's etcd would crash.
-//   - The liar shows a recovery marker at an address that more than the token names, and
+//   - The liar shows a recovery marker at an address that is not just a later registration in the token, and
 //     no quorum lists the host.
 func (r ruling) mayStop() bool {
 	switch r.plan.Reason {
@@ -144,7 +144,7 @@ func (r ruling) stronger() bool {
 	switch {
 	case several:
 		return members >= its
-	case members == 1: // the address of one founder against another single address
+	case members == 1: // the address of one initial member against another single address
 		return false
 	}
 	return members > its

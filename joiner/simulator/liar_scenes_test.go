@@ -59,50 +59,50 @@ func (s scene) allWell() bool {
 }
 
 // heard reports whether any voter answers a host.
-func (s scene) heard(who looker) bool {
+func (s scene) heard(who observerHost) bool {
 	w := s.world(joiner.Policy{}, who, false)
 	return w.c.heard(w.actors[0].Host)
 }
 
-// looker is a host that observes the cluster.
-type looker struct {
+// observerHost is a host that observes the cluster.
+type observerHost struct {
 	what   string
 	n      int
 	disk   joiner.Disk
 	decide func(joiner.Policy, joiner.Observation) joiner.Plan
 }
 
-func (s scene) lookers() []looker {
+func (s scene) observerHosts() []observerHost {
 	n := len(s.states)
-	all := []looker{
+	all := []observerHost{
 		{"a fresh host", n + 3, joiner.Disk{State: joiner.DiskFresh}, joiner.Decide},
 		{"one that was removed, and knows", n + 1, s.data(s.removed[0], false), joiner.Decide},
 		{"one that was removed while it was down", n + 2, s.data(s.removed[1], false), joiner.Decide},
 	}
 	for i, state := range s.states {
 		if i == 0 || state != s.states[i-1] {
-			all = append(all, s.lookersAt(i)...)
+			all = append(all, s.observerHostsAt(i)...)
 		}
 	}
 	return all
 }
 
-// lookersAt returns the possible states of a member's host.
-func (s scene) lookersAt(i int) []looker {
+// observerHostsAt returns the possible states of a member's host.
+func (s scene) observerHostsAt(i int) []observerHost {
 	id, fresh := s.c.Members[i].ID, joiner.Disk{State: joiner.DiskFresh}
 	switch s.states[i] {
 	case "dead", "frozen":
-		return []looker{
+		return []observerHost{
 			{"a member without its disk", i + 1, fresh, joiner.Decide},
 			{"a member", i + 1, s.data(id, false), joiner.Decide},
 			{"a member that moved", len(s.states) + 3, s.data(id, false), joiner.Decide},
 		}
 	case "unstarted":
-		return []looker{{"an entry", i + 1, fresh, joiner.Decide}}
+		return []observerHost{{"an entry", i + 1, fresh, joiner.Decide}}
 	case "healthy":
-		return []looker{{"a member that leaves", i + 1, s.data(id, true), joiner.DecideLeave}}
+		return []observerHost{{"a member that leaves", i + 1, s.data(id, true), joiner.DecideLeave}}
 	case "learner":
-		return []looker{{"a learner", i + 1, s.data(id, true), joiner.DecidePromotion}}
+		return []observerHost{{"a learner", i + 1, s.data(id, true), joiner.DecidePromotion}}
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (s scene) policies() (all []joiner.Policy) {
 
 // world returns a host with the cluster. If cut is true, the host reaches only its own
 // member.
-func (s scene) world(p joiner.Policy, who looker, cut bool) *world {
+func (s scene) world(p joiner.Policy, who observerHost, cut bool) *world {
 	h := s.c.NewHost(who.n, p)
 	h.Discovery, h.Unreached, h.ProgressUnknown, h.Disk = s.d, s.sees.unreached, s.sees.noProof, who.disk
 	for i := range len(s.states) + len(s.removed) {

@@ -37,7 +37,7 @@ func TestLiar(t *testing.T) {
 	}
 }
 
-// kinds returns the states of members that affect which answers a host believes.
+// kinds returns the states of members that affect which answers a host trusts.
 func kinds(n int) []string {
 	if n > 3 && !thorough() || n > 2 && quick() || testing.Short() {
 		return []string{"healthy", "unreached", "dead"}
@@ -49,7 +49,7 @@ func kinds(n int) []string {
 type counts struct {
 	Places   int // addresses of a liar, for each host and step
 	Lies     int // lies told there
-	Believed int // lies whose list was believed
+	Believed int // lies whose list was trusted
 	Disputed int // lies after which the real list was disputed
 	Turned   int // hosts that decided differently and continued
 	Steps    int // steps that they took
@@ -73,21 +73,21 @@ func (l liars) beside(origin string, states []string) {
 	if !ok {
 		return
 	}
-	for _, who := range s.lookers() {
+	for _, who := range s.observerHosts() {
 		if thorough() || s.heard(who) {
-			l.look(s, who, false)
+			l.runEachPolicy(s, who, false)
 		}
 		if thorough() || s.allWell() {
-			l.look(s, who, true)
+			l.runEachPolicy(s, who, true)
 		}
 	}
 }
 
-// look runs a host to its end with every policy.
-func (l liars) look(s scene, who looker, cut bool) {
+// runEachPolicy runs a host to its end with every policy.
+func (l liars) runEachPolicy(s scene, who observerHost, cut bool) {
 	a := at{l, s, who, map[string][]told{}, nil}
 	for _, p := range s.policies() {
-		a.liars.what = fmt.Sprintf("%s: %s (host %d, power cut %v), %s, size %d", s.what, who.what, who.n, cut, p.Strategy, p.Size)
+		a.liars.what = fmt.Sprintf("%s: %s (host %d, partitioned %v), %s, size %d", s.what, who.what, who.n, cut, p.Strategy, p.Size)
 		a.done = map[string]bool{}
 		a.honest(s.world(p, who, cut))
 	}
@@ -97,7 +97,7 @@ func (l liars) look(s scene, who looker, cut bool) {
 type at struct {
 	liars
 	s      scene
-	who    looker
+	who    observerHost
 	spoken map[string][]told // by state
 	done   map[string]bool   // by policy
 }
@@ -132,7 +132,7 @@ func (a *at) honest(w *world) {
 // goOn executes a plan or lets time pass. It returns false at the end of the run.
 func (a *at) goOn(w *world, plan joiner.Plan) bool {
 	host := w.actors[0]
-	w.tell("%s: %s %s: %s", host.Policy.Name, plan.Step, plan.Reason, plan.Text)
+	w.logEvent("%s: %s %s: %s", host.Policy.Name, plan.Step, plan.Reason, plan.Text)
 	a.reasons[plan.Reason]++
 	if plan.Final() {
 		return false
@@ -169,16 +169,16 @@ func (a *at) speak(w *world) {
 			continue
 		}
 		a.done[turn] = true
-		a.turn(w, t.Liar)
+		a.continueWithLiar(w, t.Liar)
 	}
 }
 
-// turn continues the run with a liar.
-func (a *at) turn(w *world, liar Liar) {
+// continueWithLiar continues the run with a liar.
+func (a *at) continueWithLiar(w *world, liar Liar) {
 	a.Turned++
 	w = w.clone()
 	w.c.Liar = &liar
-	w.tell("%s", liar)
+	w.logEvent("%s", liar)
 	const most = 8 // by then the host waits or repeats itself
 	for range most {
 		o := w.c.Observe(w.actors[0].Host)
@@ -195,8 +195,8 @@ func (a *at) turn(w *world, liar Liar) {
 // judge fails the test if a rule is broken.
 func (a *at) judge(w *world, r ruling) {
 	if wrong := r.broken(a.counts); wrong != "" {
-		w.tell("%s", *r.liar)
-		w.tell("%s: %s %s: %s (without it %s %s)", w.actors[0].Policy.Name, r.plan.Step, r.plan.Reason, r.plan.Text, r.truth.Step, r.truth.Reason)
+		w.logEvent("%s", *r.liar)
+		w.logEvent("%s: %s %s: %s (without it %s %s)", w.actors[0].Policy.Name, r.plan.Step, r.plan.Reason, r.plan.Text, r.truth.Step, r.truth.Reason)
 		a.fail(w, "%s", wrong)
 	}
 }

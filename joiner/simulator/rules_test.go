@@ -66,7 +66,7 @@ func TestCovered(t *testing.T) {
 	}{{time.Minute, 0}, {time.Minute, 0}, {30 * time.Second, 30 * time.Second}} {
 		c.Watch(s.pass, h)
 		if got := c.Observe(h).Clusters[0].Members[3].Health.Silent; got != joiner.Duration(s.silent) {
-			t.Errorf("silent for %s, want %s; intent %+v", got, s.silent, c.Intent())
+			t.Errorf("unreachable for %s, want %s; membership lock %+v", got, s.silent, c.Intent())
 		}
 	}
 }

@@ -175,7 +175,7 @@ func (e explorer) next(w *world) (next []*world) {
 	// Time matters only to waiting hosts: no run keeps a plan that long.
 	if !w.busy() {
 		later := w.clone()
-		later.tell("a while passes")
+		later.logEvent("a while passes")
 		later.pass(longWhile)
 		next = append(next, later)
 	}
@@ -217,7 +217,7 @@ func (e explorer) moves(w *world, i int) (next []*world) {
 			after(e.part)
 		}
 		after(func(w *world, a *actor) {
-			e.look(w, a)
+			e.observeAndDecide(w, a)
 			if a.phase == joined || a.phase == refused {
 				e.end(w, a)
 			}
@@ -228,20 +228,20 @@ func (e explorer) moves(w *world, i int) (next []*world) {
 
 // die stops a host permanently, including its etcd.
 func (e explorer) die(w *world, a *actor) {
-	w.tell("%s dies", a.Policy.Name)
+	w.logEvent("%s dies", a.Policy.Name)
 	a.phase, a.pending = refused, nil
 }
 
 // hang suspends the etcd of a host that is being promoted.
 func (e explorer) hang(w *world, a *actor) {
-	w.tell("the etcd of %s hangs", a.Policy.Name)
+	w.logEvent("the etcd of %s hangs", a.Policy.Name)
 	a.hung = true
 	w.c.Freeze(w.c.At(a.Policy.PeerURLs).ID)
 }
 
 // part disconnects the etcd of a host that is being promoted from the other members.
 func (e explorer) part(w *world, a *actor) {
-	w.tell("the etcd of %s is cut off from the others", a.Policy.Name)
+	w.logEvent("the etcd of %s is cut off from the others", a.Policy.Name)
 	a.hung = true
 	w.c.Part(w.c.At(a.Policy.PeerURLs).ID)
 }

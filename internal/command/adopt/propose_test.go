@@ -27,13 +27,14 @@ type testHost struct {
 	options settings.Options
 	disk    joiner.Disk
 	cluster joiner.Cluster
-	// admin is the only certificate with which the cluster permits changes. Empty for any.
+	// admin is the only certificate with which the cluster permits changes. If it is empty, any certificate is
+	// accepted.
 	admin string
-	// damagedLater ends etcd and damages its data once the cluster has been asked.
+	// damagedLater stops etcd and damages its data once the cluster has been queried.
 	damagedLater bool
 
 	tried       []string // the certificates of the connections
-	connections int      // that are open
+	connections int      // the number of open connections
 }
 
 func newHost(t *testing.T) *testHost {
@@ -169,7 +170,8 @@ func TestProposeRefuses(t *testing.T) {
 	}
 }
 
-// TestAgain: a second run accepts only its own file, and only if that has the given flags.
+// TestAgain: a second run of adopt accepts the existing configuration only if adopt wrote it, and only if it contains
+// the given flags.
 func TestAgain(t *testing.T) {
 	own := confwrite.Header(command) + "ELASTIC_ETCD_DEAD_AFTER=3s\n"
 	for _, c := range []struct{ text, deadAfter, refusal string }{

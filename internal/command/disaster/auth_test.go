@@ -43,7 +43,7 @@ func TestAuthWarnings(t *testing.T) {
 			right = strings.HasSuffix(got[i], c.want[i])
 		}
 		if !right {
-			t.Errorf("%s: %q, want the ends %q", c.name, got, c.want)
+			t.Errorf("%s: %q, want lines that end in %q", c.name, got, c.want)
 		}
 	}
 }

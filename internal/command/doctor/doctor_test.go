@@ -68,7 +68,7 @@ func event(member joiner.ID, cause incident.Cause, began, seconds int) incident.
 	}
 }
 
-// outage returns an analysis with one outage, which may be as long as the time from began to ended.
+// outage returns an analysis with one outage. Its maximum duration is the time from began to ended.
 func outage(began, ended, atLeast int, causes ...incident.Incident) incident.Analysis {
 	for i := range causes {
 		causes[i].InOutage = true

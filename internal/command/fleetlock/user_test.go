@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// dialAs connects as another user: a socket belongs to the user whose rights the thread has for
-// files.
+// dialAs connects as another user. The kernel assigns a socket to the file system user ID of the thread that creates
+// it.
 func dialAs(uid int) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		runtime.LockOSThread()

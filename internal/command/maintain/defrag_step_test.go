@@ -94,7 +94,8 @@ func TestDefragmentLocked(t *testing.T) {
 	}
 }
 
-// TestCertificatesDuringDefrag: the timer starts no other run while this one lasts, so this one renews them.
+// TestCertificatesDuringDefrag: the timer starts no other run during a long defragmentation, so the run that
+// defragments must also renew the certificates.
 func TestCertificatesDuringDefrag(t *testing.T) {
 	ca, err := secret.New().CA()
 	if err != nil {
@@ -109,7 +110,7 @@ func TestCertificatesDuringDefrag(t *testing.T) {
 	}
 	today := time.Now()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(today)) // the clock of a bubble starts in 2000, before the keys were made
+		time.Sleep(time.Until(today)) // the clock of synctest starts in 2000, before the keys were created
 		r := newRun()
 		r.Host.Settings.Certs = certs
 		wantError(t, newBusyCluster(2*certs.Lifetime).defragment(t.Context(), r, false), "")

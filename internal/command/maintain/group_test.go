@@ -12,7 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// fakeToken is the token of a cluster whose three initial members have left. It is too slow for every observation.
+// fakeToken is the discovery token of a cluster whose three initial members have left. The discovery service is so slow
+// that no observation gets its answer.
 type fakeToken struct {
 	*fakeCluster
 	joiner.Discovery

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// hashedCluster answers each request for hashes with the next of its rounds, written as for copiesOf.
+// hashedCluster answers each request for hashes with the next of its rounds. A round uses the notation of copiesOf.
 type hashedCluster struct {
 	*fakeCluster
 	rounds   []string

@@ -54,7 +54,7 @@ const (
 	allShrunk       = followersShrunk + ", move to 2, defragment 1"
 )
 
-func TestRescueEndsAtTheFirstFailure(t *testing.T) {
+func TestRescueStopsAtTheFirstFailure(t *testing.T) {
 	for request, calls := range map[string]string{
 		"revision":   "",
 		"compact":    "compact 2",

@@ -43,7 +43,7 @@ func TestPlanRescue(t *testing.T) {
 	}
 }
 
-// TestPrefixes: the largest are found among many, of which few are kept.
+// TestPrefixes: the largest key prefixes are found among many, although only a limited number is kept in memory.
 func TestPrefixes(t *testing.T) {
 	var all Prefix
 	for i := range 10_000 {

@@ -85,7 +85,7 @@ func TestWhenTheTimerRecordsUnreachableMembers(t *testing.T) {
 	}
 }
 
-// promoting is a systemd in which every unit runs, also that of promote.
+// promoting is a systemd in which every unit is active, including the one that runs promote.
 type promoting struct{ etcdunit.Manager }
 
 func (promoting) State(context.Context, string) (generator.State, error) {

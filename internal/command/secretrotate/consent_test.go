@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 )
 
-// restartingHost is a testHost whose etcd is restarted by the real machine, in a simulated cluster.
+// restartingHost is a testHost whose etcd is restarted by the real implementation of Machine, in a simulated cluster.
 type restartingHost struct {
 	*testHost
 	real Machine
@@ -78,7 +78,7 @@ func TestNoStepFollowsAFailure(t *testing.T) {
 		c.testCluster = newTestCluster(t)
 		w := Rotator{World: c, Announce: func(string) {}}
 		if r, err := w.Run(t.Context()); !errors.Is(err, failed) || fmt.Sprint(c.log) != want || len(r.Completed) > 0 {
-			t.Errorf("it has ordered %v and taken %v, want %s and nothing: %v", c.log, r.Completed, want, err)
+			t.Errorf("it has started %v and completed %v, want %s and nothing: %v", c.log, r.Completed, want, err)
 		}
 	}
 }

@@ -24,8 +24,8 @@ type damagingHost struct{ *testHost }
 
 func (h damagingHost) Edit(context.Context, Edit) error { return os.Remove(h.file) }
 
-// A member that changed although its file did not would undo the step at its next start, while the command is already
-// running the next step.
+// A member must not change if its secret file cannot be changed. Otherwise it would undo the step at its next start,
+// while the command is already running the next step.
 func TestMemberStaysIfItsFileCannotFollow(t *testing.T) {
 	old, next := newSecrets(t)
 	for name, c := range map[string]struct {
@@ -65,7 +65,7 @@ func TestOnlyTheNamedSecretIsExemptFromTheEdit(t *testing.T) {
 	}
 }
 
-// The operator's own certificate at the client port is no reason to sign again.
+// If the client port uses the operator's own certificate, that is no reason to reissue the certificates.
 func TestPreferLeavesAnOwnCertificate(t *testing.T) {
 	old, next := newSecrets(t)
 	h := newTestHost(t, "a", next, old)

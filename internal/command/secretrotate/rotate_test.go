@@ -18,16 +18,16 @@ import (
 
 // testCluster runs the handlers of three hosts, each of which has both secrets in its file.
 type testCluster struct {
-	hosts     []*testHost
-	old, next *secret.CA
-	typedOn   int
-	turns     int  // the number left before an interruption; negative for none
-	deaf      bool // no task has an effect
-	log       []string
+	hosts            []*testHost
+	old, next        *secret.CA
+	coordinatorIndex int
+	permitsLeft      int  // how many permits are granted before an interruption; negative for no interruption
+	deaf             bool // no task has an effect
+	log              []string
 }
 
 func newTestCluster(t *testing.T) *testCluster {
-	c := &testCluster{turns: -1}
+	c := &testCluster{permitsLeft: -1}
 	c.old, c.next = newSecrets(t)
 	for _, name := range []string{"a", "b", "c"} {
 		h := newTestHost(t, name, c.old)
@@ -41,7 +41,7 @@ func (c *testCluster) Observe(context.Context) (secrets []string, members rotati
 	for _, h := range c.hosts {
 		members = append(members, h.member)
 	}
-	return c.hosts[c.typedOn].secrets(), members, nil
+	return c.hosts[c.coordinatorIndex].secrets(), members, nil
 }
 
 func (c *testCluster) RenewSignatures(context.Context) error {
@@ -52,7 +52,7 @@ func (c *testCluster) RenewSignatures(context.Context) error {
 func (c *testCluster) RunTask(ctx context.Context, t rollout.Task) error {
 	c.log = append(c.log, string(t.Verb))
 	for _, h := range c.hosts {
-		if c.turns--; c.turns == -1 {
+		if c.permitsLeft--; c.permitsLeft == -1 {
 			return exit.NotNow(errors.New("interrupted"))
 		}
 		switch {
@@ -146,12 +146,12 @@ func TestPrompt(t *testing.T) {
 }
 
 func TestResumesAfterAnyInterruption(t *testing.T) {
-	for turns := range 9 {
-		for typedOn := range 3 {
+	for permitsLeft := range 9 {
+		for coordinatorIndex := range 3 {
 			c := newTestCluster(t)
-			c.turns, c.typedOn = turns, typedOn
+			c.permitsLeft, c.coordinatorIndex = permitsLeft, coordinatorIndex
 			if _, err := c.run(Rotator{}); err == nil {
-				t.Fatalf("%d permits were enough", turns)
+				t.Fatalf("%d permits were enough", permitsLeft)
 			}
 			r, err := c.run(Rotator{})
 			c.wantFinished(t, r, err)

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 )
 
-// choices describes the lines of the file for the defaults, and the timer.
+// choices returns the lines of the configuration file that set the defaults, and the state of the snapshot timer.
 func (h *testHost) choices() string {
 	var all []string
 	for line := range strings.FieldsSeq(h.read(confwrite.Path)) {
@@ -28,7 +28,7 @@ func (h *testHost) wantChoices(want string) {
 	}
 }
 
-// TestDefaults: what a new host gets, and that a run without the flags keeps it.
+// TestDefaults checks the defaults that a new host gets, and that a later run without the flags keeps them.
 func TestDefaults(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare func(*testHost, *Request)
@@ -61,7 +61,8 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestOlderHostOptsIn: a host from before the defaults gets them only for their flags, and no restart.
+// TestOlderHostOptsIn: a host that was set up before these defaults existed gets them only if their flags are given,
+// and its etcd is not restarted.
 func TestOlderHostOptsIn(t *testing.T) {
 	h := newHost(t)
 	req := h.request()

@@ -19,7 +19,7 @@ func (h *testHost) ports(context.Context, secret.CAs, []joiner.Member) rotation.
 func TestRevertedHostTakesThePresentSecret(t *testing.T) {
 	for _, withOldLine := range []bool{false, true} {
 		h, present := newHost(t), newSecret(t)
-		h.found()
+		h.setUpInitialMember()
 		h.runsOn(memberData, "active")
 		ids := present.IDs()
 		h.others = rotation.Members{{Answers: true, Trusts: ids, Accepts: ids, Signs: ids, FormerSecret: h.secret[0].ID}}
@@ -39,7 +39,7 @@ func TestRevertedHostTakesThePresentSecret(t *testing.T) {
 
 func TestSetupLeavesADroppedSecretOut(t *testing.T) {
 	h, old := newHost(t), newSecret(t)
-	h.found()
+	h.setUpInitialMember()
 	h.runsOn(memberData, "active")
 	h.write(statedir.CertsDir("/", etcdUnit)+"/"+statedir.DroppedFile, `{"dropped":[{"id":"`+old[0].ID+`"}]}`, 0o600)
 	req := h.request()

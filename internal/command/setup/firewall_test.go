@@ -14,7 +14,7 @@ import (
 // testFirewall is a ufw that may have closed the peer port.
 type testFirewall struct {
 	closed bool
-	err    error // of Open
+	err    error // the error that Open returns
 }
 
 func (f *testFirewall) Inspect(context.Context, settings.Settings) []firewall.Finding {

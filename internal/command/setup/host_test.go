@@ -32,7 +32,7 @@ const (
 	etcdUnit = "etcd.service"
 	dataDir  = "/var/lib/etcd/default"
 	markFile = "/var/lib/elastic-etcd/etcd.service.new"
-	// founders are those of unformedData. The host of the tests is the first.
+	// founders are the initial members in unformedData. The host under test is the first.
 	founders = "127.89.0.1,127.89.0.2,127.89.0.3"
 )
 
@@ -48,7 +48,7 @@ const (
 // for the Checker.
 type testHost struct {
 	*testing.T
-	others   rotation.Members // what the ports of the other members show
+	others   rotation.Members // the results of probing the ports of the other members
 	root     string
 	secret   secret.CAs
 	units    map[string]generator.State
@@ -56,10 +56,10 @@ type testHost struct {
 	hasUser  bool
 	firewall testFirewall
 	etcds    []string          // the services that run an etcd
-	minor    int64             // of etcd 3
+	minor    int64             // the minor version of etcd 3
 	etcdEnv  map[string]string // more variables of its unit
 	awaited  string            // why it has no address yet
-	// before runs at the start of such a call.
+	// before maps a call to a function that runs at the start of that call.
 	before map[string]func()
 	// draftErr and hostErr are the results of the checks before and after the file is written.
 	draftErr, hostErr error
@@ -132,7 +132,7 @@ func (h *testHost) runsOn(archive, active string) {
 	h.change(etcdUnit, func(s *generator.State) { s.Active = active })
 }
 
-// request returns the line of a founder.
+// request returns the setup request of an initial member.
 func (h *testHost) request() Request {
 	return Request{Flags: confwrite.Flags{"hosts": founders}, Secret: h.secret, New: true}
 }
@@ -154,8 +154,8 @@ func (h *testHost) setUp(req Request, want ...Action) Report {
 	return report
 }
 
-// found sets a new host up as a founder.
-func (h *testHost) found() {
+// setUpInitialMember sets a new host up as an initial member.
+func (h *testHost) setUpInitialMember() {
 	h.Helper()
 	h.setUp(h.request(), InstallSecret, Write, AllowBootstrap, ScheduleSnapshots, Enable, Enable, Start, Start)
 }
@@ -292,7 +292,7 @@ func (h *testHost) Host(ctx context.Context, unit string) (confwrite.Host, error
 	return confwrite.Host{Root: h.root, Target: t, Reload: h.Reload, ReconnectAndReload: func() error { return h.Reload(ctx) }}, nil
 }
 
-// checker knows the flags hosts and data-dir.
+// checker is a Checker that knows only the flags hosts and data-dir.
 type checker struct{ host *testHost }
 
 func (c checker) Settings(ctx context.Context, draft *conffile.Config) (s settings.Settings, err error) {

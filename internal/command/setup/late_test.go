@@ -15,10 +15,10 @@ func TestSetsUpWithoutAnAddress(t *testing.T) {
 	}
 }
 
-// A placeholder is not the address in the data, but that is no reason to archive it.
+// A placeholder address differs from the address in the data, but that is no reason to archive the data.
 func TestPlaceholderLeavesTheData(t *testing.T) {
 	h := newHost(t)
-	h.found()
+	h.setUpInitialMember()
 	h.runsOn(unformedData, "activating")
 	h.awaited = "this host has no address"
 	h.setUp(h.request())

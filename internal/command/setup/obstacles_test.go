@@ -7,11 +7,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestObstacles: each cause has its own advice. A port that refuses connections has no sighting.
+// TestObstacles: each cause has its own advice. A port that refuses connections yields no joiner.Sighting.
 func TestObstacles(t *testing.T) {
 	const cluster, peer, client = 7, "https://b:2380", "https://b:2379"
 	others := []joiner.Member{{PeerURLs: []string{peer}, ClientURLs: []string{client}}}
-	hangs := joiner.Sighting{URL: client, Error: "timeout"} // as the client port of an etcd without a quorum
+	hangs := joiner.Sighting{URL: client, Error: "timeout"} // like the client port of an etcd without a quorum
 	dropped := func(url string) joiner.Sighting { return joiner.Sighting{URL: url, Error: "timeout", Unreached: true} }
 	for name, c := range map[string]struct {
 		seen []joiner.Sighting

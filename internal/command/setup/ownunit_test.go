@@ -16,7 +16,7 @@ import (
 
 var noUnit = generator.State{Load: "not-found", Active: "inactive"}
 
-// ownUnitActions are those of a host that has nothing but packages of etcd.
+// ownUnitActions are the actions that setup takes on a host that has nothing but packages of etcd.
 var ownUnitActions = []Action{CreateUser, CreateDir, CreateUnit, UsePackages}
 
 // newBareHost returns a host with packages of etcd, and without a unit.
@@ -117,7 +117,7 @@ func TestNoOwnUnit(t *testing.T) {
 	}
 }
 
-func TestOwnUnitIsTakenBack(t *testing.T) {
+func TestOwnUnitIsRemovedAfterARefusal(t *testing.T) {
 	h := newBareHost(t, "3.6")
 	h.hostErr = exit.Refused(errors.New("the user cannot read a file"))
 	_, err := h.run(h.request())
@@ -139,7 +139,8 @@ func TestNamedMinorStaysOutOfTheFile(t *testing.T) {
 	}
 }
 
-// TestUnitOfDistributionStays: it runs the packages only if its etcd is too old.
+// TestUnitOfDistributionStays: setup keeps the distribution's unit. That unit runs etcd from the packages only if its
+// own etcd is too old.
 func TestUnitOfDistributionStays(t *testing.T) {
 	h := newHost(t)
 	h.write("/usr/bin/etcd", "", 0o755)

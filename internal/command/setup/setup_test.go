@@ -17,8 +17,8 @@ import (
 
 const otherFounders = "127.89.0.1,127.89.0.2,127.89.0.4"
 
-// TestOrder: the secret and the file are there before the package's cluster stops, so that it cannot
-// start again after a crash. etcd starts last.
+// TestOrder: the secret and the configuration file are written before setup stops the cluster that the distribution's
+// package has started, so that this cluster cannot start again after a crash. etcd is started last.
 func TestOrder(t *testing.T) {
 	h := newHost(t)
 	h.runsOn(packageData, "active")
@@ -43,7 +43,7 @@ func TestOrder(t *testing.T) {
 func TestSecretIsPrivate(t *testing.T) {
 	h := newHost(t)
 	defer syscall.Umask(syscall.Umask(0))
-	h.found()
+	h.setUpInitialMember()
 	h.wantPrivateSecret()
 	if strings.Contains(h.read(confwrite.Path), h.secret[0].Secret().Reveal()) {
 		t.Error("the configuration has the secret")
@@ -56,7 +56,7 @@ func TestSecretOfUserDataBecomesPrivate(t *testing.T) {
 	}
 	h := newHost(t)
 	h.write(SecretPath, string(textOf(h.secret)), 0o644)
-	h.found()
+	h.setUpInitialMember()
 	h.wantPrivateSecret()
 }
 
@@ -72,7 +72,7 @@ func (h *testHost) wantPrivateSecret() {
 // TestRefusals: a refusal leaves the host as it was, and a masked unit masked.
 func TestRefusals(t *testing.T) {
 	mistake := exit.Refused(errors.New("a mistake"))
-	member := func(h *testHost) { h.found(); h.runsOn(memberData, "inactive") }
+	member := func(h *testHost) { h.setUpInitialMember(); h.runsOn(memberData, "inactive") }
 	for name, c := range map[string]struct {
 		prepare func(*testHost, *Request)
 		code    int
@@ -123,19 +123,19 @@ func TestRefusals(t *testing.T) {
 
 // TestDryRun: a dry run changes nothing, and reports the actions that the real run then takes.
 func TestDryRun(t *testing.T) {
-	seen := map[Action]bool{Unmask: true} // TestDryRunOfMaskedUnit has it
+	seen := map[Action]bool{Unmask: true} // covered by TestDryRunOfMaskedUnit
 	for name, prepare := range map[string]func(*testHost, *Request){
 		"a new host":     func(*testHost, *Request) {},
 		"a package":      func(h *testHost, _ *Request) { h.runsOn(packageData, "active") },
 		"only our etcd":  func(h *testHost, _ *Request) { h.units[etcdUnit] = noUnit; h.install("3.6") },
 		"both etcds":     func(h *testHost, _ *Request) { h.write("/usr/bin/etcd", "", 0o755); h.install("3.6") },
-		"without --new":  func(h *testHost, r *Request) { h.found(); r.New = false },
-		"no snapshots":   func(h *testHost, r *Request) { h.found(); r.DailySnapshot = "no" },
-		"for a restore":  func(h *testHost, r *Request) { h.found(); r.New, r.NoStart = false, true },
-		"another secret": func(h *testHost, r *Request) { h.found(); r.Secret = newSecret(h.T) },
+		"without --new":  func(h *testHost, r *Request) { h.setUpInitialMember(); r.New = false },
+		"no snapshots":   func(h *testHost, r *Request) { h.setUpInitialMember(); r.DailySnapshot = "no" },
+		"for a restore":  func(h *testHost, r *Request) { h.setUpInitialMember(); r.New, r.NoStart = false, true },
+		"another secret": func(h *testHost, r *Request) { h.setUpInitialMember(); r.Secret = newSecret(h.T) },
 		"a firewall":     func(h *testHost, r *Request) { h.firewall.closed, r.OpenFirewall = true, true },
 		"another list": func(h *testHost, r *Request) {
-			h.found()
+			h.setUpInitialMember()
 			h.runsOn(unformedData, "activating")
 			r.Flags["hosts"] = otherFounders
 		},
@@ -183,10 +183,11 @@ func TestWriteBeforeTheStop(t *testing.T) {
 	}
 }
 
-// TestAgain: the same line changes nothing, and does not interrupt a founder that waits.
+// TestAgain: repeating the same command changes nothing, and does not interrupt an initial member that is waiting for
+// the others.
 func TestAgain(t *testing.T) {
 	h := newHost(t)
-	h.found()
+	h.setUpInitialMember()
 	h.setUp(h.request())
 	h.wantCalls()
 	h.runsOn(unformedData, "activating")
@@ -194,11 +195,11 @@ func TestAgain(t *testing.T) {
 	h.wantCalls()
 }
 
-// TestMemberIsLeftRunning: a member gets the new settings with the operator's lines, no restart, and
-// no right to found.
+// TestMemberIsLeftRunning: on a member, setup writes the new settings and keeps the lines that the operator has added.
+// It does not restart etcd, and does not permit a bootstrap.
 func TestMemberIsLeftRunning(t *testing.T) {
 	h := newHost(t)
-	h.found()
+	h.setUpInitialMember()
 	h.runsOn(memberData, "active")
 	h.write(confwrite.Path, h.read(confwrite.Path)+"ETCD_LOG_LEVEL=warn\n", 0o644)
 	report := h.setUp(h.request().with("hosts", founders+",127.89.0.4,127.89.0.5"), Write, ForbidBootstrap)
@@ -218,11 +219,11 @@ func TestMemberIsLeftRunning(t *testing.T) {
 	}
 }
 
-// TestCorrection: another list and another secret replace those of a cluster that never formed, and
-// both are kept.
+// TestCorrection: if the cluster never formed, setup replaces the list of hosts and the secret. The old data and the
+// old secret are archived.
 func TestCorrection(t *testing.T) {
 	h := newHost(t)
-	h.found()
+	h.setUpInitialMember()
 	h.runsOn(unformedData, "activating")
 	former := h.read(SecretPath)
 	h.secret = newSecret(t)
@@ -234,11 +235,12 @@ func TestCorrection(t *testing.T) {
 	}
 }
 
-// TestFormedBeforeTheStop: the cluster forms after setup has found it unformed. The data can stay
-// with another secret, so only the check after the stop keeps the host in its cluster.
+// TestFormedBeforeTheStop: the cluster forms after setup has seen that it had not formed, but before setup stops etcd.
+// A different secret does not require the data to be moved, so only the check after the stop keeps the host in its
+// cluster.
 func TestFormedBeforeTheStop(t *testing.T) {
 	h := newHost(t)
-	h.found()
+	h.setUpInitialMember()
 	h.runsOn(unformedData, "activating")
 	h.before = map[string]func(){"stop " + etcdUnit: func() { h.runsOn(memberData, "active") }}
 	req := h.request()

@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// promoteUnit stands in for systemd. A start leads to the state next.
+// promoteUnit stands in for systemd. Starting the unit puts it into the state next.
 type promoteUnit struct {
 	state, next generator.State
 	refusal     error

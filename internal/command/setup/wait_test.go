@@ -27,7 +27,8 @@ func TestCountdown(t *testing.T) {
 	}
 }
 
-// TestAdvice: the operator is told of a missing --new, and of nothing to do while a replacement takes its course.
+// TestAdvice: the progress line points out a missing --new. It gives no advice while a replacement is proceeding
+// normally.
 func TestAdvice(t *testing.T) {
 	for _, c := range []struct {
 		status   string

@@ -18,8 +18,8 @@ func ip(text string) netip.Addr {
 	return addr
 }
 
-// memberAt returns the facts of a start on a host with these subnets and a docker0. Its data has a
-// member at this host, and another at 10.0.0.2.
+// memberAt returns the facts of a start on a host with these subnets and a docker0. Its data lists one member at the
+// address host, and another at 10.0.0.2.
 func memberAt(host string, subnets ...string) facts {
 	f := facts{purpose: Start, past: addressHistory{
 		entry:  parseURLs([]string{"https://" + host + ":2380"})[0],
@@ -124,7 +124,7 @@ func TestQuorumAnswers(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { l.Close() })
-		if !up { // its port stays taken, and nothing listens there on another address
+		if !up { // the port stays reserved, and nothing listens on it at another address
 			return joiner.Member{PeerURLs: []string{"http://" + strings.Replace(l.Addr().String(), "127.0.0.1", "127.0.0.2", 1)}}
 		}
 		return joiner.Member{PeerURLs: []string{"http://" + l.Addr().String()}, Learner: learner}

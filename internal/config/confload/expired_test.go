@@ -24,7 +24,7 @@ func TestExpiredMayBeTheClock(t *testing.T) {
 	if _, err := certs.Renew(time.Now().AddDate(-1, 0, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chmod(string(certs.Dir), 0o777); err != nil { // nothing is signed there
+	if err := os.Chmod(string(certs.Dir), 0o777); err != nil { // no certificate is issued into a world-writable directory
 		t.Fatal(err)
 	}
 	if err := Renew(certs); exit.Code(err) != joiner.ExitNotNow || !strings.Contains(err.Error(), "clock") {

@@ -45,7 +45,7 @@ func writeSecret(t *testing.T, path string) {
 	}
 }
 
-// inputs are the lines of TestSettings. Each changes a host that has no flag and no unit.
+// inputs are the rows of TestSettings. Each one modifies a host that has no flags and no unit.
 func inputs(dir string) []namedInput {
 	fleet := func(in *Input) {
 		in.Options.Fleet.Hosts, in.Options.Fleet.Address, in.Options.Given.Source = "127.0.0.1,127.0.0.2,127.0.0.3", "127.0.0.2", true
@@ -99,7 +99,8 @@ type namedInput struct {
 	change func(*Input)
 }
 
-// TestSettings compares what each input means for each purpose with a table. Read the diff after -update.
+// TestSettings compares the settings that each input yields for each purpose with a stored table. After running it with
+// -update, read the diff.
 func TestSettings(t *testing.T) {
 	table, err := filepath.Abs("testdata/settings.txt")
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 )
 
-// TestValuesArrive: the generator reads each value as it was given, at the line that a draft names.
+// TestValuesArrive: the generator reads back each value exactly as it was given, and reports the line number that it
+// has in the draft.
 func TestValuesArrive(t *testing.T) {
 	for _, value := range []string{"http://[::1]:2379,http://a:2379", "/my certs/a.pem", `etcd\x2dmain.service`, `"it's" $HOME #1 ` + "`x`", " ü "} {
 		text, err := File{By: "test", Variables: []Variable{{"ELASTIC_ETCD_CERT", value}}}.Text()

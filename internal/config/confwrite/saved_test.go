@@ -7,7 +7,8 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 )
 
-// TestSavedByAnEditor: the file stays ours and valid, and the same command leaves it as it is.
+// TestSavedByAnEditor: after an editor has saved the file, it is still valid and still recognized as written by setup.
+// Repeating the same command leaves it unchanged.
 func TestSavedByAnEditor(t *testing.T) {
 	const sign = "ELASTIC_ETCD_SECRET_FILE=/etc/secret"
 	f := File{By: "setup", Variables: []Variable{{"ELASTIC_ETCD_HOSTS", "a,b,c"}, {"ELASTIC_ETCD_SECRET_FILE", "/etc/secret"}}}
@@ -43,7 +44,7 @@ func TestSavedByAnEditor(t *testing.T) {
 	}
 	for _, foreign := range []string{"", "ELASTIC_ETCD_HOSTS=a\n", "# Ansible managed\n" + bare, Header("adopt") + bare} {
 		if WrittenBy("setup", foreign, sign) {
-			t.Errorf("%q counts as written by setup", foreign)
+			t.Errorf("%q is taken to be written by setup", foreign)
 		}
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestBadConfigurationIsNotReloaded: a mistake in the configuration since the last reload
-// would replace the wiring of a unit that is starting.
+// TestBadConfigurationIsNotReloaded: if the configuration has become invalid since the last reload, systemd must not be
+// reloaded, because that would replace the generated drop-in of a unit that is starting.
 func TestBadConfigurationIsNotReloaded(t *testing.T) {
 	generated := []string{"/run/systemd/generator/etcd.service.d/10-elastic-etcd.conf"}
 	for name, c := range map[string]struct {
@@ -47,8 +47,8 @@ func TestBadConfigurationIsNotReloaded(t *testing.T) {
 	}
 }
 
-// TestStartsEtcd: a unit that starts a container, or an administrator at a terminal, may find
-// an etcd that runs.
+// TestStartsEtcd: etcd may already be running if the unit starts a container, or if an administrator runs the command
+// at a terminal.
 func TestStartsEtcd(t *testing.T) {
 	for name, c := range map[string]struct {
 		target Target

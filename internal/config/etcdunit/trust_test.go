@@ -73,7 +73,7 @@ func TestDirectoriesOfAnotherUser(t *testing.T) {
 	}
 }
 
-// After the loss of a disk, the printed command makes the data dir, and its parent stays root's.
+// After the loss of a disk, the printed command creates the data directory. Its parent remains owned by root.
 func TestMissingDirectoryBelowRoots(t *testing.T) {
 	dir := packagedHost(t)
 	const line = "data-dir: @/roots/my etcd"
@@ -91,7 +91,7 @@ func TestMissingDirectoryBelowRoots(t *testing.T) {
 	}
 }
 
-// A key is read with the rights of the user who chose it, even if it becomes a link later.
+// A key file is read with the permissions of the user who chose it, even if it is later replaced by a symbolic link.
 func TestKeyOfAnotherUser(t *testing.T) {
 	for _, user := range []string{"nobody", ""} {
 		dir := packagedHost(t)

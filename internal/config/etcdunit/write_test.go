@@ -15,8 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestDeliverable: the check writes as much as the drop-in and the environment file
-// would take.
+// TestDeliverable: the check writes as much data as the drop-in and the environment file would need.
 func TestDeliverable(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
@@ -51,7 +50,7 @@ func TestDeliverable(t *testing.T) {
 	}
 }
 
-// TestCheckFreeSpace: a full /run is not a wrong configuration.
+// TestCheckFreeSpace: a full /run is not reported as a configuration error.
 func TestCheckFreeSpace(t *testing.T) {
 	for need, good := range map[uint64]bool{0: true, 1 << 62: false} {
 		if err := checkFreeSpace(t.TempDir(), need); (err == nil) != good || !good && !exit.Temporary(err) {
@@ -60,8 +59,8 @@ func TestCheckFreeSpace(t *testing.T) {
 	}
 }
 
-// TestReloadIsBounded: a reload waits for the rate limit of systemd, but not longer
-// than the run may take, and logs it.
+// TestReloadIsBounded: a reload waits for systemd's rate limit and logs that it does, but it does not wait beyond the
+// timeout of the run.
 func TestReloadIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limited := fmt.Errorf("reload systemd: %w", generator.ErrRateLimited)
@@ -81,7 +80,7 @@ func TestReloadIsBounded(t *testing.T) {
 			err := reloadWithRetry(t.Context(), reload, c.patience, func(string, ...any) { said++ })
 			var f *exit.Error
 			if code := 0; errors.As(err, &f) && f.Code != c.code || err == nil && code != c.code {
-				t.Errorf("ends with %v, want code %d", err, c.code)
+				t.Errorf("returns %v, want code %d", err, c.code)
 			}
 			if said != c.said || time.Since(start) > c.patience {
 				t.Errorf("said %d times, want %d; took %s of %s", said, c.said, time.Since(start), c.patience)
@@ -90,7 +89,7 @@ func TestReloadIsBounded(t *testing.T) {
 		hangs := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 		var f *exit.Error
 		if err := reloadWithRetry(t.Context(), hangs, time.Second, t.Logf); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
-			t.Errorf("a reload that hangs ends with %v", err)
+			t.Errorf("a reload that hangs returns %v", err)
 		}
 	})
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// Root has named a file in a directory of another user. Each case changes it after the settings were
-// read, because passwords and keys are read again.
+// Root has configured a file in a directory of another user. Each case changes the file after the settings were read,
+// because passwords and keys are read again later.
 func TestFileInDirectoryOfAnotherUser(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("NOT TESTED: files of other users need root")

@@ -26,7 +26,7 @@ func TestReadCredentials(t *testing.T) {
 	for _, c := range []struct {
 		name, user, file, variable string
 		want                       etcdapi.Credentials
-		says                       string // of the error; "" = none
+		says                       string // part of the expected error, or "" for no error
 	}{
 		{name: "none"},
 		{name: "etcdctl's form", user: "root:se:cret", want: etcdapi.Credentials{User: "root", Password: "se:cret"}},
@@ -61,10 +61,10 @@ func TestReadSources(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		flags    SourceOptions
-		founding string // the flag
+		founding string // the flag of the source that can bootstrap a cluster
 		token    string
 		hints    int
-		says     string // of the error; "" = none
+		says     string // part of the expected error, or "" for no error
 	}{
 		{name: "nothing"},
 		{name: "v2", flags: SourceOptions{DiscoveryURL: "http://h/t"}, founding: "--discovery", token: "http://h/t"},
@@ -112,8 +112,7 @@ func TestReadSources(t *testing.T) {
 	}
 }
 
-// TestReadOnly: with -endpoints of another cluster, status does not ask an etcd at the
-// default port of this host.
+// TestReadOnly: if -endpoints names another cluster, status does not query an etcd at the default port of this host.
 func TestReadOnly(t *testing.T) {
 	for _, c := range []struct {
 		name      string

@@ -22,7 +22,7 @@ func addition(t *testing.T, prefix string) Addition {
 	return Addition{Client: client, Out: Out(filepath.Join(t.TempDir(), "app")), Auth: AuthRequest{Trigger: NewClient}}
 }
 
-// TestAdd: the password is on the disk before the cluster learns it, and only its owner can read it.
+// TestAdd: the password is written to disk before it is sent to the cluster, and only its owner can read it.
 func TestAdd(t *testing.T) {
 	etcd, c := startEtcd(t)
 	a := addition(t, "/app/")
@@ -49,7 +49,8 @@ func TestAdd(t *testing.T) {
 	}
 }
 
-// TestFirstClient: auth is on, and recorded as settled, before the client gets anything.
+// TestFirstClient: authentication is enabled, and recorded as settled, before the first client's user and role are
+// created.
 func TestFirstClient(t *testing.T) {
 	etcd, c := startEtcd(t)
 	etcd.locked(func() { etcd.authIsOn, etcd.settled = false, false })
@@ -60,7 +61,7 @@ func TestFirstClient(t *testing.T) {
 	etcd.wantChanges(t, "UserAdd RoleAdd UserGrantRole AuthEnable Put "+stepsOfAdd)
 }
 
-// TestAddAgain: the same call completes one that failed at its last step, and keeps the password.
+// TestAddAgain: repeating a call that failed at its last step completes it, and keeps the password.
 func TestAddAgain(t *testing.T) {
 	etcd, c := startEtcd(t)
 	a := addition(t, "/app/")
@@ -84,7 +85,8 @@ func TestAddAgain(t *testing.T) {
 	etcd.wantChanges(t, "UserGrantRole")
 }
 
-// TestAddOverAnother: only --replace changes a client, and it grants the new rights before it revokes the old.
+// TestAddOverAnother: only --replace changes an existing client. It grants the new permissions before it revokes the
+// old ones.
 func TestAddOverAnother(t *testing.T) {
 	etcd, c := startEtcd(t)
 	first := addition(t, "/app/")
@@ -110,7 +112,7 @@ func TestAddOverAnother(t *testing.T) {
 	etcd.wantChanges(t, "RoleGrantPermission RoleRevokePermission UserGrantRole")
 }
 
-// TestRemove: the user goes first, and its role stays while another user has it.
+// TestRemove: the user is deleted first, and its role is kept as long as another user has it.
 func TestRemove(t *testing.T) {
 	etcd, c := startEtcd(t)
 	_, err := c.Add(t.Context(), addition(t, "/app/"))

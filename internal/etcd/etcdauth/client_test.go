@@ -58,7 +58,7 @@ func TestObstacle(t *testing.T) {
 	}
 }
 
-// TestPatroniLines lets a parser of YAML read them.
+// TestPatroniLines checks the lines for Patroni's configuration by reading them with a YAML parser.
 func TestPatroniLines(t *testing.T) {
 	client, _ := NewClientOf("no", []string{"other/", `/a: #"\/`}, false)
 	i := Issued{Client: client, Out: "/it's #1", Password: "2", Endpoints: []string{"https://[::1]:2379", "https://b:2379"}}

@@ -37,7 +37,7 @@ type fakeEtcd struct {
 	before    func(method string) error // runs before each change, and can fail it
 }
 
-// startEtcd returns an etcd whose auth is settled and on, and a connection to it.
+// startEtcd returns an etcd whose authentication is enabled and recorded as settled, and a connection to it.
 func startEtcd(t *testing.T) (*fakeEtcd, *Cluster) {
 	t.Helper()
 	ca, err := secret.New().CA()

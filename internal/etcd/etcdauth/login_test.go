@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestNamespace lets a parser of YAML say which namespace the lines set.
+// TestNamespace uses a YAML parser to determine which namespace the lines set.
 func TestNamespace(t *testing.T) {
 	for _, c := range []struct{ prefixes, keys, want, says string }{
 		{"/service/", "", "", ""},

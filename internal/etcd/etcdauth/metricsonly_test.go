@@ -16,7 +16,8 @@ func metricsAddition(t *testing.T) Addition {
 	return Addition{Client: client, Out: Out(filepath.Join(t.TempDir(), "app")), Auth: AuthRequest{Trigger: NewClient}}
 }
 
-// TestMetricsOnly: neither the files nor the user are a login, and no later addition makes them one.
+// TestMetricsOnly: neither the files nor the user of a metrics-only client can be used to log in, and adding a client
+// with the same name later does not change that.
 func TestMetricsOnly(t *testing.T) {
 	etcd, c := startEtcd(t)
 	a := metricsAddition(t)
@@ -37,7 +38,8 @@ func TestMetricsOnly(t *testing.T) {
 	etcd.wantChanges(t, "")
 }
 
-// TestMetricsOnlyOverALogin: it takes neither the name nor the directory, which Prometheus would get with its password.
+// TestMetricsOnlyOverALogin: a metrics-only client may reuse neither the name nor the directory of a client that can
+// log in. Otherwise Prometheus would get that client's password along with the directory.
 func TestMetricsOnlyOverALogin(t *testing.T) {
 	etcd, c := startEtcd(t)
 	login, a := addition(t, "/app/"), metricsAddition(t)

@@ -165,7 +165,7 @@ func TestMissingNamesThePackage(t *testing.T) {
 	}
 }
 
-func TestWayBack(t *testing.T) {
+func TestCheckRollback(t *testing.T) {
 	const self = 1
 	cluster := func(version int64, other joiner.Member) *joiner.Cluster {
 		own := joiner.Member{ID: self, Version: v(5), Health: joiner.Health{Reached: "url"}}

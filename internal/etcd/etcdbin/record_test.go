@@ -55,7 +55,7 @@ func TestUpgradeOfTheOwnEtcd(t *testing.T) {
 	must(t, h.BeginUpgrade(v(4), v(5)))
 	must(t, h.RecordStart(newer, data))
 	if h.MayHaveOpenedData(data) {
-		t.Error("the data counts as opened, and nothing was committed")
+		t.Error("the data is reported as opened, although nothing was committed")
 	}
 	must(t, h.RecordStart(Package{}, data))
 	if _, exists := h.Read(); exists || h.FinishUpgrade(v(5)) == nil {
@@ -84,7 +84,7 @@ func TestUpgradeAfterAnUnfinishedOne(t *testing.T) {
 	must(t, h.BeginUpgrade(v(4), v(5)))
 	must(t, h.RecordStart(packages(5)[0], t.TempDir()))
 	if !h.MayHaveOpenedData(t.TempDir()) {
-		t.Error("a database that cannot be read counts as not opened")
+		t.Error("a database that cannot be read is reported as not opened")
 	}
 	must(t, h.BeginUpgrade(v(5), v(6)))
 	must(t, h.AbandonUpgrade())
@@ -118,7 +118,7 @@ func TestInstalled(t *testing.T) {
 	}
 }
 
-// TestSecondAttempt: a host that has reached a new minor never goes back to the unit's own program.
+// TestSecondAttempt: a host that has reached a new minor version never goes back to the unit's own etcd binary.
 func TestSecondAttempt(t *testing.T) {
 	to := joiner.Version{Major: 3, Minor: 5}
 	for own, stays := range map[int64]bool{4: true, 5: false} {

@@ -162,7 +162,7 @@ func TestDecisionDoesNotReach(t *testing.T) {
 		}
 		c.WrapperPassesEnv = true
 		if err := c.CheckDelivery(firstStart); (err == nil) != (tt.says == vouch) || c.DeliveryWarning(firstStart) != "" {
-			t.Errorf("%+v, with the operator's word: %v", tt.wrapped, err)
+			t.Errorf("%+v, with the operator's confirmation: %v", tt.wrapped, err)
 		}
 	}
 }
@@ -241,6 +241,6 @@ func TestScriptOfAnotherUser(t *testing.T) {
 	c.unit.User = "nobody"
 	c = OfUnit(c.unit, "")
 	if v, _ := c.Lookup("data-dir"); v.Text != "/root" || !v.Untrusted || c.Get("name") != "" || c.Program() == "/opt/etcd" || len(c.UntrustedFiles()) != 1 {
-		t.Errorf("data dir %+v, name %q, program %q, strangers %v", v, c.Get("name"), c.Program(), c.UntrustedFiles())
+		t.Errorf("data dir %+v, name %q, program %q, untrusted files %v", v, c.Get("name"), c.Program(), c.UntrustedFiles())
 	}
 }

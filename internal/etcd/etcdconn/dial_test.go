@@ -78,7 +78,7 @@ func TestNameAtLoopback(t *testing.T) {
 
 	for _, host := range []string{"127.0.1.1", "localhost"} {
 		if _, err := d.Dial(t.Context(), host+port); err == nil || FailedOnLoopback(host+port, err) {
-			t.Errorf("%s counts as the name of this host: %v", host, err)
+			t.Errorf("%s is taken for the name of this host: %v", host, err)
 		}
 	}
 

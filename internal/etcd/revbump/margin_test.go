@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// TestNeverBack simulates a busy cluster that runs between disasters. Each jump starts from data that is older
-// than what clients have seen, and must still reach a higher value than they have seen.
+// TestNeverBack simulates a busy cluster that runs between disasters. Each revision bump starts from data that is older
+// than what clients have seen, and must still reach a higher revision than they have seen.
 func TestNeverBack(t *testing.T) {
 	const perSecond = 100_000
 	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -43,7 +43,7 @@ func TestAnswersOfTheGateway(t *testing.T) {
 	}
 }
 
-// answers is a Prober whose APIs answer alike at each URL.
+// answers is a Prober that gives the same answers for the APIs at every URL.
 type answers map[API]error
 
 func (a answers) Probe(_ context.Context, api API, _ string) error { return a[api] }

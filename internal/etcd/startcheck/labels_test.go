@@ -45,7 +45,7 @@ func TestLabels(t *testing.T) {
 		got := check.problems
 		cured := len(got) == 1 && got[0].IsFatal() && strings.HasSuffix(got[0].Text, ": run "+c.cure)
 		if (c.cure == "" && len(got) > 0) || (c.cure != "" && !cured) {
-			t.Errorf("%s: got %+v, want the cure %q", name, got, c.cure)
+			t.Errorf("%s: got %+v, want the fix %q", name, got, c.cure)
 		}
 	}
 }

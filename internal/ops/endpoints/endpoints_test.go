@@ -85,7 +85,7 @@ func TestWriteKeepsRights(t *testing.T) {
 	}
 }
 
-func TestRecall(t *testing.T) {
+func TestReadState(t *testing.T) {
 	f := File{Path: filepath.Join(t.TempDir(), "list")}
 	stored, err := os.ReadFile("testdata/state-1.json")
 	must(t, err)
@@ -95,7 +95,7 @@ func TestRecall(t *testing.T) {
 	}
 	must(t, os.WriteFile(f.statePath(), stored[:20], 0o644))
 	if _, err := f.ReadState(); err == nil || !strings.Contains(err.Error(), f.statePath()) {
-		t.Errorf("a cut record: %v", err)
+		t.Errorf("a truncated record: %v", err)
 	}
 	must(t, os.Symlink("other", f.Path))
 	if _, err := f.ReadState(); err == nil || !strings.Contains(err.Error(), "is a link") {

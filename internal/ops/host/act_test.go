@@ -27,10 +27,10 @@ import (
 type calls struct {
 	Members
 	list []string
-	err  error // of the members
+	err  error // the error that the members return
 }
 
-func (c *calls) note(err error, format string, args ...any) error {
+func (c *calls) recordCall(err error, format string, args ...any) error {
 	c.list = append(c.list, fmt.Sprintf(format, args...))
 	return err
 }
@@ -44,55 +44,55 @@ func conditions(u etcdapi.Under) string {
 }
 
 func (c *calls) Claim(_ context.Context, cluster joiner.ID, i *joiner.Intent) error {
-	return c.note(c.err, "claim %s for %s", cluster, i.Name)
+	return c.recordCall(c.err, "claim %s for %s", cluster, i.Name)
 }
 
 func (c *calls) Release(_ context.Context, cluster joiner.ID, i joiner.Intent) error {
-	return c.note(c.err, "release %s of %s", cluster, i.Name)
+	return c.recordCall(c.err, "release %s of %s", cluster, i.Name)
 }
 
 func (c *calls) Forget(_ context.Context, cluster joiner.ID, i joiner.Intent) error {
-	return c.note(c.err, "forget %s of %s", cluster, i.Name)
+	return c.recordCall(c.err, "forget %s of %s", cluster, i.Name)
 }
 
 func (c *calls) Add(_ context.Context, cluster joiner.ID, urls []string, learner bool, u etcdapi.Under) error {
-	return c.note(c.err, "add %s to %s, learner %v, %s", urls, cluster, learner, conditions(u))
+	return c.recordCall(c.err, "add %s to %s, learner %v, %s", urls, cluster, learner, conditions(u))
 }
 
 func (c *calls) Remove(_ context.Context, cluster joiner.ID, m joiner.Member, u etcdapi.Under) error {
-	return c.note(c.err, "remove %s from %s, %s", m.ID, cluster, conditions(u))
+	return c.recordCall(c.err, "remove %s from %s, %s", m.ID, cluster, conditions(u))
 }
 
 func (c *calls) Update(_ context.Context, cluster joiner.ID, m joiner.Member, urls []string, u etcdapi.Under) error {
-	return c.note(c.err, "update %s of %s to %s, %s", m.ID, cluster, urls, conditions(u))
+	return c.recordCall(c.err, "update %s of %s to %s, %s", m.ID, cluster, urls, conditions(u))
 }
 
 func (c *calls) Promote(_ context.Context, cluster joiner.ID, m joiner.Member, u etcdapi.Under) error {
-	return c.note(c.err, "promote %s of %s, %s", m.ID, cluster, conditions(u))
+	return c.recordCall(c.err, "promote %s of %s, %s", m.ID, cluster, conditions(u))
 }
 
 func (c *calls) MoveLeader(_ context.Context, cluster joiner.ID, m joiner.Member) error {
-	return c.note(c.err, "move the leadership of %s to %s", cluster, m.ID)
+	return c.recordCall(c.err, "move the leadership of %s to %s", cluster, m.ID)
 }
 
-// service is the discovery service that calls records.
+// service is a discovery service whose requests are recorded in calls.
 type service struct{ *calls }
 
 func (r service) Look(context.Context) joiner.Discovery { return joiner.Discovery{} }
 
 func (r service) Register(_ context.Context, e joiner.Entry) error {
-	return r.note(nil, "register %s", e.Value)
+	return r.recordCall(nil, "register %s", e.Value)
 }
 
 func (r service) Forget(_ context.Context, e joiner.Entry) error {
-	return r.note(errors.New("no leave"), "delete %s", e.Value)
+	return r.recordCall(errors.New("no leave"), "delete %s", e.Value)
 }
 
 func (r service) Forgettable(joiner.Entry) error { return nil }
 
 const itsURL = "http://10.0.0.9:2380"
 
-// actor returns a host that saw two founders and a later member. Its etcd is 3.6.16.
+// actor returns a host that has observed two initial members and one that joined later. Its etcd is 3.6.16.
 func actor(t *testing.T) (*Host, *calls, *strings.Builder) {
 	t.Helper()
 	c, text, log := &calls{}, &strings.Builder{}, logrus.New()
@@ -118,14 +118,14 @@ func decided(step joiner.Step) joiner.Plan {
 		Member: &joiner.Member{ID: 9, PeerURLs: []string{itsURL}}, Entry: &joiner.Entry{Key: "4", Value: "n4=http://10.0.0.4:2380"}}
 }
 
-// TestDo: each step sends the change that was decided, under its conditions. If the
-// etcd version of this host changed since, it sends none.
+// TestDo: each step sends the change that was decided, together with its preconditions. If the etcd version of this
+// host has changed since the decision, the step sends nothing.
 func TestDo(t *testing.T) {
 	const under = "seen [1 9], intent n4"
 	failed := errors.New("refused")
 	for _, c := range []struct {
 		step    joiner.Step
-		changed bool // this host's etcd, after the decision
+		changed bool // this host's etcd is replaced after the decision
 		err     error
 		calls   []string
 	}{
@@ -135,7 +135,7 @@ func TestDo(t *testing.T) {
 		{joiner.StepAdd, false, nil, []string{"add [http://10.0.0.4:2380] to c1, learner true, " + under}},
 		{joiner.StepAdd, false, failed, []string{"add [http://10.0.0.4:2380] to c1, learner true, " + under}},
 		{joiner.StepAdd, true, nil, nil},
-		{joiner.StepRemove, false, nil, []string{"remove 9 from c1, " + under, "delete n9=" + itsURL}}, // never of a founder
+		{joiner.StepRemove, false, nil, []string{"remove 9 from c1, " + under, "delete n9=" + itsURL}}, // the registration of an initial member is never deleted
 		{joiner.StepRemove, false, failed, []string{"remove 9 from c1, " + under}},
 		{joiner.StepRemove, true, nil, nil},
 		{joiner.StepUpdate, false, nil, []string{"update 9 of c1 to [http://10.0.0.4:2380], " + under}},
@@ -180,9 +180,9 @@ func TestFormerLeaderServesAfterATransfer(t *testing.T) {
 	})
 }
 
-// TestFounderSteps: a founder writes its record before it registers, and marks the
-// acknowledged registration. A start makes it final that the record is spent.
-func TestFounderSteps(t *testing.T) {
+// TestBootstrapSteps: an initial member writes its bootstrap record before it registers, and updates the record once
+// the registration is acknowledged. If the record is found to be spent, a start saves that to disk.
+func TestBootstrapSteps(t *testing.T) {
 	h, sent, _ := actor(t)
 	recorded := func() joiner.Record {
 		t.Helper()
@@ -214,9 +214,9 @@ func TestFounderSteps(t *testing.T) {
 	}
 }
 
-// TestChangesAskOnceMore: before a change, even an unchanged file is run again: it may
-// be a script.
-func TestChangesAskOnceMore(t *testing.T) {
+// TestVersionIsCheckedAgainBeforeAChange: before a membership change, etcd is run again to get its version even if the
+// file is unchanged, because the file may be a script.
+func TestVersionIsCheckedAgainBeforeAChange(t *testing.T) {
 	dir := t.TempDir()
 	file, version := filepath.Join(dir, "etcd"), filepath.Join(dir, "version")
 	write := func(path, text string) {

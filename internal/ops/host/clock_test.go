@@ -33,8 +33,9 @@ func TestJudgeClock(t *testing.T) {
 	}
 }
 
-// TestBlameClocks: only a member of the same secret is asked for the time, also if it is years away.
-func TestBlameClocks(t *testing.T) {
+// TestMarkClockRejections: this host asks a member for the time only if both use the same secret. That works even if
+// the member's clock is off by years.
+func TestMarkClockRejections(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	signed := func(cas secret.CAs, at time.Time) *membercerts.Host {
 		certs := &membercerts.Host{Dir: membercerts.Dir(filepath.Join(t.TempDir(), "tls")), CAs: cas, Names: []string{"127.0.0.1"}, Lifetime: year}

@@ -23,7 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// startsEtcd locks the database, as an etcd does that starts after the decision.
+// startsEtcd locks the database, like an etcd that starts after the decision.
 func startsEtcd(t *testing.T, dir string) {
 	t.Helper()
 	f, err := os.Open(filepath.Join(dir, "member", "snap", "db"))
@@ -45,14 +45,14 @@ func makes(t *testing.T, dir string, names ...string) {
 	}
 }
 
-// TestDiskUnderneath: the disk changes between the decision and the step. What may pass
-// is tried again, and the rest is refused with a hint. No data is moved either way.
+// TestDiskUnderneath: the disk changes between the decision and the step. A temporary error is retried, and any other
+// is refused with a hint. No data is moved in either case.
 func TestDiskUnderneath(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		step   joiner.Step
 		change func(dir string)
-		hint   string // "" = it is tried again
+		hint   string // "" if the step is retried
 	}{
 		{"an etcd starts on the data", joiner.StepArchive, func(dir string) { startsEtcd(t, dir) }, ""},
 		{"there are three archives", joiner.StepArchive, func(dir string) {
@@ -85,13 +85,13 @@ func TestDiskUnderneath(t *testing.T) {
 	}
 }
 
-// full is a discovery service that takes no registration and deletes none.
+// full is a discovery service that neither accepts nor deletes registrations.
 type full struct{ discovery.Source }
 
 func (full) Register(context.Context, joiner.Entry) error { return errors.New("no room") }
 
-// TestRegistrationFails: only an acknowledged registration is on the disk. A member that
-// runs does not fail for it.
+// TestRegistrationFails: a registration is recorded on disk only if the discovery service has acknowledged it. A failed
+// registration is not fatal for a running member.
 func TestRegistrationFails(t *testing.T) {
 	h, sent, text := actor(t)
 	h.Sources = discovery.Several{Founding: full{}}
@@ -113,9 +113,9 @@ func TestRegistrationFails(t *testing.T) {
 	}
 }
 
-// TestFounderOfList: a founder of a list leaves a mark beside its data dir, and founds
-// also where that cannot be written.
-func TestFounderOfList(t *testing.T) {
+// TestInitialMemberOfList: an initial member of a static list writes a marker file next to its data directory. If that
+// file cannot be written, it logs a warning and bootstraps anyway.
+func TestInitialMemberOfList(t *testing.T) {
 	for _, writable := range []bool{true, false} {
 		h, _, text := actor(t)
 		h.Settings.Policy.DataDir = filepath.Join(t.TempDir(), "data")
@@ -139,7 +139,7 @@ func TestFounderOfList(t *testing.T) {
 	}
 }
 
-// TestFinal: errors that may pass are tried again (75), the others need a human (78).
+// TestFinal: temporary errors are retried (exit status 75), and all others need an operator (78).
 func TestFinal(t *testing.T) {
 	var refusal *joiner.Refusal
 	for _, passing := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO} {
@@ -171,8 +171,8 @@ func TestRecordOverLink(t *testing.T) {
 	}
 }
 
-// TestRepairArchive: after the archive, the host can prove that it ran, and founds no
-// cluster.
+// TestRepairArchive: after its data is archived, the host still has a record that etcd has run on it, so it does not
+// bootstrap a cluster.
 func TestRepairArchive(t *testing.T) {
 	for _, c := range []struct {
 		reason joiner.Reason
@@ -204,8 +204,8 @@ func TestRepairArchive(t *testing.T) {
 	}
 }
 
-// TestDeniedData: status goes on without data that the user cannot read. The others, and
-// status --can-stop, do not.
+// TestDeniedData: status continues if the user cannot read the data directory. The other commands, and status
+// --can-stop, fail.
 func TestDeniedData(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("SKIPPED: root becomes another user for this")
@@ -222,7 +222,7 @@ func TestDeniedData(t *testing.T) {
 	})
 }
 
-// asNobody runs f in a thread of another user, which ends with it.
+// asNobody runs f as another user, in a thread that exits when f returns.
 func asNobody(f func()) {
 	done := make(chan struct{})
 	go func() {
@@ -251,7 +251,7 @@ func TestUnitIsNotStopped(t *testing.T) {
 	}
 }
 
-func TestAddToASuccessorSpendsTheFounderRecord(t *testing.T) {
+func TestAddToASuccessorSpendsTheBootstrapRecord(t *testing.T) {
 	for _, successor := range []bool{false, true} {
 		h, _, _ := actor(t)
 		dir := t.TempDir()

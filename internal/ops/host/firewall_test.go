@@ -8,7 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestFirewallPeers: the firewall is judged for the other hosts, wherever this one knows them from.
+// TestFirewallPeers: the firewall is checked against the addresses of the other hosts, whether they come from the data
+// directory, the list of hosts or the cluster.
 func TestFirewallPeers(t *testing.T) {
 	var s settings.Settings
 	if got := peersToAdmit(s, nil); got != nil {

@@ -37,7 +37,7 @@ func pathsIn(t *testing.T, dir string) (list []string) {
 	return list
 }
 
-// realData returns the data dir of n3, of three members that were killed.
+// realData returns the data directory of n3, from a cluster of three members that were killed.
 func realData(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -47,7 +47,7 @@ func realData(t *testing.T) string {
 	return dir
 }
 
-// fakeEtcd replaces a program, as a package does. It counts its runs.
+// fakeEtcd replaces a program, as a package manager does. The new program counts its runs.
 func fakeEtcd(t *testing.T, path, version string) {
 	t.Helper()
 	script := "#!/bin/sh\necho >>" + path + ".asked\necho etcd Version: " + version + "\n"

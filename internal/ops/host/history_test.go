@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestHistoryHasResults: explain says how each attempt ended. Before that it knows of the
-// attempt, as the run may be killed.
+// TestHistoryHasResults: explain shows the result of each attempt. An attempt is recorded before its result is known,
+// because the run may be killed.
 func TestHistoryHasResults(t *testing.T) {
 	h, sent, _ := actor(t)
 	dir := t.TempDir()
@@ -36,7 +36,7 @@ func TestHistoryHasResults(t *testing.T) {
 	attempt()
 	attempt("failed: unhealthy cluster")
 	sent.err = nil
-	attempt("failed: unhealthy cluster") // of equal ones in a row, the first and the last stay
+	attempt("failed: unhealthy cluster") // of consecutive equal attempts, only the first and the last are kept
 	wantResults(t, h, dir, []string{"failed: unhealthy cluster", "done after"})
 	if list := explained(t, explain.Query{Dir: dir}); strings.Count(list, "joins as a learner: failed") != 1 || strings.Count(list, "joins as a learner ") != 1 {
 		t.Errorf("the list is\n%s", list)

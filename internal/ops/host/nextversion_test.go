@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestFaultOfNext lets a host give up the next minor version only if that etcd cannot start.
+// TestFaultOfNext checks that a host gives up on the next minor version only if that etcd cannot start.
 func TestFaultOfNext(t *testing.T) {
 	old, next := joiner.Version{Major: 3, Minor: 6}, joiner.Version{Major: 3, Minor: 7}
 	with := func(etcd joiner.Version, faults ...joiner.Fault) joiner.Observation {

@@ -21,7 +21,7 @@ func (idleWorld) Wait(_ context.Context, d time.Duration) bool {
 
 func TestPowerOffWaitsWhileOthersLeave(t *testing.T) {
 	for name, c := range map[string]struct {
-		sizes []int // of the cluster, every 15 seconds
+		sizes []int // the size of the cluster, at intervals of 15 seconds
 		waits int
 	}{
 		"nothing changes":    {[]int{5, 5, 5, 5, 5, 5}, 2},

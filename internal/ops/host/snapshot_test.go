@@ -18,17 +18,17 @@ import (
 // mute is a cluster whose members send no snapshot.
 type mute struct {
 	*calls
-	left time.Duration // to the deadline of the request
+	left time.Duration // the time until the deadline of the request
 }
 
 func (m *mute) Snapshot(ctx context.Context, _ joiner.ID, _ []joiner.ID) (*etcdapi.Stream, error) {
 	end, _ := ctx.Deadline()
 	m.left = time.Until(end)
-	return nil, m.note(errors.New("refused"), "snapshot")
+	return nil, m.recordCall(errors.New("refused"), "snapshot")
 }
 
-// TestSnapshotBeforeRemoval: a removal goes on without a snapshot, and has half of the time. A
-// recent snapshot of the same cluster will do.
+// TestSnapshotBeforeRemoval: a removal continues if no snapshot can be saved, and the attempt may use only half of the
+// remaining time. No new snapshot is needed if there is a recent one of the same cluster.
 func TestSnapshotBeforeRemoval(t *testing.T) {
 	now := time.Now()
 	for _, c := range []struct {
@@ -54,7 +54,7 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 			t.Errorf("%s: %v, saved %v", c.name, err, h.snapshotAt)
 		}
 		if h.triedSnapshot([]joiner.Cluster{{ID: 0xc2}}) {
-			t.Errorf("%s: the snapshot counts for another cluster", c.name)
+			t.Errorf("%s: the snapshot is also accepted for another cluster", c.name)
 		}
 		stop()
 		if asked := len(sent.list) == 1; asked != c.asks || m.left > 4*time.Second {
@@ -66,12 +66,12 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 	}
 }
 
-// stuck is a cluster whose snapshot never ends, as on a disk that hangs.
+// stuck is a cluster whose snapshot never completes, as on a disk that hangs.
 type stuck struct{ *calls }
 
 func (stuck) Snapshot(context.Context, joiner.ID, []joiner.ID) (*etcdapi.Stream, error) { select {} }
 
-// TestSnapshotBeforeRemovalHangs: the removal goes on.
+// TestSnapshotBeforeRemovalHangs: the removal continues even if the snapshot hangs.
 func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	t.Parallel()
 	h, sent, log := actor(t)

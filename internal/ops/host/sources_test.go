@@ -35,8 +35,8 @@ func (l listing) Look(context.Context, etcdapi.Where) etcdapi.Snapshot {
 	return etcdapi.Snapshot{Clusters: []joiner.Cluster{{ID: 1, Members: l.list}}}
 }
 
-// TestSourcesHang: a member starts without its discovery service. A host that the cluster
-// does not list waits for it.
+// TestSourcesHang: if the discovery service hangs, a member starts without it. A host that the cluster does not list
+// waits for the service.
 func TestSourcesHang(t *testing.T) {
 	if testing.Short() {
 		t.Skip("NOT TESTED with -short: waits for a second")
@@ -81,8 +81,8 @@ func newProbeRecorder(t *testing.T, own joiner.Policy) (*Host, *probeRecorder) {
 	return h, n
 }
 
-// TestOnlyAStartResumes: only the start of etcd on this host's data may cut a probe short. Every
-// other decision may need to know which member is silent.
+// TestOnlyAStartResumes: only the start of etcd on this host's data may stop a probe early. Every other decision may
+// need to know which member is unreachable.
 func TestOnlyAStartResumes(t *testing.T) {
 	for want, decide := range map[bool]func(*Host) (joiner.Plan, error){
 		true:  func(h *Host) (joiner.Plan, error) { return h.Start(t.Context()) },
@@ -96,8 +96,8 @@ func TestOnlyAStartResumes(t *testing.T) {
 	}
 }
 
-// TestRestoreLooksForOthers: another host may have restored the same snapshot. This host's data
-// is no guide if it comes from an earlier restore that was abandoned.
+// TestRestoreLooksForOthers: another host may have restored the same snapshot, so the probe looks for the restored
+// cluster. It does not use the IDs in this host's data, which may come from an earlier restore that was abandoned.
 func TestRestoreLooksForOthers(t *testing.T) {
 	own := joiner.Policy{DataDir: realData(t), PeerURLs: []string{"http://10.0.0.4:2380"}, Restore: &joiner.Restoring{Cluster: 0xc1, Member: 7}}
 	h, n := newProbeRecorder(t, own)
@@ -127,7 +127,7 @@ func TestWaitEndsWithARegistration(t *testing.T) {
 	}
 	complete := &Host{Sources: discovery.Several{Founding: flooding{}}}
 	if complete.Wait(t.Context(), time.Millisecond); complete.newRegistrations != nil {
-		t.Error("follows the registrations although no founder is missing")
+		t.Error("watches the registrations although no initial member is missing")
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -144,8 +144,9 @@ func tokenOf(n, size int) joiner.Discovery {
 	return d
 }
 
-// TestEveryRegistrationIsFollowed: a host that registers many others hides none for long.
-func TestEveryRegistrationIsFollowed(t *testing.T) {
+// TestEveryRegistrationIsProbed: every registration is probed within a few rounds, so a host that adds many
+// registrations cannot hide another one for long.
+func TestEveryRegistrationIsProbed(t *testing.T) {
 	for _, n := range []int{0, 1, maxProbed, maxProbed + 1, 1000} {
 		d, seen := tokenOf(n, 3), map[string]bool{}
 		for round := range 40 {
@@ -158,7 +159,7 @@ func TestEveryRegistrationIsFollowed(t *testing.T) {
 			}
 		}
 		if len(seen) != n {
-			t.Errorf("%d of %d registrations are followed", len(seen), n)
+			t.Errorf("%d of %d registrations are probed", len(seen), n)
 		}
 	}
 }

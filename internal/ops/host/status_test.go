@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestAwaitStatus: status probes again only if that may show more, and not for long.
+// TestAwaitStatus: status probes again only if that may yield more information, and only for a short time.
 func TestAwaitStatus(t *testing.T) {
 	cluster := func(h joiner.Health) joiner.Observation {
 		c := statusCluster()
@@ -51,14 +51,14 @@ func TestAwaitStatus(t *testing.T) {
 				return c.probes[min(probes, len(c.probes))-1], c.err
 			})
 			if probes != c.want || !errors.Is(err, c.err) || time.Since(start) > statusTimeout+RetryPause {
-				t.Errorf("%s: looked %d times in %s, want %d: %v", c.name, probes, time.Since(start), c.want, err)
+				t.Errorf("%s: probed %d times in %s, want %d: %v", c.name, probes, time.Since(start), c.want, err)
 			}
 		})
 	}
 }
 
-// TestAwaitStatusEnds: a signal ends the probes.
-func TestAwaitStatusEnds(t *testing.T) {
+// TestAwaitStatusStopsOnASignal: a signal stops the probing.
+func TestAwaitStatusStopsOnASignal(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	probes := 0
 	_, _, err := AwaitStatus(ctx, joiner.Policy{Endpoints: true}, func(context.Context) (joiner.Observation, error) {
@@ -67,7 +67,7 @@ func TestAwaitStatusEnds(t *testing.T) {
 		return joiner.Observation{}, nil
 	})
 	if probes != 1 || err != nil {
-		t.Errorf("looked %d times: %v", probes, err)
+		t.Errorf("probed %d times: %v", probes, err)
 	}
 }
 
@@ -108,8 +108,8 @@ func withoutSelf(s joiner.Status) joiner.Status {
 	return s
 }
 
-// TestWatch: a minute has at most a dozen probes. A signal ends the watch with the code of
-// the last complete probe.
+// TestWatch: the watch probes at most twelve times a minute. After a signal, it exits with the status of the last
+// complete probe.
 func TestWatch(t *testing.T) {
 	see := func(healthy int) joiner.Observation {
 		c := statusCluster()

@@ -13,8 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Another member may stop as soon as the lock is released. So it stays until this one is back, unless the
-// new start waits for that very lock.
+// Another member may stop as soon as the restart lock is released. So the lock is held until this member is back,
+// unless the new start is itself waiting for that lock.
 func TestLockStaysDuringTheStart(t *testing.T) {
 	const kept, old = "reload lock restart", "start-1"
 	waits := func(invocation string, reason joiner.Reason) generator.State {
@@ -85,7 +85,8 @@ func TestRestartWithoutTheLockReleasesNone(t *testing.T) {
 	})
 }
 
-// Other hosts wait for the record of what this member serves until its restart has confirmed it.
+// Other hosts wait as long as the record of this member's endpoints has not been confirmed by its restart. So a restart
+// that gives up must not leave a record behind.
 func TestRestartThatGivesUpLeavesNoRecord(t *testing.T) {
 	simulated(t, "closed gate", 3, func(t *testing.T, w *hosttest.World) {
 		_, err := Run(WithGate(t.Context(), func(context.Context) error { return errGateClosed }), w.Host, w.Unit, Options{})

@@ -23,7 +23,8 @@ func write(t *testing.T, path, content string) {
 	}
 }
 
-// The sample is never rewritten: an update of elastic-etcd leaves etcd running.
+// The sample is never rewritten, because an update of elastic-etcd leaves etcd running and must read the record of its
+// start.
 func TestSampleOfStart(t *testing.T) {
 	unit := generator.Unit{Invocation: "5b1d0c3e7a9f4e26b8c4d2f1a0e9b7c6"}
 	got, known := runningInputs(&etcdunit.Target{Name: "etcd.service", HostRoot: "testdata", Unit: unit})
@@ -111,7 +112,7 @@ func TestFollowStart(t *testing.T) {
 			return failed || s.isComplete(now)
 		})
 		if ends != len(c.states)-2 || failed != c.fails {
-			t.Errorf("%s: ends at state %d, failed %t", name, ends+1, failed)
+			t.Errorf("%s: the wait ends at state %d, failed %t", name, ends+1, failed)
 		}
 	}
 }

@@ -95,8 +95,8 @@ func TestPatroniUnread(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		etcd      search
-		want      string // on a host of Patroni
-		elsewhere bool   // other hosts say it too
+		want      string // on a host that runs Patroni
+		elsewhere bool   // other hosts report it too
 	}{
 		"no keys":                   {},
 		"slow":                      {search{err: errors.New("no complete answer")}, "no complete answer", false},

@@ -82,7 +82,7 @@ func TestWhatThisHostCannotReach(t *testing.T) {
 		change func(*Facts)
 		want   string
 		says   string
-		advice string // all of Start, evict and recover that it gives
+		advice string // which of Start, evict and recover the advice mentions
 	}{
 		"no names, a quorum answers":  {func(f *Facts) { failBoth(f, noName, 2, 3); withoutProgress(f); seenByN1(f, true, 2, 3) }, others, "getent hosts 10.0.0.3", ""},
 		"no names, etcd has a leader": {func(f *Facts) { failBoth(f, noName, 2, 3); withoutQuorum(f); seenByN1(f, true, 2, 3) }, others, "does not resolve", ""},

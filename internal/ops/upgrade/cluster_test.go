@@ -10,8 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
-// Only a cluster in which every member runs the goal is upgraded without a snapshot. Each row changes one.
-func TestSnapshotIsPlannedUnlessAllHaveArrived(t *testing.T) {
+// The snapshot is skipped only if every member already runs the target version. Each row changes one fact of such a
+// cluster.
+func TestSnapshotIsPlannedUnlessAllAreUpgraded(t *testing.T) {
 	ca, err := secret.New().CA()
 	if err != nil {
 		t.Fatal(err)

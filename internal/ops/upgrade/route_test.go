@@ -106,7 +106,7 @@ func TestV2Reads(t *testing.T) {
 	}
 }
 
-// TestOneStep: what --this-host waits for, and what it refuses.
+// TestOneStep checks what --this-host waits for, and what it refuses.
 func TestOneStep(t *testing.T) {
 	for name, c := range map[string]struct {
 		members, to string

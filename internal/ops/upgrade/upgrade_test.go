@@ -75,13 +75,14 @@ func TestCrashesOn(t *testing.T) {
 	for replay, first := range map[datadir.V2Replay]int64{{}: 8, {Entries: true}: 7, {Entries: true, Requests: true}: 6} {
 		for to := int64(5); to <= 7; to++ {
 			if got := crashesOn(replay, minor(to)); got != (to >= first) {
-				t.Errorf("etcd 3.%d ends on %+v: got %t", to, replay, got)
+				t.Errorf("etcd 3.%d crashes on %+v: got %t", to, replay, got)
 			}
 		}
 	}
 }
 
-// TestKeepDebianPackage: only an upgrade that has succeeded on a host with that package says to keep it.
+// TestKeepDebianPackage: the warning to keep Debian's package is shown only after a successful upgrade on a host that
+// has that package.
 func TestKeepDebianPackage(t *testing.T) {
 	debian := t.TempDir()
 	list := filepath.Join(debian, debianPackage)

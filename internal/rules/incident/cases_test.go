@@ -99,7 +99,7 @@ func text(a Analysis) string {
 	return b.String()
 }
 
-// clientError is how far the times of the gaps may be off.
+// clientError is the measurement error of the times at which the gaps begin and end.
 const clientError = 1500 * time.Millisecond
 
 // mistakes returns the incidents whose cause or member differs from the injected faults, and the outages that match no

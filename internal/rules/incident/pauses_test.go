@@ -8,9 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Each row changes one fact about a follower that two others have lost for 20 s, and that has itself never
-// missed the leader.
-func TestWhenASilentMemberIsCalledPaused(t *testing.T) {
+// Each row changes one fact about a follower that two other members could not reach for 20 s, and that itself never
+// noticed a loss of the leader.
+func TestWhenAnUnreachableMemberIsCalledPaused(t *testing.T) {
 	const silent, leader, follower, bystander = 0, 1, 2, 3
 	from := time.Date(2026, 3, 10, 3, 12, 0, 0, time.UTC)
 	for name, c := range map[string]struct {

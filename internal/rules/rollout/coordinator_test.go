@@ -148,8 +148,8 @@ func TestOnlySignedReportsOfThisTaskAreUsed(t *testing.T) {
 	}
 }
 
-// A host that was already done in an unfinished operation is skipped, so resuming by mistake leaves an etcd
-// unchanged.
+// A resumed operation skips the hosts that were already done. So if an operation were resumed by mistake, the etcd of
+// such a host would be left unchanged.
 func TestWhenAnOperationIsResumed(t *testing.T) {
 	now, task, cluster := time.Now(), Task{Verb: Restart}, newRollout().seen.Status.Cluster
 	for name, c := range map[string]struct {

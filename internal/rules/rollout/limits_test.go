@@ -120,7 +120,7 @@ func TestHostRejectsInvalidOrders(t *testing.T) {
 	}
 	misplaced := map[string][]byte{ReportKey(2): Report{Member: 1, Serial: "s", State: Done}.Sign(both)}
 	if got := VerifyReports(both, Order{Serial: "s"}, misplaced); len(got) > 0 {
-		t.Errorf("a report under the key of another member counts: %v", got)
+		t.Errorf("a report under the key of another member is accepted: %v", got)
 	}
 }
 
@@ -132,6 +132,6 @@ func TestPermitIsRevokedWhenTheCoordinatorExits(t *testing.T) {
 		}
 	}
 	if (PermitCheck{Order: given}).IsConfirmed(both, nil, given.Sign(both)) {
-		t.Error("an order that was put back passes for a heartbeat")
+		t.Error("an Order that was deleted and put back is accepted as a heartbeat")
 	}
 }

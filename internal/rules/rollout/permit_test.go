@@ -29,7 +29,7 @@ func TestConfirmed(t *testing.T) {
 		}
 	}
 	if (PermitCheck{Order: given}).IsConfirmed(both, given.Sign(both), nil) {
-		t.Error("an order that was deleted confirms the stop")
+		t.Error("an Order that was deleted confirms the stop")
 	}
 }
 

@@ -58,7 +58,7 @@ func TestSampleOpens(t *testing.T) {
 	}
 }
 
-// grown returns the snapshot with a value that fills several chunks of age.
+// grown returns the snapshot with an added value that is large enough to fill several chunks of the age format.
 func grown(t *testing.T, plain []byte) []byte {
 	t.Helper()
 	db := must(bbolt.Open(fileWith(t, plain[:len(plain)-sha256.Size]), 0, &bbolt.Options{NoSync: true}))
@@ -156,7 +156,7 @@ func TestCheckedWithoutIdentity(t *testing.T) {
 			file, key := encrypted(content, to, to)
 			f := must(os.Open(fileWith(t, file)))
 			if _, err := checkReceived(f, key, nil); (err == nil) != sound {
-				t.Errorf("%T, sound %t: %v", to, sound, err)
+				t.Errorf("%T, intact %t: %v", to, sound, err)
 			}
 			f.Close()
 		}
@@ -196,7 +196,8 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// TestNoPlainBeforeRemoval: a recipient that is missing or wrong gives no snapshot, not a plain one.
+// TestNoPlainBeforeRemoval: if the recipient is missing or invalid, no snapshot is saved, rather than an unencrypted
+// one.
 func TestNoPlainBeforeRemoval(t *testing.T) {
 	_, sample := openSample(t)
 	for to, sound := range map[string]bool{"": false, "age1wrong": false, must(age.GenerateX25519Identity()).Recipient().String(): true} {

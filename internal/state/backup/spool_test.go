@@ -80,7 +80,8 @@ func TestStreamLargerThanTheDisk(t *testing.T) {
 	}
 }
 
-// TestLongStreams: a database may be longer than unusedPages, and a copy of member/snap/db than its pages.
+// TestLongStreams: a database may be larger than unusedPages, and a copy of member/snap/db may be larger than the pages
+// that it uses.
 func TestLongStreams(t *testing.T) {
 	id := must(age.GenerateX25519Identity())
 	plain, _ := openSample(t)

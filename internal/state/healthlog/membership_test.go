@@ -21,7 +21,7 @@ func TestVoterChanges(t *testing.T) {
 		t.Errorf("got %+v", span)
 	}
 	if s.Store = nil; !slices.Equal(s.voters(last.Voters), last.Voters) {
-		t.Error("a list without a quorum counts")
+		t.Error("a member list is used without a quorum")
 	}
 	if s.Policy.Group = false; s.voters(last.Voters) != nil {
 		t.Error("a host without --group records voters")

@@ -32,7 +32,7 @@ func TestParse(t *testing.T) {
 }
 
 // Host info that changed between being written and being read would be written again every minute.
-func TestLongNoteIsStable(t *testing.T) {
+func TestLongInfoIsStable(t *testing.T) {
 	value := Info{Restart: slices.Repeat([]string{strings.Repeat("ä", maxValue)}, 100)}.Value()
 	note, valid := Parse(value)
 	if !valid || len(note.Restart) != maxReasons || string(note.Value()) != string(value) {

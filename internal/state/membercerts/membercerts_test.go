@@ -67,7 +67,8 @@ func TestOtherSecret(t *testing.T) {
 	}
 }
 
-// TestDirOfOthers: whoever could plant a key would get it signed as root.
+// TestDirOfOthers: a directory that others can write to is refused, because anyone who could plant a key there would
+// get it signed as root.
 func TestDirOfOthers(t *testing.T) {
 	for what, prepare := range map[string]func(dir string) error{
 		"a link":          func(dir string) error { return os.Symlink(t.TempDir(), dir) },

@@ -15,7 +15,7 @@ func TestAuthDue(t *testing.T) {
 		InitialClusterState: joiner.StateExisting, InitialClusterToken: "etcd-cluster",
 	}
 	if err := f.Record(c); err != nil || f.Pending() {
-		t.Fatalf("a host that joins is no founder: %v", err)
+		t.Fatalf("a host that joins is not an initial member: %v", err)
 	}
 	c.InitialClusterState = joiner.StateNew
 	if err := f.Record(c); err != nil || f.Cluster() != "cdf818194e3a8c32" {

@@ -8,32 +8,32 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func TestNewMark(t *testing.T) {
+func TestBootstrapPermit(t *testing.T) {
 	const founders = "10.0.0.1,10.0.0.2,10.0.0.3"
 	root := t.TempDir()
 	mark := BootstrapPermitOf(root, "etcd.service")
 	if mark.Exists() || mark.Allows(founders) {
-		t.Error("a fresh host may found")
+		t.Error("a fresh host may bootstrap")
 	}
 	must(t, mark.Set(founders))
 	if text, err := os.ReadFile(filepath.Join(root, "var/lib/elastic-etcd/etcd.service.new")); string(text) != founders+"\n" {
-		t.Errorf("the stored mark is %q, %v", text, err)
+		t.Errorf("the stored permit is %q, %v", text, err)
 	}
 	if !mark.Exists() || !mark.Allows(founders) {
-		t.Error("the mark does not count for its founders")
+		t.Error("the permit is not valid for its initial members")
 	}
 	if mark.Allows("10.0.0.1") || BootstrapPermitOf(root, "etcd@b.service").Allows(founders) {
-		t.Error("the mark counts for another list or unit")
+		t.Error("the permit is valid for another list or unit")
 	}
 	must(t, mark.Remove())
 	must(t, mark.Remove())
 	if mark.Exists() || mark.Allows(founders) {
-		t.Error("a removed mark counts")
+		t.Error("a removed permit is still valid")
 	}
 }
 
 // If the permit outlived the bootstrap, a host that loses its disk could bootstrap a second cluster.
-func TestSpendsNewMark(t *testing.T) {
+func TestSpendsBootstrapPermit(t *testing.T) {
 	for name, c := range map[string]struct {
 		disk  joiner.Disk
 		spent bool

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 )
 
-func TestLastOrder(t *testing.T) {
+func TestLastRollout(t *testing.T) {
 	d := LastRolloutIn(t.TempDir())
 	lock, err := d.Lock()
 	must(t, err)

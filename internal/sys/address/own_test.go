@@ -9,8 +9,9 @@ import (
 
 var flagNames = map[string]Flags{"temporary": Temporary, "deprecated": Deprecated, "tentative": Tentative, "alias": Alias, "leased": Leased, "tunnel": Tunnel}
 
-// machine returns the host "me" with loopback and these addresses, each as "INTERFACE PREFIX FLAG...". As
-// the kernel, it reaches a subnet from the first address there. "default" gives an address the other routes.
+// machine returns the host "me" with loopback and these addresses, each as "INTERFACE PREFIX FLAG...". Like the kernel,
+// it uses its first address in a subnet as the source address for that subnet. The address with the flag "default" is
+// the source for all other destinations.
 func machine(locals ...string) Machine {
 	m := Machine{Name: "me"}
 	var byDefault netip.Addr
@@ -116,8 +117,8 @@ func TestKeep(t *testing.T) {
 	}
 }
 
-// TestOwnName: whatever its resolver makes of its own name, a host has the same list as the others, or
-// knows that it may not.
+// TestOwnName: however a host's resolver resolves the host's own name, the host either arrives at the same list as the
+// others, or detects that its entry is ambiguous.
 func TestOwnName(t *testing.T) {
 	m := machine(docker, "eth0 10.0.0.1/24", "eth0 10.0.0.99/24 alias", "eth1 192.168.1.1/24")
 	for resolved, ambiguous := range map[string]bool{
@@ -131,7 +132,7 @@ func TestOwnName(t *testing.T) {
 			t.Errorf("%s: %v, at %s (%v), ambiguous: %t", resolved, hosts, own, err, doubts)
 		}
 		if _, doubts := m.AmbiguousEntry(lookUp(t, m, dns{"db1": resolved}, "db1=db1,db2=db2")); doubts {
-			t.Errorf("%s: the cure is ambiguous too", resolved)
+			t.Errorf("%s: the suggested fix is ambiguous too", resolved)
 		}
 	}
 	if hosts := listed(t, m, "me"); len(hosts) != 1 || hosts[0].Host != "me" || !hosts[0].OwnName {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestDirectories: a file is replaced in its directory, and what is missing is made in the
-// nearest directory.
+// TestDirectories: replacing a file needs access to its directory, and creating a missing path needs access to the
+// nearest directory that exists.
 func TestDirectories(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)

@@ -26,8 +26,8 @@ func wantProblem(t *testing.T, p *selinux.Problem, label, cure string) {
 	switch {
 	case p == nil && cure == "":
 	case p == nil:
-		t.Errorf("no problem with %s, want the cure %q", label, cure)
+		t.Errorf("no problem with %s, want the fix %q", label, cure)
 	case p.Fix != cure || !strings.Contains(p.Text, label):
-		t.Errorf("%s: got %q with the cure %q, want %q", label, p.Text, p.Fix, cure)
+		t.Errorf("%s: got %q with the fix %q, want %q", label, p.Text, p.Fix, cure)
 	}
 }

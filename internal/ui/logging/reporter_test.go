@@ -51,14 +51,14 @@ func TestReporter(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			if got := messages(out.String()); got != c.want {
-				t.Errorf("%s: told %q, want %q", c.name, got, c.want)
+				t.Errorf("%s: logged %q, want %q", c.name, got, c.want)
 			}
 		})
 	}
 }
 
-// TestReporterAdvises: the hint of a long wait is logged once. The status has it at once,
-// with the time that is left.
+// TestReporterAdvises: during a long wait, the hint is logged only once. The status line shows it immediately, together
+// with the remaining time.
 func TestReporterAdvises(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer

@@ -18,7 +18,7 @@ func incidentText(t *testing.T, lastReading time.Time, incidents ...incident.Inc
 	return string(text)
 }
 
-// TestIncidentMetrics: a series has the last of its incidents, and none has one from the future.
+// TestIncidentMetrics: each series shows the latest of its incidents. Incidents with a time in the future are ignored.
 func TestIncidentMetrics(t *testing.T) {
 	n2 := incident.Member{ID: 2, Name: "n2"}
 	text := incidentText(t, noon,
@@ -42,7 +42,7 @@ reading_timestamp_seconds 1.7954352e+09
 		t.Errorf("got\n%s", text)
 	}
 	if text := incidentText(t, time.Time{}); text != "" {
-		t.Errorf("without a memory: %s", text)
+		t.Errorf("without a history: %s", text)
 	}
 }
 
@@ -57,7 +57,8 @@ func TestForgedIncidents(t *testing.T) {
 	}
 }
 
-// TestOutageMetrics: the series are of the last outage that is not in the future. Without a history, the number is unknown.
+// TestOutageMetrics: the series describe the latest outage that is not in the future. Without a history, the number of
+// outages is unknown.
 func TestOutageMetrics(t *testing.T) {
 	at := func(d time.Duration) incident.Period { return incident.Period{From: noon.Add(d)} }
 	outages := []incident.Outage{{Period: at(-time.Hour)}, {Period: at(0), AtLeast: 5 * time.Second, AtMost: time.Minute}, {Period: at(time.Hour)}}

@@ -18,7 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// allMetrics are those of a host with a decision and a cluster.
+// allMetrics returns the metrics of a host that has a decision and a cluster.
 func allMetrics(t *testing.T) string {
 	t.Helper()
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
@@ -81,8 +81,8 @@ func metricNames(text string) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// TestMetricsUsed: the alerts, the dashboard and the page name only metrics that exist.
-// The page has all of them.
+// TestMetricsUsed: the alerts, the dashboard and the manual page name only metrics that exist. The page lists all of
+// them.
 func TestMetricsUsed(t *testing.T) {
 	there := metricNames(allMetrics(t))
 	for _, file := range []string{"../../../contrib/prometheus/elastic-etcd.rules.yaml", "../../../contrib/prometheus/elastic-etcd.dashboard.json", "../../../docs/metrics.md"} {

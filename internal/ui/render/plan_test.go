@@ -25,8 +25,8 @@ func TestPlanNamesWitnesses(t *testing.T) {
 	}
 }
 
-// TestPlanDescribesLogs: a log stalled only if the member was observed for some time,
-// and not while it receives a snapshot.
+// TestPlanDescribesLogs: a log is described as stalled only if the member was observed for some time, and not while it
+// receives a snapshot.
 func TestPlanDescribesLogs(t *testing.T) {
 	for _, c := range []struct {
 		health joiner.Health
@@ -45,7 +45,7 @@ func TestPlanDescribesLogs(t *testing.T) {
 	}
 }
 
-// TestRepairSteps: all steps are printed, and foreign text breaks no line.
+// TestRepairSteps: all steps are printed, and untrusted text cannot start a new line.
 func TestRepairSteps(t *testing.T) {
 	var b bytes.Buffer
 	steps := []joiner.Plan{{Step: joiner.StepArchive, Reason: joiner.Repair, Text: "gone\nand"}, {Step: joiner.StepEmit, Reason: joiner.JoinListed, Text: "joins"}}

@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func TestOrderText(t *testing.T) {
+func TestRolloutText(t *testing.T) {
 	s := joiner.Status{Cluster: joiner.Cluster{Members: []joiner.Member{{ID: 1, Name: "c"}, {ID: 2, Name: "a"}, {ID: 3, Name: "b"}}}}
 	p := &rollout.Progress{Order: rollout.Order{Title: "restart --all", By: "a\n", Task: rollout.Task{Verb: rollout.Restart}},
 		Reports: map[joiner.ID]rollout.Report{1: {State: rollout.Ready}, 2: {State: rollout.Ready}}}

@@ -152,7 +152,7 @@ func TestCondition(t *testing.T) {
 	}
 }
 
-// TestStatusCertificates: over TLS, the days that are left of each certificate are shown.
+// TestStatusCertificates: over TLS, status shows the number of days until each certificate expires.
 func TestStatusCertificates(t *testing.T) {
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
 		c.Members[0].Details.CertificateEnds = noon.Add(12*day + time.Hour)

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// replaced is a cluster in which n4 replaces n3, which is silent for 36 of 60 seconds.
+// replaced is a cluster in which n4 replaces n3, which has been unreachable for 36 of the 60 seconds of --dead-after.
 func replaced() (joiner.Policy, joiner.Status) {
 	p := joiner.Policy{DeadAfter: 60 * second}
 	s := statusOf(func(c *joiner.Cluster, _ *joiner.Observation) {

@@ -2,7 +2,7 @@ package format
 
 import "testing"
 
-// TestPrintable: foreign text cannot start a new line.
+// TestPrintable: untrusted text cannot start a new line.
 func TestPrintable(t *testing.T) {
 	if got := Printable("a\nb\x1b[2J\u202eü\x00"); got != `a\nb\x1b[2J\u202eü\x00` {
 		t.Errorf("got %q", got)

@@ -17,7 +17,7 @@ func nowIn(t testing.TB, zone string) time.Time {
 	return time.Date(2026, 12, 27, 14, 0, 0, 0, loc)
 }
 
-// inBerlin has for each time in UTC the texts that name it.
+// inBerlin maps each time in UTC to the texts that denote it in the zone Europe/Berlin.
 var inBerlin = map[string][]string{
 	"0001-01-01 00:00:00":     {""},
 	"2026-12-27 13:00:00":     {"now", "0"},
@@ -75,7 +75,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// FuzzParse compares with the standard library, for the forms that it knows.
+// FuzzParse compares Parse with the standard library, for the formats that the library supports.
 func FuzzParse(f *testing.F) {
 	for _, texts := range inBerlin {
 		for _, text := range texts {
