@@ -43,7 +43,7 @@ func elastic(t *testing.T, env []string, args ...string) (code int, stdout, stde
 func elasticOnce(t *testing.T, env []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, log bytes.Buffer
-	env = append(slices.Clone(env), "ELASTIC_ETCD_HISTORY_DIR=no") // the first one counts
+	env = append(slices.Clone(env), "ELASTIC_ETCD_HISTORY_DIR=no") // the first value of a variable takes precedence
 	code = runIsolated(t.Context(), t, append([]string{"elastic-etcd"}, args...), env, &out, &log)
 	return code, out.String(), log.String()
 }
@@ -233,9 +233,9 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// TestSpoiledEnvironment: a variable that would override the output is refused before
-// the first observation.
-func TestSpoiledEnvironment(t *testing.T) {
+// TestConflictingEnvironment checks that a variable that would override the output is refused before the first
+// observation.
+func TestConflictingEnvironment(t *testing.T) {
 	code, stdout, stderr := elastic(t, []string{"ETCD_DISCOVERY=http://x"}, "-name=a", "-discovery=http://127.0.0.1:1/x")
 	if code != 78 || stdout != "" || !strings.Contains(stderr, "unset ETCD_DISCOVERY") {
 		t.Errorf("exit code %d, %q, %q", code, stdout, stderr)

@@ -9,8 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// TestCheckDroppedSecret: the host works with the line of a dropped secret, so that line must not fail
-// check-config, and with it setup and the Ansible role.
+// TestCheckDroppedSecret checks that a dropped secret in the secret file causes only a warning. The host works despite
+// that line, so it must not make check-config fail, which would also fail setup and the Ansible role.
 func TestCheckDroppedSecret(t *testing.T) {
 	old := secret.New()
 	ca, err := old.CA()

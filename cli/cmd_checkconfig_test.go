@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// TestCheckConfig: one line for each mistake, with its place and the remedy.
+// TestCheckConfig checks that each mistake is reported on one line, with its location and the remedy.
 func TestCheckConfig(t *testing.T) {
 	const good = "ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:1\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n"
 	for conf, want := range map[string]struct {

@@ -47,8 +47,8 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// typeInto runs an interactive shell on a terminal. Instead of a completed line, it
-// runs "echo got" with it: Ctrl-A goes to its start, Ctrl-E to its end.
+// typeInto runs an interactive shell on a terminal. It does not execute a completed line, but passes it to "echo got":
+// Ctrl-A moves to the start of the line, and Ctrl-E to its end.
 func typeInto(t *testing.T, shell, command, load string) string {
 	t.Helper()
 	for _, program := range []string{"script", shell} {
@@ -70,8 +70,8 @@ func typeInto(t *testing.T, shell, command, load string) string {
 	return string(out)
 }
 
-// TestCompletionInPowerShell calls TabExpansion2, as the key does. The line editor of PowerShell
-// needs a terminal that answers.
+// TestCompletionInPowerShell calls TabExpansion2 directly, as the Tab key does, because PowerShell's line editor needs
+// a terminal that answers its queries.
 func TestCompletionInPowerShell(t *testing.T) {
 	if _, err := exec.LookPath("pwsh"); err != nil || testing.Short() {
 		t.Skip("SKIPPED: needs pwsh, and no -short")

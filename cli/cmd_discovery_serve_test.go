@@ -156,7 +156,7 @@ func isDate(s string) bool {
 	return err == nil
 }
 
-// endAt is a log that ends the run at a given text.
+// endAt is a log writer that cancels the run when a given text is logged.
 type endAt struct {
 	bytes.Buffer
 	text string
@@ -170,7 +170,7 @@ func (e *endAt) Write(line []byte) (int, error) {
 	return e.Buffer.Write(line)
 }
 
-// TestDiscoveryServeDamaged: a damaged database needs a human.
+// TestDiscoveryServeDamaged checks that a damaged database is reported as a failure that needs an operator.
 func TestDiscoveryServeDamaged(t *testing.T) {
 	page := int64(os.Getpagesize())
 	for _, size := range []int64{1, page, 2*page - 1, 2 * page} {

@@ -85,8 +85,8 @@ func TestDiscoveryDeleteVariables(t *testing.T) {
 	}
 }
 
-// TestSecretFile: an existing file is kept, and then no token is made. Without a token
-// or a secret, no file is left behind.
+// TestSecretFile checks that an existing file is not overwritten, and that no token is created in that case. If the
+// command gets no token or no secret, it leaves no file behind.
 func TestSecretFile(t *testing.T) {
 	url, asked := testService(t, server.Options{})
 	dir := t.TempDir()

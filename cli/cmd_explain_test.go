@@ -21,7 +21,7 @@ import (
 // clock matches the time of a decision, which is shown in the zone of this machine.
 var clock = regexp.MustCompile(`2026-12-1\d \d\d:\d\d:\d\d \S+`)
 
-// TestExplainRemoval: testdata/removal.txt is what an operator reads. -update writes it.
+// TestExplainRemoval compares the output that an operator sees with testdata/removal.txt. -update rewrites that file.
 func TestExplainRemoval(t *testing.T) {
 	code, got, stderr := elastic(t, nil, "explain", "testdata/removal.json")
 	if code != 0 || stderr != "" {
@@ -42,19 +42,19 @@ func TestExplainRemoval(t *testing.T) {
 	}
 }
 
-// TestStaysReadable: the files of the first release that wrote them are read, and lead
-// to the same decisions. Do not rewrite them.
+// TestStaysReadable checks that files from the first release that wrote them can still be read, and lead to the same
+// decisions. Do not regenerate these files.
 func TestStaysReadable(t *testing.T) {
 	for file, steps := range map[string]string{
 		"testdata/removal.json": "remove full-dead",
 		"testdata/plan.json":    "claim intent-claim, remove full-dead, add room, forget join-over, emit join-listed",
 	} {
 		_, stdout, stderr := elastic(t, nil, "explain", "-o=json", file)
-		var told struct{ Decisions []explain.Decision }
-		if err := json.Unmarshal([]byte(stdout), &told); err != nil || len(told.Decisions) != 1 {
+		var output struct{ Decisions []explain.Decision }
+		if err := json.Unmarshal([]byte(stdout), &output); err != nil || len(output.Decisions) != 1 {
 			t.Fatalf("%s: %v, %s%s", file, err, stdout, stderr)
 		}
-		d := told.Decisions[0]
+		d := output.Decisions[0]
 		var now []string
 		for _, plan := range d.Now {
 			now = append(now, string(plan.Step)+" "+string(plan.Reason))
@@ -68,7 +68,7 @@ func TestStaysReadable(t *testing.T) {
 	}
 }
 
-// TestTooLarge: a forged file does not take all memory.
+// TestTooLarge checks that a forged file cannot exhaust the memory.
 func TestTooLarge(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{strings.Repeat(" ", decisionlog.MaxBytes+1), `{"observation":{"clusters":[` + strings.Repeat("{},", decisionlog.MaxObjects) + "{}]}}"} {
@@ -82,7 +82,7 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-// changed returns a copy of a file with another text in it.
+// changed returns a copy of a file in which old is replaced with text.
 func changed(t *testing.T, file, old, text string) string {
 	t.Helper()
 	b, err := os.ReadFile(file)
@@ -96,7 +96,7 @@ func changed(t *testing.T, file, old, text string) string {
 	return to
 }
 
-// TestDecidesOtherwise: a version that decides otherwise says so.
+// TestDecidesOtherwise checks that explain reports it if this version would decide differently from the recorded run.
 func TestDecidesOtherwise(t *testing.T) {
 	file := changed(t, "testdata/removal.json", `"dead_after": "3s"`, `"dead_after": "5s"`)
 	if _, stdout, _ := elastic(t, nil, "explain", file); !strings.Contains(stdout, "DIFFERENT: this version") || !strings.Contains(stdout, "would watch (watch-members)") {
@@ -104,8 +104,8 @@ func TestDecidesOtherwise(t *testing.T) {
 	}
 }
 
-// TestTimeline: the page has the whole run, and neither runs nor loads anything, whatever
-// the names of members are.
+// TestTimeline checks that the page shows the whole run, and that it runs no script and loads no resource, whatever the
+// members are named.
 func TestTimeline(t *testing.T) {
 	file := changed(t, "testdata/removal.json", `"name": "n3"`, `"name": "<script src=http://h>alert('\"&')</script>\u202e"`)
 	code, page, stderr := elastic(t, nil, "explain", "-o=html", file)

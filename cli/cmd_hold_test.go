@@ -8,8 +8,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestHoldIgnoresDeadAfter: hold declares no member dead, so -timeout may be shorter. The
-// unit elastic-etcd-hold has ten minutes, whatever -dead-after a host has.
+// TestHoldIgnoresDeadAfter checks that hold accepts a -timeout shorter than -dead-after, because it never declares a
+// member dead. The unit elastic-etcd-hold has a timeout of ten minutes, regardless of the host's -dead-after.
 func TestHoldIgnoresDeadAfter(t *testing.T) {
 	t.Parallel()
 	var stdout, stderr bytes.Buffer

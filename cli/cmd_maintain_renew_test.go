@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-func TestWrongChoreRenewsAllTheSame(t *testing.T) {
+func TestRenewsDespiteInvalidMaintenanceOption(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "secret")
 	if err := os.WriteFile(file, []byte(secret.New().Reveal()), 0o600); err != nil {

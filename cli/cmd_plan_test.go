@@ -9,7 +9,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// TestHintsAreShown: the plan shows what a hint says, and why another one fails.
+// TestHintsAreShown checks that the plan shows the addresses that one discovery source gives, and why another one
+// fails.
 func TestHintsAreShown(t *testing.T) {
 	code, stdout, stderr := elastic(t, nil, "plan", "-o=json", "-name=a", "-data-dir="+t.TempDir(), "-initial-advertise-peer-urls=http://127.0.0.1:1",
 		"-etcd-version=3.6.0", "-initial-cluster=b=http://127.0.0.1:3", "-discovery-command=false", "-client-port=5")

@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 )
 
-// TestKernelFlagsOfPromote: each flag of apply may be on the kernel command line. The
-// wiring gives promote only those that it has.
+// TestKernelFlagsOfPromote puts every flag of apply on the kernel command line. The generated drop-in must pass to
+// promote only the flags that promote supports.
 func TestKernelFlagsOfPromote(t *testing.T) {
 	a, cmdline := &app{}, ""
 	for _, name := range help.FlagNames(applyCommand(a).Flags) {
@@ -41,8 +41,8 @@ func TestKernelFlagsOfPromote(t *testing.T) {
 	}
 }
 
-// TestEnvForUnitHasNoPassword: every user may read the environment of the unit that
-// promotes.
+// TestEnvForUnitHasNoPassword checks that the environment of the unit that runs promote contains no password, because
+// every user can read it.
 func TestEnvForUnitHasNoPassword(t *testing.T) {
 	got := envForUnit([]string{"ELASTIC_ETCD_USER=root:secret", "ELASTIC_ETCD_DISCOVERY_USER=u:secret", "ELASTIC_ETCD_PASSWORD=secret",
 		"ELASTIC_ETCD_DISCOVERY_PASSWORD=secret", "ELASTIC_ETCD_PASSWORD_FILE=/f", "ELASTIC_ETCD_USER=root", "PATH=/bin"})

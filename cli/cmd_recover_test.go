@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// realData returns the data dir of n3, of three members that were killed.
+// realData returns the data directory of n3, from a cluster whose three members were killed.
 func realData(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -25,7 +25,7 @@ func realData(t *testing.T) string {
 	return dir
 }
 
-// collected writes the file of that data, and returns its path.
+// collected runs recover collect on that data, and returns the path of the resulting file.
 func collected(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "n3.json")
@@ -85,7 +85,7 @@ func TestNothingToCollect(t *testing.T) {
 	}
 }
 
-// TestRecoverPlan: the text names the file of the plan, which is the one of -o json.
+// TestRecoverPlan checks that the text output names the plan file, and that this file matches the output of -o json.
 func TestRecoverPlan(t *testing.T) {
 	n3, out := collected(t), filepath.Join(t.TempDir(), "plan.json")
 	code, stdout, stderr := elastic(t, nil, "recover", "plan", "--lost=n1,n2", "--out="+out, n3)

@@ -82,9 +82,9 @@ func TestRepairKeepsData(t *testing.T) {
 	}
 }
 
-// TestRepairOver: if a repair crashed after it archived the data, the next one reports that it is
-// complete, and names the archive.
-func TestRepairOver(t *testing.T) {
+// TestRepairAlreadyDone checks that if a repair crashed after it archived the data, the next one reports that the
+// repair is complete, and names the archive.
+func TestRepairAlreadyDone(t *testing.T) {
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "member.removed-20260101T000000Z")
 	if err := os.Mkdir(archive, 0o700); err != nil {

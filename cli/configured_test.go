@@ -94,7 +94,8 @@ func TestOtherHost(t *testing.T) {
 	}
 }
 
-// TestGivenSource: with --unit, another source replaces those of the files.
+// TestGivenSource checks that with --unit, a discovery source on the command line replaces those in the configuration
+// files.
 func TestGivenSource(t *testing.T) {
 	root := configuredHost(t, map[string]string{"proc/cmdline": "", confFile: "ELASTIC_ETCD_NAME=file\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\nELASTIC_ETCD_INITIAL_CLUSTER_STATE=new\n"})
 	code, stdout, stderr := onHost(t, root, nil, "plan --unit=etcd.service -endpoints=http://127.0.0.1:1 -timeout=200ms -dead-after=100ms")
@@ -188,8 +189,9 @@ func TestDataCheckConfigured(t *testing.T) {
 	}
 }
 
-// TestTypoInEnvironment: a mistyped variable is named, also where nothing else is wrong.
-// Variables of other programs, and those that a file of the host sets, are not.
+// TestTypoInEnvironment checks that a mistyped environment variable is reported, even if nothing else is wrong.
+// Variables of other programs, and those that the host's configuration files set, are not reported as part of the
+// environment.
 func TestTypoInEnvironment(t *testing.T) {
 	const says = "elastic-etcd: environment: ELASTIC_ETCD_DISCOVRY is not a variable of elastic-etcd: did you mean ELASTIC_ETCD_DISCOVERY?\n"
 	env := environ.Vars{"ELASTIC_ETCD_DISCOVRY=http://127.0.0.1:1/x", "ELASTIC_ETCD_CHAOS_ROUNDS=3", "ETCD_NAM=x", "ELASTIC_ETCD_" + strings.Repeat("X", 1<<20) + "=x"}

@@ -50,7 +50,7 @@ var (
 // commands.
 func TestDocumentedCommands(t *testing.T) {
 	t.Parallel()
-	tried := map[string]error{} // by call: the pages repeat most of them
+	tried := map[string]error{} // a cache by command line, because the pages repeat most of them
 	for page, text := range docPages(t) {
 		for _, call := range callsIn(text) {
 			line := strings.Join(call, " ")

@@ -26,7 +26,7 @@ func TestRefusal(t *testing.T) {
 	} {
 		a := &app{args: strings.Fields(c.line)}
 		if got := a.refusalPlan(exit.With(c.code, errors.New("no\n"))); got.Exit != c.exit || (got.Hint != "") != c.hint || got.Text != "no" {
-			t.Errorf("%s ends with %d: %+v, want exit code %d and a hint %t", c.line, c.code, got, c.exit, c.hint)
+			t.Errorf("%s exits with %d: %+v, want exit code %d and a hint %t", c.line, c.code, got, c.exit, c.hint)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func TestClosedOutputInterrupts(t *testing.T) {
 		reader.Close()
 		select {
 		case <-ctx.Done():
-		case <-time.After(time.Hour): // of virtual time: a child of another test may have a copy for a moment
+		case <-time.After(time.Hour): // virtual time. A child process of another test may briefly keep the pipe open
 			t.Error("it goes on although nothing reads the pipe")
 		}
 	})

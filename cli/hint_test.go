@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
-// TestHintInFile: on a configured host, a hint has the names of the settings in its file.
+// TestHintInFile checks that on a configured host, a hint names the settings as they appear in the configuration file.
 func TestHintInFile(t *testing.T) {
 	for files, want := range map[string]bool{"": false, confFile: true} {
 		root := configuredHost(t, map[string]string{"proc/cmdline": "", files + ".d/a.conf": "ELASTIC_ETCD_CLIENT_PORT=1\n"})
@@ -23,7 +23,8 @@ func TestHintInFile(t *testing.T) {
 	}
 }
 
-// TestHintFlagsExist: each flag that a rule may name in a hint is one of ours, and has a variable.
+// TestHintFlagsExist checks that each flag that a rule may name in a hint is a flag of elastic-etcd, and has an
+// environment variable.
 func TestHintFlagsExist(t *testing.T) {
 	source, err := os.ReadFile("../joiner/hint.go")
 	flags := regexp.MustCompile(`ownFlag = "(.*)"`).FindAllSubmatch(source, -1)

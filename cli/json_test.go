@@ -35,13 +35,12 @@ var printsNoJSON = []string{
 	"discovery", "serve", "delete", // a log, or nothing
 	"secret",         // a line for a file
 	"auth", "enable", // a log
-	"client",                       // its commands do
-	"snapshot",                     // its commands do
-	"recover", "collect", "verify", // plan does, collect always prints JSON, and the exit code of verify says all
+	"client",                       // its subcommands print JSON
+	"snapshot",                     // its subcommands print JSON
+	"recover", "collect", "verify", // plan has -o json, collect always prints JSON, and verify needs only its exit code
 }
 
-// TestJSONEverywhere: every command that prints something has -o json, and a place on the
-// page.
+// TestJSONEverywhere checks that every command that prints something has -o json, and a row in docs/json.md.
 func TestJSONEverywhere(t *testing.T) {
 	page := jsonPage(t)
 	var check func(name string, c *cli.Command)
@@ -95,7 +94,7 @@ func TestVersionJSON(t *testing.T) {
 	}
 }
 
-// TestDiscoveryJSON: a new token, and the registrations that were deleted.
+// TestDiscoveryJSON checks the JSON output for a new token, and for deleted registrations.
 func TestDiscoveryJSON(t *testing.T) {
 	url, _ := testService(t, server.Options{})
 	var token shownNewToken

@@ -65,7 +65,7 @@ func writable(file string) error {
 	return err
 }
 
-// binds opens a port by TCP. Go's default is MPTCP, which Landlock does not know.
+// binds listens on a port with plain TCP. Go's default is MPTCP, which Landlock does not restrict.
 func binds() error {
 	var c net.ListenConfig
 	c.SetMultipathTCP(false)
@@ -133,7 +133,7 @@ func needsLandlock(t *testing.T) {
 	}
 }
 
-// intrusion returns what is refused to a command line.
+// intrusion returns the operations that the sandbox denies to a command line.
 func intrusion(t *testing.T, program, line string) string {
 	t.Helper()
 	here, elsewhere := t.TempDir(), t.TempDir()
@@ -177,8 +177,8 @@ func TestHangingSnapshots(t *testing.T) {
 	}
 }
 
-// TestAutomount: a command may write where a file system is mounted on first use, such as a
-// network file system for snapshots. debugfs mounts the one for tracing so.
+// TestAutomount checks that a command may write to a file system that is mounted on first use, such as a network file
+// system for snapshots. The test uses the tracing file system, which debugfs mounts in this way.
 func TestAutomount(t *testing.T) {
 	needsLandlock(t)
 	self, err := os.Executable()

@@ -27,8 +27,8 @@ func programEtcd(t *testing.T, path, version string) {
 	}
 }
 
-// TestUnitsEtcd: the etcd of a unit is the one that it starts, not the one in PATH. A
-// wrapper has no known version. A script is not run, since it may start etcd.
+// TestUnitsEtcd checks that the etcd version comes from the binary that the unit starts, not from the one in PATH. The
+// version behind a wrapper is unknown. A script is not run to find out, because it might start etcd.
 func TestUnitsEtcd(t *testing.T) {
 	dir := t.TempDir()
 	onPath, ofUnit, script, told := filepath.Join(dir, "etcd"), filepath.Join(dir, "of-unit"), filepath.Join(dir, "script"), filepath.Join(dir, "told")

@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/preflight"
 )
 
-// TestRights: what a command needs follows from its settings alone.
+// TestRights checks that the access rights of a command are derived from its settings alone.
 func TestRights(t *testing.T) {
 	var plain, separate settings.Settings
 	plain.Policy = joiner.Policy{DataDir: "/srv/etcd"}
@@ -40,18 +40,18 @@ func TestRights(t *testing.T) {
 		}
 	}
 	flags := parsed(t, "-discovery-key=/keys/d.pem").options
-	look := rightsToInspect(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
+	inspect := rightsToInspect(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
 	for _, file := range []string{"/srv/etcd/member/snap", "/ssd/wal", "/etc/etcd/own.pem", "/keys/d.pem", "/etc/resolv.conf", "/a", "/b"} {
-		if !slices.Contains(look.Reads, file) {
-			t.Errorf("status does not read %s: %q", file, look.Reads)
+		if !slices.Contains(inspect.Reads, file) {
+			t.Errorf("status does not read %s: %q", file, inspect.Reads)
 		}
 	}
-	if len(look.Writes) != 0 || slices.Contains(look.Reads, "") {
-		t.Errorf("status: %+v", look)
+	if len(inspect.Writes) != 0 || slices.Contains(inspect.Reads, "") {
+		t.Errorf("status: %+v", inspect)
 	}
 }
 
-// TestFileFlags: status may read every file that a flag of the network names.
+// TestFileFlags checks that status may read every file that is named by a discovery or connection flag.
 func TestFileFlags(t *testing.T) {
 	a := &app{}
 	for _, f := range slices.Concat(a.sourceFlags(), a.accessFlags(), a.v3DiscoveryFlags()) {

@@ -70,8 +70,7 @@ func open(t *testing.T, path string, flags int) *os.File {
 	return f
 }
 
-// TestStdoutWithoutReader: without a reader, the run ends before it changes the
-// membership.
+// TestStdoutWithoutReader checks that if nothing reads the output, the run exits before it changes the membership.
 func TestStdoutWithoutReader(t *testing.T) {
 	pipe := func(reader bool) *os.File {
 		r, w, err := os.Pipe()
@@ -110,7 +109,7 @@ func TestStdoutWithoutReader(t *testing.T) {
 	}
 }
 
-// TestUndelivered: a full disk is not a wrong configuration.
+// TestUndelivered checks that a full disk is reported as a temporary failure, not as a configuration error.
 func TestUndelivered(t *testing.T) {
 	for err, want := range map[error]int{
 		syscall.ENOSPC: joiner.ExitNotNow, syscall.EDQUOT: joiner.ExitNotNow, syscall.EIO: joiner.ExitNotNow, syscall.EROFS: joiner.ExitNotNow,
@@ -129,8 +128,9 @@ func TestUndelivered(t *testing.T) {
 	}
 }
 
-// TestPlaceOfOthers: root does not write where another user could place a link.
-func TestPlaceOfOthers(t *testing.T) {
+// TestDirectoryWritableByOthers checks that root does not write to a directory in which another user could place a
+// link.
+func TestDirectoryWritableByOthers(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "theirs"), 0o755); err != nil {
 		t.Fatal(err)

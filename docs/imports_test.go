@@ -16,9 +16,9 @@ import (
 
 const module = "github.com/sttts/elastic-etcd/"
 
-// enterModule lets a test read the files of the module. go test does not see a change of
-// directory in TestMain: then it repeats an old result after a change of these files. The
-// tests are here because those of package main would take a second to link.
+// enterModule lets a test read the files of the module. This cannot be done in TestMain: go test does not notice a
+// change of directory there, and would report a cached result even after these files have changed. The tests are in
+// this package because a test binary for package main would take a second to link.
 func enterModule(t *testing.T) {
 	t.Helper()
 	if _, err := os.Stat("go.mod"); err != nil {
@@ -26,14 +26,14 @@ func enterModule(t *testing.T) {
 	}
 }
 
-// notImported are, for each package, what it must not import itself, and why:
-// prefixes of import paths. See docs/architecture.md.
+// notImported lists, for each package, the prefixes of the import paths that it must not import directly, with the
+// reason. See docs/architecture.md.
 var notImported = map[string]map[string]string{
 	"datadir": {"go.etcd.io/bbolt": "it trusts the pages that it reads"},
 	"cli":     {"go.etcd.io/": protocols, "google.golang.org/grpc": protocols},
 }
 
-// notReached are what it must not even reach through others.
+// notReached lists what each package must not import even indirectly.
 var notReached = map[string]map[string]string{
 	"joiner":             {"github.com/": "only the standard library", "go.etcd.io/": "only the standard library", "net/http": "the decision asks no server"},
 	"recovery":           {"github.com/": "only the joiner's words and the standard library", "go.etcd.io/": "only the standard library", "net/http": "a plan asks no server"},
@@ -51,8 +51,8 @@ var notReached = map[string]map[string]string{
 	"discovery/server":   {module + "etcdapi": "the service knows no cluster", "google.golang.org/grpc": "the service is plain HTTP"},
 }
 
-// decisions are the packages that only decide: they read, run, ask and log nothing. Of
-// the standard library they import only harmless packages, and of net only addresses.
+// decisions are the packages that only make decisions: they read no files, run no programs, send no requests and log
+// nothing. From the standard library they import only harmless packages, and from net they use only addresses.
 var (
 	decisions = []string{"joiner", "recovery", "internal/rules/rollout"}
 	harmless  = strings.Fields(`bytes cmp context crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
@@ -74,7 +74,7 @@ func TestImports(t *testing.T) {
 // layers are the folders below internal/, the lowest first, as docs/architecture.md shows them.
 var layers = []string{"util", "sys", "secret", "rules", "state", "etcd", "ui", "config", "ops", "command", "tools", "testenv"}
 
-// forPublic is all that a public package other than cli may import from below internal/.
+// forPublic lists everything below internal/ that a public package other than cli may import.
 var forPublic = []string{"util", "rules/rollout", "secret", "etcd/etcdconn", "etcd/revbump"}
 
 // layerOf returns the index of a package's layer, or -1.
@@ -142,7 +142,7 @@ func TestDecisionsArePure(t *testing.T) {
 	}
 }
 
-// ofNet finds what a file uses of the package net.
+// ofNet matches the identifiers of package net that a file uses.
 var ofNet = regexp.MustCompile(`\bnet\.([A-Z]\w*)`)
 
 func check(t *testing.T, rules map[string]map[string]string, deps func(pkg string) []string) {
@@ -161,8 +161,8 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 	}
 }
 
-// allowed reports whether dep is one of the imports that are always allowed. The joiner
-// has fewer. TestLayers checks those below internal/.
+// allowed reports whether dep is one of the imports that are always allowed. Fewer are allowed for joiner and recovery.
+// TestLayers checks the imports of packages below internal/.
 func allowed(pkg, dep string) bool {
 	return dep+"/" == module+"joiner/" || (dep == module+"boundedfile" || dep == module+"certfile" || strings.HasPrefix(dep, module+"internal/")) && pkg != "joiner" && pkg != "recovery"
 }
@@ -177,13 +177,13 @@ func read(t *testing.T, file string) string {
 	return string(b)
 }
 
-// goPackage is what go list says of a package.
+// goPackage is the output of go list for one package.
 type goPackage struct {
 	ImportPath, Dir        string
 	GoFiles, Imports, Deps []string
 }
 
-// listed are the packages of the module, by their directories. Go lists them once.
+// listed returns the packages of the module, keyed by directory. It runs go list only once.
 func listed(t *testing.T) map[string]goPackage {
 	t.Helper()
 	if testing.Short() {
@@ -208,7 +208,7 @@ var list = sync.OnceValues(func() (map[string]goPackage, error) {
 		if err := d.Decode(&p); err != nil {
 			return nil, fmt.Errorf("read what go list prints: %w", err)
 		}
-		if _, err := os.ReadDir(p.Dir); err != nil { // go test runs again if a file there changes
+		if _, err := os.ReadDir(p.Dir); err != nil { // makes go test discard its cached result if a file there changes
 			return nil, err
 		}
 		if pkg, below := strings.CutPrefix(p.ImportPath, module); below && p.GoFiles != nil {

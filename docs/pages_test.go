@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// pages are the texts for people, by their paths in the repository.
+// pages returns the paths of the documentation pages in the repository.
 func pages(t *testing.T) []string {
 	t.Helper()
 	enterModule(t)
@@ -26,7 +26,7 @@ var (
 	fenced  = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	coded   = regexp.MustCompile("`[^`\n]*`")
 
-	// noAnchor is what GitHub leaves out of the anchor of a heading.
+	// noAnchor matches the characters that GitHub omits from the anchor of a heading.
 	noAnchor = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
 )
 
@@ -43,7 +43,7 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// checkLink remembers the anchors of the pages that it reads.
+// checkLink checks one link. It caches the anchors of the pages that it reads in anchors.
 func checkLink(t *testing.T, page, target string, anchors map[string][]string) {
 	t.Helper()
 	file, anchor, anchored := strings.Cut(target, "#")
@@ -63,7 +63,7 @@ func checkLink(t *testing.T, page, target string, anchors map[string][]string) {
 	}
 }
 
-// anchorsOf are those that GitHub gives the headings of a page.
+// anchorsOf returns the anchors that GitHub generates for the headings of a page.
 func anchorsOf(t *testing.T, page string) []string {
 	t.Helper()
 	var all []string
@@ -74,10 +74,10 @@ func anchorsOf(t *testing.T, page string) []string {
 	return all
 }
 
-// path is a file of the repository as pages name it, from its root or from the page.
+// path matches a file name in a page, which is relative to the root of the repository or to the page.
 var path = regexp.MustCompile("`([a-z][a-z0-9_-]*(?:/[A-Za-z0-9._-]+)*/[A-Za-z0-9._-]+\\.(?:go|sh|md|example))`")
 
-// TestPaths: each file that a page names is there.
+// TestPaths checks that each file that a page mentions exists.
 func TestPaths(t *testing.T) {
 	for _, page := range pages(t) {
 		for _, m := range path.FindAllStringSubmatch(fenced.ReplaceAllString(read(t, page), ""), -1) {

@@ -24,7 +24,7 @@ func TestSystemCalls(t *testing.T) {
 	if out, err := exec.Command("strace", "-o", os.DevNull, "unshare", "-r", "true").CombinedOutput(); err != nil {
 		t.Skipf("SKIPPED: needs strace and user namespaces: %v: %s", err, out)
 	}
-	if _, err := os.ReadDir("command"); err != nil { // go test runs again if a file there changes
+	if _, err := os.ReadDir("command"); err != nil { // makes go test discard its cached result if a file there changes
 		t.Fatal(err)
 	}
 	root := tree(t, map[string]string{etc: disco, "usr/lib/systemd/system/etcd.service": unitOfEtcd, "dev/kmsg": "", "out/.keep": ""})

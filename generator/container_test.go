@@ -10,7 +10,7 @@ func TestCheckContainer(t *testing.T) {
 	const all = "-e ETCD_NAME -e ETCD_INITIAL_ADVERTISE_PEER_URLS -e ETCD_INITIAL_CLUSTER_STATE"
 	const image = " -v data:/var/lib/etcd quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd"
 	for command, says := range map[string]string{
-		// what podman makes of contrib/quadlet/etcd.container
+		// the command that podman generates from contrib/quadlet/etcd.container
 		"/usr/bin/podman run --name systemd-etcd --cidfile=/run/etcd.cid --replace --rm --cgroups=split --network host --sdnotify=container -d -v /var/lib/etcd:/var/lib/etcd:Z --env=ETCD_* quay.io/coreos/etcd:v3.6.16 /usr/local/bin/etcd": "",
 		"/usr/bin/etcd --listen-peer-urls=x":                                                                     "",
 		"/usr/lib/flatcar/etcd-wrapper $ETCD_OPTS":                                                               "",

@@ -140,7 +140,7 @@ func TestStartTimeout(t *testing.T) {
 	}
 }
 
-// TestConfigOfOthers: root runs commands from the configuration, so only root may write
+// TestConfigOfOthers checks that a configuration that other users can write is refused, because root runs commands from
 // it.
 func TestConfigOfOthers(t *testing.T) {
 	for _, c := range []struct {

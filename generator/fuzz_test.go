@@ -135,7 +135,7 @@ func FuzzWiring(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, name, file, flag, source string) {
 		if CheckUnit(name) != nil || len(name)+2*len(file)+4*len(flag)+len(source) > 500 {
-			return // refused before, or too long for the parser below, which accepts lines of 2 kB
+			return // rejected earlier, or too long for the parser below, which accepts lines of 2 kB
 		}
 		file = "/etc/elastic-etcd/" + ConfigName + ".d/" + file + ".conf"
 		w := Wiring{Binary: "/usr/bin/elastic-etcd", Unit: name, Files: []string{file}, Flags: []string{flag}, Source: source}

@@ -169,8 +169,8 @@ func TestWriteIsWholeOrNothing(t *testing.T) {
 	}
 }
 
-// TestSource: the comment of the drop-in names its sources: the kernel command line
-// only if it has options.
+// TestSource checks that the comment in the drop-in names its sources. It names the kernel command line only if that
+// contains options.
 func TestSource(t *testing.T) {
 	for cmdline, want := range map[string]string{
 		"ro":                             "/etc/elastic-etcd/elastic-etcd.conf",

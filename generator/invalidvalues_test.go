@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestWhatCannotBeWiredIsRefused: without a drop-in that systemd can read, etcd would
-// start with its defaults.
+// TestWhatCannotBeWiredIsRefused checks that a configuration which cannot be written to a drop-in makes the start fail.
+// Without a drop-in that systemd can read, etcd would start with its defaults.
 func TestWhatCannotBeWiredIsRefused(t *testing.T) {
 	for name, c := range map[string]struct{ cmdline, file, text string }{
 		"a control character": {"elastic_etcd.name=\x1b", ConfigName, "ELASTIC_ETCD_NAME=n1\n"},

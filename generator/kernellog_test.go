@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestKernelLine: the kernel drops long lines, so they are cut.
+// TestKernelLine checks that long lines are truncated, because the kernel would drop them.
 func TestKernelLine(t *testing.T) {
 	for why, want := range map[string]string{
 		"first\nsecond":            "first; second\n",

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestRemovedPackage: the removal of the package deletes what KeepDown wrote, and
-// nothing else. No later start would do it.
+// TestRemovedPackage checks that removing the package deletes the drop-in that KeepDown wrote, and nothing else. Once
+// the package is gone, no later start would delete it.
 func TestRemovedPackage(t *testing.T) {
 	script, err := os.ReadFile("../packaging/scripts/postremove.sh")
 	if err != nil {

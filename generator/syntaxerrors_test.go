@@ -63,7 +63,7 @@ func TestSlips(t *testing.T) {
 
 // A line that may be intentional, or that does not affect the member's name, paths or URLs, does not
 // prevent a join.
-func TestDoubtfulSlips(t *testing.T) {
+func TestSyntaxWarnings(t *testing.T) {
 	for _, text := range []string{
 		"ETCD_INITIAL_CLUSTER_TOKEN=pa$sword",
 		"ELASTIC_ETCD_DISCOVERY=https://me:pa$sword@example.org/token",
@@ -72,14 +72,14 @@ func TestDoubtfulSlips(t *testing.T) {
 		"export ETCD_SNAPSHOT_COUNT=1000",
 	} {
 		if got := appendSyntaxErrors(nil, "f", text+"\n"); len(got) != 1 || !got[0].Doubtful {
-			t.Errorf("%q: %+v, want one doubtful slip", text, got)
+			t.Errorf("%q: %+v, want one warning", text, got)
 		}
 	}
 }
 
 // A member may have run with a syntax error for years, so the generator reports it but writes the normal
 // drop-in.
-func TestGenerateWithSlip(t *testing.T) {
+func TestGenerateWithSyntaxError(t *testing.T) {
 	for line, named := range map[string]bool{"ETCD_NAME=$HOSTNAME": true, "ELASTIC_ETCD_PASSWORD=a #b": false} {
 		root, out := tree(t, map[string]string{etc: disco + line, "usr/lib/systemd/system/etcd.service": "[Service]\nExecStart=/usr/bin/etcd\n", "proc/cmdline": ""}), t.TempDir()
 		err := Generate(Host{Root: root, Binary: "/usr/bin/elastic-etcd"}, out)

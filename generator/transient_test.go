@@ -9,8 +9,8 @@ import (
 	"github.com/coreos/go-systemd/v22/dbus"
 )
 
-// TestBesideIsTriedAgain: systemd retries after the exit status for waiting, and does not mark the unit as
-// failed. Other statuses are failures. It expands no variable in the command.
+// TestBesideIsTriedAgain checks that systemd restarts the transient unit after the exit status for waiting, without
+// marking it as failed. Other statuses are failures. systemd must not expand variables in the command.
 func TestBesideIsTriedAgain(t *testing.T) {
 	got := map[string]string{}
 	for _, p := range (Beside{Unit: "etcd.service", Command: []string{"/bin/x", "$y"}, Again: 75, Final: []int{6, 78}}).properties(Unit{}) {

@@ -103,7 +103,7 @@ func TestSetting(t *testing.T) {
 	}
 }
 
-// TestArguments: etcd gets these words from systemd.
+// TestArguments checks the arguments that etcd receives from systemd.
 func TestArguments(t *testing.T) {
 	env := map[string]string{"A": `--x='/a b' "" c"d e"f \"g`, "DIR": "/srv/etcd", "NONE": ""}
 	got := unitWith("/usr/bin/etcd $A $NONE --data-dir=${DIR}/x$DIR ${NONE} $$A 5$", env).arguments(env)
@@ -187,10 +187,10 @@ func TestBeaten(t *testing.T) {
 	file := envFile(t, "ETCD_NAME=other\nETCD_DATA_DIR=\"/var/lib/etcd\"\nETCD_LISTEN_PEER_URLS=x\n")
 	u := unitWith("/usr/bin/etcd", map[string]string{"ETCD_INITIAL_CLUSTER_STATE": "new"}, file, "/nonexistent/*")
 	if got := u.Beaten(decision, ""); !slices.Equal(got, []string{"ETCD_NAME"}) {
-		t.Errorf("beaten: %q", got)
+		t.Errorf("overridden variables: %q", got)
 	}
 	if got := u.Beaten(decision, file); len(got) != 0 {
-		t.Errorf("our own file beats us: %q", got)
+		t.Errorf("our own file is reported as overriding: %q", got)
 	}
 }
 

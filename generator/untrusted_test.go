@@ -19,8 +19,8 @@ func writableBy(t *testing.T, content string, dirMode, fileMode os.FileMode) (fi
 	return file
 }
 
-// TestStrangersSayNothing: values that another user can write are ignored and reported.
-func TestStrangersSayNothing(t *testing.T) {
+// TestUntrustedValuesAreIgnored checks that values which another user can write are ignored and reported.
+func TestUntrustedValuesAreIgnored(t *testing.T) {
 	const content = "ETCD_DATA_DIR=/etc\nETCD_NAME=n1\nARGS=--wal-dir=/root\n"
 	names := []string{"data-dir", "name", "wal-dir"}
 	for _, c := range []struct {
@@ -56,8 +56,9 @@ func TestStrangersSayNothing(t *testing.T) {
 	}
 }
 
-// TestStrangersLeave: a missing file may have existed when systemd read it.
-func TestStrangersLeave(t *testing.T) {
+// TestMissingUntrustedFile checks that a file in a directory that other users can write is reported even if it is
+// missing, because it may have existed when systemd read it.
+func TestMissingUntrustedFile(t *testing.T) {
 	file := writableBy(t, "", 0o775, 0o644)
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)

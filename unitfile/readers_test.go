@@ -15,7 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// awkward are values that need care.
+// awkward are values that need careful quoting.
 var awkward = []string{
 	"plain", "a b", " lead and trail ", "50%", "%h", "%%", "$HOME", "${HOME}", "$$", "$(id)", "`id`", `a"b`, `'`, `a'b"c`, `\`, `a\`, `\\`, `\n`, `\x41`, `a\b`,
 	"#", "; id", "a=b", "~", "!!", "&& id", "| id", "> f", "ö", "日本", "\u00a0", "\u2028", "😀", "-x", "--", "{a,b}", "http://[::1]:2380", "a,b",
@@ -76,7 +76,7 @@ func script(t *testing.T, shell, text string, files []string) []string {
 	return strings.Split(strings.TrimSuffix(string(out), "\x00"), "\x00")
 }
 
-// rendered writes every value that the format can carry to a separate file.
+// rendered writes every value that the format can represent to a separate file.
 func rendered(t *testing.T, f Format, o Options, keep func(string) bool) (files, kept []string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -125,8 +125,8 @@ func TestShellsReadEnv(t *testing.T) {
 	}
 }
 
-// batch writes all values that the format can carry to one file, with a command after
-// each. A shell process for each value would take most of the time of all tests.
+// batch writes all values that the format can represent to one file, with a command after each. Starting a shell for
+// each value would dominate the run time of the tests.
 func batch(t *testing.T, f Format, o Options, keep func(string) bool, command string) (files, kept []string) {
 	t.Helper()
 	files, kept = rendered(t, f, o, keep)

@@ -135,7 +135,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-func TestCarried(t *testing.T) {
+func TestUnusualValuesAreAccepted(t *testing.T) {
 	for _, v := range []string{"\ufffd", "\ufffc", "\ufdcf", "\ufdf0", "\u00a0", "http://[::1]:2380", strings.Repeat("x", maxVariable-len("ETCD_DATA_DIR="))} {
 		for _, f := range Formats() {
 			if _, err := Render(f, joiner.EtcdConfig{Name: "n", DataDir: v}, Options{}); err != nil {
@@ -201,7 +201,7 @@ func TestConflicts(t *testing.T) {
 		t.Errorf("a WAL dir that is printed: %v", err)
 	}
 	if err := Conflicts(Env, []string{"ETCD_DATA_DIR=/data"}, joiner.EtcdConfig{Name: "n"}); err == nil {
-		t.Error("a data dir that we were not told is no conflict")
+		t.Error("a data dir that was not given to elastic-etcd is not reported as a conflict")
 	}
 	if err := Conflicts(Flags, []string{"ETCD_INITIAL_CLUSTER_TOKEN="}, founding); err == nil {
 		t.Error("an empty variable beside its flag is no conflict")

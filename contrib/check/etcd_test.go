@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// The release of the tests has one package of etcd, for this architecture.
+// The release that the tests build contains one etcd package, for this machine's architecture.
 const (
 	etcdMinor   = "3.6"
 	etcdPackage = "elastic-etcd-etcd-" + etcdMinor
@@ -18,14 +18,14 @@ const (
 	etcdLibexec = "/usr/libexec/elastic-etcd/etcd-" + etcdMinor
 )
 
-// cheapEtcd returns the variables that make a release pack it, from what "make etcd" has compiled.
+// cheapEtcd returns the variables that make a release build that package from what "make etcd" has already compiled.
 func cheapEtcd(t *testing.T) []string {
 	t.Helper()
 	overlay := shell(t, `go -C ../../e2e run ./cmd/buildetcd -overlay="$0" 2>"$0/log" || { cat "$0/log"; exit 1; }`, t.TempDir())
 	return []string{"MINORS=" + etcdMinor, "ETCD_PACK=" + runtime.GOARCH, "ETCD_OVERLAY=" + strings.TrimSpace(overlay)}
 }
 
-// etcdRelease returns the version of that minor which the end-to-end tests pin.
+// etcdRelease returns the release of etcdMinor that the end-to-end tests pin.
 func etcdRelease(t *testing.T) string {
 	t.Helper()
 	return regexp.MustCompile(`go\.etcd\.io/etcd/server/v3 v(\S+)`).FindStringSubmatch(read(t, "../e2e/etcds/"+etcdMinor+"/go.mod"))[1]
@@ -56,7 +56,8 @@ func wantEtcd(t *testing.T, root string) {
 	}
 }
 
-// earlierDeb returns a package of the minor whose etcd is a file in etcdDir, and not a link.
+// earlierDeb returns an older package of the same minor version, in which etcd is a regular file in etcdDir, not a
+// link.
 func earlierDeb(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -72,9 +73,9 @@ func earlierRPM(t *testing.T) string {
 	return buildRPM(t, "Name: "+etcdPackage+"\nVersion: 3.6.0\n", "%install\ninstall -D /dev/null %{buildroot}"+etcdDir+"/etcd\n%files\n"+etcdDir+"\n")
 }
 
-// TestEtcdPackageStaysInItsDirectories: so it conflicts with no other minor and with no package of a
-// distribution. Its programs are where SELinux labels them as such, and it has no script that could
-// start anything.
+// TestEtcdPackageStaysInItsDirectories checks that the package installs files only in its own directories, so that it
+// conflicts neither with another minor version nor with a distribution's package. Its programs are installed where
+// SELinux labels them as executables, and it has no script that could start anything.
 func TestEtcdPackageStaysInItsDirectories(t *testing.T) {
 	need(t, "dpkg-deb", "dpkg")
 	deb := filepath.Join(released(t), etcdPackage+"_"+etcdRelease(t)+"_"+runtime.GOARCH+".deb")
@@ -97,6 +98,6 @@ func TestUnknownMinor(t *testing.T) {
 	cmd := exec.Command("../../packaging/etcd.sh", t.TempDir(), "nfpm")
 	cmd.Env = append(os.Environ(), "MINORS=3.4")
 	if _, stderr, code := run(t, cmd); code == 0 || !strings.Contains(stderr, "only of etcd 3.5 3.6 3.7") {
-		t.Errorf("etcd.sh ends with %d: %s", code, stderr)
+		t.Errorf("etcd.sh exits with %d: %s", code, stderr)
 	}
 }

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	version  = "v1.2.3-rc.1" // in the names of packages 1.2.3.rc.1
+	version  = "v1.2.3-rc.1" // appears as 1.2.3.rc.1 in package names
 	sumAMD64 = "a948904f2f0f479b8f8197694b30184b0d2ed1c1cd2a1ec0fb85d299a192a447"
 	sumARM64 = "5891b5b522d5df086d0ff0b110fbd9d21bb4fc7163af34d08286a2e846f6be03"
 	token    = "http://10.0.0.100:8087/94335f89031375125337a4cfa662e4e5"
@@ -41,7 +41,7 @@ const (
 	maintainFile  = "systemd/usr/lib/systemd/system/elastic-etcd-maintain.service"
 	followFile    = "systemd/usr/lib/systemd/system/elastic-etcd-endpoints.service"
 	followTimer   = "systemd/usr/lib/systemd/system/elastic-etcd-endpoints.timer"
-	upkeepTimer   = "systemd/usr/lib/systemd/system/elastic-etcd-maintain.timer"
+	maintainTimer = "systemd/usr/lib/systemd/system/elastic-etcd-maintain.timer"
 	metricsFile   = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.service"
 	timerFile     = "systemd/usr/lib/systemd/system/elastic-etcd-metrics.timer"
 	saveFile      = "systemd/usr/lib/systemd/system/elastic-etcd-snapshot.service"
@@ -61,7 +61,7 @@ const (
 
 // TestNoFileUnchecked fails if a file is in none of the lists here.
 func TestNoFileUnchecked(t *testing.T) {
-	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, upkeepTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, leaveFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile, needrestartFile}
+	checked := []string{"README.md", coreosFile, cloudInitFile, flatcarFile, fcosFile, tlsInitFile, tlsButaneFile, sysextFile, updateFile, etcdTransfer, etcdQuadlet, serverQuadlet, oneshotFile, discoveryFile, socketFile, maintainFile, maintainTimer, secretUnit, followFile, followTimer, metricsFile, timerFile, saveFile, dailyFile, holdFile, leaveFile, podmanOrder, fleetLockFile, dropInFile, exampleFile, alertsFile, dashboardFile, needrestartFile}
 	var found []string
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

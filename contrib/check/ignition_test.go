@@ -109,7 +109,7 @@ func unitsOf(t *testing.T, c types.Config) map[string]string {
 	units := map[string]string{}
 	for path, content := range ignitionFiles(t, c) {
 		if name, isUnit := strings.CutPrefix(path, "/etc/systemd/system/"); isUnit {
-			units[strings.Replace(name, "@.", "@instance.", 1)] = content // systemd verifies no template
+			units[strings.Replace(name, "@.", "@instance.", 1)] = content // systemd cannot verify a template
 		}
 	}
 	for _, u := range c.Systemd.Units {
@@ -129,13 +129,13 @@ func TestFlatcarUnits(t *testing.T) {
 	verify(t, units, "/usr/lib/flatcar/etcd-wrapper", "/opt/bin/elastic-etcd", "/bin/true")
 }
 
-// TestIgnitionUnits: a host gets the units of the package, in user data that AWS accepts.
+// TestIgnitionUnits checks that a host gets the units of the package, and that AWS would accept the user data.
 func TestIgnitionUnits(t *testing.T) {
 	comments := regexp.MustCompile(`(?m)^(#.*)?\n`)
 	for file, binary := range map[string]string{flatcarFile: "/opt/bin/elastic-etcd", fcosFile: "/usr/local/bin/elastic-etcd"} {
 		text := filled(t, file)
 		files := ignitionFiles(t, translate(t, text))
-		for _, unit := range []string{maintainFile, upkeepTimer, saveFile, dailyFile, secretUnit, metricsFile, timerFile, leaveFile} {
+		for _, unit := range []string{maintainFile, maintainTimer, saveFile, dailyFile, secretUnit, metricsFile, timerFile, leaveFile} {
 			want := strings.ReplaceAll(comments.ReplaceAllString(read(t, unit), ""), "/usr/bin/elastic-etcd", binary)
 			if got := files["/etc/systemd/system/"+filepath.Base(unit)]; got != want {
 				t.Errorf("%s has %s as\n%s\nwant\n%s", file, unit, got, want)
@@ -207,7 +207,7 @@ func TestQuadlets(t *testing.T) {
 	}
 }
 
-// TestOneEtcdVersion: elastic-etcd gets the version of the image.
+// TestOneEtcdVersion checks that the etcd version given to elastic-etcd matches the tag of the container image.
 func TestOneEtcdVersion(t *testing.T) {
 	for _, file := range []string{flatcarFile, fcosFile} {
 		text := read(t, file)

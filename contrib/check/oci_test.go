@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestContainerImage builds the image twice, with another umask and time zone, and unpacks
-// it by umoci, as a container runtime does.
+// TestContainerImage builds the image twice, with different umasks and time zones, and unpacks it with umoci, as a
+// container runtime would.
 func TestContainerImage(t *testing.T) {
 	need(t, "umoci", "umoci")
 	binary := filepath.Join(released(t), "elastic-etcd-"+version+"-linux-"+runtime.GOARCH)

@@ -75,9 +75,9 @@ func sums(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// TestReproducible makes a release from a copy of the sources, with another directory,
-// time, time zone, umask and locale. All files must have the same bytes. It packs one
-// architecture, to be quick. No signature of an earlier release may stay.
+// TestReproducible builds a release from a copy of the sources, with a different directory, time, time zone, umask and
+// locale. All files must be identical to those of the first build. To save time, it packages only one architecture. No
+// signature of an earlier release may be left behind.
 func TestReproducible(t *testing.T) {
 	first := sums(t, released(t))
 	repo := filepath.Join(t.TempDir(), "a copy")
@@ -93,7 +93,7 @@ func TestReproducible(t *testing.T) {
 	write(t, out+"/SHA256SUMS.minisig", 0o644, "of an earlier release")
 	release(t, repo, out, "077", "TZ=Asia/Tokyo", "LC_ALL=C.UTF-8", "PACK="+runtime.GOARCH)
 	second := sums(t, out)
-	delete(second, "SHA256SUMS") // of fewer files
+	delete(second, "SHA256SUMS") // it lists fewer files than in the full release
 	if len(second) != 9 {
 		t.Errorf("a release for one architecture has %d files: %v", len(second), second)
 	}
@@ -132,7 +132,7 @@ func TestStatic(t *testing.T) {
 	}
 }
 
-// TestArchive: the examples in the archive verify its binary.
+// TestArchive checks that the examples in the archive contain the checksum of the released binary.
 func TestArchive(t *testing.T) {
 	dir := released(t)
 	all := sums(t, dir)
@@ -253,8 +253,7 @@ func installed(t *testing.T, root string, before []string) {
 		t.Errorf("elastic-etcd version: %d %s%s", code, stdout, stderr)
 	}
 
-	// As systemd runs it: without a configuration it writes nothing, otherwise the
-	// drop-in.
+	// Run the generator as systemd does. Without a configuration it writes nothing, and with one it writes the drop-in.
 	generate := []string{"/usr/lib/systemd/system-generators/elastic-etcd-generator", "/tmp", "/tmp", "/tmp"}
 	wiring := root + "/tmp/etcd.service.d/10-elastic-etcd.conf"
 	if stdout, stderr, code := chroot(t, root, generate...); code != 0 || stdout+stderr != "" {

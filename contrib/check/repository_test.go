@@ -33,8 +33,8 @@ func shell(t *testing.T, command string, args ...string) string {
 	return stdout + stderr
 }
 
-// TestRepositoryAfterKill starts where a run was killed while it replaced the repository. The
-// next one keeps the older packages.
+// TestRepositoryAfterKill starts from the state that a run leaves if it is killed while it replaces the repository. The
+// next run must keep the older packages.
 func TestRepositoryAfterKill(t *testing.T) {
 	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm"} {
 		need(t, program, debian)
@@ -54,8 +54,8 @@ func TestRepositoryAfterKill(t *testing.T) {
 	}
 }
 
-// TestRepositoryTwice: the packages for dnf have a signature, and keep it. Hosts that know the
-// last index still get them.
+// TestRepositoryTwice builds the repository twice. The packages for dnf are signed, and must not change in the second
+// run, so that hosts with the previous index can still download them.
 func TestRepositoryTwice(t *testing.T) {
 	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm"} {
 		need(t, program, debian)
@@ -72,8 +72,8 @@ func TestRepositoryTwice(t *testing.T) {
 	}
 }
 
-// repositories serves a repository with the release. The second function replaces the
-// indexes by those of an attacker, who has another key.
+// repositories serves a repository with the release. The returned function replaces the indexes with those of an
+// attacker, who signs with a different key.
 func repositories(t *testing.T) (url string, forge func()) {
 	t.Helper()
 	for program, debian := range map[string]string{"apt-ftparchive": "apt-utils", "createrepo_c": "createrepo-c", "gpg-agent": "gpg gpg-agent", "rpmsign": "rpm", "curl": "curl"} {
@@ -117,7 +117,7 @@ func TestAptRepository(t *testing.T) {
 	write(t, host+"/etc/apt/sources.list.d/empty.list", 0o644, "")
 	shell(t, documented(t, "docs/install.md", "curl -fsSLo /etc/apt", "/etc", host+"/etc", example, url))
 	install := func() (string, string, int) {
-		// Its disk is gone with its mounts.
+		// The container's disk is a tmpfs, so it disappears with the mount namespace.
 		return run(t, exec.Command("unshare", "--mount", "sh", "-ec", `
 			disk=$(mktemp -d)
 			trap 'rmdir "$disk"' EXIT

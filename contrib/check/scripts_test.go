@@ -11,7 +11,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// TestFetch runs the download script for CoreOS, with a curl that has the binary.
+// TestFetch runs the download script for CoreOS, with a fake curl that delivers the binary.
 func TestFetch(t *testing.T) {
 	need(t, "sha256sum", "coreutils")
 	text := cloudConfigFiles(t, filled(t, coreosFile))["/opt/bin/elastic-etcd-fetch"]
@@ -43,7 +43,7 @@ func TestFetch(t *testing.T) {
 			cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 			_, stderr, code := run(t, cmd)
 			if code != tt.code {
-				t.Errorf("ends with %d, not %d: %s", code, tt.code, stderr)
+				t.Errorf("exits with %d, not %d: %s", code, tt.code, stderr)
 			}
 			urls, _ := os.ReadFile(dir + "/urls")
 			if n := strings.Count(string(urls), "\n"); n != tt.fetches {

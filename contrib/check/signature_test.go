@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// documented returns the command in a code block of a page that starts with some words,
-// with other words in place of those of the page.
+// documented returns the command in a page's code blocks that begins with start. replace contains pairs of old and new
+// strings, which are substituted in the command.
 func documented(t *testing.T, page, start string, replace ...string) string {
 	t.Helper()
 	lines := regexp.MustCompile(`(?m)^[$#] (`+regexp.QuoteMeta(start)+`(?:.*\\\n)*.*)$`).FindAllStringSubmatch(read(t, "../"+page), -1)
@@ -34,8 +34,8 @@ func pasted(t *testing.T, page, start string) string {
 	return output
 }
 
-// signed makes keys in a directory, as packaging/README.md says, and returns the
-// variables for a release that is signed with them.
+// signed creates keys in a directory, as packaging/README.md describes, and returns the environment variables that make
+// a release use them for signing.
 func signed(t *testing.T, dir string) []string {
 	t.Helper()
 	if _, err := exec.LookPath("minisign"); err != nil {
@@ -52,7 +52,7 @@ func signed(t *testing.T, dir string) []string {
 	return []string{"MINISIGN_KEY=" + secret, "MINISIGN_PUB=" + public}
 }
 
-// TestVerify: the command of docs/install.md accepts a release, and nothing else.
+// TestVerify checks that the command in docs/install.md accepts a genuine release, and rejects anything else.
 func TestVerify(t *testing.T) {
 	need(t, "minisign", "minisign")
 	from := released(t)
@@ -60,7 +60,7 @@ func TestVerify(t *testing.T) {
 	command := documented(t, "docs/install.md", "minisign -V")
 	shown := strings.NewReplacer("v1.0.0", version, "elastic-etcd_1.0.0_amd64.deb", binary).Replace(pasted(t, "docs/install.md", "minisign -V"))
 	for name, tt := range map[string]struct {
-		change string // in the shell, in a directory with the downloads
+		change string // a shell command, which runs in the directory with the downloads
 		want   string
 	}{
 		"as released":       {":", shown},
@@ -76,13 +76,13 @@ func TestVerify(t *testing.T) {
 			cmd.Dir = t.TempDir()
 			stdout, stderr, code := run(t, cmd)
 			if (code == 0) != (name == "as released") || !strings.Contains(stdout+stderr, tt.want) {
-				t.Errorf("ends with %d and without %q: %s%s", code, tt.want, stdout, stderr)
+				t.Errorf("exits with %d and without %q: %s%s", code, tt.want, stdout, stderr)
 			}
 		})
 	}
 }
 
-// TestWrongKey: a release is not signed with a key that users do not know.
+// TestWrongKey checks that a release cannot be signed with a key other than the one that users know.
 func TestWrongKey(t *testing.T) {
 	need(t, "minisign", "minisign")
 	dir := t.TempDir()

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestExtensionsReproducible builds the images for systemd-sysext twice, with another umask
-// and time zone. The e2e tests boot hosts with them.
+// TestExtensionsReproducible builds the images for systemd-sysext twice, with different umasks and time zones. The e2e
+// tests boot hosts with them.
 func TestExtensionsReproducible(t *testing.T) {
 	need(t, "mksquashfs", "squashfs-tools")
 	first, second := extensionSums(t, "022", "UTC"), extensionSums(t, "077", "Asia/Tokyo")
@@ -30,7 +30,7 @@ func extensionSums(t *testing.T, umask, zone string) string {
 	return bytesOf(t, dir+"/extensions/SHA256SUMS")
 }
 
-// programs returns a directory with small files in place of the programs.
+// programs returns a directory with small files that stand in for the real programs.
 func programs(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -40,7 +40,7 @@ func programs(t *testing.T) string {
 	return dir
 }
 
-// TestPublished: the checksums of a public release have the images, too.
+// TestPublished checks that the checksums of a published release also cover the sysext images.
 func TestPublished(t *testing.T) {
 	need(t, "mksquashfs", "squashfs-tools")
 	dir := programs(t)

@@ -40,7 +40,7 @@ func TestSameSettings(t *testing.T) {
 		for _, m := range regexp.MustCompile(`(?m)^ +((?:ELASTIC_)?ETCD_\w+)(?:=|: )"?([^"\n]*)"?$`).FindAllStringSubmatch(read(t, file), -1) {
 			all[m[1]] = strings.Replace(m[2], "/etc/ssl/certs/etcd/", "/etc/etcd/", 1)
 		}
-		// These do not concern TLS, and each tool has its own place for them.
+		// These settings do not concern TLS, and each tool sets them in a place of its own.
 		for _, name := range []string{"ELASTIC_ETCD_ADDRESS", "ELASTIC_ETCD_DISCOVERY", "ELASTIC_ETCD_PRIORITY", "ELASTIC_ETCD_AUTO_COMPACTION", "ETCD_AUTO_COMPACTION_RETENTION"} {
 			delete(all, name)
 		}

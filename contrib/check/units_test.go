@@ -111,7 +111,7 @@ func TestUnitsVerify(t *testing.T) {
 			"etcd.service.d/enabled.conf": "[Unit]\nRequires=elastic-etcd.service\n"}},
 		{"discovery", map[string]string{"elastic-etcd-discovery.service": read(t, discoveryFile), "elastic-etcd-discovery.socket": read(t, socketFile)}},
 		{"metrics", map[string]string{"elastic-etcd-metrics.service": read(t, metricsFile), "elastic-etcd-metrics.timer": read(t, timerFile)}},
-		{"maintain", map[string]string{"elastic-etcd-maintain.service": read(t, maintainFile), "elastic-etcd-maintain.timer": read(t, upkeepTimer)}},
+		{"maintain", map[string]string{"elastic-etcd-maintain.service": read(t, maintainFile), "elastic-etcd-maintain.timer": read(t, maintainTimer)}},
 		{"endpoints", map[string]string{"elastic-etcd-endpoints.service": read(t, followFile), "elastic-etcd-endpoints.timer": read(t, followTimer)}},
 		{"snapshot", map[string]string{"elastic-etcd-snapshot.service": read(t, saveFile), "elastic-etcd-snapshot.timer": read(t, dailyFile)}},
 		{"secret", map[string]string{"elastic-etcd-secret@drop-5e1c07aa.service": read(t, secretUnit)}},
@@ -126,10 +126,10 @@ func TestUnitsVerify(t *testing.T) {
 	}
 }
 
-// TestHardened: the discovery service has a strict sandbox. The oneshot needs root, the
-// network, D-Bus, and the rights to change owners and users and to kill. With them it
-// runs an etcd that other users can replace as an unprivileged user. systemd rates that
-// lower.
+// TestHardened checks how systemd rates the sandboxes of the units. The discovery service has a strict one. The oneshot
+// service gets a worse rating, because it needs root, the network, D-Bus, and the capabilities to change file owners,
+// to switch users and to kill. It needs them to run an etcd binary that other users can replace as an unprivileged
+// user.
 func TestHardened(t *testing.T) {
 	need(t, "systemd-analyze", "systemd")
 	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, holdFile: 25, leaveFile: 25, fleetLockFile: 25, secretUnit: 15} { // in tenths
@@ -141,7 +141,7 @@ func TestHardened(t *testing.T) {
 	}
 }
 
-// TestDiscoveryRestarts: the service restarts after every failure that can pass.
+// TestDiscoveryRestarts checks that the service restarts after every failure that may be temporary.
 func TestDiscoveryRestarts(t *testing.T) {
 	var got []string
 	for line := range strings.Lines(read(t, discoveryFile)) {
@@ -157,8 +157,8 @@ func TestDiscoveryRestarts(t *testing.T) {
 
 var credentialLine = regexp.MustCompile(`(?m)^#((?:LoadCredential|Environment)=.*)$`)
 
-// TestDiscoveryCredentials: systemd accepts the commented lines for files of root, with
-// %d since version 250. Each named file has its LoadCredential=.
+// TestDiscoveryCredentials checks that systemd accepts the commented-out lines for files that belong to root. They use
+// %d, which exists since systemd 250. Each file that they name must have its LoadCredential=.
 func TestDiscoveryCredentials(t *testing.T) {
 	text := credentialLine.ReplaceAllString(read(t, discoveryFile), "$1")
 	verify(t, map[string]string{"elastic-etcd-discovery.service": text}, "/usr/bin/elastic-etcd")
@@ -180,8 +180,8 @@ func TestDiscoveryCredentials(t *testing.T) {
 	}
 }
 
-// TestTriesAgain runs the shell line of the oneshot for old systemds. It must end with
-// final exit codes only.
+// TestTriesAgain runs the shell command with which the oneshot service retries on old versions of systemd. The command
+// must exit only with a status that is final.
 func TestTriesAgain(t *testing.T) {
 	unit := map[string]string{"coreos": filled(t, coreosFile)}
 	for name, text := range unit {
@@ -208,7 +208,7 @@ func TestTriesAgain(t *testing.T) {
 					t.Fatal(err)
 				}
 				if code != tt.want || len(left) != 0 || stderr != "" {
-					t.Errorf("ends with %d, not %d, %q not run: %s", code, tt.want, left, stderr)
+					t.Errorf("exits with %d, not %d, %q not run: %s", code, tt.want, left, stderr)
 				}
 			})
 		}

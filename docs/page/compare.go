@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// omitted is the line of a page that stands for any lines.
+// omitted is the line with which a page stands for any number of omitted lines.
 const omitted = "..."
 
 // masks hide what differs from run to run. They apply in this order.

@@ -25,7 +25,7 @@ func row(b *testing.B, what, takes, beside string) {
 	b.Logf("| %s | %s | %s | `%s` |", what, takes, beside, b.Name())
 }
 
-// rounds has how long both sides took in each round.
+// rounds records how long each side of a comparison took in each round.
 type rounds struct{ tool, bare []time.Duration }
 
 // compare runs both sides alternately, and logs a row with the medians. The speed of a
@@ -55,7 +55,7 @@ func (r rounds) ratios() []float64 {
 
 func median[T cmp.Ordered](all []T) T { return slices.Sorted(slices.Values(all))[len(all)/2] }
 
-// short writes a duration with two digits.
+// short formats a duration with about two significant digits.
 func short(d time.Duration) string {
 	switch {
 	case d < 10*time.Millisecond:
@@ -88,25 +88,25 @@ func (s *bench) run(h *cluster.Host, reason string, more ...string) time.Duratio
 	if r.Code != 0 {
 		s.B.Fatalf("want %s, got %s", reason, r)
 	}
-	s.told = r.Stdout
+	s.lastOutput = r.Stdout
 	return r.Took
 }
 
-// start runs elastic-etcd as an operator does: not as frugal as in the tests.
+// start runs elastic-etcd as an operator would, without the resource limits that the tests set for Go's runtime.
 func (s *bench) start(h *cluster.Host, more ...string) *cluster.Running {
 	s.B.Helper()
 	flags := []string{"-o=flags", "-discovery=" + s.token, "-etcd-version=3.6.0", "-dead-after=1s", "-timeout=60s"}
 	return s.lab.ElasticStart(cluster.Command{Args: slices.Concat(h.IdentityFlags(), flags, more), Env: asOperators, Dir: filepath.Dir(h.DataDir)})
 }
 
-// bench is a running cluster of three that was founded with a token.
+// bench is a running cluster of three that was bootstrapped with a discovery token.
 type bench struct {
 	*testing.B
-	lab   *cluster.Lab
-	disco *cluster.Discovery
-	token string
-	hosts []*cluster.Host
-	told  string // the output of the last run
+	lab        *cluster.Lab
+	disco      *cluster.Discovery
+	token      string
+	hosts      []*cluster.Host
+	lastOutput string // the output of the last run
 }
 
 func newBench(b *testing.B) *bench {
@@ -136,7 +136,7 @@ func (s *bench) decide(token string, hosts []*cluster.Host) []cluster.Result {
 	for _, run := range runs {
 		r := run.Wait()
 		if r.Code != 0 {
-			s.B.Fatalf("found: %s", r)
+			s.B.Fatalf("bootstrap: %s", r)
 		}
 		results = append(results, r)
 	}
@@ -151,7 +151,7 @@ func BenchmarkResume(b *testing.B) {
 		func() time.Duration { return runOnce(b, ctl, "--endpoints="+s.hosts[0].ClientURL(), "member", "list") })
 }
 
-// BenchmarkRestart restarts a member through elastic-etcd, and without it, until it serves.
+// BenchmarkRestart measures the time until a restarted member serves, with and without elastic-etcd.
 func BenchmarkRestart(b *testing.B) {
 	s := newBench(b)
 	h := s.hosts[2]
@@ -167,9 +167,9 @@ func BenchmarkRestart(b *testing.B) {
 	})
 }
 
-// BenchmarkJoin adds a host that never starts. It removes the host again, which is not
-// measured. Each round has another peer URL: etcd gives a URL that is added twice
-// within a second the same ID, and rejects the ID of a removed member.
+// BenchmarkJoin adds a host that never starts. It removes the host again, which is not measured. Each round uses a
+// different peer URL, because etcd assigns the same ID to a URL that is added twice within a second, and rejects the ID
+// of a removed member.
 func BenchmarkJoin(b *testing.B) {
 	s := newBench(b)
 	fresh := s.lab.Host(scenario.BenchmarkVersion)
@@ -205,38 +205,38 @@ func (s *bench) unstarted() uint64 {
 	return 0
 }
 
-// undo removes a member, and the intent and the join record of its host. Each round has
-// another peer URL, so the next one would wait for them.
+// undo removes a member, together with the membership lock and the join record of its host. Each round uses a different
+// peer URL, so the next round would otherwise wait for these keys.
 func (s *bench) undo(id uint64) {
 	s.B.Helper()
 	s.hosts[0].Remove(id)
 	if _, err := s.hosts[0].Client().Delete(s.B.Context(), "_elastic-etcd/", clientv3.WithPrefix()); err != nil {
-		s.B.Fatalf("delete the intent of the last round: %v", err)
+		s.B.Fatalf("delete the membership lock of the last round: %v", err)
 	}
 }
 
-// BenchmarkBootstrap bootstraps a cluster of three with a new token, until all serve. The bare side
-// starts the etcds at once with the same list.
+// BenchmarkBootstrap bootstraps a cluster of three with a new token, and measures the time until all members serve. The
+// baseline starts all three etcds at once with the same member list.
 func BenchmarkBootstrap(b *testing.B) {
 	lab := cluster.New(b)
 	s := &bench{B: b, lab: lab, disco: lab.StartDiscovery()}
-	var told []cluster.Result
+	var results []cluster.Result
 	start := func() {
-		for i, r := range told {
+		for i, r := range results {
 			s.hosts[i].StartWith(r.Stdout)
 		}
 		s.lab.WaitFor("the cluster to serve", func(ctx context.Context) error { return s.healthy(ctx) })
 	}
 	compare(b, "bootstrap a cluster of three, until it serves", "the same with a static list", func() time.Duration {
 		token, hosts := s.disco.NewToken(3), s.freshHosts()
-		return timed(func() { told = s.decide(token, hosts); start() })
+		return timed(func() { results = s.decide(token, hosts); start() })
 	}, func() time.Duration {
 		s.freshHosts()
 		return timed(start)
 	})
 }
 
-// healthy asks all hosts, as a load balancer would.
+// healthy checks the health of all hosts, as a load balancer would.
 func (s *bench) healthy(ctx context.Context) error {
 	for _, h := range s.hosts {
 		if _, err := scenario.HTTPGet(ctx, h.ClientURL()+"/health"); err != nil {

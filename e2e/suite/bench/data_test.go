@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// BenchmarkData measures a start and a recovery on data of real size. It needs three times that
-// size on the disk.
+// BenchmarkData measures a start and a recovery with data of a realistic size. It needs three times that size in disk
+// space.
 func BenchmarkData(b *testing.B) {
 	for _, c := range []struct {
 		name       string
@@ -47,7 +47,7 @@ type largeData struct {
 	name string
 }
 
-// fill leaves data with leases and raft snapshots, after a compaction and a defragmentation.
+// fill creates data with leases and raft snapshots, and then compacts and defragments it.
 func (d *largeData) fill(keys, size int) {
 	d.serve(d.host.IdentityFlags()...)
 	c, ctx := d.host.Client(), d.Context()
@@ -93,7 +93,7 @@ func (d *largeData) measureStart() {
 		r.tool = append(r.tool, processorTime(func() {
 			run := d.start("-o=flags")
 			most = max(most, peak(run.Pid()))
-			d.ended(run)
+			d.waitForSuccess(run)
 		}))
 		r.bare = append(r.bare, processorTime(func() { d.serve(d.host.IdentityFlags()...); d.host.Kill() }))
 	}
@@ -101,26 +101,26 @@ func (d *largeData) measureStart() {
 	row(d.B, "memory of a start, with "+d.name, fmt.Sprintf("%.0f MiB", most), "")
 }
 
-// measureRecovery counts what recover apply reads, and the start that carries out its plan.
+// measureRecovery counts the bytes that are read by recover apply, and by the start that executes its plan.
 func (d *largeData) measureRecovery() {
 	plan, id := d.planned()
 	size, before := d.size(), d.bytesRead()
 	apply := d.start("recover", "apply", "--confirm="+id, plan)
 	d.lab.WaitForWithin(5*time.Minute, "the copy", scenario.Logged(apply, "waiting for etcd"))
-	d.serve(strings.Fields(d.ended(d.start("-o=flags")))...)
-	d.ended(apply)
+	d.serve(strings.Fields(d.waitForSuccess(d.start("-o=flags")))...)
+	d.waitForSuccess(apply)
 	read := d.bytesRead() - before
 	row(d.B, "`recover apply` and its start, with "+d.name, fmt.Sprintf("%d MiB read", read>>20), fmt.Sprintf("%.2f × the data", float64(read)/float64(size)))
 }
 
-// planned loses the quorum, by a second voter that never starts, and plans the recovery.
+// planned makes the cluster lose its quorum by adding a second voter that never starts, and then plans the recovery.
 func (d *largeData) planned() (file, id string) {
 	d.serve(d.host.IdentityFlags()...)
 	lost := d.host.Add("http://" + d.lab.Addr() + ":2380")
 	d.host.Stop()
 	survivor, file := filepath.Join(d.host.Dir(), "survivor.json"), filepath.Join(d.host.Dir(), "plan.json")
-	d.ended(d.start("recover", "collect", "--out="+survivor))
-	d.ended(d.lab.ElasticStart(cluster.Command{Args: []string{"recover", "plan", fmt.Sprintf("--lost=%x", lost), "--out=" + file, survivor}}))
+	d.waitForSuccess(d.start("recover", "collect", "--out="+survivor))
+	d.waitForSuccess(d.lab.ElasticStart(cluster.Command{Args: []string{"recover", "plan", fmt.Sprintf("--lost=%x", lost), "--out=" + file, survivor}}))
 	var plan recovery.Plan
 	text, err := os.ReadFile(file)
 	d.must(errors.Join(err, json.Unmarshal(text, &plan)))
@@ -132,7 +132,7 @@ func (d *largeData) start(args ...string) *cluster.Running {
 		Args: slices.Concat(d.host.IdentityFlags(), []string{"-etcd-version=" + d.host.Version}, args)})
 }
 
-func (d *largeData) ended(run *cluster.Running) (stdout string) {
+func (d *largeData) waitForSuccess(run *cluster.Running) (stdout string) {
 	d.Helper()
 	r := run.Wait()
 	if r.Code != 0 {
@@ -164,7 +164,7 @@ func (d *largeData) size() (sum int64) {
 	return sum
 }
 
-// bytesRead returns what this process has read, with its children that have ended.
+// bytesRead returns the number of bytes that this process and its exited children have read.
 func (d *largeData) bytesRead() (n int64) {
 	text, err := os.ReadFile("/proc/self/io")
 	d.must(err)
@@ -173,7 +173,7 @@ func (d *largeData) bytesRead() (n int64) {
 	return n
 }
 
-// processorTime returns that of the programs that end during f.
+// processorTime returns the CPU time of the child processes that exit while f runs.
 func processorTime(f func()) time.Duration {
 	used := func() time.Duration {
 		var u syscall.Rusage

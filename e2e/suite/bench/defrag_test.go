@@ -69,7 +69,7 @@ func longestWithoutRenewal(b *testing.B, hosts []*cluster.Host, work func()) (lo
 	for _, h := range hosts {
 		c := h.Client()
 		repeat(func() { _, _ = c.Put(ctx, "/load", h.Name) }) // a write may fail at a change of the leader
-		repeat(func() {                                       // each by itself: one that finds no leader sleeps for an election timeout, while later ones succeed
+		repeat(func() {                                       // concurrently, because a renewal that finds no leader sleeps for an election timeout while later ones succeed
 			clients.Go(func() {
 				if _, err := c.KeepAliveOnce(ctx, lease.ID); err == nil {
 					renewed()

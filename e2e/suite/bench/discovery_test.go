@@ -24,10 +24,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// The discovery benchmarks run the same work on three servers in turn: elastic-etcd
-// with a file, elastic-etcd with an etcd 3.6, and the v2 keys of an etcd 3.5, which is
-// the last server of that protocol. An "x" is the ratio to that etcd. Above one means
-// slower, or more memory.
+// The discovery benchmarks run the same workload on three servers, one after the other: elastic-etcd backed by a file,
+// elastic-etcd backed by an etcd 3.6, and the v2 key API of etcd 3.5, which is the last version that serves this
+// protocol. A figure with an "x" is the ratio to that etcd 3.5. A ratio above one means slower, or more memory.
 
 // registryServer is a running server for discovery tokens.
 type registryServer struct {
@@ -41,8 +40,8 @@ type registryServer struct {
 
 const v2Keys = "the v2 keys of etcd 3.5"
 
-// asOperators undoes how the tests spare the processor: with empty variables, Go uses
-// its defaults. Otherwise an etcd that collects no garbage would be compared.
+// asOperators undoes the settings with which the tests save CPU time: if these variables are empty, Go uses its
+// defaults. Otherwise the comparison would be with an etcd that never collects garbage.
 var asOperators = []string{"GOMAXPROCS=", "GOGC=", "GOMEMLIMIT="}
 
 func newClient() *http.Client {
@@ -63,7 +62,7 @@ func startService(b *testing.B, lab *cluster.Lab, name string, store ...string) 
 	return s
 }
 
-// startEtcd starts an etcd that is a cluster of its own.
+// startEtcd starts a single-member etcd cluster.
 func startEtcd(b *testing.B, lab *cluster.Lab, version string, args ...string) *cluster.Host {
 	b.Helper()
 	h := lab.Host(version)
@@ -111,7 +110,7 @@ func (s *registryServer) register(token string, i int) error {
 	return err
 }
 
-// discoveryServers starts the servers to compare. The one of etcd is the last.
+// discoveryServers starts the servers to compare. etcd's own server comes last.
 func discoveryServers(b *testing.B) []*registryServer {
 	b.Helper()
 	lab := cluster.New(b)
@@ -155,25 +154,25 @@ func reportEach(b *testing.B, servers []*registryServer, took map[string]time.Du
 	b.ReportMetric(0, "ns/op")
 }
 
-// BenchmarkDiscoveryRegister creates 200 tokens per round and registers three founders
-// with each. Up to 32 requests run at once.
+// BenchmarkDiscoveryRegister creates 200 tokens per round and registers three initial members with each. Up to 32
+// requests run at once.
 func BenchmarkDiscoveryRegister(b *testing.B) {
-	const tokens, founders, workers = 200, 3, 32
+	const tokens, members, workers = 200, 3, 32
 	servers := discoveryServers(b)
 	took := map[string]time.Duration{}
 	for b.Loop() {
 		for _, s := range servers {
 			urls := make([]string, tokens)
 			took[s.name] += each(b, workers, tokens, func(i int) (err error) {
-				urls[i], err = s.create(founders)
+				urls[i], err = s.create(members)
 				return err
 			})
-			took[s.name] += each(b, workers, tokens*founders, func(i int) error { return s.register(urls[i/founders], i%founders) })
+			took[s.name] += each(b, workers, tokens*members, func(i int) error { return s.register(urls[i/members], i%members) })
 		}
 	}
-	reportEach(b, servers, took, b.N*tokens*(1+founders))
+	reportEach(b, servers, took, b.N*tokens*(1+members))
 	for _, s := range servers[:2] {
-		each := took[s.name] / time.Duration(b.N*tokens*(1+founders))
+		each := took[s.name] / time.Duration(b.N*tokens*(1+members))
 		row(b, "register with the discovery service"+s.with, short(each), fmt.Sprintf("%.2f × %s", float64(took[s.name])/float64(took["v2"]), v2Keys))
 	}
 }
@@ -181,26 +180,26 @@ func BenchmarkDiscoveryRegister(b *testing.B) {
 // BenchmarkDiscoveryBootstrap runs the requests of etcd's initial members for 200 clusters of
 // three at once: read the size, list, register, and wait for the others.
 func BenchmarkDiscoveryBootstrap(b *testing.B) {
-	const tokens, founders = 200, 3
+	const tokens, members = 200, 3
 	servers := discoveryServers(b)
 	took := map[string]time.Duration{}
 	for b.Loop() {
 		for _, s := range servers {
 			urls := make([]string, tokens)
 			each(b, 16, tokens, func(i int) (err error) {
-				urls[i], err = s.create(founders)
+				urls[i], err = s.create(members)
 				return err
 			})
-			took[s.name] += each(b, tokens*founders, tokens*founders, func(i int) error { return s.found(urls[i/founders], i%founders, founders) })
+			took[s.name] += each(b, tokens*members, tokens*members, func(i int) error { return s.bootstrap(urls[i/members], i%members, members) })
 		}
 	}
-	reportEach(b, servers, took, b.N*tokens*founders)
+	reportEach(b, servers, took, b.N*tokens*members)
 }
 
 var createdIndex = regexp.MustCompile(`"createdIndex":(\d+)`)
 
-// found does what etcd's discovery client does (v2discovery/discovery.go).
-func (s *registryServer) found(token string, i, founders int) error {
+// bootstrap sends the same requests as etcd's discovery client (v2discovery/discovery.go).
+func (s *registryServer) bootstrap(token string, i, members int) error {
 	if _, err := s.ask(http.MethodGet, token+"/_config/size", nil); err != nil {
 		return err
 	}
@@ -219,7 +218,7 @@ func (s *registryServer) found(token string, i, founders int) error {
 		}
 		last = max(last, n)
 	}
-	for n := strings.Count(list, `"value"`); n < founders; n++ {
+	for n := strings.Count(list, `"value"`); n < members; n++ {
 		event, err := s.ask(http.MethodGet, fmt.Sprintf("%s?wait=true&recursive=true&waitIndex=%d", token, last+1), nil)
 		if err != nil {
 			return err
@@ -235,9 +234,9 @@ func (s *registryServer) found(token string, i, founders int) error {
 	return nil
 }
 
-// BenchmarkDiscoveryWait lets 3000 clients wait, ten per token, and wakes them with one
-// registration per token. It reports the memory per client: what the server has grown by
-// since its start. Go keeps the memory of earlier rounds for the next.
+// BenchmarkDiscoveryWait lets 3000 clients wait, ten per token, and wakes them with one registration per token. It
+// reports the memory per client, based on how much the server has grown since it started, because Go keeps the memory
+// of earlier rounds and reuses it.
 func BenchmarkDiscoveryWait(b *testing.B) {
 	const waiters, perToken = 3000, 10
 	servers := discoveryServers(b)

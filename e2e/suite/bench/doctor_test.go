@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// BenchmarkDoctor takes the time of doctor, which promises five seconds.
+// BenchmarkDoctor measures how long doctor takes. It is meant to finish within five seconds.
 func BenchmarkDoctor(b *testing.B) {
 	for _, c := range []struct {
 		name, what     string

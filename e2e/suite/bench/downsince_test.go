@@ -20,8 +20,7 @@ type outage struct {
 	window time.Duration
 }
 
-// BenchmarkDownSince has the default -dead-after, and a tenth of it with -short. Its three clusters wait
-// side by side.
+// BenchmarkDownSince uses the default -dead-after, or a tenth of it with -short. Its three clusters wait concurrently.
 func BenchmarkDownSince(b *testing.B) {
 	window := time.Minute
 	if testing.Short() {
@@ -53,12 +52,12 @@ func newOutage(b *testing.B, window time.Duration) *outage {
 	return &outage{s, dead, scenario.Without(s.hosts, dead), window}
 }
 
-// command runs one on a host, and wants an exit code.
+// command runs an elastic-etcd command on a host, and checks its exit status.
 func (o *outage) command(h *cluster.Host, code int, command ...string) cluster.Result {
 	o.B.Helper()
 	flags := []string{"-discovery=" + o.token, "-etcd-version=3.6.0", fmt.Sprint("-dead-after=", o.window)}
 	run := o.lab.ElasticStart(cluster.Command{Args: slices.Concat(command, h.IdentityFlags(), flags), Env: asOperators, Dir: filepath.Dir(h.DataDir)})
-	<-run.Done() // Wait has less patience than a window
+	<-run.Done() // Wait alone would time out before -dead-after has passed
 	r := run.Wait()
 	if r.Code != code {
 		o.B.Fatalf("want exit code %d, got %s", code, r)
@@ -74,9 +73,9 @@ func (o *outage) maintain() {
 
 func (o *outage) join() { o.boot(o.lab.Host(scenario.BenchmarkVersion)) }
 
-// boot ends when the host serves as a voter.
+// boot starts the host, and returns when it serves as a voter.
 func (o *outage) boot(h *cluster.Host) {
-	o.told = o.command(h, 0, "-o=flags").Stdout
+	o.lastOutput = o.command(h, 0, "-o=flags").Stdout
 	o.serve(h)
 	o.lab.WaitFor("the new member to vote", func(ctx context.Context) error {
 		list, err := o.living[0].TryMembership(ctx)

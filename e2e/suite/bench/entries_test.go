@@ -8,9 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestJoinEntries counts the entries that a join writes to the log of the cluster. From 3.5
-// on, their number does not depend on that of the members. An etcd 3.4 lists the members
-// without asking a quorum, so each has to write an entry in each look.
+// TestJoinEntries counts the entries that a join writes to the cluster's raft log. With etcd 3.5 and later, the count
+// does not depend on the number of members. etcd 3.4 lists the members without consulting a quorum, so each member has
+// to write an entry each time that elastic-etcd observes the cluster.
 func TestJoinEntries(t *testing.T) {
 	slots.Parallel(t)
 	for _, c := range []struct {
@@ -36,7 +36,8 @@ func TestJoinEntries(t *testing.T) {
 			}
 			before := index()
 			s.Want(s.Elastic(fresh, fmt.Sprint("-cluster-size=", members+1)), 0, "join-listed")
-			// Two looks, the user's role, a lease, the intent, the member, and the end of the join record.
+			// The entries are for two observations, the user's role, a lease, the membership lock, the new member, and
+			// the removal of the join record.
 			if wrote := index() - before; wrote != c.want {
 				t.Errorf("a join wrote %d entries, want %d", wrote, c.want)
 			}

@@ -12,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestIdleEntries: the timer, which runs every minute on every host, writes no more to the log of
-// the cluster than status does. etcd 3.4 needs more entries for a look than later ones.
+// TestIdleEntries checks that maintain, which a timer runs every minute on every host, writes no more entries to the
+// cluster's raft log than status does. Observing the cluster takes more entries with etcd 3.4 than with later versions.
 func TestIdleEntries(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.4", etcds.Some(t.Name(), etcds.Since("3.5")...)[0]} {
@@ -28,7 +28,7 @@ func TestIdleEntries(t *testing.T) {
 				return status.RaftIndex
 			}
 			entries := func(command, says string) uint64 {
-				fewest := ^uint64(0) // on a busy machine, a command may look twice
+				fewest := ^uint64(0) // on a busy machine, a command may observe the cluster twice
 				for range 3 {
 					before := index()
 					s.WantInOrder(h.Elastic(command), 0, says)
@@ -45,7 +45,7 @@ func TestIdleEntries(t *testing.T) {
 	}
 }
 
-// BenchmarkIdle takes the processor time of a run of the timer that finds nothing to do.
+// BenchmarkIdle measures the CPU time of a maintain run that finds nothing to do.
 func BenchmarkIdle(b *testing.B) {
 	s := newBench(b)
 	h := s.hosts[0]

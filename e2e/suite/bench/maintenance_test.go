@@ -71,8 +71,8 @@ func BenchmarkMaintenance(b *testing.B) {
 			pauses[name] = append(pauses[name], longestWithoutWrite(b, clients, work[name]))
 		}
 	}
-	report := func(chore, during, other, beside string) {
-		rounds{pauses[chore], pauses[other]}.report(b, fmt.Sprintf("no write is acknowledged at %d MB during %s", mb, during), beside)
+	report := func(task, during, other, beside string) {
+		rounds{pauses[task], pauses[other]}.report(b, fmt.Sprintf("no write is acknowledged at %d MB during %s", mb, during), beside)
 	}
 	const idle = "an idle cluster"
 	report("hashes", "a comparison of the hashes", "in turn", "asking the members in turn")
@@ -82,8 +82,9 @@ func BenchmarkMaintenance(b *testing.B) {
 	report("maintain", "an idle `maintain`", "idle", idle)
 }
 
-// longestWithoutWrite writes through each client every 5 ms, while work runs. It begins once each client
-// has written, and ends with the first write after the work.
+// longestWithoutWrite writes through each client every 5 ms while work runs, and returns the longest time without a
+// successful write. The measurement begins once each client has written, and stops at the first write after work has
+// returned.
 func longestWithoutWrite(b *testing.B, clients []*clientv3.Client, work func()) (longest time.Duration) {
 	for _, c := range clients {
 		if _, err := c.Put(b.Context(), "/load", ""); err != nil {
@@ -96,7 +97,7 @@ func longestWithoutWrite(b *testing.B, clients []*clientv3.Client, work func()) 
 	var writers sync.WaitGroup
 	defer func() { stop(); writers.Wait() }()
 	write := func(c *clientv3.Client) {
-		ctx, cancel := context.WithTimeout(ctx, time.Second) // a change of the leader may drop it
+		ctx, cancel := context.WithTimeout(ctx, time.Second) // a leader change may drop the request
 		defer cancel()
 		if _, err := c.Put(ctx, "/load", ""); err != nil {
 			return

@@ -20,7 +20,7 @@ timed
 rm /etc/systemd/system-generators/elastic-etcd-generator
 timed`
 
-// BenchmarkReload reloadTwice the systemd of a host with an etcd that elastic-etcd configures.
+// BenchmarkReload runs reloadTwice on a host whose etcd is configured by elastic-etcd.
 func BenchmarkReload(b *testing.B) {
 	root, err := etcds.RepositoryRoot()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// death is one way in which a member fails for good.
+// death is one way in which a member fails permanently.
 type death struct {
 	name string
 	what string
@@ -24,20 +24,19 @@ var deaths = []death{
 	{"blackholed", "swallows packets", func(n *cluster.Net, h *cluster.Host) { n.Around(n.Port(h), netns.Cut, n.Observer) }},
 }
 
-// replaceWindow is the -dead-after of BenchmarkReplace. No replace can be faster. etcd
-// changes nothing before all members have been connected for 5 s, also the new one of the
-// last round.
+// replaceWindow is the -dead-after of BenchmarkReplace, and so the lower bound for a replacement. It is not shorter
+// because etcd refuses membership changes until all members have been connected for 5 s, including the member that the
+// previous round added.
 const replaceWindow = 7 * time.Second
 
-// BenchmarkReplace replaces a member that ran.
+// BenchmarkReplace measures the replacement of a member that was running before it failed.
 func BenchmarkReplace(b *testing.B) {
 	for _, d := range deaths {
 		b.Run(d.name, func(b *testing.B) { benchReplace(b, d, 0) })
 	}
 }
 
-// BenchmarkReplaceFar has a round-trip time of 100 ms between the new host and the
-// members.
+// BenchmarkReplaceFar measures a replacement with a round-trip time of 100 ms between the new host and the members.
 func BenchmarkReplaceFar(b *testing.B) { benchReplace(b, deaths[0], 50*time.Millisecond) }
 
 func benchReplace(b *testing.B, d death, delay time.Duration) {
@@ -57,7 +56,7 @@ func benchReplace(b *testing.B, d death, delay time.Duration) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// replace lets a follower fail and a new host take its place.
+// replace makes a follower fail, and replaces it with a new host.
 func (s *bench) replace(n *cluster.Net, d death, delay time.Duration) (decision, voter time.Duration) {
 	s.B.Helper()
 	dead := scenario.Without(s.hosts, s.lab.WaitLeader(s.hosts...))[0]
@@ -73,11 +72,11 @@ func (s *bench) replace(n *cluster.Net, d death, delay time.Duration) (decision,
 	return decision, voter
 }
 
-// serve starts etcd as the last run said, and waits until it serves as a voter. It may
-// publish its client URLs later: etcd tries that again after 7 s.
+// serve starts etcd with the flags that the last run of elastic-etcd printed, and waits until it serves as a voter. The
+// member may publish its client URLs later than that, because etcd retries the publication only after 7 s.
 func (s *bench) serve(h *cluster.Host) {
 	s.B.Helper()
-	h.StartWith(s.told)
+	h.StartWith(s.lastOutput)
 	s.lab.WaitFor("the new member to serve", func(ctx context.Context) error {
 		_, err := scenario.HTTPGet(ctx, h.ClientURL()+"/health") // gRPC would wait a second after a refused connection
 		return err

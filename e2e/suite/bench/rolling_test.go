@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// BenchmarkRolling restarts three booted hosts by restart --all, with the timer as it is shipped, and
-// by systemctl. A client writes at each member meanwhile.
+// BenchmarkRolling compares two ways to restart three booted hosts: restart --all, with the timer as it is shipped, and
+// systemctl. Meanwhile, a client writes to each member.
 func BenchmarkRolling(b *testing.B) {
 	const promised = time.Minute + 3*10*time.Second
 	site := machine.New(b, "/")
@@ -34,7 +34,7 @@ func BenchmarkRolling(b *testing.B) {
 			total.tool = append(total.tool, timed(func() { hosts[0].Run("elastic-etcd", "restart", "--all") }))
 		}))
 		pauses.bare = append(pauses.bare, longestWithoutWrite(b, clients, func() {
-			asLong := time.After(total.tool[len(total.tool)-1]) // the longest of all pauses grows with the time
+			asLong := time.After(total.tool[len(total.tool)-1]) // measure for equally long, because the longest pause grows with the time measured
 			for _, m := range hosts {
 				m.Run("systemctl", "restart", "etcd")
 				waitTolerant(m)
@@ -100,7 +100,7 @@ func clientOfEach(b *testing.B, site *machine.Site, hosts []*machine.Machine) (c
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM([]byte(on.Run("cat", app.CACert)))
-	site.Listen(systemd.PackageSiteAddr, 80) // for an address in the network
+	site.Listen(systemd.PackageSiteAddr, 80) // gives this process an address in the hosts' network
 	soon := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1, MaxDelay: 50 * time.Millisecond}, MinConnectTimeout: 5 * time.Second}
 	for _, m := range hosts {
 		c, err := clientv3.New(clientv3.Config{

@@ -25,21 +25,21 @@ func BenchmarkSize(b *testing.B) {
 
 var mostMemory = regexp.MustCompile(`(?m)^VmHWM:\s+(\d+) kB`)
 
-// peak returns the most memory in MiB that a process has until it ends. What the kernel
-// says afterwards includes the memory of the process that started it.
+// peak polls a process until it exits, and returns its peak memory use in MiB. The figure that the kernel reports after
+// the exit is of no use, because it includes the memory of the parent process.
 func peak(pid int) (mib float64) {
 	for {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 		m := mostMemory.FindSubmatch(status)
 		if m == nil {
-			return mib // a process that has ended has no memory
+			return mib // a process that has exited reports no memory
 		}
 		kib, _ := strconv.Atoi(string(m[1]))
 		mib = float64(kib) / 1024
 	}
 }
 
-// peakOf runs a program, and returns the most memory that it has.
+// peakOf runs a program, and returns its peak memory use.
 func peakOf(b *testing.B, argv ...string) float64 {
 	b.Helper()
 	cmd := exec.Command(argv[0], argv[1:]...)

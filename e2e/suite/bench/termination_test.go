@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// BenchmarkTermination powers the leader's host of a group of three off, and restarts a leader as
-// elastic-etcd restart does. A client writes at each member meanwhile.
+// BenchmarkTermination compares two events in a group of three: the leader's host powers off, or the leader is
+// restarted the way elastic-etcd restart does it. Meanwhile, a client writes to each member.
 func BenchmarkTermination(b *testing.B) {
 	s := newBench(b)
 	compare(b, "no write is acknowledged while the leader's host powers off", "a restart of the leader, after a leadership transfer",
@@ -22,7 +22,7 @@ func BenchmarkTermination(b *testing.B) {
 		func() time.Duration { return s.pauseDuring(s.restart) })
 }
 
-// connectedAfter is how long etcd wants its members connected before it changes the membership.
+// connectedAfter is how long the members must have been connected before etcd accepts a membership change.
 const connectedAfter = 6 * time.Second
 
 // pauseDuring returns the longest pause of writes while something happens to the leader.

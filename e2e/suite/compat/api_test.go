@@ -40,8 +40,8 @@ func apiBreaks(t *testing.T, declared string, product []*packages.Package) []cha
 	return breaks
 }
 
-// release imports the packages of a release from their declarations, and the libraries that
-// these name from today's build.
+// release imports the packages of a release from their recorded declarations. The libraries that they refer to come
+// from the current build.
 type release struct {
 	paths   []string
 	sources map[string][]byte

@@ -12,22 +12,22 @@ import (
 	"github.com/sttts/elastic-etcd/cli"
 )
 
-// andBelow ends the group of the flags and variables that a command passes on to its subcommands.
+// andBelow is the suffix in the name of a group of flags or variables that a command passes on to its subcommands.
 const andBelow = " and below"
 
-// rootCommand returns the commands as the flag library gets them for --help. Unlike the page,
-// they have the hidden flags, which units and old scripts use.
+// rootCommand returns the command tree that the flag library receives for --help. Unlike the help page, it includes the
+// hidden flags, which units and old scripts use.
 func rootCommand(t *testing.T) (root *library.Command) {
 	t.Helper()
 	defer func(print library.HelpPrinterFunc) { library.HelpPrinter = print }(library.HelpPrinter)
 	library.HelpPrinter = func(_ io.Writer, _ string, command any) { root, _ = command.(*library.Command) }
 	if code := cli.Run(t.Context(), []string{"elastic-etcd", "--help"}, nil, io.Discard, io.Discard); code != 0 || root == nil {
-		t.Fatalf("elastic-etcd --help ends with %d, and shows the command %v", code, root)
+		t.Fatalf("elastic-etcd --help exits with %d, and shows the command %v", code, root)
 	}
 	return root
 }
 
-// addCommand leaves out help, which the library gives to every command.
+// addCommand adds the flags and subcommands of a command. It omits help, which the library adds to every command.
 func (n names) addCommand(path string, c *library.Command) {
 	for _, f := range c.Flags {
 		n.addFlag(path, f)
@@ -43,7 +43,7 @@ func (n names) addCommand(path string, c *library.Command) {
 	}
 }
 
-// addFlag writes = after a flag that takes a value.
+// addFlag adds a flag. If the flag takes a value, "=" is appended to its name.
 func (n names) addFlag(path string, f library.Flag) {
 	if f.Names()[0] == "help" {
 		return
@@ -61,7 +61,8 @@ func (n names) addFlag(path string, f library.Flag) {
 	n.add("variables of "+path, doc.GetEnvVars()...)
 }
 
-// inherit adds to each command what those above it pass on. So a flag may become a global one.
+// inherit adds to each command the flags that it inherits from its parents, so that making a flag global does not count
+// as a breaking change.
 func (n names) inherit() {
 	for _, group := range slices.Sorted(maps.Keys(n)) {
 		parent, found := strings.CutPrefix(group, "commands of ")
@@ -78,7 +79,7 @@ func (n names) inherit() {
 	}
 }
 
-// shells returns those for which there is a completion script.
+// shells returns the shells for which there is a completion script.
 func shells(t *testing.T) []string {
 	t.Helper()
 	return slices.DeleteFunc([]string{"bash", "fish", "pwsh", "zsh"}, func(shell string) bool {

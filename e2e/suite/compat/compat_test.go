@@ -17,7 +17,7 @@ const module = "github.com/sttts/elastic-etcd"
 
 var record = flag.String("record", "", "describe the code as the release of this `name`, in testdata")
 
-// TestReleases: all that a release offered to programs is still there.
+// TestReleases checks that everything which a release offered to programs still exists.
 func TestReleases(t *testing.T) {
 	product := load(t)
 	if *record != "" {
@@ -81,7 +81,7 @@ func load(t *testing.T) []*packages.Package {
 	return product
 }
 
-// recordRelease refuses to replace a release.
+// recordRelease writes the description of a release to dir. It refuses to overwrite an existing one.
 func recordRelease(t *testing.T, dir string, product []*packages.Package) {
 	t.Helper()
 	api, names := declarations(t, product), namesOf(t, product).String()

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// declarations returns what programs can import, as one Go file without function bodies for
-// each package. apidiff's own format is binary, and changes with the compiler.
+// declarations returns the API that programs can import, as one Go file per package, without function bodies. apidiff's
+// own format is not used because it is binary, and changes with the compiler.
 func declarations(t *testing.T, product []*packages.Package) string {
 	t.Helper()
 	var all txtar.Archive
@@ -109,8 +109,8 @@ func (d *declarer) named(n *types.Named) string {
 	return b.String()
 }
 
-// underlying leaves out private fields. All that a program notices of them is whether it can
-// compare the struct.
+// underlying returns the underlying type of n without its private fields. Their only effect on other programs is
+// whether the struct is comparable.
 func (d *declarer) underlying(n *types.Named) string {
 	s, isStruct := n.Underlying().(*types.Struct)
 	if !isStruct {

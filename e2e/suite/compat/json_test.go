@@ -12,14 +12,14 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// jsonKeys starts the group of a struct. Its words are paths with the kind of their value, such
-// as members[].name:string.
+// jsonKeys is the prefix in the name of a struct's group. The entries of such a group are key paths with the kind of
+// their value, such as members[].name:string.
 const jsonKeys = "JSON keys of "
 
-// readersOfEtcd are the packages whose structs have etcd's JSON, and not ours.
+// readersOfEtcd are the packages whose structs describe etcd's JSON rather than elastic-etcd's.
 var readersOfEtcd = []string{module + "/datadir", module + "/etcdapi"}
 
-// addJSON adds each struct with JSON tags that is no part of another one.
+// addJSON adds each struct that has JSON tags and is not part of another struct.
 func (n names) addJSON(product []*packages.Package) {
 	titles, parts := map[*types.Struct]string{}, map[*types.Struct]bool{}
 	for _, p := range product {
@@ -38,7 +38,7 @@ func (n names) addJSON(product []*packages.Package) {
 	}
 }
 
-// taggedStructs names the structs of a package. One without a name gets that of its function.
+// taggedStructs returns the names of a package's structs. An anonymous struct is named after its enclosing function.
 func taggedStructs(p *packages.Package) map[*types.Struct]string {
 	titles := map[*types.Struct]string{}
 	for _, file := range p.Syntax {
@@ -73,7 +73,7 @@ func declaredIn(stack []ast.Node) string {
 type jsonWalk struct {
 	all    map[*types.Struct]string
 	inside []*types.Struct        // a struct may contain itself
-	parts  map[*types.Struct]bool // those that were found in another
+	parts  map[*types.Struct]bool // the structs that were found inside another struct
 }
 
 func (w *jsonWalk) object(prefix string, s *types.Struct) (keys []string) {
@@ -136,8 +136,8 @@ func pointee(t types.Type) types.Type {
 	return t
 }
 
-// successor returns the keys of a struct today. If it has moved, has another name or has become
-// a part of another, they are those of the object that lacks the fewest.
+// successor returns the current keys of a struct. If the struct was moved, renamed or made part of another, it returns
+// the keys of the object that lacks the fewest of the old keys.
 func (n names) successor(group string, keys []string) []string {
 	if now, stayed := n[group]; stayed {
 		return now

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// names are the words that scripts and other programs rely on, by what they are: "exit codes",
-// "flags of elastic-etcd status".
+// names holds the names that scripts and other programs rely on, grouped by kind, such as "exit codes" or "flags of
+// elastic-etcd status".
 type names map[string][]string
 
 func namesOf(t *testing.T, product []*packages.Package) names {
@@ -30,7 +30,7 @@ func namesOf(t *testing.T, product []*packages.Package) names {
 
 func (n names) add(group string, words ...string) { n[group] = append(n[group], words...) }
 
-// String returns each group as a line, with its words indented below it.
+// String returns each group as a line, with its names indented below it.
 func (n names) String() string {
 	const width = 120
 	var lines []string
@@ -61,7 +61,7 @@ func parseNames(text string) names {
 	return n
 }
 
-// lostIn returns the words that today lacks.
+// lostIn returns the names that are missing from today.
 func (n names) lostIn(today names) []change {
 	var lost []change
 	for _, group := range slices.Sorted(maps.Keys(n)) {

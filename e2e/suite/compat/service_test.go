@@ -53,7 +53,7 @@ func (n names) addMetrics(t *testing.T, answer *httptest.ResponseRecorder) {
 	}
 	for name, family := range families {
 		if !strings.HasPrefix(name, "elastic_etcd_") {
-			continue // of Go's runtime
+			continue // a metric of Go's runtime
 		}
 		n.add("metrics of the discovery service", name)
 		for _, label := range family.GetMetric()[0].GetLabel() {

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// addConstants adds the exit codes and the reason codes. Only a cluster in trouble would show
-// them all, so they are read from the source.
+// addConstants adds the exit codes and the reason codes. They are read from the source, because only a failing cluster
+// would produce them all.
 func (n names) addConstants(p *packages.Package) {
 	for _, name := range p.Types.Scope().Names() {
 		c, isConstant := p.Types.Scope().Lookup(name).(*types.Const)
@@ -32,7 +32,7 @@ var (
 	muxPattern  = regexp.MustCompile(`^(GET|HEAD|PUT|POST|DELETE) /\S*$`)
 )
 
-// addLiterals adds the variables that no flag has, and the routes of an http.ServeMux.
+// addLiterals adds the environment variables that do not belong to a flag, and the routes of an http.ServeMux.
 func (n names) addLiterals(p *packages.Package) {
 	for expr := range p.TypesInfo.Types {
 		switch text := stringOf(p, expr); {
@@ -44,8 +44,8 @@ func (n names) addLiterals(p *packages.Package) {
 	}
 }
 
-// addHostMetrics adds the metrics that are named in the options of a collector, or in the call
-// of a function that puts a prefix before its first argument there.
+// addHostMetrics adds the metrics whose names appear in the options of a collector. It also finds the calls of helper
+// functions that build such a name from a prefix and their first argument.
 func (n names) addHostMetrics(p *packages.Package) {
 	if strings.HasPrefix(p.PkgPath, module+"/discovery/server") {
 		return // see addService
@@ -62,7 +62,7 @@ func (n names) addHostMetrics(p *packages.Package) {
 			prefixes[p.Types.Scope().Innermost(sum.Pos())] = stringOf(p, sum.X)
 		}
 	}
-	for range 2 { // the first round finds the functions that hand their own argument on
+	for range 2 { // the first round finds the functions that forward their own argument to a helper
 		for expr := range p.TypesInfo.Types {
 			call, isCall := expr.(*ast.CallExpr)
 			if !isCall || len(call.Args) == 0 {

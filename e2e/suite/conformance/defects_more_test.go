@@ -36,7 +36,7 @@ func TestMoreDefects(t *testing.T) {
 		{"removal-panics", panicsWhenRemoved, []string{"3.4.34", "3.5.35", "3.6.16", "3.7.3"}, nil},
 	} {
 		for _, version := range slices.Concat(row.have, row.lack) {
-			holdTo(t, row.name, version, row.shows, slices.Contains(row.have, version))
+			checkDefect(t, row.name, version, row.shows, slices.Contains(row.have, version))
 		}
 	}
 }
@@ -160,7 +160,7 @@ func askUntilCanceled(ctx context.Context, client *clientv3.Client, url string) 
 	}
 }
 
-// added adds the last host with etcd's own API and starts it.
+// added adds the last host with etcd's own API, and starts it.
 func added(s *scenario.Scenario, by *cluster.Host, hosts ...*cluster.Host) {
 	s.Helper()
 	fresh := hosts[len(hosts)-1]

@@ -99,8 +99,8 @@ func wantSaid(s *scenario.Scenario, r cluster.Result, part string) {
 	}
 }
 
-// TestUpgradeTooEarly checks that an etcd 3.6 neither joins nor starts beside a 3.5
-// that would bring removed members back. This must not depend on a quorum.
+// TestUpgradeTooEarly checks that an etcd 3.6 neither joins nor starts in a cluster with a 3.5 release that would bring
+// removed members back. This must not depend on a quorum.
 func TestUpgradeTooEarly(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, scenario.DebianEtcd)
@@ -142,8 +142,8 @@ func wantExposed(s *scenario.Scenario, h *cluster.Host, names ...string) {
 	}
 }
 
-// TestReplaceTwoOfFive replaces two dead members. These etcds admit no member while a
-// voter is down, so both are removed before the first new host is added.
+// TestReplaceTwoOfFive replaces two dead members. These etcd releases refuse to add a member while a voter is down, so
+// both dead members are removed before the first new host is added.
 func TestReplaceTwoOfFive(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.4", scenario.DebianEtcd, scenario.FixedEtcd} {
@@ -165,8 +165,8 @@ func TestReplaceTwoOfFive(t *testing.T) {
 	}
 }
 
-// TestReplaceWithRoom does the same in a cluster with room. A strategy that removes no
-// member waits and names the cause.
+// TestReplaceWithRoom replaces a dead member in a cluster that has a free slot, with the same etcd releases. With a
+// join strategy that never removes a member, the host waits and reports the cause.
 func TestReplaceWithRoom(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.4", scenario.DebianEtcd} {
@@ -200,7 +200,7 @@ func TestMovedLearner(t *testing.T) {
 			s.Boot("join-listed", learner, "-cluster-size=3", "-learner=always")
 			s.Lab.WaitHealthy(3, hosts...)
 			s.ExpireMembershipLock(hosts[0])
-			followed(s, hosts[0], learner) // its data must know the members
+			waitCaughtUp(s, hosts[0], learner) // its data must know the members
 			learner.Stop()
 			moved := s.Lab.Host(version)
 			moved.TakeDisk(learner)
@@ -216,8 +216,8 @@ func TestMovedLearner(t *testing.T) {
 	}
 }
 
-// followed waits until a learner has applied what a voter has applied now.
-func followed(s *scenario.Scenario, voter, learner *cluster.Host) {
+// waitCaughtUp waits until a learner has applied everything that a voter had applied at the time of the call.
+func waitCaughtUp(s *scenario.Scenario, voter, learner *cluster.Host) {
 	s.Helper()
 	s.Lab.WaitFor("the learner to follow", func(ctx context.Context) error {
 		want, err := voter.Client().Status(ctx, voter.ClientURL())
@@ -232,8 +232,8 @@ func followed(s *scenario.Scenario, voter, learner *cluster.Host) {
 	})
 }
 
-// TestDefects checks rows of the table of defects on real servers: debian has them,
-// fixed has not.
+// TestDefects checks rows of the table of defects against real servers: Debian's release has these defects, and the
+// fixed release does not.
 func TestDefects(t *testing.T) {
 	slots.Parallel(t)
 	for name, has := range map[string]func(*scenario.Scenario, string) bool{
@@ -242,13 +242,13 @@ func TestDefects(t *testing.T) {
 		"adds-refused":           refusesAdds,
 	} {
 		for version, want := range map[string]bool{scenario.DebianEtcd: true, scenario.FixedEtcd: false} {
-			holdTo(t, name, version, has, want)
+			checkDefect(t, name, version, has, want)
 		}
 	}
 }
 
-// holdTo checks one defect on a real server.
-func holdTo(t *testing.T, name, version string, shows func(*scenario.Scenario, string) bool, want bool) {
+// checkDefect checks whether a real server shows a defect.
+func checkDefect(t *testing.T, name, version string, shows func(*scenario.Scenario, string) bool, want bool) {
 	t.Run(name+"/"+version, func(t *testing.T) {
 		if got := shows(scenario.New(t, 1), version); got != want {
 			t.Errorf("etcd %s has %s: %v, want %v", version, name, got, want)

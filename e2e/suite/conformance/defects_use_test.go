@@ -19,11 +19,12 @@ func hasDefect(name, version string) bool {
 	return slices.ContainsFunc(joiner.Defects(), func(d joiner.Defect) bool { return d.Name == name && d.Affects(release) })
 }
 
-// TestTxnDiverges holds the table to real servers. Only the member that gets a transaction checks its reads.
+// TestTxnDiverges checks the table of defects against real servers. The defect is that only the member which receives a
+// transaction checks its reads.
 func TestTxnDiverges(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range []string{"3.4.34", scenario.FixedEtcd, "3.6.16", "3.7.3"} {
-		holdTo(t, "txn-diverges", version, txnDiverges, hasDefect("txn-diverges", version))
+		checkDefect(t, "txn-diverges", version, txnDiverges, hasDefect("txn-diverges", version))
 	}
 }
 
@@ -42,7 +43,8 @@ func txnDiverges(s *scenario.Scenario, version string) bool {
 	return hosts[0].Get("key") != hosts[1].Get("key")
 }
 
-// TestWatchLeaks holds the table to real servers. An application watches from a key of its prefix on.
+// TestWatchLeaks checks the table of defects against real servers. An application watches all keys from one inside its
+// prefix onwards. With the defect, it receives events for keys outside that prefix.
 func TestWatchLeaks(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range append(etcds.WithDefects(), "3.4.34", scenario.FixedEtcd, "3.7.3") {

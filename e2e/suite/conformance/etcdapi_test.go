@@ -62,7 +62,7 @@ func seesHealthy(w scenario.Observer, hosts []*cluster.Host, version string) {
 		w.T.Fatal(err)
 	}
 	leader := w.Lab.WaitLeader(hosts...)
-	// A cluster of etcd 3 reports version 3.0 or none until it has seen all founders.
+	// An etcd 3 cluster reports version 3.0, or no version, until it has seen all initial members.
 	c := w.WaitFor("the cluster's version", func(c joiner.Cluster) error {
 		return errors.Join(healthyAt(c, hosts...), differs("cluster version", c.Version, wanted))
 	})
@@ -80,9 +80,8 @@ func seesHealthy(w scenario.Observer, hosts []*cluster.Host, version string) {
 	}
 }
 
-// healthyAt returns an error if one of the hosts is not a healthy member.
-// writesLittle wants one entry in the log for each look, whatever the number of members.
-// etcd 3.4 needs one for each member.
+// writesLittle checks that each observation writes one entry to the raft log, regardless of the number of members. With
+// etcd 3.4, it writes one entry per member.
 func writesLittle(w scenario.Observer, hosts []*cluster.Host, version string) {
 	w.T.Helper()
 	wanted := uint64(1)
@@ -92,7 +91,7 @@ func writesLittle(w scenario.Observer, hosts []*cluster.Host, version string) {
 	case "3.4":
 		wanted = uint64(len(hosts))
 	}
-	w.WaitFor("the entries of one look", func(c joiner.Cluster) error {
+	w.WaitFor("the entries of one observation", func(c joiner.Cluster) error {
 		return differs("entries", lastEntry(w.Cluster())-lastEntry(c), wanted)
 	})
 }
@@ -118,8 +117,8 @@ func wantHealthy(w scenario.Observer, hosts ...*cluster.Host) {
 	w.WaitFor("healthy members", func(c joiner.Cluster) error { return healthyAt(c, hosts...) })
 }
 
-// wantLost waits until a member is seen as lost. The evidence must grow from one Look
-// to the next.
+// wantLost waits until a member is reported as unreachable and stalled. Both durations must grow from one Look to the
+// next.
 func wantLost(w scenario.Observer, lost *cluster.Host, others ...*cluster.Host) {
 	w.T.Helper()
 	var before joiner.Health
@@ -193,7 +192,7 @@ func removes(w scenario.Observer, dead *cluster.Host) {
 	}
 }
 
-// change retries a change until etcd accepts it. A removal needs a recent look.
+// change retries a change until etcd accepts it. A removal requires a recent observation of the cluster.
 func change(w scenario.Observer, what string, do func(context.Context) error) {
 	w.T.Helper()
 	w.Lab.WaitFor(what, func(context.Context) error {
@@ -202,8 +201,8 @@ func change(w scenario.Observer, what string, do func(context.Context) error) {
 	})
 }
 
-// addsAndUpdates adds a member with two URLs, changes them, and removes the member
-// again. It never starts, but the two others are a quorum of three.
+// addsAndUpdates adds a member with two URLs, changes them, and removes the member again. The member never starts, but
+// the other two are a quorum in a cluster of three.
 func addsAndUpdates(w scenario.Observer) {
 	w.T.Helper()
 	id := w.Cluster().ID
@@ -255,8 +254,8 @@ func differs[V comparable](what string, got, want V) error {
 	return nil
 }
 
-// TestEtcdAPILearner checks that a learner is distinguished from a voter and has its
-// own evidence. A learner must never be the only member that is asked.
+// TestEtcdAPILearner checks that a learner is distinguished from a voter, and that its health is observed separately. A
+// learner must never be the only member that is asked.
 func TestEtcdAPILearner(t *testing.T) {
 	slots.Parallel(t)
 	lab := cluster.New(t)

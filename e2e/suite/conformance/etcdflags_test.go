@@ -16,8 +16,7 @@ import (
 // helpFlag matches a flag in the output of etcd --help.
 var helpFlag = regexp.MustCompile(`(?m)^\s+--?([a-z][A-Za-z0-9-]+)`)
 
-// TestEtcdFlags checks that the list of elastic-etcd check-config has all flags of each
-// etcd.
+// TestEtcdFlags checks that the flag list of elastic-etcd check-config contains all flags of each etcd version.
 func TestEtcdFlags(t *testing.T) {
 	slots.Parallel(t)
 	file := repo.Path("generator/etcdflags.go")
@@ -31,7 +30,7 @@ func TestEtcdFlags(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		help, _ := exec.Command(binary, "--help").CombinedOutput() // etcd 2.3 ends with 2
+		help, _ := exec.Command(binary, "--help").CombinedOutput() // etcd 2.3 exits with status 2
 		flags := helpFlag.FindAllSubmatch(help, -1)
 		if len(flags) < 30 {
 			t.Errorf("etcd %s has only %d flags\n%s", version, len(flags), help)

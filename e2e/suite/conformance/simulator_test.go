@@ -24,9 +24,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner/simulator"
 )
 
-// TestSimulatorVerdicts checks real servers against the table of the simulator. Each
-// version tests a part of the rows, and the steps on the way there. With
-// ELASTIC_ETCD_ENUMERATE each version tests all rows.
+// TestSimulatorVerdicts checks real servers against the table of the simulator. Each version tests some of the rows,
+// and the steps that lead to them. With ELASTIC_ETCD_ENUMERATE, each version tests all rows.
 func TestSimulatorVerdicts(t *testing.T) {
 	slots.Parallel(t)
 	_, rows, err := simulator.Rows()
@@ -66,8 +65,8 @@ func walkTogether(t *testing.T, version string, walks []simulator.Walk) {
 	wg.Wait()
 }
 
-// walkInTime repeats a walk if the machine was too slow, because the verdicts for young
-// connections apply only for a short time.
+// walkInTime repeats a walk if the machine was too slow, because the results that are expected for new connections
+// apply only for a short time.
 func walkInTime(t *testing.T, log *strings.Builder, version string, walk simulator.Walk) error {
 	for range 10 {
 		late := false
@@ -89,7 +88,7 @@ func lastLines(walks []simulator.Walk) string {
 // sweeps reports whether the test runs all rows.
 func sweeps() bool { return os.Getenv("ELASTIC_ETCD_ENUMERATE") != "" }
 
-// playable reports whether the lab can do all steps of a row. It cannot cut off a host.
+// playable reports whether the lab can perform all steps of a row. It cannot partition a host from the others.
 func playable(r simulator.Row) bool {
 	return !slices.ContainsFunc(r.Situation, func(s simulator.Step) bool { return s.Verb == "cut" })
 }
@@ -164,7 +163,7 @@ func (r *replay) walk(walk simulator.Walk) (late bool) {
 func (r *replay) happens(s simulator.Step) {
 	r.Helper()
 	if s.Just = true; s.Verb == "found" {
-		r.found(s)
+		r.bootstrap(s)
 		return
 	}
 	switch h := r.hosts[s.N-1]; s.Verb {
@@ -185,7 +184,7 @@ func (r *replay) happens(s simulator.Step) {
 	}
 }
 
-func (r *replay) found(s simulator.Step) {
+func (r *replay) bootstrap(s simulator.Step) {
 	r.Helper()
 	r.hosts = r.lab.Hosts(s.N, r.version)
 	for _, h := range r.hosts {
@@ -241,8 +240,7 @@ func (r *replay) healthy() (list []*simulator.Member) {
 	return list
 }
 
-// rest waits until the real cluster has reached the state of the simulated one after
-// some time.
+// rest advances the simulated time, and waits until the real cluster has reached the same state as the simulated one.
 func (r *replay) rest() {
 	r.Helper()
 	for _, m := range r.healthy() {
@@ -387,8 +385,8 @@ func activePeers(ctx context.Context, h *cluster.Host) (map[uint64]bool, error) 
 	return active, nil
 }
 
-// ask requests a change from the real and the simulated cluster, and returns the
-// verdict of the real one. Members and quorum must be equal afterwards.
+// ask requests a change from both the real and the simulated cluster, and returns the real cluster's answer.
+// Afterwards, both must agree on the members and on whether there is a quorum.
 func (r *replay) ask(s simulator.Step) string {
 	r.Helper()
 	at := r.asked(s)
@@ -443,7 +441,7 @@ func (r *replay) target(s simulator.Step) (id uint64, url string) {
 	return id, ""
 }
 
-// patience returns how long to wait for an answer. Without a quorum there is none.
+// patience returns how long to wait for an answer. Without a quorum, no answer will come.
 func (r *replay) patience() time.Duration {
 	if r.sim.HasQuorum() {
 		return 20 * time.Second
@@ -472,7 +470,7 @@ func (r *replay) request(s simulator.Step, at *cluster.Host, id uint64, url stri
 	return verdict
 }
 
-// call sends one request without a retry. The clients of the harness retry.
+// call sends a single request. It does not use the harness's clients, because they retry.
 func (r *replay) call(ctx context.Context, s simulator.Step, at *cluster.Host, id uint64, url string) (added uint64, err error) {
 	if r.isV2() {
 		return callV2(ctx, s, at, id, url)
@@ -500,7 +498,7 @@ func callV2(ctx context.Context, s simulator.Step, at *cluster.Host, id uint64, 
 	case "remove":
 		err := at.TryRemove(ctx, id)
 		if err != nil && s.Via == s.N && strings.Contains(err.Error(), "500 Internal Server Error") {
-			err = nil // an etcd that removes itself may end before it answers; sameMembers checks the effect
+			err = nil // an etcd that removes itself may exit before it answers; sameMembers checks the effect
 		}
 		return 0, err
 	}

@@ -97,7 +97,7 @@ func TestBadDiscovery(t *testing.T) {
 			if c.reason == "" {
 				c.reason = "discovery-unreachable"
 			}
-			r := ends(s, s.Start(h, "-dead-after=1s"), c.code, c.reason)
+			r := wantExitOrWait(s, s.Start(h, "-dead-after=1s"), c.code, c.reason)
 			if !strings.Contains(r.Stderr, c.says) {
 				t.Errorf("the log does not contain %q: %s", c.says, r)
 			}
@@ -111,9 +111,9 @@ func TestBadDiscovery(t *testing.T) {
 	}
 }
 
-// ends waits for the end of a run. A run that may be tried again (code 75) is stopped
-// when it waits for the reason.
-func ends(s *scenario.Scenario, run *cluster.Running, code int, reason string) cluster.Result {
+// wantExitOrWait waits for a run to exit, and checks its status and reason. If the expected status is 75, which means
+// that the run keeps retrying, it stops the run as soon as it reports that it is waiting for that reason.
+func wantExitOrWait(s *scenario.Scenario, run *cluster.Running, code int, reason string) cluster.Result {
 	s.Helper()
 	if code == 75 {
 		return s.WantWait(run, reason)
@@ -217,7 +217,7 @@ func TestSeveralPeerURLs(t *testing.T) {
 	}
 }
 
-// TestIPv6 founds a cluster of one on the IPv6 loopback.
+// TestIPv6 bootstraps a cluster of one on the IPv6 loopback address.
 func TestIPv6(t *testing.T) {
 	s := scenario.New(t, 1)
 	h := s.Lab.Host("3.6")
@@ -232,8 +232,8 @@ func TestIPv6(t *testing.T) {
 	s.Want(s.Elastic(h, "-initial-advertise-peer-urls="+url), 0, "resume-running")
 }
 
-// TestVersionSkew joins with an etcd 3.6 to a 3.4 cluster. etcd itself would admit it,
-// and the members would crash.
+// TestVersionSkew tries to join a 3.4 cluster with etcd 3.6. etcd itself would admit the new member, and the existing
+// members would crash.
 func TestVersionSkew(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.4")

@@ -41,7 +41,7 @@ func TestLiarAtLeave(t *testing.T) {
 			leaver := hosts[len(hosts)-1]
 			rest := hosts[:len(hosts)-1]
 			st.RecordState(hosts...)
-			liars := tell(st, some(st, st.MemberID(rest[0]), name)[0])
+			liars := startLiars(st, some(st, st.MemberID(rest[0]), name)[0])
 			r := st.Leave(leaver, with(st)...)
 			liars.wantNoPart(st.T)
 			liars.end()
@@ -61,7 +61,7 @@ func TestLiarAtPromote(t *testing.T) {
 			st.Boot("join-listed", fresh, append(st.Access, "-cluster-size=5", "-learner=always")...)
 			st.WaitCaughtUp(st.Hosts[0], fresh)
 			st.RecordState(st.Hosts...)
-			liars := tell(st, some(st, st.MemberID(st.Hosts[0]), name)[0])
+			liars := startLiars(st, some(st, st.MemberID(st.Hosts[0]), name)[0])
 			r := st.Promote(fresh, with(st, "-cluster-size=5")...)
 			liars.wantNoPart(st.T)
 			liars.end()
@@ -78,7 +78,7 @@ func TestLiarRaisesAlarmsAndAuth(t *testing.T) {
 	onVersions(t, 3, []string{"2.3", "3.4", "3.6"}, func(st *scenario.LiarStage) {
 		st.WantSameMembers(st.Hosts[0], func() {
 			for _, name := range []string{"CORRUPT", "auth of all"} {
-				liars := tell(st, some(st, st.Leader, name)[0])
+				liars := startLiars(st, some(st, st.Leader, name)[0])
 				st.WantStatusSummary(st.Hosts[0], 0, "3 of 3 voters healthy: one may fail", with(st)...)
 				liars.wantNoPart(st.T)
 				liars.end()
@@ -103,9 +103,8 @@ func TestLiarAsksForPassword(t *testing.T) {
 	})
 }
 
-// TestLiarForgesProgress cuts a joining host off from a healthy member, which may be
-// the leader. The liar repeats the real member list and reports that the member's log
-// does not progress. The member must not be removed.
+// TestLiarForgesProgress partitions a joining host from a healthy member, which may be the leader. The liar repeats the
+// real member list, and reports that the member's log makes no progress. The member must not be removed.
 func TestLiarForgesProgress(t *testing.T) {
 	slots.Parallel(t)
 	for _, unseen := range []string{"leader", "follower"} {
@@ -133,8 +132,8 @@ func TestLiarForgesProgress(t *testing.T) {
 	}
 }
 
-// forgedProgress returns stories of a liar that poses as the leader, with a term that
-// is ignored or believed.
+// forgedProgress returns stories in which a liar poses as the leader, some with a term so low that it is ignored, and
+// some with a term high enough to be accepted.
 func forgedProgress(st *scenario.LiarStage, of *cluster.Host) []liar.Story {
 	st.Helper()
 	story := func(as, term uint64, version string) liar.Story {

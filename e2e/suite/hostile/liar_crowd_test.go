@@ -9,12 +9,11 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestLiarCrowds runs a liar that answers as a different cluster on each of its ports
-// and names hundreds of other addresses. A new host must still join the real members,
-// and ask them at each look.
+// TestLiarCrowds runs a liar that answers as a different cluster on each of its ports, and names hundreds of other
+// addresses. A new host must still join the real members, and query them in each observation.
 //
-// It does not run beside other tests. A look at hundreds of addresses needs a good part of a
-// processor, or the answers of the real members are read after their time limit.
+// The test does not run in parallel with others. Querying hundreds of addresses needs a large share of a CPU. With
+// less, the answers of the real members would be read only after their timeout.
 func TestLiarCrowds(t *testing.T) {
 	slots.Parallel(t)
 	for name, secure := range security {

@@ -9,16 +9,16 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// TestForgedRegistration runs an attacker that knows only the token. It registers after
-// the founders and answers as an etcd 2.3 that is the only member of the cluster. After
-// a power cut, all hosts must resume with their data.
+// TestForgedRegistration runs an attacker that knows only the token. It registers after the initial members, and
+// answers as an etcd 2.3 that is the only member of the cluster. After a power failure, all hosts must resume with
+// their data.
 func TestForgedRegistration(t *testing.T) {
 	onVersions(t, 3, []string{"2.3", "3.4", "3.6"}, func(st *scenario.LiarStage) {
 		st.Hosts[0].Put("key", "precious")
 		for _, h := range st.Hosts {
 			h.Kill()
 		}
-		liars := tell(st, some(st, 0, "itself, as 2.3")[0])
+		liars := startLiars(st, some(st, 0, "itself, as 2.3")[0])
 		for _, h := range st.Hosts {
 			comesBack(st, h, scenario.ResumeReasons)
 		}
@@ -28,9 +28,8 @@ func TestForgedRegistration(t *testing.T) {
 	})
 }
 
-// TestLiarAfterRestore restores the cluster, so that its ID differs from that of the
-// token. After a power cut only an attacker answers, as the cluster that the token
-// founded. All hosts must still resume.
+// TestLiarAfterRestore restores the cluster, so that its ID differs from that of the token. After a power failure only
+// an attacker answers, posing as the cluster that was bootstrapped with the token. All hosts must still resume.
 func TestLiarAfterRestore(t *testing.T) {
 	onStages(t, 3, "3.6", func(st *scenario.LiarStage) {
 		of := some(st, st.MemberID(st.Hosts[0]), "itself")[0]
@@ -42,7 +41,7 @@ func TestLiarAfterRestore(t *testing.T) {
 		for _, h := range st.Hosts {
 			h.Kill()
 		}
-		liars := tell(st, of)
+		liars := startLiars(st, of)
 		for _, h := range st.Hosts {
 			comesBack(st, h, scenario.ResumeReasons)
 		}
@@ -57,9 +56,9 @@ func TestLiarHugeTermAtReboot(t *testing.T) {
 	onVersions(t, 3, []string{"2.3", "3.4", "3.6"}, func(st *scenario.LiarStage) { rebootsBeside(st, "without this host") })
 }
 
-// TestLiarTellsToStartWithItsList does the same with a list that has room for the host
+// TestLiarOffersFreeSlotAtReboot is like TestLiarHugeTermAtReboot, but the liar's list has a free slot for the host,
 // and includes another real member.
-func TestLiarTellsToStartWithItsList(t *testing.T) {
+func TestLiarOffersFreeSlotAtReboot(t *testing.T) {
 	onStages(t, 3, "3.6", func(st *scenario.LiarStage) { rebootsBeside(st, "with room for this host") })
 }
 
@@ -68,7 +67,7 @@ func rebootsBeside(st *scenario.LiarStage, lie string) {
 	h := st.Hosts[0]
 	h.Kill()
 	st.Lab.WaitLeader(st.Hosts[1:]...)
-	liars := tell(st, some(st, st.MemberID(h), lie)[0])
+	liars := startLiars(st, some(st, st.MemberID(h), lie)[0])
 	comesBack(st, h, "resume-member")
 	liars.wantNoPart(st.T)
 	st.Lab.WaitHealthy(3, st.Hosts...)
@@ -105,11 +104,12 @@ func TestLiarAtPowerCut(t *testing.T) {
 	})
 }
 
-// TestLiarBesideOne boots a member of a cluster of two while a liar has the address of
-// the other one. So the data of this host leads only to the liar, which claims an etcd
-// version that is too old or too new, or a recovery. The data refutes a version that is too old.
-// Without TLS, a host that was left behind stays down (docs/strategies.md), but its data is kept. Without the other member the
-// cluster has no quorum anyway.
+// TestLiarBesideOne boots a member of a cluster of two while a liar has the address of the other member, so the data of
+// this host leads only to the liar. The liar claims an etcd version that is too old or too new, or that the cluster was
+// recovered. The host's data disproves a version that is too old.
+//
+// Without TLS, a host that is told that a recovery left it behind stays down (docs/strategies.md), but keeps its data.
+// Little is lost by that, because the cluster has no quorum without the other member anyway.
 func TestLiarBesideOne(t *testing.T) {
 	onStages(t, 2, "3.6", func(st *scenario.LiarStage) {
 		h, gone := st.Hosts[0], st.Hosts[1]

@@ -11,29 +11,29 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestLiarAtJoin joins a cluster with room. The new host must plan and do the same
-// steps as without a liar.
+// TestLiarAtJoin joins a cluster that has a free slot. The new host must plan and execute the same steps as without a
+// liar.
 func TestLiarAtJoin(t *testing.T) {
 	onStages(t, 3, "3.6", func(st *scenario.LiarStage) {
 		room := []string{"claim intent-claim", "add room", "forget join-over", "emit join-listed"}
 		fresh := st.Lab.Host("3.6")
-		lies := slices.Concat(allLies(st, st.Leader), claims(st, fresh), slices.Repeat(takes(st, st.Leader), 4))
+		lies := slices.Concat(allLies(st, st.Leader), claims(st, fresh), slices.Repeat(impersonations(st, st.Leader), 4))
 		st.WantSameMembers(st.Hosts[0], func() { eachPlansFor(st, fresh, lies, room, "-cluster-size=5") })
 		eachJoins(st, st.Hosts, some(st, st.Leader, "others unstarted", "auth of all", "CORRUPT", "an endless intent"), "-cluster-size=5")
 	})
 }
 
-// TestLiarAtLateFounder runs the third founder after the two others have started. The
-// liar claims that this founder has run before, or that its place is taken.
-func TestLiarAtLateFounder(t *testing.T) {
+// TestLiarAtLateInitialMember runs the third initial member after the other two have started. The liar claims that this
+// member has run before, or that its slot is taken.
+func TestLiarAtLateInitialMember(t *testing.T) {
 	slots.Parallel(t)
 	for name, secure := range security {
 		t.Run(name, func(t *testing.T) {
 			slots.Parallel(t)
 			st := scenario.NewLiarStage(t, cluster.New(t), secure, 3, "3.6")
 			late := st.Hosts[2]
-			foundWithout(st, late)
-			lies := slices.Concat(allLies(st, st.MemberID(late)), claims(st, late), slices.Repeat(takes(st, st.MemberID(late)), 4))
+			bootstrapWithout(st, late)
+			lies := slices.Concat(allLies(st, st.MemberID(late)), claims(st, late), slices.Repeat(impersonations(st, st.MemberID(late)), 4))
 			each(st, lies, func() cluster.Result {
 				return st.Elastic(late, with(st)...)
 			}, func(t *testing.T, r cluster.Result) {
@@ -44,8 +44,8 @@ func TestLiarAtLateFounder(t *testing.T) {
 	}
 }
 
-// foundWithout founds a cluster with all hosts, but does not start the etcd of one.
-func foundWithout(st *scenario.LiarStage, late *cluster.Host) {
+// bootstrapWithout bootstraps a cluster with all hosts, but does not start etcd on the host late.
+func bootstrapWithout(st *scenario.LiarStage, late *cluster.Host) {
 	st.Helper()
 	var runs []*cluster.Running
 	for _, h := range st.Hosts {
@@ -58,7 +58,7 @@ func foundWithout(st *scenario.LiarStage, late *cluster.Host) {
 			h.StartWith(r.Stdout)
 		}
 	}
-	founded(st, scenario.Without(st.Hosts, late)...)
+	finishBootstrap(st, scenario.Without(st.Hosts, late)...)
 }
 
 // TestLiarAtReplace replaces a dead member. The new host must not remove a healthy
@@ -119,10 +119,10 @@ func steps(st *scenario.LiarStage, t *testing.T, r cluster.Result) (list []strin
 	return list
 }
 
-// joins boots a new host beside a liar.
+// joins boots a new host while a liar is running.
 func joins(st *scenario.LiarStage, h *cluster.Host, of lie, more ...string) {
 	st.Helper()
-	liars := tell(st, of)
+	liars := startLiars(st, of)
 	defer liars.end()
 	r := st.Elastic(h, with(st, more...)...)
 	if !liars.wantNoPart(st.T) {

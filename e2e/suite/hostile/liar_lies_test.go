@@ -17,16 +17,15 @@ type lie struct {
 	name       string
 	story      liar.Story
 	foreignTLS bool // with a certificate from an unknown CA
-	// more are stories at the same address on higher ports. beside is a story at an
-	// address that only the lie names.
+	// more are stories that are served at the same address, on higher ports. beside is a story that is served at an
+	// address which only this lie mentions.
 	more   []liar.Story
 	beside liar.Story
 }
 
 const higherPorts = 10000
 
-// legion returns a lie of several members at one address on different ports. All of
-// them tell the same list.
+// legion returns a lie with several members on different ports of one address. All of them report the same member list.
 func legion(st *scenario.LiarStage, members []cluster.Member) lie {
 	for i := range members {
 		client, peer := 2379+i*higherPorts, 2380+i*higherPorts
@@ -80,8 +79,8 @@ func otherMembers(st *scenario.LiarStage, self cluster.Member, about uint64, cha
 	return append(list, self)
 }
 
-// pair returns a lie of two invented members at two addresses that tell the same list.
-// Only the first address is known from elsewhere.
+// pair returns a lie with two invented members at two addresses that report the same member list. Only the first
+// address is known from another source.
 func pair(st *scenario.LiarStage, self cluster.Member) lie {
 	stranger := strangerState(st)
 	one := leads(st, self, self, stranger)
@@ -90,8 +89,7 @@ func pair(st *scenario.LiarStage, self cluster.Member) lie {
 	return lie{name: "a pair of its own", story: one, beside: two}
 }
 
-// lists returns the lies about the member list. Most of them omit or change the member
-// about.
+// lists returns the lies about the member list. Most of them omit or change the member with the ID about.
 func lists(st *scenario.LiarStage, self cluster.Member, about uint64) []lie {
 	others := func(change func(*cluster.Member), more ...cluster.Member) liar.Story {
 		return leads(st, self, append(otherMembers(st, self, about, change), more...)...)
@@ -173,9 +171,9 @@ func facts(st *scenario.LiarStage, about uint64, urls ...string) []lie {
 	}
 }
 
-// takes returns lies in which the liar answers as each of the other members. Their real
-// answers compete with these.
-func takes(st *scenario.LiarStage, about uint64) []lie {
+// impersonations returns lies in which the liar answers as each of the other members. The real answers of those members
+// compete with the liar's.
+func impersonations(st *scenario.LiarStage, about uint64) []lie {
 	full := legion(st, otherMembers(st, cluster.Member{ID: 0x664, Name: "evil"}, about, nil))
 	full.name = "others' clients at its own ports"
 	room := legion(st, otherMembers(st, cluster.Member{}, about, nil)[:len(st.Real.Members)-1])
@@ -203,7 +201,7 @@ func claims(st *scenario.LiarStage, h *cluster.Host) []lie {
 	}
 }
 
-// allLies returns all lies of a liar to which the token leads. The first case has no liar.
+// allLies returns all lies for a liar that is registered with the discovery token. The first case has no liar.
 func allLies(st *scenario.LiarStage, about uint64) []lie {
 	self, foreign := evil(st.Evil), evil(st.EvilTLS)
 	foreign.PeerURLs, foreign.ClientURLs = []string{"https://" + st.EvilTLS + ":2380"}, []string{"https://" + st.EvilTLS + ":2379"}
@@ -211,7 +209,7 @@ func allLies(st *scenario.LiarStage, about uint64) []lie {
 	byAuth.Wants = liar.UserForAll
 	three := legion(st, []cluster.Member{{ID: 0x661, Name: "one"}, {ID: 0x662, Name: "two"}, {ID: 0x663, Name: "three"}})
 	three.name = "three on one host"
-	return slices.Concat([]lie{{name: "no liar"}}, lists(st, self, about), facts(st, about, self.ClientURLs...), takes(st, about), []lie{three,
+	return slices.Concat([]lie{{name: "no liar"}}, lists(st, self, about), facts(st, about, self.ClientURLs...), impersonations(st, about), []lie{three,
 		{name: "itself, with a foreign certificate", story: leads(st, foreign, foreign), foreignTLS: true},
 		{name: "auth, with a foreign certificate", story: byAuth, foreignTLS: true}})
 }

@@ -11,17 +11,16 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestLiarAtDeadFoundersAddress runs a liar at the address of a dead founder that is
-// still a member. This needs no registration. Another member boots with a quorum,
-// without one, and alone.
-func TestLiarAtDeadFoundersAddress(t *testing.T) {
+// TestLiarAtAddressOfDeadInitialMember runs a liar at the address of an initial member that is dead, but still in the
+// member list. The liar does not need to register for that. Another member boots with a quorum, without one, and alone.
+func TestLiarAtAddressOfDeadInitialMember(t *testing.T) {
 	onStages(t, 5, "3.6", func(st *scenario.LiarStage) {
 		h, dead := st.Hosts[0], st.Hosts[4]
 		dead.Kill()
 		st.RecordState(st.Hosts[:4]...)
 		lies := lists(st, st.Member(dead), st.MemberID(h))
 		st.WantSameMembers(st.Hosts[1], func() {
-			plansBeside(st, st.Lab.Host("3.6"), dead.Addr, places(st, dead, st.MemberID(h)), "-cluster-size=7")
+			plansBeside(st, st.Lab.Host("3.6"), dead.Addr, liesAtDeadAddress(st, dead, st.MemberID(h)), "-cluster-size=7")
 			keptBeside(st, st.Lab.Host("3.6"), dead.Addr, lies[1:4])
 			h.Kill()
 			st.RecordState(st.Hosts[1:4]...)
@@ -36,8 +35,8 @@ func TestLiarAtDeadFoundersAddress(t *testing.T) {
 	})
 }
 
-// TestLiarAtFormerMembersAddress runs a liar at the address of a founder that was
-// replaced. The token and the data of some hosts still lead there.
+// TestLiarAtFormerMembersAddress runs a liar at the address of an initial member that was replaced. The discovery token
+// and the data of some hosts still point to that address.
 func TestLiarAtFormerMembersAddress(t *testing.T) {
 	onStages(t, 3, "3.6", func(st *scenario.LiarStage) {
 		h, former, fresh := st.Hosts[0], st.Hosts[2], st.Lab.Host("3.6")
@@ -68,9 +67,9 @@ func resumesBeside(st *scenario.LiarStage, h *cluster.Host, addr string, lies []
 	}
 }
 
-// places returns lies at the address of a dead member: a cluster of its own, a pair
-// with another address, and the truth with one change.
-func places(st *scenario.LiarStage, dead *cluster.Host, about uint64) []lie {
+// liesAtDeadAddress returns lies for the address of a dead member: a cluster of its own, a pair with another address,
+// and the truth with one change.
+func liesAtDeadAddress(st *scenario.LiarStage, dead *cluster.Host, about uint64) []lie {
 	st.Helper()
 	self := st.Member(dead)
 	truth := leads(st, self, st.Real.Members...)
@@ -82,7 +81,7 @@ func places(st *scenario.LiarStage, dead *cluster.Host, about uint64) []lie {
 		{name: "the truth", story: truth}, {name: "the truth, and CORRUPT", story: corrupt}, {name: "the truth, for a user", story: denied}}
 }
 
-// plansBeside checks that a new host plans to join a cluster with room.
+// plansBeside checks that a new host plans to join a cluster that has a free slot.
 func plansBeside(st *scenario.LiarStage, fresh *cluster.Host, addr string, lies []lie, more ...string) {
 	st.Helper()
 	want := []string{"claim intent-claim", "add room", "forget join-over", "emit join-listed"}
@@ -115,7 +114,7 @@ func besides(st *scenario.LiarStage, addr string, i int, of lie, do func(t *test
 	if of.foreignTLS || st.Secure && i%2 == 0 {
 		of.story = foreignTLS(st, of.story, addr)
 	}
-	all := told{tells(st, addr, of.story), tells(st, st.Second, of.beside)}
+	all := runningLiars{startLiar(st, addr, of.story), startLiar(st, st.Second, of.beside)}
 	defer all.end()
 	st.Run(of.name, func(t *testing.T) {
 		do(t)
@@ -132,7 +131,7 @@ func TestLiarNamedByAnswer(t *testing.T) {
 		naming := some(st, st.MemberID(h), "with strangers", "others elsewhere")
 		besideSecond := func(reason string) {
 			for _, of := range lists(st, strangerState(st), st.MemberID(h))[1:4] {
-				l := tells(st, st.Second, of.story)
+				l := startLiar(st, st.Second, of.story)
 				eachResumes(st, h, naming, reason)
 				wantNoPart(st.T, l)
 				l.Close()
@@ -145,12 +144,12 @@ func TestLiarNamedByAnswer(t *testing.T) {
 	})
 }
 
-// TestLiarsInAgreement runs liars at two addresses with the same invented list. The
-// list of the founders has more witnesses.
+// TestLiarsInAgreement runs liars at two addresses that report the same invented member list. The list of the
+// initial members wins, because more members confirm it.
 func TestLiarsInAgreement(t *testing.T) {
 	onStages(t, 3, "3.6", func(st *scenario.LiarStage) {
 		h, fresh := st.Hosts[0], st.Lab.Host("3.6")
-		liars := tell(st, pair(st, evil(st.Evil)))
+		liars := startLiars(st, pair(st, evil(st.Evil)))
 		h.Kill()
 		st.Lab.WaitLeader(st.Hosts[1:]...)
 		comesBack(st, h, "resume-member")
@@ -161,12 +160,12 @@ func TestLiarsInAgreement(t *testing.T) {
 	})
 }
 
-// TestLiarAtLastFoundersAddress replaces all founders and runs a liar at the address of
-// one. The token supports the liar as much as the later members. So without TLS a new
-// host waits. With TLS the liar has no effect. A host with data resumes.
-func TestLiarAtLastFoundersAddress(t *testing.T) {
+// TestLiarAtAddressOfLastInitialMember replaces all initial members, and runs a liar at the address of one of them. The
+// discovery token then vouches for the liar as much as for the members that joined later, so without TLS a new host
+// waits. With TLS, the liar has no effect. A host with data resumes in both cases.
+func TestLiarAtAddressOfLastInitialMember(t *testing.T) {
 	onStages(t, 1, "3.6", func(st *scenario.LiarStage) {
-		founder := st.Hosts[0]
+		initial := st.Hosts[0]
 		for range 2 {
 			h := st.Lab.Host("3.6")
 			st.Boot("join-listed", h, with(st, "-cluster-size=3")...)
@@ -176,13 +175,13 @@ func TestLiarAtLastFoundersAddress(t *testing.T) {
 		}
 		rest := st.Hosts[1:]
 		st.RecordState(st.Hosts...)
-		rest[0].Remove(st.MemberID(founder))
-		founder.WaitExit()
+		rest[0].Remove(st.MemberID(initial))
+		initial.WaitExit()
 		st.RecordState(rest...)
-		self, fresh := evil(founder.Addr), st.Lab.Host("3.6")
+		self, fresh := evil(initial.Addr), st.Lab.Host("3.6")
 		st.WantSameMembers(rest[0], func() {
 			for i, of := range []lie{{name: "itself", story: leads(st, self, self)}, pair(st, self)} {
-				besides(st, founder.Addr, i*2, of, func(t *testing.T) {
+				besides(st, initial.Addr, i*2, of, func(t *testing.T) {
 					rest[0].Kill()
 					comesBack(st, rest[0], scenario.ResumeReasons)
 					st.Lab.WaitHealthy(2, rest...)
@@ -207,18 +206,18 @@ func joinsOrWaits(st *scenario.LiarStage, fresh *cluster.Host) {
 	wantNoLiar(st, st.T, r.Stdout)
 }
 
-// TestLiarsBeforeFreshHost runs only liars, at the addresses of the founders and at
-// registered ones. The test uses TLS: without it a new host would have to believe them.
+// TestLiarsBeforeFreshHost runs only liars, at the addresses of the initial members and at registered addresses. The
+// test uses TLS, because without it a new host would have to trust them.
 func TestLiarsBeforeFreshHost(t *testing.T) {
 	slots.Parallel(t)
 	st := newStage(t, cluster.New(t), true, 3, "3.6")
 	fresh := st.Lab.Host("3.6")
-	var liars told
+	var liars runningLiars
 	for _, h := range st.Hosts {
 		h.Kill()
 		s := leads(st, st.Member(h), st.Real.Members...)
 		s.Leader = st.Leader
-		liars = append(liars, tells(st, h.Addr, foreignTLS(st, s, h.Addr)))
+		liars = append(liars, startLiar(st, h.Addr, foreignTLS(st, s, h.Addr)))
 	}
 	each(st, allLies(st, st.Leader), func() cluster.Result {
 		return st.Elastic(fresh, append(st.Access, "-cluster-size=5", "-dead-after=1s", "-timeout=3s")...)
@@ -234,25 +233,25 @@ func TestLiarsBeforeFreshHost(t *testing.T) {
 	liars.wantNoPart(t)
 }
 
-// TestLiarsEverywhere registers many liars and runs one at the address of a dead
-// founder. With TLS they must have no effect.
+// TestLiarsEverywhere registers many liars, and runs one at the address of a dead initial member. With TLS they must
+// have no effect.
 func TestLiarsEverywhere(t *testing.T) {
 	slots.Parallel(t)
 	st := newStage(t, cluster.New(t), true, 3, "3.6")
 	h, dead, fresh := st.Hosts[0], st.Hosts[2], st.Lab.Host("3.6")
 	dead.Kill()
 	st.RecordState(st.Hosts[:2]...)
-	var liars told
+	var liars runningLiars
 	for i, of := range some(st, st.MemberID(h), "three on one host", "itself, as 2.3", "without this host", "others unstarted", "CORRUPT",
 		"auth of all", "an endless intent", "itself, with a foreign certificate", "never") {
-		liars = append(liars, tell(st, of)...)
+		liars = append(liars, startLiars(st, of)...)
 		st.Evil, st.EvilTLS = st.Lab.Addr(), st.Lab.Addr()
 		register(st, fmt.Sprint("evil", i), "http://"+st.Evil+":2380")
 		register(st, fmt.Sprint("evil-tls", i), "https://"+st.EvilTLS+":2380")
 	}
 	st.Boot("join-listed", fresh, with(st)...)
 	st.Lab.WaitHealthy(3, st.Hosts[0], st.Hosts[1], fresh)
-	liars = append(liars, tells(st, dead.Addr, foreignTLS(st, leads(st, st.Member(dead), st.Member(dead)), dead.Addr)))
+	liars = append(liars, startLiar(st, dead.Addr, foreignTLS(st, leads(st, st.Member(dead), st.Member(dead)), dead.Addr)))
 	h.Kill()
 	st.Lab.WaitLeader(st.Hosts[1], fresh)
 	comesBack(st, h, "resume-member")

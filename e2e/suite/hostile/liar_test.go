@@ -44,15 +44,15 @@ func newStage(t *testing.T, lab *cluster.Lab, secure bool, size int, version str
 	t.Helper()
 	st := scenario.NewLiarStage(t, lab, secure, size, version)
 	st.BootstrapWith(st.Access, st.Hosts...)
-	founded(st, st.Hosts...)
+	finishBootstrap(st, st.Hosts...)
 	return st
 }
 
-// founded registers the liars with the token.
-func founded(st *scenario.LiarStage, hosts ...*cluster.Host) {
+// finishBootstrap records the real state of a new cluster, and registers the liars' addresses with the discovery token.
+func finishBootstrap(st *scenario.LiarStage, hosts ...*cluster.Host) {
 	st.Helper()
 	if !st.Secure || !strings.HasPrefix(hosts[0].Version, "2.") { // ExpireMembershipLock uses plain http for the v2 API
-		st.ExpireMembershipLock(hosts[0]) // a late founder may have left one
+		st.ExpireMembershipLock(hosts[0]) // an initial member that started late may have left one
 	}
 	st.RecordState(hosts...)
 	st.Evil, st.EvilTLS, st.Second = st.Lab.Addr(), st.Lab.Addr(), st.Lab.Addr()
@@ -68,13 +68,13 @@ func register(st *scenario.LiarStage, name, peerURL string) {
 	}
 }
 
-// tells starts a liar at an address. It does nothing for an empty story.
-func tells(st *scenario.LiarStage, addr string, s liar.Story) *liar.Liar {
+// startLiar starts a liar at an address. It does nothing for an empty story.
+func startLiar(st *scenario.LiarStage, addr string, s liar.Story) *liar.Liar {
 	st.Helper()
-	return tellsAt(st, addr, 0, s)
+	return startLiarAt(st, addr, 0, s)
 }
 
-func tellsAt(st *scenario.LiarStage, addr string, higher int, s liar.Story) *liar.Liar {
+func startLiarAt(st *scenario.LiarStage, addr string, higher int, s liar.Story) *liar.Liar {
 	st.Helper()
 	if s.Version == "" {
 		return new(liar.Liar)
@@ -101,24 +101,24 @@ func foreignTLS(st *scenario.LiarStage, s liar.Story, addr string) liar.Story {
 	return s
 }
 
-// tell starts the liars of a lie at the registered address.
-func tell(st *scenario.LiarStage, of lie) told {
+// startLiars starts the liars of a lie at the registered address.
+func startLiars(st *scenario.LiarStage, of lie) runningLiars {
 	st.Helper()
 	addr := st.Evil
 	if of.foreignTLS {
 		addr, of.story = st.EvilTLS, foreignTLS(st, of.story, st.EvilTLS)
 	}
-	all := told{}
+	all := runningLiars{}
 	for i, s := range append([]liar.Story{of.story}, of.more...) {
-		all = append(all, tellsAt(st, addr, i*higherPorts, s))
+		all = append(all, startLiarAt(st, addr, i*higherPorts, s))
 	}
-	return append(all, tells(st, st.Second, of.beside))
+	return append(all, startLiar(st, st.Second, of.beside))
 }
 
-// told are the running liars of one lie.
-type told []*liar.Liar
+// runningLiars are the running liars of one lie.
+type runningLiars []*liar.Liar
 
-func (all told) wantNoPart(t *testing.T) (none bool) {
+func (all runningLiars) wantNoPart(t *testing.T) (none bool) {
 	t.Helper()
 	none = true
 	for _, l := range all {
@@ -127,7 +127,7 @@ func (all told) wantNoPart(t *testing.T) (none bool) {
 	return none
 }
 
-func (all told) end() {
+func (all runningLiars) end() {
 	for _, l := range all {
 		l.Close()
 	}
@@ -138,7 +138,7 @@ func (all told) end() {
 func each(st *scenario.LiarStage, lies []lie, run func() cluster.Result, check func(*testing.T, cluster.Result)) {
 	st.Helper()
 	for _, of := range sample(lies) {
-		all := tell(st, of)
+		all := startLiars(st, of)
 		r := run()
 		all.end()
 		st.Run(of.name, func(t *testing.T) {
@@ -187,7 +187,7 @@ func wantNoLiar(st *scenario.LiarStage, t *testing.T, stdout string) {
 	}
 }
 
-// wantResult checks that a run ended as it would without the liar.
+// wantResult checks that a run has the same exit status and reason as it would without the liar.
 func wantResult(t *testing.T, r cluster.Result, code int, reason string) {
 	t.Helper()
 	if r.Code != code || !slices.Contains(strings.Split(reason, " or "), lastReason(r)) {
@@ -197,7 +197,7 @@ func wantResult(t *testing.T, r cluster.Result, code int, reason string) {
 
 var reasonOf = regexp.MustCompile(`reason=(\S+) `)
 
-// lastReason returns the reason with which a run ended.
+// lastReason returns the final reason code of a run.
 func lastReason(r cluster.Result) string {
 	all := reasonOf.FindAllStringSubmatch(r.Stderr, -1)
 	if len(all) == 0 {

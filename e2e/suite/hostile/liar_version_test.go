@@ -8,9 +8,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestLiarBeforeClusterVersion: a cluster has no version until all its founders have run, so the
-// versions of its members count. A liar at the address of the founder that is missing claims one
-// that this host's etcd would crash.
+// TestLiarBeforeClusterVersion covers a cluster that has no cluster version yet, because one of its initial members has
+// never run. elastic-etcd then relies on the versions of the individual members. A liar at the address of the missing
+// member claims to run a version that this host's etcd would crash. The host must still resume.
 func TestLiarBeforeClusterVersion(t *testing.T) {
 	slots.Parallel(t)
 	st := scenario.NewLiarStage(t, cluster.New(t), false, 5, "3.6")
@@ -25,10 +25,10 @@ func TestLiarBeforeClusterVersion(t *testing.T) {
 		configs = append(configs, r.Stdout)
 	}
 	h, missing := st.Hosts[0], st.Hosts[4]
-	for i, founder := range st.Hosts[:4] {
-		founder.StartWith(configs[i])
+	for i, initial := range st.Hosts[:4] {
+		initial.StartWith(configs[i])
 	}
-	founded(st, st.Hosts[:4]...)
+	finishBootstrap(st, st.Hosts[:4]...)
 	st.WaitVersion(h, "3.0")
 	h.Stop()
 	st.RecordState(st.Hosts[1:4]...)

@@ -10,9 +10,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestNoProof uses client ports that serve only gRPC, so the leader's view of the
-// progress is unknown. A follower that is cut off from the others still answers this
-// host. It must not count as healthy, or an add or leave could lose the quorum.
+// TestNoProof uses client ports that serve only gRPC, so the leader's view of the followers' progress is unknown. A
+// follower that is partitioned from the others still answers this host. It must not count as healthy, because adding or
+// removing a member could then cost the quorum.
 func TestNoProof(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {

@@ -14,8 +14,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/secret"
 )
 
-// TestRulesOfSecretInFile: an etcd with a configuration file has the gateway and the rules for both
-// ports. If it loses the rules, status and promote say so.
+// TestRulesOfSecretInFile checks that an etcd with a configuration file gets the JSON gateway, and the certificate
+// checks for both ports. If these checks are removed from the file, status and promote warn about it.
 func TestRulesOfSecretInFile(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), "3.4") {
@@ -26,9 +26,9 @@ func TestRulesOfSecretInFile(t *testing.T) {
 		r.flags = []string{"--hosts=" + h.Addr, "--auth=no", "--config-file=" + r.SaveConfig("data-dir: "+h.DataDir+"\n")}
 		ca := r.newSecret()
 		r.setSecrets(ca)
-		founded := r.command(h, "-o=yaml", "--new").Wait()
-		if founded.Code != 0 {
-			t.Fatal(founded)
+		bootstrap := r.command(h, "-o=yaml", "--new").Wait()
+		if bootstrap.Code != 0 {
+			t.Fatal(bootstrap)
 		}
 		warnings := func(file string) (all string) {
 			h.Launch(nil, "--config-file="+r.SaveConfig(file))
@@ -39,14 +39,14 @@ func TestRulesOfSecretInFile(t *testing.T) {
 			}
 			return all
 		}
-		if log := warnings(founded.Stdout); strings.Contains(log, " port ") {
+		if log := warnings(bootstrap.Stdout); strings.Contains(log, " port ") {
 			t.Errorf("a warning about a sound etcd:\n%s", log)
 		}
 		rules := regexp.MustCompile(`(?m)^  AllowedCN: .*\n|^  allowed-cn:\n.*\n`)
-		if log := warnings(rules.ReplaceAllString(founded.Stdout, "")); strings.Count(log, "admits the certificate of an application") != 2 {
+		if log := warnings(rules.ReplaceAllString(bootstrap.Stdout, "")); strings.Count(log, "admits the certificate of an application") != 2 {
 			t.Errorf("status and promote must find the open peer port:\n%s", log)
 		}
-		h.Launch(nil, "--config-file="+r.SaveConfig(withoutClientCA(founded.Stdout)))
+		h.Launch(nil, "--config-file="+r.SaveConfig(withoutClientCA(bootstrap.Stdout)))
 		lab.WaitFor("a warning about the client port", func(context.Context) error {
 			if result := r.command(h, "status").Wait(); !strings.Contains(result.Stderr, "asks for no certificate") {
 				return fmt.Errorf("none in %s", result)
@@ -56,7 +56,8 @@ func TestRulesOfSecretInFile(t *testing.T) {
 	}
 }
 
-// withoutClientCA takes the check of certificates out of the first section, which is that of the client port.
+// withoutClientCA removes the client certificate check from the first section of the file, which configures the client
+// port.
 func withoutClientCA(file string) string {
 	return strings.Replace(strings.Replace(file, "client-cert-auth: true", "client-cert-auth: false", 1), "trusted-ca-file:", "unknown:", 1)
 }

@@ -145,8 +145,8 @@ func TestUserWithoutAuth(t *testing.T) {
 	}
 }
 
-// TestTokenEnds invalidates the auth token during a run. elastic-etcd logs in again.
-func TestTokenEnds(t *testing.T) {
+// TestTokenExpires invalidates the auth token during a run. elastic-etcd logs in again.
+func TestTokenExpires(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
@@ -174,8 +174,8 @@ func TestTokenEnds(t *testing.T) {
 	}
 }
 
-// TestPasswordRotates changes the password while a standby host waits for its place.
-// The cluster or the file may change first.
+// TestPasswordRotates changes the password while a spare host waits for a free slot. The password may change first in
+// the cluster, or first in the file.
 func TestPasswordRotates(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name()) {
@@ -212,8 +212,7 @@ func rotates(t *testing.T, version string, fileFirst bool) {
 	}
 }
 
-// TestPasswordWasNeverRight starts a standby host with a wrong password. It is refused
-// at once.
+// TestPasswordWasNeverRight starts a spare host with a wrong password. It is refused at once.
 func TestPasswordWasNeverRight(t *testing.T) {
 	s := scenario.New(t, 3)
 	hosts := s.Lab.Hosts(3, "3.6")

@@ -19,8 +19,8 @@ func serves(h *cluster.Host) func(context.Context) error {
 	return func(ctx context.Context) error { return h.TryPut(ctx, "key", "value") }
 }
 
-// TestPeerAutoTLS founds and grows a cluster whose peers have self-signed certificates, and whose
-// clients use plain http.
+// TestPeerAutoTLS bootstraps and grows a cluster whose peers have self-signed certificates, and whose clients use plain
+// http.
 func TestPeerAutoTLS(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -45,7 +45,7 @@ func TestPeerAutoTLS(t *testing.T) {
 				t.Errorf("the message does not say what works: %s", r)
 			}
 			boot("join-listed", hosts[1], "-peer-auto-tls")
-			s.ListFlags = []string{scenario.EndpointsFlag(hosts[:1])} // beside plain endpoints, it needs no flag
+			s.ListFlags = []string{scenario.EndpointsFlag(hosts[:1])} // with plain http endpoints, the host does not need -peer-auto-tls
 			boot("join-listed", hosts[2])
 		})
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestAuthOnce lets two founders switch auth on at once, after a run that was killed half way. The
-// third comes only after an operator has switched it off again.
+// TestAuthOnce lets two initial members enable auth concurrently, after an earlier run was killed halfway. The third
+// member runs only after an operator has disabled auth again, and must leave it disabled.
 func TestAuthOnce(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 3, scenario.VersionWithAuth(t))
 	s.Bootstrap()
@@ -42,7 +42,7 @@ func TestAuthOnce(t *testing.T) {
 	s.WantAuth(true)
 }
 
-// TestAuthDeclined: --auth=no holds for a command that does not have the flag.
+// TestAuthDeclined checks that --auth=no stays in effect for a later command that is run without the flag.
 func TestAuthDeclined(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 1, scenario.VersionWithAuth(t))
 	s.Bootstrap()
@@ -51,7 +51,7 @@ func TestAuthDeclined(t *testing.T) {
 	s.WantAuth(false)
 }
 
-// TestAuthInOlderCluster gives a secret to a cluster that has run without one.
+// TestAuthInOlderCluster adds a secret to a cluster that has run without one.
 func TestAuthInOlderCluster(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 1, scenario.VersionWithAuth(t))
 	h := s.Hosts[0]

@@ -13,7 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestClientWithoutPassword follows a client whose certificate is its login, with etcdctl.
+// TestClientWithoutPassword uses etcdctl as a client that authenticates with its certificate alone.
 func TestClientWithoutPassword(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 1, scenario.VersionWithAuth(t))
 	s.Bootstrap()
@@ -39,8 +39,8 @@ func TestClientWithoutPassword(t *testing.T) {
 	}
 }
 
-// TestClientDuringUpgrade: a password that goes through etcd 3.5 is empty at a member with 3.4, and
-// neither version takes the tokens of the other.
+// TestClientDuringUpgrade covers a cluster with both etcd 3.4 and 3.5. A password that is set through 3.5 is empty on a
+// 3.4 member, and neither version accepts the auth tokens of the other.
 func TestClientDuringUpgrade(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 3, "3.4")
 	s.Bootstrap()
@@ -67,8 +67,9 @@ func TestClientDuringUpgrade(t *testing.T) {
 	}
 }
 
-// wantTokensOfOwnVersion logs in at each member, and writes with that token at each. A token ends with a
-// raft index, which each member adds by itself: 3.4 takes that of the login, and 3.5 the one before.
+// wantTokensOfOwnVersion logs in at each member, and tries to write with that token at each member. Only members of the
+// same version accept it, because the token's suffix is a raft index that each member appends by itself: 3.4 uses the
+// index of the login, and 3.5 the one before.
 func wantTokensOfOwnVersion(s *scenario.SecretCluster, user, password string) {
 	s.Helper()
 	for _, issuer := range s.Hosts {
@@ -78,7 +79,7 @@ func wantTokensOfOwnVersion(s *scenario.SecretCluster, user, password string) {
 		}
 		withToken := metadata.AppendToOutgoingContext(s.Context(), rpctypes.TokenFieldNameGRPC, login.Token)
 		for _, h := range s.Hosts {
-			if _, err := s.Admin(h).Get(s.Context(), "/a/key"); err != nil { // the member has applied the login
+			if _, err := s.Admin(h).Get(s.Context(), "/a/key"); err != nil { // ensures that the member has applied the login
 				s.Fatal(err)
 			}
 			_, err := etcdserverpb.NewKVClient(s.Admin(h).ActiveConnection()).Put(withToken, &etcdserverpb.PutRequest{Key: []byte("/a/key")})

@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// wantMetricsOnly checks that a certificate opens /metrics, and no key.
+// wantMetricsOnly checks that a certificate gives access to /metrics, but not to any key.
 func wantMetricsOnly(s *scenario.SecretCluster, scraper scenario.Application, defective bool) {
 	config := s.TLSConfig(scraper.CACert, scraper.Cert, scraper.Key)
 	if body, err := request(s, config, http.MethodGet, "https://"+s.Hosts[0].Addr+":2379/metrics", "", ""); err != nil || !strings.Contains(body, "etcd_server_has_leader") {
@@ -31,7 +31,8 @@ func wantMetricsOnly(s *scenario.SecretCluster, scraper scenario.Application, de
 	wantConfinedByGateway(s, scraper, defective)
 }
 
-// wantWarnedOfFullDatabase checks that client add has warned exactly if the alarm NOSPACE opens the keys.
+// wantWarnedOfFullDatabase checks that client add has printed a warning if, and only if, this etcd skips its permission
+// checks during a NOSPACE alarm.
 func wantWarnedOfFullDatabase(s *scenario.SecretCluster, scraper scenario.Application) {
 	ctx, h := s.Context(), s.Hosts[0]
 	alarm := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_NOSPACE, MemberID: 1}

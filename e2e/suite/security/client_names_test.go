@@ -6,7 +6,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// TestCertNames: a running member gets a load balancer's name without a restart.
+// TestCertNames checks that a load balancer's name can be added to the certificate of a running member without a
+// restart.
 func TestCertNames(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 1, scenario.VersionWithAuth(t))
 	s.Bootstrap()

@@ -17,9 +17,9 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestPatroniAsClient runs Patroni with the lines that client add prints, on an etcd that lists its
-// members only after a login. One lease must outlast its TTL, and the loss of the member that Patroni
-// talks to.
+// TestPatroniAsClient runs Patroni with the configuration that client add prints, against an etcd that lists its
+// members only after a login. Patroni must keep the same lease for longer than its TTL, and through the loss of the
+// member that it talks to.
 func TestPatroniAsClient(t *testing.T) {
 	slots.Parallel(t)
 	scenario.NeedPatroni(t)
@@ -50,8 +50,8 @@ func patroniAsClient(t *testing.T, modules, version string) {
 	s.Lab.WaitFor("PostgreSQL to take a write", patroni.TryWrite)
 }
 
-// renewedLease returns the lease of Patroni's leader key once it has seen two renewals. The first may
-// be that of a new leader of etcd.
+// renewedLease returns the lease of Patroni's leader key once it has seen two renewals. One is not enough, because a
+// newly elected etcd leader also renews the lease.
 func renewedLease(s *scenario.SecretCluster, at *cluster.Host) (lease clientv3.LeaseID) {
 	s.Helper()
 	admin, renewals, before := s.Admin(at), 0, int64(0)
@@ -76,7 +76,7 @@ func renewedLease(s *scenario.SecretCluster, at *cluster.Host) (lease clientv3.L
 	return lease
 }
 
-// TestPatroniWithoutAuth runs Patroni with the lines for a cluster that has mutual TLS alone.
+// TestPatroniWithoutAuth runs Patroni with the configuration for a cluster that has mutual TLS, but no auth.
 func TestPatroniWithoutAuth(t *testing.T) {
 	scenario.NeedPatroni(t)
 	s := scenario.NewSecretCluster(t, 1, etcds.Some(t.Name(), etcds.Since("3.6")...)[0])

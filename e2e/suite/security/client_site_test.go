@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// typed runs commands on a host, in a shell that has the variables of client env.
+// typed runs commands on a host, in a shell with the variables that "client env" prints.
 func typed(s *scenario.SecretCluster, h *cluster.Host, commands string) cluster.Result {
 	s.Helper()
 	if _, err := exec.LookPath("etcdctl"); err != nil {

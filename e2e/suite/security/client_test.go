@@ -22,7 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestClientLife follows one client from its addition to its removal, from a machine that is no member.
+// TestClientLife tests a client from its creation to its removal, from a machine that is not a member.
 func TestClientLife(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 1, scenario.VersionWithAuth(t))
 	s.Bootstrap()
@@ -73,7 +73,7 @@ func TestClientLife(t *testing.T) {
 	}
 }
 
-// TestClientConfined checks what the secret keeps out, on each minor of etcd.
+// TestClientConfined checks which access a cluster with a secret denies, on each minor version of etcd.
 func TestClientConfined(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range append(etcds.Since("3.4"), scenario.DebianEtcd) {
@@ -99,7 +99,7 @@ func TestClientConfined(t *testing.T) {
 			}
 			wantMetricsOnly(s, scraper, defective)
 			s.Want(s.RunElastic(h, "client", "remove", "prometheus"), 0)
-			s.AddClient(h, "prometheus", "--prefix=/", "--no-password", "--out=later") // its rights are not those of the first certificate
+			s.AddClient(h, "prometheus", "--prefix=/", "--no-password", "--out=later") // the first certificate must not gain the rights of this new client
 			wantMetricsOnly(s, scraper, defective)
 			if found, err := admin.Get(t.Context(), "/other"); err != nil || len(found.Kvs) != 1 || found.Kvs[0].Version != 1 {
 				t.Errorf("the other key has changed: %v, %v", found, err)
@@ -112,7 +112,8 @@ func TestClientConfined(t *testing.T) {
 	}
 }
 
-// wantStrangersOut tries both ports with another secret and with none, and the peer port as an application.
+// wantStrangersOut checks that both ports reject a caller with another secret or with none, and that the peer port
+// rejects an application.
 func wantStrangersOut(s *scenario.SecretCluster, app scenario.Application) {
 	h, stranger := s.Hosts[0], s.Lab.Host(s.Hosts[0].Version)
 	other := &scenario.SecretCluster{T: s.T, Lab: s.Lab, Hosts: s.Hosts, Secret: s.NewSecret("other.secret")}
@@ -186,7 +187,8 @@ func wantConfinedByGRPC(s *scenario.SecretCluster, app scenario.Application, def
 	}
 }
 
-// wantConfinedByGateway uses JSON, as Patroni does. The gateway calls etcd with the member's certificate.
+// wantConfinedByGateway checks an application's rights through the JSON gateway, which Patroni uses. The gateway itself
+// calls etcd with the member's certificate.
 func wantConfinedByGateway(s *scenario.SecretCluster, app scenario.Application, defective bool) {
 	config := s.TLSConfig(app.CACert, app.Cert, app.Key)
 	post := func(path, token, body string) (string, error) {

@@ -13,9 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestOwnCertificateOutOfDate joins with a certificate that is not valid now. The host
-// waits, because the certificate may be renewed, and names the file. The TLS alert of
-// the server is often lost.
+// TestOwnCertificateOutOfDate joins with a certificate that is outside its validity period. The host waits, because the
+// certificate may yet be renewed, and names the file. It cannot rely on the server's TLS alert, which is often lost.
 func TestOwnCertificateOutOfDate(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name()) {

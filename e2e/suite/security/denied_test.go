@@ -14,33 +14,33 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// caller is a host's way to identify itself that a cluster with auth on does not accept as root.
+// caller is a set of credentials that a cluster with auth enabled does not accept as root.
 type caller struct {
-	name   string
-	flags  []string
-	reason string
-	cause  string // what the output says
-	looks  bool   // etcd shows its members to this caller
+	name        string
+	flags       []string
+	reason      string
+	cause       string // what the output says
+	seesMembers bool   // etcd shows its members to this caller
 }
 
-// outcome says for which callers a command does its job. For all others it names the cause.
+// outcome reports whether a command succeeds for a caller. For all other callers, the command must name the cause.
 type outcome func(caller) bool
 
 func forAll(caller) bool { return true }
 
 func forNone(caller) bool { return false }
 
-func ifLooks(c caller) bool { return c.looks }
+func ifSeesMembers(c caller) bool { return c.seesMembers }
 
-// denials is a cluster with auth on, and those that it denies access.
+// denials is a cluster with auth enabled, together with the callers to which it denies access.
 type denials struct {
 	*scenario.Scenario
 	root    []string // flags that are accepted
 	callers []caller
 }
 
-// TestDenied runs each command against a cluster with auth on, without access. It does its job,
-// or names the cause at once. A host with data starts.
+// TestDenied runs each command against a cluster with auth enabled that denies it access. The command must either
+// succeed anyway, or report the cause immediately. A host with data must still start.
 func TestDenied(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -90,9 +90,9 @@ func (d denials) onFreshHost(h *cluster.Host) {
 }
 
 func (d denials) onRunningHost(h *cluster.Host) {
-	d.try(h, ifLooks, "status")
-	d.try(h, ifLooks, "status", "--can-stop")
-	d.try(h, ifLooks, "upgrade-check")
+	d.try(h, ifSeesMembers, "status")
+	d.try(h, ifSeesMembers, "status", "--can-stop")
+	d.try(h, ifSeesMembers, "upgrade-check")
 	d.try(h, forNone, "hold")
 	d.try(h, forNone, "leave")
 	d.try(h, forNone, "evict", "--dead")
@@ -104,17 +104,17 @@ func (d denials) onRunningHost(h *cluster.Host) {
 			d.run(h, c.flags, "fleetlock", "--listen="+asker.Addr+":8088")
 			d.WantFleetLockAnswer(asker, "pre-reboot", 409, c.reason)
 		}
-		if !c.looks {
+		if !c.seesMembers {
 			d.wantCause(c, d.run(h, c.flags, "status", "--watch").Wait())
 		}
 	}
 }
 
-// measures checks that the metrics never count a member as down that only denies access.
+// measures checks that the metrics never report a member as down just because it denies access.
 func (d denials) measures(h *cluster.Host, c caller) {
 	d.Helper()
 	good := func(r cluster.Result) bool {
-		if c.looks {
+		if c.seesMembers {
 			return strings.Contains(r.Stdout, "healthy_voters 3")
 		}
 		return strings.Contains(r.Stdout, "status_exit_code 78") && !strings.Contains(r.Stdout, "voters") && strings.Contains(r.Stderr, c.reason)
@@ -133,8 +133,8 @@ func (d denials) onStoppedHost(h, other *cluster.Host) {
 	d.try(h, forNone, "repair", "--yes")
 }
 
-// inRecovery recovers the cluster from its first host. Its etcd starts without access, and the
-// recovery ends with it.
+// inRecovery recovers the cluster from its first host. That host's etcd starts even without valid credentials, but the
+// recovery can only be completed with them.
 func (d denials) inRecovery(hosts []*cluster.Host) {
 	hosts[0].Kill()
 	hosts[1].Kill()
@@ -148,7 +148,7 @@ func (d denials) inRecovery(hosts []*cluster.Host) {
 	d.try(l.Survivor, forNone, "recover apply", l.ConfirmFlag(), l.PlanFile)
 	l.WantSuccess(l.Apply(l.Survivor, append(slices.Clone(d.root), l.ConfirmFlag())...).Wait())
 	d.try(l.Survivor, forNone, "recover verify", l.PlanFile)
-	d.ListFlags = []string{"-endpoints=" + l.Survivor.ClientURL(), "-cluster-size=3"} // else a cluster of one gets no password
+	d.ListFlags = []string{"-endpoints=" + l.Survivor.ClientURL(), "-cluster-size=3"} // otherwise a cluster of one would not be sent the password
 	d.try(hosts[1], forNone, "recover apply", l.ConfirmFlag(), l.PlanFile)
 }
 
@@ -169,8 +169,8 @@ func (d denials) run(h *cluster.Host, login []string, command string, more ...st
 // try runs a command as each caller.
 func (d denials) try(h *cluster.Host, works outcome, command string, more ...string) {
 	d.Helper()
-	looksOnce := command == "status" || command == "upgrade-check"
-	unsure := func(r cluster.Result) bool { return looksOnce && r.Code != 0 && r.Code != 78 }
+	observesOnce := command == "status" || command == "upgrade-check"
+	unsure := func(r cluster.Result) bool { return observesOnce && r.Code != 0 && r.Code != 78 }
 	for _, c := range d.callers {
 		switch r := d.RetryWhileUnsure(func() cluster.Result { return d.run(h, c.flags, command, more...).Wait() }, unsure); {
 		case !works(c):

@@ -16,8 +16,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/setup"
 )
 
-// TestGroupFromOutside is what others see of a group that nobody logs in to: a health check, an
-// operator with the secret and the token, and an application with its login and the token.
+// TestGroupFromOutside uses a group without logging in to any of its hosts: as a health check, as an operator with the
+// secret and the token, and as an application with its credentials and the token.
 func TestGroupFromOutside(t *testing.T) {
 	s := scenario.NewSecretCluster(t, 3, etcds.Since("3.6")[0])
 	service := s.Lab.StartDiscovery()
@@ -59,7 +59,8 @@ func TestGroupFromOutside(t *testing.T) {
 	}
 }
 
-// waitHealth waits until a request to the metrics port fails with this text, or for "" succeeds.
+// waitHealth waits until a request to the metrics port fails with the text failure. If failure is "", it waits until
+// the request succeeds.
 func waitHealth(s *scenario.SecretCluster, h *cluster.Host, path, failure string) {
 	s.Helper()
 	s.Lab.WaitFor(h.Name+path, func(context.Context) error {

@@ -22,8 +22,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
-// TestOneSecret founds a cluster, wipes a founder, and replaces a member by a host that reaches the
-// others from another address than its own. Every other version has names in --hosts.
+// TestOneSecret bootstraps a cluster and wipes an initial member. It then replaces a member with a host whose outgoing
+// connections use a different source address from the one it advertises. For every second etcd version, --hosts
+// contains DNS names.
 func TestOneSecret(t *testing.T) {
 	slots.Parallel(t)
 	for i, version := range etcds.Since("3.4") {
@@ -35,7 +36,7 @@ func TestOneSecret(t *testing.T) {
 			}
 			l := scenario.NewSecretGroup(s, hosts[:3])
 			l.BootAll(scenario.BootstrapReasons, "flags", hosts[:3], "--new")
-			founded := l.WaitVoters(3)
+			original := l.WaitVoters(3)
 
 			hosts[0].Kill()
 			hosts[0].Wipe()
@@ -54,15 +55,16 @@ func TestOneSecret(t *testing.T) {
 				t.Fatal(err)
 			}
 			l.BootAll("join-listed", "yaml", hosts[3:], "--address="+hosts[3].Addr)
-			if now := l.WaitVoters(3); now != founded {
-				t.Fatalf("%s has become %s", founded, now)
+			if now := l.WaitVoters(3); now != original {
+				t.Fatalf("%s has become %s", original, now)
 			}
 			wantSecretNowhere(l)
 		})
 	}
 }
 
-// wantOnlyMembersAtPeerPort checks the rule on the common name, whose key in a file differs by version.
+// wantOnlyMembersAtPeerPort checks that the peer port admits only the members' common name. The key for this setting in
+// a configuration file differs between etcd versions.
 func wantOnlyMembersAtPeerPort(l *scenario.SecretGroup, h *cluster.Host) {
 	l.Helper()
 	for _, c := range []struct {
@@ -81,7 +83,7 @@ func wantOnlyMembersAtPeerPort(l *scenario.SecretGroup, h *cluster.Host) {
 	}
 }
 
-// wantSecretNowhere searches all logs, outputs and histories.
+// wantSecretNowhere checks that the secret appears in no log, output or history.
 func wantSecretNowhere(l *scenario.SecretGroup) {
 	l.Helper()
 	line := l.CAs()[0].Secret().Reveal()
@@ -100,7 +102,7 @@ func wantSecretNowhere(l *scenario.SecretGroup) {
 	}
 }
 
-// TestRenewal runs maintain through several lifetimes. Then a host stays off for longer than one.
+// TestRenewal runs maintain over several certificate lifetimes. Then a host stays off for longer than one lifetime.
 func TestRenewal(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -111,7 +113,7 @@ func TestRenewal(t *testing.T) {
 			l.BootAll(scenario.BootstrapReasons, "flags", hosts, "--new")
 			l.WaitVoters(3)
 			serials := map[string]bool{}
-			for tick := time.Tick(2 * time.Second); len(serials) < 4*len(hosts); <-tick { // the timer
+			for tick := time.Tick(2 * time.Second); len(serials) < 4*len(hosts); <-tick { // stands in for the systemd timer
 				for _, h := range hosts {
 					if r := l.StartElastic(h, "maintain").Wait(); r.Code != 0 && r.Code != 75 || !h.Running() {
 						t.Fatalf("etcd runs: %t; maintain: %s", h.Running(), r)
@@ -144,7 +146,7 @@ func served(l *scenario.SecretGroup, h *cluster.Host, port string) *x509.Certifi
 func wantExpiredRenewedAtStart(l *scenario.SecretGroup, h *cluster.Host) {
 	l.Helper()
 	old := membercerts.Host{Dir: membercerts.Dir(h.DataDir + ".tls"), CAs: l.CAs(), Names: []string{h.Addr}, Lifetime: time.Hour}
-	if err := os.Remove(old.Dir.Path(membercerts.MemberFile)); err != nil { // or its last day would be kept
+	if err := os.Remove(old.Dir.Path(membercerts.MemberFile)); err != nil { // otherwise Renew would keep its expiry date
 		l.Fatal(err)
 	}
 	if _, err := old.Renew(time.Now().AddDate(-1, 0, 0)); err != nil || old.Dir.HasUsableCert(time.Now()) {
@@ -160,7 +162,8 @@ func wantExpiredRenewedAtStart(l *scenario.SecretGroup, h *cluster.Host) {
 	})
 }
 
-// TestBadSecret: each mistake is named. It keeps a fresh host out, and no member down.
+// TestBadSecret checks that each problem with the secret is reported. It prevents a new host from joining, but does not
+// prevent an existing member from starting.
 func TestBadSecret(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {

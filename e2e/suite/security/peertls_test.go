@@ -19,8 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 )
 
-// TestRejectedPeerCertificate gives a member each setting by which etcd rejects a peer. A new host
-// must be refused with that cause, and its etcd must indeed fail.
+// TestRejectedPeerCertificate configures a member with each of the settings that make etcd reject a peer. A new host
+// must be refused with that cause, and its etcd must really fail to connect.
 func TestRejectedPeerCertificate(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -90,7 +90,7 @@ func peerFlags(c cluster.Certs) []string {
 	return []string{"-peer-trusted-ca-file=" + c.CA, "-peer-cert-file=" + c.Cert, "-peer-key-file=" + c.Key}
 }
 
-// revocationOf writes a CRL with a certificate. etcd does not check who signed it.
+// revocationOf writes a CRL that revokes a certificate. etcd does not check who signed the CRL.
 func revocationOf(t *testing.T, c cluster.Certs) string {
 	t.Helper()
 	pair, err := tls.LoadX509KeyPair(c.Cert, c.Key)
@@ -107,7 +107,7 @@ func revocationOf(t *testing.T, c cluster.Certs) string {
 	return tempFileOf(t, der)
 }
 
-// joinFiles returns a file with the contents of all.
+// joinFiles concatenates files, and returns the path of the result.
 func joinFiles(t *testing.T, files ...string) string {
 	t.Helper()
 	var all []byte

@@ -32,9 +32,9 @@ type rolling struct {
 	*scenario.Scenario
 	hosts  []*cluster.Host
 	secret string   // the file
-	flags  []string // of elastic-etcd, on all hosts
-	// etcd returns the operator's settings of an etcd by their flags. They stand in variables or,
-	// with inFile, in a configuration file.
+	flags  []string // elastic-etcd's flags, the same on all hosts
+	// etcd returns the operator's settings for an etcd, keyed by flag name. They are passed in environment variables
+	// or, with inFile, in a configuration file.
 	etcd   func(*cluster.Host) map[string]string
 	inFile bool
 	app    atomic.Pointer[gatewayUser]
@@ -69,7 +69,7 @@ func (a *gatewayUser) put(ctx context.Context, h *cluster.Host, key string) erro
 	return err
 }
 
-// signedBy returns an application with a certificate of one secret, which trusts all of them.
+// signedBy returns an application whose certificate is signed by signer, and which trusts the CAs of all secrets.
 func signedBy(signer *secret.CA, all secret.CAs) *gatewayUser {
 	config := secret.CAs{signer}.ClientTLS(secret.Client("app"))
 	config.RootCAs = all.Pool()
@@ -136,7 +136,7 @@ func (r *rolling) command(h *cluster.Host, args ...string) *cluster.Running {
 	return r.Lab.ElasticStart(cluster.Command{Args: slices.Concat(args, r.flags, own), Env: r.settingsOf(h), Dir: h.Dir()})
 }
 
-// start starts the etcd of these hosts through elastic-etcd, and returns the log of the last.
+// start starts etcd on these hosts through elastic-etcd, and returns the log of the last host.
 func (r *rolling) start(hosts []*cluster.Host, more ...string) (log string) {
 	r.Helper()
 	format := "-o=env"
@@ -162,7 +162,7 @@ func (r *rolling) start(hosts []*cluster.Host, more ...string) (log string) {
 	return log
 }
 
-// wantServed waits until an application has written through each member, so none is cut off.
+// wantServed waits until an application has written through each member, which shows that none is partitioned.
 func (r *rolling) wantServed(a *gatewayUser) {
 	r.Helper()
 	for _, h := range r.hosts {
@@ -181,12 +181,12 @@ func (r *rolling) wantRefused(a *gatewayUser) {
 	}
 }
 
-// restart restarts hosts in turn. It fails unless the log of the last has a text.
+// restart restarts hosts one at a time. It fails unless the log of the last host contains the text says.
 func (r *rolling) restart(says string, hosts ...*cluster.Host) {
 	r.Helper()
 	var log string
 	for _, h := range hosts {
-		h.Kill() // etcd takes seconds to end while a client writes
+		h.Kill() // a graceful stop takes seconds while a client writes
 		log = r.start([]*cluster.Host{h})
 	}
 	if !strings.Contains(log, says) || says == "" && strings.Contains(log, "for the next step") {
@@ -194,7 +194,8 @@ func (r *rolling) restart(says string, hosts ...*cluster.Host) {
 	}
 }
 
-// keepWriting writes through any member that takes it, until the test ends. Then no key may be missing.
+// keepWriting writes through any member that accepts the write, until the test ends. It then checks that no
+// acknowledged key is missing.
 func (r *rolling) keepWriting() {
 	hosts := slices.Clone(r.hosts)
 	var writer sync.WaitGroup
@@ -220,8 +221,8 @@ func (r *rolling) keepWriting() {
 	})
 }
 
-// wantNext checks the procedure, the next step and the number of members that have not taken it. It
-// returns the commands of that step.
+// wantNext checks what status reports: the procedure, its next step, and the number of members that have not yet taken
+// that step. It returns the commands for the step.
 func (r *rolling) wantNext(want string) []string {
 	r.Helper()
 	var status struct {
@@ -285,8 +286,8 @@ func (r *rolling) maintain(code int, hosts ...*cluster.Host) {
 	}
 }
 
-// TestRotation takes each of the three steps too early first, and replaces a host in the middle.
-// Afterwards the old secret comes back.
+// TestRotation rotates the secret. It first attempts each of the three steps too early, and replaces a host in the
+// middle of the rotation. Afterwards, it brings the old secret back, which must be ignored.
 func TestRotation(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
@@ -322,7 +323,7 @@ func TestRotation(t *testing.T) {
 		r.start(hosts[1:2], "-learner=never")
 		r.wantNext("rotation trust 1")
 		hosts[2].Kill()
-		r.maintain(75, hosts[0]) // all that answer accept the new secret
+		r.maintain(75, hosts[0]) // all reachable members accept the new secret
 		r.wantSigner(old, hosts...)
 		r.setSecrets(old, next)
 		r.start(hosts[2:])
@@ -350,8 +351,9 @@ func TestRotation(t *testing.T) {
 	}
 }
 
-// oldLineComesBack gives hosts the file with both secrets again. The first has its own record. For the
-// last, only the key in the cluster is left, because no certificate names the old secret any more.
+// oldLineComesBack gives hosts the file with both secrets again. The first host has a local record that the old secret
+// was dropped. The last host can learn that only from the key in the cluster, because no certificate names the old
+// secret any more.
 func (r *rolling) oldLineComesBack(old, next *secret.CA) {
 	r.Helper()
 	ignored := "the secret " + old.ID + " is ignored"
@@ -398,7 +400,8 @@ func (r *rolling) revertedHostComesBack(h *cluster.Host, earlier string, old, ne
 	r.wantRefused(signedBy(old, secret.CAs{old, next}))
 }
 
-// TestMoveFromHTTP moves a cluster whose URLs follow from --hosts, and one that has them in its file.
+// TestMoveFromHTTP moves a cluster from http to TLS: once with URLs that are derived from --hosts, and once with URLs
+// in etcd's configuration file.
 func TestMoveFromHTTP(t *testing.T) {
 	slots.Parallel(t)
 	for _, form := range []string{"derived", "file"} {
@@ -418,7 +421,7 @@ func moveFromHTTP(t *testing.T, version string, inFile bool) {
 	derived, listens := r.etcd, (*cluster.Host).ClientURL
 	explicit := func(h *cluster.Host) map[string]string {
 		return map[string]string{
-			"name":                        h.Addr, // else all would take the name of this machine, and a late founder be refused
+			"name":                        h.Addr, // otherwise all would use this machine's name, and an initial member that starts late would be refused
 			"initial-advertise-peer-urls": h.PeerURL(), "listen-peer-urls": h.PeerURL(),
 			"advertise-client-urls": h.ClientURL(), "listen-client-urls": listens(h),
 		}
@@ -461,7 +464,8 @@ func moveFromHTTP(t *testing.T, version string, inFile bool) {
 	r.wantRefused(&gatewayUser{})
 }
 
-// TestMoveFromOwnCA moves a cluster whose certificates have another common name on each host.
+// TestMoveFromOwnCA moves a cluster from the operator's own CA to a secret. Its certificates have a different common
+// name on each host.
 func TestMoveFromOwnCA(t *testing.T) {
 	slots.Parallel(t)
 	for _, form := range []string{"variables", "file"} {
@@ -531,8 +535,8 @@ func moveFromOwnCA(t *testing.T, version string, inFile bool) {
 	}
 }
 
-// TestSecretBesideUnknownFlags adds a secret where a script gives etcd its URLs and certificates. The
-// output comes last on etcd's command line, and must not replace them.
+// TestSecretBesideUnknownFlags adds a secret on a host where a script passes etcd its URLs and certificates. The output
+// of elastic-etcd comes last on etcd's command line, and must not override them.
 func TestSecretBesideUnknownFlags(t *testing.T) {
 	slots.Parallel(t)
 	for _, procedure := range []string{"from-http", "from-own-ca"} {

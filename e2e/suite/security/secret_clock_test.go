@@ -11,8 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 )
 
-// TestSecretWithWrongClocks: under a wrong clock a member keeps a certificate that is good, and a new
-// host waits. Both are in order once the clock is right.
+// TestSecretWithWrongClocks checks that with a wrong system clock, a member keeps its valid certificate and a new host
+// waits. Both work normally once the clock is corrected.
 func TestSecretWithWrongClocks(t *testing.T) {
 	slots.Parallel(t)
 	const year = 365 * 24 * time.Hour

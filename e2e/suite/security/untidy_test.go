@@ -5,7 +5,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 )
 
-// bootBeforeLease is boot for one host, whose first start comes before its address.
+// bootBeforeLease boots one host whose first start happens before it has been leased its network address.
 func bootBeforeLease(l *scenario.SecretGroup, n *cluster.Net, reason, format string, h *cluster.Host, more ...string) {
 	l.Helper()
 	n.LoseAddress(h)

@@ -36,7 +36,7 @@ const (
 	tlsGroup = 4711
 )
 
-// host is a directory with good and bad files, and an address of its own. Its etcd runs there.
+// host is a directory with valid and invalid files, and a loopback address of its own. Its etcd runs in that directory.
 type host struct {
 	t       *testing.T
 	dir, ip string
@@ -75,7 +75,7 @@ func newHost(t *testing.T, version string, ca *authority) *host {
 	} {
 		var ips []net.IP
 		if name != "client" {
-			ips = []net.IP{net.ParseIP(h.ip), net.IPv4(127, 0, 0, 1)} // the second is the source of its calls
+			ips = []net.IP{net.ParseIP(h.ip), net.IPv4(127, 0, 0, 1)} // the second is the source address of its outgoing connections
 		}
 		cert, key := ca.issue(t, uses, ips)
 		h.write(name+".pem", cert, 0, 0, 0o644)
@@ -101,7 +101,8 @@ func (h *host) mkdir(name string, uid int, mode os.FileMode) {
 	must(h.t, os.Chown(filepath.Join(h.dir, name), uid, 0))
 }
 
-// set takes flags, and variables without ETCD_. @ is the address of the host, and ~ a blank.
+// set applies a list of flags and of variables, which are given without the prefix ETCD_. In both, @ stands for the
+// address of the host, and ~ for a space.
 func (h *host) set(settings string) {
 	for word := range strings.FieldsSeq(settings) {
 		word = strings.NewReplacer("@", h.ip, "~", " ").Replace(word)
@@ -128,9 +129,9 @@ func (h *host) etcd() (startcheck.Etcd, etcdconf.Config) {
 
 // server is a running etcd.
 type server struct {
-	ended chan struct{}
-	mu    sync.Mutex
-	log   bytes.Buffer
+	exited chan struct{}
+	mu     sync.Mutex
+	log    bytes.Buffer
 }
 
 func (s *server) Write(b []byte) (int, error) {
@@ -145,12 +146,13 @@ func (s *server) String() string {
 	return s.log.String()
 }
 
-// start runs etcd as systemd would. nobody may not reach the binary by its path.
+// start runs etcd as systemd would. It executes the binary through a file descriptor, because the user nobody may have
+// no access to its path.
 func (h *host) start(env ...string) *server {
 	binary, err := os.Open(h.program.Path)
 	must(h.t, err)
 	defer binary.Close()
-	s := &server{ended: make(chan struct{})}
+	s := &server{exited: make(chan struct{})}
 	cmd := exec.Command("/proc/self/fd/3", h.unit.Command[1:]...)
 	for name, value := range h.unit.Environment {
 		env = append(env, name+"="+value)
@@ -158,8 +160,8 @@ func (h *host) start(env ...string) *server {
 	cmd.Env, cmd.Dir, cmd.Stderr, cmd.Stdout, cmd.ExtraFiles = env, h.dir, s, s, []*os.File{binary}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody, Groups: []uint32{tlsGroup}}}
 	must(h.t, cmd.Start())
-	go func() { _ = cmd.Wait(); close(s.ended) }()
-	h.t.Cleanup(func() { _ = cmd.Process.Kill(); <-s.ended })
+	go func() { _ = cmd.Wait(); close(s.exited) }()
+	h.t.Cleanup(func() { _ = cmd.Process.Kill(); <-s.exited })
 	return s
 }
 
@@ -176,12 +178,12 @@ func (h *host) answers(port, path string) bool {
 	return false
 }
 
-// outcome waits until works is true, or the server has ended or logged one of the failures.
+// outcome waits until works returns true, or until the server has exited or logged one of the failures.
 func (s *server) outcome(t *testing.T, works func() bool, failures ...string) bool {
 	tick, late := time.Tick(50*time.Millisecond), time.After(time.Minute)
 	for {
 		select {
-		case <-s.ended:
+		case <-s.exited:
 			return false
 		case <-late:
 			t.Fatalf("etcd neither works nor fails:\n%s", s)

@@ -16,7 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// flagsOf returns those of the flags that an etcd has.
+// flagsOf reports which of the flags a minor version of etcd supports.
 func flagsOf(t *testing.T, minor int64, flags []string) map[string]bool {
 	binary, err := etcds.Binary(fmt.Sprint("3.", minor))
 	must(t, err)
@@ -26,7 +26,7 @@ func flagsOf(t *testing.T, minor int64, flags []string) map[string]bool {
 		has[string(m[1])+string(m[2])] = true
 	}
 	for _, flag := range flags {
-		if !has[flag] { // the help leaves some out
+		if !has[flag] { // --help omits some flags
 			out, _ := exec.Command(binary, "--version", "--"+flag+"=").CombinedOutput()
 			has[flag] = !strings.Contains(string(out), "flag provided but not defined")
 		}
@@ -35,11 +35,11 @@ func flagsOf(t *testing.T, minor int64, flags []string) map[string]bool {
 	return has
 }
 
-// TestRetiredSettings: the table has each flag that a minor drops, and its successor exists from the minor
-// that the table names.
+// TestRetiredSettings checks that the table lists each flag that a minor version of etcd removes, and that the flag's
+// successor exists from the minor version that the table gives.
 func TestRetiredSettings(t *testing.T) {
-	table := slices.DeleteFunc(startcheck.RetiredSettings(), func(r startcheck.Retired) bool { return strings.Contains(r.Flag, "catch-up") }) // a key of a file
-	listed := []string{"proxy", "discovery", "discovery-proxy"}                                                                               // a decision replaces them
+	table := slices.DeleteFunc(startcheck.RetiredSettings(), func(r startcheck.Retired) bool { return strings.Contains(r.Flag, "catch-up") }) // a key in the configuration file, not a flag
+	listed := []string{"proxy", "discovery", "discovery-proxy"}                                                                               // elastic-etcd's decision replaces these
 	for _, r := range table {
 		listed = append(listed, r.Flag)
 	}
@@ -62,7 +62,7 @@ func TestRetiredSettings(t *testing.T) {
 	}
 }
 
-// TestRouteAsksEtcd: the binaries know what no table has.
+// TestRouteAsksEtcd checks that CheckRoute asks the etcd binaries, and so finds problems that no table lists.
 func TestRouteAsksEtcd(t *testing.T) {
 	program := func(version string, minor int64) startcheck.Program {
 		binary, err := etcds.Binary(version)

@@ -20,8 +20,8 @@ const (
 	yamlTLS   = yamlStart + "listen-peer-urls: https://@:2380\npeer-transport-security:\n  cert-file: both.pem\n  trusted-ca-file: ca.pem\n"
 )
 
-// starts are settings, as host.set takes them, or the text of a configuration file. They do not
-// say what is right: etcd does.
+// starts are the test cases. Each is a list of settings in the format of host.set, or the text of a configuration file.
+// They have no expected result, because the real etcd decides whether they work.
 var starts = map[string]string{
 	"plain": "",
 	"TLS":   clientTLS + peerTLS,
@@ -151,7 +151,7 @@ func (h *host) addFiles(ca *authority) {
 	must(h.t, os.Symlink("closed/both.key", h.dir+"/link.key"))
 }
 
-// each runs a row on the minor that its name selects, and on all of them in "make versions".
+// each runs every row on one minor version of etcd, selected by the row's name. "make versions" runs it on all of them.
 func each(t *testing.T, rows map[string]string, run func(t *testing.T, version, settings string)) {
 	for name, settings := range rows {
 		for _, version := range etcds.Some(name, etcds.Since("3.4")...) {
@@ -162,7 +162,7 @@ func each(t *testing.T, rows map[string]string, run func(t *testing.T, version, 
 	}
 }
 
-// TestStartCheck: the check finds a problem exactly if etcd ends, or turns every caller away.
+// TestStartCheck verifies that the check reports a problem if, and only if, etcd exits or rejects every caller.
 func TestStartCheck(t *testing.T) {
 	ca := newAuthority(t)
 	each(t, starts, func(t *testing.T, version, settings string) {
@@ -190,7 +190,8 @@ func TestStartCheck(t *testing.T) {
 
 const serverOnly = peerTLS + "PEER_CERT_FILE=server.pem PEER_KEY_FILE=server.key "
 
-// TestPeerCertificates: the check finds a fault exactly if two such members reject each other.
+// TestPeerCertificates verifies that the check reports a problem if, and only if, two members with these settings
+// reject each other.
 func TestPeerCertificates(t *testing.T) {
 	ca := newAuthority(t)
 	each(t, map[string]string{
