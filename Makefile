@@ -180,7 +180,7 @@ versions: build etcd ## run every end-to-end test on every version of etcd and s
 	@cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -parallel 8 -timeout 4h $(E2E_REST) ./suite/browser
 
 tour: build etcd ## install hosts in every way that the manual describes, and run its other commands (root, long)
-	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 1h -run '^Test(Tour|SystemdOrdersUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$'
+	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 1h -run '^Test(Tour|SystemdRolloutsUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$'
 
 ROUNDS ?= 20
 chaos: build etcd ## bootstrap, grow and repair clusters under random faults (root, long; ROUNDS=n, SEED=n repeats a round)
