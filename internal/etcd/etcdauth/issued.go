@@ -42,9 +42,9 @@ func (i Issued) Text() string {
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
 	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
 	if lines := i.patroni(); lines != "" {
-		fmt.Fprintf(&b, "# and make its user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installDir())), lines)
+		fmt.Fprintf(&b, "# and make the application's Unix user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installDir())), lines)
 	} else {
-		b.WriteString("# and make its user their owner.\n")
+		b.WriteString("# and make the application's Unix user their owner.\n")
 	}
 	if i.Client.NoPassword {
 		b.WriteString("# It needs no password, and works only over gRPC: the JSON gateway, which Patroni uses, refuses it.\n")
