@@ -11,19 +11,6 @@ import (
 	"syscall"
 )
 
-// differs returns an error until the process has its own namespace.
-func differs(pid int, kind string) error {
-	theirs, err := os.Readlink(fmt.Sprintf("/proc/%d/ns/%s", pid, kind))
-	if err != nil {
-		return err
-	}
-	ours, err := os.Readlink("/proc/self/ns/" + kind)
-	if err == nil && ours == theirs {
-		err = errors.New("the namespace is still ours")
-	}
-	return err
-}
-
 func childOf(pid int) (int, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", pid, pid))
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -19,15 +20,13 @@ import (
 type network struct{ holder *exec.Cmd }
 
 func newNetwork(s *starter) (*network, error) {
-	holder := exec.Command("unshare", "--net", "--", "sleep", "infinity")
+	// The process is born in its namespace, so no command can reach the network of the test machine instead.
+	holder := exec.Command("sleep", "infinity")
+	holder.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
 	if err := s.start(holder); err != nil {
 		return nil, fmt.Errorf("create a network: %w", err)
 	}
-	n := &network{holder}
-	if err := waitFor("the network namespace", func() error { return differs(holder.Process.Pid, "net") }); err != nil {
-		return nil, err
-	}
-	return n, nsenter(holder.Process.Pid, "-n").ip("link add switch up type bridge", "link add storage up type bridge", "link set lo up")
+	return &network{holder}, nsenter(holder.Process.Pid, "-n").ip("link add switch up type bridge", "link add storage up type bridge", "link set lo up")
 }
 
 // plug connects the machine whose PID 1 is pid. Like many real hosts, the machine gets a second interface, and a
