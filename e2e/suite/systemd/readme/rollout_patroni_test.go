@@ -104,7 +104,7 @@ func (s *patroniSite) withPackages() *machine.Machine {
 	s.AddEtcdPackages(m, "3.5", "3.6", "3.7")
 	s.Cleanup(func() {
 		if s.Failed() && m.Login() != nil {
-			journal, _ := m.Try("sh", "-c", "journalctl --no-pager --output=short-precise | grep -v 'marked exec\\|Reload\\|Upkeep of\\|Deactivated\\|Consumed\\| etcd\\[' | tail -n 25")
+			journal, _ := m.Try("sh", "-c", "journalctl --no-pager --output=short-precise | grep -v 'marked exec\\|Reload\\|Maintenance of\\|Deactivated\\|Consumed\\| etcd\\[' | tail -n 25")
 			s.Logf("%s:\n%s", m.Name, journal)
 		}
 	})

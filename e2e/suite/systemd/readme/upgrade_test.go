@@ -60,7 +60,11 @@ func TestOperationsUpgrade(t *testing.T) {
 
 	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "replace it with ETCD_FEATURE_GATES=InitialCorruptCheck=true")
 	second.Shell("sed -i 's/^ETCD_EXPERIMENTAL_INITIAL.*/ETCD_FEATURE_GATES=InitialCorruptCheck=true/' /etc/default/etcd")
-	s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "entries of etcd 3.5", "elastic-etcd upgrade --to=3.7")
+	// A cluster that elects its first leader before all members run starts with the version 3.0. etcd 3.6 takes that
+	// log entry for a downgrade when it replays it, and saves a raft snapshot, after which there may be no old entries.
+	if !strings.Contains(second.Journal("--unit=etcd.service"), "forcing snapshot") {
+		s.Shell(second, "elastic-etcd upgrade-check --to 3.7", "78", "entries of etcd 3.5", "elastic-etcd upgrade --to=3.7")
+	}
 	upgradeEachAtOnce(s, hosts, "3.7")
 	wantAll(systemd.PackagesDir + "/3.7/etcd")
 	s.Shell(first, "elastic-etcd upgrade --this-host --to 3.7 -o json", "0", `"changed": false`)
@@ -69,14 +73,14 @@ func TestOperationsUpgrade(t *testing.T) {
 }
 
 func upgradeEachAtOnce(s *systemd.ReadmeFleet, hosts []*machine.Machine, minor string) {
-	var typing sync.WaitGroup
+	var all sync.WaitGroup
 	for _, m := range hosts {
-		typing.Go(func() {
+		all.Go(func() {
 			out, err := m.Try("sh", "-c", "elastic-etcd upgrade --this-host --to "+minor+" 2>&1")
 			if s.Logf("%s:\n%s", m.Name, out); err != nil || !strings.Contains(out, "done: etcd "+minor) {
 				s.Errorf("%s: %v", m.Name, err)
 			}
 		})
 	}
-	typing.Wait()
+	all.Wait()
 }
