@@ -88,7 +88,7 @@ func TestFaultsBeforeTheFirstPermit(t *testing.T) {
 	}{
 		"down":          {func(_ *world, c *fakeHost) { c.down = true }, 75, `the etcd of host "c" is down`, 6 * time.Second},
 		"no timer":      {func(_ *world, c *fakeHost) { c.stopTimer() }, 75, `host "c" has not answered within 1m30s: either its maintenance timer is stopped`, 2 * period},
-		"too old":       {func(w *world, c *fakeHost) { c.stopTimer(); delete(w.keys, hostinfo.Key('c')) }, 75, `host "c" has not answered within 1m30s: its elastic-etcd is too old`, 2 * period},
+		"too old":       {func(w *world, c *fakeHost) { c.stopTimer(); delete(w.keys, hostinfo.Key('c')) }, 75, `host "c" has not answered within 1m30s: its maintenance timer has not run yet, or its elastic-etcd is too old`, 2 * period},
 		"unable":        {func(_ *world, c *fakeHost) { c.unable = errors.New("no room\x1b") }, 78, `host "c" cannot restart: no room\x1b`, period},
 		"more secrets":  {func(_ *world, c *fakeHost) { c.keys = twoKeys }, 78, `host "c" cannot restart: that host ignores the request, because it is not signed with the secret bbbbbbbb`, period},
 		"other secrets": {func(_ *world, c *fakeHost) { c.keys = rollout.Keys{"cccccccc": nil} }, 78, `host "c" cannot restart: its report is invalid, because it is not signed with the secret aaaaaaaa, but only with cccccccc`, period},
