@@ -30,7 +30,7 @@ func TestResize(t *testing.T) {
 			l := scenario.NewSecretGroup(s, hosts[:3])
 			l.BootAll(scenario.BootstrapReasons, "flags", hosts[:3], "--new")
 			l.WaitVoters(3)
-			maintainUntil(l, hosts[1], "resize --dry-run 5", "configuration says 3")
+			maintainUntil(l, hosts[1], "resize --dry-run 5", "overrides the 3 in its own configuration")
 
 			l.WantOutput(hosts[0], 0, "resize --dry-run 5", "would have the size 5")
 			l.WantOutput(hosts[3], 75, "plan", "the limit is 3", "elastic-etcd resize 5")
