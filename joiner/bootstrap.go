@@ -70,84 +70,6 @@ func checkDiscovery(p Policy, o Observation) *Plan {
 	return nil
 }
 
-func (o Observation) waitForDiscovery() *Plan {
-	if o.Discovery.FromDNS {
-		return wait(DiscoveryDown, o.Discovery.Error, "check the DNS records of that name, and the DNS servers of this host")
-	}
-	if o.Discovery.Kind == KindBucket {
-		return wait(DiscoveryDown, o.Discovery.Name()+" cannot be used: "+o.Discovery.Error, bucketHint)
-	}
-	return wait(DiscoveryDown, "no answer from the discovery service: "+o.Discovery.Error,
-		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
-}
-
-// seesStartedMember reports whether any view lists a member that has run. In that case a cluster exists, and this host
-// must not bootstrap another one.
-func (o Observation) seesStartedMember() bool {
-	_, found := o.startedView()
-	return found
-}
-
-// startedView returns the first view that lists a member that has run.
-func (o Observation) startedView() (View, bool) {
-	for _, v := range o.Views {
-		if slices.ContainsFunc(v.Members, Member.Started) {
-			return v, true
-		}
-	}
-	return View{}, false
-}
-
-func addressCountText(n int) string {
-	if n == 1 {
-		return "1 address"
-	}
-	return fmt.Sprintf("%d addresses", n)
-}
-
-func waitForQuorum(o Observation) *Plan {
-	v, lives := o.startedView()
-	if !lives && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
-	}
-	if !lives {
-		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addressCountText(o.Contacts), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
-			o.withStaleHostsHint("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
-	}
-	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
-		return waitForConfirmedQuorum(o, o.Views[i])
-	}
-	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s", v.ClusterID, v.From, o.failureRemark()),
-		"start its other members; if most of them are lost for good, run on each host that has its data: elastic-etcd recover collect")
-}
-
-// waitForConfirmedQuorum handles a member that claims to have a quorum, which too few other members confirm.
-func waitForConfirmedQuorum(o Observation, v View) *Plan {
-	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failureRemark()),
-		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
-}
-
-// failureRemark quotes the error of one failed address. It prefers an address that denies access, because a server is
-// running there.
-func (o Observation) failureRemark() string {
-	if len(o.Failures) == 0 {
-		return ""
-	}
-	i := max(0, slices.IndexFunc(o.Failures, func(f Failure) bool { return f.Denied != "" }))
-	return fmt.Sprintf(" (%s: %s)", o.Failures[i].URL, o.Failures[i].Error)
-}
-
-// failedSourcesRemark quotes the errors of the sources that failed.
-func (o Observation) failedSourcesRemark() string {
-	var b strings.Builder
-	for _, h := range o.Hints {
-		if h.Error != "" {
-			fmt.Fprintf(&b, "; %s: %s", SourceName(h.Source), h.Error)
-		}
-	}
-	return b.String()
-}
-
 // invalidHint returns the hint for invalid registrations.
 func (d Discovery) invalidHint(registered bool) string {
 	switch {
@@ -387,164 +309,6 @@ func (f bootstrapping) waitWithFallbackRecord(path string) *Plan {
 		fmt.Sprintf("start the other initial members: once they have a quorum, this host joins as a new member; if the cluster never ran, or the data of all initial members is lost, run: rm %q", path))
 }
 
-// The kinds of sources that can bootstrap a cluster.
-const (
-	KindV2     = "v2"     // a discovery URL
-	KindV3     = "v3"     // a token in a v3 etcd
-	KindBucket = "bucket" // a token in an S3 bucket
-	KindStatic = "static" // --initial-cluster
-	KindSRV    = "srv"    // DNS SRV records
-)
-
-// Listed reports whether the source is a static list. A list does not record which hosts have run. A host therefore
-// bootstraps from a list only with --initial-cluster-state=new, and only a host's own record proves that its etcd never
-// ran.
-func (d Discovery) Listed() bool { return d.Kind == KindStatic || d.Kind == KindSRV }
-
-// SourceHosts is the Source of a list that was derived from --hosts.
-const SourceHosts = "--hosts"
-
-// SourceName returns the Source of a Discovery or a Hint as it is printed in messages, where a flag has two dashes.
-// In JSON and in the history, some flags have one dash, and programs depend on that.
-func SourceName(source string) string {
-	if strings.HasPrefix(source, "-") {
-		return "--" + strings.TrimLeft(source, "-")
-	}
-	return source
-}
-
-// howToDisableBootstrap explains how to keep a static list from bootstrapping. If the advice names a flag to pass, it
-// begins with the text in the parameter lead.
-func (d Discovery) howToDisableBootstrap(lead string) advice {
-	if d.Source == SourceHosts {
-		return advise("leave out --new") // --new has no environment variable
-	}
-	return advise("%s%s=existing", lead, flagClusterState)
-}
-
-// Name returns the source for messages, with a shortened token.
-func (d Discovery) Name() string {
-	if d.Source != "" {
-		return SourceName(d.Source)
-	}
-	return fmt.Sprintf("discovery %q", ShownToken(d.Token))
-}
-
-// failureText explains why the source returned nothing.
-func (d Discovery) failureText() string {
-	if d.Missing {
-		return d.Name() + ": there is no such token"
-	}
-	return d.Error
-}
-
-// checkStaticList applies the additional rules for static lists. A list has no registration step, so a host writes its
-// bootstrap record only after it has watched for the other initial members. Once the record exists, the general
-// rules apply.
-func (f bootstrapping) checkStaticList() *Plan {
-	if !f.o.Discovery.Listed() {
-		return nil
-	}
-	if err := f.list.checkConflict(f.ownEntry); err != nil {
-		return f.refuseName(err.Error(), advise("set the name and peer URLs of this host as in the list, or choose unique ones"))
-	}
-	switch {
-	case !f.list.has(f.ownEntry):
-		return f.waitAsUnlistedHost()
-	case f.p.Size > f.list.size && f.o.Discovery.dependsOnDNS():
-		return f.waitForMoreDNSRecords()
-	case f.hasRecord():
-		return f.awaitStableDNS()
-	case f.o.seesStartedMember():
-		return waitForQuorum(f.o)
-	case f.hasSpentRecord():
-		return f.waitAfterLostDisk()
-	}
-	if plan := first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS); plan != nil {
-		return plan
-	}
-	return f.list.recordStep(f.ownEntry)
-}
-
-// checkNoEarlierAnswer keeps an initial member without a record from bootstrapping if members have answered earlier
-// in this run. They may have writes that this host acknowledged, however long they have been unreachable since.
-func (f bootstrapping) checkNoEarlierAnswer() *Plan {
-	if !f.o.Heard {
-		return nil
-	}
-	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
-		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
-}
-
-// watchForMembers watches for other members for the whole of --dead-after before an initial member without a record
-// bootstraps. This host may have lost its disk, and the others may be about to start with writes that it acknowledged.
-// While a server denies access, the watch does not end, because that server may be a member.
-func (f bootstrapping) watchForMembers() *Plan {
-	_, barred := f.o.accessDenial()
-	watchedLongEnough := f.o.watchedFor() >= f.p.DeadAfter && !barred
-	if !f.o.mayHaveOthers(f.p) || watchedLongEnough {
-		return nil
-	}
-	seen := f.o.failureRemark()
-	if text, unreached := f.o.unreachedHostsWarning(f.p); unreached {
-		seen = "; " + text
-	}
-	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.roleText(), f.p.DeadAfter, seen)}
-	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
-}
-
-// mayHaveOthers reports whether the cluster of a static list may have other members. A cluster that was
-// bootstrapped by a single host may have grown since, if its size allows that or other sources name members.
-func (o Observation) mayHaveOthers(p Policy) bool {
-	mayGrow := p.Group || p.Size > 1 || p.Size == 0 // zero is no limit
-	return o.Discovery.Size > 1 || mayGrow || p.Endpoints || len(o.Hints) > 0
-}
-
-// staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's disk
-// show that the host has bootstrapped before. If it loses that disk, it may bootstrap again.
-func (o Observation) staticListWarning(p Policy) (text string, warn bool) {
-	if !o.Discovery.Listed() || !o.mayHaveOthers(p) {
-		return "", false
-	}
-	mend := "--initial-cluster-state=new is set: set it to existing once the cluster is running"
-	if o.Discovery.Source == SourceHosts {
-		mend = "--new is given: leave it out once the cluster is running (on a host that was configured with setup, this is automatic)"
-	}
-	risk := "an initial member that loses its disk, and reaches no other member during --dead-after, bootstraps a second cluster without the acknowledged writes"
-	if namesNoOthers := o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0; namesNoOthers && !o.Discovery.FromDNS {
-		risk = "this host bootstraps a second cluster if it loses its disk, even while the others run, because the list contains none of their addresses"
-	}
-	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", o.Discovery.Name(), mend, risk), true
-}
-
-// waitAsUnlistedHost handles a host that is missing in a static list.
-func (f bootstrapping) waitAsUnlistedHost() *Plan {
-	if f.o.seesStartedMember() {
-		return waitForQuorum(f.o)
-	}
-	return wait(FounderNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
-		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failureRemark()),
-		f.o.withStaleHostsHint("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
-}
-
-// recordLateInitialMember writes the bootstrap record of an initial member of a static list that starts after the
-// others have formed a quorum. Its member entry has never been used, but the host had no chance to write the record
-// before the quorum formed.
-func (j joining) recordLateInitialMember(m Member) *Plan {
-	d, r := j.o.Discovery, j.o.Disk.Record
-	if !d.Listed() || m.Started() || m.Health.Match > 0 || j.c.ProgressUnknown != "" {
-		return nil
-	}
-	mine := Registration(j.p.Name, j.p.PeerURLs, d.Token)
-	l, err := initialMembersOf(d)
-	hasRecord := r != nil && r.Token == d.Token
-	if err != nil || !l.has(mine) || l.clusterID() != j.c.ID || hasRecord {
-		return nil
-	}
-	return l.recordStep(mine)
-}
-
 // A discovery service that was restored from an older copy has lost registrations. If other hosts took the freed
 // slots, they would bootstrap a second cluster with the same token. A host that has its bootstrap record can detect
 // this.
@@ -575,4 +339,187 @@ func (f bootstrapping) checkRegistrationKept() *Plan {
 	}
 	return refuse(RegistrationLost, text+": the service was restored from an older copy, or the token was deleted and created again. Initial members that registered earlier may be running",
 		advise("if one of them is running, pass its client URL: %s=URL; if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new", flagEndpoints))
+}
+
+// waitForUserOfToken handles a host without data whose token has a placeholder, while no quorum answers.
+func (o Observation) waitForUserOfToken(p Policy, cluster ID) *Plan {
+	if o.seesStartedMember() {
+		return waitForQuorum(o)
+	}
+	hint := p.absentClusterHint(o.Discovery, "start the members of that cluster")
+	if o.Discovery.Kind == KindBucket && len(o.Discovery.peerURLs()) == 0 {
+		hint = "the token has lost its addresses, and running members register again within a minute; if none is running, " + hint
+	}
+	return wait(ClusterUnreachable, fmt.Sprintf("%s is used by cluster %s: this host waits for that cluster%s", o.Discovery.Name(), cluster, o.failureRemark()), hint)
+}
+
+// checkTokenIsUnused keeps a host from taking a free slot if there is a sign that the token has had a cluster, so that
+// the slot is free only because the discovery service has lost registrations. The host waits until the members have
+// repaired the token.
+func (f bootstrapping) checkTokenIsUnused() *Plan {
+	const hint = "on a member of that cluster, run: elastic-etcd maintain"
+	if f.o.Heard {
+		return wait(ClusterUnreachable,
+			fmt.Sprintf("%s has free slots, but earlier in this run it was full or a cluster answered: this host does not bootstrap another cluster", f.list.source),
+			hint+"; if there is no such cluster, try again")
+	}
+	if server, found := f.o.registeredServer(f.p); found {
+		return wait(ClusterUnreachable,
+			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, and may be a member of a cluster that exists already: this host does not bootstrap another one (%s)",
+				f.list.source, server.URL, server.Error),
+			advise(hint+"; if that server has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellQuote(server.URL)))
+	}
+	return nil
+}
+
+// registeredServer returns a registered peer URL at which a server denies access or hangs. elastic-etcd starts no etcd
+// while a token has free slots. An etcd that has registered without elastic-etcd hangs until the token is full, but that
+// does not happen in a group or in a cluster with a secret.
+func (o Observation) registeredServer(p Policy) (Failure, bool) {
+	registered := o.Discovery.peerURLs()
+	for _, f := range o.Failures {
+		at := []string{f.URL}
+		hangsUnexpectedly := f.Hangs && (p.Group || p.HasSecret)
+		isOtherHost := overlap(registered, at) && !overlap(slices.Concat(p.PeerURLs, p.Unrelated), at)
+		if isOtherHost && (f.Denied != "" || hangsUnexpectedly) {
+			return f, true
+		}
+	}
+	return Failure{}, false
+}
+
+// checkBeforeRegistering returns a refusal if this host must not register as an initial member. A registration occupies
+// its slot permanently, even if other hosts cannot reach its address.
+func (f bootstrapping) checkBeforeRegistering() *Plan {
+	var others []string
+	for _, p := range f.list.peers {
+		others = append(others, p.URLs...)
+	}
+	return first(f.o.checkSettingsSyntax, f.o.checkWritable, f.o.checkDiskSpace, f.o.checkDeliverable,
+		f.checkExplicitAddress, f.checkRealName,
+		func() *Plan { return checkAddressReachable(f.p, others) },
+		func() *Plan { return checkScheme(f.p, others, "http", "https") },
+		f.o.checkCertificateUsable, f.o.checkStartable, f.o.checkNamesResolve, f.checkMembersDialable)
+}
+
+// checkRealName is Policy.checkRealName for an initial member. Any name is allowed for the only initial member, and in a
+// static list.
+func (f bootstrapping) checkRealName() *Plan {
+	if f.list.size < 2 || f.list.isStatic {
+		return nil
+	}
+	return f.p.checkRealName()
+}
+
+// checkMembersDialable refuses to register if an initial member has an address that the others cannot reach, because
+// that cluster would never start.
+func (f bootstrapping) checkMembersDialable() *Plan {
+	for _, p := range f.list.peers {
+		if !overlap(p.URLs, f.p.PeerURLs) && areAllUndialable(p.URLs, f.p.PeerURLs) {
+			return refuse(MemberUndialable,
+				fmt.Sprintf("%s: initial member %q is at %q: other hosts cannot reach this address", f.list.source, p.Name, p.URLs),
+				advise("on that host, pass %s=http://ADDRESS:2380; %s", flagPeerURLs, f.o.Discovery.invalidHint(true)))
+		}
+	}
+	return nil
+}
+
+// checkExplicitAddress refuses to bootstrap a cluster of several members without an explicit, reachable peer URL. For a
+// cluster on one machine, the administrator sets the loopback address explicitly.
+func (f bootstrapping) checkExplicitAddress() *Plan {
+	if f.list.size < 2 {
+		return nil
+	}
+	text := fmt.Sprintf("this host would be one of %d initial members", f.list.size)
+	if f.p.Defaulted && !f.list.isStatic {
+		return refuseWithoutAddress(f.p, text+", but no peer URL is configured: it would advertise etcd's default "+f.p.PeerURLs[0])
+	}
+	if own, bad := findURL(f.p.PeerURLs, func(u *url.URL) bool { return isUnspecifiedURL(u) || isUndialableURL(u) }); bad {
+		return refuseWithoutAddress(f.p, fmt.Sprintf("%s, but it would advertise %s: other hosts cannot reach this address", text, own))
+	}
+	return nil
+}
+
+func refuseWithoutAddress(p Policy, text string) *Plan {
+	return refuse(AdvertiseLoopback, text,
+		p.addressHint("initial members", " (for a cluster on one machine: http://localhost:PORT)"))
+}
+
+// This file interprets the addresses that do not answer an initial member, as former.go does for a restore. A port
+// that accepts a connection and then says nothing may be a member that hangs, and that has writes which this host
+// has acknowledged. A port counts as unreachable only if the connection is refused or never established.
+
+// checkNoHangingServer keeps an initial member without a record from bootstrapping while a server hangs that may be a
+// member.
+func (f bootstrapping) checkNoHangingServer() *Plan {
+	hung := f.o.hungPorts(f.p)
+	if len(hung) == 0 {
+		return nil
+	}
+	return wait(ClusterUnreachable,
+		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: this host does not bootstrap another one", f.list.source, hung[0].URL),
+		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellQuote(hung[0].URL)))
+}
+
+// hungPorts returns the ports that hang and may belong to a member that has run.
+func (o Observation) hungPorts(p Policy) (hung []Failure) {
+	for _, f := range o.Failures {
+		if f.Hangs && o.mayHideMember(p, f) && !o.isPortIdentified(f) {
+			hung = append(hung, f)
+		}
+	}
+	return hung
+}
+
+// mayHideMember reports whether an initial member has to expect another member at a failed address.
+func (o Observation) mayHideMember(p Policy, f Failure) bool {
+	switch {
+	case overlap(slices.Concat(p.PeerURLs, p.Unrelated), []string{f.URL, f.For}):
+		return false
+	case f.For != "" && !o.unreachedAt(f.For): // the client port is a guess, and the peer port is better evidence
+		return false
+	case o.Discovery.hasRegistrations():
+		// Registered addresses are exempt, because an etcd that has registered without elastic-etcd keeps both ports
+		// open, and does not answer until the token is full. That is safe: a registered host that has lost its disk has
+		// no bootstrap record, so it does not bootstrap anyway.
+		return f.Named && !onHosts(f.URL, o.Discovery.peerURLs())
+	}
+	return true
+}
+
+// isPortIdentified reports whether an answer shows what is running at a port that hangs. Until it has a quorum, the etcd
+// of another initial member answers only at its peer port. Its member list has no client URLs yet, so any answer is
+// accepted as the explanation for a client port that hangs.
+func (o Observation) isPortIdentified(f Failure) bool {
+	peers := o.Discovery.peerURLs()
+	for _, h := range o.Hints {
+		peers = append(peers, h.PeerURLs...)
+	}
+	atPeerPort := overlap(peers, []string{f.URL})
+	return slices.ContainsFunc(o.Views, func(v View) bool { return !atPeerPort || sameURL(v.From, f.URL) })
+}
+
+// stoppedHanging reports whether a port that hung no longer does, although it has not answered. Its etcd may be
+// restarting.
+func (o Observation) stoppedHanging(hung Failure) bool {
+	stillHangs := slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Hangs && f.URL == hung.URL })
+	return !stillHangs && !o.isPortIdentified(hung)
+}
+
+func (o Observation) unreachedAt(url string) bool {
+	return slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Unreached && sameURL(f.URL, url) })
+}
+
+// unreachedHostsWarning warns an initial member about the addresses that neither accepted nor refused a connection.
+func (o Observation) unreachedHostsWarning(p Policy) (text string, warn bool) {
+	if o.Discovery.Kind == "" || o.Disk.State != DiskFresh || len(o.Clusters) > 0 {
+		return "", false
+	}
+	var urls []string
+	for _, f := range o.Failures {
+		if f.Unreached && f.For == "" && o.mayHideMember(p, f) {
+			urls = append(urls, f.URL)
+		}
+	}
+	return fmt.Sprintf("no connection can be made to %q: these hosts are assumed to be powered off, but they could also be behind a firewall; if members are running there, this host bootstraps a second cluster", urls), len(urls) > 0
 }

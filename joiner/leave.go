@@ -101,19 +101,6 @@ func (p Policy) SettleLeave(o Observation) Policy {
 	return p
 }
 
-// targetCluster returns the cluster that a command acts on: the cluster of this host's data or, without data, the
-// cluster that the sources lead to.
-func (o Observation) targetCluster() (Cluster, bool) {
-	if o.Disk.State == DiskData {
-		return o.cluster(o.Disk.ClusterID)
-	}
-	c, several := o.clusterToJoin()
-	if c == nil || several {
-		return Cluster{}, false
-	}
-	return *c, true
-}
-
 // ownMember returns this host's member, identified by its data or else by its peer URLs.
 func (o Observation) ownMember(p Policy, c Cluster) (Member, bool) {
 	if o.Disk.State == DiskData {

@@ -1,7 +1,11 @@
 package joiner
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
 	"time"
 )
 
@@ -499,4 +503,35 @@ func (c *Cluster) UnmarshalJSON(text []byte) error {
 		c.ProgressUnknown = read.Before
 	}
 	return nil
+}
+
+// ID is the ID of a member or a cluster. As in etcd, its text form is lower-case hex
+// without padding.
+type ID uint64
+
+// ParseID parses the text form of an ID.
+func ParseID(s string) (ID, error) {
+	n, err := strconv.ParseUint(s, 16, 64)
+	if err != nil {
+		return 0, fmt.Errorf("member or cluster ID %q is not a hex number of 64 bits", s)
+	}
+	return ID(n), nil
+}
+
+func (id ID) String() string { return strconv.FormatUint(uint64(id), 16) }
+
+// MarshalText returns the hex form. JSON numbers above 2^53 would lose bits.
+func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
+
+// UnmarshalText parses the hex form.
+func (id *ID) UnmarshalText(text []byte) (err error) {
+	*id, err = ParseID(string(text))
+	return err
+}
+
+// sorted returns a sorted copy.
+func sorted[T cmp.Ordered](list []T) []T {
+	list = slices.Clone(list)
+	slices.Sort(list)
+	return list
 }

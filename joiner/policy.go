@@ -215,3 +215,23 @@ func ParseLearnerMode(s string) (LearnerMode, error) {
 
 // MoveAway returns the command that moves the data of this host aside, for messages outside of plans.
 func (p Policy) MoveAway(suffix string) string { return p.moveAwayCommand(suffix) }
+
+// In an auto-scaling group, the cloud creates and destroys the hosts, and nobody logs in. The membership tracks the
+// group: a new host joins even if no member is dead, and a host that powers off leaves.
+
+// GroupSize is the maximum number of members of a group, unless --cluster-size or resize sets another.
+// etcd's manual advises against more voters.
+const GroupSize = 7
+
+// systemctlHint returns ": systemctl VERB UNIT", or "" if the unit of etcd is not known.
+func (p Policy) systemctlHint(verb string) string {
+	if p.Unit == "" {
+		return ""
+	}
+	return ": systemctl " + verb + " " + p.unitName()
+}
+
+// unitName returns the name of etcd's unit, quoted for a shell. It returns the usual name if the unit is unknown.
+func (p Policy) unitName() string {
+	return shellQuote(strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service"))
+}

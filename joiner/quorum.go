@@ -1,8 +1,10 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // quorum returns the majority of a number of voters.
@@ -102,97 +104,258 @@ func (c Cluster) healthyCountWithout(m Member) int {
 	return healthy - c.countOutOfReach(c.healthyVoters(m.ID))
 }
 
-// verdict is the conclusion about whether a member is alive or dead. See verdictOn.
-type verdict int
-
-const (
-	undecided  verdict = iota // not yet observed for the whole of --dead-after
-	alive                     // answers this host, or is caught up with the leader
-	starting                  // unreachable, but another host is about to start it
-	dead                      // unreachable and without progress for the whole of --dead-after
-	unknowable                // unreachable, and the leader's progress is unknown
-)
-
-// verdictOn decides whether a member is alive or dead.
+// A member that replicates the leader's log can reach the leader, but not necessarily the other members. Two
+// members can exchange raft messages if at least one of them can connect to the other. Call a member "closed" if a
+// firewall blocks its peer port. It still works with every open member, over connections that it makes itself, but
+// two closed members are partitioned from each other. If their leader stops, they cannot elect another.
 //
-// This host's own probes can only prove that a member is alive: if they fail, this host may be the one that is
-// partitioned. A member is therefore dead only if the leader's replication progress shows the same. The leader that
-// a quorum names is alive, and a member with unclear evidence is never dead.
-func verdictOn(p Policy, c Cluster, m Member) verdict {
-	h := m.Health.withRecord(p)
-	isCaughtUp := c.ProgressUnknown == "" && h.Following
-	tooEarlyToTell := h.Silent < p.DeadAfter && !m.neverStarts(p)
-	switch {
-	case h.Reached != "" || c.Leader == m.ID || isCaughtUp:
-		return alive
-	case c.isBeingStarted(m, p):
-		return starting
-	case h.mayHaveAnswered() || tooEarlyToTell:
-		return undecided
-	case c.ProgressUnknown != "":
-		return unknowable
-	case h.Stalled < p.DeadAfter:
-		return undecided
-	}
-	return dead
+// The evidence is Member.Connections, which each etcd reports about itself. This host usually cannot read that report
+// from a closed member, so it infers the member's connections from the reports of the others. Only positive evidence
+// counts: without it, two healthy members are assumed to reach each other, and the operator gets a warning.
+
+// lacksConnectionTo reports whether the etcd of m says that it has no connection to other.
+func (m Member) lacksConnectionTo(other Member) bool {
+	return m.Connections != nil && !m.Connections[other.ID]
 }
 
-// aliveOnlyAsLeader reports whether a member counts as alive only because other members name it as their leader. They
-// keep doing so after the leader has died, until the election timeout.
-func (c Cluster) aliveOnlyAsLeader(m Member) bool {
-	noProgressSeen := c.ProgressUnknown != "" || !m.Health.Following
-	return c.Leader == m.ID && m.Health.Reached == "" && noProgressSeen
+// isDisconnectedFromAll reports whether at least one other healthy member has reported its connections, and none of
+// those that have is connected to m.
+func (c Cluster) isDisconnectedFromAll(m Member) bool {
+	reporting := slices.DeleteFunc(slices.Clone(c.Members), func(by Member) bool {
+		return by.ID == m.ID || by.Connections == nil || !c.isHealthy(by)
+	})
+	return len(reporting) > 0 && !slices.ContainsFunc(reporting, func(by Member) bool { return !by.lacksConnectionTo(m) })
 }
 
-// presumedAlive reports whether a member does not need to be watched.
-func presumedAlive(v verdict) bool { return v == alive || v == starting }
-
-func waitForEvidence(c Cluster, m Member) *Plan {
-	return wait(NoEvidence,
-		fmt.Sprintf("member %s does not answer this host, and only the leader knows whether it is dead: %s", describe(m), c.ProgressUnknown),
-		leaderHint)
+// isClosed reports whether a running member accepts no new connection at its peer port.
+func (c Cluster) isClosed(m Member) bool {
+	return m.Health.PeerPortClosed || c.isDisconnectedFromAll(m)
 }
 
-var leaderHint = advise("check the network between this host and the leader: this host must reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints)
-
-func describe(m Member) string {
-	if m.Name == "" {
-		return fmt.Sprintf("%s %q", m.ID, m.PeerURLs)
+// cannotConnect reports whether the etcd of one member cannot connect to another.
+func (c Cluster) cannotConnect(from, to Member) bool {
+	if from.Connections != nil {
+		return from.lacksConnectionTo(to)
 	}
-	return fmt.Sprintf("%s (%q)", m.ID, m.Name)
+	return c.isClosed(to)
 }
 
-// evidenceText returns the measurements behind a verdict.
-func evidenceText(c Cluster, m Member) string {
-	if c.ProgressUnknown != "" {
-		return fmt.Sprintf("no answer to this host for %s, and the leader's log cannot be read: %s", m.Health.Silent.Round(), c.ProgressUnknown)
+// arePartitioned reports whether there is evidence that two healthy members cannot reach each other. An established
+// connection survives when a port is closed. So if this host merely cannot open new connections to both members, while
+// every etcd that reports its connections is still connected to both, the two are assumed to be connected to each other
+// as well.
+func (c Cluster) arePartitioned(a, b Member) bool {
+	if a.ID == b.ID || a.ID == c.Leader || b.ID == c.Leader { // a healthy member reaches the leader
+		return false
 	}
-	if m.Health.Unstarted > m.Health.Silent {
-		return fmt.Sprintf("it has not started for %s", m.Health.Unstarted.Round())
-	}
-	if m.Health.Receiving {
-		return fmt.Sprintf("no answer to this host for %s, and the leader is sending it a snapshot", m.Health.Silent.Round())
-	}
-	if m.Health.Recorded > m.Health.Stalled {
-		return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s according to the cluster's down-since record (match %d)",
-			m.Health.Silent.Round(), m.Health.Recorded.Round(), m.Health.Match)
-	}
-	return fmt.Sprintf("no answer to this host for %s, no progress in the leader's log for %s (match %d)",
-		m.Health.Silent.Round(), m.Health.Stalled.Round(), m.Health.Match)
+	reportedByEtcd := a.lacksConnectionTo(b) || b.lacksConnectionTo(a) || c.isDisconnectedFromAll(a) || c.isDisconnectedFromAll(b)
+	return reportedByEtcd && c.cannotConnect(a, b) && c.cannotConnect(b, a)
 }
 
-// untilVerdict returns the shortest time after which one of the watched members will count as dead if it stays
-// unreachable. It returns zero if no member is being watched.
-func (o Observation) untilVerdict(p Policy) Duration {
-	var next Duration
-	for _, c := range o.Clusters {
-		for _, m := range c.Members {
-			left := m.Health.untilDead(p)
-			isSooner := next == 0 || left < next
-			if verdictOn(p, c, m) == undecided && left > 0 && isSooner {
-				next = left
+// healthyVoters returns the voters that count for the quorum, except the member with the excluded ID.
+func (c Cluster) healthyVoters(excluded ID) []Member {
+	return slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == excluded || !c.isHealthy(m) })
+}
+
+// votesFor counts the voters that a candidate reaches, including itself.
+func (c Cluster) votesFor(candidate Member, voters []Member) int {
+	votes := 0
+	for _, m := range voters {
+		if !c.arePartitioned(candidate, m) {
+			votes++
+		}
+	}
+	return votes
+}
+
+// countOutOfReach counts the voters that even the best connected voter cannot reach. Raft only needs one voter that
+// reaches a quorum.
+func (c Cluster) countOutOfReach(voters []Member) int {
+	most := 0
+	for _, m := range voters {
+		most = max(most, c.votesFor(m, voters))
+	}
+	return len(voters) - most
+}
+
+// maxVotersSearched bounds the search in survives, whose cost is exponential. A member list may be forged.
+const maxVotersSearched = 11
+
+// tolerance returns how many healthy voters can fail, in the worst case, while the others can still form a quorum
+// with each other. It is negative if they cannot form one now.
+func (c Cluster) tolerance() int {
+	healthy := c.healthyVoters(0)
+	failures := len(healthy) - quorum(c.voterCount())
+	if len(healthy) > maxVotersSearched || c.partitions(healthy) == nil {
+		return failures
+	}
+	for failures > 0 && !c.survives(nil, healthy, failures) {
+		failures--
+	}
+	return failures
+}
+
+// survives reports whether a quorum remains after the given number of failures, no matter which of the voters in
+// mayFail are the ones that fail. The voters in the list staying never fail.
+func (c Cluster) survives(staying, mayFail []Member, failures int) bool {
+	if failures == 0 || len(mayFail) == 0 {
+		left := slices.Concat(staying, mayFail)
+		return len(left)-c.countOutOfReach(left) >= quorum(c.voterCount())
+	}
+	return c.survives(staying, mayFail[1:], failures-1) && c.survives(slices.Concat(staying, mayFail[:1]), mayFail[1:], failures)
+}
+
+// Partition is a pair of healthy voters that cannot reach each other.
+type Partition [2]Member
+
+func (p Partition) String() string {
+	return fmt.Sprintf("%s and %s cannot reach each other", p[0].shortName(), p[1].shortName())
+}
+
+func (c Cluster) partitions(voters []Member) (all []Partition) {
+	for i, a := range voters {
+		for _, b := range voters[i+1:] {
+			if c.arePartitioned(a, b) {
+				all = append(all, Partition{a, b})
 			}
 		}
 	}
-	return next
+	return all
+}
+
+// Partitions returns the pairs of healthy voters that cannot reach each other.
+func (s Status) Partitions() []Partition {
+	if !s.Quorum {
+		return nil
+	}
+	return s.Cluster.partitions(s.Cluster.healthyVoters(0))
+}
+
+// Closed returns the members whose peer port is closed: they take part in the cluster, but accept no new connection at
+// that port.
+func (s Status) Closed() []Member {
+	if !s.Quorum {
+		return nil
+	}
+	return s.Cluster.closedMembers()
+}
+
+// closedMembers returns the running members whose peer port is closed. That includes a closed leader, although its
+// health cannot be read: a quorum has answered, so the leader must be running.
+func (c Cluster) closedMembers() []Member {
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+		isClosedLeader := m.ID == c.Leader && c.hasClosedLeader()
+		runs := c.isHealthy(m) || isClosedLeader
+		return !runs || !c.isClosed(m)
+	})
+}
+
+// OpenPortsHint says what to do about closed members and partitions. Its command does not reload firewalld, because
+// a reload drops all other runtime rules, which may include the one that allows SSH.
+const OpenPortsHint = "let all members connect to each other's peer and client ports; with firewalld, run on each host: " +
+	"firewall-cmd --add-port=2379/tcp --add-port=2380/tcp && firewall-cmd --permanent --add-port=2379/tcp --add-port=2380/tcp"
+
+// PeerWarnings describes the closed members and the partitions, one per line.
+func (s Status) PeerWarnings() []string {
+	if !s.Quorum {
+		return nil
+	}
+	return s.Cluster.peerWarnings(0)
+}
+
+// peerWarnings is like PeerWarnings, but omits the partitions of the member with the excluded ID.
+func (c Cluster) peerWarnings(excluded ID) (all []string) {
+	if closed := c.closedMembers(); len(closed) > 0 {
+		all = append(all, "new connections to the peer port of "+shortNames(closed)+" fail")
+	}
+	for _, p := range c.partitions(c.healthyVoters(excluded)) {
+		all = append(all, p.String())
+	}
+	return all
+}
+
+func shortNames(members []Member) string {
+	names := make([]string, len(members))
+	for i, m := range members {
+		names[i] = m.shortName()
+	}
+	return strings.Join(names, ", ")
+}
+
+// needsForQuorum reports whether the cluster needs m for its quorum only because of partitions: the other healthy voters
+// would be numerous enough for a quorum of the given number of voters, but too few of them reach each other.
+func (c Cluster) needsForQuorum(m Member, voters int) bool {
+	left := c.healthyCountWithout(m)
+	return left < quorum(voters) && left+c.countOutOfReach(c.healthyVoters(m.ID)) >= quorum(voters)
+}
+
+// whyNeededForQuorum returns the explanation for a member for which needsForQuorum is true.
+func (c Cluster) whyNeededForQuorum(m Member) string {
+	return "the other voters could not form a quorum with each other: " + strings.Join(c.peerWarnings(m.ID), "; ")
+}
+
+// warningWithout returns a warning to append to the message that permits stopping or removing m, or "".
+func (c Cluster) warningWithout(m Member) string {
+	all := c.peerWarnings(m.ID)
+	unseen := slices.DeleteFunc(c.healthyVoters(m.ID), func(other Member) bool {
+		return other.Connections != nil || other.Health.Reached != ""
+	})
+	pairs := len(unseen) * (len(unseen) - 1) / 2
+	if m.ID == c.Leader && len(c.partitions(unseen)) < pairs {
+		all = append(all, shortNames(unseen)+" do not answer this host, so it is not known whether they reach each other")
+	}
+	if all == nil {
+		return ""
+	}
+	return " (warning: " + strings.Join(all, "; ") + ")"
+}
+
+// hasClosedLeader reports whether the leader's progress is unknown because its ports are closed.
+func (c Cluster) hasClosedLeader() bool {
+	leader, _ := c.member(c.Leader)
+	return c.ProgressUnknown != "" && leader.ID != 0 && c.isDisconnectedFromAll(leader)
+}
+
+// stopHint says what to do if MayStop refuses.
+func (s Status) stopHint() string {
+	isAboutPorts := s.Cluster.needsForQuorum(s.Own(), s.Voters) || s.Cluster.hasClosedLeader()
+	if s.Quorum && isAboutPorts {
+		return OpenPortsHint
+	}
+	return statusHint
+}
+
+// compareAsLeaders orders voters by how well they could lead the cluster once the member that is about to leave or stop
+// is gone. A leader must reach a quorum. Its ports should also be open, because other hosts can learn only from the
+// leader who is healthy.
+func (c Cluster) compareAsLeaders(leaving ID, a, b Member) int {
+	voters := c.healthyVoters(leaving)
+	return cmp.Or(cmp.Compare(c.votesFor(a, voters), c.votesFor(b, voters)), compareBool(c.isClosed(b), c.isClosed(a)))
+}
+
+// Successor returns the healthy voter to which the leader should transfer the leadership, among the voters for which
+// the function able returns true. It prefers the voter that reaches the most voters, and then one whose ports are open.
+func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
+	some := slices.DeleteFunc(c.healthyVoters(c.Leader), func(m Member) bool { return !able(m) })
+	if len(some) == 0 {
+		return Member{}, false
+	}
+	return slices.MaxFunc(some, func(a, b Member) int { return c.compareAsLeaders(c.Leader, a, b) }), true
+}
+
+// afterPromotion returns the cluster after the promotion of a learner.
+func (c Cluster) afterPromotion(learner Member) Cluster {
+	c.Members = slices.Clone(c.Members)
+	for i := range c.Members {
+		if c.Members[i].ID == learner.ID {
+			c.Members[i].Learner = false
+		}
+	}
+	return c
+}
+
+// isWeakenedBy reports whether the cluster would survive fewer failures with the learner as a voter. That happens if the
+// quorum grows, and the learner cannot reach the voters that would need its vote for that larger quorum.
+func (c Cluster) isWeakenedBy(learner Member) bool {
+	return c.isHealthy(learner) && c.afterPromotion(learner).tolerance() < c.tolerance()
 }

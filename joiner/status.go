@@ -287,35 +287,6 @@ func (s Status) Clear() bool {
 	return s.Quorum && isSettled
 }
 
-// WhyNot returns the plan that explains why no cluster of this host was found, with its
-// exit code.
-func WhyNot(p Policy, o Observation) Plan { return *whyNot(p, o) }
-
-func whyNot(p Policy, o Observation) *Plan {
-	if plan := o.Disk.Unmounted.refusal(); plan != nil {
-		return plan
-	}
-	if len(o.joinableClusters()) > 1 && o.Disk.State != DiskData {
-		return refuseAmbiguousClusters(o)
-	}
-	if d, found := o.relevantDispute(); found {
-		return waitForListsToAgree(d)
-	}
-	if plan := o.handleForeignCluster(p); plan != nil && o.Disk.State != DiskData {
-		return plan
-	}
-	if o.Discovery.Kind == "" && !p.Endpoints && len(o.Views) == 0 && o.Disk.State != DiskData {
-		return decideWithoutDiscovery(p, o)
-	}
-	if o.Discovery.Error != "" && len(o.Views) == 0 {
-		return explainDenial(p, o, o.waitForDiscovery())
-	}
-	if o.Discovery.Missing && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(), advise("check the URL of the token, or pass %s", flagEndpoints))
-	}
-	return explainDenial(p, o, waitForOwnQuorum(p, o))
-}
-
 // Verdict returns the verdict on a member for display: alive, starting, dead or unknown. The second result is how long
 // the member has been unreachable and without progress so far. When that reaches --dead-after, the member is dead.
 func (s Status) Verdict(p Policy, m Member) (verdict string, evidence Duration) {
@@ -411,4 +382,112 @@ func (s Status) mayStop() (may bool, why advice) {
 		return false, advise("%s: start the other members first (elastic-etcd status shows which)", text)
 	}
 	return false, advise("%s: add a member first, or accept that the cluster has no quorum until this host is back", text)
+}
+
+// Hosts get new addresses as they are replaced, while --hosts stays as it was. The members do not need the list,
+// because their data contains the addresses of the others. So nothing fails until a new host finds none of the
+// listed hosts.
+
+// hostsHint returns the addresses from --hosts, unless that flag is missing or is used to bootstrap.
+func (o Observation) hostsHint() (Hint, bool) {
+	i := slices.IndexFunc(o.Hints, func(h Hint) bool { return h.Source == SourceHosts })
+	if i < 0 {
+		return Hint{}, false
+	}
+	return o.Hints[i], true
+}
+
+// hasHosts reports whether --hosts is set, whether or not it is used to bootstrap.
+func (o Observation) hasHosts() bool {
+	_, isHint := o.hostsHint()
+	return isHint || o.Discovery.Source == SourceHosts
+}
+
+// withStaleHostsHint extends the hint of a host without data that finds no member.
+func (o Observation) withStaleHostsHint(hint string) string {
+	if !o.hasHosts() || o.Disk.State == DiskData {
+		return hint
+	}
+	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the setup command for a new host"
+}
+
+// StaleHosts describes an outdated --hosts: fewer than a quorum of the members are in the list. The cluster may outlive
+// all of those members, and a new host would then not find it.
+type StaleHosts struct {
+	// Listed counts the entries of --hosts, and Members how many of them are members.
+	Listed, Members int
+	// Size is the size that is stored in the cluster or, if there is none, Policy.Size. HasSecret is copied from the
+	// Policy. A new host needs the same settings.
+	Size      int
+	HasSecret bool
+}
+
+// staleHosts returns nil if --hosts is up to date, or if another source may lead a new host to the cluster.
+func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
+	hint, isHint := o.hostsHint()
+	var listed []string
+	switch {
+	case o.Discovery.Source == SourceHosts && len(o.Hints) == 0:
+		listed = o.Discovery.peerURLs()
+	case isHint && len(o.Hints) == 1 && o.Discovery.Kind == "":
+		listed = hint.PeerURLs
+	default:
+		return nil
+	}
+	members := 0
+	for _, url := range listed {
+		if slices.ContainsFunc(c.Members, func(m Member) bool { return onHosts(url, m.PeerURLs) }) {
+			members++
+		}
+	}
+	answering := c.NamedAt // the list may have a name where the member has an address
+	if p.Endpoints {
+		answering -= members // these may have answered twice
+	}
+	members = max(members, answering)
+	if members >= quorum(c.voterCount()) {
+		return nil
+	}
+	return &StaleHosts{Listed: len(listed), Members: min(members, len(listed)), Size: cmp.Or(c.Size, p.Size), HasSecret: p.HasSecret}
+}
+
+// LoginCount holds what the metrics of one member report about logins.
+type LoginCount struct {
+	Served float64 // logins since its start
+	Uptime time.Duration
+	Heap   int64 // in bytes
+}
+
+// KeptLogins estimates the memory that simple auth tokens take on each member. The zero value means
+// that it is harmless or unknown.
+type KeptLogins struct {
+	TTL        time.Duration
+	Bytes      int64
+	BytesAtTTL int64 // if the logins continue at their current rate
+}
+
+const (
+	loginBytes = 370
+	// manyLoginBytes is reached after three days of one login a second.
+	manyLoginBytes = 100 << 20
+)
+
+// EstimateLogins estimates the memory of the logins that have not expired. etcd has no metric for its tokens, but
+// every login goes through the raft log, so each member keeps the tokens that any member has issued. A restart
+// resets the counter of a member, which makes the estimate too low.
+func EstimateLogins(counts []LoginCount, ttl time.Duration) KeptLogins {
+	var kept, atTTL, heap float64
+	for _, c := range counts {
+		perTTL := c.Served * ttl.Seconds() / max(c.Uptime, time.Second).Seconds()
+		kept += min(c.Served, perTTL) * loginBytes
+		atTTL += perTTL * loginBytes
+		heap = max(heap, float64(c.Heap))
+	}
+	// The members may be configured with a shorter TTL than this host assumes. Their heap is then smaller than the
+	// estimate.
+	if kept < manyLoginBytes || heap < kept/2 {
+		return KeptLogins{}
+	}
+	const most = 1 << 60
+	return KeptLogins{TTL: ttl, Bytes: int64(min(kept, most)), BytesAtTTL: int64(min(atTTL, most))}
 }

@@ -502,41 +502,6 @@ func (d Disk) countKnownWitnesses(c Cluster) int {
 	return min(len(ids), len(hosts))
 }
 
-// blockingMarker returns the recovery marker that keeps this host's etcd from starting.
-//
-// Obeying a marker moves no data, whereas a second history cannot be undone. One witness is therefore enough if TLS
-// verifies it, or if its address comes from this host's data, the settings, or the registration of an initial member.
-// The member ID of the witness is not checked, because the member that is now at a known address may have joined after
-// the recovery.
-//
-// While this host's member is certainly listed, only a verified marker counts. The marker of a restore counts only
-// while the former cluster has no certain quorum.
-func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
-	hosts := map[string]bool{}
-	former, found := o.cluster(o.Disk.ClusterID)
-	quorate := found && former.isCertain()
-	for _, r := range o.Recoveries {
-		isOutweighed := listed && !r.From.Verified
-		formerStillRuns := r.Restored != 0 && quorate
-		if !r.leavesBehind(o.Disk, listed) || isOutweighed || formerStillRuns {
-			continue
-		}
-		if host := r.From.host(); host != SeveralIPs {
-			hosts[host] = true
-		}
-		if r.From.Verified || o.vouchesFor(r.From) || len(hosts) >= witnessesToChangeData {
-			return r, true
-		}
-	}
-	return Recovery{}, false
-}
-
-// vouchesFor reports whether the host of a witness is named by this host's data, by the administrator, or by the
-// registration of an initial member.
-func (o Observation) vouchesFor(w Witness) bool {
-	return w.source(o.Disk.Members, o.Discovery) > fromStrangers || onHosts(w.URL, o.peerURLsInData())
-}
-
 // has reports whether a witness is one of these.
 func (w Word) has(one Witness) bool {
 	return slices.ContainsFunc(w, func(w Witness) bool { return w.URL == one.URL })
@@ -577,14 +542,4 @@ func (o Observation) withWitnesses(plan Plan) Plan {
 		plan.Word = c.Word
 	}
 	return plan
-}
-
-// Lasting reports whether a step moves or rewrites data, changes the membership, or moves the
-// leadership.
-func (s Step) Lasting() bool {
-	switch s {
-	case StepRemove, StepAdd, StepPromote, StepUpdate, StepArchive, StepMoveLeader, StepDefragment:
-		return true
-	}
-	return false
 }

@@ -216,3 +216,29 @@ func hostOf(raw string) string {
 	}
 	return canonicalHost(u.Hostname())
 }
+
+func areAllIPAddresses(lists ...[]string) bool {
+	return !slices.ContainsFunc(slices.Concat(lists...), func(u string) bool {
+		_, err := netip.ParseAddr(hostOf(u))
+		return err != nil
+	})
+}
+
+func onSomeHost(urls, others []string) bool {
+	return slices.ContainsFunc(urls, func(u string) bool { return onHosts(u, others) })
+}
+
+// quoteFirstURLs quotes the first URLs and counts the rest.
+func quoteFirstURLs(urls []string) string {
+	const most = 3
+	text := fmt.Sprintf("%q", urls[:min(len(urls), most)])
+	if len(urls) > most {
+		text += fmt.Sprintf(" and %d more", len(urls)-most)
+	}
+	return text
+}
+
+// onHosts reports whether a URL has the same host as one of the others.
+func onHosts(at string, urls []string) bool {
+	return at != "" && slices.ContainsFunc(urls, func(u string) bool { return hostOf(u) == hostOf(at) })
+}

@@ -55,100 +55,6 @@ func (v Version) next() Version {
 	return Version{v.Major, v.Minor + 1}
 }
 
-// checkVersionForEntry returns a refusal if this host's etcd must not start with its existing entry. The version was not
-// checked when the entry was added. An initial member that starts late is allowed to start even if a version is
-// unknown.
-func (j joining) checkVersionForEntry(m Member) *Plan {
-	mine, theirs := j.o.EtcdVersion, j.c.Version
-	founder := j.o.hasUnspentRecordOf(m.ID)
-	isUnknown := !mine.Known() || !theirs.Known()
-	switch {
-	case founder && isUnknown:
-		return j.o.refuseMembersReturn(j.c)
-	case founder && theirs == undecidedVersion && j.c.everyServer(mine.bootstrapsWith):
-		return j.o.refuseMembersReturn(j.c) // the members agree on the oldest version once this initial member is up
-	case mine.Major == 2 && theirs.Major == 2: // the cluster version is 2.1 until all initial members have started
-		return nil
-	}
-	return j.checkVersion()
-}
-
-// checkVersionForResume returns a refusal if this host's etcd must not resume in this cluster. An unknown version is not
-// refused. An older version is only refused during a downgrade, because at other times an etcd that is too old
-// simply does not start.
-//
-// The comparison is with the cluster version, even if a member is newer: this host's data has the cluster version,
-// and an etcd that skips a minor version panics on it.
-func (j joining) checkVersionForResume() *Plan {
-	if j.c.hasAgreedVersion() && j.o.EtcdVersion.crashesMembersOf(j.c.Version) {
-		return j.o.refuseTooNew("cluster " + j.c.ID.String() + " has version " + j.c.Version.String())
-	}
-	if j.o.EtcdVersion.Known() && j.c.hasAgreedVersion() && j.c.Downgrading && !j.o.EtcdVersion.atLeast(j.c.Version) {
-		return j.c.refuseUnpreparedDowngrade(j.o.EtcdVersion)
-	}
-	if plan := j.o.refuseCrashingMembers(j.c.ID, j.o.Disk.credibleMembers(j.c.participatingMembers(), j.c.isVerified())); plan != nil && !j.c.hasAgreedVersion() {
-		return plan
-	}
-	return j.o.refuseMembersReturn(j.c)
-}
-
-// versionWarning warns about the version of an etcd that resumes.
-func (o Observation) versionWarning(p Policy) (text string, warn bool) {
-	c, found := o.cluster(o.Disk.ClusterID)
-	mine := o.EtcdVersion
-	switch {
-	case o.Disk.State != DiskData || o.Disk.Running || p.AnyVersion:
-	case !mine.Known():
-		return "the version of this host's etcd is unknown: an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
-	case found && c.hasAgreedVersion() && !c.Downgrading && !mine.atLeast(c.Version):
-		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
-	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not check the format
-		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
-	}
-	return "", false
-}
-
-// refuseCrashingMembers returns a refusal if this host's etcd would crash a member whose version is known.
-func (o Observation) refuseCrashingMembers(cluster ID, members []Member) *Plan {
-	i := slices.IndexFunc(members, func(m Member) bool { return o.EtcdVersion.crashesMembersOf(m.Version) })
-	if i < 0 {
-		return nil
-	}
-	return o.refuseTooNew(fmt.Sprintf("member %s of cluster %s has version %s", describe(members[i]), cluster, members[i].Version))
-}
-
-func (o Observation) refuseTooNew(what string) *Plan {
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor version newer would crash its members", o.EtcdVersion, what),
-		advise("nothing was changed: install the previous etcd version or the next minor version, and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
-}
-
-func (j joining) checkVersion() *Plan {
-	mine, theirs := j.o.EtcdVersion, j.c.Version
-	switch {
-	case j.p.AnyVersion:
-		return nil
-	case !mine.Known() && j.o.EtcdMissing:
-		return wait(VersionUnknown, "this host's etcd is missing: its version was known earlier in this run", "finish the installation of etcd")
-	case !mine.Known() && j.o.EtcdLate != "":
-		return wait(VersionUnknown, "this host's etcd does not report its version: "+j.o.EtcdLate, advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
-	case !mine.Known():
-		return refuse(VersionUnknown, "the version of this host's etcd is unknown, and a wrong version can destroy the cluster",
-			advise("pass %s=PATH or %s=X.Y.Z (to skip the check at your own risk: %s=any)", flagEtcdBinary, flagEtcdVersion, flagEtcdVersion))
-	case j.c.Downgrading:
-		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: no host can join until that is finished", j.c.ID, theirs),
-			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
-	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && j.fitsServers(mine):
-		return j.o.refuseMembersReturn(j.c)
-	case !theirs.Known(), theirs == undecidedVersion && j.mayFitServers(mine):
-		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", j.c.ID), "start all its members, or install their etcd version on this host")
-	case theirs == undecidedVersion:
-		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, j.c.ID, j.c.serverVersionsText()),
-			"install the etcd version of the members on this host")
-	}
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, j.c.ID, theirs),
-		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.next()))
-}
-
 // undecidedVersion is the cluster version until all initial members have been running together for some seconds. If an
 // initial member dies before that, the cluster keeps this version.
 var undecidedVersion = Version{3, 0}
@@ -157,17 +63,6 @@ var undecidedVersion = Version{3, 0}
 // etcd 2 reports 2.1 until all initial members have started.
 func (c Cluster) hasAgreedVersion() bool {
 	return c.Version.Known() && c.Version != undecidedVersion && c.Version != Version{2, 1}
-}
-
-// mayFitServers reports whether this etcd may fit once the members have agreed on a
-// version: no known version is too old for it.
-func (j joining) mayFitServers(mine Version) bool { return j.c.everyServer(mine.mayJoin) }
-
-// fitsServers reports whether this host's etcd may join every member, and some member already runs the same version.
-// This etcd then writes no kind of entry that the members do not already receive from each other.
-func (j joining) fitsServers(mine Version) bool {
-	known := slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == mine })
-	return known && j.c.everyServer(mine.mayJoin)
 }
 
 // serverVersionsText returns the known versions of the members.
@@ -256,4 +151,74 @@ func (m Member) release() Release {
 		return Release{}
 	}
 	return r
+}
+
+// Versions holds the facts from an observation that determine which etcd version a host can run. A version is zero
+// if it is unknown, or if the members have not agreed on it.
+type Versions struct {
+	HasData  bool
+	Recovers bool    // an operator has confirmed a recovery from the data
+	Data     Version // the cluster version that is stored in the data
+	Format   Version // the storage format of the data: see Disk.StorageVersion
+	// OldEntries is V2Data.OldEntries of the data.
+	OldEntries bool
+	// Cluster is the version of the cluster that the host is a member of, or would join.
+	Cluster     Version
+	Downgrading bool // according to that cluster, or else to the data
+	// Servers are the versions of the other members, if the cluster has no version yet.
+	Servers []Version
+	// JoinsGroup reports that this is a new host of a group, and that Cluster is known. NoUpgrade then
+	// says why it must not join with the next minor version, or is "".
+	JoinsGroup bool
+	NoUpgrade  string
+}
+
+// Versions extracts the version facts from the observation. It accepts the same answers as Decide.
+func (o Observation) Versions(p Policy) Versions {
+	v := Versions{HasData: o.Disk.State != DiskFresh, Recovers: o.Disk.Recovery != nil, Format: o.Disk.StorageVersion, OldEntries: o.Disk.V2.OldEntries}
+	if (Cluster{Version: o.Disk.ClusterVersion}).hasAgreedVersion() {
+		v.Data, v.Downgrading = o.Disk.ClusterVersion, o.Disk.Downgrading
+	}
+	c := o.clusterToRunIn()
+	if c.hasAgreedVersion() {
+		v.Cluster, v.Downgrading = c.Version, c.Downgrading
+	}
+	if p.Group && !v.HasData && c.hasAgreedVersion() {
+		v.JoinsGroup, v.NoUpgrade = true, joining{p, o, c}.whyNoUpgrade()
+	}
+	if v.Data.Known() || v.Cluster.Known() {
+		return v
+	}
+	isOwn := func(m Member) bool { return overlap(m.PeerURLs, p.PeerURLs) }
+	members := slices.Clone(c.Members)
+	for _, view := range o.Views {
+		if slices.ContainsFunc(view.Members, isOwn) {
+			members = append(members, view.Members...)
+		}
+	}
+	for _, m := range members {
+		believed := !v.HasData || o.Disk.listsAt(m.ID, m.Health.Reached)
+		if m.Version.Known() && !isOwn(m) && believed {
+			v.Servers = append(v.Servers, m.Version)
+		}
+	}
+	return v
+}
+
+// clusterToRunIn returns the cluster with a quorum in which the etcd of this host would start, or else
+// the zero value.
+func (o Observation) clusterToRunIn() Cluster {
+	if c, _ := o.cluster(o.Disk.ClusterID); o.IsMember() && o.Disk.acceptsVersion(c) {
+		return c
+	}
+	if c, several := o.clusterToJoin(); o.Disk.State == DiskFresh && c != nil && !several {
+		return *c
+	}
+	return Cluster{}
+}
+
+// Lack describes an etcd version that a host needs but has not installed.
+type Lack struct {
+	Text string `json:"text"`
+	Hint string `json:"hint"`
 }

@@ -1,0 +1,160 @@
+package joiner
+
+import "fmt"
+
+// checkStaticList applies the additional rules for static lists. A list has no registration step, so a host writes its
+// bootstrap record only after it has watched for the other initial members. Once the record exists, the general
+// rules apply.
+func (f bootstrapping) checkStaticList() *Plan {
+	if !f.o.Discovery.Listed() {
+		return nil
+	}
+	if err := f.list.checkConflict(f.ownEntry); err != nil {
+		return f.refuseName(err.Error(), advise("set the name and peer URLs of this host as in the list, or choose unique ones"))
+	}
+	switch {
+	case !f.list.has(f.ownEntry):
+		return f.waitAsUnlistedHost()
+	case f.p.Size > f.list.size && f.o.Discovery.dependsOnDNS():
+		return f.waitForMoreDNSRecords()
+	case f.hasRecord():
+		return f.awaitStableDNS()
+	case f.o.seesStartedMember():
+		return waitForQuorum(f.o)
+	case f.hasSpentRecord():
+		return f.waitAfterLostDisk()
+	}
+	if plan := first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS); plan != nil {
+		return plan
+	}
+	return f.list.recordStep(f.ownEntry)
+}
+
+// checkNoEarlierAnswer keeps an initial member without a record from bootstrapping if members have answered earlier
+// in this run. They may have writes that this host acknowledged, however long they have been unreachable since.
+func (f bootstrapping) checkNoEarlierAnswer() *Plan {
+	if !f.o.Heard {
+		return nil
+	}
+	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
+		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
+}
+
+// watchForMembers watches for other members for the whole of --dead-after before an initial member without a record
+// bootstraps. This host may have lost its disk, and the others may be about to start with writes that it acknowledged.
+// While a server denies access, the watch does not end, because that server may be a member.
+func (f bootstrapping) watchForMembers() *Plan {
+	_, barred := f.o.accessDenial()
+	watchedLongEnough := f.o.watchedFor() >= f.p.DeadAfter && !barred
+	if !f.o.mayHaveOthers(f.p) || watchedLongEnough {
+		return nil
+	}
+	seen := f.o.failureRemark()
+	if text, unreached := f.o.unreachedHostsWarning(f.p); unreached {
+		seen = "; " + text
+	}
+	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
+		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.roleText(), f.p.DeadAfter, seen)}
+	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
+}
+
+// mayHaveOthers reports whether the cluster of a static list may have other members. A cluster that was
+// bootstrapped by a single host may have grown since, if its size allows that or other sources name members.
+func (o Observation) mayHaveOthers(p Policy) bool {
+	mayGrow := p.Group || p.Size > 1 || p.Size == 0 // zero is no limit
+	return o.Discovery.Size > 1 || mayGrow || p.Endpoints || len(o.Hints) > 0
+}
+
+// staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's disk
+// show that the host has bootstrapped before. If it loses that disk, it may bootstrap again.
+func (o Observation) staticListWarning(p Policy) (text string, warn bool) {
+	if !o.Discovery.Listed() || !o.mayHaveOthers(p) {
+		return "", false
+	}
+	mend := "--initial-cluster-state=new is set: set it to existing once the cluster is running"
+	if o.Discovery.Source == SourceHosts {
+		mend = "--new is given: leave it out once the cluster is running (on a host that was configured with setup, this is automatic)"
+	}
+	risk := "an initial member that loses its disk, and reaches no other member during --dead-after, bootstraps a second cluster without the acknowledged writes"
+	if namesNoOthers := o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0; namesNoOthers && !o.Discovery.FromDNS {
+		risk = "this host bootstraps a second cluster if it loses its disk, even while the others run, because the list contains none of their addresses"
+	}
+	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", o.Discovery.Name(), mend, risk), true
+}
+
+// waitAsUnlistedHost handles a host that is missing in a static list.
+func (f bootstrapping) waitAsUnlistedHost() *Plan {
+	if f.o.seesStartedMember() {
+		return waitForQuorum(f.o)
+	}
+	return wait(FounderNotListed, fmt.Sprintf("%s has %d initial members (%s), but not %q at %q: this host waits for their cluster%s",
+		f.list.source, f.list.size, f.list.names(), f.p.Name, f.p.PeerURLs, f.o.failureRemark()),
+		f.o.withStaleHostsHint("start the initial members; if this host should be an initial member, add its name and peer URLs to the list exactly as shown"))
+}
+
+// recordLateInitialMember writes the bootstrap record of an initial member of a static list that starts after the
+// others have formed a quorum. Its member entry has never been used, but the host had no chance to write the record
+// before the quorum formed.
+func (j joining) recordLateInitialMember(m Member) *Plan {
+	d, r := j.o.Discovery, j.o.Disk.Record
+	if !d.Listed() || m.Started() || m.Health.Match > 0 || j.c.ProgressUnknown != "" {
+		return nil
+	}
+	mine := Registration(j.p.Name, j.p.PeerURLs, d.Token)
+	l, err := initialMembersOf(d)
+	hasRecord := r != nil && r.Token == d.Token
+	if err != nil || !l.has(mine) || l.clusterID() != j.c.ID || hasRecord {
+		return nil
+	}
+	return l.recordStep(mine)
+}
+
+// A list of initial members that comes from DNS is not necessarily the same on all hosts. A name gains an address
+// as each host of a group boots, and a cache may serve an older answer. Hosts with different lists bootstrap
+// different clusters, and each of these may get a quorum, such as {n1} and {n1, n2, n3}.
+//
+// If the size is configured and there are no more hosts than that, an answer with that many addresses is the only
+// complete one, so all hosts use the same list. In any other case, a host waits until the answer has stopped changing.
+// That makes equal lists likely but not certain, so the host logs a warning.
+
+// dependsOnDNS reports whether DNS says who the initial members are.
+func (d Discovery) dependsOnDNS() bool { return d.FromDNS || d.Kind == KindSRV }
+
+// waitForMoreDNSRecords waits until DNS lists as many hosts as the configured cluster size.
+func (f bootstrapping) waitForMoreDNSRecords() *Plan {
+	text := fmt.Sprintf("%s: %d of %d initial members (%s)", f.list.source, f.list.size, f.p.Size, f.list.names())
+	hint := advise("add the DNS records of the other initial members, or pass their number as %s", flagClusterSize)
+	if f.o.Discovery.FromDNS {
+		hint = advise("%s; to bootstrap with fewer hosts than the size, list their addresses, or write each as NAME=HOST", hint)
+	}
+	return wait(FoundersMissing, text, hint)
+}
+
+// awaitStableDNS watches until DNS has returned the same list for the whole of --dead-after. A bootstrap record does
+// not shorten this watch, because the record does not say which list the host saw when it wrote the record.
+func (f bootstrapping) awaitStableDNS() *Plan {
+	if !f.o.Discovery.dependsOnDNS() || f.o.watchedFor() >= f.p.DeadAfter {
+		return nil
+	}
+	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
+		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s", f.list.source, f.list.roleText(), f.p.DeadAfter)}
+	return plan.withHint(advise("try again, or allow more time (%s); if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
+}
+
+// dnsWarning warns a host that is about to bootstrap a cluster from a list in DNS.
+func (o Observation) dnsWarning(p Policy) (text string, warn bool) {
+	bootstraps := o.Disk.State == DiskFresh && len(o.Clusters) == 0
+	if !bootstraps || !o.Discovery.dependsOnDNS() {
+		return "", false
+	}
+	return DNSBootstrapWarning(p), true
+}
+
+// DNSBootstrapWarning states when initial members that are listed in DNS can bootstrap two clusters.
+func DNSBootstrapWarning(p Policy) string {
+	risk := "hosts that get different answers can bootstrap two clusters, and without --cluster-size an incomplete answer cannot be recognized"
+	if p.hasConfiguredSize() {
+		risk = fmt.Sprintf("if there are more than %d hosts, those that get different answers can bootstrap two clusters", p.Size)
+	}
+	return "the initial members come from DNS: " + risk + ". A discovery token has no such limit: elastic-etcd discovery new"
+}

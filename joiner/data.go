@@ -1,0 +1,420 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// decideWithData decides for a host whose data directory holds the WAL of a member.
+func decideWithData(p Policy, o Observation) *Plan {
+	c, found := o.cluster(o.Disk.ClusterID)
+	m, listed := c.member(o.Disk.MemberID)
+	if plan := checkNotLeftBehind(p, o, c, listed); plan != nil {
+		return plan
+	}
+	if plan := o.handleRecovery(p); plan != nil {
+		return plan
+	}
+	if !found {
+		return decideWithDataWithoutQuorum(p, o)
+	}
+	if listed {
+		if plan := o.checkVersionSkew(p, c); plan != nil {
+			return plan
+		}
+	}
+	switch {
+	case !listed && !o.mayArchive(p, c):
+		return handleUnconfirmedClaim(p, o, c, fmt.Sprintf("has removed member %s", o.Disk.MemberID),
+			"the data is not archived; if the member was indeed removed, stop etcd and run: elastic-etcd repair")
+	case !listed:
+		return handleRemovedMember(p, o, c)
+	case !sameURLs(m.PeerURLs, p.PeerURLs) && !o.Disk.hasStrongEvidence(c):
+		return handleUnconfirmedClaim(p, o, c, fmt.Sprintf("has member %s at %q", m.ID, m.PeerURLs), listedElsewhereText(p, c, m))
+	case !sameURLs(m.PeerURLs, p.PeerURLs):
+		return handleMovedMember(p, o, c, m)
+	}
+	if plan := p.unlessLenient(o.checkNotRolledBack(p, c, m)); plan != nil {
+		return plan
+	}
+	return resume(p, o, ResumeMember,
+		fmt.Sprintf("this host is member %s of cluster %s and has its data", m.ID, c.ID))
+}
+
+// refuseIfStartCrashes replaces a plan to start etcd with a refusal if etcd would crash on its data.
+func (o Observation) refuseIfStartCrashes(p Policy, plan *Plan) *Plan {
+	if refusal := p.unlessLenient(cmp.Or(o.checkLostPromotions(p), o.checkOwnV2Data(p), o.checkOldEntries(p))); refusal != nil && plan.Step == StepEmit {
+		return refusal
+	}
+	return plan
+}
+
+// handleUnconfirmedClaim handles a claim about this host's member that too few members confirm to act on it (see
+// trust.go). etcd resumes, and learns from its peers whether the member was removed.
+func handleUnconfirmedClaim(p Policy, o Observation, c Cluster, says, so string) *Plan {
+	text := fmt.Sprintf("cluster %s %s, according to %s", c.ID, says, c.Word)
+	if o.mayConfirm(c) {
+		return watch(text + ": waiting for another member listed in this host's data to confirm it")
+	}
+	return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s", text, p.DataDir, so))
+}
+
+// listedElsewhereText explains what happens to a member that is listed at other peer URLs. If its host has merely
+// moved, the data is good, so the text must not advise giving it up.
+func listedElsewhereText(p Policy, c Cluster, m Member) string {
+	if verdictOn(p, c, m) == alive {
+		return "etcd starts; if that member runs on another host, this data is a copy: stop etcd here, and run: elastic-etcd repair"
+	}
+	return "the peer URLs of the member are left unchanged; if this host has moved, elastic-etcd promote updates them once etcd runs"
+}
+
+// mayConfirm reports whether another member may still confirm the claim. If the claim was confirmed earlier in this
+// run, it allows for a short gap: watching a moved member takes the whole of --dead-after, and a single slow answer
+// must not end that watch.
+func (o Observation) mayConfirm(c Cluster) bool {
+	if o.Confirmed > 0 {
+		return o.Elapsed-o.Confirmed < Duration(maxObservationGap)
+	}
+	return o.Disk.countKnownWitnesses(c) > 0 && o.Elapsed < resumeGrace
+}
+
+// awaitElection waits briefly for an election if members of this host's cluster answer without a quorum.
+func (o Observation) awaitElection() *Plan {
+	if !o.knownMemberAnswers() || o.watchedFor() >= resumeGrace || o.credentialsRejected() {
+		return nil
+	}
+	return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress", o.Disk.ClusterID))
+}
+
+// decideWithDataWithoutQuorum handles data whose cluster has no reachable quorum. etcd resumes,
+// unless the data clearly belongs to another cluster.
+func decideWithDataWithoutQuorum(p Policy, o Observation) *Plan {
+	if plan := o.checkNotPackageData(p); plan != nil {
+		return plan
+	}
+	if plan := cmp.Or(o.bootstrapAgain(p), o.awaitElection()); plan != nil {
+		return plan
+	}
+	if plan := first(func() *Plan { return o.checkFormerHasNoQuorum(p) }, func() *Plan { return o.checkDataMatchesToken(p) }); plan != nil {
+		return plan
+	}
+	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return o.isOurs(c, p) })
+	if d, found := o.relevantDispute(); found && d.Cluster == o.Disk.ClusterID {
+		return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
+	}
+	if i < 0 || o.hasEvidenceOf(o.Disk.ClusterID) {
+		if plan := o.checkVersionAgainstViews(); plan != nil {
+			return plan
+		}
+		return resume(p, o, ResumeUnconfirmed,
+			fmt.Sprintf("this host has data of cluster %s, %s%s", o.Disk.ClusterID, o.whyNoQuorum(p), o.otherClusterRemark()))
+	}
+	return refuseForeignData(p, o, o.Clusters[i])
+}
+
+// refuseForeignData refuses data of a cluster other than the configured one. No quorum
+// confirms the state of that data, so it is never archived automatically.
+func refuseForeignData(p Policy, o Observation, c Cluster) *Plan {
+	return refuse(DataForeign,
+		fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
+		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAwayCommand(o.Disk.ClusterID.String())))
+}
+
+// whyNoQuorum explains why no quorum confirms the cluster of this host's data.
+func (o Observation) whyNoQuorum(p Policy) string {
+	hinted := func(h Hint) bool { return len(h.PeerURLs)+len(h.ClientURLs) > 0 }
+	switch why := o.sourceErrors(); {
+	case p.Endpoints || len(o.Views) > 0 || len(o.Discovery.Entries) > 0 || slices.ContainsFunc(o.Hints, hinted):
+		return "and no quorum of it answers"
+	case len(why) > 0:
+		return "and no source provides the addresses of its other members: " + strings.Join(why, "; ")
+	case o.Discovery.Kind != "":
+		return "and no source provides the addresses of its other members: " + o.Discovery.Name() + " has no registration"
+	}
+	return "and no other member is configured (--discovery, --endpoints)"
+}
+
+// otherClusterRemark returns a remark about a cluster that answers but may be unrelated, or "".
+func (o Observation) otherClusterRemark() string {
+	if len(o.Clusters) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%s answers as cluster %s)", o.Clusters[0].From, o.Clusters[0].ID)
+}
+
+// resumeGrace is how long a host with data waits for the members that answer to form a quorum. etcd elects a leader
+// within two to three seconds.
+const resumeGrace = Duration(4 * time.Second)
+
+// knownMemberAnswers reports whether a member of this host's cluster answers at an address that is listed in the data.
+func (o Observation) knownMemberAnswers() bool {
+	return slices.ContainsFunc(o.Views, func(v View) bool {
+		isKnown := len(o.Disk.Members) == 0 || slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.listsAt(m.ID, v.From) })
+		return v.ClusterID == o.Disk.ClusterID && isKnown
+	})
+}
+
+// clusterAnswers reports whether a member of the cluster answers.
+func (o Observation) clusterAnswers(id ID) bool {
+	return slices.ContainsFunc(o.Views, func(v View) bool { return v.ClusterID == id })
+}
+
+// hasEvidenceOf reports whether anything besides the data directory shows that the cluster exists: a member that
+// answers, or the initial members or placeholders of the discovery token.
+func (o Observation) hasEvidenceOf(id ID) bool {
+	f, err := initialMembersOf(o.Discovery)
+	isOfToken := o.Discovery.hasRegistrations() && err == nil && f.isComplete() && f.clusterID() == id
+	user, used := o.Discovery.usedBy()
+	return o.clusterAnswers(id) || isOfToken || (used && user == id)
+}
+
+func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
+	text := fmt.Sprintf("cluster %s has removed member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir)
+	if p.keepsData() {
+		return refuse(DataStale, text, "to archive the data and join as a new member, run: elastic-etcd repair")
+	}
+	if o.Disk.NoArchive != "" {
+		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, o.Disk.NoArchive),
+			"move older archives (*.removed-*), other files or the data itself elsewhere; this host then joins as a new member")
+	}
+	// A static list does not record which hosts have bootstrapped, so the host must record that itself. With a
+	// token that is unnecessary, because a registered host without a record never bootstraps.
+	return &Plan{Step: StepArchive, Reason: DataRemoved, Cluster: c.ID, RecordRun: o.Discovery.Listed(),
+		Text: text + ": archiving the data; this host joins as a new member"}
+}
+
+// handleMovedMember handles a member whose host has a new address. If the member still runs at the
+// old address, this host's data directory is a copy.
+func handleMovedMember(p Policy, o Observation, c Cluster, m Member) *Plan {
+	text := fmt.Sprintf("cluster %s lists member %s, whose data is in %q, at %q, not at %q", c.ID, m.ID, p.DataDir, m.PeerURLs, p.PeerURLs)
+	switch verdictOn(p, c, m) {
+	case alive:
+		if (joining{p, o, c}).mayHaveDied(m) {
+			return watch(text + ", and other members name it as leader: waiting to see whether it is still alive")
+		}
+		return refuse(DataElsewhere, text+", and the member is running there",
+			"never run one data directory on two hosts; to archive this copy and join as a new member, run: elastic-etcd repair")
+	case starting:
+		return c.waitForLock()
+	case dead:
+		if plan := checkNewURLsFree(p, c, m, text); plan != nil {
+			return plan
+		}
+		if plan := o.checkNotRolledBack(p, c, m); plan != nil {
+			return plan
+		}
+		if plan := c.checkLearnerUpdate(m); plan != nil {
+			return plan
+		}
+		if p.Strategy == Prepare {
+			return refuse(NotPrepared, fmt.Sprintf("%s, and strategy %q changes nothing", text, Prepare),
+				"run: "+p.updateCommand(m))
+		}
+		if c.Denied != nil { // etcd would also start without elastic-etcd
+			return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, because this host is not permitted to update them (%s): %s", text, c.Denied.Reason, c.Denied.Text))
+		}
+		if plan := (joining{p, o, c}).checkBeforeURLUpdate(); plan != nil {
+			return plan
+		}
+		if len(o.Preflight.Unstartable) > 0 { // let etcd decide whether it can start
+			return resume(p, o, ResumeUnconfirmed, text+", and the listed peer URLs are left unchanged, because this host's etcd may fail to start")
+		}
+		if plan := c.ensureLock(p, Intent{Purpose: ToRepair}); plan != nil {
+			return plan
+		}
+		return &Plan{Step: StepUpdate, Reason: DataMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m, Text: text + ": updating its peer URLs"}
+	case unknowable:
+		return waitForEvidence(c, m)
+	}
+	return watch(text + ": watching whether it still runs there")
+}
+
+// checkNewURLsFree refuses a data directory that was moved to the host of another member. etcd does
+// not accept the same peer URL for two members.
+func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
+	i := slices.IndexFunc(c.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, p.PeerURLs) })
+	if i < 0 {
+		return nil
+	}
+	other := c.Members[i]
+	hint := fmt.Sprintf("use the data directory of member %s, or give this host other peer URLs", other.ID)
+	switch verdictOn(p, c, other) {
+	case alive, starting:
+		text += ", but member " + describe(other) + " has these peer URLs and is alive"
+	case dead:
+		text += ", but member " + describe(other) + " has these peer URLs and is dead"
+		hint += "; if that member is lost for good, run: elastic-etcd evict " + other.ID.String()
+	default:
+		text += ", but member " + describe(other) + " has these peer URLs"
+	}
+	return refuse(URLsHeld, text, hint)
+}
+
+// resume returns the plan that starts etcd on its existing data. The configuration has no initial cluster, because etcd
+// ignores that setting if a WAL exists.
+func resume(p Policy, o Observation, r Reason, text string) *Plan {
+	plan := &Plan{Step: StepEmit, Reason: r, Text: text, Config: &EtcdConfig{
+		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
+		InitialAdvertisePeerURLs: p.PeerURLs, InitialClusterState: StateExisting,
+	}}
+	if r == ResumeMember || o.restoredAsSuccessor(p) { // no quorum can confirm the only member before it starts
+		plan.Entry = registrationAfterJoin(p, o)
+	}
+	return plan
+}
+
+// bootstrapAgain handles an initial member whose etcd failed after it had created its WAL, but before it wrote the
+// first entry. etcd does not bootstrap on an existing WAL: it would run without members, and wait for a leader. If the
+// other initial members failed in the same way, there will never be a leader.
+//
+// etcd writes a vote or an entry to its WAL before sending it to anyone, so an empty WAL proves the same as a bootstrap
+// record: this member has never taken part. Once any member has started, this rule does not apply, because etcd then
+// receives the log from that member's cluster.
+func (o Observation) bootstrapAgain(p Policy) *Plan {
+	d, r := o.Disk, o.Disk.Record
+	if !d.Unused || r == nil || o.existingClusterAnswers() || o.Heard {
+		return nil
+	}
+	list, err := initialMembersOf(o.Discovery)
+	mine := Registration(p.Name, p.PeerURLs, list.token)
+	isInitialMember := err == nil && o.Discovery.Error == "" && list.isComplete() && list.has(mine)
+	isSameStart := r.Token == list.token && r.MemberID == d.MemberID && d.MemberID.String() == mine.Key
+	if !isInitialMember || !isSameStart || d.ClusterID != list.clusterID() {
+		return nil
+	}
+	plan := list.recordStep(mine)
+	plan.Text = fmt.Sprintf("%s: %s, and its etcd failed before it wrote anything to its WAL: setting the empty WAL aside, so that etcd bootstraps again", list.source, list.roleText())
+	return plan
+}
+
+// The data check predicts that etcd would crash, and that prediction can be wrong. An operator can therefore let etcd
+// judge the data itself. This only ever starts the member to which the data belongs: the rules against a second cluster
+// still apply, and no change is made to the cluster in order to start a member with such data.
+
+const hintRepair = "to archive the data and join as a new member, run: elastic-etcd repair"
+
+var hintLenient = advise("to start etcd anyway and let it check the data itself, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
+
+// refuseDamagedData refuses data on which etcd would crash, or would start without its log.
+func (o Observation) refuseDamagedData(p Policy) *Plan {
+	if o.Disk.MemberID == 0 {
+		return refuse(DataDamaged, o.damageText(p), advise("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
+	}
+	return refuse(DataDamaged, o.damageText(p), advise("%s; %s", hintRepair, hintLenient))
+}
+
+func (o Observation) damageText(p Policy) string {
+	return fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, o.Disk.Detail)
+}
+
+// forbidChangesIfDamaged applies if the data is damaged, but etcd is allowed to try to start on it. It replaces a plan
+// that would change anything with a refusal.
+func (o Observation) forbidChangesIfDamaged(p Policy, plan *Plan) *Plan {
+	if o.Disk.Detail == "" || !plan.Step.Changes() {
+		return plan
+	}
+	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), which is never performed on damaged data", o.damageText(p), plan.Step, plan.Reason), hintRepair)
+}
+
+// unlessLenient returns a refusal of the data check, or nil if the operator has turned those refusals into
+// warnings.
+func (p Policy) unlessLenient(refusal *Plan) *Plan {
+	if refusal == nil || p.LenientData {
+		return nil
+	}
+	return refusal.withHint(advise("%s; %s", refusal.advice(), hintLenient))
+}
+
+// If a disk is rolled back to an older copy, the data looks intact. Only the leader's replication progress shows that
+// entries are missing. etcd crashes on such data for as long as the current leader stays in office. Under a later
+// leader, the member would continue without entries that it had acknowledged.
+
+// checkNotRolledBack refuses a log that ends before the last entry that this member has acknowledged. It ignores a
+// member that answers, because its etcd may have started after the disk was read. The hint advises giving up data, so
+// the rule requires the same evidence as archiving the data does (see trust.go).
+func (o Observation) checkNotRolledBack(p Policy, c Cluster, m Member) *Plan {
+	held := m.Health.Match
+	if o.Disk.Last == 0 || m.Health.Reached != "" || c.ProgressUnknown != "" || held <= o.Disk.Last || !o.Disk.hasStrongEvidence(c) {
+		return nil
+	}
+	return refuse(DataDamaged,
+		fmt.Sprintf("the data directory %q was rolled back: its log ends with entry %d, but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, o.Disk.Last, m.ID, held, c.ID),
+		"use the newest data of this member; if it is lost, to archive this copy and join as a new member, run: elastic-etcd repair")
+}
+
+// Unmounted is a file system that should hold the data directory or the WAL directory, and is not mounted.
+type Unmounted struct {
+	Dir   string `json:"dir"`   // the data directory or the WAL directory
+	Point string `json:"point"` // the mount point
+	// File is the path of the record of etcd's last start, if the mount point is known from that record.
+	File string `json:"file,omitempty"`
+	// HasUnit reports that /etc/fstab or a mount unit names the mount point.
+	HasUnit bool `json:"has_unit,omitempty"`
+	// Outdated reports that Dir contains data from before the last start, which the mounted disk usually hides.
+	Outdated bool `json:"outdated,omitempty"`
+}
+
+// Text says which disk is missing.
+func (u Unmounted) Text() string {
+	text := fmt.Sprintf("%s is on the disk at %s, which is not mounted", u.Dir, u.Point)
+	if u.Outdated {
+		text += "; the data in the directory underneath the mount point is older than the last start of etcd"
+	}
+	return text
+}
+
+// Hint explains how to continue, with the disk or without it.
+func (u Unmounted) Hint() string {
+	var steps, commands []string
+	if u.HasUnit {
+		steps, commands = append(steps, "remove it from /etc/fstab, or delete its mount unit"), append(commands, "systemctl daemon-reload")
+	}
+	if u.File != "" {
+		commands = append(commands, "rm "+shellQuote(u.File))
+	}
+	steps = append(steps, "run: "+strings.Join(commands, " && "))
+	return fmt.Sprintf("mount that disk, or a new and empty one, at %s; to continue without a disk there, %s", u.Point, strings.Join(steps, ", and "))
+}
+
+// refusal keeps the empty mount point from being mistaken for a lost disk. The host would otherwise remove its
+// healthy member and join on the root disk, or bootstrap a second cluster there. It returns nil if u is nil.
+//
+// The plan is a refusal and not a wait, because the address, the certificates and the version of etcd all depend on
+// the data. The caller waits for the disk before it derives them.
+func (u *Unmounted) refusal() *Plan {
+	if u == nil {
+		return nil
+	}
+	return refuseForNow(DiskNotMounted, u.Text(), u.Hint())
+}
+
+// These rules keep a mistake in a setting from changing the membership. They never keep a host with data from resuming.
+
+// Moved holds the paths of this host's data at its last start, if the settings now name other paths.
+type Moved struct {
+	DataDir string `json:"data_dir"`
+	WALDir  string `json:"wal_dir,omitempty"`
+	File    string `json:"file"` // the record of that start
+}
+
+// Text returns the message that the data is not where it was.
+func (m Moved) Text(p Policy) string {
+	return fmt.Sprintf("this host has no data in %s, but at its last start it used %s", dirs(p.DataDir, p.WALDir), dirs(m.DataDir, m.WALDir))
+}
+
+// refusal keeps the empty directory from being mistaken for a lost disk, which would cause the removal of a healthy
+// member.
+func (m Moved) refusal(p Policy) *Plan {
+	return refuse(DataElsewhere, m.Text(p),
+		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; to continue without that data, run: rm %s", flagDataDir, flagWALDir, shellQuote(m.File)))
+}
+
+func dirs(dataDir, walDir string) string {
+	if walDir == "" {
+		return fmt.Sprintf("%q", dataDir)
+	}
+	return fmt.Sprintf("%q with the WAL directory %q", dataDir, walDir)
+}

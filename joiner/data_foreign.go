@@ -1,0 +1,205 @@
+package joiner
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+)
+
+// These rules apply to a host with data while no quorum of its cluster answers. The data may belong to a cluster
+// other than the token's, it may have been created by the installation of a package, or it may contain outdated
+// addresses.
+
+// checkDataMatchesToken handles data that does not belong to the token's cluster, while a member of the token's
+// cluster answers without a quorum and lists this host. If that answer is verified by TLS, it refuses. An unverified
+// list may be forged and must not keep this host down, so the host only waits as long as an election takes, and then
+// resumes.
+func (o Observation) checkDataMatchesToken(p Policy) *Plan {
+	v, found := o.tokenViewListingHost(p)
+	text := fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s, which is the cluster of %s and lists this host", p.DataDir, o.Disk.ClusterID, v.From, v.ClusterID, o.Discovery.Name())
+	switch {
+	case !found:
+		return nil
+	case v.Verified:
+		return refuse(DataForeign, text, wrongDiskHint(p))
+	case o.watchedFor() < resumeGrace && !o.credentialsRejected():
+		return watch(text + ": waiting for a quorum of that cluster to confirm it")
+	}
+	return nil
+}
+
+func wrongDiskHint(p Policy) string {
+	return fmt.Sprintf("pass the data directory of this host's member; if there is none, stop etcd and move this one away: %s", p.moveAwayCommand("foreign"))
+}
+
+// tokenViewListingHost returns a member of the token's cluster that lists this host, although the data belongs to
+// another cluster. It prefers a verified member. Restored data is exempt, because the token may still be that of the
+// former cluster, while the data is right.
+func (o Observation) tokenViewListingHost(p Policy) (View, bool) {
+	var found []View
+	if other, known := o.Discovery.bootstrappedID(); known && o.Discovery.hasRegistrations() && other != o.Disk.ClusterID && !o.clusterAnswers(o.Disk.ClusterID) && !p.Defaulted && !o.Disk.Restored {
+		for _, v := range o.Views {
+			if v.ClusterID == other && (Cluster{Members: v.Members}).lists(p.PeerURLs) {
+				found = append(found, v)
+			}
+		}
+	}
+	if len(found) == 0 {
+		return View{}, false
+	}
+	return found[max(0, slices.IndexFunc(found, func(v View) bool { return v.Verified }))], true
+}
+
+// peerURLsInData returns the peer URLs of the other members as stored in the data.
+func (o Observation) peerURLsInData() []string {
+	var urls []string
+	for _, m := range o.Disk.Members {
+		if m.ID != o.Disk.MemberID {
+			urls = append(urls, m.PeerURLs...)
+		}
+	}
+	return urls
+}
+
+// Some packages start etcd during their installation. This leaves the data of a single-member cluster at etcd's
+// default URL, with the same IDs on every host. An etcd that resumes from that data runs a separate cluster that
+// accepts writes.
+
+// checkNotPackageData refuses such data if this host is configured for a larger cluster. It does not refuse if the
+// administrator configured a loopback peer URL, because that means a cluster on one machine.
+func (o Observation) checkNotPackageData(p Policy) *Plan {
+	at, alone := o.Disk.aloneAtLoopback()
+	_, reachable := findURL(p.PeerURLs, func(u *url.URL) bool { return !isLocalURL(u) })
+	isLocalOnPurpose := !reachable && !p.Defaulted
+	if !alone || o.Disk.bootstrappedWith(o.Discovery.Token) || isLocalOnPurpose || !o.expectsLargerCluster(p) {
+		return nil
+	}
+	own, host := "http://ADDRESS:2380", "this host, which was given no peer URL (--initial-advertise-peer-urls),"
+	if reachable {
+		own, host = p.PeerURLs[0], fmt.Sprintf("this host at %q", p.PeerURLs)
+	}
+	return refuse(DataPackaged,
+		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", p.DataDir, at, host),
+		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", p.moveAwayCommand("package"), o.Disk.MemberID, own, flagEndpoints))
+}
+
+// aloneAtLoopback returns the peer URL of the only member in the data, if it is a
+// loopback address.
+func (d Disk) aloneAtLoopback() (at string, alone bool) {
+	if len(d.Members) != 1 || len(d.Members[0].PeerURLs) == 0 {
+		return "", false
+	}
+	urls := d.Members[0].PeerURLs
+	_, far := findURL(urls, func(u *url.URL) bool { return !isLocalURL(u) })
+	return urls[0], !far
+}
+
+// bootstrappedWith reports whether the only member in the data bootstrapped its cluster with this token. In that case
+// the data does not come from a package.
+func (d Disk) bootstrappedWith(token string) bool {
+	return token != "" && d.ClusterID == FoundingID([]ID{FounderID(d.Members[0].PeerURLs, token)})
+}
+
+// expectsLargerCluster reports whether the sources or settings of this host refer to more than one member. If no peer
+// URL is configured, the cluster may be on this machine alone, so only the sources count.
+func (o Observation) expectsLargerCluster(p Policy) bool {
+	others := func(h Hint) bool {
+		_, found := findURL(slices.Concat(h.PeerURLs, h.ClientURLs), func(u *url.URL) bool { return !isLocalURL(u) && !onHosts(u.String(), p.PeerURLs) })
+		return found
+	}
+	tokenMayBeLarger := o.Discovery.hasRegistrations() && o.Discovery.Size != 1
+	bySources := o.Discovery.Size > 1 || tokenMayBeLarger || slices.ContainsFunc(o.Hints, others)
+	expectsOthers := p.Size > 1 || p.Group || p.Endpoints
+	bySettings := !p.Defaulted && expectsOthers
+	return bySources || bySettings
+}
+
+// A cloned machine has the data of a member that runs on another host. Commands identify this host's member by its
+// data, so on the clone they would stop, restart or remove the original member, or answer in its name.
+//
+// The evidence for a clone is that the member answers while no etcd has this data open. A host that has moved does not
+// meet that condition, because nothing answers for its member until its own etcd runs. Neither does a host behind NAT
+// or in a container, whose etcd holds the lock of the data whatever address it answers at. Some file systems hide that
+// lock, so a second piece of evidence is required: the member must have different peer URLs than this host, or answer
+// at an address of another machine.
+
+// originalMember returns the member of c that runs on another host, if this host has a copy of its data.
+func (o Observation) originalMember(p Policy, c Cluster) (m Member, isCopy bool) {
+	m, answers := o.answersWithoutData(c)
+	isElsewhere := p.advertisesOther(m) || o.Disk.MemberRemote
+	return m, answers && isElsewhere
+}
+
+// answersWithoutData returns the member of this host's data if it answers, although no etcd runs on that data.
+func (o Observation) answersWithoutData(c Cluster) (Member, bool) {
+	m, listed := c.member(o.Disk.MemberID)
+	idle := o.Disk.State == DiskData && !o.Disk.Running
+	return m, idle && c.ID == o.Disk.ClusterID && listed && m.Health.Reached != ""
+}
+
+// AnswersWithoutData returns the URL at which the member of this host's data answers although no etcd
+// runs on that data, or "". The observer then fills in Disk.MemberRemote.
+func (o Observation) AnswersWithoutData(p Policy) (url string) {
+	c, _, _ := o.clusterToShow(p)
+	if m, answers := o.answersWithoutData(c); answers {
+		return m.Health.Reached
+	}
+	return ""
+}
+
+// CopiedData returns the refusal for a host whose data was copied from a member on another host. It returns nil for
+// all other hosts.
+func CopiedData(p Policy, o Observation) *Plan {
+	c, _, _ := o.clusterToShow(p)
+	m, isCopy := o.originalMember(p, c)
+	if !isCopy {
+		return nil
+	}
+	hint := advise("to archive the copy and join as a new member, run: elastic-etcd repair")
+	if !p.advertisesOther(m) {
+		hint = advise("give this host its own name and address (%s, %s); then, %s", flagName, flagPeerURLs, hint)
+	}
+	return refuse(DataElsewhere,
+		fmt.Sprintf("this host is not a member: the data directory %q is a copy of the data of member %s, which answers at %s", p.DataDir, describe(m), m.Health.Reached), hint)
+}
+
+// restartLockOfCopy lets a host with copied data reboot at any time. It must neither take nor release the restart
+// lock of the original.
+func restartLockOfCopy(p Policy, refusal Plan) Plan {
+	if p.Releases {
+		return Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "nothing is released, because " + refusal.Text}
+	}
+	return *mayStopNow(refusal.Text)
+}
+
+// HasDataOfOtherCluster reports whether there is evidence that the discovery sources of this host are those of a cluster
+// other than that of its data. setup asks this about data that it finds on a new system. It is stricter than a start of
+// etcd, which must not keep a member down because a source is out of date.
+func (o Observation) HasDataOfOtherCluster(p Policy) bool {
+	id := o.Disk.ClusterID
+	c, hasQuorum := o.cluster(id)
+	isOurs := hasQuorum && o.isOurs(c, p)
+	otherIsOurs := slices.ContainsFunc(o.Clusters, func(other Cluster) bool { return other.ID != id && o.isOurs(other, p) })
+	tokenIsKnown := o.Discovery.hasRegistrations() && o.Discovery.Size > 0
+	given := o.Discovery.peerURLs()
+	for _, h := range o.Hints {
+		given = slices.Concat(given, h.PeerURLs)
+	}
+	namesMember := (Cluster{Members: slices.Concat(o.Disk.Members, c.Members)}).lists(given)
+	switch {
+	case o.Discovery.LeadsTo(id):
+		return false
+	case otherIsOurs && !isOurs:
+		return true
+	}
+	return !namesMember && !c.Named && (tokenIsKnown || hasQuorum)
+}
+
+// AnsweringMembers returns the members that have answered as members of a cluster, with or without a quorum.
+func (o Observation) AnsweringMembers(cluster ID) []Member {
+	c, found := o.cluster(cluster)
+	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.ClusterID == cluster }); i >= 0 && !found {
+		c.Members = o.Views[i].Members
+	}
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Health.Reached == "" })
+}

@@ -1,0 +1,259 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+)
+
+// checkNotLeftBehind refuses to start a member that a recovery has left behind. Together with the other members that
+// were left behind, it could form a quorum of the old member list, and the cluster would then have two diverging
+// histories.
+//
+// It returns nil if enough members of the recovered cluster confirm its member list that this host may archive its data
+// (see trust.go). The member is then treated like any removed member.
+func checkNotLeftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
+	o.Recoveries = o.markers(p)
+	r, found := o.blockingMarker(listed && c.isCertain())
+	other, twice := o.Disk.removedMemberListedBy(c)
+	isCredible := found || o.Disk.wasRemoved(c) || o.Disk.Trusts(c)
+	if twice && !listed && isCredible {
+		return refuseRecoveredTwice(p, o, c, other)
+	}
+	countsAsRemoved := !listed && o.mayArchive(p, c) && c.Word.has(r.From)
+	if !found || countsAsRemoved {
+		return nil
+	}
+	if r.Unread != "" {
+		return awaitMarker(p, o, r)
+	}
+	if r.Restored != 0 {
+		return refuseRestoredElsewhere(p, o, r)
+	}
+	text := fmt.Sprintf("cluster %s was recovered without this host", o.Disk.ClusterID)
+	if r.Member != 0 {
+		text += fmt.Sprintf(", from the data of member %s (plan %q)", r.Member, r.Plan)
+	}
+	return refuse(RecoveredWithoutUs,
+		fmt.Sprintf("%s, according to %s: with the old data in %q, this host could form a second cluster", text, r.From, p.DataDir),
+		"to archive the old data and join the recovered cluster as a new member, run: elastic-etcd repair --yes")
+}
+
+// refuseRestoredElsewhere refuses data from before a restore. That data may be newer than the snapshot, so an operator
+// must decide which of the two to keep. If the former cluster still has a quorum, its members keep running (see
+// blockingMarker).
+func refuseRestoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
+	if plan := o.awaitElection(); plan != nil {
+		return plan
+	}
+	if o.Disk.Restored {
+		return refuseRestoredTwice(p, o, r)
+	}
+	return refuse(RecoveredWithoutUs,
+		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.moveAwayCommand("old"), o.howToJoinRestored(p, r), r.From.URL))
+}
+
+// refuseRestoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
+// Clients would reach both clusters.
+func refuseRestoredTwice(p Policy, o Observation, r Recovery) *Plan {
+	return refuse(RecoveredTwice,
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
+		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAwayCommand("old"), o.howToJoinRestored(p, r), r.From.URL))
+}
+
+// checkFormerHasNoQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the
+// former cluster came back while no restored member answered, or someone recovered the former cluster during the
+// restore. The server that reports the quorum must be as trustworthy as a server that reports the marker of a restore
+// (see blockingMarker).
+func (o Observation) checkFormerHasNoQuorum(p Policy) *Plan {
+	vouched := func(w Witness) bool { return w.Verified || o.vouchesFor(w) }
+	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool {
+		return o.Disk.Restore.leftClusterBehind(c) && slices.ContainsFunc(c.Word, vouched)
+	})
+	if i < 0 {
+		return nil
+	}
+	c := o.Clusters[i]
+	return refuse(RecoveredTwice,
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but the original cluster has a quorum again (%s): both clusters would accept writes", o.Disk.ClusterID, p.DataDir, c.ID, c.Word),
+		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAwayCommand("restored")))
+}
+
+// removedMemberListedBy returns a member of the cluster that this host's data records as removed. A removal is
+// permanent, and the member list is newer than the data, so the cluster and the data must have diverging histories.
+func (d Disk) removedMemberListedBy(c Cluster) (Member, bool) {
+	i := slices.IndexFunc(c.Members, func(m Member) bool { return slices.Contains(d.Gone, m.ID) })
+	if i < 0 {
+		return Member{}, false
+	}
+	return c.Members[i], true
+}
+
+// refuseRecoveredTwice refuses to choose between two histories. Either may have writes that
+// clients rely on.
+func refuseRecoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
+	return refuse(RecoveredTwice,
+		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, but that member still runs the cluster without this host, according to %s", c.ID, p.DataDir, describe(other), c.Word),
+		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
+}
+
+// blockingMarker returns the recovery marker that keeps this host's etcd from starting.
+//
+// Obeying a marker moves no data, whereas a second history cannot be undone. One witness is therefore enough if TLS
+// verifies it, or if its address comes from this host's data, the settings, or the registration of an initial member.
+// The member ID of the witness is not checked, because the member that is now at a known address may have joined after
+// the recovery.
+//
+// While this host's member is certainly listed, only a verified marker counts. The marker of a restore counts only
+// while the former cluster has no certain quorum.
+func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
+	hosts := map[string]bool{}
+	former, found := o.cluster(o.Disk.ClusterID)
+	quorate := found && former.isCertain()
+	for _, r := range o.Recoveries {
+		isOutweighed := listed && !r.From.Verified
+		formerStillRuns := r.Restored != 0 && quorate
+		if !r.leavesBehind(o.Disk, listed) || isOutweighed || formerStillRuns {
+			continue
+		}
+		if host := r.From.host(); host != SeveralIPs {
+			hosts[host] = true
+		}
+		if r.From.Verified || o.vouchesFor(r.From) || len(hosts) >= witnessesToChangeData {
+			return r, true
+		}
+	}
+	return Recovery{}, false
+}
+
+// vouchesFor reports whether the host of a witness is named by this host's data, by the administrator, or by the
+// registration of an initial member.
+func (o Observation) vouchesFor(w Witness) bool {
+	return w.source(o.Disk.Members, o.Discovery) > fromStrangers || onHosts(w.URL, o.peerURLsInData())
+}
+
+// A recovery marker that cannot be read is not the same as a missing one. This file decides when such a marker
+// keeps a host from starting on its old data or from restoring. That can happen if the host's cluster may have been
+// recovered, or if another cluster answers that may have been restored from it.
+
+// markers returns the markers that apply. The markers that could be read come first, because they are more informative.
+func (o Observation) markers(p Policy) []Recovery {
+	var read, unread []Recovery
+	for _, r := range o.Recoveries {
+		switch {
+		case r.Unread == "":
+			read = append(read, r)
+		case !overlap(p.Unrelated, []string{r.From.URL}) && o.mayConcern(p, r):
+			unread = append(unread, r)
+		}
+	}
+	return append(read, unread...)
+}
+
+// mayConcern reports whether an unreadable marker may concern this host: it is in this host's cluster, or in one that
+// may have replaced it.
+func (o Observation) mayConcern(p Policy, r Recovery) bool {
+	return r.Restored == 0 || o.mayBeReplacement(p, r)
+}
+
+// mayBeReplacement reports whether another cluster, whose markers cannot be read, may have replaced this host's cluster.
+func (o Observation) mayBeReplacement(p Policy, r Recovery) bool {
+	switch {
+	case p.isUnrelated(r.Restored):
+		return false
+	case o.Disk.Restore.leftReporterBehind(r): // this host's restore left that cluster behind, so it matters only if it can elect a leader
+		return o.countAskedMembers(r.Restored) >= quorum(len(r.Lists))
+	}
+	// The ID of a cluster is derived from its initial members, and a restored cluster has only one. So if the ID is
+	// derived from two or more listed members, the cluster was bootstrapped and not restored.
+	return len(r.Lists) < 2 || FoundingID(r.Lists) != r.Restored
+}
+
+// leftReporterBehind is like leftClusterBehind, but for the cluster that has reported a marker.
+func (r Recovered) leftReporterBehind(of Recovery) bool {
+	return slices.Contains(r.Former, of.Restored) || overlaps(r.Barred, of.Lists)
+}
+
+// countAskedMembers counts the members of another cluster that were asked for its markers.
+func (o Observation) countAskedMembers(cluster ID) int {
+	members := map[ID]bool{}
+	for _, r := range o.Recoveries {
+		if r.Restored == cluster {
+			members[r.From.Member] = true
+		}
+	}
+	return len(members)
+}
+
+var readHint = advise("pass a user that can read these keys (%s), and the CA of the cluster (%s) or the client URL of that member (%s)", flagUser, flagCACert, flagEndpoints)
+
+// awaitMarker waits until the marker can be read, or until an operator decides.
+func awaitMarker(p Policy, o Observation, r Recovery) *Plan {
+	if r.Restored != 0 {
+		text, hint := r.unreadableWarning()
+		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", p.DataDir, text),
+			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.moveAwayCommand("old"), o.howToJoinRestored(p, r)))
+	}
+	return wait(RecoveryUnclear,
+		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
+		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellQuote(r.From.URL)))
+}
+
+// unreadableWarning returns the message about another cluster whose markers cannot be read, and a hint on how to
+// resolve that.
+func (r Recovery) unreadableWarning() (text string, hint advice) {
+	return fmt.Sprintf("%s serves cluster %s, which may hold the same data since a restore, and its keys below _elastic-etcd/ cannot be read: %s", r.From, r.Restored, r.Unread),
+		advise("%s; if that cluster has nothing to do with this one, pass %s=%s", readHint, flagUnrelated, r.Restored)
+}
+
+// BesideRestore returns the plan that keeps etcd from starting on this host's data because its cluster was, or may
+// have been, restored elsewhere. A recovery from that data would run into the same plan when etcd starts.
+func BesideRestore(p Policy, o Observation) (Plan, bool) {
+	o.Recoveries = slices.DeleteFunc(slices.Clone(o.Recoveries), func(r Recovery) bool { return r.Restored == 0 })
+	return planIfAny(checkNotLeftBehind(p, o, Cluster{}, false))
+}
+
+// howToJoinRestored explains how a host, once its old data is moved away, joins the cluster that another host has
+// restored.
+func (o Observation) howToJoinRestored(p Policy, r Recovery) string {
+	start := "start etcd" + p.systemctlHint("start")
+	switch hosts, hasHosts := o.hostsHint(); {
+	case o.Discovery.LeadsTo(r.Restored) && p.Group:
+		return start
+	case !hasHosts || o.Discovery.Kind != "":
+		return "give this host the settings that elastic-etcd restore printed, and " + start
+	case onHosts(r.From.URL, hosts.PeerURLs):
+		return start
+	}
+	return fmt.Sprintf("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s", r.From.URL, start)
+}
+
+// handleRecovery carries out a confirmed recovery before etcd starts. Afterwards the data itself says that this host is
+// the only member, so no later start can remove members again, as a forgotten --force-new-cluster would.
+func (o Observation) handleRecovery(p Policy) *Plan {
+	r := o.Disk.Recovery
+	if !r.Open() {
+		return nil
+	}
+	c, found := o.cluster(r.Cluster)
+	switch {
+	case found && !o.Disk.Trusts(c):
+		return refuseForNow(RecoveryNotLost,
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s reports that the cluster has a quorum without this host", r.Plan, r.Cluster, c.Word),
+			advise("if that server is a member, the cluster is still running: to join it as a new member, run: elastic-etcd repair --yes; if it is not a member, stop that server, or pass the CA of the cluster (%s)", flagCACert))
+	case found:
+		return refuse(RecoveryNotLost,
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but that cluster has a quorum without this host (%s)", r.Plan, r.Cluster, c.Word),
+			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
+	}
+	switch {
+	case o.knownMemberAnswers() && o.watchedFor() < resumeGrace:
+		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress, so recovery plan %s waits", r.Cluster, r.Plan))
+	case o.knownMemberAnswers():
+		return refuseForNow(RecoveryNotLost,
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but another old member runs: its data may be newer", r.Plan, r.Cluster),
+			"stop etcd on all other old members (elastic-etcd plan shows their addresses), then start etcd here again")
+	}
+	return &Plan{Step: StepRecover, Reason: RecoveryForced, Cluster: r.Cluster,
+		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, in the data directory %q", r.Plan, r.Member, r.Cluster, p.DataDir)}
+}

@@ -1,0 +1,320 @@
+package joiner
+
+import (
+	"crypto/sha1"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// The kinds of sources that can bootstrap a cluster.
+const (
+	KindV2     = "v2"     // a discovery URL
+	KindV3     = "v3"     // a token in a v3 etcd
+	KindBucket = "bucket" // a token in an S3 bucket
+	KindStatic = "static" // --initial-cluster
+	KindSRV    = "srv"    // DNS SRV records
+)
+
+// Listed reports whether the source is a static list. A list does not record which hosts have run. A host therefore
+// bootstraps from a list only with --initial-cluster-state=new, and only a host's own record proves that its etcd never
+// ran.
+func (d Discovery) Listed() bool { return d.Kind == KindStatic || d.Kind == KindSRV }
+
+// SourceHosts is the Source of a list that was derived from --hosts.
+const SourceHosts = "--hosts"
+
+// SourceName returns the Source of a Discovery or a Hint as it is printed in messages, where a flag has two dashes.
+// In JSON and in the history, some flags have one dash, and programs depend on that.
+func SourceName(source string) string {
+	if strings.HasPrefix(source, "-") {
+		return "--" + strings.TrimLeft(source, "-")
+	}
+	return source
+}
+
+// howToDisableBootstrap explains how to keep a static list from bootstrapping. If the advice names a flag to pass, it
+// begins with the text in the parameter lead.
+func (d Discovery) howToDisableBootstrap(lead string) advice {
+	if d.Source == SourceHosts {
+		return advise("leave out --new") // --new has no environment variable
+	}
+	return advise("%s%s=existing", lead, flagClusterState)
+}
+
+// Name returns the source for messages, with a shortened token.
+func (d Discovery) Name() string {
+	if d.Source != "" {
+		return SourceName(d.Source)
+	}
+	return fmt.Sprintf("discovery %q", ShownToken(d.Token))
+}
+
+// failureText explains why the source returned nothing.
+func (d Discovery) failureText() string {
+	if d.Missing {
+		return d.Name() + ": there is no such token"
+	}
+	return d.Error
+}
+
+// A discovery token belongs to one cluster: the cluster whose ID is derived from the registrations of the initial
+// members or, in a group, its successor (successor.go). Registrations outlive their hosts, and another cluster may
+// use such an address later. Without a token, only addresses that the administrator configured identify the
+// cluster.
+
+// Founded reports whether the initial members of this token bootstrapped the cluster. The spelling of the token
+// does not matter.
+func (d Discovery) Founded(cluster ID) bool {
+	id, known := d.bootstrappedID()
+	return known && id == cluster
+}
+
+// bootstrappedID returns the ID of the cluster that this token's initial members bootstrap. It is known once all of
+// them have registered. In a token that the members have repaired, it is the cluster of the placeholder.
+func (d Discovery) bootstrappedID() (cluster ID, known bool) {
+	if cluster, used := d.usedBy(); used {
+		return cluster, true
+	}
+	if d.Size < 1 || len(d.Entries) < d.Size {
+		return 0, false
+	}
+	ids := make([]ID, d.Size)
+	for i, e := range d.Entries[:d.Size] {
+		id, err := ParseID(e.Key)
+		if err != nil {
+			return 0, false
+		}
+		ids[i] = id
+	}
+	return FoundingID(ids), true
+}
+
+// After returns d, completed from an earlier observation. Registrations stay valid
+// while the discovery service is unreachable.
+func (d Discovery) After(before Discovery) Discovery {
+	if d.Error != "" && len(d.Entries) == 0 && d.Kind == before.Kind {
+		d.Token, d.Size, d.Entries = before.Token, before.Size, before.Entries
+	}
+	return d
+}
+
+// hasRegistrations reports whether the source holds registrations. Every client that knows the token can write them,
+// and they never expire.
+func (d Discovery) hasRegistrations() bool { return d.Kind != "" && !d.Listed() }
+
+// peerURLs returns the peer URLs of all valid entries.
+func (d Discovery) peerURLs() (urls []string) {
+	for _, e := range slices.Concat(d.Entries, d.Unconfirmed) {
+		if p, err := e.Peer(); err == nil {
+			urls = append(urls, p.URLs...)
+		}
+	}
+	return urls
+}
+
+// MaxDiscoverySize is the largest cluster size accepted from a discovery service. etcd
+// recommends at most seven voters.
+const MaxDiscoverySize = 99
+
+// initialMembers holds the first `size` registrations of a discovery token. They are valid and free of conflicts.
+type initialMembers struct {
+	source   string // as shown in messages
+	isStatic bool   // a static list instead of registrations
+	token    string
+	size     int
+	peers    []Peer
+	ids      []ID
+}
+
+// initialMembersOf validates the first `size` registrations, in the order of their creation. An invalid registration
+// still occupies its slot, so it makes the whole list invalid.
+func initialMembersOf(d Discovery) (initialMembers, error) {
+	f := initialMembers{source: d.Name(), isStatic: d.Listed(), token: d.Token, size: d.Size}
+	if d.Invalid != "" {
+		return f, fmt.Errorf("%s: %s", f.source, d.Invalid)
+	}
+	if d.Size < 1 || d.Size > MaxDiscoverySize {
+		return f, fmt.Errorf("%s: size %d is not between 1 and %d", f.source, d.Size, MaxDiscoverySize)
+	}
+	for _, e := range d.Entries[:min(d.Size, len(d.Entries))] {
+		if err := f.append(e); err != nil {
+			return f, fmt.Errorf("%s: entry %s: %w", f.source, quote(e.Key), err)
+		}
+	}
+	return f, nil
+}
+
+func (f *initialMembers) append(e Entry) error {
+	p, err := e.Peer()
+	if err != nil {
+		return err
+	}
+	id := FounderID(p.URLs, f.token)
+	if e.Key != id.String() {
+		return fmt.Errorf("%q has the ID %s under this token: that host spells the discovery URL or token differently", p.Name, id)
+	}
+	for _, other := range f.peers {
+		if other.Name == p.Name {
+			return fmt.Errorf("name %q is registered twice", p.Name)
+		}
+		if overlap(other.URLs, p.URLs) {
+			return fmt.Errorf("%q and %q registered the same peer URL", other.Name, p.Name)
+		}
+	}
+	f.peers = append(f.peers, p)
+	f.ids = append(f.ids, id)
+	return nil
+}
+
+func (f initialMembers) isComplete() bool { return f.size > 0 && len(f.peers) == f.size }
+
+func (f initialMembers) clusterID() ID { return FoundingID(f.ids) }
+
+func (f initialMembers) names() string {
+	names := make([]string, len(f.peers))
+	for i, p := range f.peers {
+		names[i] = fmt.Sprintf("%q", p.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// isServedBy reports whether a view lists exactly these initial members.
+func (f initialMembers) isServedBy(v View) bool {
+	ids := make([]ID, len(v.Members))
+	for i, m := range v.Members {
+		ids[i] = m.ID
+	}
+	slices.Sort(ids)
+	return v.ClusterID == f.clusterID() && slices.Equal(ids, sorted(f.ids))
+}
+
+func (f initialMembers) has(e Entry) bool {
+	for _, p := range f.peers {
+		if Registration(p.Name, p.URLs, f.token) == e {
+			return true
+		}
+	}
+	return false
+}
+
+func (f initialMembers) pluralVerb() string {
+	if f.isStatic {
+		return "are listed"
+	}
+	return "registered"
+}
+
+func (f initialMembers) singularVerb() string {
+	if f.isStatic {
+		return "is listed"
+	}
+	return "is registered"
+}
+
+// checkConflict returns an error if another host uses this host's name or one of its URLs.
+func (f initialMembers) checkConflict(mine Entry) error {
+	me, err := mine.Peer()
+	if err != nil {
+		return err
+	}
+	for _, p := range f.peers {
+		collides := p.Name == me.Name || overlap(p.URLs, me.URLs)
+		if collides && Registration(p.Name, p.URLs, f.token) != mine {
+			return fmt.Errorf("%s: %q at %q %s already, and conflicts with this host, %q at %q", f.source, p.Name, p.URLs, f.singularVerb(), me.Name, me.URLs)
+		}
+	}
+	return nil
+}
+
+// roleText describes this host's role among the initial members, for messages.
+func (f initialMembers) roleText() string {
+	if f.size == 1 {
+		return "this host is the only initial member"
+	}
+	return fmt.Sprintf("this host is one of %d initial members (%s)", f.size, f.names())
+}
+
+func (f initialMembers) recordStep(mine Entry) *Plan {
+	return &Plan{Step: StepRecord, Reason: FounderRecord, Entry: &mine,
+		Text: fmt.Sprintf("%s: %s: recording that its etcd never ran", f.source, f.roleText())}
+}
+
+// Peer parses a registration as etcd does: name=url[,name=url], with one name. A placeholder is not a peer.
+func (e Entry) Peer() (Peer, error) {
+	if cluster, is := e.PlaceholderOf(); is {
+		return Peer{}, fmt.Errorf("it is a placeholder of cluster %s", cluster)
+	}
+	var p Peer
+	for _, pair := range strings.Split(e.Value, ",") {
+		name, url, found := strings.Cut(pair, "=")
+		if !found || name == "" {
+			return Peer{}, fmt.Errorf("%s is not name=url[,name=url]", quote(e.Value))
+		}
+		if p.Name != "" && p.Name != name {
+			return Peer{}, fmt.Errorf("%s has two names", quote(e.Value))
+		}
+		p.Name, p.URLs = name, append(p.URLs, url)
+	}
+	urls, err := PeerURLs(p.URLs)
+	p.URLs = urls
+	return p, err
+}
+
+// Registration returns the entry that a host registers under a token.
+func Registration(name string, peerURLs []string, token string) Entry {
+	return Entry{
+		Key:   FounderID(peerURLs, token).String(),
+		Value: Peer{Name: name, URLs: sorted(peerURLs)}.String(),
+	}
+}
+
+// entry returns the registration with this key.
+func (d Discovery) entry(key string) (Entry, bool) {
+	i := slices.IndexFunc(d.Entries, func(e Entry) bool { return e.Key == key })
+	if i < 0 {
+		return Entry{}, false
+	}
+	return d.Entries[i], true
+}
+
+// registrationAfterJoin returns the registration that a host writes after it has joined, so that later hosts find the
+// cluster when the initial members are gone. It never takes the slot of an initial member.
+func registrationAfterJoin(p Policy, o Observation) *Entry {
+	d := o.Discovery
+	mine := Registration(p.Name, p.PeerURLs, d.Token)
+	if _, known := d.entry(mine.Key); known || d.Kind == "" || d.Listed() || d.Error != "" || d.Missing || len(d.Entries) < d.Size {
+		return nil
+	}
+	return &mine
+}
+
+// quote prepares an untrusted value for a message: it is quoted and truncated, and a password is removed.
+func quote(s string) string {
+	const most = 200
+	s = ShownURL(s)
+	if len(s) > most {
+		return fmt.Sprintf("%q...", s[:most])
+	}
+	return fmt.Sprintf("%q", s)
+}
+
+// FounderID returns the member ID that etcd assigns to an initial member: the first eight bytes
+// of the SHA-1 of its sorted peer URLs and the cluster token
+// (server/etcdserver/api/membership/member.go, computeMemberID).
+func FounderID(peerURLs []string, token string) ID {
+	sum := sha1.Sum([]byte(strings.Join(sorted(peerURLs), "") + token))
+	return ID(binary.BigEndian.Uint64(sum[:8]))
+}
+
+// FoundingID returns the cluster ID that etcd derives from the member IDs of the
+// initial members (membership/cluster.go, genID).
+func FoundingID(members []ID) ID {
+	var b []byte
+	for _, id := range sorted(members) {
+		b = binary.BigEndian.AppendUint64(b, uint64(id))
+	}
+	sum := sha1.Sum(b)
+	return ID(binary.BigEndian.Uint64(sum[:8]))
+}

@@ -1,0 +1,318 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// checkBeforeJoin returns a refusal if this host must not or could not join. It is checked before the first change,
+// because a voter that is added and never starts weakens the quorum.
+func (j joining) checkBeforeJoin() *Plan {
+	return first(j.o.checkSettingsSyntax, j.checkPermission, j.checkImageVersion, j.o.checkWritable, j.o.checkDiskSpace, j.o.checkDeliverable, j.p.checkRealName, j.checkOwnAddress, j.checkOwnScheme, j.checkCertificateForJoin, j.o.checkStartable, j.o.checkNamesResolve, j.checkMembersDialable, j.checkMembersSecrets, j.checkPeerPorts, j.checkAlarms, j.checkQuota, j.checkURLsListable, j.checkVersion, j.checkNoV2Data)
+}
+
+// checkBeforeAdopting returns a refusal if this host's etcd could not or must not start as this entry.
+func (j joining) checkBeforeAdopting(m Member) *Plan {
+	return first(j.o.checkDeliverable, j.o.checkStartable, j.checkQuota, j.checkURLsListable, j.checkAnyMemberDialable, j.checkImageVersion, func() *Plan { return j.checkVersionForEntry(m) }, j.checkNoV2Data)
+}
+
+// checkBeforeURLUpdate returns a refusal if the peer URLs of this host's member must not be updated.
+// A cluster migrates from http to https by such updates.
+func (j joining) checkBeforeURLUpdate() *Plan {
+	return first(j.checkPermission, j.o.checkDeliverable, j.checkOwnAddress, j.checkKeepsTLS, j.o.checkCertificateFlawless, j.o.checkNamesResolve)
+}
+
+// checkKeepsTLS refuses to go back to http while all other members use https, because the setting must be out of date.
+func (j joining) checkKeepsTLS() *Plan {
+	m, _ := j.c.member(j.o.Disk.MemberID)
+	if _, plain := findURL(m.PeerURLs, func(u *url.URL) bool { return u.Scheme != "https" }); plain {
+		return nil
+	}
+	return checkScheme(j.p, j.otherPeerURLs(), "https")
+}
+
+// checkOwnAddress refuses a loopback address if another member is on another host.
+func (j joining) checkOwnAddress() *Plan { return checkAddressReachable(j.p, j.otherPeerURLs()) }
+
+// BlocksRejoin returns the refusal that a member of cluster c would get if it lost its data, and
+// nothing else changed.
+func BlocksRejoin(p Policy, o Observation, c Cluster) (Plan, bool) {
+	return planIfAny(joining{p, o, c}.checkBeforeJoin())
+}
+
+// checkOwnScheme refuses http if all members use https, and the reverse. A cluster with
+// both schemes is migrating, so it accepts either.
+func (j joining) checkOwnScheme() *Plan { return checkScheme(j.p, j.otherPeerURLs(), "http", "https") }
+
+// otherPeerURLs returns the peer URLs of the started members other than this host.
+func (j joining) otherPeerURLs() []string {
+	var urls []string
+	for _, m := range j.c.Members {
+		if m.Started() && m.ID != j.o.Disk.MemberID && !overlap(m.PeerURLs, j.p.PeerURLs) {
+			urls = append(urls, m.PeerURLs...)
+		}
+	}
+	return urls
+}
+
+// checkCertificateForJoin checks the peer certificate before a join. If the members might accept the certificate
+// despite a fault, and a peer-port probe has presented it to them, their answers decide: see checkPeerPorts.
+func (j joining) checkCertificateForJoin() *Plan {
+	if slices.ContainsFunc(j.o.Preflight.Peers, func(a PeerAnswer) bool { return strings.HasPrefix(a.URL, "https://") }) {
+		return j.o.checkCertificateUsable()
+	}
+	return j.o.checkCertificateFlawless()
+}
+
+// The following rules check the existing members before this host joins.
+
+// checkAlarms refuses while the CORRUPT alarm is raised. etcd then rejects all requests,
+// and a new member could copy wrong data.
+func (j joining) checkAlarms() *Plan {
+	if slices.Contains(j.c.Alarms, AlarmRecovery) {
+		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: the cluster accepts no writes yet", j.c.ID),
+			"run the same elastic-etcd recover apply on that host again")
+	}
+	who := ""
+	for _, m := range j.c.Members {
+		if slices.Contains(m.Alarms, "CORRUPT") {
+			who = " for member " + describe(m)
+		}
+	}
+	if who == "" && !slices.Contains(j.c.Alarms, "CORRUPT") {
+		return nil
+	}
+	return refuse(AlarmCorrupt, fmt.Sprintf("the CORRUPT alarm is raised in cluster %s%s: the members hold different data", j.c.ID, who),
+		"find the member with wrong data (etcdctl endpoint hashkv --cluster), remove it (elastic-etcd leave on its host), then run: etcdctl alarm disarm")
+}
+
+// checkURLsListable refuses if a peer URL contains a separator. etcd accepts such a URL in an
+// add, but would split it in --initial-cluster.
+func (j joining) checkURLsListable() *Plan {
+	for _, m := range j.c.Members {
+		if slices.ContainsFunc(m.PeerURLs, func(u string) bool { return strings.ContainsAny(u, ",\"' \t\r\n") }) {
+			return refuse(MemberUnlistable, fmt.Sprintf("member %s has the peer URLs %q, which --initial-cluster cannot represent", describe(m), m.PeerURLs),
+				fmt.Sprintf("change its URLs: etcdctl member update %s --peer-urls=URL; or remove it", m.ID))
+		}
+	}
+	return nil
+}
+
+// spaceWarning explains how to clear the NOSPACE alarm, or returns "" if it is not
+// raised.
+func (c Cluster) spaceWarning() string {
+	raised := slices.Contains(c.Alarms, "NOSPACE") || slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(m.Alarms, "NOSPACE") })
+	if !raised {
+		return ""
+	}
+	return fmt.Sprintf("the NOSPACE alarm is raised in cluster %s, which accepts no writes: to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
+}
+
+// A member that advertises a loopback address works only for members on its own
+// machine. The etcd of a new member on another machine would connect to itself and
+// never start.
+
+// checkMembersDialable refuses an add unless this host can reach every member that stays.
+func (j joining) checkMembersDialable() *Plan {
+	for _, m := range j.c.Members {
+		if j.hasUndialableAddress(m) && j.staysMember(m) {
+			return j.refuseUndialable(m)
+		}
+	}
+	return nil
+}
+
+// staysMember reports whether a member will not be removed for this host's join.
+func (j joining) staysMember(m Member) bool {
+	return !j.p.mayRemoveMembers() || presumedAlive(verdictOn(j.p, j.c, m))
+}
+
+// checkAnyMemberDialable refuses to start with an existing entry if this host can reach no member.
+// etcd needs one member to start.
+func (j joining) checkAnyMemberDialable() *Plan {
+	others := slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+		return !m.Started() || overlap(m.PeerURLs, j.p.PeerURLs)
+	})
+	if len(others) == 0 || slices.ContainsFunc(others, func(m Member) bool { return !j.hasUndialableAddress(m) }) {
+		return nil
+	}
+	return j.refuseUndialable(others[0])
+}
+
+// hasUndialableAddress reports whether this host cannot reach any peer URL of another member. If
+// this host advertises a loopback address too, both are on the same machine.
+func (j joining) hasUndialableAddress(m Member) bool {
+	return !overlap(m.PeerURLs, j.p.PeerURLs) && areAllUndialable(m.PeerURLs, j.p.PeerURLs)
+}
+
+func areAllUndialable(urls, own []string) bool {
+	_, reachable := findURL(urls, func(u *url.URL) bool {
+		isInReach := !isLocalURL(u) || slices.ContainsFunc(own, Loopback)
+		return !isUndialableURL(u) && isInReach
+	})
+	return len(urls) > 0 && !reachable
+}
+
+func (j joining) refuseUndialable(m Member) *Plan {
+	return refuse(MemberUndialable,
+		fmt.Sprintf("member %s is listed at %q: other hosts cannot reach this address, so this host's etcd could not start", describe(m), m.PeerURLs),
+		fmt.Sprintf("let the etcd of that member listen at a reachable address (--listen-peer-urls), and update its entry: etcdctl member update %s --peer-urls=%s", m.ID, m.likelyPeerURL()))
+}
+
+// likelyPeerURL guesses the peer URL of a member from its client URLs.
+func (m Member) likelyPeerURL() string {
+	scheme := "http"
+	if _, tls := findURL(m.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" }); tls {
+		scheme = "https"
+	}
+	for _, u := range m.ClientURLs {
+		addr, err := netip.ParseAddr(hostOf(u))
+		if _, far := findURL([]string{u}, func(u *url.URL) bool { return !isLocalURL(u) && !isUndialableURL(u) }); far && err == nil && addr.Zone() == "" {
+			return scheme + "://" + netip.AddrPortFrom(addr, 2380).String()
+		}
+	}
+	return scheme + "://ADDRESS:2380"
+}
+
+// checkMembersSecrets refuses a join if a running member signs with a secret that this host lacks. That happens in the
+// middle of a rotation, when the other members still accept this host. The two members could never talk to each other.
+func (j joining) checkMembersSecrets() *Plan {
+	for _, m := range j.c.Members {
+		i := slices.IndexFunc(j.o.Failures, func(f Failure) bool {
+			return f.Secret != "" && slices.Contains(slices.Concat(m.PeerURLs, m.ClientURLs), f.URL)
+		})
+		if i >= 0 && !m.Health.IsDisplaced() && verdictOn(j.p, j.c, m) == alive {
+			f := j.o.Failures[i]
+			return refuseForNow(PeerCertificate, fmt.Sprintf("member %s signs with the secret %s, which this host does not have", describe(m), f.Secret), missingSecretHint(f.Secret))
+		}
+	}
+	return nil
+}
+
+// PeerAnswer is the result of a peer-port probe: a request to a member that is made in the same way as this host's
+// etcd would make it.
+type PeerAnswer struct {
+	Member ID     `json:"member"`
+	URL    string `json:"url"`
+	// Error is "" if the member answered. Otherwise it gives the likely cause.
+	Error string `json:"error,omitempty"`
+	// Rejects reports that TLS failed. Any other error means that the port is unreachable.
+	Rejects bool `json:"rejects,omitempty"`
+	// Dated has the same meaning as in Fault.
+	Dated bool `json:"dated,omitempty"`
+	// Certificate is the file that was presented to a member that rejected it, or "" if none was presented.
+	Certificate string `json:"certificate,omitempty"`
+}
+
+func (a PeerAnswer) String() string {
+	if !a.Rejects {
+		return fmt.Sprintf("no answer at %s: %s", a.URL, a.Error)
+	}
+	return fmt.Sprintf("TLS to %s fails with this host's peer certificate %s: %s", a.URL, cmp.Or(a.Certificate, "of --peer-auto-tls"), a.Error)
+}
+
+// Peers returns the other members of this host's cluster that are known to be running. The remaining members are
+// not probed, because an unrelated server may answer at their address, and must not block their removal.
+func (o Observation) Peers(p Policy) []Member {
+	c, several := o.clusterToJoin()
+	if o.Disk.State == DiskData {
+		own, _ := o.cluster(o.Disk.ClusterID)
+		c, several = &own, false
+	}
+	if c == nil || several {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+		isUnclearButCaughtUp := m.Health.Following && m.Health.Unclear != ""
+		runs := m.Health.Reached != "" || isUnclearButCaughtUp
+		return !runs || !m.Started() || m.ID == o.Disk.MemberID || overlap(m.PeerURLs, p.PeerURLs)
+	})
+}
+
+// ToleratesRejections reports whether this host's etcd can work although some members reject it at their peer ports.
+// etcd starts if one member answers. But a new member gets its log from the leader, so the leader must accept its
+// connections, and so must at least half of the members that answer, because any of them may be the next leader.
+func (o Observation) ToleratesRejections(p Policy) bool {
+	peers := o.Peers(p)
+	accepting, rejecting := 0, 0
+	for _, a := range o.Preflight.Peers {
+		_, runs := memberIn(peers, a.Member)
+		leads := slices.ContainsFunc(o.Clusters, func(c Cluster) bool { return c.Leader == a.Member })
+		switch {
+		case !runs:
+		case a.Rejects && leads:
+			return false
+		case a.Rejects:
+			rejecting++
+		case a.Error == "":
+			accepting++
+		}
+	}
+	return accepting >= rejecting
+}
+
+// checkPeerPorts refuses if the running members reject this host's etcd at their peer ports, and waits if none of
+// them answers there. It only applies to a host that is about to join.
+func (j joining) checkPeerPorts() *Plan {
+	var silent []PeerAnswer
+	peers, tolerated := j.o.Peers(j.p), j.o.ToleratesRejections(j.p)
+	for _, a := range j.o.Preflight.Peers {
+		m, runs := memberIn(peers, a.Member)
+		failed := runs && a.Error != ""
+		excused := a.Rejects && tolerated
+		if !failed || excused {
+			continue
+		}
+		text := fmt.Sprintf("this host's etcd could not connect to member %s: %s", describe(m), a)
+		switch {
+		case !a.Rejects:
+			silent = append(silent, a)
+		case a.Dated:
+			return refuseForNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host or of that member")
+		default:
+			return refuse(PeerCertificate, text, `give etcd a peer certificate like those of the members; the log of that member has the exact cause, after "rejected connection"`)
+		}
+	}
+	if len(silent) == 0 || len(silent) < len(peers) {
+		return nil
+	}
+	return wait(MemberUndialable, fmt.Sprintf("no member answers this host at its peer port, so this host's etcd could not start: %s", silent[0]),
+		"open the peer ports of the members for this host, in their firewalls and in --listen-peer-urls")
+}
+
+// snapshotSender returns the member whose database a new member would receive: the leader, which sends its whole file.
+// If the size of the leader's database is unknown, it returns the voter with the smallest one.
+func (c Cluster) snapshotSender() (m Member) {
+	for _, other := range c.Members {
+		switch size := other.Details.DBSize; {
+		case size == 0 || other.Learner:
+		case other.ID == c.Leader:
+			return other
+		case m.Details.DBSize == 0 || size < m.Details.DBSize:
+			m = other
+		}
+	}
+	return m
+}
+
+// checkQuota refuses a host whose quota would stop the writes of the cluster. If the cluster has already reached
+// its own quota, this host makes nothing worse, and is allowed to replace a member.
+func (j joining) checkQuota() *Plan {
+	own, m := j.o.Preflight.Quota, j.c.snapshotSender()
+	theirs := m.Details.DBQuota
+	reachedTheirs := theirs > 0 && theirs <= own.Bytes
+	alarmSaysSo := theirs == 0 && j.c.spaceWarning() != ""
+	fullAlready := reachedTheirs || alarmSaysSo
+	if own.Assumed || !own.ReachedBy(m.Details.DBSize) || fullAlready {
+		return nil
+	}
+	hint := "set etcd's quota-backend-bytes on this host to the same value as on the members"
+	if theirs != 0 {
+		hint += fmt.Sprintf(", for example with ETCD_QUOTA_BACKEND_BYTES=%d", theirs)
+	}
+	return refuse(DataNoSpace, fmt.Sprintf("the database of member %s has %d bytes, and %s: as a member, it would stop the writes of cluster %s", describe(m), m.Details.DBSize, own, j.c.ID), hint)
+}

@@ -1,0 +1,42 @@
+package joiner
+
+import "testing"
+
+func TestPeersOfHostWithData(t *testing.T) {
+	p, o := readScene(t, "host n1\ndata of=n1\ncluster n1=healthy n2=healthy n3=dead")
+	if got := o.Peers(p); len(got) != 1 || got[0].Name != "n2" {
+		t.Errorf("got %+v, want only n2", got)
+	}
+}
+
+func TestNoPeersWithoutCluster(t *testing.T) {
+	p, o := readScene(t, "host n4\nno-token")
+	if got := o.Peers(p); len(got) > 0 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+// TestStatusByOwnEtcd: no source leads to the cluster, but it has a member at this host's peer URL.
+func TestStatusByOwnEtcd(t *testing.T) {
+	p, o := readScene(t, "host n1\nno-token\ncluster n1=healthy n2=healthy n3=healthy")
+	p.Announces, o.Clusters[0].Named = true, false
+	if s, _ := StatusOf(p, o); s.Quorum {
+		t.Error("an empty data dir shows that this etcd is not the host's, but its cluster is shown")
+	}
+	o.Disk.Unread = "permission denied"
+	if s, _ := StatusOf(p, o); !s.Quorum || s.Self != founderID(1) {
+		t.Errorf("with an unread data dir: %+v", s)
+	}
+}
+
+// TestBlocksRejoin: a member that resumes anyway learns why it could not join again.
+func TestBlocksRejoin(t *testing.T) {
+	p, o := readScene(t, "host n1\ndata of=n1 running\ncluster n1=healthy n2=healthy n3=healthy")
+	if plan, blocked := BlocksRejoin(p, o, o.Clusters[0]); blocked {
+		t.Errorf("a host without faults is blocked: %s", plan.Text)
+	}
+	o.Preflight = Preflight{Undeliverable: "docker passes no variable", UndeliverableForGood: true}
+	if plan, blocked := BlocksRejoin(p, o, o.Clusters[0]); !blocked || plan.Reason != AnswerUndeliverable {
+		t.Errorf("%v, %+v", blocked, plan)
+	}
+}

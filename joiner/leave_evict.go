@@ -1,0 +1,234 @@
+package joiner
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// DecideEvict returns the next plan of a run that removes dead members without replacing them. It is a pure
+// function, like Decide. A member counts as dead by the same rules as in a join. The host that runs the command
+// does not have to be a member.
+func DecideEvict(p Policy, o Observation) Plan {
+	return o.explainMissingLock(o.withWitnesses(*decideEvict(p, o)))
+}
+
+func decideEvict(p Policy, o Observation) *Plan {
+	c, found := o.targetCluster()
+	if !found {
+		return whyNot(p, o)
+	}
+	j := joining{p, o, c}
+	some, plan := j.evictionCandidates()
+	if plan != nil {
+		return plan
+	}
+	if plan := first(j.checkPermission, func() *Plan { return j.evict(some) }); plan != nil {
+		return c.releaseBeforeWait(p, plan)
+	}
+	return first(func() *Plan { return c.cleanUpAfterRemoval(p) }, j.evictionDone)
+}
+
+// releaseBeforeWait releases the membership lock before a wait, so that other hosts can change the membership
+// meanwhile.
+func (c Cluster) releaseBeforeWait(p Policy, plan *Plan) *Plan {
+	if i := c.ownLock(p); i != nil && !plan.Step.Changes() && !plan.Final() {
+		return c.releaseStep(*i)
+	}
+	return plan
+}
+
+// evictionCandidates returns the members that may be removed, or a refusal. The list is empty if the named member has
+// been removed since it was first seen.
+func (j joining) evictionCandidates() ([]Member, *Plan) {
+	if j.p.EvictsDue {
+		return DueForEviction(j.p, j.o), nil
+	}
+	if j.p.Evicts == "" {
+		return j.c.Members, nil
+	}
+	if j.p.EvictsID != 0 {
+		return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool { return m.ID != j.p.EvictsID }), nil
+	}
+	some := j.c.membersCalled(j.p.Evicts)
+	switch len(some) {
+	case 0:
+		return nil, refuse(EvictUnknown, fmt.Sprintf("cluster %s has no member with the name or ID %q, only %s", j.c.ID, j.p.Evicts, describeAll(j.c.Members)),
+			"pass the name or the ID of a member, or --dead")
+	case 1:
+		return some, nil
+	}
+	return nil, refuse(EvictAmbiguous, fmt.Sprintf("%d members of cluster %s have the name or ID %q: %s", len(some), j.c.ID, j.p.Evicts, describeAll(some)),
+		"pass the ID of the dead one: elastic-etcd status shows it")
+}
+
+// membersCalled returns the members with this name or ID.
+func (c Cluster) membersCalled(who string) []Member {
+	id, err := ParseID(who)
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+		hasID := err == nil && m.ID == id
+		return m.Name != who && !hasID
+	})
+}
+
+func describeAll(members []Member) string {
+	all := make([]string, len(members))
+	for i, m := range members {
+		all[i] = describe(m)
+	}
+	return strings.Join(all, ", ")
+}
+
+// settleEvict stores the ID of the member to remove in the policy, because no observation shows it after the
+// removal.
+func (p Policy) settleEvict(o Observation) Policy {
+	if c, found := o.targetCluster(); found && p.Evicts != "" && p.EvictsID == 0 {
+		if some := c.membersCalled(p.Evicts); len(some) == 1 {
+			p.EvictsID = some[0].ID
+		}
+	}
+	return p
+}
+
+// evict removes a dead member, or watches one that may be dead. It returns nil if no particular member was named
+// and none is dead.
+func (j joining) evict(some []Member) *Plan {
+	others := slices.DeleteFunc(slices.Clone(some), j.runsOnThisHost)
+	m, v := j.removalCandidate(others)
+	switch v {
+	case dead:
+		return j.evictDead(m)
+	case undecided:
+		return watchMember(j.c, m, "it would be removed")
+	case unknowable:
+		return waitForEvidence(j.c, m)
+	}
+	if i := slices.IndexFunc(others, j.mayHaveDied); i >= 0 {
+		return watchMember(j.c, others[i], "other members name it as leader")
+	}
+	if j.p.Evicts == "" || len(some) == 0 {
+		return nil
+	}
+	return j.refuseEviction(some[0])
+}
+
+func (j joining) evictDead(m Member) *Plan {
+	if !j.c.safeToRemove(m) {
+		return j.c.waitQuorumAtRisk(fmt.Sprintf("the removal of %s (%s)", m.shortName(), deadText(m)), "start the other members first")
+	}
+	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToEvict}); plan != nil {
+		return plan
+	}
+	return j.removalStep(m, EvictDead, deadText(m))
+}
+
+// refuseEviction refuses to remove a member that is not dead.
+func (j joining) refuseEviction(m Member) *Plan {
+	if verdictOn(j.p, j.c, m) == starting {
+		return j.c.waitForLock()
+	}
+	life := "it " + signOfLife(m)
+	if m.Health.Reached == "" && j.runsOnThisHost(m) {
+		life = "its etcd runs on this host"
+	}
+	return refuse(EvictAlive, fmt.Sprintf("member %s of cluster %s is not dead: %s", describe(m), j.c.ID, life),
+		"to remove a running member, run on its host: elastic-etcd leave")
+}
+
+// signOfLife describes the evidence that a member is alive.
+func signOfLife(m Member) string {
+	if m.Health.Reached != "" {
+		return "answers at " + m.Health.Reached
+	}
+	return "replicates the leader's log"
+}
+
+// runsOnThisHost reports whether the etcd of a member holds the lock of this host's data directory. That proves that
+// the member is alive, just as an answer would. It is needed because a host cannot always reach its own member.
+func (j joining) runsOnThisHost(m Member) bool {
+	return j.o.Disk.Running && j.o.Disk.MemberID == m.ID
+}
+
+func (j joining) evictionDone() *Plan {
+	if j.p.EvictsDue {
+		return &Plan{Step: StepDone, Reason: EvictDone, Exit: ExitDone, Text: fmt.Sprintf("no member of cluster %s is due for eviction", j.c.ID)}
+	}
+	text := fmt.Sprintf("no member of cluster %s is dead", j.c.ID)
+	if j.p.Evicts != "" {
+		text = fmt.Sprintf("%q is not a member of cluster %s any more", j.p.Evicts, j.c.ID)
+	}
+	return &Plan{Step: StepDone, Reason: EvictDone, Exit: ExitDone,
+		Text: text + "; disable the etcd of a host that you have evicted, or its next start joins again as a new member"}
+}
+
+// When a group shrinks by killing hosts, no new host arrives that would remove their members. A dead voter still counts
+// when the size of the quorum is computed, so maintain evicts it. No operator has confirmed that the host is gone, so
+// maintain waits much longer than `elastic-etcd evict` does, and never shrinks the cluster below its minimum size.
+
+// evictionFactor is how many times --dead-after a member must be down before maintain evicts it.
+const evictionFactor = 10
+
+// defaultMinimum is the minimum number of voters of a group that has no token.
+const defaultMinimum = 3
+
+// evictAfter returns how long a member must be down before it is evicted. This must be shorter than the TTL of a
+// down-since record (downsince.go), because the age of that record is how the time is measured.
+func (p Policy) evictAfter() Duration {
+	return min(evictionFactor*p.DeadAfter, Duration(SilenceTime/2))
+}
+
+// GroupMinimum returns the number of voters below which maintain evicts none. It is unknown if there is
+// a token that does not report its size.
+func (d Discovery) GroupMinimum() (voters int, known bool) {
+	if !d.hasRegistrations() {
+		return defaultMinimum, true
+	}
+	return d.Size, d.Size > 0
+}
+
+// DueForEviction returns the members that maintain evicts if they still prove to be dead.
+func DueForEviction(p Policy, o Observation) []Member {
+	if !p.Group || !p.mayRemoveMembers() || !o.IsMember() {
+		return nil
+	}
+	c, _ := o.cluster(o.Disk.ClusterID)
+	minimum, known := o.Discovery.GroupMinimum()
+	voters := c.voterCount()
+	var due []Member
+	for _, m := range c.Members {
+		switch {
+		case !c.isAbandoned(p, m):
+		case m.Learner:
+			due = append(due, m)
+		case known && voters > minimum:
+			due = append(due, m)
+			voters--
+		}
+	}
+	return due
+}
+
+// isAbandoned reports whether nothing suggests that the host of a member will start it again.
+func (c Cluster) isAbandoned(p Policy, m Member) bool {
+	hasRestartLock := c.Hold != nil && c.Hold.Member == m.ID && !c.Hold.Restarted
+	if c.ProgressUnknown != "" || m.Health.showsLife() || hasRestartLock {
+		return false
+	}
+	// An entry that has never started gets no down-since record. Its host has had the whole TTL of its membership
+	// lock to start it.
+	if !m.Started() {
+		return !c.isBeingStarted(m, p)
+	}
+	// The down-since record starts over under a new leader, which can only delay the eviction.
+	return m.Health.Recorded >= p.evictAfter()
+}
+
+// TryEviction is like RunEvict, but for a timer, and only for the members that are due. It returns at the first
+// wait, because the next run tries again.
+func TryEviction(ctx context.Context, p Policy, w World) (Plan, error) {
+	p.EvictsDue = true
+	plan, o, err := loop(ctx, &p, w, RulesEvict, func(plan Plan) bool { return plan.Final() || plan.Step == StepWait })
+	releaseUnusedLock(ctx, p, plan, o, w)
+	return plan, err
+}

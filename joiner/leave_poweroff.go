@@ -1,0 +1,275 @@
+package joiner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A host that is powering off goes down whether or not the cluster agrees. These rules therefore compare leaving with
+// being down, whereas the rules of `elastic-etcd leave` compare it with staying up. Removing a voter that is about to
+// be down never raises the quorum. The removal only does harm if the others lack a quorum even afterwards. In that case
+// this host should stay a member, so that it can restore the quorum by booting again.
+
+// PowerOffTime is how long leaving should take at most, because clouds cut the power soon after they ask for a
+// shutdown. A host that cannot leave yet waits for --dead-after on top of that.
+const PowerOffTime = 20 * time.Second
+
+// powerOffPatience limits the optional waits, such as for a learner's promotion, so that enough time remains to leave.
+const powerOffPatience = Duration(PowerOffTime / 2)
+
+// powerOffRun is the Intent.Run of a host that is powering off. It keeps promote and maintain on the same host from
+// using or releasing the lock.
+const powerOffRun = "power-off"
+
+// RunPowerOff is like RunLeave, but for a host that is powering off. Its result has the reason LeaveDone if the
+// host has left. Once the cluster has confirmed the removal, the run waits for nothing, because the remaining
+// voters may be powering off too.
+func RunPowerOff(ctx context.Context, p Policy, w World) (Plan, error) {
+	p.PowersOff = true
+	var previous Plan
+	removed := false
+	plan, o, err := loop(ctx, &p, w, RulesPowerOff, func(plan Plan) bool {
+		removalSucceeded := previous.Reason == LeaveMember && plan.Cause == nil
+		removed = removed || removalSucceeded
+		previous = plan
+		wouldOnlyWait := removed && !plan.Step.Changes()
+		return plan.Final() || wouldOnlyWait
+	})
+	releaseUnusedLock(ctx, p, plan, o, w)
+	if removed {
+		return *leftAtPowerOff(o.Disk.ClusterID), nil
+	}
+	return plan, err
+}
+
+// DecidePowerOff returns the next plan of a host of a group that powers off. It is a pure function,
+// like Decide.
+func DecidePowerOff(p Policy, o Observation) Plan {
+	p.PowersOff, p.Snapshots = true, false // there is no time for a snapshot before a removal
+	return o.explainMissingLock(o.withWitnesses(*decidePowerOff(p, o)))
+}
+
+func decidePowerOff(p Policy, o Observation) *Plan {
+	c, found := o.targetCluster()
+	_, listed := c.member(o.Disk.MemberID)
+	wasRemoved := found && o.Disk.State == DiskData && !listed // etcd exits when its member is removed
+	if !o.Disk.Running && !wasRemoved {
+		return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone,
+			Text: fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir)}
+	}
+	j, m, plan := o.leavingMember(p)
+	switch {
+	case plan == nil:
+		j.c.Intent = j.c.lockAtPowerOff(j.p)
+		return j.c.releaseBeforeWait(j.p, poweringOff{j, m}.decide())
+	case plan.Reason == LeaveDone:
+		return leftAtPowerOff(c.ID)
+	}
+	return plan
+}
+
+func leftAtPowerOff(cluster ID) *Plan {
+	return &Plan{Step: StepDone, Reason: LeaveDone, Exit: ExitDone,
+		Text: fmt.Sprintf("this host has left cluster %s; if it boots again, it joins as a new member", cluster)}
+}
+
+// lockAtPowerOff returns the membership lock as it applies to a host that is powering off. There is no time to wait, so
+// the lock is treated as expired, unless it belongs to this host or its holder may be removing a member. Removals must
+// stay serialized, or the last two voters could both leave.
+func (c Cluster) lockAtPowerOff(p Policy) *Intent {
+	i := c.Intent
+	if !i.isInForce() || i.Unclear != "" || i.isHeldBy(p) || c.mayRemoveUnder(i) {
+		return i
+	}
+	expired := *i
+	expired.Left = 0
+	return &expired
+}
+
+// mayRemoveUnder reports whether the holder of a lock may be removing a member. A holder that has not renewed the
+// lock for ChangeTime has probably lost power, unless it is leaving and its member still takes part in the cluster.
+func (c Cluster) mayRemoveUnder(i *Intent) bool {
+	renewed := i.Left > Duration(IntentTime-ChangeTime)
+	holderRuns := slices.ContainsFunc(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, i.PeerURLs) && c.participates(m) })
+	holderIsActive := renewed || holderRuns
+	isEvicting := i.Purpose == ToEvict && renewed
+	isLeaving := i.Purpose == ToLeave && holderIsActive
+	return isEvicting || isLeaving
+}
+
+// poweringOff holds the input of a host whose member m is listed and running.
+type poweringOff struct {
+	joining
+	m Member
+}
+
+func (j poweringOff) decide() *Plan {
+	if !j.m.Learner && j.c.voterCount() == 1 {
+		return j.stayAsLastVoter()
+	}
+	if plan := first(j.checkPermission, j.removeDeadVoter); plan != nil {
+		return plan
+	}
+	if !j.c.safeToLeave(j.m) {
+		return j.c.waitQuorumAtRisk("the removal of this host", "start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
+	}
+	return cmp.Or(j.takeLock(), j.c.handOver(j.m), j.c.ownRemovalStep(j.p, j.m))
+}
+
+func (j poweringOff) takeLock() *Plan {
+	return j.c.ensureLock(j.p, Intent{Purpose: ToLeave, Member: j.m.ID, Run: powerOffRun})
+}
+
+// removeDeadVoter returns the next step towards the removal of a dead voter, or nil. It precedes the
+// transfer of the leadership, because a new leader has no evidence of who is dead.
+func (j poweringOff) removeDeadVoter() *Plan {
+	if j.m.Learner {
+		return nil
+	}
+	others := slices.DeleteFunc(j.c.onlyVoters(), j.runsOnThisHost)
+	if m, found := j.firstToRemove(others, dead); found && j.c.safeToRemove(m) {
+		return cmp.Or(j.takeLock(), j.removalStep(m, EvictDead, deadText(m)))
+	}
+	if j.c.safeToLeave(j.m) { // wait only for a member that is about to count as dead
+		others = slices.DeleteFunc(others, func(m Member) bool {
+			return m.Health.untilDead(j.p) > j.p.recheckDuration() || j.o.Elapsed >= powerOffPatience
+		})
+	}
+	if m, found := j.firstToRemove(others, undecided); found {
+		return watchMember(j.c, m, "it would be removed before this host leaves")
+	}
+	return nil
+}
+
+// stayAsLastVoter gives a running learner a moment to become a voter, because the cluster would then outlive this
+// host.
+func (j poweringOff) stayAsLastVoter() *Plan {
+	i := slices.IndexFunc(j.c.Members, func(m Member) bool { return m.Learner && j.c.participates(m) })
+	if i >= 0 && j.o.Elapsed < powerOffPatience {
+		return wait(LearnerInFlight, fmt.Sprintf("this host is the last voter of cluster %s, and can leave only if learner %s is promoted", j.c.ID, describe(j.c.Members[i])),
+			"check the etcd log of that learner")
+	}
+	return &Plan{Step: StepDone, Reason: LeaveLast, Exit: ExitDone,
+		Text: fmt.Sprintf("member %s is the last voter of cluster %s, and stays: the cluster is down until this host boots again", describe(j.m), j.c.ID)}
+}
+
+// Departure is the record that a host of a group writes after the cluster has confirmed the removal
+// of its member at a power-off. The data alone often does not show the removal, because the leader
+// stops replicating to a member as soon as it has removed it.
+type Departure struct {
+	Cluster ID        `json:"cluster_id"`
+	Member  ID        `json:"member_id"`
+	Voters  []Voter   `json:"voters"`        // those that remained
+	Time    time.Time `json:"time,omitzero"` // only for display
+}
+
+// Voter is a member that remained in the cluster after a Departure.
+type Voter struct {
+	ID         ID       `json:"id"`
+	Name       string   `json:"name,omitempty"`
+	PeerURLs   []string `json:"peer_urls"`
+	ClientURLs []string `json:"client_urls,omitempty"`
+}
+
+// DepartureOf returns the record of a member that has left this cluster.
+func (c Cluster) DepartureOf(member ID, at time.Time) Departure {
+	d := Departure{Cluster: c.ID, Member: member, Time: at.UTC().Truncate(time.Second)}
+	for _, m := range c.Members {
+		if m.ID != member && !m.Learner {
+			d.Voters = append(d.Voters, Voter{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
+		}
+	}
+	return d
+}
+
+// hasLeft reports whether the member of this host's data has left for good, so that etcd would exit right after
+// starting on that data. In a group, data that shows the removal is accepted in place of the Departure record, which a
+// power cut may have prevented. It is not enough that the removal is the last entry of the log, because the other
+// members may still need this member's vote to commit that entry.
+func (o Observation) hasLeft(p Policy) bool {
+	d := o.Disk
+	showsRemoval := p.Group && d.Removed
+	isRemoved := d.Departure != nil || showsRemoval
+	return isRemoved && !d.Recovery.Open() && !o.IsMember()
+}
+
+// decideAfterDeparture decides for a host whose member has left. etcd never starts on its data, so the data cannot form
+// a second cluster, and it may be archived without the usual confirmation by two members. The data nevertheless stays
+// in place until a cluster can admit this host, because a recovery needs it if the last voter never returns.
+func (o Observation) decideAfterDeparture(p Policy) *Plan {
+	c, found := o.clusterToRejoin()
+	if !found {
+		return o.awaitLastVoter()
+	}
+	// The last voter may have moved, and this host may have been given its old address. That voter updates its
+	// entry once it runs.
+	isInTheWay := func(m Member) bool { return overlap(m.PeerURLs, p.PeerURLs) && m.Health.Reached != "" }
+	if i := slices.IndexFunc(c.Members, isInTheWay); i >= 0 {
+		return watch(fmt.Sprintf("cluster %s lists member %s, which answers at %s, with a peer URL of this host: waiting until that member has updated its address",
+			c.ID, describe(c.Members[i]), c.Members[i].Health.Reached)).withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
+	}
+	if o.Disk.NoArchive != "" && !p.keepsData() {
+		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", o.Disk.departureText(), p.DataDir, o.Disk.NoArchive),
+			"the cluster has a quorum, so delete older archives (*.left-*, *.removed-*), or make room otherwise; this host then joins as a new member")
+	}
+	plan := handleRemovedMember(p, o, Cluster{ID: o.Disk.ClusterID})
+	if plan.Step == StepArchive {
+		plan.Cluster = c.ID
+	}
+	return plan
+}
+
+// clusterToRejoin returns the cluster of this host's data if it has a quorum. Otherwise it returns the cluster that
+// a new host would join, for example after a restore.
+func (o Observation) clusterToRejoin() (Cluster, bool) {
+	if c, found := o.cluster(o.Disk.ClusterID); found {
+		return c, true
+	}
+	if c, several := o.clusterToJoin(); c != nil && !several && c.isCertain() {
+		return *c, true
+	}
+	return Cluster{}, false
+}
+
+// awaitLastVoter waits for the voters that remained when this host left. If there were several, all but one of them may
+// have left later, so this host cannot know which one is the last voter.
+func (o Observation) awaitLastVoter() *Plan {
+	if d, found := o.relevantDispute(); found {
+		return waitForListsToAgree(d)
+	}
+	voters := o.Disk.remainingVoters()
+	whom, boot := "the last voter, which is among ", "boot the hosts of these members"
+	if len(voters) == 1 {
+		whom, boot = "the last voter, ", "boot the host of that member"
+	}
+	reason := ClusterUnreachable
+	if o.clusterAnswers(o.Disk.ClusterID) {
+		reason = ClusterNoQuorum
+	}
+	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", o.Disk.departureText(), whom, strings.Join(voters, ", "), o.failureRemark())
+	return wait(reason, strings.Join(append([]string{text}, o.sourceErrors()...), "; "),
+		boot+"; if the last voter is lost for good, suspend the group's replacements, and run on each host that has data: elastic-etcd recover collect")
+}
+
+func (d Disk) departureText() string {
+	if d.Departure == nil {
+		return fmt.Sprintf("member %s was removed from cluster %s", d.MemberID, d.ClusterID)
+	}
+	return fmt.Sprintf("member %s left cluster %s when this host powered off", d.MemberID, d.ClusterID)
+}
+
+// remainingVoters describes the voters after the removal of this host's member.
+func (d Disk) remainingVoters() (described []string) {
+	left := Cluster{Members: d.Members}.DepartureOf(d.MemberID, time.Time{})
+	if d.Departure != nil {
+		left = *d.Departure
+	}
+	for _, v := range left.Voters {
+		described = append(described, fmt.Sprintf("%s at %s", describe(Member{ID: v.ID, Name: v.Name}), quoteFirstURLs(v.PeerURLs)))
+	}
+	return described
+}

@@ -1,0 +1,227 @@
+package joiner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// DecideHold returns the next plan of a host that takes the restart lock, because its etcd is about to stop
+// temporarily, for example for a reboot. It is a pure function, like Decide.
+//
+// The leased part of the lock (Intent) keeps all other hosts from stopping their etcd and from changing the
+// membership, until this etcd is back or the lease expires. After that, the record of the lock still keeps them
+// from stopping (restartlockrecord.go).
+func DecideHold(p Policy, o Observation) Plan {
+	if refusal := CopiedData(p, o); refusal != nil {
+		return restartLockOfCopy(p, *refusal)
+	}
+	s, found := StatusOf(p, o)
+	own, _ := s.Cluster.member(s.Self)
+	switch {
+	case !p.Releases && !s.Quorum && o.isStopped(p, own): // a reboot may bring it back
+		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
+	case !found:
+		return WhyNot(p, o)
+	case o.checkClusterReadable(p) != nil:
+		return *o.checkClusterReadable(p)
+	case p.Releases:
+		return *s.decideRelease(p)
+	}
+	return *s.Cluster.releaseBeforeWait(p, s.decideRestartLock(p, o.isStopped(p, own)))
+}
+
+// runsNoEtcd reports whether it is certain that no etcd runs on this host. If the data directory is empty, an etcd may
+// be running on another directory, unless the data directory was taken from etcd's unit.
+func (o Observation) runsNoEtcd(p Policy) bool {
+	isRightDir := o.Disk.State != DiskFresh || p.DataDirOfUnit
+	return !o.Disk.Running && o.Disk.Unread == "" && isRightDir
+}
+
+// isStopped reports whether this host's member is known not to be running. Only the data directory can show that. A
+// missing answer cannot, because the others may reach a member that its own host does not, for example if the
+// host's name resolves to another address locally.
+func (o Observation) isStopped(p Policy, own Member) bool {
+	return o.runsNoEtcd(p) && own.Health.Reached == ""
+}
+
+// settleLockOwner stores the name and the peer URLs of this host's member in the policy. The other hosts, and the
+// next start on this host, recognize the lock by them.
+func (p Policy) settleLockOwner(o Observation) Policy {
+	s, _ := StatusOf(p, o)
+	if m, listed := s.Cluster.member(s.Self); listed {
+		return p.withIdentityOf(m)
+	}
+	return p
+}
+
+func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
+	c := s.Cluster
+	m, listed := c.member(s.Self)
+	may, why := s.MayStop()
+	staysTooSmall := s.Voters < 3 && !c.hasJoinInProgress(p)
+	waitingIsUseless := staysTooSmall || !listed
+	isAlreadyDown := stopped && !s.Takes(m)
+	switch {
+	case !may && s.Quorum && waitingIsUseless:
+		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
+	case !may && s.Quorum && c.mayBeForged() && !c.hasClosedLeader():
+		return c.waitQuorumAtRisk("stopping this host's etcd", "start a member that is down")
+	case !may:
+		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint())
+	case !listed || m.Learner || isAlreadyDown:
+		return mayStopNow(why)
+	case c.deniesLock():
+		return c.explainDenialTo(p, "take the restart lock")
+	case slices.ContainsFunc(c.onlyVoters(), func(other Member) bool { return other.ID != m.ID && !s.Takes(other) }):
+		return wait(QuorumAtRisk, fmt.Sprintf("%d of %d voters are healthy: another host may be restarting", s.Healthy, s.Voters), statusHint)
+	case c.NoIntent != "":
+		return refuse(HoldRefused, "the cluster cannot store the restart lock: "+c.NoIntent, "stop one host at a time, each after elastic-etcd status --can-stop")
+	}
+	return cmp.Or(c.takeRestartLock(p, m), mayStopNow(why+"; no other host may stop until this etcd has started again"))
+}
+
+// hasJoinInProgress reports whether a join is in progress. Until it is complete, a cluster of three may have only two
+// voters.
+func (c Cluster) hasJoinInProgress(p Policy) bool {
+	return c.isLockedByOther(p) || c.ActivePendingJoin() != nil
+}
+
+// IsBack reports whether this host's member takes part in the cluster again, or is not required to. If it does not, the
+// returned plan explains why.
+func IsBack(p Policy, o Observation) (back bool, why Plan) {
+	s, _ := StatusOf(p, o)
+	m, listed := s.Cluster.member(s.Self)
+	switch {
+	case !s.Quorum && o.Disk.Unmounted != nil:
+		return false, *o.Disk.Unmounted.refusal()
+	case !s.Quorum && o.Disk.State == DiskFresh && o.runsNoEtcd(p): // its etcd has never run
+		return true, Plan{}
+	case s.Cluster.ID == 0:
+		return false, WhyNot(p, o)
+	case !s.Quorum:
+		return false, *cmp.Or(o.explainHiddenMembers(p), wait(QuorumAtRisk, "the cluster has no quorum", statusHint))
+	case listed && !m.Learner && !s.Takes(m):
+		return false, *wait(QuorumAtRisk, fmt.Sprintf("this host's member %s has not caught up with the leader's log yet", describe(m)), statusHint)
+	}
+	return true, Plan{}
+}
+
+const statusHint = "elastic-etcd status shows which members are missing"
+
+func mayStopNow(why string) *Plan {
+	return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "this host's etcd may stop now: " + why}
+}
+
+// The leased part of the restart lock (Intent) expires, but an etcd that was allowed to stop may do so at any later
+// time. The restart lock is therefore also recorded under a second key, which has no lease. The record keeps other
+// hosts from stopping and from leaving. It does not keep them from joining, because a forgotten lock must not
+// prevent the replacement of a dead member.
+
+// HoldKey is the key of the record of the restart lock.
+const HoldKey = "_elastic-etcd/hold"
+
+// Holder returns the member that holds the restart lock and whose etcd has not stopped yet. Once that etcd is down, the
+// quorum rule keeps other hosts from stopping, as with any member that is down, so the lock no longer matters.
+func (c Cluster) Holder() (Member, bool) {
+	if c.Hold == nil || c.Hold.Restarted {
+		return Member{}, false
+	}
+	m, listed := c.member(c.Hold.Member)
+	isRunning := m.Health.Reached != "" || c.participates(m)
+	return m, listed && isRunning
+}
+
+// restartedAfter reports whether the etcd for which the lock i was taken has started again. Its host releases the
+// lock at that start, but only if the cluster answers in time.
+func (c Cluster) restartedAfter(i *Intent) bool {
+	return c.Hold != nil && c.Hold.Restarted && sameURLs(c.Hold.PeerURLs, i.PeerURLs) && c.Hold.Process == i.Process
+}
+
+// awaitRestartLock waits while another member holds the restart lock, because its etcd may stop at any time.
+func (c Cluster) awaitRestartLock(self Member) *Plan {
+	m, held := c.Holder()
+	if !held || m.ID == self.ID || self.Learner {
+		return nil
+	}
+	return wait(JoinInFlight, fmt.Sprintf("host %q at %q holds the restart lock, and its etcd has not stopped yet: this host waits", m.Name, m.PeerURLs),
+		"restart the etcd of that host; if the restart is no longer planned, run there: elastic-etcd hold --release")
+}
+
+// takeRestartLock returns the step that takes the restart lock, with its full TTL and its record, or a wait. It
+// returns nil if this host already has both.
+func (c Cluster) takeRestartLock(p Policy, self Member) *Plan {
+	held := c.awaitRestartLock(self)
+	// The record outlasts the lease, so if both exist, the record describes better what this host is waiting for.
+	isRecordedStop := held != nil && c.Intent != nil && c.Intent.Purpose == ToStop
+	if c.isLockedByOther(p) && !isRecordedStop {
+		return c.waitForLock()
+	}
+	if held != nil {
+		return held
+	}
+	want := Intent{Name: p.ownerName(), PeerURLs: p.ownerURLs(), Purpose: ToStop, Member: self.ID, FleetLock: p.FleetLock, PID: p.restartPID()}
+	if c.Intent != nil {
+		want.Revision = c.Intent.Revision
+	}
+	if c.Hold != nil {
+		want.HoldRevision = c.Hold.Revision
+	}
+	if recorded := c.Hold != nil && c.Hold.Member == self.ID && !c.Hold.Restarted; !recorded {
+		return c.lockStep(IntentClaim, want, fmt.Sprintf("taking the restart lock in cluster %s: %s", c.ID, ToStop.description()))
+	}
+	want.FleetLock = want.FleetLock && c.Hold.FleetLock // otherwise a FleetLock client could release an operator's lock
+	if c.Hold.PID == 0 {                                // the lock of an operator outlasts a restart that is interrupted or killed
+		want.PID = 0
+	}
+	sameOwner := want.FleetLock == c.Hold.FleetLock && want.PID == c.Hold.PID
+	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && i.Left > Duration(IntentTime-ChangeTime) && sameOwner {
+		return nil
+	}
+	return c.renewalStep(want)
+}
+
+// heldForAnotherProcess reports whether this run is a restart, and another process has taken the restart lock.
+func (c Cluster) heldForAnotherProcess(p Policy) bool {
+	pid := p.restartPID()
+	return pid != 0 && c.Hold != nil && c.Hold.PID != pid
+}
+
+// releaseRestartLock returns the step that releases this member's restart lock, including its record, or nil.
+func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
+	belongsToOperator := p.FleetLock && c.Hold != nil && !c.Hold.FleetLock
+	if c.Hold == nil || c.Hold.Member != self || c.NoIntent != "" || belongsToOperator {
+		return nil
+	}
+	if c.heldForAnotherProcess(p) {
+		return nil
+	}
+	record := *c.Hold
+	record.Record = true
+	return &Plan{Step: StepRelease, Reason: IntentRelease, Cluster: c.ID, Intent: &record,
+		Text: fmt.Sprintf("releasing the restart lock of this host in cluster %s: other hosts may stop again", c.ID)}
+}
+
+// decideRelease decides for a host that releases its restart lock.
+func (s Status) decideRelease(p Policy) *Plan {
+	c := s.Cluster
+	switch {
+	case !s.Quorum:
+		return wait(QuorumAtRisk, "the restart lock of this host cannot be released: the cluster has no quorum", statusHint)
+	case c.deniesLock():
+		return c.explainDenialTo(p, "release its restart lock")
+	case c.NoIntent != "":
+		return refuse(HoldRefused, "the restart lock of this host cannot be released: "+c.NoIntent, "remove the cause, then run this again")
+	case c.Intent != nil && c.Intent.Unclear != "":
+		return c.waitForLock()
+	case !slices.Contains(c.ids(), s.Self):
+		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to belong to this host", c.ID), "run this on the host that holds the restart lock: elastic-etcd status shows which one")
+	}
+	if plan := c.releaseRestartLock(p, s.Self); plan != nil {
+		return plan
+	}
+	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // an older elastic-etcd writes no record
+		return c.releaseStep(*i)
+	}
+	return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "this host does not hold the restart lock: take the lock again before you stop its etcd"}
+}

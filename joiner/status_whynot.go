@@ -1,0 +1,216 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// WhyNot returns the plan that explains why no cluster of this host was found, with its
+// exit code.
+func WhyNot(p Policy, o Observation) Plan { return *whyNot(p, o) }
+
+func whyNot(p Policy, o Observation) *Plan {
+	if plan := o.Disk.Unmounted.refusal(); plan != nil {
+		return plan
+	}
+	if len(o.joinableClusters()) > 1 && o.Disk.State != DiskData {
+		return refuseAmbiguousClusters(o)
+	}
+	if d, found := o.relevantDispute(); found {
+		return waitForListsToAgree(d)
+	}
+	if plan := o.handleForeignCluster(p); plan != nil && o.Disk.State != DiskData {
+		return plan
+	}
+	if o.Discovery.Kind == "" && !p.Endpoints && len(o.Views) == 0 && o.Disk.State != DiskData {
+		return decideWithoutDiscovery(p, o)
+	}
+	if o.Discovery.Error != "" && len(o.Views) == 0 {
+		return explainDenial(p, o, o.waitForDiscovery())
+	}
+	if o.Discovery.Missing && o.Contacts == 0 {
+		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(), advise("check the URL of the token, or pass %s", flagEndpoints))
+	}
+	return explainDenial(p, o, waitForOwnQuorum(p, o))
+}
+
+func (o Observation) waitForDiscovery() *Plan {
+	if o.Discovery.FromDNS {
+		return wait(DiscoveryDown, o.Discovery.Error, "check the DNS records of that name, and the DNS servers of this host")
+	}
+	if o.Discovery.Kind == KindBucket {
+		return wait(DiscoveryDown, o.Discovery.Name()+" cannot be used: "+o.Discovery.Error, bucketHint)
+	}
+	return wait(DiscoveryDown, "no answer from the discovery service: "+o.Discovery.Error,
+		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
+}
+
+// seesStartedMember reports whether any view lists a member that has run. In that case a cluster exists, and this host
+// must not bootstrap another one.
+func (o Observation) seesStartedMember() bool {
+	_, found := o.startedView()
+	return found
+}
+
+// startedView returns the first view that lists a member that has run.
+func (o Observation) startedView() (View, bool) {
+	for _, v := range o.Views {
+		if slices.ContainsFunc(v.Members, Member.Started) {
+			return v, true
+		}
+	}
+	return View{}, false
+}
+
+func addressCountText(n int) string {
+	if n == 1 {
+		return "1 address"
+	}
+	return fmt.Sprintf("%d addresses", n)
+}
+
+func waitForQuorum(o Observation) *Plan {
+	v, lives := o.startedView()
+	if !lives && o.Contacts == 0 {
+		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
+	}
+	if !lives {
+		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addressCountText(o.Contacts), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
+			o.withStaleHostsHint("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
+	}
+	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
+		return waitForConfirmedQuorum(o, o.Views[i])
+	}
+	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s", v.ClusterID, v.From, o.failureRemark()),
+		"start its other members; if most of them are lost for good, run on each host that has its data: elastic-etcd recover collect")
+}
+
+// waitForConfirmedQuorum handles a member that claims to have a quorum, which too few other members confirm.
+func waitForConfirmedQuorum(o Observation, v View) *Plan {
+	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failureRemark()),
+		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
+}
+
+// failureRemark quotes the error of one failed address. It prefers an address that denies access, because a server is
+// running there.
+func (o Observation) failureRemark() string {
+	if len(o.Failures) == 0 {
+		return ""
+	}
+	i := max(0, slices.IndexFunc(o.Failures, func(f Failure) bool { return f.Denied != "" }))
+	return fmt.Sprintf(" (%s: %s)", o.Failures[i].URL, o.Failures[i].Error)
+}
+
+// failedSourcesRemark quotes the errors of the sources that failed.
+func (o Observation) failedSourcesRemark() string {
+	var b strings.Builder
+	for _, h := range o.Hints {
+		if h.Error != "" {
+			fmt.Fprintf(&b, "; %s: %s", SourceName(h.Source), h.Error)
+		}
+	}
+	return b.String()
+}
+
+// The etcd of an initial member runs before its cluster has a quorum. If that member was given a different list than
+// the others, for example through a typing error, its cluster has another ID and never forms. Such a cluster has lost
+// nothing, so no rule may advise recovering it, or prefer it to a cluster that has a quorum. Such a cluster is called
+// unformed.
+
+// unformedView returns the view of an initial member of this cluster, if initial members answer and none of them knows
+// of a member that has ever served clients.
+func (o Observation) unformedView(id ID) (View, bool) {
+	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
+	if len(views) == 0 || (Observation{Views: views}).seesStartedMember() {
+		return View{}, false
+	}
+	return views[0], true
+}
+
+// clusterFormedInstead returns the cluster that has a quorum at the configured addresses, if the cluster of this host's
+// data has never formed.
+func (o Observation) clusterFormedInstead() (Cluster, bool) {
+	_, unformed := o.unformedView(o.Disk.ClusterID)
+	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.LeadsTo(c.ID) })
+	if !unformed || i < 0 {
+		return Cluster{}, false
+	}
+	return o.Clusters[i], true
+}
+
+// ForeignData explains that this host's data does not belong to c, the cluster that a status shows.
+func ForeignData(p Policy, o Observation, c Cluster) Plan {
+	v, unformed := o.unformedView(o.Disk.ClusterID)
+	if !unformed {
+		return *refuse(DataForeign, fmt.Sprintf("the data directory belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
+			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; elastic-etcd plan shows what a start of etcd does with this data")
+	}
+	return *refuse(DataForeign,
+		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, peerURLsOf(v.Members)),
+		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAwayCommand("unformed")))
+}
+
+// waitForOwnQuorum is like waitForQuorum, but for a command that inspects this host's cluster. It ignores the members of
+// other clusters that have a quorum, because they say nothing about this one.
+func waitForOwnQuorum(p Policy, o Observation) *Plan {
+	if o.Disk.State == DiskData {
+		o.Views = slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool {
+			_, quorate := o.cluster(v.ClusterID)
+			return quorate && v.ClusterID != o.Disk.ClusterID
+		})
+	}
+	return o.explainNewGroup(p, o.explainUnformed(p, waitForQuorum(o)))
+}
+
+// explainNewGroup says if the token at a discovery service suggests that a group, of which no member answers, has never
+// formed. A bucket has better evidence.
+func (o Observation) explainNewGroup(p Policy, plan *Plan) *Plan {
+	d := o.Discovery
+	_, hasRun := d.usedBy()
+	mayBeNew := p.Group && d.hasRegistrations() && d.Kind != KindBucket && d.Size > 0 && !hasRun
+	switch {
+	case !mayBeNew || len(o.Views) > 0 || o.Disk.State == DiskData:
+	case d.freeSlots() > 0:
+		return wait(ClusterUnreachable, fmt.Sprintf("according to %s, the cluster has not been bootstrapped: %d of %d initial members are registered", d.Name(), len(d.Entries), d.Size),
+			"launch the other initial members; "+newTokenHint)
+	case len(d.Entries) == d.Size:
+		plan.Text += "; if the initial members were destroyed before their cluster formed, the group needs a new token"
+	}
+	return plan
+}
+
+const newTokenHint = "if the registered hosts were destroyed, and no cluster has ever run with this token, replace all hosts with ones that have a new token: elastic-etcd discovery new"
+
+// explainUnformed replaces the message "no member answers" if an initial member does answer and is waiting for the
+// others.
+func (o Observation) explainUnformed(p Policy, plan *Plan) *Plan {
+	id, _ := o.Discovery.bootstrappedID()
+	_, hasRun := o.Discovery.usedBy()
+	mayBeNewGroup := p.Group && o.Discovery.hasRegistrations() && !hasRun
+	if v, unformed := o.unformedView(id); unformed && mayBeNewGroup && plan.Reason == ClusterUnreachable {
+		return wait(ClusterUnreachable, unformedText(v),
+			"if the other initial members still exist, start them, and open their peer ports; "+newTokenHint)
+	}
+	i := slices.IndexFunc(o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(p.PeerURLs) })
+	if plan.Reason != ClusterUnreachable || o.Discovery.Kind != "" || i < 0 || o.seesStartedMember() {
+		return plan
+	}
+	text := unformedText(o.Views[i])
+	if o.Disk.State == DiskData {
+		return wait(ClusterUnreachable, text, "start the other initial members with the same list (if they have never run, with --new), and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
+	}
+	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",
+		"if the cluster has run before, start its other members; if it is new, each initial member needs --new")
+}
+
+func unformedText(v View) string {
+	return fmt.Sprintf("cluster %s has not formed yet, according to %s, which is waiting for a majority of the initial members %q", v.ClusterID, v.From, peerURLsOf(v.Members))
+}
+
+func peerURLsOf(members []Member) (urls []string) {
+	for _, m := range members[:min(len(members), MaxDiscoverySize)] {
+		urls = append(urls, m.PeerURLs...)
+	}
+	return sorted(urls)
+}

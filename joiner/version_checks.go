@@ -1,0 +1,245 @@
+package joiner
+
+import (
+	"fmt"
+	"slices"
+)
+
+// checkVersionForEntry returns a refusal if this host's etcd must not start with its existing entry. The version was not
+// checked when the entry was added. An initial member that starts late is allowed to start even if a version is
+// unknown.
+func (j joining) checkVersionForEntry(m Member) *Plan {
+	mine, theirs := j.o.EtcdVersion, j.c.Version
+	founder := j.o.hasUnspentRecordOf(m.ID)
+	isUnknown := !mine.Known() || !theirs.Known()
+	switch {
+	case founder && isUnknown:
+		return j.o.refuseMembersReturn(j.c)
+	case founder && theirs == undecidedVersion && j.c.everyServer(mine.bootstrapsWith):
+		return j.o.refuseMembersReturn(j.c) // the members agree on the oldest version once this initial member is up
+	case mine.Major == 2 && theirs.Major == 2: // the cluster version is 2.1 until all initial members have started
+		return nil
+	}
+	return j.checkVersion()
+}
+
+// checkVersionForResume returns a refusal if this host's etcd must not resume in this cluster. An unknown version is not
+// refused. An older version is only refused during a downgrade, because at other times an etcd that is too old
+// simply does not start.
+//
+// The comparison is with the cluster version, even if a member is newer: this host's data has the cluster version,
+// and an etcd that skips a minor version panics on it.
+func (j joining) checkVersionForResume() *Plan {
+	if j.c.hasAgreedVersion() && j.o.EtcdVersion.crashesMembersOf(j.c.Version) {
+		return j.o.refuseTooNew("cluster " + j.c.ID.String() + " has version " + j.c.Version.String())
+	}
+	if j.o.EtcdVersion.Known() && j.c.hasAgreedVersion() && j.c.Downgrading && !j.o.EtcdVersion.atLeast(j.c.Version) {
+		return j.c.refuseUnpreparedDowngrade(j.o.EtcdVersion)
+	}
+	if plan := j.o.refuseCrashingMembers(j.c.ID, j.o.Disk.credibleMembers(j.c.participatingMembers(), j.c.isVerified())); plan != nil && !j.c.hasAgreedVersion() {
+		return plan
+	}
+	return j.o.refuseMembersReturn(j.c)
+}
+
+// versionWarning warns about the version of an etcd that resumes.
+func (o Observation) versionWarning(p Policy) (text string, warn bool) {
+	c, found := o.cluster(o.Disk.ClusterID)
+	mine := o.EtcdVersion
+	switch {
+	case o.Disk.State != DiskData || o.Disk.Running || p.AnyVersion:
+	case !mine.Known():
+		return "the version of this host's etcd is unknown: an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
+	case found && c.hasAgreedVersion() && !c.Downgrading && !mine.atLeast(c.Version):
+		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
+	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not check the format
+		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
+	}
+	return "", false
+}
+
+// refuseCrashingMembers returns a refusal if this host's etcd would crash a member whose version is known.
+func (o Observation) refuseCrashingMembers(cluster ID, members []Member) *Plan {
+	i := slices.IndexFunc(members, func(m Member) bool { return o.EtcdVersion.crashesMembersOf(m.Version) })
+	if i < 0 {
+		return nil
+	}
+	return o.refuseTooNew(fmt.Sprintf("member %s of cluster %s has version %s", describe(members[i]), cluster, members[i].Version))
+}
+
+func (o Observation) refuseTooNew(what string) *Plan {
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor version newer would crash its members", o.EtcdVersion, what),
+		advise("nothing was changed: install the previous etcd version or the next minor version, and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
+}
+
+func (j joining) checkVersion() *Plan {
+	mine, theirs := j.o.EtcdVersion, j.c.Version
+	switch {
+	case j.p.AnyVersion:
+		return nil
+	case !mine.Known() && j.o.EtcdMissing:
+		return wait(VersionUnknown, "this host's etcd is missing: its version was known earlier in this run", "finish the installation of etcd")
+	case !mine.Known() && j.o.EtcdLate != "":
+		return wait(VersionUnknown, "this host's etcd does not report its version: "+j.o.EtcdLate, advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
+	case !mine.Known():
+		return refuse(VersionUnknown, "the version of this host's etcd is unknown, and a wrong version can destroy the cluster",
+			advise("pass %s=PATH or %s=X.Y.Z (to skip the check at your own risk: %s=any)", flagEtcdBinary, flagEtcdVersion, flagEtcdVersion))
+	case j.c.Downgrading:
+		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: no host can join until that is finished", j.c.ID, theirs),
+			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
+	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && j.fitsServers(mine):
+		return j.o.refuseMembersReturn(j.c)
+	case !theirs.Known(), theirs == undecidedVersion && j.mayFitServers(mine):
+		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", j.c.ID), "start all its members, or install their etcd version on this host")
+	case theirs == undecidedVersion:
+		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, j.c.ID, j.c.serverVersionsText()),
+			"install the etcd version of the members on this host")
+	}
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, j.c.ID, theirs),
+		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.next()))
+}
+
+// mayFitServers reports whether this etcd may fit once the members have agreed on a
+// version: no known version is too old for it.
+func (j joining) mayFitServers(mine Version) bool { return j.c.everyServer(mine.mayJoin) }
+
+// fitsServers reports whether this host's etcd may join every member, and some member already runs the same version.
+// This etcd then writes no kind of entry that the members do not already receive from each other.
+func (j joining) fitsServers(mine Version) bool {
+	known := slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == mine })
+	return known && j.c.everyServer(mine.mayJoin)
+}
+
+// These rules look up known defects (defects.go) before a step.
+
+// firstWithoutV2 is the first etcd that reads the members only from its v3 database.
+var firstWithoutV2 = Version{3, 6}
+
+// refuseMembersReturn refuses to start etcd 3.6 or later in a cluster whose members have the defect
+// removed-members-return.
+func (o Observation) refuseMembersReturn(c Cluster) *Plan {
+	m, found := removedMembersReturn().confirmedMember(c)
+	if !found || !o.EtcdVersion.atLeast(firstWithoutV2) {
+		return nil
+	}
+	return o.membersReturnRefusal(m, c.ID)
+}
+
+// refuseMembersReturnAmong is like refuseMembersReturn, but for single members that answer without a quorum.
+func (o Observation) refuseMembersReturnAmong(id ID, met []Member) *Plan {
+	some := removedMembersReturn().affectedMembers(met)
+	if len(some) == 0 || !o.EtcdVersion.atLeast(firstWithoutV2) {
+		return nil
+	}
+	return o.membersReturnRefusal(some[0], id)
+}
+
+func (o Observation) membersReturnRefusal(m Member, id ID) *Plan {
+	d := removedMembersReturn()
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s, %s)", o.etcdVersionText(), describe(m), id, m.PeerURLs, m.release(), d.Effect, d.Name, d.Numbers()),
+		d.Workaround+"; until then, do not run etcd 3.6 on this host either: elastic-etcd status shows the versions")
+}
+
+// etcdVersionText returns the version of this host's etcd as precisely as it is known.
+func (o Observation) etcdVersionText() string {
+	if o.EtcdRelease.Known() {
+		return o.EtcdRelease.String()
+	}
+	return o.EtcdVersion.String()
+}
+
+// checkLostPromotions refuses to start etcd 3.6 or later on data with lost promotions. That etcd counts those members
+// as learners, and does not start with more than one learner.
+func (o Observation) checkLostPromotions(p Policy) *Plan {
+	learners := o.Disk.LostPromotions
+	for _, m := range o.Disk.Members {
+		if m.Learner {
+			learners++
+		}
+	}
+	if o.Disk.LostPromotions == 0 || learners < 2 || !o.EtcdVersion.atLeast(firstWithoutV2) {
+		return nil
+	}
+	d := promotionLost()
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners (%d): %s (%s, %s)", o.etcdVersionText(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Name, d.Numbers()),
+		"install etcd 3.5.26 or a later 3.5 on this host, start it once, and then upgrade to 3.6")
+}
+
+// checkLearnerUpdate refuses to change the peer URLs of a learner if a defect would break it.
+func (c Cluster) checkLearnerUpdate(m Member) *Plan {
+	d := updateForgetsLearner()
+	by, found := d.confirmedMember(c)
+	if !found || !m.Learner {
+		return nil
+	}
+	return refuse(EtcdDefect, fmt.Sprintf("learner %s of cluster %s is listed at %q, but this host, which has its data, has another address; its peer URLs are not updated, because etcd %s of member %s has a defect: %s (%s, %s)", describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.Name, d.Numbers()),
+		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
+}
+
+// This file decides whose report of a version can keep a host with data from starting. The host's etcd may crash an
+// older member, but an unrelated server at the address of a dead member can claim any version. The claim must
+// therefore be consistent with what this host knows independently, from its data and from the leader's log.
+
+// checkVersionSkew returns a refusal if the version of this host's etcd must not run in this cluster.
+func (o Observation) checkVersionSkew(p Policy, c Cluster) *Plan {
+	if o.Disk.acceptsVersion(c) {
+		return (joining{p, o, c}).checkVersionForResume()
+	}
+	return o.checkVersionAgainst(c.ID, c.Members, false)
+}
+
+// acceptsVersion reports whether the answers are trustworthy enough to accept the version of a cluster.
+func (d Disk) acceptsVersion(c Cluster) bool {
+	isPlausible := d.Trusts(c) && !d.refutes(c.Version)
+	return d.hasStrongEvidence(c) || isPlausible
+}
+
+// checkVersionAgainstViews is like checkVersionAgainst, but for clusters without a quorum.
+func (o Observation) checkVersionAgainstViews() *Plan {
+	for _, v := range o.Views {
+		if plan := o.checkVersionAgainst(v.ClusterID, v.Members, v.Verified); plan != nil {
+			return plan
+		}
+	}
+	return nil
+}
+
+// checkVersionAgainst checks the members that answer at addresses listed in this host's data. A single credible member
+// is enough to refuse, because this host's etcd would crash it.
+func (o Observation) checkVersionAgainst(cluster ID, members []Member, verified bool) *Plan {
+	met := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
+		return cluster != o.Disk.ClusterID || !o.Disk.listsAt(m.ID, m.Health.Reached)
+	})
+	met = o.Disk.credibleMembers(met, verified)
+	if plan := o.refuseCrashingMembers(cluster, met); plan != nil {
+		return plan
+	}
+	return o.refuseMembersReturnAmong(cluster, met)
+}
+
+// participatingMembers returns the members, except those that are known not to be caught up with the leader. An
+// unrelated server cannot be caught up.
+func (c Cluster) participatingMembers() []Member {
+	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return c.ProgressUnknown == "" && !m.Health.Following })
+}
+
+// credibleMembers drops the members that claim a version which this host's data refutes. The cluster may have been
+// downgraded since the data was written, so those members are kept if TLS verifies their answers, or if they are on at
+// least two hosts.
+func (d Disk) credibleMembers(members []Member, verified bool) []Member {
+	refuted := func(m Member) bool { return d.refutes(m.Version) }
+	hosts := map[string]bool{}
+	for _, m := range members {
+		if refuted(m) {
+			hosts[hostOf(m.Health.Reached)] = true
+		}
+	}
+	if verified || len(hosts) >= witnessesToChangeData {
+		return members
+	}
+	return slices.DeleteFunc(members, refuted)
+}
+
+// refutes reports whether v is older than the cluster version in the data. No member can have had such a version when
+// the data was written, because an etcd that is older than its cluster does not start.
+func (d Disk) refutes(v Version) bool { return v.Known() && !v.atLeast(d.ClusterVersion) }
