@@ -445,7 +445,7 @@ func refuseWithoutAddress(p Policy, text string) *Plan {
 		p.addressHint("initial members", " (for a cluster on one machine: http://localhost:PORT)"))
 }
 
-// This file interprets the addresses that do not answer an initial member, as former.go does for a restore. A port
+// These rules interpret the addresses that do not answer an initial member, as Former does for a restore. A port
 // that accepts a connection and then says nothing may be a member that hangs, and that has writes which this host
 // has acknowledged. A port counts as unreachable only if the connection is refused or never established.
 

@@ -132,7 +132,7 @@ func (o Observation) vouchesFor(w Witness) bool {
 	return w.source(o.Disk.Members, o.Discovery) > fromStrangers || onHosts(w.URL, o.peerURLsInData())
 }
 
-// A recovery marker that cannot be read is not the same as a missing one. This file decides when such a marker
+// A recovery marker that cannot be read is not the same as a missing one. These rules decide when such a marker
 // keeps a host from starting on its old data or from restoring. That can happen if the host's cluster may have been
 // recovered, or if another cluster answers that may have been restored from it.
 

@@ -60,7 +60,7 @@ func (d Discovery) failureText() string {
 }
 
 // A discovery token belongs to one cluster: the cluster whose ID is derived from the registrations of the initial
-// members or, in a group, its successor (successor.go). Registrations outlive their hosts, and another cluster may
+// members or, in a group, its successor (see Succession). Registrations outlive their hosts, and another cluster may
 // use such an address later. Without a token, only addresses that the administrator configured identify the
 // cluster.
 

@@ -111,7 +111,7 @@ const bucketHint = "check the URL, and this host's keys and permissions for the 
 
 // TokenUpdate holds the changes that make a token lead to the current members.
 type TokenUpdate struct {
-	// Repair is set if the token has free slots. It holds the placeholders for them (see placeholder.go), followed by the
+	// Repair is set if the token has free slots. It holds the placeholders for them (see placeholder), followed by the
 	// registrations of the members. They must be written in this sequence, and none after one has failed, because a
 	// registration in a free slot would help new hosts to bootstrap.
 	Repair   []Entry

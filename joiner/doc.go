@@ -53,10 +53,25 @@
 // Most rules are functions that return a *Plan. A rule whose name starts with "check" returns nil if it has no
 // objection, and otherwise the refusal or the wait. "This host" is the host that makes the decision.
 //
-// # Where to start reading
+// # Files
 //
-// Start with decide.go, which selects one of three situations: this host has data (decide_data.go), it has none and
-// a cluster has a quorum (decide_join.go, strategy.go), or it has none and no quorum answers (bootstrap.go).
-// quorum.go defines "healthy" and "dead", and trust.go decides which answers to accept. docs/decision-table.md
-// lists every rule, and testdata has examples of each.
+// Start with decide.go, which selects one of three situations: this host has data (data.go), it has none and a
+// cluster has a quorum (join.go), or it has none and no quorum answers (bootstrap.go). docs/decision-table.md lists
+// every rule, and testdata has examples of each. The name of a file begins with its subject:
+//
+//	bootstrap    creating a cluster from a token or from a static list
+//	join         joining a cluster, the four join strategies (join_strategy.go), learners and their promotion
+//	data         starting on existing data, the data that must not start, and repair
+//	leave        removing a member: leave, evict, and a host that powers off
+//	maintenance  defragmentation and restart
+//	restore      restoring a snapshot, and the markers of restores and recoveries
+//	version      which etcd may run in a cluster, known defects, and upgrades
+//	status       the summary of a cluster, why none was found, and warnings
+//	discovery    the initial members, and keeping a token up to date
+//	lock         the membership lock and the restart lock
+//	quorum       the quorum rule, and when a member is healthy or dead
+//	trust        which answers to accept, which cluster is this host's, and denied access
+//
+// The other files hold the input of a decision (policy, observation, preflight), its result (plan, hint, reasons),
+// the loop that executes it (run), and its replay (decision).
 package joiner

@@ -173,7 +173,7 @@ const evictionFactor = 10
 const defaultMinimum = 3
 
 // evictAfter returns how long a member must be down before it is evicted. This must be shorter than the TTL of a
-// down-since record (downsince.go), because the age of that record is how the time is measured.
+// down-since record (SilenceTime), because the age of that record is how the time is measured.
 func (p Policy) evictAfter() Duration {
 	return min(evictionFactor*p.DeadAfter, Duration(SilenceTime/2))
 }

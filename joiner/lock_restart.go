@@ -11,7 +11,7 @@ import (
 //
 // The leased part of the lock (Intent) keeps all other hosts from stopping their etcd and from changing the
 // membership, until this etcd is back or the lease expires. After that, the record of the lock still keeps them
-// from stopping (restartlockrecord.go).
+// from stopping (see HoldKey).
 func DecideHold(p Policy, o Observation) Plan {
 	if refusal := CopiedData(p, o); refusal != nil {
 		return restartLockOfCopy(p, *refusal)

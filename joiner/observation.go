@@ -461,7 +461,7 @@ func (d Discovery) Gone(m Member) []Entry {
 }
 
 // Details holds data that a member's server reports about itself. Decisions use only
-// its version, to find known defects (defects.go).
+// its version, to find known defects (see Defect).
 type Details struct {
 	Version string `json:"version,omitempty"` // with patch level, such as 3.6.16
 	// DBSize is the size of the database in bytes. DBInUse is the part that holds data.

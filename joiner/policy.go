@@ -88,9 +88,9 @@ type Policy struct {
 	StartsEtcd bool `json:"starts_etcd,omitempty"`
 	// Snapshots reports whether this host keeps snapshots of the cluster.
 	Snapshots bool `json:"snapshots,omitempty"`
-	// Group reports that an auto-scaling group creates and destroys the hosts: see group.go.
+	// Group reports that an auto-scaling group creates and destroys the hosts: see GroupSize.
 	Group bool `json:"group,omitempty"`
-	// PowersOff reports that this host is powering off: see poweroff.go.
+	// PowersOff reports that this host is powering off: see leave_poweroff.go.
 	PowersOff bool `json:"powers_off,omitempty"`
 	// Standby makes this host wait for a free slot in a full cluster.
 	Standby bool `json:"standby,omitempty"`

@@ -284,7 +284,7 @@ func since(now, start time.Time) Duration {
 // leader knows it to have) in a key with a new lease. The age of the lease then tells the age of the record. A match
 // index never decreases under the same leader. So if the leader and the match index still equal those in the record,
 // the member has acknowledged nothing since the lease was granted, not even the entry that granted it.
-// downsincerecord.go has the stored format.
+// Silence is the stored format.
 
 // recheckTime is how long a host watches a member itself, however old the member's record is. It is longer than the
 // timeout of one probe.

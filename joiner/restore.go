@@ -96,7 +96,7 @@ func (o Observation) unrelatedClusterHint(cluster ID) advice {
 	return advise("; if that cluster should keep running, and has different clients than the restored cluster, pass %s=%s", flagUnrelated, cluster)
 }
 
-// checkFormerMembers applies the rule of former.go to the cluster of the snapshot and to the cluster of this host's
+// checkFormerMembers applies Former.MayRun to the cluster of the snapshot and to the cluster of this host's
 // data. The two differ if an earlier restore is repeated.
 func (o Observation) checkFormerMembers(p Policy, stopAll string) *Plan {
 	seen := slices.Concat(o.Sightings, o.denyingServers(p))
@@ -250,7 +250,7 @@ func (s Status) SnapshotSources() []ID {
 	return slices.Concat(best, leader, doubtful)
 }
 
-// This file answers one question for restore and for recover: could a member of the lost cluster still be running? A
+// Restore and recover both have to answer one question: could a member of the lost cluster still be running? A
 // server that does not reveal its cluster is assumed to be such a member. An address to which no connection can be made
 // is assumed to have no such member, because a host that is powered off looks the same as one that is partitioned, and
 // only the operator can tell them apart.
@@ -376,7 +376,7 @@ func (p Policy) isUnrelated(cluster ID) bool {
 	})
 }
 
-// This file builds the instructions that follow a restore. They name only ports and units that are known, because a
+// The instructions that follow a restore name only ports and units that are known, because a
 // host may run several etcds, and the usual port or unit may belong to another cluster.
 
 // Restored returns the last plan of a restore. Its text says how the other hosts join.

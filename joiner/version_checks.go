@@ -110,7 +110,7 @@ func (j joining) fitsServers(mine Version) bool {
 	return known && j.c.everyServer(mine.mayJoin)
 }
 
-// These rules look up known defects (defects.go) before a step.
+// These rules look up known defects (version_defects.go) before a step.
 
 // firstWithoutV2 is the first etcd that reads the members only from its v3 database.
 var firstWithoutV2 = Version{3, 6}
@@ -176,7 +176,7 @@ func (c Cluster) checkLearnerUpdate(m Member) *Plan {
 		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
 }
 
-// This file decides whose report of a version can keep a host with data from starting. The host's etcd may crash an
+// These rules decide whose report of a version can keep a host with data from starting. The host's etcd may crash an
 // older member, but an unrelated server at the address of a dead member can claim any version. The claim must
 // therefore be consistent with what this host knows independently, from its data and from the leader's log.
 
