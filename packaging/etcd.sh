@@ -2,11 +2,21 @@
 # etcd.sh DIRECTORY NFPM: builds a deb and an rpm elastic-etcd-etcd-MINOR in DIRECTORY, with the
 # program NFPM. Both are absolute paths. $MINORS names the minor versions of etcd, if not all, and
 # may be empty. $ETCD_PACK or else $PACK names the architectures, if not both.
+# "etcd.sh --check" only checks $MINORS, so that a typo is reported before minutes of compiling.
 #
 # The same etcd and Go always give the same bytes, in whichever release of elastic-etcd: a package
 # manager takes a name and a version for one file.
 set -eu
 umask 022
+all='3.5 3.6 3.7'
+minors=${MINORS-$all}
+for minor in $minors; do
+    case " $all " in
+    *" $minor "*) ;;
+    *) echo "etcd.sh: MINORS has $minor, but there are packages only of etcd $all" >&2 && exit 1 ;;
+    esac
+done
+[ "$1" != --check ] || exit 0
 out=$1 nfpm=$2
 cd "$(dirname "$0")/.."
 work=$(mktemp -d)
@@ -31,11 +41,6 @@ pack() { # minor arch
     done
 }
 
-all='3.5 3.6 3.7'
-for minor in ${MINORS-$all}; do
-    case " $all " in
-    *" $minor "*) ;;
-    *) echo "etcd.sh: MINORS has $minor, but there are packages only of etcd $all" >&2 && exit 1 ;;
-    esac
+for minor in $minors; do
     for arch in ${ETCD_PACK:-${PACK:-amd64 arm64}}; do pack "$minor" "$arch"; done
 done

@@ -1,4 +1,4 @@
-# The deb and the rpm, built by nfpm. release.sh sets the variables and the time of
+# The deb and the rpm, built by nfpm. common.sh sets the variables and the time of
 # every file, and selects the version of nfpm.
 name: elastic-etcd
 arch: ${ARCH}
@@ -84,4 +84,4 @@ contents:
     type: dir
     file_info:
       mode: 0755
-  # release.sh appends the documentation of the rpm, because nfpm marks only single files as such.
+  # common.sh appends the documentation of the rpm, because nfpm marks only single files as such.

@@ -400,14 +400,14 @@ func TestRPM(t *testing.T) {
 // first.
 func TestPackageVersion(t *testing.T) {
 	need(t, "dpkg", "dpkg")
-	text, err := os.ReadFile("../../packaging/release.sh")
+	text, err := os.ReadFile("../../packaging/common.sh")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, rest, ok := strings.Cut(string(text), "\nplain=")
 	lines, _, ok2 := strings.Cut(rest, "esac\n")
 	if !ok || !ok2 {
-		t.Fatal("release.sh does not say what packages call a version")
+		t.Fatal("common.sh does not say what packages call a version")
 	}
 	last := ""
 	for _, v := range []struct{ git, want string }{

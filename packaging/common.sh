@@ -1,0 +1,60 @@
+# What release.sh and packages.sh share. They source it in the root of the repository, with $out set to the
+# absolute path of the directory for the results.
+#
+# $VERSION and $SOURCE_DATE_EPOCH default to those of the commit.
+umask 022
+version=${VERSION:-$(git describe --tags --always --dirty)}
+epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || stat -c %Y go.mod)} # git archive dates files by the commit
+
+# The version for packages has digits first and no dash. v1.2.0-rc.1 sorts before
+# 1.2.0, v1.2.0-5-gabc after it.
+plain=$(printf '%s' "$version" | sed 's/^v//; s/-\(alpha\|beta\|rc\)/~\1/; s/-/+/; s/-/./g')
+case $plain in [0-9]*.*) ;; *) plain="0~$plain" ;; esac
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cp -r packaging/scripts "$work/scripts"
+
+# Files of an earlier build would be installed or published together with the new ones.
+remove_earlier_build() {
+    rm -rf "$out"/elastic-etcd* "$out"/etcd-v*.raw "$out"/SHA256SUMS*
+}
+
+build() { # arch file package
+    CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOAMD64=v1 GOARM64=v8.0 GOFLAGS=-mod=readonly go build \
+        -trimpath -tags grpcnotrace -buildvcs=false \
+        -ldflags "-s -w -buildid= -X github.com/sttts/elastic-etcd/cli.stamped=$version" -o "$2" "$3"
+}
+
+# Outside of a module, nfpm gets its own dependencies.
+build_nfpm() {
+    (cd "$work" && GOBIN=$work go install "${NFPM:-github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.45.2}")
+}
+
+rpm_docs() { # stage: prints the entries of nfpm.yaml for the documentation of the rpm
+    (cd "$1" && find usr/share/doc/elastic-etcd -type d && find usr/share/doc/elastic-etcd usr/share/man -type f) | while read -r file; do
+        type=doc
+        [ ! -d "$1/$file" ] || type=dir
+        [ "${file##*/}" != LICENSE ] || type=license
+        printf '  - {src: "${STAGE}/%s", dst: "/%s", type: %s, expand: true, packager: rpm}\n' "$file" "$file" $type
+    done
+}
+
+# Makes the deb and the rpm of elastic-etcd. install.sh explains the last three arguments, and $run.
+package() { # arch binary generator examples
+    stage=$work/stage-$1
+    DESTDIR=$stage RUN=$run SOURCE_DATE_EPOCH=$epoch packaging/install.sh "$2" "$3" "$4"
+    rpm_docs "$stage" | cat packaging/nfpm.yaml - >"$work/nfpm-$1.yaml"
+    for format in deb rpm; do
+        (cd "$work" && VERSION=$plain ARCH=$1 STAGE=$stage SOURCE_DATE_EPOCH=$epoch \
+            ./nfpm package --config "nfpm-$1.yaml" --packager $format --target "$out" >"nfpm-$1.log" 2>&1) ||
+            { cat "$work/nfpm-$1.log" >&2; exit 1; }
+    done
+}
+
+# GitHub replaces a tilde in the name of a file by a dot.
+rename_packages() {
+    for file in "$out"/*~*.deb "$out"/*~*.rpm; do
+        [ ! -e "$file" ] || mv "$file" "$out/$(basename "$file" | tr '~' .)"
+    done
+}
