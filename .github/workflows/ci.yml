@@ -18,6 +18,7 @@ jobs:
         with:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
+      - uses: mamba-org/setup-micromamba@v2 # .ci/run takes MinIO from conda-forge
       - uses: actions/cache@v4
         with:
           path: .cache

@@ -12,7 +12,7 @@ jobs:
   release:
     needs: test
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     permissions:
       contents: write # the draft
       id-token: write # the attestation
@@ -25,9 +25,15 @@ jobs:
           cache: false # of what other workflows wrote
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends minisign squashfs-tools
       - run: |
-          printf '%s\n' "$SECRET" >"$RUNNER_TEMP/key"
-          make publish VERSION="$GITHUB_REF_NAME" MINISIGN_KEY="$RUNNER_TEMP/key"
-          rm "$RUNNER_TEMP/key"
+          if [ -e packaging/elastic-etcd.pub ]; then
+            : "${SECRET:?users expect a signature, but the repository has no secret MINISIGN_KEY}"
+            export MINISIGN_KEY=$RUNNER_TEMP/key
+            printf '%s\n' "$SECRET" >"$MINISIGN_KEY"
+          else
+            echo "::warning::The release has an attestation but no minisign signature: see packaging/README.md"
+          fi
+          make publish VERSION="$GITHUB_REF_NAME"
+          rm -f "$RUNNER_TEMP/key"
         env:
           SECRET: ${{ secrets.MINISIGN_KEY }}
       - uses: actions/attest-build-provenance@v3

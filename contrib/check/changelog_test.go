@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestChangelog checks that a release must have a section in the changelog, and is never given that of another release.
+// TestChangelog checks that a release gets its own section or else "Unreleased", and never that of another release.
 func TestChangelog(t *testing.T) {
 	file := write(t, t.TempDir()+"/CHANGELOG.md", 0o644, "# Changelog\n\n## Unreleased\n\n- new\n\n## v1.2.3 (2026-12-20)\n\n- older ([a](docs/a.md), [b](https://b))\n\n## v1.2.2\n\n## v1.2.1\n\n- old\n")
 	for version, want := range map[string]string{
@@ -14,7 +14,7 @@ func TestChangelog(t *testing.T) {
 		"v1.2.4-rc.1":       "- new\n",
 		"v1.2.3-5-gc8adf67": "- new\n",
 		"v1.2.2":            "", // the section is empty
-		"v1.2.4":            "",
+		"v1.2.4":            "- new\n",
 	} {
 		stdout, stderr, code := run(t, exec.Command("../../packaging/changelog.sh", version, file))
 		if stdout != want || (code == 0) != (want != "") {
