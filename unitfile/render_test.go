@@ -58,7 +58,7 @@ func TestGolden(t *testing.T) {
 	golden(t, "resuming.alone", alone)
 }
 
-// TestPage: docs/systemd.md shows the real formats.
+// TestPage: docs/systemd.md and the README show the real formats.
 func TestPage(t *testing.T) {
 	urls := func(n string) []string { return []string{"http://10.0.0." + n + ":2380"} }
 	n4 := joiner.EtcdConfig{
@@ -74,6 +74,11 @@ func TestPage(t *testing.T) {
 			t.Errorf("%s does not show this (%v):\n%s", b.Place, err, got)
 		}
 	}
+	dropIn, err := Render(DropIn, n4, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	page.Pasted(t, "README.md", "ETCD_INITIAL_CLUSTER=").Check(t, string(dropIn))
 }
 
 func golden(t *testing.T, name string, got []byte) {
