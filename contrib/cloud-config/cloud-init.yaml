@@ -3,12 +3,15 @@
 # For images of Debian and Ubuntu that have cloud-init. All hosts use the same file. Replace the
 # words between @ signs:
 #
-# REPOSITORY_URL      the https URL of your signed package repository (docs/install.md)
+# REPOSITORY_URL      the https URL of your signed package repository
 # DISCOVERY_URL       the URL that "elastic-etcd discovery new --server s3://BUCKET/etcd" prints
 # SNAPSHOT_RECIPIENT  the public key that "age-keygen" prints (docs/backup.md)
 #
 # The hosts upload their snapshots to the same bucket, which they access with their instance's role. If they
 # have none, add /etc/elastic-etcd/bucket-credentials to write_files (docs/provisioning.md).
+#
+# There is no public package repository yet. Build one with "make packages" and "make repository",
+# and serve it yourself (docs/packages.md).
 #
 # Then insert the file etcd.secret, which has the output of "elastic-etcd secret new":
 #

@@ -2,8 +2,11 @@
 #
 # For CoreOS Container Linux and other systems with coreos-cloudinit and etcd2. All hosts
 # use the same file: $private_ipv4 is filled in on each host. Replace @DISCOVERY_URL@
-# with the URL that "elastic-etcd discovery new" prints. In the files of a release, the
-# version and the checksums are filled in.
+# with the URL that "elastic-etcd discovery new" prints.
+#
+# No release is published yet, so build one with "make examples RELEASE_URL=URL", and serve the files
+# dist/elastic-etcd-* at that URL (docs/provisioning.md). Use the copy of this file in dist/contrib, in
+# which the URL and the checksum of the download are filled in.
 write_files:
   - path: /opt/bin/elastic-etcd-fetch
     permissions: "0755"

@@ -3,10 +3,13 @@
 # Use this file instead of cloud-init.yaml if your store cannot hold the token. The hosts then need a
 # discovery service, and upload their snapshots with rclone. Replace the words between @ signs:
 #
-# REPOSITORY_URL      the https URL of your signed package repository (docs/install.md)
+# REPOSITORY_URL      the https URL of your signed package repository
 # DISCOVERY_URL       the URL that "elastic-etcd discovery new" prints
 # SNAPSHOT_RECIPIENT  the public key that "age-keygen" prints (docs/backup.md)
 # SNAPSHOT_REMOTE     where rclone uploads, such as :s3,provider=AWS,env_auth,no_check_bucket,region=REGION:BUCKET/etcd
+#
+# There is no public package repository yet. Build one with "make packages" and "make repository",
+# and serve it yourself (docs/packages.md).
 #
 # Then insert the file etcd.secret, which has the output of "elastic-etcd secret new":
 #
