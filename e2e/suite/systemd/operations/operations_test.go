@@ -250,7 +250,7 @@ func TestOperationsApt(t *testing.T) {
 	m := hosts[0]
 	m.Shell(newerEtcd + "apt-mark hold etcd-server")
 	before := systemd.EtcdProperty(m, "InvocationID")
-	f.FollowManual(m, "docs/install.md", "**An upgrade of the package restarts etcd**")
+	f.FollowManual(m, "docs/packages.md", "**An upgrade of the package restarts etcd**")
 	f.WantCommand(m, `dpkg-query -W -f '${Status} ${Version}\n' etcd-server`, "0", "hold ok installed 9\n")
 	if systemd.EtcdProperty(m, "InvocationID") == before {
 		t.Error("the package does not restart etcd")

@@ -78,7 +78,7 @@ func (s *webSite) tamper(end string, do func()) {
 
 // byApt installs elastic-etcd before etcd, as docs/systemd.md says for Debian.
 func byApt(f *systemd.Fleet, m *machine.Machine, token string) string {
-	return commands(f.T, "docs/install.md", "On Debian 12") + configured(f, m, token) + "apt install --yes etcd-server\n"
+	return commands(f.T, "docs/packages.md", "On Debian 12") + configured(f, m, token) + "apt install --yes etcd-server\n"
 }
 
 // fedoraUnit is Fedora's etcd.service, and fedoraConf has the effective lines of its etcd.conf.
@@ -122,7 +122,7 @@ func asFedora(f *systemd.Fleet, m *machine.Machine) {
 
 func byDNF(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return ownShell + "id etcd || useradd --system etcd; install -d -o etcd /var/lib/etcd\n" + // as the package of Fedora does
-		commands(f.T, "docs/install.md", "On Fedora and RHEL") + configured(f, m, token) +
+		commands(f.T, "docs/packages.md", "On Fedora and RHEL") + configured(f, m, token) +
 		commands(f.T, "docs/systemd.md", "3. Check it, and start etcd")
 }
 
@@ -148,7 +148,7 @@ func asPodman(f *systemd.Fleet, m *machine.Machine) {
 // byQuadlet returns a script that continues after a failure, because the quadlet itself must keep etcd from starting.
 func byQuadlet(f *systemd.Fleet, m *machine.Machine, token string) string {
 	return "set +e; tar -C /srv/etcd -c . | podman import - quay.io/coreos/etcd:v3.6.16\n" +
-		commands(f.T, "docs/install.md", "On Debian 12") + configured(f, m, token) + "cd /usr/share/elastic-etcd\n" +
+		commands(f.T, "docs/packages.md", "On Debian 12") + configured(f, m, token) + "cd /usr/share/elastic-etcd\n" +
 		commands(f.T, "docs/provisioning.md", "To run etcd in a container")
 }
 
