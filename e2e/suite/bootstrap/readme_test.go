@@ -91,7 +91,7 @@ func (e *example) replace() {
 	e.lead(e.n[2], e.n[1], e.n[3]) // avoids an election
 	e.n[3].Kill()
 	e.shows(e.n[1], page.Pasted(e, "docs/operations.md", "# elastic-etcd status\n").Plain(), "ELASTIC_ETCD_ENDPOINTS=http://10.0.0.1:2379")
-	e.shows(e.n[4], page.Pasted(e, "docs/operations.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
+	e.shows(e.n[4], page.Pasted(e, "docs/maintenance.md", "plan --dead-after").Plain(), append(e.named(e.n[4]), source)...)
 	e.showsOnce(e.n[4], page.Pasted(e, "docs/systemd.md", "-o env"), source)
 	e.n[4].BootScript(e.local(e.n[4], "export "+source+"\n"+page.After(e, "docs/systemd.md", "Export them").Script()))
 	e.lab.WaitHealthy(3, e.n[1], e.n[2], e.n[4])

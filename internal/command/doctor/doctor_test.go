@@ -139,6 +139,7 @@ func TestNeedsAction(t *testing.T) {
 // TestManual checks that the manual shows what doctor prints, and describes every JSON key.
 func TestManual(t *testing.T) {
 	r := badNight()
+	page.Pasted(t, "docs/operations.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
 	page.Pasted(t, "docs/doctor.md", "# elastic-etcd doctor\n").Check(t, printed(t, WriteText, r))
 	manual, err := os.ReadFile("../../../docs/json.md")
 	if err != nil {

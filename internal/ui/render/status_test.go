@@ -93,7 +93,7 @@ func TestStatusLines(t *testing.T) {
 		{"an upgrade", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Version = joiner.Version{Major: 3, Minor: 5}
 			c.Members[1].Version = c.Version
-		}, "\n" + page.Pasted(t, "docs/restart.md", "upgrade to 3.6:").Output},
+		}, "\n" + page.Pasted(t, "docs/maintenance.md", "upgrade to 3.6:").Output},
 		{"a downgrade that goes on", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Members[1].Version, c.Downgrading = joiner.Version{Major: 3, Minor: 7}, true
 		}, "\ndowngrade to 3.6: 1 of 3 members run it\n"},
