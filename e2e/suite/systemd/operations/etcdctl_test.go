@@ -72,7 +72,7 @@ func freesSpace(f *systemd.Fleet, m *machine.Machine) {
 
 func setsRecoveryMarker(f *systemd.Fleet, m *machine.Machine) {
 	bootstrapsAlone(f, m)
-	f.FollowManual(m, "docs/disaster.md", "the marker yourself", withoutSecret...)
+	f.FollowManual(m, "docs/recovery.md", "the marker yourself", withoutSecret...)
 	f.WantCommand(m, "etcdctl get "+joiner.RecoveredKey, "0", "by-hand")
 }
 

@@ -201,7 +201,7 @@ func (o *operated) restore() {
 	}
 	o.WantContains(o.FollowManual(first, "docs/disaster.md", "2. On the host with the file"), "restore-done")
 	for _, m := range others {
-		addSettings(m, strings.ReplaceAll(page.After(o, "docs/disaster.md", "1. Add the settings that").Text, "https://10.0.0.1", "http://"+first.Addr))
+		addSettings(m, strings.ReplaceAll(page.After(o, "docs/recovery.md", "1. Add the settings that").Text, "https://10.0.0.1", "http://"+first.Addr))
 		m.Shell("systemctl daemon-reload && systemctl start etcd")
 	}
 }
