@@ -2,6 +2,7 @@ package render
 
 import (
 	"encoding/json"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -195,7 +196,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestStatusJSON: docs/json.md shows the real output.
+// TestStatusJSON: the example that docs/json.md links to is the real output.
 func TestStatusJSON(t *testing.T) {
 	s := statusOf(func(c *joiner.Cluster, o *joiner.Observation) {
 		c.Intent = &joiner.Intent{Name: "n4", PeerURLs: []string{"http://10.0.0.4:2380"}, Purpose: joiner.ToJoin, Replaces: 2, Since: noon, Left: 90 * second, Lease: 5}
@@ -205,8 +206,12 @@ func TestStatusJSON(t *testing.T) {
 	if err := StatusJSON(&b, s, noon); err != nil {
 		t.Fatal(err)
 	}
-	if page.Pasted(t, "docs/json.md", "peer_urls").Output != b.String() {
-		t.Errorf("docs/json.md does not have this: %s", b.String())
+	example, err := os.ReadFile("testdata/status.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if string(example) != b.String() {
+		t.Errorf("testdata/status.json differs from this: %s", b.String())
 	}
 }
 
