@@ -15,6 +15,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
@@ -93,7 +94,7 @@ func (a *app) run(ctx context.Context) int {
 		return joiner.ExitNotNow // systemd must not treat an interruption by a signal as a failure
 	}
 	if a.isGate() && ctx.Err() == nil {
-		return a.failUnit(ctx, failed.Code)
+		return apply.FailUnit(ctx, failed.Code, a.stderr)
 	}
 	return failed.Code
 }

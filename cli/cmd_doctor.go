@@ -91,7 +91,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if ctx.Err() != nil { // after an interruption, the members would wrongly appear to be down
 		return exit.NotNow(context.Cause(ctx))
 	}
-	statusErr := withHintsInFile(h, host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
+	statusErr := h.Reporter.WithHintsInFile(host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
 	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
 	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
 	if refused || !knowsCluster {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -18,8 +19,8 @@ func TestMetricsFiles(t *testing.T) {
 		args, file, says string
 		code             int
 	}{
-		{"apply" + root + "-name=a -timeout=300ms -dead-after=200ms -discovery=" + deadDiscovery(t), decisionMetricsFile, `decision_info{reason="discovery-unreachable",step="wait"} 1`, joiner.ExitNotNow},
-		{"apply" + root + "-name=a -dead-after=0s", decisionMetricsFile, "decision_exit_code 2", exit.CodeUsage},
+		{"apply" + root + "-name=a -timeout=300ms -dead-after=200ms -discovery=" + deadDiscovery(t), apply.MetricsFile, `decision_info{reason="discovery-unreachable",step="wait"} 1`, joiner.ExitNotNow},
+		{"apply" + root + "-name=a -dead-after=0s", apply.MetricsFile, "decision_exit_code 2", exit.CodeUsage},
 		{"metrics", statusMetricsFile, "status_exit_code 6", 0},
 	} {
 		code, stdout, stderr := elastic(t, []string{"ELASTIC_ETCD_METRICS_DIR=" + dir}, strings.Fields(c.args)...)

@@ -211,11 +211,7 @@ func (cmd *snapshotSaveCmd) recordUpload(log *logrus.Logger, succeeded time.Time
 	if !shouldUpload || cmd.metricsDir == "" {
 		return
 	}
-	text, err := render.MetricsText(render.UploadMetrics(succeeded))
-	if err == nil {
-		err = writeMetrics(cmd.metricsDir, uploadMetricsFile, text)
-	}
-	if err != nil {
+	if err := render.WriteMetricsFile(cmd.metricsDir, uploadMetricsFile, render.UploadMetrics(succeeded)); err != nil {
 		log.Warn(err)
 	}
 }

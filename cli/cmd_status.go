@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -131,16 +129,7 @@ func (cmd *statusCmd) printOnce(ctx context.Context, h *host.Host, show statusFo
 			return exit.Unexpected(err)
 		}
 	}
-	return withHintsInFile(h, explainRestore(ctx, h, o, h.ExplainAbsence(ctx, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
-}
-
-// withHintsInFile rewrites the advice in an error to name configuration variables instead of flags, if
-// this host has a configuration file.
-func withHintsInFile(h *host.Host, result error) error {
-	if f := (*exit.Error)(nil); h.Reporter.Configured && errors.As(result, &f) && f.Err != nil {
-		f.Err = errors.New(environ.InFile(f.Err.Error(), f.HintFlags))
-	}
-	return result
+	return h.Reporter.WithHintsInFile(explainRestore(ctx, h, o, h.ExplainAbsence(ctx, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
 }
 
 func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {

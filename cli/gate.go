@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -67,33 +65,6 @@ func (a *app) refusalPlan(f *exit.Error) joiner.Plan {
 	return plan
 }
 
-// failUnit makes systemd treat a final refusal as a failure of the unit, and returns the exit status
-// that achieves this.
-func (a *app) failUnit(ctx context.Context, code int) int {
-	unit := generator.OwnUnit()
-	if code == exit.CodeGate || unit == "" {
-		return code
-	}
-	down, err := generator.KeepDown(ctx, unit)
-	if err != nil {
-		fmt.Fprintf(a.stderr, "systemctl --failed will not show this refusal: %s\n", format.Printable(err.Error()))
-	}
-	if !down {
-		return code
-	}
-	fmt.Fprintf(a.stderr, "systemd will not retry. When you have fixed the cause, run systemctl restart %s\n", unit)
-	return exit.CodeGate
-}
-
-// clearRefusal undoes failUnit, so that systemd restarts the unit automatically again.
-func (a *app) clearRefusal(ctx context.Context) {
-	if unit := generator.OwnUnit(); unit != "" {
-		if err := generator.LetRestart(ctx, unit); err != nil {
-			fmt.Fprintf(a.stderr, "systemd will not restart %s after a crash until you run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))
-		}
-	}
-}
-
 // refuseCommand runs instead of apply if the generator has found the configuration invalid. It prints
 // the reason, and keeps etcd from starting.
 func refuseCommand(a *app) *cli.Command {
@@ -104,9 +75,4 @@ func refuseCommand(a *app) *cli.Command {
 			return exit.Refused(errors.New("the configuration is invalid: " + c.Args().First()))
 		},
 	})
-}
-
-// printMessage prints a message that is not part of the log.
-func (a *app) printMessage(message string) {
-	fmt.Fprintf(a.stderr, "elastic-etcd: %s\n", format.Printable(message))
 }

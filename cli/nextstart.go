@@ -36,19 +36,6 @@ func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Setti
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
 }
 
-// recordStart saves the settings of this start, so that later commands can tell whether a restart would
-// change anything. It records nothing if the unit will not start after this decision.
-func recordStart(h *host.Host, t *etcdunit.Target) {
-	precedesStart := !t.IsExecCondition && !h.Last.Disk.Running
-	starts := t.Unit.Deciding || precedesStart
-	if t.Manager == nil || !starts {
-		return
-	}
-	if err := restart.RecordStart(h, t); err != nil {
-		h.Reporter.Log.Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
-	}
-}
-
 // restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,
 // because the caller has already closed its connection to systemd. It returns nothing for users other
 // than root, who cannot read the record of the last start.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -140,3 +141,5 @@ func (a *app) progressMeter(log *logrus.Logger) *backup.Meter {
 	}
 	return backup.InLog(func(line string) { log.Info(line) })
 }
+
+func (a *app) printMessage(message string) { logging.PrintMessage(a.stderr, message) }

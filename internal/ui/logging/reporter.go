@@ -1,13 +1,17 @@
 package logging
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -170,4 +174,18 @@ func planFields(plan joiner.Plan) logrus.Fields {
 		f["word"] = plan.Word.String()
 	}
 	return f
+}
+
+// PrintMessage prints a message that is not part of the log.
+func PrintMessage(w io.Writer, message string) {
+	fmt.Fprintf(w, "elastic-etcd: %s\n", format.Printable(message))
+}
+
+// WithHintsInFile rewrites the advice in an error to name configuration variables instead of flags, if
+// this host has a configuration file.
+func (r *Reporter) WithHintsInFile(result error) error {
+	if f := (*exit.Error)(nil); r.Configured && errors.As(result, &f) && f.Err != nil {
+		f.Err = errors.New(environ.InFile(f.Err.Error(), f.HintFlags))
+	}
+	return result
 }

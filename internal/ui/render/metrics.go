@@ -3,12 +3,15 @@ package render
 import (
 	"bytes"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
 
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -85,4 +88,16 @@ func MetricsText(all []prometheus.Collector) ([]byte, error) {
 		}
 	}
 	return b.Bytes(), nil
+}
+
+// WriteMetricsFile replaces a file atomically, so that node_exporter never reads a partial file.
+func WriteMetricsFile(dir, name string, all []prometheus.Collector) error {
+	text, err := MetricsText(all)
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	if _, err := atomicfile.Write(filepath.Join(dir, name), text, 0o644); err != nil {
+		return exit.WriteFailed(fmt.Errorf("metrics: %w", err))
+	}
+	return nil
 }

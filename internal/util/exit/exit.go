@@ -74,6 +74,14 @@ func Refused(err error) *Error { return With(joiner.ExitNeedsHuman, err) }
 // Unexpected marks an error for which there is no advice (1).
 func Unexpected(err error) *Error { return With(CodeUnexpected, err) }
 
+// Printing classifies the result of printing something, such as "the report". It returns nil if err is nil.
+func Printing(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return Unexpected(fmt.Errorf("write %s: %w", what, err))
+}
+
 // Usagef returns an error in the command line or the configuration (2).
 func Usagef(format string, args ...any) *Error {
 	return With(CodeUsage, fmt.Errorf(format, args...))

@@ -1,0 +1,210 @@
+// Package apply implements the step before each start of etcd: it runs the decision of package joiner, and passes the
+// result to etcd. The command apply writes it to a drop-in of etcd's unit, and elastic-etcd without a command prints it.
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// MetricsFile is the file in --metrics-dir that apply writes. Each command has a file of its own, so that none
+// republishes values that another one observed long ago.
+const MetricsFile = "elastic-etcd-decision.prom"
+
+// Command is one invocation of apply.
+type Command struct {
+	Unit       etcdunit.ApplyOptions
+	Retry      bool
+	IsGate     bool // it runs as the ExecCondition= of etcd's unit
+	MetricsDir string
+	EtcdFile   string // the value of --config-file
+	HostRoot   string
+	// InheritedEnv is the environment that systemd has passed to this process.
+	InheritedEnv environ.Vars
+	Stderr       io.Writer
+	// CheckInput rejects a command line or an environment that must not be used. Each attempt begins with it.
+	CheckInput func(context.Context) error
+	// Open resolves the settings for a start of the unit, and opens the host with them.
+	Open func(context.Context, *etcdunit.Target) (*host.Host, error)
+
+	// loadChecked means that Target.CheckLoaded has passed. It is not repeated, because during --retry the files may
+	// change after systemd has read them.
+	loadChecked bool
+}
+
+// Run decides how etcd starts, and configures its unit. With Retry, it repeats that until etcd can start or is refused.
+func (c *Command) Run(ctx context.Context) error {
+	err := c.tryOnce(ctx)
+	for c.Retry && exit.Retryable(err) {
+		sleep.For(ctx, generator.RetryPause)
+		if ctx.Err() != nil {
+			break
+		}
+		err = c.tryOnce(ctx)
+	}
+	// While systemd is stopping the unit, it does not start etcd, whatever our exit status is. Any
+	// status other than 0 would only mark the unit as failed.
+	interrupted, runsInUnit := err != nil && ctx.Err() != nil, c.IsGate || c.Retry
+	if interrupted && runsInUnit && generator.Stopping() {
+		return nil
+	}
+	var f *exit.Error
+	if c.IsGate && exit.Retryable(err) && errors.As(err, &f) {
+		return exit.With(exit.CodeGate, f.Err)
+	}
+	return err
+}
+
+// tryOnce decides, configures the unit and writes the metrics. A failure to write them does not change the decision.
+func (c *Command) tryOnce(ctx context.Context) error {
+	if err := c.CheckInput(ctx); err != nil {
+		return err // write no metrics: --metrics-dir may come from a rejected variable
+	}
+	plan, err := c.decide(ctx)
+	if c.MetricsDir != "" {
+		metrics := render.DecisionMetrics(plan, exit.Code(err), time.Now())
+		if err := render.WriteMetricsFile(c.MetricsDir, MetricsFile, metrics); err != nil {
+			logging.PrintMessage(c.Stderr, err.Error())
+		}
+	}
+	return err
+}
+
+// decide resolves the settings, decides how etcd starts, and configures the unit. It returns the last
+// plan of the decision. That plan is the zero value if the run failed before it made a decision.
+func (c *Command) decide(ctx context.Context) (none joiner.Plan, err error) {
+	t, err := etcdunit.ForApply(ctx, c.Unit)
+	if err != nil {
+		return none, err
+	}
+	defer t.Close()
+	if err := t.UseFile(c.EtcdFile); err != nil {
+		return none, err
+	}
+	t.IsExecCondition, t.HostRoot = c.IsGate, c.HostRoot
+	if !c.loadChecked {
+		if err := t.CheckLoaded(ctx, c.InheritedEnv); err != nil {
+			return none, err
+		}
+		c.loadChecked = true
+	}
+	if t.IsExecCondition {
+		// clearRefusal would reload systemd, which is unsafe with an invalid configuration.
+		if err := t.CheckReloadable(); err != nil && t.Unit.KeptDown() {
+			return none, err
+		}
+		clearRefusal(ctx, c.Stderr)
+	}
+	h, err := c.Open(ctx, t)
+	if err != nil {
+		return none, err
+	}
+	defer h.Close()
+	return configure(ctx, h, t)
+}
+
+// configure runs the decision, and writes the drop-in if etcd is to start.
+func configure(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, error) {
+	start := time.Now()
+	h.CheckProxy = func(ctx context.Context, peerURLs []string) error {
+		return t.CheckProxyTo(ctx, h.Settings.PeerProxy, peerURLs)
+	}
+	plan, err := h.Start(ctx)
+	if err != nil {
+		return plan, err
+	}
+	if plan.Step == joiner.StepEmit {
+		// A spare host may have waited for months, so its certificates may be due for renewal.
+		if err := confload.Renew(h.Settings.Certs); err != nil {
+			return plan, err
+		}
+		t.Etcd.Release, t.Etcd.Binary = h.Last.EtcdRelease, h.Etcd.Chosen.Etcd
+		proxy := t.PlanProxy(ctx, h.Settings, h.Last, *plan.Config)
+		if proxy.Warning != "" {
+			h.Reporter.Log.Warn(proxy.Warning)
+		}
+		t.NoProxy = proxy.NoProxy
+		t.ReloadTimeout = max(h.Settings.Timeout-time.Since(start), etcdunit.MinReloadTimeout)
+		if err := t.Write(ctx, *plan.Config, h.Reporter.Log.Infof); err != nil {
+			return plan, err
+		}
+		if !h.Last.Disk.Running {
+			h.RecordEtcd()
+		}
+		recordStart(h, t)
+		h.Settle(ctx, plan)
+	}
+	return plan, h.Finish(plan)
+}
+
+// recordStart saves the settings of this start, so that later commands can tell whether a restart would
+// change anything. It records nothing if the unit will not start after this decision.
+func recordStart(h *host.Host, t *etcdunit.Target) {
+	precedesStart := !t.IsExecCondition && !h.Last.Disk.Running
+	starts := t.Unit.Deciding || precedesStart
+	if t.Manager == nil || !starts {
+		return
+	}
+	if err := restart.RecordStart(h, t); err != nil {
+		h.Reporter.Log.Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
+	}
+}
+
+// FailUnit makes systemd treat a final refusal as a failure of the unit, and returns the exit status
+// that achieves this.
+func FailUnit(ctx context.Context, code int, stderr io.Writer) int {
+	unit := generator.OwnUnit()
+	if code == exit.CodeGate || unit == "" {
+		return code
+	}
+	down, err := generator.KeepDown(ctx, unit)
+	if err != nil {
+		fmt.Fprintf(stderr, "systemctl --failed will not show this refusal: %s\n", format.Printable(err.Error()))
+	}
+	if !down {
+		return code
+	}
+	fmt.Fprintf(stderr, "systemd will not retry. When you have fixed the cause, run systemctl restart %s\n", unit)
+	return exit.CodeGate
+}
+
+// clearRefusal undoes FailUnit, so that systemd restarts the unit automatically again.
+func clearRefusal(ctx context.Context, stderr io.Writer) {
+	if unit := generator.OwnUnit(); unit != "" {
+		if err := generator.LetRestart(ctx, unit); err != nil {
+			fmt.Fprintf(stderr, "systemd will not restart %s after a crash until you run systemctl daemon-reload: %s\n", unit, format.Printable(err.Error()))
+		}
+	}
+}
+
+// StartOnceMounted repeats a start that systemd has canceled because a mount failed.
+func StartOnceMounted(ctx context.Context, unit string, warnf func(string, ...any)) error {
+	if err := generator.CheckUnit(unit); err != nil {
+		return exit.Usagef("--unit: %w", err)
+	}
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	defer m.Close()
+	if err := m.StartOnceMounted(ctx, unit, warnf); err != nil && ctx.Err() == nil {
+		return exit.NotNow(err)
+	}
+	return nil
+}

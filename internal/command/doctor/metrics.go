@@ -1,0 +1,81 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// MetricsFunc derives metrics from an observation of a cluster.
+type MetricsFunc func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector
+
+// Metrics observes the cluster, and returns the metrics of its status and of what doctor finds. It ends the list with
+// those of the function more.
+func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more MetricsFunc) ([]prometheus.Collector, error) {
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	if err != nil {
+		return nil, exit.Refused(err)
+	}
+	if denial, denied := joiner.ShutOut(h.Settings.Policy, o); denied {
+		h.Reporter.Log.Warnf("the cluster's metrics are omitted: %v", host.DeniedExit(denial))
+	}
+	code := exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile))
+	facts := factsForMetrics(ctx, h, t, o)
+	all := render.StatusMetrics(facts.Present.Status, code, facts.Now)
+	if facts.Present.HasSecret {
+		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings.DeclinesAuth)...)
+	}
+	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
+	if cluster != 0 {
+		report := New(facts)
+		all = append(all, render.IncidentMetrics(cluster, incidentsOf(report), report.History.Last, report.Now)...)
+		all = append(all, render.OutageMetrics(cluster, outagesOf(report), report.History.Last, report.Now)...)
+		all = append(all, render.RiskMetrics(cluster, risksOf(report))...)
+	}
+	return append(all, more(o, cluster)...), nil
+}
+
+// factsTimeout gives a slow cluster more time than doctor does, but is well within the timeout of the
+// metrics unit.
+const factsTimeout = 15 * time.Second
+
+// factsForMetrics gathers the facts that doctor needs, reusing the observation o.
+func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Observation) Facts {
+	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
+	defer cancel()
+	present := risk.Gather(ctx, h, t, o)
+	past := h.ReadHistory(ctx, o)
+	now := time.Now()
+	return Facts{Since: now.Add(-24 * time.Hour), Now: now, Disk: o.Disk, Past: past, Present: present}
+}
+
+func incidentsOf(r Report) (all []incident.Incident) {
+	for _, entry := range r.Incidents {
+		all = append(all, entry.Incident)
+	}
+	return all
+}
+
+func outagesOf(r Report) (all []incident.Outage) {
+	for _, o := range r.Outages {
+		all = append(all, o.Outage)
+	}
+	return all
+}
+
+func risksOf(r Report) (all []render.Risk) {
+	for _, found := range r.Risks {
+		all = append(all, render.Risk{Code: string(found.Code), Urgency: string(found.Urgency)})
+	}
+	return all
+}
