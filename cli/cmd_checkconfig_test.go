@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -51,5 +54,90 @@ func TestCheckKernel(t *testing.T) {
 	code, stdout, _ = onHost(t, root, nil, "check-config -o=json")
 	if code != 78 || !strings.Contains(stdout, `"place": "/proc/cmdline",`) {
 		t.Errorf("as JSON: exit code %d, %s", code, stdout)
+	}
+}
+
+func TestCheckCompaction(t *testing.T) {
+	const good = "ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:1\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n"
+	inFile := func(yaml string) string {
+		file := filepath.Join(t.TempDir(), "etcd.yml")
+		if err := os.WriteFile(file, []byte("name: a\ninitial-advertise-peer-urls: http://127.0.0.1:1\n"+yaml), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return "ETCD_AUTO_COMPACTION_RETENTION=1h\nETCD_CONFIG_FILE=" + file + "\n"
+	}
+	for _, c := range []struct{ conf, manifest, remedy string }{
+		{"", "", "set ETCD_AUTO_COMPACTION_RETENTION=1h"},
+		{"ETCD_AUTO_COMPACTION_RETENTION=0\n", "", "change auto-compaction-retention"},
+		{"ETCD_AUTO_COMPACTION_MODE=revision\n", "", "RETENTION=10000"},
+		{inFile(""), "", "etcd.yml, unless"},
+		{inFile("auto-compaction-retention: \"8\"\n"), "", ""},
+		{"ETCD_AUTO_COMPACTION_RETENTION=30m\n", "", ""},
+		{"ELASTIC_ETCD_AUTO_COMPACTION=1h\n", "", ""},
+		{"", "- kube-apiserver\n", ""},
+		{"", "- --etcd-compaction-interval=0m30s\n# - --etcd-compaction-interval=0\n", ""},
+		{"", "- --etcd-compaction-interval=0s\n", "RETENTION=1h\n"},
+		{"ELASTIC_ETCD_USER=root\nELASTIC_ETCD_PASSWORD=x\n", "- kube-apiserver\n", "RETENTION=1h\n"},
+	} {
+		files := map[string]string{"proc/cmdline": "", confFile: good + c.conf}
+		if c.manifest != "" {
+			files["etc/kubernetes/manifests/kube-apiserver.yaml"] = c.manifest
+		}
+		code, stdout, _ := onHost(t, configuredHost(t, files), nil, "check-config")
+		if code != 0 || strings.Contains(stdout, "never compacts") != (c.remedy != "") || !strings.Contains(stdout, c.remedy) {
+			t.Errorf("%+v: exit code %d, %s", c, code, stdout)
+		}
+	}
+}
+
+func TestCheckMaintenance(t *testing.T) {
+	const good = "ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:1\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n"
+	for line, mistake := range map[string]string{
+		"DEFRAG_HOURS=2-5am":     "not a window of hours",
+		"DEFRAG_HOURS=2-5":       "",
+		"DEFRAG=yes":             "not one of",
+		"DEFRAG=now":             "every minute",
+		"DEFRAG=no":              "",
+		"DEFRAG_DESPITE=defects": "neither",
+		"HASHES=weekly":          "not daily",
+		"SNAPSHOT_KEEP=ten":      "whole number",
+		"SNAPSHOT_KEEP=0":        "at least 1",
+		"SNAPSHOT_KEEP=10":       "",
+
+		"ENDPOINTS_FORMAT=yaml\nELASTIC_ETCD_ENDPOINTS_FILE=/var/lib/x":                     "not text, env or json",
+		"ENDPOINTS_FILE=/var/lib/x":                                                         "",
+		"SNAPSHOT_RECIPIENT=AGE-SECRET-KEY-1HIDDEN":                                         "it is a secret key",
+		"SNAPSHOT_RECIPIENT=age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p": "",
+	} {
+		files := map[string]string{"proc/cmdline": "", confFile: good + "ELASTIC_ETCD_" + line + "\n"}
+		code, stdout, stderr := onHost(t, configuredHost(t, files), nil, "check-config")
+		named := code == 78 && strings.Contains(stdout, ".conf:4: ") && strings.Contains(stdout, mistake)
+		if mistake == "" && code != 0 || mistake != "" && !named || strings.Contains(stdout+stderr, "HIDDEN") {
+			t.Errorf("%s: exit code %d, %s%s", line, code, stdout, stderr)
+		}
+	}
+}
+
+// TestCheckDroppedSecret checks that a dropped secret in the secret file causes only a warning. The host works despite
+// that line, so it must not make check-config fail, which would also fail setup and the Ansible role.
+func TestCheckDroppedSecret(t *testing.T) {
+	old := secret.New()
+	ca, err := old.CA()
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := configuredHost(t, map[string]string{
+		"proc/cmdline":     "",
+		"secret":           old.Reveal() + "\n" + secret.New().Reveal() + "\n",
+		"tls/dropped.json": `{"dropped":[{"id":"` + ca.ID + `"}]}`,
+		confFile: "ETCD_NAME=a\nETCD_DATA_DIR=$DIR/data\nETCD_INITIAL_ADVERTISE_PEER_URLS=https://127.0.0.1:1\nELASTIC_ETCD_DISCOVERY=http://127.0.0.1:1/x\n" +
+			"ELASTIC_ETCD_SECRET_FILE=$DIR/secret\nELASTIC_ETCD_TLS_DIR=$DIR/tls\n",
+	})
+	if err := os.Chmod(filepath.Join(root, "secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, stdout, stderr := onHost(t, root, nil, "check-config")
+	if want := "warning: the secret " + ca.ID + " is ignored"; code != 0 || !strings.Contains(stdout, want) {
+		t.Errorf("exit code %d, %s%s; want 0 and %s", code, stdout, stderr, want)
 	}
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -22,7 +21,7 @@ type maintainCmd struct {
 	noSpace bool
 	hashes  string
 	file    endpoints.File
-	defrag  defragOptions
+	defrag  maintain.DefragOptions
 
 	assumeRoom bool
 }
@@ -87,9 +86,9 @@ func maintainCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "only free up space in a cluster that has reached its quota"},
 			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom, Usage: "with --nospace: assume that the other members' disks have room for a copy of the database"},
 			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
-			a.stringFlag(&cmd.defrag.when, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
-			a.stringFlag(&cmd.defrag.hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
-			a.stringFlag(&cmd.defrag.despite, "defrag-despite", "", "defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, so clients may have to wait), defect (this etcd version can corrupt its data)"),
+			a.stringFlag(&cmd.defrag.When, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
+			a.stringFlag(&cmd.defrag.Hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
+			a.stringFlag(&cmd.defrag.Despite, "defrag-despite", "", "defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, so clients may have to wait), defect (this etcd version can corrupt its data)"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		}, a.endpointsFileFlags(&cmd.file)...),
 		Action: a.withWholeConfig(a.withTextOrJSON(cmd.run)),
@@ -103,7 +102,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	if cmd.assumeRoom {
 		return exit.Usagef("--assume-room needs --nospace")
 	}
-	defrag, err := cmd.defrag.parse(cmd.env)
+	defrag, err := cmd.defrag.Parse(cmd.env)
 	if err = cmp.Or(maintain.CheckHashes(cmd.hashes), err); err != nil {
 		cmd.renewAnyway(ctx)
 		return err
@@ -129,10 +128,7 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	if len(report.Done) == 0 && !asJSON && omitEmptyReport {
 		return failed
 	}
-	if err := report.Write(cmd.stdout, asJSON); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
-	}
-	return failed
+	return cmp.Or(exit.Printing("the report", report.Write(cmd.stdout, asJSON)), failed)
 }
 
 // renewAnyway renews the certificates in a run that fails because another task has an invalid setting.
@@ -147,4 +143,23 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 	if s, err := confload.Resolve(ctx, cmd.settingsInput(t, cmd.options), confload.Member); err == nil && s.Certs != nil && !cmd.dryRun {
 		_, _ = s.Certs.Renew(time.Now())
 	}
+}
+
+// freeSpace implements maintain --nospace. Unlike the other maintenance tasks, it runs on any host
+// that reaches the cluster.
+func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
+	h, err := cmd.openReadOnly(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
+		return err
+	}
+	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
+	report, failed := run.FreeSpace(ctx, cmd.assumeRoom)
+	if len(report.Done) == 0 && !asJSON && failed != nil {
+		return failed
+	}
+	return cmp.Or(exit.Printing("the report", report.Write(cmd.stdout, asJSON)), failed)
 }

@@ -1,35 +1,17 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"os"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/setup"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
-	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/secret"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 type setupCmd struct {
 	*app
-	dryRun, noBlock, noStart, unitOnly bool
-	openFirewall                       bool
-	dailySnapshot                      string
+	setup setup.Command
 }
 
 const setupDescription = `Installs the secret so that only root can read it, writes and checks
@@ -93,12 +75,12 @@ func setupCommand(a *app) *cli.Command {
 		UsageText:   "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
 		Description: setupDescription,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.dailySnapshot, Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"},
-			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only show the changes, and make none"},
-			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "do not wait for etcd to start, for example in user data or a playbook"},
-			&cli.BoolFlag{Name: "no-start", Destination: &cmd.noStart, Usage: "enable etcd but do not start it, so that you can run restore first"},
-			&cli.BoolFlag{Name: "open-firewall", Destination: &cmd.openFirewall, Usage: "open etcd's ports in firewalld or ufw, now and permanently"},
-			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.unitOnly, Usage: "only create the user, the data directory and the unit for the packages of etcd; use this if you write the configuration yourself"},
+			&cli.StringFlag{Name: "daily-snapshot", Destination: &cmd.setup.DailySnapshot, Usage: "`yes|no`: enable or disable the timer that saves a snapshot every day (default: yes on a new host)"},
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.setup.DryRun, Usage: "only show the changes, and make none"},
+			&cli.BoolFlag{Name: "no-block", Destination: &cmd.setup.NoBlock, Usage: "do not wait for etcd to start, for example in user data or a playbook"},
+			&cli.BoolFlag{Name: "no-start", Destination: &cmd.setup.NoStart, Usage: "enable etcd but do not start it, so that you can run restore first"},
+			&cli.BoolFlag{Name: "open-firewall", Destination: &cmd.setup.OpenFirewall, Usage: "open etcd's ports in firewalld or ufw, now and permanently"},
+			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.setup.UnitOnly, Usage: "only create the user, the data directory and the unit for the packages of etcd; use this if you write the configuration yourself"},
 			&cli.StringFlag{Name: "snapshot-bucket", Usage: snapshotBucketUsage, Sources: a.variable("snapshot-bucket")},
 			&cli.StringFlag{Name: "snapshot-recipient", Usage: "encrypt snapshots to this age public `key`, or to the keys in this file; use commas for several", Sources: a.variable("snapshot-recipient")},
 			a.unitFlagWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),
@@ -109,184 +91,10 @@ func setupCommand(a *app) *cli.Command {
 }
 
 func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
-	request := setup.Request{Flags: givenFlags(c), New: cmd.options.Fleet.New, DryRun: cmd.dryRun, NoStart: cmd.noStart, UnitOnly: cmd.unitOnly, DailySnapshot: cmd.dailySnapshot, OpenFirewall: cmd.openFirewall}
-	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", cmd.dailySnapshot), checkUnitOnly(request)); err != nil {
-		return err
-	}
-	var err error
-	if to := request.Flags["snapshot-recipient"]; to != "" {
-		if request.Flags["snapshot-recipient"], err = (backup.Recipients{to}).ForStorage(); err != nil {
-			return exit.Usagef("%s", strings.Replace(err.Error(), "--recipient", "--snapshot-recipient", 1))
-		}
-	}
-	if request.Secret, err = exit.RunInterruptibly(ctx, cmd.readSecret); err != nil {
-		return err
-	}
-	if os.Geteuid() != 0 {
-		return exit.Refused(errors.New("setup changes this host's configuration: run it as root"))
-	}
-	checker := &setupChecker{}
-	report, err := setup.Run(ctx, request, checker)
-	if err != nil {
-		return err
-	}
-	starts := !cmd.dryRun && !cmd.noStart && !cmd.unitOnly
-	if starts && cmd.noBlock { // otherwise the wait shows the cause
-		report.Warnings = append(report.Warnings, setup.TokenWarnings(ctx, checker.settings, cmd.env)...)
-	}
-	var writeErr error
-	if !asJSON {
-		writeErr = report.WriteText(cmd.stdout)
-	}
-	if starts && !cmd.noBlock {
-		err = cmd.awaitService(ctx, &report, checker.settings, asJSON)
-	}
-	if asJSON {
-		writeErr = report.WriteJSON(cmd.stdout)
-	}
-	if err == nil && writeErr != nil {
-		return exit.Unexpected(fmt.Errorf("write the report: %w", writeErr))
-	}
-	return err
-}
-
-// checkUnitOnly rejects the flags that would have no effect with --unit-only.
-func checkUnitOnly(r setup.Request) error {
-	ineffective := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
-	if r.DailySnapshot != "" {
-		ineffective = slices.Insert(ineffective, 0, "daily-snapshot")
-	}
-	if r.OpenFirewall {
-		ineffective = slices.Insert(ineffective, 0, "open-firewall")
-	}
-	if r.UnitOnly && len(ineffective) > 0 {
-		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: omit one of the two flags", ineffective[0])
-	}
-	return nil
-}
-
-// maxSecretInput is the maximum number of bytes to read from a pipe.
-const maxSecretInput = 64 << 10
-
-// readSecret reads --secret-file only once, so that it can be a pipe. It returns nil if the flag is
-// not set.
-func (cmd *setupCmd) readSecret() (secret.CAs, error) {
-	path := cmd.options.Fleet.SecretFile
-	if path == "" {
-		return nil, nil
-	}
-	cas, err := readSecretOnce(path)
-	if err != nil {
-		return nil, exit.Usagef("--secret-file: %w", err)
-	}
-	if err := secret.CheckPrivate(path); err != nil {
-		cmd.printMessage(fmt.Sprintf("warning: %v. The copy that setup installs is readable only by root", err))
-	}
-	return cas, nil
-}
-
-func readSecretOnce(path string) (secret.CAs, error) {
-	in, name := os.Stdin, "standard input"
-	if path != "-" {
-		if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() || info.IsDir() {
-			return secret.ReadFile(path)
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		in, name = f, path
-	}
-	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(text) > maxSecretInput {
-		return nil, fmt.Errorf("%s is larger than %d KiB, so it is not a secret", name, maxSecretInput>>10)
-	}
-	return secret.ParseFile(name, text)
-}
-
-// awaitService waits until etcd serves clients, and then reports whether other hosts can connect to it.
-func (cmd *setupCmd) awaitService(ctx context.Context, report *setup.Report, s settings.Settings, asJSON bool) error {
-	if asJSON { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
-		for _, warning := range report.Firewall {
-			cmd.printMessage("warning: " + warning)
-		}
-	}
-	if err := cmd.wait(ctx, *report, s); err != nil {
-		return err
-	}
-	s = withoutPlaceholders(ctx, s)
-	report.Serves = true
-	if warning := setup.DroppedSecretWarning(s); warning != "" && !slices.Contains(report.Warnings, warning) {
-		report.Warnings = append(report.Warnings, warning)
-		cmd.printMessage("warning: " + warning)
-	}
-	switch cause := setup.WhyUnreachable(ctx, s); {
-	case asJSON && cause != "" && !slices.Contains(report.Warnings, cause):
-		report.Warnings = append(report.Warnings, cause)
-	case asJSON:
-	case cause != "":
-		fmt.Fprintln(cmd.stdout, "etcd serves, but "+format.PrintableLines(cause))
-	default:
-		fmt.Fprintln(cmd.stdout, "etcd serves clients. To see the cluster, run: elastic-etcd status")
-	}
-	return nil
-}
-
-func (cmd *setupCmd) wait(ctx context.Context, report setup.Report, s settings.Settings) error {
-	_, terminal := render.TerminalSize(cmd.stderr)
-	w := setup.Watch{Unit: report.Unit, LacksNew: report.LacksNew, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: cmd.stderr, Terminal: terminal && cmd.env.Get("TERM") != "dumb"}
-	w.Obstacles = func(ctx context.Context) string { return setup.Obstacles(ctx, withoutPlaceholders(ctx, s)) }
-	w.IsVoter = func(ctx context.Context) bool { return setup.IsVoter(ctx, withoutPlaceholders(ctx, s)) }
-	return w.Wait(ctx)
-}
-
-// setupChecker runs the checks of check-config for setup, and keeps the settings that it has read.
-type setupChecker struct{ settings settings.Settings }
-
-func (c *setupChecker) Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error) {
-	t, err := etcdunit.Configured(ctx, draft)
-	if err != nil {
-		return settings.Settings{}, err
-	}
-	defer t.Close()
-	c.settings, err = configuredSettings(ctx, draft, t)
-	return c.settings, err
-}
-
-func (*setupChecker) CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) ([]string, error) {
-	return checkDraft(ctx, draft, t)
-}
-
-func (*setupChecker) CheckHost(ctx context.Context) ([]string, error) {
-	conf, err := conffile.Read("")
-	if conf == nil {
-		return checkHost(ctx) // it explains why there is no configuration
-	}
-	conf.Provisional = true
-	return splitFindings(configFindings(ctx, conf, err))
-}
-
-// withoutPlaceholders returns s, or reads the settings again if s contains placeholders. It does if it
-// was derived before the host's address or a DNS record was available.
-func withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Settings {
-	if s.PlaceholderReason == "" {
-		return s
-	}
-	if conf, _ := conffile.Read(""); conf != nil {
-		if current, err := new(setupChecker).Settings(ctx, conf); err == nil {
-			return current
-		}
-	}
-	return s
-}
-
-// checkDraft checks a configuration that has not been written yet. etcd's unit calls elastic-etcd only
-// once the configuration exists, so the findings about that missing call are dropped.
-func checkDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error) {
-	unwired := t.CheckWiring(draft)
-	return splitFindings(slices.DeleteFunc(configFindings(ctx, draft, nil), func(f conffile.Finding) bool { return slices.Contains(unwired, f) }))
+	checker := configChecker()
+	checker.Provisional = true
+	run := &cmd.setup
+	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.options.Fleet.New, cmd.options.Fleet.SecretFile
+	run.AsJSON, run.Env, run.Stdout, run.Stderr = asJSON, cmd.env, cmd.stdout, cmd.stderr
+	return run.Run(ctx, checker)
 }

@@ -32,7 +32,7 @@ func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Setti
 		return settings.Settings{}, fmt.Errorf("%w: %w", host.ErrMistakes, err)
 	}
 	next := t.AtNextStart(conf)
-	s, err := configuredSettingsWith(ctx, conf, next, variablesOfUnit(next, conf))
+	s, err := configuredSettings(ctx, conf, next, variablesOfUnit(next, conf))
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
 }
 
@@ -61,4 +61,20 @@ func variablesOfUnit(t *etcdunit.Target, conf *conffile.Config) (env environ.Var
 		}
 	}
 	return env
+}
+
+// configuredSettings returns the settings that follow from the configuration and the variables in env alone.
+func configuredSettings(ctx context.Context, conf *conffile.Config, t *etcdunit.Target, env environ.Vars) (settings.Settings, error) {
+	a := &app{hostRoot: conf.Root, env: env}
+	flags := a.root().Flags
+	for _, f := range flags {
+		if err := f.PreParse(); err != nil { // sets the default
+			return settings.Settings{}, err
+		}
+	}
+	if err := a.useConfig(conf, flags); err != nil {
+		return settings.Settings{}, err
+	}
+	a.options.Fleet.Draft = conf.Secret
+	return a.dryRunSettings(ctx, t)
 }

@@ -1,6 +1,6 @@
 // Package adopt implements the adopt command, which puts a running etcd under the control of elastic-etcd. It derives
-// a configuration from etcd's systemd unit and from the cluster, and tests it in a dry run of the next start. It only
-// proposes that configuration and changes nothing: package confwrite installs it.
+// a configuration from etcd's systemd unit and from the cluster, and tests it in a dry run of the next start. With
+// --yes, it has package confwrite install that configuration.
 package adopt
 
 import (

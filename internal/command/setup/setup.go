@@ -48,8 +48,7 @@ type Request struct {
 	OpenFirewall bool
 }
 
-// Checker loads and validates a configuration in the same way as a start of etcd. Package cli implements it, because
-// that is where the flags are defined.
+// Checker loads and validates a configuration in the same way as a start of etcd. Package checkconfig implements it.
 type Checker interface {
 	// Settings returns the settings that etcd's unit would get from a draft configuration.
 	Settings(ctx context.Context, draft *conffile.Config) (settings.Settings, error)
@@ -89,8 +88,8 @@ type run struct {
 	snapshotDir string
 }
 
-// Run sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged.
-func Run(ctx context.Context, req Request, check Checker) (Report, error) {
+// setUp sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged.
+func setUp(ctx context.Context, req Request, check Checker) (Report, error) {
 	if !generator.Booted() {
 		return Report{}, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: instead, run elastic-etcd -o flags with the same flags, and start etcd with the flags that it prints"))
 	}

@@ -1,0 +1,122 @@
+package adopt
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Command is one invocation of adopt.
+type Command struct {
+	Yes              bool   // write the configuration, instead of only proposing it
+	Unit             string // empty to detect it
+	WrapperPassesEnv bool
+	Options          settings.Options
+	Env              environ.Vars
+	Checker          Checker
+}
+
+// Checker validates a configuration as check-config does: one that has not been written yet, or the installed one.
+type Checker interface {
+	CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error)
+	CheckHost(ctx context.Context) (warnings []string, err error)
+}
+
+// Run adopts this host, or checks it if it already has a configuration.
+func (c Command) Run(ctx context.Context, given Flags) (Report, error) {
+	given, err := FlagsToStore(given)
+	if err != nil {
+		return Report{}, err
+	}
+	if os.Geteuid() != 0 {
+		return Report{}, exit.Refused(errors.New("adopt needs to read etcd's data and private keys: run it as root"))
+	}
+	if conf, _ := conffile.Read(""); conf != nil {
+		return c.checkAdopted(ctx, given)
+	}
+	return c.adoptNew(ctx, given)
+}
+
+// adoptNew adopts a host that has no configuration yet.
+func (c Command) adoptNew(ctx context.Context, given Flags) (none Report, err error) {
+	t, err := RunningUnit(ctx, c.Unit)
+	if err != nil {
+		return none, err
+	}
+	defer t.Close()
+	t.Etcd.WrapperPassesEnv = c.WrapperPassesEnv
+	proposal, err := Propose(ctx, t, given, c.Options, c.Env)
+	if err != nil {
+		return none, err
+	}
+	change, err := confwrite.ThisHost(t).Prepare(proposal.File)
+	if err != nil {
+		return none, err
+	}
+	report := proposal.Report(t.Name, change)
+	warnings, err := c.Checker.CheckDraft(ctx, proposal.File.Draft(), t)
+	report.Warnings = append(report.Warnings, warnings...)
+	if err != nil || !c.Yes {
+		return report, err
+	}
+	report.State = Written
+	return report, change.Install(ctx, func(ctx context.Context) error {
+		_, err := c.Checker.CheckHost(ctx)
+		return err
+	})
+}
+
+// checkAdopted checks a host that already has a configuration. If an earlier run of adopt was killed after
+// it wrote the file but before it reloaded systemd, it performs the reload.
+func (c Command) checkAdopted(ctx context.Context, given Flags) (Report, error) {
+	conf, _ := conffile.Read("") // CheckHost reports any error
+	report, err := ReportExisting(conf, given)
+	if err != nil {
+		return report, err
+	}
+	t, err := etcdunit.Named(ctx, conf.Unit)
+	if err != nil {
+		return report, err
+	}
+	defer t.Close()
+	if c.Yes && !t.Unit.Wired {
+		if err := t.Reload(ctx); err != nil {
+			return report, err
+		}
+	}
+	report.Warnings, err = c.Checker.CheckHost(ctx)
+	return report, err
+}
+
+// Flags holds the values of global flags, by their names.
+type Flags = confwrite.Flags
+
+// FlagsToStore returns the flags that were given to adopt in the form in which the configuration stores them. It returns an
+// error if one of them must not be stored.
+func FlagsToStore(given Flags) (Flags, error) {
+	if err := checkNoBootstrap(given); err != nil {
+		return nil, err
+	}
+	return given.ForStorage()
+}
+
+func checkNoBootstrap(f Flags) error {
+	const why = "could bootstrap a second cluster after the loss of a disk, and a running cluster does not need it: omit the flag"
+	if f["initial-cluster-state"] == joiner.StateNew {
+		return exit.Usagef("--initial-cluster-state=new %s", why)
+	}
+	for _, flag := range []string{"discovery", "discovery-token", "discovery-endpoints", "discovery-user", "discovery-password"} {
+		if f[flag] != "" {
+			return exit.Usagef("--%s belongs to a discovery token, which %s", flag, why)
+		}
+	}
+	return nil
+}

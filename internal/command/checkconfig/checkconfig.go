@@ -1,0 +1,158 @@
+// Package checkconfig implements the command check-config, which finds the mistakes in a host's configuration before
+// etcd's next start does. The commands setup and adopt run the same checks on the configuration that they write.
+package checkconfig
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Checker reads a configuration in the same way as a start of etcd. Package cli fills it in, because that is where the
+// flags are defined.
+type Checker struct {
+	Names conffile.Names
+	// Load returns the settings that follow from a configuration and further variables.
+	Load func(context.Context, *conffile.Config, *etcdunit.Target, environ.Vars) (settings.Settings, error)
+	// CheckMaintain returns the errors that the command maintain would report for these variables.
+	CheckMaintain func(environ.Vars) []error
+	// Provisional makes CheckHost accept what may resolve itself: see conffile.Config.Provisional.
+	Provisional bool
+}
+
+// Run prints the problems of the configuration below hostRoot, and returns an error if one of them is a mistake.
+func (c Checker) Run(ctx context.Context, hostRoot string, out io.Writer, asJSON bool) error {
+	conf, err := conffile.Read(hostRoot)
+	if conf == nil {
+		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
+	}
+	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
+	write := conf.WriteFindings
+	if asJSON {
+		write = conf.WriteFindingsJSON
+	}
+	if err := write(out, all); err != nil {
+		return exit.Printing("the findings", err)
+	}
+	if slices.ContainsFunc(all, conffile.IsMistake) {
+		return exit.Silently(joiner.ExitNeedsHuman)
+	}
+	return nil
+}
+
+// CheckHost checks the installed configuration, and combines its mistakes into one error.
+func (c Checker) CheckHost(ctx context.Context) (warnings []string, err error) {
+	conf, err := conffile.Read("")
+	if conf == nil {
+		return nil, exit.Refused(errors.New("elastic-etcd is disabled on the kernel command line: remove elastic_etcd=no from it"))
+	}
+	conf.Provisional = c.Provisional
+	return splitFindings(c.configFindings(ctx, conf, err))
+}
+
+// CheckDraft checks a configuration that has not been written yet. etcd's unit calls elastic-etcd only
+// once the configuration exists, so the findings about that missing call are dropped.
+func (c Checker) CheckDraft(ctx context.Context, draft *conffile.Config, t *etcdunit.Target) (warnings []string, err error) {
+	unwired := t.CheckWiring(draft)
+	isUnwired := func(f conffile.Finding) bool { return slices.Contains(unwired, f) }
+	return splitFindings(slices.DeleteFunc(c.configFindings(ctx, draft, nil), isUnwired))
+}
+
+// Settings returns the settings that etcd's unit would get from a configuration.
+func (c Checker) Settings(ctx context.Context, conf *conffile.Config) (settings.Settings, error) {
+	t, err := etcdunit.Configured(ctx, conf)
+	if err != nil {
+		return settings.Settings{}, err
+	}
+	defer t.Close()
+	return c.Load(ctx, conf, t, nil)
+}
+
+// configFindings returns the problems of a configuration. err is the error from reading it.
+func (c Checker) configFindings(ctx context.Context, conf *conffile.Config, err error) []conffile.Finding {
+	all := conf.Mistakes(err, c.Names)
+	if slices.ContainsFunc(all, conffile.IsMistake) {
+		return all
+	}
+	return append(all, c.checkSettings(ctx, conf)...)
+}
+
+// checkSettings reads the configuration as the next start of etcd does, without the environment
+// and the flags of this run.
+func (c Checker) checkSettings(ctx context.Context, conf *conffile.Config) []conffile.Finding {
+	t, err := etcdunit.Configured(ctx, conf)
+	if err != nil {
+		return []conffile.Finding{{Text: err.Error()}}
+	}
+	defer t.Close()
+	all := slices.Concat(t.CheckWiring(conf), t.CheckIgnored(conf), t.CheckDefaultUnit(ctx, conf), t.CheckSyntax(conf), t.CheckDependents(ctx))
+	s, err := c.Load(ctx, conf, t.AtNextStart(conf), nil)
+	// This must come after the settings are resolved, because they determine with whose permissions a file is read.
+	all = append(all, passwordFindings(conf)...)
+	if err == nil {
+		all = slices.Concat(all, settingsFindings(s), etcdFindings(ctx, conf, s), t.CheckReach(s), confload.CheckCompaction(conf, s))
+		all = append(all, sandboxFindings(ctx, conf, t.Manager, s)...)
+		var h *host.Host
+		if h, err = host.New(s, logging.NewReporter(nil)); err == nil { // reads the TLS files
+			h.Close()
+		}
+	}
+	if err != nil {
+		all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
+	}
+	if !slices.ContainsFunc(all, conffile.IsMistake) {
+		all = append(all, peerFindings(ctx, s)...)
+	}
+	return all
+}
+
+// splitFindings separates the warnings from the mistakes, and combines the mistakes into one error.
+func splitFindings(all []conffile.Finding) (warnings []string, err error) {
+	var mistakes []string
+	for _, f := range all {
+		if f.Warning {
+			f.Warning = false // the report adds the prefix "warning:" itself
+			warnings = append(warnings, f.String())
+		} else {
+			mistakes = append(mistakes, f.String())
+		}
+	}
+	if len(mistakes) > 0 {
+		return nil, exit.Refused(fmt.Errorf("the configuration does not pass check-config: %s", strings.Join(mistakes, "; ")))
+	}
+	return warnings, nil
+}
+
+// firewallFindings warns about ports that are closed, or that will be closed after a reboot. Only
+// check-config calls it, because inspecting the firewall takes a second, and a closed port does not
+// keep etcd from starting.
+func (c Checker) firewallFindings(ctx context.Context, conf *conffile.Config) (all []conffile.Finding) {
+	if conf.Root != "" || !firewall.IsReadable() {
+		return nil
+	}
+	s, err := c.Settings(ctx, conf)
+	if err != nil { // checkSettings has reported it
+		return nil
+	}
+	for _, f := range host.InspectFirewall(ctx, s, nil) {
+		all = append(all, conffile.Finding{Text: f.String(), Warning: true})
+	}
+	for _, warning := range host.HealthCheckWarnings(ctx, s) {
+		all = append(all, conffile.Finding{Text: warning, Warning: true})
+	}
+	return all
+}

@@ -1,0 +1,176 @@
+package checkconfig
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// settingsFindings returns the problems that remain after the settings have been parsed successfully.
+func settingsFindings(s settings.Settings) []conffile.Finding {
+	var all []conffile.Finding
+	for _, text := range s.Warnings {
+		all = append(all, conffile.Finding{Text: text})
+	}
+	for _, text := range s.Ignored {
+		all = append(all, conffile.Finding{Text: text, Warning: true})
+	}
+	if text := s.IgnoredSecret.Warning; text != "" {
+		all = append(all, conffile.Finding{Text: text, Warning: true})
+	}
+	if s.Sources.Bootstrap.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
+		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or set ELASTIC_ETCD_DISCOVERY to a URL from elastic-etcd discovery new"})
+	}
+	if m := s.LastStart.Moved; m != nil {
+		all = append(all, conffile.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
+	}
+	if s.Policy.Defaulted {
+		all = append(all, conffile.Finding{Text: "this host has no peer URL at which other hosts can reach it: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
+	}
+	return all
+}
+
+// etcdFindings returns the problems that would prevent etcd from starting, or would make the other
+// members reject its certificate.
+func etcdFindings(ctx context.Context, conf *conffile.Config, s settings.Settings) (all []conffile.Finding) {
+	etcd := etcdbin.Program{Source: s.Etcd}
+	release, _ := etcd.Release(ctx) // if the release is unknown, only the checks for all versions apply
+	if lack := etcd.Lack(release.Version); lack != nil {
+		all = append(all, conffile.Finding{Text: lack.Text + ": " + lack.Hint})
+	}
+	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: etcd.EtcdPath(), PackagedBinary: etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+		aboutDataDir := p.Flag == "data-dir" || p.Flag == "wal-dir"
+		onMissingDisk := s.Unmounted != nil && aboutDataDir
+		if conf.Provisional && onMissingDisk { // the check has seen only the empty mount point
+			continue
+		}
+		if conf.TakesData && aboutDataDir { // setup checks again once it has changed the owner
+			continue
+		}
+		mayResolveItself := conf.Provisional && p.Transient
+		all = append(all, conffile.Finding{Place: conf.LineAt(p.Place, p.Flag), Text: p.Text, Warning: p.Uncertain || mayResolveItself})
+	}
+	faults, _ := s.Next.Certificate(s.OwnCerts, s.Policy.PeerURLs, release.Version, time.Now())
+	for _, fault := range faults {
+		onlyClock := fault.Dated && s.Certs != nil // the certificate is reissued at the next start once the clock is right
+		all = append(all, conffile.Finding{Place: fault.What, Text: fault.Wrong, Warning: fault.Doubtful || onlyClock})
+	}
+	return all
+}
+
+// passwordFindings warns about characters in a password that are invisible in an editor. This is only
+// a warning, because only a login can show whether the characters are intended. An unreadable file is
+// reported along with the other settings.
+func passwordFindings(conf *conffile.Config) []conffile.Finding {
+	var all []conffile.Finding
+	for _, flag := range []string{"password-file", "discovery-password-file"} {
+		file := conf.Variables().Get(environ.OfFlag(flag))
+		password, _ := boundedfile.Line(file)
+		if unseen := boundedfile.Unseen(password); unseen != "" {
+			all = append(all, conffile.Finding{Place: file, Warning: true, Text: "the password " + unseen + ", which is treated as part of the password: remove it unless that is intended"})
+		}
+	}
+	return all
+}
+
+// sandboxFindings reports the configured paths that the sandbox of one of elastic-etcd's units makes
+// inaccessible.
+func sandboxFindings(ctx context.Context, conf *conffile.Config, m etcdunit.Manager, s settings.Settings) []conffile.Finding {
+	p := conffile.Paths{
+		Reads:    []string{s.Policy.DataDir, s.Policy.WALDir, s.Client.CA, s.Client.Cert, s.Client.Key, s.Peer.CA, s.Peer.Cert, s.Peer.Key},
+		Defaults: map[string]string{"snapshot-dir": backup.DefaultDir, "history-dir": s.HistoryDir, "data-dir": s.Policy.DataDir, "wal-dir": s.Policy.WALDir},
+	}
+	for _, flag := range []string{"secret-file", "password-file", "discovery-password-file", "discovery-cacert", "discovery-cert", "discovery-key", "discovery-command"} {
+		p.Reads = append(p.Reads, conf.Variables().Get(environ.OfFlag(flag)))
+	}
+	p.Reads = append(p.Reads, conf.Variables().Get("AWS_SHARED_CREDENTIALS_FILE"), conf.Variables().Get("AWS_CA_BUNDLE"))
+	if s.Certs != nil {
+		p.Defaults["tls-dir"] = string(s.Certs.Dir)
+	}
+	return conf.CheckSandboxes(ctx, m, p)
+}
+
+// maintenanceFindings reports the settings that maintain and snapshot save would reject. A start of etcd
+// does not read them, so without this check they would be noticed only when a timer's service fails.
+func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars) []error) []conffile.Finding {
+	env := conf.Variables()
+	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
+	var all []conffile.Finding
+	add := func(err error) {
+		if err != nil {
+			all = append(all, conffile.Finding{Text: conf.Locate(err).Error()})
+		}
+	}
+
+	for _, err := range checkMaintain(env) {
+		add(err)
+	}
+	if value("endpoints-file") != "" {
+		f := endpoints.Format{Kind: cmp.Or(value("endpoints-format"), "text"), Variable: cmp.Or(value("endpoints-variable"), endpoints.DefaultVariable)}
+		add(f.Check("--endpoints-format", "--endpoints-variable"))
+	}
+	if keep := value("snapshot-keep"); keep != "" {
+		if n, err := strconv.ParseInt(keep, 0, 0); err != nil || n < 1 {
+			add(exit.Usagef("--keep: %q is not a whole number of at least 1", keep).About("snapshot-keep"))
+		}
+	}
+	if keys := value("snapshot-recipient"); keys != "" {
+		if err := (backup.Recipients{keys}).Check(); err != nil {
+			add(exit.Usagef("%w", err).About("snapshot-recipient"))
+		}
+	}
+	to := backup.ConfiguredDestination(env)
+	_, err := to.Location()
+	add(err)
+	if warning := to.Warning(); warning != "" {
+		all = append(all, conffile.Finding{Text: warning, Warning: true})
+	}
+	return all
+}
+
+// peerCheckTimeout bounds the only part of check-config that uses the network.
+const peerCheckTimeout = 10 * time.Second
+
+// peerFindings presents etcd's peer certificate to the running members, and reports the members that
+// reject it. If etcd has no certificate, no member is contacted. It is not a problem if no cluster
+// answers, because the cluster may not have been bootstrapped yet.
+func peerFindings(ctx context.Context, s settings.Settings) (all []conffile.Finding) {
+	if s.Dialer == nil {
+		return nil
+	}
+	if hasCertificate := s.Dialer.Cert != "" || s.Dialer.AutoTLS; !hasCertificate {
+		return nil
+	}
+	s.SkipsDeniedData = true
+	quiet := logrus.New()
+	quiet.SetOutput(io.Discard)
+	h, err := host.New(s, logging.NewReporter(quiet))
+	if err != nil {
+		return nil // checkSettings has reported it
+	}
+	defer h.Close()
+	ctx, cancel := context.WithTimeout(ctx, peerCheckTimeout)
+	defer cancel()
+	failed, tolerated := h.CheckPeers(ctx)
+	for _, a := range failed {
+		all = append(all, conffile.Finding{Place: a.Certificate, Text: a.String(), Warning: !a.Rejects || a.Dated || tolerated})
+	}
+	return all
+}

@@ -1,0 +1,192 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Command is one invocation of setup, from its input to its output.
+type Command struct {
+	Request
+	SecretFile      string // "-" for standard input
+	NoBlock, AsJSON bool
+	Env             environ.Vars
+	Stdout, Stderr  io.Writer
+
+	checker settingsRecorder
+}
+
+// settingsRecorder is a Checker that keeps the settings that it has read last.
+type settingsRecorder struct {
+	Checker
+	last settings.Settings
+}
+
+func (r *settingsRecorder) Settings(ctx context.Context, draft *conffile.Config) (_ settings.Settings, err error) {
+	r.last, err = r.Checker.Settings(ctx, draft)
+	return r.last, err
+}
+
+// Run sets up this host, waits for etcd to serve, and prints the report.
+func (c *Command) Run(ctx context.Context, checker Checker) error {
+	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", c.DailySnapshot), checkUnitOnly(c.Request)); err != nil {
+		return err
+	}
+	var err error
+	if to := c.Flags["snapshot-recipient"]; to != "" {
+		if c.Flags["snapshot-recipient"], err = (backup.Recipients{to}).ForStorage(); err != nil {
+			return exit.Usagef("%s", strings.Replace(err.Error(), "--recipient", "--snapshot-recipient", 1))
+		}
+	}
+	if c.Secret, err = exit.RunInterruptibly(ctx, c.readSecret); err != nil {
+		return err
+	}
+	if os.Geteuid() != 0 {
+		return exit.Refused(errors.New("setup changes this host's configuration: run it as root"))
+	}
+	c.checker.Checker = checker
+	report, err := setUp(ctx, c.Request, &c.checker)
+	if err != nil {
+		return err
+	}
+	starts := !c.DryRun && !c.NoStart && !c.UnitOnly
+	if starts && c.NoBlock { // otherwise the wait shows the cause
+		report.Warnings = append(report.Warnings, TokenWarnings(ctx, c.checker.last, c.Env)...)
+	}
+	var writeErr error
+	if !c.AsJSON {
+		writeErr = report.WriteText(c.Stdout)
+	}
+	if starts && !c.NoBlock {
+		err = c.awaitService(ctx, &report, c.checker.last)
+	}
+	if c.AsJSON {
+		writeErr = report.WriteJSON(c.Stdout)
+	}
+	return cmp.Or(err, exit.Printing("the report", writeErr))
+}
+
+// checkUnitOnly rejects the flags that would have no effect with --unit-only.
+func checkUnitOnly(r Request) error {
+	ineffective := slices.DeleteFunc(r.Flags.Names(), func(flag string) bool { return flag == "unit" || flag == "etcd-version" })
+	if r.DailySnapshot != "" {
+		ineffective = slices.Insert(ineffective, 0, "daily-snapshot")
+	}
+	if r.OpenFirewall {
+		ineffective = slices.Insert(ineffective, 0, "open-firewall")
+	}
+	if r.UnitOnly && len(ineffective) > 0 {
+		return exit.Usagef("--unit-only writes no configuration, so --%s would have no effect: omit one of the two flags", ineffective[0])
+	}
+	return nil
+}
+
+// maxSecretInput is the maximum number of bytes to read from a pipe.
+const maxSecretInput = 64 << 10
+
+// readSecret reads --secret-file only once, so that it can be a pipe. It returns nil if the flag is
+// not set.
+func (c *Command) readSecret() (secret.CAs, error) {
+	path := c.SecretFile
+	if path == "" {
+		return nil, nil
+	}
+	cas, err := readSecretOnce(path)
+	if err != nil {
+		return nil, exit.Usagef("--secret-file: %w", err)
+	}
+	if err := secret.CheckPrivate(path); err != nil {
+		logging.PrintMessage(c.Stderr, fmt.Sprintf("warning: %v. The copy that setup installs is readable only by root", err))
+	}
+	return cas, nil
+}
+
+func readSecretOnce(path string) (secret.CAs, error) {
+	in, name := os.Stdin, "standard input"
+	if path != "-" {
+		if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() || info.IsDir() {
+			return secret.ReadFile(path)
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		in, name = f, path
+	}
+	text, err := io.ReadAll(io.LimitReader(in, maxSecretInput+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(text) > maxSecretInput {
+		return nil, fmt.Errorf("%s is larger than %d KiB, so it is not a secret", name, maxSecretInput>>10)
+	}
+	return secret.ParseFile(name, text)
+}
+
+// awaitService waits until etcd serves clients, and then reports whether other hosts can connect to it.
+func (c *Command) awaitService(ctx context.Context, report *Report, s settings.Settings) error {
+	if c.AsJSON { // warn now, because the JSON is printed only after the wait, and a closed port may be the reason for waiting
+		for _, warning := range report.Firewall {
+			logging.PrintMessage(c.Stderr, "warning: "+warning)
+		}
+	}
+	if err := c.wait(ctx, *report, s); err != nil {
+		return err
+	}
+	s = c.withoutPlaceholders(ctx, s)
+	report.Serves = true
+	if warning := DroppedSecretWarning(s); warning != "" && !slices.Contains(report.Warnings, warning) {
+		report.Warnings = append(report.Warnings, warning)
+		logging.PrintMessage(c.Stderr, "warning: "+warning)
+	}
+	switch cause := WhyUnreachable(ctx, s); {
+	case c.AsJSON && cause != "" && !slices.Contains(report.Warnings, cause):
+		report.Warnings = append(report.Warnings, cause)
+	case c.AsJSON:
+	case cause != "":
+		fmt.Fprintln(c.Stdout, "etcd serves, but "+format.PrintableLines(cause))
+	default:
+		fmt.Fprintln(c.Stdout, "etcd serves clients. To see the cluster, run: elastic-etcd status")
+	}
+	return nil
+}
+
+func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) error {
+	_, terminal := render.TerminalSize(c.Stderr)
+	w := Watch{Unit: report.Unit, LacksNew: report.LacksNew, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: c.Stderr, Terminal: terminal && c.Env.Get("TERM") != "dumb"}
+	w.Obstacles = func(ctx context.Context) string { return Obstacles(ctx, c.withoutPlaceholders(ctx, s)) }
+	w.IsVoter = func(ctx context.Context) bool { return IsVoter(ctx, c.withoutPlaceholders(ctx, s)) }
+	return w.Wait(ctx)
+}
+
+// withoutPlaceholders returns s, or reads the settings again if s contains placeholders. It does if it
+// was derived before the host's address or a DNS record was available.
+func (c *Command) withoutPlaceholders(ctx context.Context, s settings.Settings) settings.Settings {
+	if s.PlaceholderReason == "" {
+		return s
+	}
+	if conf, _ := conffile.Read(""); conf != nil {
+		if current, err := c.checker.Checker.Settings(ctx, conf); err == nil {
+			return current
+		}
+	}
+	return s
+}
