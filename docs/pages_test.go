@@ -27,9 +27,6 @@ var (
 	fenced  = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	coded   = regexp.MustCompile("`[^`\n]*`")
 
-	// explicitAnchor keeps a link that a released program prints working after its section has moved.
-	explicitAnchor = regexp.MustCompile(`<a id="([^"]+)"></a>`)
-
 	// noAnchor matches the characters that GitHub omits from the anchor of a heading.
 	noAnchor = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
 )
@@ -67,15 +64,11 @@ func checkLink(t *testing.T, page, target string, anchors map[string][]string) {
 	}
 }
 
-// anchorsOf returns the anchors that GitHub generates for the headings of a page, and its explicit anchors.
+// anchorsOf returns the anchors that GitHub generates for the headings of a page.
 func anchorsOf(t *testing.T, page string) []string {
 	t.Helper()
 	var all []string
-	prose := fenced.ReplaceAllString(read(t, page), "")
-	for _, m := range explicitAnchor.FindAllStringSubmatch(prose, -1) {
-		all = append(all, m[1])
-	}
-	for _, m := range heading.FindAllStringSubmatch(prose, -1) {
+	for _, m := range heading.FindAllStringSubmatch(fenced.ReplaceAllString(read(t, page), ""), -1) {
 		text := link.ReplaceAllString(strings.ToLower(m[1]), "]")
 		all = append(all, strings.ReplaceAll(noAnchor.ReplaceAllString(text, ""), " ", "-"))
 	}
