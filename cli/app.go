@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -164,3 +165,13 @@ If etcd must not start, it prints nothing there. The log goes to standard error.
 
 EXIT STATUS: 0 success, 1 unexpected error, 2 invalid usage, 3 no failure tolerated (status),
 4 problems found (doctor), 6 not configured, 75 try again later, 78 refused: needs an operator.`
+
+func (a *app) logger() (*logrus.Logger, error) { return logging.New(a.logOptions, a.stderr) }
+
+// warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
+// warning is dropped, and app.open reports the invalid flag later.
+func (a *app) warnf(format string, args ...any) {
+	if log, err := a.logger(); err == nil {
+		log.Warnf(format, args...)
+	}
+}

@@ -3,11 +3,14 @@ package cli
 import (
 	"context"
 
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 )
 
 // An opener resolves a command's settings from its flags and etcd's unit, and opens the host with them.
@@ -113,4 +116,40 @@ func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*
 	defer disconnect()
 	a.revokeBootstrapPermit(h.Settings) // this covers promote, which runs after each start of etcd
 	return work(h, t)
+}
+
+// open connects a command to this host and its cluster.
+func (a *app) open(s settings.Settings) (*host.Host, error) {
+	log, err := a.logger()
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range s.Warnings {
+		log.Warn(warning)
+	}
+	if warning := s.IgnoredSecret.Warning; warning != "" {
+		log.Warn(warning)
+	}
+	r := logging.NewReporter(log)
+	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
+	if conf, _ := conffile.Read(a.hostRoot); conf != nil {
+		r.Configured = true
+	}
+	h, err := host.New(s, r)
+	if err != nil {
+		return nil, err
+	}
+	h.NextStart, h.Root = a.nextStart, a.hostRoot
+	return h, nil
+}
+
+// openToStart is like open, for the start of a unit. The command plan uses it too, in order to make the
+// same checks as the real start.
+func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
+	h, err := a.open(s)
+	if err != nil {
+		return nil, err
+	}
+	h.CheckConfigWritable = func() error { return t.CheckDeliverable(s.BootstrapConfig()) }
+	return h, nil
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -144,4 +146,31 @@ func TestDirectoryWritableByOthers(t *testing.T) {
 			t.Errorf("%s: code %d, %s", flag, code, said)
 		}
 	}
+}
+
+func TestClosedOutputInterrupts(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	reader, pipe, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pipe.Close()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := untilHangup(t.Context(), io.Discard, file, pipe)
+		defer cancel()
+		synctest.Wait() // for the first poll
+		if ctx.Err() != nil {
+			t.Error("it is interrupted while all outputs are open")
+		}
+		reader.Close()
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Hour): // virtual time. A child process of another test may briefly keep the pipe open
+			t.Error("it goes on although nothing reads the pipe")
+		}
+	})
 }

@@ -3,55 +3,21 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"os"
+	"strings"
 
-	"github.com/sirupsen/logrus"
-
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
-
-func (a *app) logger() (*logrus.Logger, error) { return logging.New(a.logOptions, a.stderr) }
-
-// open connects a command to this host and its cluster.
-func (a *app) open(s settings.Settings) (*host.Host, error) {
-	log, err := a.logger()
-	if err != nil {
-		return nil, err
-	}
-	for _, warning := range s.Warnings {
-		log.Warn(warning)
-	}
-	if warning := s.IgnoredSecret.Warning; warning != "" {
-		log.Warn(warning)
-	}
-	r := logging.NewReporter(log)
-	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
-	if conf, _ := conffile.Read(a.hostRoot); conf != nil {
-		r.Configured = true
-	}
-	h, err := host.New(s, r)
-	if err != nil {
-		return nil, err
-	}
-	h.NextStart, h.Root = a.nextStart, a.hostRoot
-	return h, nil
-}
-
-// openToStart is like open, for the start of a unit. The command plan uses it too, in order to make the
-// same checks as the real start.
-func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
-	h, err := a.open(s)
-	if err != nil {
-		return nil, err
-	}
-	h.CheckConfigWritable = func() error { return t.CheckDeliverable(s.BootstrapConfig()) }
-	return h, nil
-}
 
 // etcdUnit returns the unit that runs etcd. It queries systemd only if --unit or the host's
 // configuration names a unit. Without a unit, etcd's settings come from its configuration file.
@@ -87,14 +53,6 @@ func (a *app) etcdWithoutUnit() *etcdunit.Target {
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
 func (a *app) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
 	return confload.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.hostConfig != nil && a.hostConfig.Provisional}
-}
-
-// warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
-// warning is dropped, and app.open reports the invalid flag later.
-func (a *app) warnf(format string, args ...any) {
-	if log, err := a.logger(); err == nil {
-		log.Warnf(format, args...)
-	}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
@@ -140,4 +98,82 @@ func (a *app) observerSettings(ctx context.Context, o settings.Options) (setting
 	}
 	defer t.Close()
 	return confload.Resolve(ctx, a.settingsInput(t, o), confload.Observer)
+}
+
+// nextStart implements host.Host.NextStart. It rereads the configuration, which may have changed since
+// this process started. On a host without a configuration, it assumes that the unit uses the same
+// flags as this command.
+func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	conf, err := conffile.Read(a.hostRoot)
+	switch {
+	case a.hostConfig == nil || conf == nil:
+		return a.startSettings(ctx, a.settingsInput(t.AtNextStart(nil), a.options.WithoutDeadAfter()), confload.DryRun)
+	case err != nil:
+		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
+	}
+	if err := t.CheckLoadable(conf); err != nil {
+		return settings.Settings{}, fmt.Errorf("%w: %w", host.ErrMistakes, err)
+	}
+	next := t.AtNextStart(conf)
+	s, err := configuredSettings(ctx, conf, next, variablesOfUnit(next, conf))
+	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
+}
+
+// restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,
+// because the caller has already closed its connection to systemd. It returns nothing for users other
+// than root, who cannot read the record of the last start.
+func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
+	if a.hostConfig == nil || os.Geteuid() != 0 {
+		return nil
+	}
+	t, err := a.etcdUnit(ctx)
+	if err != nil {
+		return nil
+	}
+	defer t.Close()
+	return restart.Reasons(ctx, h, t)
+}
+
+// variablesOfUnit returns the ELASTIC_ETCD_ variables that are set in etcd's unit, but not in the
+// host's configuration.
+func variablesOfUnit(t *etcdunit.Target, conf *conffile.Config) (env environ.Vars) {
+	configured := conf.Variables()
+	for name, value := range t.Unit.OnlyRoots().Process().Environ {
+		if _, set := configured.Lookup(name); !set && strings.HasPrefix(name, environ.Prefix) {
+			env = append(env, name+"="+value)
+		}
+	}
+	return env
+}
+
+// configuredSettings returns the settings that follow from the configuration and the variables in env alone.
+func configuredSettings(ctx context.Context, conf *conffile.Config, t *etcdunit.Target, env environ.Vars) (settings.Settings, error) {
+	a := &app{hostRoot: conf.Root, env: env}
+	flags := a.root().Flags
+	for _, f := range flags {
+		if err := f.PreParse(); err != nil { // sets the default
+			return settings.Settings{}, err
+		}
+	}
+	if err := a.useConfig(conf, flags); err != nil {
+		return settings.Settings{}, err
+	}
+	a.options.Fleet.Draft = conf.Secret
+	return a.dryRunSettings(ctx, t)
+}
+
+// revokeBootstrapPermit removes the bootstrap permit once this host has the data of a member. The
+// permit is the file in which setup has recorded --new. Without it, the host is no longer allowed to
+// bootstrap a cluster.
+func (a *app) revokeBootstrapPermit(s settings.Settings) {
+	permit := statedir.BootstrapPermitOf(a.hostRoot, s.Policy.Unit)
+	if !permit.Exists() {
+		return
+	}
+	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsBootstrapPermit(d) {
+		return
+	}
+	if err := permit.Remove(); err != nil {
+		a.printMessage("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
+	}
 }
