@@ -1,14 +1,11 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"io"
 	"os"
-	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -16,13 +13,11 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/command/discovery/serve"
 	"github.com/sttts/elastic-etcd/internal/command/discovery/tokens"
-	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 func discoveryCommand(a *app) *cli.Command {
@@ -109,14 +104,10 @@ func (cmd *discoveryNewCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	text := bytes.NewBufferString(token + "\n")
 	if asJSON {
-		text.Reset()
-		if err := format.WriteJSON(text, shownNewToken{token, cmd.token.Size}); err != nil {
-			return exit.Unexpected(err)
-		}
+		return cmd.writeJSON("", "the token", shownNewToken{token, cmd.token.Size})
 	}
-	return cmd.deliver("the token", text.Bytes())
+	return cmd.deliver("the token", []byte(token+"\n"))
 }
 
 // shownNewToken is the output of -o json.
@@ -149,9 +140,13 @@ EXIT STATUS:
 }
 
 func (a *app) showToken(ctx context.Context, c *cli.Command) error {
-	show, known := map[string]func(io.Writer, tokens.Token) error{"text": tokens.WriteText, "json": tokens.WriteJSON}[a.common.format]
-	if !known {
-		return exit.Usagef("-o=%s is not text or json", a.common.format)
+	asJSON, err := a.wantsJSON()
+	if err != nil {
+		return err
+	}
+	write := tokens.WriteText
+	if asJSON {
+		write = tokens.WriteJSON
 	}
 	h, err := a.openToken(ctx, c)
 	if err != nil {
@@ -162,11 +157,7 @@ func (a *app) showToken(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	var b bytes.Buffer
-	if err := show(&b, r); err != nil {
-		return exit.Unexpected(err)
-	}
-	return a.show("the token", b.Bytes())
+	return a.showWhole("the token", func(w io.Writer) error { return write(w, r) })
 }
 
 type discoveryGCCmd struct {
@@ -257,28 +248,10 @@ func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 func (a *app) withTokenConfig(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if named := cmp.Or(c.Args().First(), a.options.Sources.DiscoveryURL, a.options.Sources.V3.Token); named != "" {
-			a.options.Given.Source = os.Geteuid() != 0 || !a.isConfiguredToken(named)
+			a.options.Given.Source = os.Geteuid() != 0 || !tokens.IsConfigured(a.hostRoot, named)
 		}
 		return a.withReadableConfig(action)(ctx, c)
 	}
-}
-
-// isConfiguredToken reports whether the host's configuration has this token. It ignores the address of the discovery
-// service, which can have several.
-func (a *app) isConfiguredToken(token string) bool {
-	conf, _ := conffile.Read(a.hostRoot) // withReadableConfig reports any error
-	if conf == nil {
-		return false
-	}
-	vars := conf.Variables()
-	own := cmp.Or(vars.Get(environ.OfFlag("discovery")), vars.Get(environ.OfFlag("discovery-token")))
-	return own != "" && tokenName(own) == tokenName(token)
-}
-
-// tokenName returns the last element of a token's URL. The query, which may contain slashes, is not part of it.
-func tokenName(token string) string {
-	withoutQuery, _, _ := strings.Cut(token, "?")
-	return path.Base(withoutQuery)
 }
 
 // openToken connects to the discovery token of the command line or of this host, and to the token's cluster.

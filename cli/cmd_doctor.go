@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -14,13 +13,11 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/doctor"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/timespec"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type doctorCmd struct {
@@ -70,7 +67,7 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.common.format)
 	}
-	since, until, err := cmd.period(c.IsSet("since"), time.Now())
+	since, until, err := doctor.ParsePeriod(cmd.since, cmd.until, c.IsSet("since"), time.Now())
 	if err != nil {
 		return err
 	}
@@ -79,83 +76,13 @@ func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer disconnect()
-	ownHost := cmd.describeHost(ctx, c, t)
-	proxy := risk.ReadProxy(h.Settings, t)
+	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings, t)}
 	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
-	facts, o, err := doctor.Gather(ctx, h, t)
-	if err != nil {
-		return exit.Refused(err)
-	}
-	if ctx.Err() != nil { // after an interruption, the members would wrongly appear to be down
-		return exit.NotNow(context.Cause(ctx))
-	}
-	statusErr := h.Reporter.WithHintsInFile(host.StatusExit(h.Settings.Policy, o, facts.Present.Status, func(joiner.Status) error { return nil }))
-	knowsCluster := facts.Present.Status.Voters > 0 || o.Disk.MemberID != 0
-	refused := statusErr != nil && exit.Code(statusErr) != joiner.ExitNotNow
-	if refused || !knowsCluster {
-		return statusErr
-	}
-	facts.Since, facts.Until, facts.Host = since, until, ownHost
-	facts.Present.Proxy = proxy
-	report := doctor.New(facts)
-	var b bytes.Buffer
-	if err := show(&b, report); err != nil {
-		return exit.Unexpected(err)
-	}
-	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
-	}
-	switch {
-	case !report.NeedsAction():
-		return statusErr
-	case statusErr == nil:
-		return exit.Silently(exit.CodeFindings)
-	}
-	return exit.With(exit.CodeFindings, whyNoQuorum(report, joiner.WhyNot(h.Settings.Policy, o).Reason, statusErr))
-}
-
-// whyNoQuorum returns the error to print after the report if there is no quorum. statusErr is the error
-// that elastic-etcd status would return. It is used only if it may add something to the report, for
-// example that access was denied. Otherwise the result just points to the report.
-func whyNoQuorum(r doctor.Report, reason joiner.Reason, statusErr error) error {
-	unreachable := reason == joiner.ClusterNoQuorum || reason == joiner.ClusterUnreachable
-	switch {
-	case r.QuorumLost:
-		return fmt.Errorf("etcd has no quorum: the report says what to do (%s)", reason)
-	case r.ExplainsNoQuorum() && unreachable:
-		return fmt.Errorf("this host cannot reach a quorum: the report says what to check (%s)", reason)
-	}
-	return statusErr
-}
-
-// period returns the times of --since and --until. The result until is zero if the report extends to
-// the present. An empty period is an error, because its report would look like that of a healthy
-// cluster.
-func (cmd *doctorCmd) period(hasSince bool, now time.Time) (since, until time.Time, err error) {
-	if since, err = timespec.Parse(cmd.since, now); err != nil {
-		return since, until, exit.Usagef("--since=%q: %v", cmd.since, err)
-	}
-	if since.After(now) {
-		return since, until, exit.Usagef("--since=%s is in the future", cmd.since)
-	}
-	if cmd.until == "" {
-		return since, until, nil
-	}
-	until, err = timespec.Parse(cmd.until, now)
-	switch {
-	case err != nil:
-		return since, until, exit.Usagef("--until=%q: %v", cmd.until, err)
-	case !until.Before(now):
-		return since, time.Time{}, nil
-	case !hasSince:
-		return until.Add(-24 * time.Hour), until, nil
-	case !until.After(since):
-		const layout = time.DateTime + " MST"
-		return since, until, exit.Usagef("--until (%s) is not after --since (%s)", until.In(now.Location()).Format(layout), since.In(now.Location()).Format(layout))
-	}
-	return since, until, nil
+	return run.Run(ctx, h, t, func(r doctor.Report) error {
+		return cmd.showWhole("the report", func(w io.Writer) error { return show(w, r) })
+	})
 }
 
 // describeHost collects what the report needs in order to explain how to record a history on this

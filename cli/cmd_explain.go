@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"time"
 
@@ -69,12 +67,5 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	var b bytes.Buffer
-	if err := show(&b, q, found); err != nil {
-		return exit.Unexpected(err)
-	}
-	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the explanation: %w", err))
-	}
-	return nil
+	return cmd.showWhole("the explanation", func(w io.Writer) error { return show(w, q, found) })
 }

@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"io"
 
 	"github.com/urfave/cli/v3"
@@ -64,12 +62,8 @@ func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
 	if cmd.hostConfig != nil && cmd.common.format == "text" {
 		last.Hint = environ.InFile(last.Hint, last.HintFlags())
 	}
-	var b bytes.Buffer
-	if err := show(&b, r); err != nil {
-		return exit.Unexpected(err)
-	}
-	if _, err := cmd.stdout.Write(b.Bytes()); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the plan: %w", err))
+	if err := cmd.showWhole("the plan", func(w io.Writer) error { return show(w, r) }); err != nil {
+		return err
 	}
 	if last.Exit != joiner.ExitDone {
 		return exit.Silently(last.Exit)

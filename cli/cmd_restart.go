@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/urfave/cli/v3"
 
@@ -72,7 +71,7 @@ func (cmd *restartCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) err
 	}
 	defer disconnect()
 	if cmd.all {
-		return cmd.restartAll(ctx, h, t)
+		return cmd.restartAll(ctx, h, t, asJSON)
 	}
 	return cmd.restartThisHost(ctx, h, t, asJSON)
 }
@@ -87,45 +86,21 @@ func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etc
 	} else if failed == nil {
 		err = result.WriteText(cmd.stdout)
 	}
-	if err != nil {
-		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
-	}
-	return failed
+	return cmp.Or(failed, exit.Printing("the report", err))
 }
 
-func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
-	o := rolloutexec.Options{Title: "restart --all", DryRun: cmd.restart.DryRun, Yes: cmd.restart.Yes, IgnorePatroni: cmd.ignorePatroni, OwnHandler: servingGuard{restartHandler{h, t}, h, t}}
-	return cmd.coordinateRollout(ctx, h, o, func(s *rolloutexec.Session) error {
-		restart.WarnOfAllDependents(ctx, h, t, s.Status())
-		if cmd.restart.IgnoreLostEndpoints && !cmd.restart.DryRun { // restart.Run also forgets the lost endpoints, but is not called if this host needs no restart
-			if err := h.Serving().AcceptLosses(ctx); err != nil {
-				return err
-			}
-		}
-		return s.Run(ctx, rollout.Task{Verb: rollout.Restart, IfChanged: cmd.restart.IfChanged, IgnoreLostEndpoints: cmd.restart.IgnoreLostEndpoints})
+// restartAll makes this host the coordinating host of a rolling restart, and prints the outcome.
+func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit.Target, asJSON bool) error {
+	s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{
+		Title:         "restart --all",
+		DryRun:        cmd.restart.DryRun,
+		Yes:           cmd.restart.Yes,
+		IgnorePatroni: cmd.ignorePatroni,
+		OwnHandler:    cmd.rolloutHandlers(h, t)[rollout.Restart],
 	})
-}
-
-// restartHandler carries out this host's share of restart --all.
-type restartHandler struct {
-	h *host.Host
-	t *etcdunit.Target
-}
-
-func (p restartHandler) Check(ctx context.Context, task rollout.Task) (due bool, err error) {
-	// systemd is reloaded only in Do. If the unit's files have changed since the last reload, this
-	// check cannot see what has changed, and has to assume that a restart is due.
-	canCompare := p.t.Manager != nil && p.t.Unit.Up && !p.t.Unit.Stale
-	if task.IfChanged && canCompare {
-		_, _ = p.h.Observe(ctx) // restart.PendingChanges needs the observation only to detect a downgrade, so an error is ignored
-		if changes, err := restart.PendingChanges(ctx, p.h, p.t); err == nil && len(changes) == 0 {
-			return false, nil
-		}
+	if err != nil {
+		return err
 	}
-	return true, restart.Check(ctx, p.h, p.t)
-}
-
-func (p restartHandler) Do(ctx context.Context, task rollout.Task) error {
-	_, err := restart.Run(ctx, p.h, p.t, restart.Options{Yes: task.Outage, IfChanged: task.IfChanged, IgnoreLostEndpoints: task.IgnoreLostEndpoints})
-	return err
+	failed := rolloutexec.RestartAll(ctx, s, h, t, cmd.restart)
+	return cmp.Or(failed, exit.Printing("the report", s.End(ctx, failed).Write(cmd.stdout, asJSON)))
 }

@@ -1,27 +1,19 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/command/disaster"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type restoreCmd struct {
@@ -141,49 +133,18 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.
 	if cmd.bump < 0 {
 		return r, exit.Usagef("--bump-revision=%d must not be negative", cmd.bump)
 	}
-	r, err = cmd.openSnapshot(ctx, source)
+	r, err = cmd.restoreOptions().OpenSnapshot(ctx, source)
 	r.Identities, r.FormerSecretFile = c.StringSlice("identity"), c.String("former-secret-file")
+	r.Bump = cmd.restoreOptions().Bump
+	return r, err
+}
+
+func (cmd *restoreCmd) restoreOptions() disaster.RestoreOptions {
+	o := disaster.RestoreOptions{Etcdutl: cmd.etcdutl, HostRoot: cmd.hostRoot}
 	if cmd.bumpGiven {
-		r.Bump = new(int64(cmd.bump))
+		o.Bump = new(int64(cmd.bump))
 	}
-	return r, err
-}
-
-// openSnapshot checks etcdutl and the snapshot.
-func (cmd *restoreCmd) openSnapshot(ctx context.Context, source backup.Source) (r disaster.Restore, err error) {
-	if _, err = cmd.findEtcdutl(ctx, joiner.Version{}); err != nil { // fail early, before gigabytes are read
-		return r, err
-	}
-	if r.File, r.Snapshot, err = source.Open(ctx); err != nil {
-		return r, err
-	}
-	if r.Etcdutl, err = cmd.findEtcdutl(ctx, r.Snapshot.Etcd); err != nil {
-		r.File.Close()
-	}
-	r.Etcdutl.Meter = source.Meter
-	return r, err
-}
-
-// findEtcdutl returns an etcdutl that can restore data of the given etcd version. The version is zero
-// if the snapshot has not been read yet. Without --etcdutl, it falls back to the etcdutl of an
-// installed package if the etcdutl in PATH is missing or too old.
-func (cmd *restoreCmd) findEtcdutl(ctx context.Context, data joiner.Version) (backup.Etcdutl, error) {
-	find := func(path string) (backup.Etcdutl, error) {
-		u, err := backup.FindEtcdutl(ctx, path, !cmd.bumpGiven || cmd.bump > 0)
-		if err != nil {
-			return u, err
-		}
-		return u, u.CheckVersion(data)
-	}
-	u, err := find(cmd.etcdutl)
-	if err == nil || cmd.etcdutl != "" {
-		return u, err
-	}
-	installed := etcdbin.Of(cmd.hostRoot, "").Installed()
-	if packaged := cmp.Or(etcdbin.Etcdutl(installed, data), etcdbin.Etcdutl(installed, joiner.Version{})); packaged != "" {
-		return find(packaged) // if all are too old, the error says so
-	}
-	return u, err
+	return o
 }
 
 // runOffer is restore --offer.
@@ -193,30 +154,13 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 		return err
 	}
 	defer disconnect()
-	// A second process would take the restore of the first for an interrupted one, and release the request.
-	unit := generator.RestoreUnit(t.Name)
-	var own generator.State
-	if t.Manager != nil {
-		if own, err = t.Manager.State(ctx, unit); err != nil {
-			return exit.NotNow(err)
-		}
-	}
-	if own.Invocation == "" || own.Invocation != cmd.inheritedEnv.Get("INVOCATION_ID") {
-		return exit.Usagef("--offer runs only in the unit that starts together with etcd on a host with --group and a token in a bucket")
-	}
-	mailbox, err := disaster.OpenMailbox(h.Settings)
-	if err != nil {
-		h.Reporter.Log.Infof("this host offers no restore: %v", err)
-		return nil
-	}
-	(&disaster.Offering{Host: h, Mailbox: mailbox, Unit: stoppableUnit(t.Name), Prepare: cmd.prepareRequested}).Run(ctx)
-	return nil
+	return (&disaster.Offering{Host: h, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.inheritedEnv)
 }
 
 // prepareRequested implements disaster.Offering.Prepare. The host never consents to archiving data.
 func (cmd *restoreCmd) prepareRequested(ctx context.Context, source backup.Source) (r disaster.Restore, h *host.Host, done func(), err error) {
 	source.TempDir = cmd.env.Get("TMPDIR")
-	if r, err = cmd.openSnapshot(ctx, source); err != nil {
+	if r, err = cmd.restoreOptions().OpenSnapshot(ctx, source); err != nil {
 		return r, nil, nil, err
 	}
 	h, disconnect, err := cmd.connectToRestore(ctx, false)
@@ -225,37 +169,6 @@ func (cmd *restoreCmd) prepareRequested(ctx context.Context, source backup.Sourc
 		return r, nil, nil, err
 	}
 	return r, h, func() { disconnect(); r.File.Close() }, nil
-}
-
-// stoppableUnit is the name of etcd's unit. It implements disaster.EtcdUnit.
-type stoppableUnit string
-
-func (u stoppableUnit) Stop(ctx context.Context) error {
-	m, err := generator.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer m.Close()
-	if err := os.WriteFile(generator.RestoreStoppedFile(string(u)), nil, 0o644); err != nil {
-		return err
-	}
-	return m.StopAndWait(ctx, string(u))
-}
-
-func (u stoppableUnit) Resume(ctx context.Context) error {
-	stopped := generator.RestoreStoppedFile(string(u))
-	if _, err := os.Stat(stopped); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	m, err := generator.Connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer m.Close()
-	if err := m.Restart(ctx, string(u)); err != nil {
-		return err
-	}
-	return os.Remove(stopped)
 }
 
 // runRemote is restore --remote.
@@ -313,21 +226,4 @@ func (cmd *restoreCmd) askForConsent(ctx context.Context, text, question string)
 		return exit.Refused(errors.New("nothing was changed"))
 	}
 	return nil
-}
-
-// explainRestore replaces the result of status if no member answers because the group waits for a restore, or is in the
-// middle of one.
-func explainRestore(ctx context.Context, h *host.Host, o joiner.Observation, result error) error {
-	mailbox, err := disaster.OpenMailbox(h.Settings)
-	noMemberAnswers := len(o.Clusters)+len(o.Views) == 0 && exit.Code(result) == joiner.ExitNotNow
-	if err != nil || !noMemberAnswers {
-		return result
-	}
-	text := mailbox.Describe(ctx)
-	if text == "" {
-		return result
-	}
-	hint := fmt.Sprintf("on the machine that has the private key of the snapshots, run: elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s",
-		format.ShellWord(h.Settings.SecretFile), format.ShellWord(h.Settings.Sources.Bootstrap.Bucket.Location().String()))
-	return exit.NotNow(errors.New(logging.WithHint(text, hint)))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/command/disaster"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
@@ -129,7 +130,7 @@ func (cmd *statusCmd) printOnce(ctx context.Context, h *host.Host, show statusFo
 			return exit.Unexpected(err)
 		}
 	}
-	return h.Reporter.WithHintsInFile(explainRestore(ctx, h, o, h.ExplainAbsence(ctx, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
+	return h.Reporter.WithHintsInFile(disaster.ExplainRestore(ctx, h, o, h.ExplainAbsence(ctx, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
 }
 
 func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 
 	"github.com/urfave/cli/v3"
@@ -93,10 +92,7 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) err
 	} else {
 		err = result.WriteText(cmd.stdout)
 	}
-	if err != nil {
-		return cmp.Or[error](failed, exit.Unexpected(fmt.Errorf("write the report: %w", err)))
-	}
-	return failed
+	return cmp.Or(failed, exit.Printing("the report", err))
 }
 
 // upgradeHandler returns the handler that upgrades this host's member.

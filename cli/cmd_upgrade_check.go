@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/urfave/cli/v3"
 
@@ -66,7 +65,7 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 		return err
 	}
 	if err := render.Upgrade(cmd.stdout, plan, asJSON); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the result: %w", err))
+		return exit.Printing("the result", err)
 	}
 	if plan.Exit != joiner.ExitDone {
 		return h.Finish(plan)

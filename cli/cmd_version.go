@@ -24,10 +24,7 @@ func versionCommand(a *app) *cli.Command {
    elastic-etcd version -o json`,
 		Flags: []cli.Flag{a.formatFlag()},
 		Action: a.withTextOrJSON(func(_ context.Context, _ *cli.Command, asJSON bool) error {
-			if err := a.printVersion(asJSON); err != nil {
-				return exit.Unexpected(fmt.Errorf("write the version: %w", err))
-			}
-			return nil
+			return exit.Printing("the version", a.printVersion(asJSON))
 		}),
 	})
 }

@@ -31,10 +31,17 @@ import (
 
 // show prints the result of a command that has changed nothing.
 func (a *app) show(what string, text []byte) error {
-	if _, err := a.stdout.Write(text); err != nil {
-		return exit.Unexpected(fmt.Errorf("write %s: %w", what, err))
+	_, err := a.stdout.Write(text)
+	return exit.Printing(what, err)
+}
+
+// showWhole is like show, for a text that the function write produces. It prints nothing if that fails.
+func (a *app) showWhole(what string, write func(io.Writer) error) error {
+	var b bytes.Buffer
+	if err := write(&b); err != nil {
+		return exit.Unexpected(err)
 	}
-	return nil
+	return a.show(what, b.Bytes())
 }
 
 // helpWriter records the first error that occurs while a help page is printed, because the flag
@@ -110,10 +117,7 @@ func (a *app) reportResult(h *host.Host, plan joiner.Plan) error {
 	if a.common.format != "json" {
 		return result
 	}
-	if err := render.StepsJSON(a.stdout, append(h.CompletedSteps, plan)); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the steps: %w", err))
-	}
-	return result
+	return cmp.Or(exit.Printing("the steps", render.StepsJSON(a.stdout, append(h.CompletedSteps, plan))), result)
 }
 
 // stepsFormat returns the function that prints steps in the format of -o.

@@ -1,15 +1,20 @@
 package tokens
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -168,4 +173,22 @@ func (t Token) staleRegistrations() []joiner.Entry {
 		}
 	}
 	return gone
+}
+
+// IsConfigured reports whether the host's configuration has this token. It ignores the address of the discovery
+// service, which can have several.
+func IsConfigured(hostRoot, token string) bool {
+	conf, _ := conffile.Read(hostRoot) // the command reports any error when it reads the configuration
+	if conf == nil {
+		return false
+	}
+	vars := conf.Variables()
+	own := cmp.Or(vars.Get(environ.OfFlag("discovery")), vars.Get(environ.OfFlag("discovery-token")))
+	return own != "" && tokenName(own) == tokenName(token)
+}
+
+// tokenName returns the last element of a token's URL. The query, which may contain slashes, is not part of it.
+func tokenName(token string) string {
+	withoutQuery, _, _ := strings.Cut(token, "?")
+	return path.Base(withoutQuery)
 }

@@ -1,6 +1,7 @@
-package cli
+package doctor
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
@@ -17,11 +18,7 @@ func TestDoctorPeriod(t *testing.T) {
 		{"2027-01-01", "", "is in the future"},
 		{"2h", "soon", `--until="soon"`},
 	} {
-		cmd := doctorCmd{since: c.since, until: c.until}
-		if c.since == "" {
-			cmd.since = "24h"
-		}
-		since, until, err := cmd.period(c.since != "", now)
+		since, until, err := ParsePeriod(cmp.Or(c.since, "24h"), c.until, c.since != "", now)
 		got := since.Format(time.Stamp) + " to " + until.Format(time.Stamp)
 		if err != nil {
 			got = err.Error()

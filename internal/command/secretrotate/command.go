@@ -1,0 +1,100 @@
+package secretrotate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+const commandName = "secret rotate"
+
+// Command is one invocation of secret rotate.
+type Command struct {
+	File                               string // the secret file
+	ClientsHave                        string
+	DryRun, Yes, IgnorePatroni, AsJSON bool
+	Out                                io.Writer
+	// Ask asks the user a yes-or-no question. It is nil if nobody can answer.
+	Ask func(ctx context.Context, question string) bool
+}
+
+// Check rejects an invalid command line.
+func (c Command) Check() error {
+	switch rotation.Confirmation(c.ClientsHave) {
+	case "", rotation.BothCAs, rotation.NewCertificates:
+	default:
+		return exit.Usagef("--clients-have=%q is not %s or %s", c.ClientsHave, rotation.BothCAs, rotation.NewCertificates)
+	}
+	if c.File == "" {
+		return exit.Refused(errors.New("this host has no secret to rotate: run this as root on a member of a cluster that has one"))
+	}
+	return nil
+}
+
+// Run coordinates the rotation, and prints the result. The handlers execute this host's own part.
+func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, handlers func() map[rollout.Verb]rolloutexec.Handler) (err error) {
+	cluster := &Cluster{Host: h, File: c.File}
+	cluster.Result = rolloutexec.Result{Command: commandName, DryRun: c.DryRun, Orders: []rolloutexec.Outcome{}}
+	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
+		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{Title: commandName, DryRun: c.DryRun, Yes: c.Yes, IgnorePatroni: c.IgnorePatroni, OwnHandler: handlers()[first.Verb]})
+		if err == nil {
+			restart.WarnOfAllDependents(ctx, h, t, s.Status())
+		}
+		return s, err
+	}
+	w := Rotator{World: cluster, File: cluster.File, Command: c.commandToContinue(), DryRun: c.DryRun, Confirmed: rotation.Confirmation(c.ClientsHave)}
+	w.Announce = func(title string) { h.Reporter.Log.Info(title) }
+	if w.Applications, err = cluster.Applications(ctx); err != nil {
+		return err
+	}
+	if c.Ask != nil {
+		w.Ask = func(ctx context.Context, q Question) bool {
+			// The user may take hours to answer. Finish the rolling operation first, so that the hosts
+			// can do their maintenance and take part in other rolling operations in the meantime.
+			cluster.End(ctx, nil)
+			return c.Ask(ctx, q.String()+"Does every application have these files? [y/N] ")
+		}
+	}
+	result, failed := w.Run(ctx)
+	if result.Finished && !c.DryRun {
+		cluster.RecordDropped(ctx)
+	}
+	return cmp.Or(failed, exit.Printing("the report", c.write(cluster.End(ctx, failed), result)))
+}
+
+// commandToContinue returns the command line that continues the rotation, with the confirmation
+// flags of this run.
+func (c Command) commandToContinue() string {
+	line := "elastic-etcd " + commandName
+	if c.Yes {
+		line += " --yes"
+	}
+	if c.IgnorePatroni {
+		line += " --ignore-patroni"
+	}
+	return line
+}
+
+func (c Command) write(rollouts rolloutexec.Result, result Result) error {
+	if c.AsJSON {
+		return format.WriteJSON(c.Out, struct {
+			rolloutexec.Result
+			Rotation Result `json:"rotation"`
+		}{rollouts, result})
+	}
+	if err := rollouts.Write(c.Out, false); err != nil {
+		return err
+	}
+	_, err := io.WriteString(c.Out, result.Text(c.DryRun))
+	return err
+}

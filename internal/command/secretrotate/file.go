@@ -1,0 +1,110 @@
+package secretrotate
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// File is a secret file, as the commands secret ca, secret prefer and secret drop use it.
+type File struct {
+	Path   string
+	Certs  membercerts.Dir // has the record of the secrets that the cluster has dropped
+	Stderr io.Writer
+}
+
+func (f File) read() (secret.CAs, error) {
+	if f.Path == "" {
+		return nil, exit.Usagef("no secret was given: pass --secret-file=FILE").About("secret-file")
+	}
+	cas, err := secret.ReadFile(f.Path)
+	if err != nil {
+		return nil, exit.Usagef("--secret-file: %w", err).About("secret-file")
+	}
+	return cas, nil
+}
+
+// withoutDropped omits a secret that, according to this host's record, the cluster has dropped in a
+// rotation. The secret is kept if the file contains no other.
+func (f File) withoutDropped(cas secret.CAs) secret.CAs {
+	dropped := f.Certs.Dropped()
+	warning := rotation.IgnoredLine(f.Path, cas, dropped)
+	if warning == "" {
+		return cas
+	}
+	logging.PrintMessage(f.Stderr, "warning: "+warning)
+	return cas.Except(dropped)
+}
+
+// Certificates returns the CA certificate of each secret, as PEM.
+func (f File) Certificates() (text []byte, err error) {
+	cas, err := f.read()
+	if err != nil {
+		return nil, err
+	}
+	for _, ca := range f.withoutDropped(cas) { // the leading newline allows appending to a file that lacks a final one
+		text = fmt.Appendf(text, "\n# the CA of the secret %s\n%s", ca.ID, secret.CertificatePEM(ca.Cert))
+	}
+	return text, nil
+}
+
+// Rewrite applies the function edit to the file, and returns the secrets that it then contains.
+func (f File) Rewrite(edit func(all secret.CAs, id string) (secret.CAs, error), id string) (secret.CAs, error) {
+	before, err := f.read()
+	if err != nil {
+		return nil, err
+	}
+	inUse := f.withoutDropped(before)
+	after, err := edit(inUse, id)
+	if err != nil && inUse.ByID(id) == nil && before.ByID(id) != nil {
+		err = fmt.Errorf("the cluster has dropped the secret %s, and will never sign with it again", id)
+	}
+	if err != nil {
+		return nil, exit.Refused(fmt.Errorf("%s: %w", f.Path, err))
+	}
+	if after.String() != before.String() {
+		if err := after.Rewrite(f.Path); err != nil {
+			return nil, exit.WriteFailed(err)
+		}
+	}
+	return after, nil
+}
+
+// PrepareOutput makes the output of secret new private if it is a regular file. It returns the line break that must
+// precede the secret there, if any.
+func PrepareOutput(out io.Writer) (separator string) {
+	f, isFile := out.(*os.File)
+	if !isFile {
+		return ""
+	}
+	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+		_ = f.Chmod(info.Mode() & 0o700) // if this fails, the first command that uses the file complains about its permissions
+		if !endsWithNewline(f, info.Size()) {
+			return "\n"
+		}
+	}
+	return ""
+}
+
+// endsWithNewline reports whether text that is appended to f would begin on a new line. The shell has
+// opened the file only for writing, so the file is reopened for reading. If that fails, the result is
+// false, because an extra empty line does no harm.
+func endsWithNewline(f *os.File, size int64) bool {
+	if size == 0 {
+		return true
+	}
+	readable, err := os.Open(fmt.Sprintf("/proc/self/fd/%d", f.Fd()))
+	if err != nil {
+		return false
+	}
+	defer readable.Close()
+	var last [1]byte
+	_, err = readable.ReadAt(last[:], size-1)
+	return err == nil && last[0] == '\n'
+}
