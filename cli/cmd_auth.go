@@ -52,15 +52,15 @@ func (cmd *authCmd) enable(ctx context.Context, _ *cli.Command) error {
 	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) (err error) {
 		var afterwards []string
 		if !cmd.ignorePatroni {
-			if afterwards, err = h.GuardPatroniFromAuth(ctx, cluster.Status.Cluster); err != nil {
+			if afterwards, err = h.Patroni().GuardAuth(ctx, cluster.Status.Cluster); err != nil {
 				return err
 			}
 		}
-		auth, err := cluster.SettleAuth(ctx, h.AuthRequest(etcdauth.Request))
+		auth, err := cluster.SettleAuth(ctx, host.Of(h).Request(etcdauth.Request))
 		if err == nil && !auth.Switched {
 			h.Reporter.Log.Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
 		}
-		h.ReportAuth(cluster, auth)
+		host.Of(h).ReportAuth(cluster, auth)
 		if auth.Switched {
 			for _, step := range afterwards {
 				h.Reporter.Log.Warn(step)
@@ -84,7 +84,7 @@ func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.H
 	if err := a.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
 		return err
 	}
-	cluster, err := h.DialAdmin(ctx)
+	cluster, err := host.Of(h).Dial(ctx)
 	if err != nil {
 		return err
 	}

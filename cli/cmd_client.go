@@ -101,7 +101,7 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
 		warnOfPatronisPrefix(h, client)
-		return cluster.Add(ctx, etcdauth.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: h.AuthRequest(etcdauth.NewClient)})
+		return cluster.Add(ctx, etcdauth.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: host.Of(h).Request(etcdauth.NewClient)})
 	})
 }
 
@@ -178,7 +178,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			return err
 		}
 		issued.InstalledIn = installedIn
-		h.ReportAuth(cluster, issued.Auth)
+		host.Of(h).ReportAuth(cluster, issued.Auth)
 		for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
 			h.Reporter.Log.Warn(warning)
 		}

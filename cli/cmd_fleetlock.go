@@ -51,12 +51,12 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())
 	logging.Notify(daemon.SdNotifyReady)
-	return fleetlock.Serve(ctx, l, log, cmd.withNewConnection((*host.Host).MayReboot), cmd.withNewConnection((*host.Host).IsBack))
+	return fleetlock.Serve(ctx, l, log, cmd.withNewConnection(host.MayReboot), cmd.withNewConnection(host.IsBack))
 }
 
 // withNewConnection returns a fleetlock.Question that reconnects to the cluster for every request, because
 // the settings and the members can change while the service is running.
-func (cmd *fleetLockCmd) withNewConnection(ask func(*host.Host, context.Context) (bool, joiner.Plan, error)) fleetlock.Question {
+func (cmd *fleetLockCmd) withNewConnection(ask func(context.Context, *host.Host) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
 		h, _, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options.WithoutDeadAfter()))
 		if err != nil {
@@ -64,6 +64,6 @@ func (cmd *fleetLockCmd) withNewConnection(ask func(*host.Host, context.Context)
 		}
 		defer disconnect()
 		h.Settings.Policy.FleetLock = true
-		return ask(h, ctx)
+		return ask(ctx, h)
 	}
 }

@@ -55,11 +55,11 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 	markStopped := func() {}
 	err = a.withOwnMember(ctx, a.options, func(h *host.Host, _ *etcdunit.Target) (err error) {
 		markStopped = func() { // it needs no connection to etcd
-			if err := h.WriteLastHeartbeat(ctx, h.Last); err != nil {
+			if err := host.WriteLastHeartbeat(ctx, h.BucketToken(), h.Last); err != nil {
 				log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
 			}
 		}
-		if plan, err = h.LeaveAtPowerOff(ctx, saveEarly); err != nil {
+		if plan, err = host.Leave(ctx, h, saveEarly); err != nil {
 			return err
 		}
 		return a.reportResult(h, plan)

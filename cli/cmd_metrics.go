@@ -67,7 +67,7 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	all, err := doctor.Metrics(ctx, h, t, func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector {
-		last := maintain.KnownComparison(ctx, h, o)
+		last := maintain.KnownComparison(ctx, h.Client, h.Settings, o)
 		return render.HashMetrics(cluster, last.Compared, last.Suspects())
 	})
 	if err != nil {

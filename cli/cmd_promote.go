@@ -107,13 +107,13 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	cmd.restrict = nil // do not sandbox again on a retry: the kernel stacks at most 16 Landlock rulesets
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
-		if _, err := h.WriteHeartbeat(ctx, h.Last, false); err != nil {
+		if _, err := host.WriteHeartbeat(ctx, h.BucketToken(), h.Last, false); err != nil {
 			h.Reporter.Log.Warnf("the bucket does not show yet that this member is running: %v", err)
 		}
-		h.WarnOfOpenPorts(ctx, h.Last)
+		host.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, h.Last)
 		restart.RefreshHostInfo(ctx, h, t)
 		upgrade.PublishIfReady(ctx, h)
-		err = h.AwaitAuth(ctx)
+		err = host.Of(h).AwaitAuth(ctx)
 		if lost := h.Serving().Recheck(ctx); lost != nil { // etcd may have stopped serving a URL or an API, and the command that restarted it may have exited before checking that
 			h.Reporter.Log.Warn(lost)
 		}

@@ -119,5 +119,5 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 	}
 	report := render.NewResize(s, hostInfos, size, p.Unit)
 	report.DryRun = cmd.dryRun
-	return report, h.Resize(ctx, s.Cluster, size, cmd.dryRun)
+	return report, host.Resize(ctx, h.API.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
 }

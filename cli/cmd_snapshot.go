@@ -131,11 +131,11 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 		}
 	}
 	to.Meter = cmd.progressMeter(h.Reporter.Log)
-	save := h.SaveSnapshot
+	save := host.Save
 	if cmd.powersOff {
-		save = h.SaveLastSnapshot
+		save = host.SaveLast
 	}
-	saved, err := save(ctx, to)
+	saved, err := save(ctx, h, to)
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
 		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
 	}
@@ -150,7 +150,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	}
 	uploadErr := errors.Join(uploadToBucket(ctx, h, at, saved, to.Meter), cmd.runProgram(ctx, program, saved.File))
 	if !saved.WithoutQuorum {
-		h.RecordSnapshot(ctx, at != nil || program != "", uploadErr)
+		host.Recorder{Settings: h.Settings, API: h.API, Log: h.Reporter.Log}.Record(ctx, h.Last, at != nil || program != "", uploadErr)
 	}
 	if uploadErr != nil {
 		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))
@@ -172,7 +172,7 @@ func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, save
 	remote, _, err := backup.OpenRemote(*at, h.Settings.Bucket, keys)
 	var m backup.Manifest
 	if err = cmp.Or(keysErr, err); err == nil {
-		m, err = remote.Upload(ctx, saved, h.OriginOf(*saved.Cluster), meter)
+		m, err = remote.Upload(ctx, saved, host.OriginOf(h.Last, *saved.Cluster), meter)
 	}
 	if err != nil {
 		return fmt.Errorf("the bucket did not get it: %w", err)

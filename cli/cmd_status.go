@@ -86,8 +86,8 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command) error {
 		cmd.ownRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 	}
 	needs := rightsToInspect(cmd.options, h.Settings, cmd.env)
-	if h.AuthPending() {
-		needs.Reads = append(needs.Reads, string(h.AuthDueFile()))
+	if host.AuthDueFile(h.Settings).Pending() {
+		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings)))
 	}
 	if cmd.watching {
 		needs = rightsToReadAll()
@@ -111,17 +111,17 @@ func (cmd *statusCmd) printOnce(ctx context.Context, h *host.Host, show statusFo
 		return exit.Refused(err)
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
-		s = h.WithQuotas(ctx, s)
-		s.Auth, s.FileSizes = h.AuthState(ctx, o), h.FileSizes(ctx, s.Cluster)
-		if warning := render.LoginsWarning(h.KeptLogins(ctx, s)); warning != "" {
+		s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
+		s.Auth, s.FileSizes = host.Of(h).AuthState(ctx, o), host.FileSizes(ctx, h.API.Store(s.Cluster.ID), s.Cluster)
+		if warning := render.LoginsWarning(host.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
 		if !cmd.canStop { // skip the slow checks: scripts run --can-stop in a loop
-			h.WarnOfOpenPorts(ctx, o)
-			for _, r := range append(risk.OfGateways(s, h.DeadGateways(ctx, s)), risk.OfUploads(s, h.FailedUploads(ctx, s))...) {
+			host.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
+			for _, r := range append(risk.OfGateways(s, host.DeadGateways(ctx, h.Prober(), h.API, s)), risk.OfUploads(s, host.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s))...) {
 				h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
 			}
-			s.Token = h.TokenProblem(ctx, o)
+			s.Token = host.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
 			s.Restarts = restart.PendingRestartReasons(ctx, h, s, cmd.ownRestartReasons)
 		}
 		secrets := cmd.querySecrets(ctx, h, s)
@@ -130,7 +130,7 @@ func (cmd *statusCmd) printOnce(ctx context.Context, h *host.Host, show statusFo
 			return exit.Unexpected(err)
 		}
 	}
-	return h.Reporter.WithHintsInFile(disaster.ExplainRestore(ctx, h, o, h.ExplainAbsence(ctx, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
+	return h.Reporter.WithHintsInFile(disaster.ExplainRestore(ctx, h, o, host.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
 }
 
 func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {

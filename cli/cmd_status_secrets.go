@@ -19,8 +19,8 @@ func (cmd *statusCmd) querySecrets(ctx context.Context, h *host.Host, status joi
 	if h.Settings.CAs == nil {
 		return found
 	}
-	members, dropped := h.AskSecrets(ctx, status)
-	h.IgnoreDroppedSecrets(dropped)
+	members, dropped := h.Secrets().Ask(ctx, status)
+	h.Secrets().IgnoreDropped(dropped)
 	found.Members = members
 	s := h.Settings
 	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {

@@ -118,7 +118,7 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
 // if the etcd program is a script or a launcher, which may need other access.
 func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
-	h.FindLogFile()
+	h.LogFile = host.FindLogFile(h.Settings)
 	if !h.Etcd.WorksInSandbox() {
 		return nil
 	}

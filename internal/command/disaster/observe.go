@@ -69,7 +69,7 @@ func (r *Recovery) observeCluster(ctx context.Context, c joiner.Cluster, seen *r
 		seen.Quorum = append(seen.Quorum, m.ID)
 	}
 	r.alarms = r.alarmAdvice(c)
-	mark, err := r.API.Marked(ctx, c.ID)
+	mark, err := r.Client.Marked(ctx, c.ID)
 	if err != nil {
 		return notServingError{err}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
@@ -20,7 +21,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	}
 	switch step {
 	case recovery.Prepare:
-		if text := r.OwnQuotaWarning(); text != "" {
+		if text := host.OwnQuotaWarning(r.Settings); text != "" {
 			r.Reporter.Log.Warn(text)
 		}
 		return r.prepare()
@@ -99,7 +100,7 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 // one simply writes the marker again.
 func (r *Recovery) writeMarker(ctx context.Context) error {
 	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barredIDs(), Time: time.Now()}
-	if err := r.API.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
+	if err := r.Client.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
 		r.warnOfAlarms() // an alarm can be why etcd rejects the write, if an earlier release of elastic-etcd applied the plan
 		return notServingError{err}
 	}

@@ -40,14 +40,14 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 	found.Unfinished = slices.ContainsFunc(o.Clusters, func(c joiner.Cluster) bool {
 		return c.ID == r.plan.Cluster && slices.Contains(c.Alarms, joiner.AlarmRecovery)
 	})
-	mark, err := r.API.Marked(ctx, r.plan.Cluster)
+	mark, err := r.Client.Marked(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}
 	if mark != nil {
 		found.Mark = *mark
 	}
-	copies, err := r.API.Copies(ctx, r.plan.Cluster)
+	copies, err := r.Client.Copies(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}

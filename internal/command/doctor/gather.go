@@ -39,7 +39,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	ctx, cancel := context.WithTimeout(ctx, max(readBudget-time.Since(began), minReadTime))
 	defer cancel()
 	past := make(chan healthlog.History, 1)
-	go func() { past <- h.ReadHistory(ctx, o) }()
+	go func() { past <- h.Health().Read(ctx, o) }()
 	f := Facts{Disk: o.Disk, Present: risk.Gather(ctx, h, t, o)}
 	deadline, _ := ctx.Deadline()
 	select {

@@ -54,7 +54,7 @@ func factsForMetrics(ctx context.Context, h *host.Host, t *etcdunit.Target, o jo
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 	defer cancel()
 	present := risk.Gather(ctx, h, t, o)
-	past := h.ReadHistory(ctx, o)
+	past := h.Health().Read(ctx, o)
 	now := time.Now()
 	return Facts{Since: now.Add(-24 * time.Hour), Now: now, Disk: o.Disk, Past: past, Present: present}
 }

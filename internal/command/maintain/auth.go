@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
 // switchAuthOn enables authentication if that is still pending. Only the host of an initial member contacts the cluster
@@ -11,13 +12,13 @@ import (
 // anything is due, and only warns.
 func switchAuthOn(ctx context.Context, r *Run) error {
 	h := r.Host
-	if !h.AuthPending() {
+	if !host.AuthDueFile(h.Settings).Pending() {
 		return nil
 	}
 	var cluster *etcdauth.Cluster
 	o, err := r.observation()
 	if err == nil {
-		cluster, err = h.AdminOf(o)
+		cluster, err = host.Of(h).DialObserved(o)
 	}
 	if err != nil {
 		h.Reporter.Log.Warnf("auth may still be off, and the next run checks again: %v", err)
@@ -26,9 +27,9 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	defer cluster.Close()
 	var auth etcdauth.Auth
 	if r.DryRun {
-		_, auth.Switched, err = cluster.AuthState(ctx, h.AuthRequest(etcdauth.Routine))
+		_, auth.Switched, err = cluster.AuthState(ctx, host.Of(h).Request(etcdauth.Routine))
 	} else {
-		auth, err = h.SettleAuth(ctx, cluster)
+		auth, err = host.Of(h).SettleAuth(ctx, cluster)
 	}
 	if auth.Switched {
 		r.RecordAction("switch auth on in cluster %s", cluster.Status.Cluster.ID)

@@ -18,7 +18,7 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	var clock host.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
 		o, _ := r.observation() // if no members are known, this host's clock is used
-		clock = r.Host.AskClocks(ctx, o.Disk.Members)
+		clock = host.Compare(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
 		if clock.Known {
 			certs = &confirmed
 		}

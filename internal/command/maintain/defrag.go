@@ -55,7 +55,7 @@ func defragment(ctx context.Context, r *Run) error {
 	case plan.Step != joiner.StepDefragment:
 		return r.explainNoDefrag(plan)
 	}
-	return defragmenter{r, r.Host.API, r.Host.Observe}.defragmentAndUnlock(ctx, p, plan)
+	return defragmenter{r, r.defragAPI, r.Host.Observe}.defragmentAndUnlock(ctx, p, plan)
 }
 
 // defragPolicy returns the policy with the values of this run added. It reads the quota from the member's metrics

@@ -46,7 +46,7 @@ func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, 
 		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
 	}
 	joiner.EndDefrag(ctx, p, m, h)
-	h.RecordHealthSample(ctx, h.Last) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
+	h.Health().RecordSample(ctx, h.Last) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
 	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
 	shrunk := 0 < after && after < before
 	switch {

@@ -17,7 +17,7 @@ func recordDropped(ctx context.Context, r *Run) error {
 	}
 	o, _ := r.observation() // if no members are known, only the disk is written
 	if s, _ := joiner.StatusOf(r.Host.Settings.Policy, o); s.Data == joiner.OwnMember && s.Quorum {
-		written, failed := r.Host.ShareDropped(ctx, s, r.DryRun)
+		written, failed := r.Host.Secrets().ShareDropped(ctx, s, r.DryRun)
 		if failed != nil { // the next run tries again, and the other hosts do the same
 			r.Host.Reporter.Log.Debugf("share the record of dropped secrets: %v", failed)
 		} else if len(written) > 0 {

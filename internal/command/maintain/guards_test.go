@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
@@ -106,7 +105,7 @@ func TestHostWithACopyRunsNoTask(t *testing.T) {
 
 // defragmenting is a cluster in which a defragmentation leaves only what is in use, unless it fails.
 type defragmenting struct {
-	host.Members
+	defragAPI
 	*simulation
 	fail  func() error
 	calls int
@@ -188,8 +187,8 @@ func (s *simulation) withFragmentedMember() *defragmenting {
 	}
 	db := &s.Member(1).Details
 	db.DBSize, db.DBInUse, db.DBQuota = 200e6, 1e6, 2e9
-	d := &defragmenting{Members: s.Host.API, simulation: s}
-	s.Host.API, s.run.Defrag = d, &joiner.Defrag{}
+	d := &defragmenting{simulation: s}
+	s.run.defragAPI, s.run.Defrag = d, &joiner.Defrag{}
 	return d
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -71,13 +72,13 @@ type comparer struct {
 
 // KnownComparison returns the result of the last comparison, whether this host made it, or another host recorded it
 // in the cluster.
-func KnownComparison(ctx context.Context, h *host.Host, o joiner.Observation) Comparison {
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	own := LastComparison(statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
+func KnownComparison(ctx context.Context, api hashAPI, config settings.Settings, o joiner.Observation) Comparison {
+	s, _ := joiner.StatusOf(config.Policy, o)
+	own := LastComparison(statedir.ComparisonsOf(config.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID))
 	if !s.Quorum || s.Data == joiner.OwnForeign || s.Cluster.API == "v2" {
 		return own
 	}
-	return mergeClusterRecord(ctx, h.API, s.Cluster, own)
+	return mergeClusterRecord(ctx, api, s.Cluster, own)
 }
 
 // mergeClusterRecord reads the last comparison that any host has recorded in the cluster, and merges it into this host's own
@@ -103,7 +104,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	}
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
-	known := KnownComparison(ctx, h, o)
+	known := KnownComparison(ctx, r.hashAPI, h.Settings, o)
 	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now()) // without a history directory, a host cannot record the last comparison, and so cannot know when the next is due
 	noQuorumErr := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 	var failed error
@@ -119,7 +120,7 @@ func compareHashes(ctx context.Context, r *Run) error {
 	case r.DryRun:
 		r.RecordAction("compare the hashes of the members")
 	default:
-		known, failed = comparer{r, h.API}.compareLocked(ctx, s, known)
+		known, failed = comparer{r, r.hashAPI}.compareLocked(ctx, s, known)
 	}
 	if !r.DryRun && !known.Tried.IsZero() {
 		failed = cmp.Or(known.save(dir, cluster), failed)

@@ -74,12 +74,18 @@ type Run struct {
 	hasCopiedData bool   // this host has a copy of another member's data; see checkData
 	// observation returns the observation that all tasks share. The first call observes the cluster.
 	observation func() (joiner.Observation, error)
+
+	// The parts of etcdapi.API for the tasks that send requests of their own.
+	defragAPI  defragAPI
+	hashAPI    hashAPI
+	silenceAPI silenceAPI
 }
 
 // RunTasks runs all tasks. If several fail, the error has the exit status of the first failure that is not temporary.
 func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 	r.report = Report{DryRun: r.DryRun, Done: []Action{}}
 	r.observation = sync.OnceValues(func() (joiner.Observation, error) { return r.Host.Observe(ctx) })
+	r.defragAPI, r.hashAPI, r.silenceAPI = r.Host.Client, r.Host.Client, r.Host.Client
 	var failures []error
 	code := joiner.ExitNotNow
 	for _, c := range tasks {

@@ -49,7 +49,7 @@ type spaceFreer struct {
 // the free space on the other hosts.
 func (r *Run) FreeSpace(ctx context.Context, assumeRoom bool) (Report, error) {
 	r.report, r.task = Report{DryRun: r.DryRun, Done: []Action{}}, "nospace"
-	err := spaceFreer{r, r.Host.API, r.Host.Observe}.freeSpace(ctx, assumeRoom)
+	err := spaceFreer{r, r.Host.Client, r.Host.Observe}.freeSpace(ctx, assumeRoom)
 	_, classified := errors.AsType[*exit.Error](err)
 	switch {
 	case err == nil || classified:

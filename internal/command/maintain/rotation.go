@@ -11,7 +11,7 @@ import (
 // chooseSecret chooses the secret that renewCertificates signs with. If the choice changes, renewCertificates renews
 // the certificates and reports that. chooseSecret also records which secrets a rotation has dropped.
 func chooseSecret(ctx context.Context, r *Run) error {
-	choice := r.Host.ChooseSecret(ctx, func() joiner.Observation {
+	choice := r.Host.Secrets().Choose(ctx, func() joiner.Observation {
 		o, _ := r.observation() // if no members are known, nothing changes
 		return o
 	})

@@ -6,7 +6,7 @@ import "context"
 // reported as an action.
 func recordSample(ctx context.Context, r *Run) error {
 	if o, err := r.observation(); err == nil && !r.DryRun {
-		r.Host.RecordHealthSample(ctx, o)
+		r.Host.Health().RecordSample(ctx, o)
 	}
 	return nil
 }

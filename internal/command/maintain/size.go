@@ -19,7 +19,7 @@ func signSize(ctx context.Context, r *Run) error {
 		return nil
 	}
 	if !r.DryRun {
-		if err := r.Host.ResignSize(ctx, s.Cluster.ID); err != nil {
+		if err := r.Host.Secrets().ResignSize(ctx, s.Cluster.ID); err != nil {
 			return exit.NotNow(err)
 		}
 	}

@@ -17,9 +17,9 @@ func signSuccession(ctx context.Context, r *Run) error {
 	if err != nil || !o.IsMember() {
 		return nil
 	}
-	key, err := r.Host.UnsignedSuccession(ctx, o.Disk.ClusterID)
+	key, err := r.Host.Secrets().UnsignedSuccession(ctx, o.Disk.ClusterID)
 	if key.Name != "" && !r.DryRun {
-		err = r.Host.ResignSuccession(ctx, o.Disk.ClusterID)
+		err = r.Host.Secrets().ResignSuccession(ctx, o.Disk.ClusterID)
 	}
 	if err != nil {
 		return exit.NotNow(err)

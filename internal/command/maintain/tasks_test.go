@@ -42,7 +42,6 @@ func TestWhenTheTimerReleasesTheRestartLock(t *testing.T) {
 
 // silences is a cluster that counts the changes to its records of unreachable members.
 type silences struct {
-	host.Members
 	unsupported bool
 	err         error
 	changes     int
@@ -76,7 +75,7 @@ func TestWhenTheTimerRecordsUnreachableMembers(t *testing.T) {
 		simulate(t, name, 3, func(s *simulation) {
 			s.Down(2)
 			s.Cluster.Silences = []joiner.FoundSilence{{Silence: joiner.Silence{Cluster: s.Cluster.ID, Member: 3}, Intact: true}}
-			s.Host.API, s.run.DryRun = &c.api, c.dryRun
+			s.run.silenceAPI, s.run.DryRun = &c.api, c.dryRun
 			s.want(c.want, recordUnreachable(s.Context(), s.run))
 			if c.api.changes != c.changes {
 				s.Errorf("%d changes, want %d", c.api.changes, c.changes)
@@ -111,7 +110,18 @@ func TestTimerLeavesALearnerToPromote(t *testing.T) {
 }
 
 // neverCompared is a cluster without a record of a comparison.
-type neverCompared struct{ host.Members }
+type neverCompared struct {
+	hashAPI
+	simulated host.Members
+}
+
+func (c neverCompared) Claim(ctx context.Context, id joiner.ID, i *joiner.Intent) error {
+	return c.simulated.Claim(ctx, id, i)
+}
+
+func (c neverCompared) Release(ctx context.Context, id joiner.ID, i joiner.Intent) error {
+	return c.simulated.Release(ctx, id, i)
+}
 
 func (neverCompared) LastComparison(context.Context, joiner.ID) ([]byte, error) { return nil, nil }
 
@@ -148,7 +158,7 @@ func TestWhenHashesAreCompared(t *testing.T) {
 		simulate(t, name, c.voters, func(s *simulation) {
 			begun := false
 			s.On[hosttest.Lock] = func() error { begun = true; return errInjected }
-			s.Host.API, s.Host.Settings.HistoryDir, s.run.Hashes = neverCompared{s.Host.API}, s.TempDir(), HashesDaily
+			s.run.hashAPI, s.Host.Settings.HistoryDir, s.run.Hashes = neverCompared{simulated: s.Host.API}, s.TempDir(), HashesDaily
 			c.prepare(s)
 			s.want(c.want, compareHashes(s.Context(), s.run))
 			if begun != c.begins {

@@ -5,7 +5,15 @@ import (
 	"errors"
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
+
+// silenceAPI is the part of etcdapi.API that is needed to keep the down-since timestamps.
+type silenceAPI interface {
+	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
+	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
+	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
+}
 
 // recordUnreachable records in the cluster since when a member has been unreachable, which starts the clock for
 // --dead-after. It deletes that record once the member is back. Without a quorum, nothing can be recorded.
@@ -14,7 +22,7 @@ func recordUnreachable(ctx context.Context, r *Run) error {
 	if err != nil {
 		return nil
 	}
-	u, api := o.SilenceUpkeep(), r.Host.API
+	u, api := o.SilenceUpkeep(), r.silenceAPI
 	var errs []error
 	for _, f := range u.Delete {
 		var err error

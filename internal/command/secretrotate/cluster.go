@@ -31,7 +31,7 @@ type Cluster struct {
 
 // Applications returns what the cluster knows about the applications that use it.
 func (c *Cluster) Applications(ctx context.Context) (etcdauth.Applications, error) {
-	admin, err := c.Host.DialAdmin(ctx)
+	admin, err := host.Of(c.Host).Dial(ctx)
 	if err != nil {
 		return etcdauth.Applications{}, err
 	}
@@ -66,7 +66,7 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 	if c.Host.Settings.Certs == nil {
 		return
 	}
-	if _, err := c.Host.ShareDropped(ctx, c.status, false); err != nil {
+	if _, err := c.Host.Secrets().ShareDropped(ctx, c.status, false); err != nil {
 		c.Host.Reporter.Log.Warnf("the dropped secret is not recorded in the cluster yet: %v", err)
 	}
 }
@@ -75,10 +75,10 @@ func (c *Cluster) RecordDropped(ctx context.Context) {
 // cluster of an auto-scaling group declares itself the successor of the lost cluster.
 func (c *Cluster) RenewSignatures(ctx context.Context) error {
 	cluster := c.Host.Last.Disk.ClusterID
-	if err := c.Host.ResignSize(ctx, cluster); err != nil {
+	if err := c.Host.Secrets().ResignSize(ctx, cluster); err != nil {
 		return exit.NotNow(err)
 	}
-	if err := c.Host.ResignSuccession(ctx, cluster); err != nil {
+	if err := c.Host.Secrets().ResignSuccession(ctx, cluster); err != nil {
 		return exit.NotNow(err)
 	}
 	return nil

@@ -34,7 +34,7 @@ func probeMembers(ctx context.Context, h *host.Host) (probeResult, error) {
 		if err != nil {
 			return probeResult{}, exit.Refused(err)
 		}
-		members, dropped := h.AskSecrets(ctx, s)
+		members, dropped := h.Secrets().Ask(ctx, s)
 		complete := len(members) > 0 && !slices.ContainsFunc(members, func(m rotation.Member) bool { return !m.Answers })
 		switch {
 		case ctx.Err() != nil:
@@ -89,7 +89,7 @@ func (m machine) Sign(ctx context.Context, all secret.CAs) error {
 	}
 	certs.CAs = all
 	certs.Ignore(certs.Dropped)
-	if choice := m.h.ChooseSecret(ctx, func() joiner.Observation { return m.h.Last }); choice.WaitReason != "" {
+	if choice := m.h.Secrets().Choose(ctx, func() joiner.Observation { return m.h.Last }); choice.WaitReason != "" {
 		return exit.NotNow(errors.New(choice.WaitReason))
 	}
 	_, err := certs.Renew(time.Now())

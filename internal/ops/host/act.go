@@ -57,9 +57,6 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepUpdate:
 		return h.API.Update(ctx, plan.Cluster, *plan.Member, p.PeerURLs, conditionsOf(plan))
 	case joiner.StepAdd:
-		if err := h.markRecordUsed(plan); err != nil {
-			return err
-		}
 		return h.add(ctx, plan)
 	case joiner.StepMoveLeader:
 		return h.moveLeader(ctx, plan)
@@ -77,7 +74,7 @@ const TransferPause = 1500 * time.Millisecond
 
 // moveLeader returns after TransferPause, so the next decision is based on a new observation.
 func (h *Host) moveLeader(ctx context.Context, plan joiner.Plan) error {
-	h.AnnotateHistory(incident.Handover)
+	h.Health().Annotate(h.Last, incident.Handover)
 	if err := h.API.MoveLeader(ctx, plan.Cluster, *plan.Member); err != nil {
 		return err
 	}
@@ -88,32 +85,31 @@ func (h *Host) moveLeader(ctx context.Context, plan joiner.Plan) error {
 // add adds this host as a member. It rechecks the etcd version first, because joining with an unsuitable version would
 // crash the other members.
 func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
-	if err := h.recheckEtcdVersion(ctx); err != nil {
-		return err
+	if plan.RecordRun {
+		if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
+			return recordWriteError(err)
+		}
 	}
-	if err := h.makeDirs(); err != nil {
+	if err := h.prepareToJoin(ctx); err != nil {
 		return err
 	}
 	return h.API.Add(ctx, plan.Cluster, h.Settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
 }
 
-// recheckEtcdVersion returns an error if this host's etcd version has changed since the decision.
-// It bypasses the cache and runs the binary, because a wrapper script stays the same when the etcd that it starts is
-// replaced.
-func (h *Host) recheckEtcdVersion(ctx context.Context) error {
+// prepareToJoin creates etcd's directories. It returns an error instead if this host's etcd version has changed since the
+// decision. It bypasses the cache and runs the binary, because a wrapper script stays the same when the etcd that it
+// starts is replaced.
+func (h *Host) prepareToJoin(ctx context.Context) error {
 	if v, _ := h.Etcd.Run(ctx); v != h.Last.EtcdRelease {
 		return fmt.Errorf("the etcd version of this host changed since the decision, from %s to %s", h.Last.EtcdRelease, v)
 	}
-	return nil
+	return makeDirs(h.Settings)
 }
 
 // remove removes a member, and then its registrations. It rechecks the etcd version first, because this host must be
 // able to join in place of the removed member.
 func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
-	if err := h.recheckEtcdVersion(ctx); err != nil {
-		return err
-	}
-	if err := h.makeDirs(); err != nil {
+	if err := h.prepareToJoin(ctx); err != nil {
 		return err
 	}
 	if err := h.API.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {

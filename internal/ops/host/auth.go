@@ -2,84 +2,82 @@ package host
 
 import (
 	"context"
-	"fmt"
+	"slices"
+	"strings"
 
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// AuthDueFile returns the file in which an initial member records that it still has to enable auth.
-func (h *Host) AuthDueFile() statedir.AuthDue {
-	if h.Settings.Certs == nil {
-		return ""
-	}
-	return statedir.AuthDueIn(string(h.Settings.Certs.Dir))
+// Access is this host's access to its cluster as etcd's user root.
+type Access struct {
+	settings *settings.Settings
+	observe  func(context.Context) (joiner.Observation, error)
+	secrets  Manager
+	log      *logrus.Logger
 }
 
-// recordAuthDue records that auth must be enabled in the cluster that this host's etcd is about to bootstrap.
-func (h *Host) recordAuthDue(c joiner.EtcdConfig) error {
-	if err := h.AuthDueFile().Record(c); err != nil {
-		return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
-	}
-	return nil
+// Of returns the Access of a host. It sends no request.
+func Of(h *Host) Access {
+	return Access{settings: &h.Settings, observe: h.Observe, secrets: h.Secrets(), log: h.Reporter.Log}
 }
 
-// AuthRequest returns this host's inputs to the decision about auth.
-func (h *Host) AuthRequest(t etcdauth.Trigger) etcdauth.AuthRequest {
-	return etcdauth.AuthRequest{Trigger: t, Declined: h.Settings.DeclinesAuth, AuthDue: h.AuthDueFile()}
+// Request returns this host's inputs to the decision about auth.
+func (a Access) Request(t etcdauth.Trigger) etcdauth.AuthRequest {
+	return etcdauth.AuthRequest{Trigger: t, Declined: a.settings.DeclinesAuth, AuthDue: AuthDueFile(*a.settings)}
 }
-
-// AuthPending reports whether this host bootstrapped its cluster, and has not yet seen that auth was either enabled or
-// declined. It contacts no member.
-func (h *Host) AuthPending() bool { return h.AuthDueFile().Pending() }
 
 // AwaitAuth enables auth if this host still has to do so. Once that is done, further calls contact no member.
-func (h *Host) AwaitAuth(ctx context.Context) error {
-	if !h.AuthPending() {
+func (a Access) AwaitAuth(ctx context.Context) error {
+	if !AuthDueFile(*a.settings).Pending() {
 		return nil
 	}
-	cluster, err := h.DialAdmin(ctx)
+	cluster, err := a.Dial(ctx)
 	if err != nil {
 		return err
 	}
 	defer cluster.Close()
-	auth, err := h.SettleAuth(ctx, cluster)
-	h.ReportAuth(cluster, auth)
+	auth, err := a.SettleAuth(ctx, cluster)
+	a.ReportAuth(cluster, auth)
 	return err
 }
 
 // SettleAuth enables auth if the cluster needs it, and then clears this host's record that auth is pending.
-func (h *Host) SettleAuth(ctx context.Context, cluster *etcdauth.Cluster) (etcdauth.Auth, error) {
-	auth, err := cluster.SettleAuth(ctx, h.AuthRequest(etcdauth.Routine))
+func (a Access) SettleAuth(ctx context.Context, cluster *etcdauth.Cluster) (etcdauth.Auth, error) {
+	auth, err := cluster.SettleAuth(ctx, a.Request(etcdauth.Routine))
 	if err != nil {
 		return auth, err
 	}
-	if err := h.AuthDueFile().Remove(); err != nil {
-		h.Reporter.Log.Warn(err) // the next run finds nothing left to do, and clears the record
+	if err := AuthDueFile(*a.settings).Remove(); err != nil {
+		a.log.Warn(err) // the next run finds nothing left to do, and clears the record
 	}
 	return auth, nil
 }
 
 // ReportAuth logs a message if this run has enabled auth.
-func (h *Host) ReportAuth(cluster *etcdauth.Cluster, auth etcdauth.Auth) {
+func (a Access) ReportAuth(cluster *etcdauth.Cluster, auth etcdauth.Auth) {
 	if auth.Switched {
-		h.Reporter.Log.Infof("auth is on in cluster %s: to create a login for an application, run elastic-etcd client add", cluster.Status.Cluster.ID)
+		a.log.Infof("auth is on in cluster %s: to create a login for an application, run elastic-etcd client add", cluster.Status.Cluster.ID)
 	}
 }
 
-// DialAdmin connects to the cluster as etcd's user root. It waits a few seconds for a quorum.
-func (h *Host) DialAdmin(ctx context.Context) (*etcdauth.Cluster, error) {
-	limited, cancel := context.WithTimeout(ctx, statusTimeout)
+// Dial connects to the cluster as etcd's user root. It waits a few seconds for a quorum.
+func (a Access) Dial(ctx context.Context) (*etcdauth.Cluster, error) {
+	limited, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	for {
-		o, err := h.Observe(ctx)
+		o, err := a.observe(ctx)
 		if err != nil {
 			return nil, exit.Refused(err)
 		}
-		cluster, err := h.AdminOf(o)
+		cluster, err := a.DialObserved(o)
 		if exit.Code(err) != joiner.ExitNotNow {
 			return cluster, err
 		}
@@ -90,29 +88,29 @@ func (h *Host) DialAdmin(ctx context.Context) (*etcdauth.Cluster, error) {
 	}
 }
 
-// AdminOf connects as root to the observed cluster, provided that it is this host's cluster and has a quorum.
-func (h *Host) AdminOf(o joiner.Observation) (*etcdauth.Cluster, error) {
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	if err := StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
+// DialObserved connects as root to the observed cluster, provided that it is this host's cluster and has a quorum.
+func (a Access) DialObserved(o joiner.Observation) (*etcdauth.Cluster, error) {
+	s, _ := joiner.StatusOf(a.settings.Policy, o)
+	if err := StatusExit(a.settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return nil, err
 	}
-	return etcdauth.Dial(h.withHTTPS(s), h.validSecrets(s))
+	return etcdauth.Dial(withHTTPS(*a.settings, s), a.secrets.Valid(s))
 }
 
 // AuthState returns whether auth is on, off or about to be enabled. It returns "" if the host has no secret, or if the
 // cluster does not answer.
-func (h *Host) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthState {
-	if h.Settings.CAs == nil {
+func (a Access) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthState {
+	if a.settings.CAs == nil {
 		return ""
 	}
-	cluster, err := h.AdminOf(o)
+	cluster, err := a.DialObserved(o)
 	if err != nil {
 		return ""
 	}
 	defer cluster.Close()
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
-	on, due, err := cluster.AuthState(ctx, h.AuthRequest(etcdauth.Routine))
+	on, due, err := cluster.AuthState(ctx, a.Request(etcdauth.Routine))
 	switch {
 	case err != nil:
 		return ""
@@ -122,4 +120,19 @@ func (h *Host) AuthState(ctx context.Context, o joiner.Observation) joiner.AuthS
 		return joiner.AuthDue
 	}
 	return joiner.AuthOff
+}
+
+// withHTTPS changes the client URLs to https for members that still advertise http, but already serve TLS with the
+// secret on the same port. That lets applications get their certificates before http is turned off.
+func withHTTPS(own settings.Settings, s joiner.Status) joiner.Status {
+	if !MigratesFromHTTP(own, s.Cluster.Members) {
+		return s
+	}
+	s.Cluster.Members = slices.Clone(s.Cluster.Members)
+	for i, seen := range trustprobe.Members(context.Background(), etcdconn.NewDialer(s), own.CAs, s.Cluster.Members) {
+		if m := &s.Cluster.Members[i]; seen.PlainClients && len(seen.Accepts) > 0 {
+			m.ClientURLs = strings.Split(strings.ReplaceAll(strings.Join(m.ClientURLs, ","), "http://", "https://"), ",")
+		}
+	}
+	return s
 }

@@ -58,17 +58,17 @@ func judgeClock(behind []time.Duration) Clock {
 	return Clock{}
 }
 
-// AskClocks compares this host's clock with those of the other members.
-func (h *Host) AskClocks(ctx context.Context, members []joiner.Member) Clock {
+// Compare compares the clock of the host at ownPeerURLs with those of the other members.
+func Compare(ctx context.Context, cas secret.CAs, ownPeerURLs []string, members []joiner.Member) Clock {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	var behind []time.Duration
 	for _, m := range members[:min(len(members), maxClocks)] {
-		if len(m.PeerURLs) == 0 || slices.Equal(m.PeerURLs, h.Settings.Policy.PeerURLs) {
+		if len(m.PeerURLs) == 0 || slices.Equal(m.PeerURLs, ownPeerURLs) {
 			continue
 		}
 		all.Go(func() {
-			if memberTime, err := timeAt(ctx, h.Settings.CAs, m.PeerURLs[0]); err == nil {
+			if memberTime, err := timeAt(ctx, cas, m.PeerURLs[0]); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				behind = append(behind, time.Until(memberTime))
@@ -108,11 +108,10 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 	return http.ParseTime(response.Header.Get("Date"))
 }
 
-// markClockRejections marks each rejection of this host's certificate that happened because the certificate is not
+// MarkRejections marks each rejection of this host's certificate that happened because the certificate is not
 // valid at the time on the rejecting member's clock. The TLS alert is not enough to find these: it may be lost, and an
 // etcd built with Go before 1.21 does not name the cause.
-func (h *Host) markClockRejections(ctx context.Context, answers []joiner.PeerAnswer) []joiner.PeerAnswer {
-	certs := h.Settings.Certs
+func MarkRejections(ctx context.Context, certs *membercerts.Host, answers []joiner.PeerAnswer) []joiner.PeerAnswer {
 	for i, a := range answers {
 		if !a.Rejects || certs == nil || a.Certificate != certs.Dir.Path(membercerts.MemberFile) {
 			continue

@@ -46,8 +46,7 @@ func TestMarkClockRejections(t *testing.T) {
 	}
 	ours, _ := secret.New().CA()
 	other, _ := secret.New().CA()
-	h := &Host{}
-	h.Settings.Certs = signed(secret.CAs{ours}, time.Now())
+	own := signed(secret.CAs{ours}, time.Now())
 	for _, c := range []struct {
 		ca    *secret.CA
 		shift time.Duration
@@ -64,8 +63,8 @@ func TestMarkClockRejections(t *testing.T) {
 		}))
 		member.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, Time: now, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: secret.CAs{ours}.Pool()}
 		member.StartTLS()
-		rejected := joiner.PeerAnswer{URL: member.URL, Rejects: true, Certificate: h.Settings.Certs.Dir.Path(membercerts.MemberFile)}
-		if got := h.markClockRejections(t.Context(), []joiner.PeerAnswer{rejected})[0]; got.Dated != c.dated {
+		rejected := joiner.PeerAnswer{URL: member.URL, Rejects: true, Certificate: own.Dir.Path(membercerts.MemberFile)}
+		if got := MarkRejections(t.Context(), own, []joiner.PeerAnswer{rejected})[0]; got.Dated != c.dated {
 			t.Errorf("a member with the secret %s and a clock shifted by %s: %+v", c.ca.ID, c.shift, got)
 		}
 		member.Close()

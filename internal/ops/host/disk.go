@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -28,7 +29,7 @@ func (h *Host) ReadDisk() (joiner.Disk, error) {
 	if h.Settings.Policy.DataDir == "" {
 		return joiner.Disk{State: joiner.DiskFresh, Unread: h.Settings.NoDataDir}, nil
 	}
-	if u := h.unmountedDisk(); u != nil {
+	if u := unmountedDisk(h.Settings.Unmounted, h.decidesStart); u != nil {
 		return joiner.Disk{State: joiner.DiskFresh, Unmounted: u}, nil
 	}
 	d, err := h.Disk.Read(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
@@ -60,18 +61,15 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 	if err := h.Settings.Next.Owner().WriteRecord(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, r); err != nil {
 		return recordWriteError(err)
 	}
-	if h.Last.Discovery.Listed() {
-		h.markInitialMember(r)
+	if !h.Last.Discovery.Listed() {
+		return nil
+	}
+	// This file is next to the data directory, whose parent may not be writable. So a failure is only a warning.
+	if err := datadir.MarkFounder(h.Settings.Policy.DataDir, r); err != nil {
+		h.Reporter.Log.Warnf("cannot write the file that marks this host as an initial member; "+
+			"if the data directory is lost, nothing will show that this host bootstrapped the cluster: %v", err)
 	}
 	return nil
-}
-
-// markInitialMember writes a file next to the data directory that identifies this host as an initial member. It only
-// warns on failure, because the parent directory may not be writable.
-func (h *Host) markInitialMember(r joiner.Record) {
-	if err := datadir.MarkFounder(h.Settings.Policy.DataDir, r); err != nil {
-		h.Reporter.Log.Warnf("cannot write the file that marks this host as an initial member; if the data directory is lost, nothing will show that this host bootstrapped the cluster: %v", err)
-	}
 }
 
 // Archive moves this host's etcd data aside, and logs where to. It deletes nothing.
@@ -80,8 +78,8 @@ func (h *Host) Archive(plan joiner.Plan) error {
 	if plan.Reason == joiner.DataRemoved {
 		whose = "the removed member"
 	}
-	if plan.RecordRun {
-		if err := h.recordRun(); err != nil {
+	if plan.RecordRun { // so that the host does not bootstrap a new cluster once its data is archived
+		if err := datadir.RecordRun(h.Settings.Policy.DataDir, h.Last.Discovery.Token, h.Last.Disk.MemberID); err != nil {
 			return recordWriteError(err)
 		}
 	}
@@ -94,23 +92,6 @@ func (h *Host) Archive(plan joiner.Plan) error {
 		h.Reporter.Log.Infof("archived the data of %s as %s", whose, path)
 	}
 	return refuseUnlessTemporary(err, "move the old archives or the data itself elsewhere")
-}
-
-// recordRun records that this host's member has run, so that the host does not bootstrap a new cluster once its data
-// is archived.
-func (h *Host) recordRun() error {
-	return datadir.RecordRun(h.Settings.Policy.DataDir, h.Last.Discovery.Token, h.Last.Disk.MemberID)
-}
-
-// markRecordUsed marks the bootstrap record as used, if the plan asks for that and this host has one.
-func (h *Host) markRecordUsed(plan joiner.Plan) error {
-	if !plan.RecordRun {
-		return nil
-	}
-	if err := datadir.MarkSpent(h.Settings.Policy.DataDir); err != nil {
-		return recordWriteError(err)
-	}
-	return nil
 }
 
 // refuseUnlessTemporary turns an error from the data directory into a refusal, unless it may go away by
@@ -137,4 +118,9 @@ func recordWriteError(err error) error {
 		return refuseUnlessTemporary(err, "put the whole data directory on that disk (with --data-dir, or with a link in place of the data directory), or only the WAL (with --wal-dir)", "data-dir", "wal-dir")
 	}
 	return refuseUnlessTemporary(err, "make the data directory writable for this user, or pass a different --data-dir", "data-dir")
+}
+
+// makeDirs creates the data and WAL directories, because etcd's user may not have permission to create them.
+func makeDirs(s settings.Settings) error {
+	return recordWriteError(s.Next.Owner().MakeDirs(s.Policy.DataDir, s.Policy.WALDir))
 }

@@ -243,9 +243,9 @@ func TestUnitIsNotStopped(t *testing.T) {
 		{"", dir, "has no member data"},
 		{"/var/lib/etcd", dir, `its data directory is "/var/lib/etcd"`},
 	} {
-		h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: c.ours}}}
 		unit := generator.Unit{Command: []string{"/usr/bin/etcd", "--data-dir=" + c.unit}}
-		if err := h.awaitRemoval(t.Context(), etcdunit.Of(unit)); err == nil || !strings.Contains(err.Error(), c.says) {
+		err := awaitRemoval(t.Context(), &datadir.Reader{}, joiner.Policy{DataDir: c.ours}, etcdunit.Of(unit))
+		if err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%q, %q: %v, want %s", c.unit, c.ours, err, c.says)
 		}
 	}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"os/exec"
 	"slices"
 	"testing"
 
@@ -15,7 +16,10 @@ func TestFirewallPeers(t *testing.T) {
 	if got := peersToAdmit(s, nil); got != nil {
 		t.Errorf("a new host with a token knows %q", got)
 	}
-	s.Policy.DataDir = realData(t)
+	s.Policy.DataDir = t.TempDir()
+	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", s.Policy.DataDir).CombinedOutput(); err != nil {
+		t.Fatalf("tar: %v: %s", err, out)
+	}
 	if len(peersToAdmit(s, nil)) == 0 {
 		t.Error("a member with a token does not know the members in its data")
 	}

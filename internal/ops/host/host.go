@@ -2,8 +2,8 @@
 // joiner's behalf (it implements joiner.World): it reads the data directory, queries the discovery sources, probes the
 // members, and executes the steps that joiner decides on.
 //
-// Most commands begin by creating a Host. This package also has the checks that several commands share, such as those
-// of clocks, secrets, the firewall and Patroni.
+// Most commands begin by creating a Host. This package also waits for a conclusive status of the cluster, and turns it
+// into an exit status.
 package host
 
 import (
@@ -30,10 +30,12 @@ type Host struct {
 	Disk     datadir.Reader
 	Sources  discovery.Several
 	API      Members
+	Client   *etcdapi.API    // the connections of API, for the requests that a Host does not send itself
 	Observer Observer        // nil on a real machine
 	Etcd     etcdbin.Program // the etcd binary that would start here
 	Reporter *logging.Reporter
 	Root     string // the directory that contains /etc, or "" for /
+	LogFile  string // the file to which etcd logs, if that is known: see FindLogFile
 	// CheckConfigWritable checks that etcd's configuration could be written. It is nil if the command
 	// writes none.
 	CheckConfigWritable func() error
@@ -46,27 +48,36 @@ type Host struct {
 	Last           joiner.Observation // the latest observation
 	CompletedSteps []joiner.Plan      // the steps that have succeeded, in order
 
-	lastWarning       map[string]string   // the latest warning by topic, so that it is not repeated
-	missingSince      time.Time           // when the discovery service was first seen to lack an acknowledged registration
-	newRegistrations  chan struct{}       // signals new registrations; see watchRegistrations
-	logFile           string              // the file to which etcd logs; see FindLogFile
-	observationCount  int                 // the number of observations so far
-	decidesStart      bool                // this run only decides whether etcd may start; see Start
-	peerProbe         peerProbe           // see probePeerPorts
-	proxyCheck        proxyCheck          // see checkProxyToJoin
-	quotas            map[joiner.ID]int64 // the database quota of each member; see addQuotas
-	secretChosenAt    time.Time           // when issueCertificateToJoin last chose a secret
-	nextVersion       nextVersion         // see addUpgradeFacts
-	startCheck        startCheck          // see checkStartable
-	snapshotAt        time.Time           // when a snapshot before a removal was last attempted
-	snapshotOf        joiner.ID           // the cluster of that snapshot
-	downSinceFailedAt time.Time           // when updating a down-since timestamp last failed
+	lastWarning       map[string]string // see warnOnce
+	missingSince      time.Time         // when the discovery service was first seen to lack an acknowledged registration
+	newRegistrations  chan struct{}     // signals new registrations; see watchRegistrations
+	observationCount  int               // the number of observations so far
+	decidesStart      bool              // this run only decides whether etcd may start; see Start
+	secretChosenAt    time.Time         // when issueCertificateToJoin last chose a secret
+	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
+	lastSnapshot      snapshotAttempt
+
+	// The results that later observations reuse.
+	peerProbe   peerProbe
+	proxyCheck  proxyCheck
+	startCheck  startCheck
+	quotas      quotas
+	nextVersion nextVersion
 }
 
-// Members is the part of etcdapi.API that a Host uses to query clusters and change their
-// membership. Tests substitute their own.
+// Members is the part of etcdapi.API that a Host needs to observe clusters and to execute steps. Tests substitute their
+// own.
 type Members interface {
+	// For observations.
 	Look(ctx context.Context, where etcdapi.Where) etcdapi.Snapshot
+	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
+	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
+	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
+	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
+	Store(cluster joiner.ID) etcdapi.Store
+	patroni.Store
+
+	// For steps.
 	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
 	Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error
@@ -75,41 +86,18 @@ type Members interface {
 	Update(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string, under etcdapi.Under) error
 	Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, under etcdapi.Under) error
 	MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error
-	Marked(ctx context.Context, cluster joiner.ID) (*joiner.Recovered, error)
-	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
-	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
-	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
-	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
-	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
-	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
-	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
-	Revision(ctx context.Context, cluster joiner.ID) (int64, error)
-	Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error
-	EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error
-	ClearNoSpace(ctx context.Context, cluster joiner.ID) error
-	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
-	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
-	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
+	Stir(ctx context.Context, cluster joiner.ID) error
 	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
-	SnapshotWithoutQuorum(ctx context.Context, cluster, member joiner.ID, urls []string) (*etcdapi.Stream, error)
-	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
 	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
 	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
-	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
-	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
-	Stir(ctx context.Context, cluster joiner.ID) error
-	Store(cluster joiner.ID) etcdapi.Store
-	Vitals(ctx context.Context, m joiner.Member) (etcdapi.Vitals, error)
-	RoundTrip(ctx context.Context, m joiner.Member) time.Duration
-	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
-	patroni.Store
+
 	Close()
 }
 
 // New sets up the clients for the discovery sources and the members. It sends no request yet. The
 // caller must call Close.
 func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
-	h := &Host{Settings: s, Etcd: etcdbin.Program{Source: s.Etcd}, Reporter: r, lastWarning: map[string]string{}}
+	h := &Host{Settings: s, Etcd: etcdbin.Program{Source: s.Etcd}, Reporter: r, lastWarning: map[string]string{}, quotas: quotas{}}
 	var err error
 	if h.Sources, err = s.Sources.Connect(); err != nil {
 		return nil, err
@@ -117,10 +105,25 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if token := h.BucketToken(); token != nil {
 		token.Keys = func() rollout.Keys { return h.Settings.CAs.RolloutKeys() } // a secret may turn out to be dropped
 	}
-	h.API, err = etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, PeerAutoTLS: s.PeerAutoTLS, CipherSuites: s.CipherSuites, As: s.Credentials, Own: s.Policy.PeerURLs, Thorough: s.WaitsForAllAddresses, Records: trustedRecords(s), SizeKeys: s.CAs.RolloutKeys()})
+	h.Client, err = etcdapi.New(etcdapi.Config{
+		Endpoints:    s.Endpoints,
+		ClientPort:   s.ClientPort,
+		Client:       s.Client,
+		Peer:         s.Peer,
+		ClientTLS:    s.ClientTLS,
+		PeerTLS:      s.PeerTLS,
+		PeerAutoTLS:  s.PeerAutoTLS,
+		CipherSuites: s.CipherSuites,
+		As:           s.Credentials,
+		Own:          s.Policy.PeerURLs,
+		Thorough:     s.WaitsForAllAddresses,
+		Records:      trustedRecords(s),
+		SizeKeys:     s.CAs.RolloutKeys(),
+	})
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
+	h.API = h.Client
 	return h, nil
 }
 
@@ -158,14 +161,14 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	plan, err := h.Run(ctx, joiner.Run)
 	if err == nil && plan.Step == joiner.StepEmit {
 		plan.Config.More = h.Settings.Derived
-		h.chooseSecretForStart(ctx)
+		h.Secrets().ChooseForStart(ctx, h.Last)
 		h.RecordMounts()
 	}
 	if err == nil && plan.Step == joiner.StepEmit && h.Last.Disk.State == joiner.DiskFresh {
-		if err := h.makeDirs(); err != nil { // for a member that was added by hand
+		if err := makeDirs(h.Settings); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)
 		}
-		return plan, h.recordAuthDue(*plan.Config)
+		return plan, recordAuthDue(h.Settings, *plan.Config)
 	}
 	return plan, err
 }
@@ -192,3 +195,11 @@ func (h *Host) Decided(d joiner.Decision) { h.Reporter.History.SetDecision(d) }
 
 // Report logs a step or a wait.
 func (h *Host) Report(plan joiner.Plan) { h.Reporter.Step(plan) }
+
+// warnOnce logs a warning, unless it is the same as the last one on its topic. An empty text resets the topic.
+func (h *Host) warnOnce(topic, text string) {
+	if text != "" && text != h.lastWarning[topic] {
+		h.Reporter.Log.Warn(text)
+	}
+	h.lastWarning[topic] = text
+}

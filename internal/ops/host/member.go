@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -21,7 +22,10 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 		h.registerMember(ctx, plan)
 	}
 	if plan.Reason == joiner.LeaveDone && t.Name != "" {
-		h.stopRemoved(ctx, t)
+		if err := stopRemoved(ctx, &h.Disk, h.Settings.Policy, t); err != nil {
+			h.Reporter.Log.Warnf("%s was not stopped: %v: if it restarts, it may join the cluster again. "+
+				"If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
+		}
 	}
 	return plan, nil
 }
@@ -35,26 +39,22 @@ const removalTimeout = 15 * time.Second
 //
 // The unit is stopped only if the data on this host confirms the removal, because a wrong --data-dir or a forged
 // member list must not stop the etcd of a current member.
-func (h *Host) stopRemoved(ctx context.Context, t *etcdunit.Target) {
-	err := h.awaitRemoval(ctx, t)
-	if err == nil {
-		err = t.Manager.Stop(ctx, t.Name)
+func stopRemoved(ctx context.Context, reader *datadir.Reader, p joiner.Policy, t *etcdunit.Target) error {
+	if err := awaitRemoval(ctx, reader, p, t); err != nil {
+		return err
 	}
-	if err != nil {
-		h.Reporter.Log.Warnf("%s was not stopped: %v: if it restarts, it may join the cluster again. If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
-	}
+	return t.Manager.Stop(ctx, t.Name)
 }
 
 // awaitRemoval waits until etcd has written its removal to disk, or has exited.
-func (h *Host) awaitRemoval(ctx context.Context, t *etcdunit.Target) error {
-	p := h.Settings.Policy
+func awaitRemoval(ctx context.Context, reader *datadir.Reader, p joiner.Policy, t *etcdunit.Target) error {
 	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
 		return fmt.Errorf("its data directory is %q, not %q", unitDir, p.DataDir)
 	}
 	limited, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 	for {
-		disk, err := h.Disk.Read(p.DataDir, p.WALDir)
+		disk, err := reader.Read(p.DataDir, p.WALDir)
 		switch {
 		case err != nil:
 			return err

@@ -11,9 +11,8 @@ import (
 // unmountedDisk returns the disk that should hold the data but is not mounted, or nil. During a start of etcd, the disk
 // counts as unmounted even if it appears later, because the settings were already derived without the data. Other
 // commands, such as status --watch, notice when the disk appears.
-func (h *Host) unmountedDisk() *joiner.Unmounted {
-	u := h.Settings.Unmounted
-	if u == nil || h.decidesStart || u.Outdated || !datadir.HasData(u.Dir, u.Dir) {
+func unmountedDisk(u *joiner.Unmounted, starting bool) *joiner.Unmounted {
+	if u == nil || starting || u.Outdated || !datadir.HasData(u.Dir, u.Dir) {
 		return u
 	}
 	return nil

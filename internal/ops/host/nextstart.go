@@ -20,7 +20,7 @@ func (h *Host) DryRunRestart(ctx context.Context) (refusal *joiner.Plan, rejecti
 		return nil, nil, err
 	}
 	if slices.ContainsFunc(o.Clusters, o.NeedsOwnV2) {
-		o.Disk.V2 = h.ownV2(o.Disk)
+		o.Disk.V2 = ownV2(h.Settings.Policy, o.Disk)
 	}
 	if plan, refused := joiner.RefusedAfterStop(h.Settings.Policy, o); refused {
 		return &plan, nil, nil

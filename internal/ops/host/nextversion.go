@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -34,26 +36,25 @@ func (h *Host) addUpgradeFacts(ctx context.Context, o *joiner.Observation) {
 		if !h.nextVersion.isInstalled {
 			continue
 		}
-		if c.MayHaveV2() && !o.LeavesV2(*c) { // otherwise addV2Data has already fetched it
+		if c.MayHaveV2() && !o.LeavesV2(*c) { // otherwise addStartFacts has already fetched it
 			c.V2 = h.API.V2Data(ctx, c.ID)
 		}
-		if err := h.addReadiness(ctx, c); err != nil {
+		if err := addReadiness(ctx, h.API.Store(c.ID), h.Settings.CAs.RolloutKeys(), c); err != nil {
 			c.UpgradeObstacle = "this host cannot read whether the members are ready: " + err.Error()
 			continue
 		}
-		c.UpgradeObstacle = h.patroniObstacle(ctx, *c)
+		c.UpgradeObstacle = h.nextVersion.findPatroniObstacle(ctx, h.Patroni(), *c)
 	}
 }
 
-func (h *Host) addReadiness(ctx context.Context, c *joiner.Cluster) error {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+func addReadiness(ctx context.Context, store etcdapi.Store, keys rollout.Keys, c *joiner.Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
-	stored, err := h.API.Store(c.ID).List(ctx, rollout.ReadinessPrefix)
+	stored, err := store.List(ctx, rollout.ReadinessPrefix)
 	values := map[string][]byte{}
 	for _, key := range stored {
 		values[key.Name] = key.Value
 	}
-	keys := h.Settings.CAs.RolloutKeys()
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
 		c.Members[i].Readiness = rollout.VerifyStatement(keys, c.ID, m, values[rollout.ReadinessKey(m.ID)], time.Now()).Readiness
@@ -61,55 +62,46 @@ func (h *Host) addReadiness(ctx context.Context, c *joiner.Cluster) error {
 	return err
 }
 
-// patroniObstacle returns a message if the cluster is used by a Patroni that would make the upgrade command refuse.
+// findPatroniObstacle returns a message if the cluster is used by a Patroni that would make the upgrade command refuse.
 // Otherwise it returns "".
-func (h *Host) patroniObstacle(ctx context.Context, c joiner.Cluster) string {
-	if time.Since(h.nextVersion.patroniAt) < patroniSearchInterval {
-		return h.nextVersion.patroniObstacle
+func (n *nextVersion) findPatroniObstacle(ctx context.Context, checker Checker, c joiner.Cluster) string {
+	if time.Since(n.patroniAt) < patroniSearchInterval {
+		return n.patroniObstacle
 	}
-	v, err := h.CheckPatroni(ctx, c, c.Version.Next())
+	v, err := checker.CheckAll(ctx, c, c.Version.Next())
 	if err != nil {
 		return err.Error()
 	}
-	h.nextVersion.patroniObstacle, h.nextVersion.patroniAt = "", time.Now()
+	n.patroniObstacle, n.patroniAt = "", time.Now()
 	if v.Refusal(nil) != "" {
-		h.nextVersion.patroniObstacle = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
+		n.patroniObstacle = fmt.Sprintf("%s uses it, and could lose its primary or fail to start, so upgrade Patroni first", patroni.Old)
 	}
-	return h.nextVersion.patroniObstacle
+	return n.patroniObstacle
 }
 
-// versions returns o.Versions, amended by what this run has learned about the next minor version on this host.
-func (h *Host) versions(o joiner.Observation) joiner.Versions {
-	v := o.Versions(h.Settings.Policy)
-	if v.JoinsGroup && h.nextVersion.fault != "" {
-		v.NoUpgrade = h.nextVersion.fault
+// amend adds what this run has learned about the next minor version on this host.
+func (n *nextVersion) amend(v joiner.Versions) joiner.Versions {
+	if v.JoinsGroup && n.fault != "" {
+		v.NoUpgrade = n.fault
 	}
 	return v
 }
 
-// recordFaultOfNext records that the selected package of the next minor version cannot start, and reports whether this
+// recordFault records that the selected package of the next minor version cannot start, and reports whether this
 // observation is the first to show it. The host then falls back to the package of the cluster's version, if that is
 // installed.
-func (h *Host) recordFaultOfNext(o joiner.Observation, v joiner.Versions) bool {
+func (n *nextVersion) recordFault(chosen etcdbin.Package, o joiner.Observation, v joiner.Versions) bool {
 	next := v.Cluster.Next()
-	selectedNext := h.Etcd.Chosen.Minor == next || o.EtcdVersion == next
+	selectedNext := chosen.Minor == next || o.EtcdVersion == next
 	triesNext := v.JoinsGroup && selectedNext
 	i := slices.IndexFunc(o.Preflight.Unstartable, func(f joiner.Fault) bool { return !f.Passing })
 	switch {
-	case !triesNext || h.nextVersion.fault != "":
+	case !triesNext || n.fault != "":
 		return false
 	case i >= 0:
-		h.nextVersion.fault = o.Preflight.Unstartable[i].What + ": " + o.Preflight.Unstartable[i].Wrong
+		n.fault = o.Preflight.Unstartable[i].What + ": " + o.Preflight.Unstartable[i].Wrong
 	case o.EtcdVersion != next && o.EtcdLate == "":
-		h.nextVersion.fault = h.Etcd.Chosen.Etcd + " does not report that version"
+		n.fault = chosen.Etcd + " does not report that version"
 	}
-	return h.nextVersion.fault != ""
-}
-
-// warnOfOldVersion logs why a host that has both minor versions joins with the older one.
-func (h *Host) warnOfOldVersion() {
-	v := h.versions(h.Last)
-	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.nextVersion.isInstalled {
-		h.Reporter.Log.Warnf("this host joins with etcd %s, although it has %s: %s", v.Cluster, v.Cluster.Next(), v.NoUpgrade)
-	}
+	return n.fault != ""
 }

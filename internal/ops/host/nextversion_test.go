@@ -26,10 +26,10 @@ func TestFaultOfNext(t *testing.T) {
 		"it is slow":               {next, joiner.Observation{EtcdLate: "timeout"}, false},
 		"a fault of the other one": {old, with(old, flag), false},
 	} {
-		var h Host
-		h.Etcd.Chosen = etcdbin.Package{Minor: c.chosen}
+		var n nextVersion
+		chosen := etcdbin.Package{Minor: c.chosen}
 		v := joiner.Versions{Cluster: old, JoinsGroup: true}
-		if got := h.recordFaultOfNext(c.o, v); got != c.want || h.recordFaultOfNext(c.o, v) {
+		if got := n.recordFault(chosen, c.o, v); got != c.want || n.recordFault(chosen, c.o, v) {
 			t.Errorf("%s: got %t, want %t, and that only once", name, got, c.want)
 		}
 	}

@@ -26,12 +26,14 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	}
 	o.Discovery, o.Hints = h.querySources(ctx, o.Disk)
 	o.Discovery = o.Discovery.After(h.Last.Discovery)
-	h.warnOfHints(o.Hints)
+	for _, hint := range o.Hints {
+		h.warnOnce(hint.Source, hintWarning(hint))
+	}
 	selfCheck := h.startPreflight(ctx, o)
 	targets := Where(o.Discovery, o.Hints, h.observationCount)
 	h.observationCount++
 	targets.Data, targets.Self, targets.Known, targets.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.decidesStart
-	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, h.migratesFromHTTP(o.Disk)
+	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, MigratesFromHTTP(h.Settings, o.Disk.Members)
 	if o.Disk.Unread != "" { // the data is unreadable, so ask the running etcd for the members
 		targets.OwnClients = h.Settings.OwnClientURLs
 	}
@@ -60,19 +62,38 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	if outdated {
 		return h.observe(ctx)
 	}
-	h.warnOfSize(o)
-	h.addQuotas(ctx, &o)
-	h.issueCertificateToJoin(ctx, o)
-	o.Preflight.Peers = h.probePeerPortsToJoin(ctx, o)
-	o.Preflight.Unstartable = slices.Concat(o.Preflight.Unstartable, h.checkProxyToJoin(ctx, o))
-	o.EtcdMissing, o.EtcdLate = h.Etcd.HasDisappeared(o.EtcdRelease), h.Etcd.TemporaryError()
-	if !o.Disk.Running { // otherwise no etcd is about to start
-		h.addV2Data(ctx, &o)
-		h.addUpgradeFacts(ctx, &o)
-	}
-	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.triedSnapshot(o.Clusters)
+	h.addStartFacts(ctx, &o)
+	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.lastSnapshot.isRecentFor(o.Clusters)
 	h.Last = o
 	return o, nil
+}
+
+// addStartFacts adds what decides whether this host's etcd could start in the observed clusters.
+func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
+	for _, c := range o.Clusters {
+		// Only a start warns that it ignores the cluster-wide size, because status has a line for that.
+		if warning := c.SizeWarning(); h.decidesStart && warning != "" {
+			h.warnOnce(joiner.SizeKey, warning)
+		}
+	}
+	resumes := h.decidesStart && o.Disk.State == joiner.DiskData // do not delay the start of a host with data
+	if o.Preflight.Quota.Bytes != 0 && !o.Disk.Running && !resumes {
+		h.quotas.addTo(ctx, h.API, o.Clusters)
+	}
+	h.issueCertificateToJoin(ctx, *o)
+	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
+		o.Preflight.Peers = h.probePeerPorts(ctx, *o)
+	}
+	o.Preflight.Unstartable = slices.Concat(o.Preflight.Unstartable, h.proxyCheck.run(ctx, h.CheckProxy, h.Settings.Policy, *o))
+	o.EtcdMissing, o.EtcdLate = h.Etcd.HasDisappeared(o.EtcdRelease), h.Etcd.TemporaryError()
+	if !o.Disk.Running { // otherwise no etcd is about to start
+		for i, c := range o.Clusters {
+			if o.LeavesV2(c) { // this host's etcd is too new to support the data of the v2 API
+				o.Clusters[i].V2 = h.API.V2Data(ctx, c.ID)
+			}
+		}
+		h.addUpgradeFacts(ctx, o)
+	}
 }
 
 // registrationMissingFor returns how long the discovery service has lacked a registration that it
@@ -92,26 +113,14 @@ func (h *Host) registrationMissingFor(o joiner.Observation) joiner.Duration {
 // once for each cause.
 func (h *Host) etcdVersion(ctx context.Context) joiner.Release {
 	v, err := h.Etcd.Release(ctx)
-	if why := fmt.Sprint(err); err != nil && ctx.Err() == nil && why != h.lastWarning[EtcdUnknown] {
-		h.Reporter.Log.Warnf("%s: %s", EtcdUnknown, why)
-		h.lastWarning[EtcdUnknown] = why
+	if err != nil && ctx.Err() == nil {
+		h.warnOnce(EtcdUnknown, fmt.Sprintf("%s: %v", EtcdUnknown, err))
 	}
 	return v
 }
 
 // EtcdUnknown begins the warning that the version of this host's etcd could not be determined.
 const EtcdUnknown = "the etcd version of this host is unknown"
-
-// warnOfHints logs the errors of the sources that only supply addresses to try (hints), unless they are the same as
-// last time.
-func (h *Host) warnOfHints(hints []joiner.Hint) {
-	for _, hint := range hints {
-		if hint.Error != "" && hint.Error != h.lastWarning[hint.Source] {
-			h.Reporter.Log.Warnf("%s: %s", joiner.SourceName(hint.Source), hint.Error)
-		}
-		h.lastWarning[hint.Source] = hint.Error
-	}
-}
 
 // startPreflight checks the settings of this host in the background, while the members are probed.
 func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan joiner.Preflight {
@@ -123,34 +132,24 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 			Unresolved: preflight.Unresolved(ctx, net.DefaultResolver, h.Settings.Policy.PeerURLs),
 		}
 		f.Certificate, f.CertificateEnds = h.Settings.Next.Certificate(h.Settings.OwnCerts, h.Settings.Policy.PeerURLs, o.EtcdVersion, time.Now())
-		faults, cautions := h.checkStartable(ctx, o)
+		faults, cautions := h.startCheck.run(ctx, h.Settings, &h.Etcd, o)
 		f.Unstartable, f.Doubts = faults, slices.Concat(h.Settings.StartWarnings, cautions)
-		f.Undeliverable, f.UndeliverableForGood = h.whyConfigUnwritable()
+		if h.CheckConfigWritable != nil {
+			if err := h.CheckConfigWritable(); err != nil {
+				f.Undeliverable, f.UndeliverableForGood = err.Error(), !exit.Temporary(err)
+			}
+		}
 		found <- f
 	}()
 	return found
-}
-
-// whyConfigUnwritable returns the reason why etcd's configuration could not be written, or "" if it can be.
-func (h *Host) whyConfigUnwritable() (why string, permanent bool) {
-	if h.CheckConfigWritable == nil {
-		return "", false
-	}
-	err := h.CheckConfigWritable()
-	if err == nil {
-		return "", false
-	}
-	return err.Error(), !exit.Temporary(err)
 }
 
 // Survey finds out whether members of a lost cluster still run. It probes the addresses of the
 // given members, and those that the sources in o supply.
 func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
 	seen := h.API.Survey(ctx, members, Where(o.Discovery, o.Hints, h.observationCount))
-	const topic = "unreached members"
-	if warning := joiner.Unreached(seen); warning != "" && warning != h.lastWarning[topic] {
-		h.Reporter.Log.Warn(warning)
-		h.lastWarning[topic] = warning
+	if warning := joiner.Unreached(seen); warning != "" {
+		h.warnOnce("unreached members", warning)
 	}
 	return seen
 }

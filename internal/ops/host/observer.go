@@ -20,16 +20,7 @@ func (h *Host) With(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	other, err := New(s, r)
 	if err == nil && h.Observer != nil {
 		other.API.Close()
-		other.API, other.Observer = h.API, h.Observer
+		other.API, other.Client, other.Observer = h.API, h.Client, h.Observer
 	}
 	return other, err
-}
-
-// observeThrough is Observe for a host with an Observer.
-func (h *Host) observeThrough(ctx context.Context) (joiner.Observation, error) {
-	o, err := h.Observer.Observe(ctx, h.Settings)
-	if err == nil {
-		h.Last = o
-	}
-	return o, err
 }

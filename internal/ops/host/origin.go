@@ -5,35 +5,36 @@ import (
 	"io/fs"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // recordOrigin lets setup recognize the data of the etcd that is about to start, if the disk is later attached to a new
-// system. A failure is only logged as a warning.
-func (h *Host) recordOrigin(plan joiner.Plan) {
-	s := h.Settings
+// system.
+func recordOrigin(s settings.Settings, o joiner.Observation, plan joiner.Plan) error {
 	startsWithSecret := plan.Config != nil && s.Certs != nil && s.Certs.CheckSecret() == nil
 	if !startsWithSecret || s.Policy.Unit == "" {
-		return
+		return nil
 	}
-	err := datadir.RecordOrigin(s.Policy.DataDir, datadir.Origin{Cluster: h.clusterToStartIn(*plan.Config), Secrets: s.Certs.CAs.IDs()})
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		h.Reporter.Log.Warnf("setup may not recognize this data on a new system: %v", err)
+	err := datadir.RecordOrigin(s.Policy.DataDir, datadir.Origin{Cluster: clusterToStartIn(s.Policy, o, *plan.Config), Secrets: s.Certs.CAs.IDs()})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
+	return err
 }
 
 // clusterToStartIn returns the cluster that an etcd with this configuration resumes, bootstraps or joins.
-func (h *Host) clusterToStartIn(c joiner.EtcdConfig) joiner.ID {
+func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig) joiner.ID {
 	switch {
-	case h.Last.Disk.ClusterID != 0:
-		return h.Last.Disk.ClusterID
+	case o.Disk.ClusterID != 0:
+		return o.Disk.ClusterID
 	case c.InitialClusterState == joiner.StateNew:
 		var founders []joiner.ID
-		for _, p := range c.InitialCluster {
-			founders = append(founders, joiner.FounderID(p.URLs, c.InitialClusterToken))
+		for _, peer := range c.InitialCluster {
+			founders = append(founders, joiner.FounderID(peer.URLs, c.InitialClusterToken))
 		}
 		return joiner.FoundingID(founders)
 	}
-	status, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
+	status, _ := joiner.StatusOf(p, o)
 	return status.Cluster.ID
 }

@@ -13,7 +13,11 @@ import (
 // settings depend on the etcd version, so Observe starts over if the selection has changed.
 func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	if h.Observer != nil {
-		return h.observeThrough(ctx)
+		o, err := h.Observer.Observe(ctx, h.Settings)
+		if err == nil {
+			h.Last = o
+		}
+		return o, err
 	}
 	o, err := h.observe(ctx)
 	if err != nil || h.Etcd.Packages == nil {
@@ -23,7 +27,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 	if r := h.Settings.Policy.Restore; r != nil {
 		restore = r.Version
 	}
-	before, versions := h.Etcd.Binary, h.versions(o)
+	before, versions := h.Etcd.Binary, h.nextVersion.amend(o.Versions(h.Settings.Policy))
 	h.Etcd.Choose(ctx, versions, restore)
 	h.Settings.Etcd = h.Etcd.Source
 	if h.Etcd.Binary != before {
@@ -31,7 +35,7 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 			return o, err
 		}
 	}
-	if isNew := h.recordFaultOfNext(o, versions); isNew {
+	if isNew := h.nextVersion.recordFault(h.Etcd.Chosen, o, versions); isNew {
 		return h.Observe(ctx)
 	}
 	o.EtcdLacks = h.Etcd.Lack(o.EtcdVersion)
@@ -40,9 +44,13 @@ func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
 }
 
 // RecordEtcd records which etcd version the unit runs on the data from now on. A failure is only a warning, because
-// the next start can work out the right version from the data and the cluster.
+// the next start can work out the right version from the data and the cluster. RecordEtcd also logs why a host that has
+// two minor versions joins with the older one.
 func (h *Host) RecordEtcd() {
-	h.warnOfOldVersion()
+	v := h.nextVersion.amend(h.Last.Versions(h.Settings.Policy))
+	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.nextVersion.isInstalled {
+		h.Reporter.Log.Warnf("this host joins with etcd %s, although it has %s: %s", v.Cluster, v.Cluster.Next(), v.NoUpgrade)
+	}
 	if err := h.Etcd.RecordStart(h.Last.EtcdVersion); err != nil {
 		h.Reporter.Log.Warnf("the minor version of this host's etcd is not recorded: %v", err)
 	}

@@ -13,11 +13,11 @@ func TestAuthWaitsForThePauseOfAnOldPatroni(t *testing.T) {
 	w := hosttest.New(t, 3)
 	p := w.AddPatroni(t, "3.0.2")
 	p.AuthOff = true
-	if _, err := w.Host.GuardPatroniFromAuth(t.Context(), w.Cluster); err == nil || exit.Code(err) != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), "pause --wait pg1") {
+	if _, err := w.Host.Patroni().GuardAuth(t.Context(), w.Cluster); err == nil || exit.Code(err) != joiner.ExitNeedsHuman || !strings.Contains(err.Error(), "pause --wait pg1") {
 		t.Errorf("without a pause: %v", err)
 	}
 	p.Paused = true
-	if steps, err := w.Host.GuardPatroniFromAuth(t.Context(), w.Cluster); err != nil || len(steps) != 1 || !strings.Contains(steps[0], "use_proxies") {
+	if steps, err := w.Host.Patroni().GuardAuth(t.Context(), w.Cluster); err != nil || len(steps) != 1 || !strings.Contains(steps[0], "use_proxies") {
 		t.Errorf("with a pause: %q, %v", steps, err)
 	}
 }
@@ -28,7 +28,7 @@ func TestUpgradeOfThisHostNamesTheLogin(t *testing.T) {
 	w.AddPatroni(t, "3.0.2").AuthOff = true
 	for own, want := range map[string]int{"3.5.35": 1, "3.6.16": 0} {
 		w.Member(1).Details.Version = own
-		warnings, err := w.Host.GuardPatroni(t.Context(), joiner.Version{Major: 3, Minor: 6}, false)
+		warnings, err := w.Host.Patroni().GuardRestart(t.Context(), joiner.Version{Major: 3, Minor: 6}, false)
 		if err != nil || len(warnings) != want || strings.Count(w.Log.String(), "remove username and password") < want {
 			t.Errorf("from %s: %q, %v", own, warnings, err)
 		}

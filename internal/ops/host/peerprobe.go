@@ -19,15 +19,6 @@ type peerProbe struct {
 	answers []joiner.PeerAnswer
 }
 
-// probePeerPortsToJoin probes the peer ports only if this host might join. A host with data starts regardless of the
-// results.
-func (h *Host) probePeerPortsToJoin(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
-	if o.Disk.State == joiner.DiskData || o.Disk.Running {
-		return nil
-	}
-	return h.probePeerPorts(ctx, o)
-}
-
 // probePeerPorts connects to the peer ports of the running members in the same way as this host's etcd would.
 func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joiner.PeerAnswer {
 	members := o.Peers(h.Settings.Policy)
@@ -38,7 +29,9 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	sameMembers := slices.EqualFunc(members, last.members, func(a, b joiner.Member) bool { return a.ID == b.ID && slices.Equal(a.PeerURLs, b.PeerURLs) })
 	anyAnswered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
 	if !sameMembers || !anyAnswered || time.Since(last.at) > peerProbeInterval {
-		h.peerProbe = peerProbe{time.Now(), members, h.markClockRejections(ctx, h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members))}
+		began := time.Now()
+		answers := h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)
+		h.peerProbe = peerProbe{began, members, MarkRejections(ctx, h.Settings.Certs, answers)}
 	}
 	return h.peerProbe.answers
 }
@@ -56,4 +49,20 @@ func (h *Host) CheckPeers(ctx context.Context) (failed []joiner.PeerAnswer, tole
 	}
 	failed = slices.DeleteFunc(slices.Clone(o.Preflight.Peers), func(a joiner.PeerAnswer) bool { return a.Error == "" })
 	return failed, o.ToleratesRejections(h.Settings.Policy)
+}
+
+// issueCertificateToJoin makes sure that a host without data has a certificate that the members accept. It runs before
+// the probe of their peer ports, which presents that certificate.
+func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation) {
+	mayJoin := h.decidesStart && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
+	if !mayJoin || h.Settings.Certs == nil || time.Since(h.secretChosenAt) < peerProbeInterval {
+		return
+	}
+	h.secretChosenAt = time.Now()
+	h.Secrets().Choose(ctx, func() joiner.Observation { return o })
+	if renewed, err := h.Settings.Certs.Renew(time.Now()); err != nil {
+		h.Reporter.Log.Warnf("sign this host's certificates: %v", err)
+	} else if len(renewed) > 0 {
+		h.peerProbe = peerProbe{}
+	}
 }

@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -21,24 +24,24 @@ const ownPortTimeout = 2 * time.Second
 // WarnOfOpenPorts checks that this host's running etcd enforces the certificate checks that are configured with a
 // secret, because etcd silently ignores settings that it does not know. The check presents a certificate that a
 // correctly configured peer port rejects, and etcd logs each rejection. So this must not be called from a timer.
-func (h *Host) WarnOfOpenPorts(ctx context.Context, o joiner.Observation) {
-	s, _ := joiner.StatusOf(h.Settings.Policy, o)
+func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.Settings, o joiner.Observation) {
+	s, _ := joiner.StatusOf(own.Policy, o)
 	ownIndex := slices.IndexFunc(s.Cluster.Members, func(m joiner.Member) bool { return m.ID == s.Self })
-	if ownIndex < 0 || h.Settings.CAs == nil {
+	if ownIndex < 0 || own.CAs == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, ownPortTimeout)
 	defer cancel()
-	m, etcd, dialer := s.Cluster.Members[ownIndex], h.Settings.EtcdConf, etcdconn.NewDialer(s)
+	m, etcd, dialer := s.Cluster.Members[ownIndex], own.EtcdConf, etcdconn.NewDialer(s)
 	// During a migration to a secret, the settings omit these checks on purpose.
 	if etcd.Get("trusted-ca-file") != "" {
-		if url, answers, askedForCertificate := tryPort(ctx, dialer, m.ClientURLs, h.Settings.CAs.ClientTLS(secret.Admin())); answers && !askedForCertificate {
-			h.Reporter.Log.Warnf("the client port %s asks for no certificate: the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, restartHint)
+		if url, answers, askedForCertificate := tryPort(ctx, dialer, m.ClientURLs, own.CAs.ClientTLS(secret.Admin())); answers && !askedForCertificate {
+			log.Warnf("the client port %s asks for no certificate: the running etcd lacks trusted-ca-file and client-cert-auth; %s", url, restartHint)
 		}
 	}
 	if etcd.Get("peer-cert-allowed-cn") != "" {
-		if url, answers, _ := tryPort(ctx, dialer, m.PeerURLs, h.Settings.CAs.ClientTLS(secret.Client("elastic-etcd"))); answers {
-			h.Reporter.Log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: the running etcd lacks peer-cert-allowed-cn; %s", url, restartHint)
+		if url, answers, _ := tryPort(ctx, dialer, m.PeerURLs, own.CAs.ClientTLS(secret.Client("elastic-etcd"))); answers {
+			log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: the running etcd lacks peer-cert-allowed-cn; %s", url, restartHint)
 		}
 	}
 }

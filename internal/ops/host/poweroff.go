@@ -4,17 +4,19 @@ import (
 	"context"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// LeaveAtPowerOff removes this host's member from the cluster if possible, and records the departure next to the data.
+// Leave removes this host's member from the cluster if possible, and records the departure next to the data.
 // It does not stop etcd's unit, because systemd is about to stop it anyway, and will not restart it. If the cluster has no
 // quorum, it calls saveSnapshot while it waits for one.
-func (h *Host) LeaveAtPowerOff(ctx context.Context, saveSnapshot func()) (joiner.Plan, error) {
+func Leave(ctx context.Context, h *Host, saveSnapshot func()) (joiner.Plan, error) {
 	h.Settings.Policy.Standby = false // --standby would wait without a time limit
 	h.Settings.Policy.PowersOff = true
-	d := &departingHost{Host: h}
+	d := &departingHost{World: h, dataDir: h.Settings.Policy.DataDir, log: h.Reporter.Log}
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
 		w := &earlySnapshot{World: d, save: saveSnapshot, quorumAt: time.Now()}
 		return joiner.RunPowerOff(ctx, p, &leaveTimeout{World: w, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
@@ -25,10 +27,12 @@ func (h *Host) LeaveAtPowerOff(ctx context.Context, saveSnapshot func()) (joiner
 	return plan, err
 }
 
-// departingHost is a Host that records its departure as soon as the removal is confirmed, because the power
+// departingHost is a host that records its departure as soon as the removal is confirmed, because the power
 // may be cut at any moment.
 type departingHost struct {
-	*Host
+	joiner.World
+	dataDir    string
+	log        *logrus.Logger
 	unrecorded *joiner.Decision // the last decision to remove this host's member; nil once it is recorded
 }
 
@@ -36,11 +40,11 @@ func (d *departingHost) Decided(decision joiner.Decision) {
 	if decision.Plan.Reason == joiner.LeaveMember {
 		d.unrecorded = &decision
 	}
-	d.Host.Decided(decision)
+	d.World.Decided(decision)
 }
 
 func (d *departingHost) Do(ctx context.Context, plan joiner.Plan) error {
-	err := d.Host.Do(ctx, plan)
+	err := d.World.Do(ctx, plan)
 	if err == nil && plan.Reason == joiner.LeaveMember {
 		d.recordDeparture()
 	}
@@ -52,8 +56,8 @@ func (d *departingHost) recordDeparture() {
 		return
 	}
 	c, _ := d.unrecorded.Cluster()
-	if err := datadir.RecordDeparture(d.Settings.Policy.DataDir, c, d.unrecorded.Plan.Member.ID, time.Now()); err != nil {
-		d.Reporter.Log.Warnf("this host has left, but its next start will not know that: %v", err)
+	if err := datadir.RecordDeparture(d.dataDir, c, d.unrecorded.Plan.Member.ID, time.Now()); err != nil {
+		d.log.Warnf("this host has left, but its next start will not know that: %v", err)
 	}
 	d.unrecorded = nil
 }

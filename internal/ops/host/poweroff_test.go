@@ -3,11 +3,51 @@ package host
 import (
 	"context"
 	"errors"
+	"os/exec"
 	"testing"
+	"time"
+
+	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/discovery"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
+
+// leftCluster shows no member to a probe, and records where the last one looked.
+type leftCluster struct {
+	Members
+	answer error // to a removal
+	last   etcdapi.Where
+}
+
+func (c *leftCluster) Look(_ context.Context, where etcdapi.Where) etcdapi.Snapshot {
+	c.last = where
+	return etcdapi.Snapshot{}
+}
+
+func (c *leftCluster) Remove(context.Context, joiner.ID, joiner.Member, etcdapi.Under) error {
+	return c.answer
+}
+
+// hostWithData returns a host of a group, with the data directory of n3 from a cluster of three members that were killed.
+func hostWithData(t *testing.T, c *leftCluster) *Host {
+	t.Helper()
+	p := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}, Group: true}
+	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", p.DataDir).CombinedOutput(); err != nil {
+		t.Fatalf("tar: %v: %s", err, out)
+	}
+	h, err := New(settings.Settings{Policy: p, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(h.Close)
+	c.Members, h.API = h.API, c
+	return h
+}
 
 func TestDepartureIsRecordedOnlyAfterTheOwnRemoval(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -19,14 +59,13 @@ func TestDepartureIsRecordedOnlyAfterTheOwnRemoval(t *testing.T) {
 		"refused":        {joiner.LeaveMember, errors.New("unhealthy cluster"), false},
 		"another member": {joiner.EvictDead, nil, false},
 	} {
-		h, api, _ := actor(t)
-		h.Settings.Policy.DataDir, api.err = realData(t), c.answer
+		h := hostWithData(t, &leftCluster{answer: c.answer})
 		disk, err := h.ReadDisk()
 		if err != nil {
 			t.Fatal(err)
 		}
 		plan := joiner.Plan{Step: joiner.StepRemove, Reason: c.reason, Cluster: disk.ClusterID, Member: &joiner.Member{ID: disk.MemberID}}
-		d := &departingHost{Host: h}
+		d := &departingHost{World: h, dataDir: h.Settings.Policy.DataDir, log: h.Reporter.Log}
 		d.Decided(joiner.Decision{Plan: plan, Observation: joiner.Observation{Clusters: []joiner.Cluster{{ID: disk.ClusterID, Members: disk.Members}}}})
 		if err := d.Do(t.Context(), plan); !errors.Is(err, c.answer) {
 			t.Errorf("%s: %v", name, err)
@@ -40,15 +79,20 @@ func TestDepartureIsRecordedOnlyAfterTheOwnRemoval(t *testing.T) {
 // completeToken is a discovery service at which three hosts have registered.
 type completeToken struct{ discovery.Source }
 
-func (completeToken) Look(context.Context) joiner.Discovery { return tokenOf(3, 3) }
+func (completeToken) Look(context.Context) joiner.Discovery {
+	return joiner.Discovery{Kind: joiner.KindV2, Size: 3, Entries: []joiner.Entry{
+		{Value: "n0=http://10.0.0.0:2380"}, {Value: "n1=http://10.0.0.1:2380"}, {Value: "n2=http://10.0.0.2:2380"},
+	}}
+}
 
 func TestPowerOffProbesNoRegistration(t *testing.T) {
-	h, probes := newProbeRecorder(t, joiner.Policy{DataDir: realData(t), PeerURLs: []string{"http://10.0.0.4:2380"}, Group: true})
+	probes := &leftCluster{}
+	h := hostWithData(t, probes)
 	h.Sources = discovery.Several{Founding: completeToken{}}
 	if _, err := h.Observe(t.Context()); err != nil || len(probes.last.Registered) != 3 {
 		t.Fatalf("a host that stays up probes %q (%v)", probes.last.Registered, err)
 	}
-	if _, err := h.LeaveAtPowerOff(t.Context(), func() {}); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
+	if _, err := Leave(t.Context(), h, func() {}); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
 		t.Errorf("a host that powers off probes %q and the members %v (%v)", probes.last.Registered, probes.last.Known, err)
 	}
 }

@@ -7,49 +7,38 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// WithQuotas returns the status with the database quota of each member filled in. Only etcd before 3.6 needs extra
-// requests for that.
-func (h *Host) WithQuotas(ctx context.Context, s joiner.Status) joiner.Status {
-	s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
-	return s
-}
+// quotas holds the database quota of each member that has been asked for it. Only etcd before 3.6 needs that request.
+type quotas map[joiner.ID]int64
 
-// addQuotas adds the members' quotas to the observation of a host that might join. It asks each member only once per
-// run. A host with data skips this, so that its start is not delayed.
-func (h *Host) addQuotas(ctx context.Context, o *joiner.Observation) {
-	resumes := h.decidesStart && o.Disk.State == joiner.DiskData
-	if o.Preflight.Quota.Bytes == 0 || o.Disk.Running || resumes {
-		return
-	}
-	if h.quotas == nil {
-		h.quotas = map[joiner.ID]int64{}
-	}
-	for _, c := range o.Clusters {
+// addTo fills in the quotas of the members. It asks each member only once.
+func (q quotas) addTo(ctx context.Context, api Members, clusters []joiner.Cluster) {
+	for _, c := range clusters {
 		unasked := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
-			_, asked := h.quotas[m.ID]
+			_, asked := q[m.ID]
 			return asked || m.Details.DBSize == 0 || m.Details.DBQuota != 0
 		})
 		if len(unasked) > 0 {
-			for _, m := range h.API.WithQuotas(ctx, unasked) {
-				h.quotas[m.ID] = m.Details.DBQuota
+			for _, m := range api.WithQuotas(ctx, unasked) {
+				q[m.ID] = m.Details.DBQuota
 			}
 		}
 		for i, m := range c.Members {
-			c.Members[i].Details.DBQuota = cmp.Or(m.Details.DBQuota, h.quotas[m.ID])
+			c.Members[i].Details.DBQuota = cmp.Or(m.Details.DBQuota, q[m.ID])
 		}
 	}
 }
 
 // OwnQuotaWarning returns a warning if the database in the data directory reaches the quota of the etcd that is about
 // to start on it. Otherwise it returns "".
-func (h *Host) OwnQuotaWarning() string {
-	path := filepath.Join(h.Settings.Policy.DataDir, "member", "snap", "db")
+func OwnQuotaWarning(s settings.Settings) string {
+	path := filepath.Join(s.Policy.DataDir, "member", "snap", "db")
 	info, err := os.Stat(path)
 	if err != nil {
 		return ""
 	}
-	return h.Settings.Next.Quota().Warning("the database "+path, info.Size())
+	return s.Next.Quota().Warning("the database "+path, info.Size())
 }

@@ -8,17 +8,32 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
-	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// ChooseSecret decides which secret signs the next renewal of the certificates, and which CAs the host stops trusting.
+// Manager finds out which of this host's secrets the cluster accepts, and keeps the host's certificates and the signed
+// keys in etcd in line with that.
+type Manager struct {
+	Settings *settings.Settings // IgnoreDropped changes its secrets
+	Starting bool               // this host's etcd is about to start
+
+	// Choose also works without these two. It then neither reads the cluster's record of dropped secrets nor warns.
+	API interface {
+		Store(cluster joiner.ID) etcdapi.Store
+	}
+	Reporter *logging.Reporter
+}
+
+// Choose decides which secret signs the next renewal of the certificates, and which CAs the host stops trusting.
 // Only during a rotation does it call observe and probe the members.
-func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observation) rotation.Choice {
-	certs := h.Settings.Certs
+func (sm Manager) Choose(ctx context.Context, observe func() joiner.Observation) rotation.Choice {
+	certs := sm.Settings.Certs
 	if certs == nil {
 		return rotation.Choice{}
 	}
@@ -27,12 +42,12 @@ func (h *Host) ChooseSecret(ctx context.Context, observe func() joiner.Observati
 		return rotation.Choice{Signs: state.Secrets[0]}
 	}
 	o := observe()
-	members, size := h.whoMustAccept(o)
-	status, _ := joiner.StatusOf(h.Settings.Policy, o)
-	seen, dropped := h.askSecrets(ctx, status, members, size)
-	h.IgnoreDroppedSecrets(dropped)
+	members, size := sm.whoMustAccept(o)
+	status, _ := joiner.StatusOf(sm.Settings.Policy, o)
+	seen, dropped := sm.ask(ctx, status, members, size)
+	sm.IgnoreDropped(dropped)
 	state := stateOf(certs)
-	state.KnowsNoMembers, state.InGroup = size == 0, h.Settings.Policy.Group
+	state.KnowsNoMembers, state.InGroup = size == 0, sm.Settings.Policy.Group
 	if o.Disk.State == joiner.DiskFresh { // no etcd has ever used this host's certificate
 		state.Signs = ""
 	}
@@ -49,76 +64,52 @@ func stateOf(certs *membercerts.Host) rotation.Host {
 // whoMustAccept returns the members that have to accept this host's certificate. This host's own member is left out if
 // it is about to start, because it will then read the updated CA file. memberCount includes that member in either case,
 // and is 0 if no member list is known.
-func (h *Host) whoMustAccept(o joiner.Observation) (members []joiner.Member, memberCount int) {
-	s, found := joiner.StatusOf(h.Settings.Policy, o)
+func (sm Manager) whoMustAccept(o joiner.Observation) (members []joiner.Member, memberCount int) {
+	s, found := joiner.StatusOf(sm.Settings.Policy, o)
 	members, self := s.Cluster.Members, s.Self
 	ownClusterAnswers := found && s.Quorum && s.Cluster.ID == o.Disk.ClusterID
 	if o.Disk.State == joiner.DiskData && !ownClusterAnswers {
 		members, self = o.Disk.Members, o.Disk.MemberID
 	}
 	isAboutToStart := func(m joiner.Member) bool {
-		isOwn := m.ID == self || slices.Equal(m.PeerURLs, h.Settings.Policy.PeerURLs)
-		return h.decidesStart && isOwn
+		isOwn := m.ID == self || slices.Equal(m.PeerURLs, sm.Settings.Policy.PeerURLs)
+		return sm.Starting && isOwn
 	}
 	return slices.DeleteFunc(slices.Clone(members), isAboutToStart), len(members)
 }
 
-// issueCertificateToJoin makes sure that a host without data has a certificate that the members accept. It runs before
-// the probe of their peer ports, which presents that certificate.
-func (h *Host) issueCertificateToJoin(ctx context.Context, o joiner.Observation) {
-	mayJoin := h.decidesStart && o.Disk.State == joiner.DiskFresh && len(o.Clusters) > 0
-	if !mayJoin || h.Settings.Certs == nil || time.Since(h.secretChosenAt) < peerProbeInterval {
+// ChooseForStart calls Choose for the etcd that is about to start. It records the choice, and the secret that etcd stops
+// trusting with this start.
+func (sm Manager) ChooseForStart(ctx context.Context, o joiner.Observation) {
+	certs := sm.Settings.Certs
+	if certs == nil {
 		return
 	}
-	h.secretChosenAt = time.Now()
-	h.ChooseSecret(ctx, func() joiner.Observation { return o })
-	if renewed, err := h.Settings.Certs.Renew(time.Now()); err != nil {
-		h.Reporter.Log.Warnf("sign this host's certificates: %v", err)
-	} else if len(renewed) > 0 {
-		h.peerProbe = peerProbe{}
-	}
-}
-
-// chooseSecretForStart calls ChooseSecret for the etcd that is about to start, and records the choice.
-func (h *Host) chooseSecretForStart(ctx context.Context) {
-	if h.Settings.Certs == nil {
-		return
-	}
-	choice := h.ChooseSecret(ctx, func() joiner.Observation { return h.Last })
+	choice := sm.Choose(ctx, func() joiner.Observation { return o })
 	if choice.WaitReason != "" {
-		h.Reporter.Log.Info(choice.WaitReason)
+		sm.Reporter.Log.Info(choice.WaitReason)
 	}
 	if choice.TooEarlyWarning != "" {
-		h.Reporter.Log.Warn(choice.TooEarlyWarning)
+		sm.Reporter.Log.Warn(choice.TooEarlyWarning)
 	}
-	if err := errors.Join(h.Settings.Certs.RecordStart(), h.recordDroppedAtStart()); err != nil {
-		h.Reporter.Log.Warn(err)
+	startErr := certs.RecordStart()
+	if id, left := certs.RetiredSecret(); left {
+		certs.Ignore(secret.Dropped{sm.revocation(id)})
+	}
+	if err := errors.Join(startErr, certs.RecordDropped()); err != nil {
+		sm.Reporter.Log.Warn(err)
 	}
 }
 
-// withHTTPS changes the client URLs to https for members that still advertise http, but already serve TLS with the
-// secret on the same port. That lets applications get their certificates before http is turned off.
-func (h *Host) withHTTPS(s joiner.Status) joiner.Status {
-	if !h.migratesFromHTTP(joiner.Disk{Members: s.Cluster.Members}) {
-		return s
-	}
-	s.Cluster.Members = slices.Clone(s.Cluster.Members)
-	for i, seen := range trustprobe.Members(context.Background(), etcdconn.NewDialer(s), h.Settings.CAs, s.Cluster.Members) {
-		if m := &s.Cluster.Members[i]; seen.PlainClients && len(seen.Accepts) > 0 {
-			m.ClientURLs = strings.Split(strings.ReplaceAll(strings.Join(m.ClientURLs, ","), "http://", "https://"), ",")
-		}
-	}
-	return s
-}
-
-// migratesFromHTTP reports whether this host has a secret while its cluster still has members that use http. Those
+// MigratesFromHTTP reports whether this host has a secret while its cluster still has members that use http. Those
 // members are contacted in the same way as before the secret was introduced.
-func (h *Host) migratesFromHTTP(d joiner.Disk) bool {
+func MigratesFromHTTP(s settings.Settings, members []joiner.Member) bool {
 	plain := func(raw string) bool {
 		u, err := url.Parse(raw)
-		return err == nil && u.Scheme == "http" && !strings.EqualFold(u.Hostname(), "localhost") // ignore the single member at localhost that a distribution's package starts by default
+		// Ignore the single member at localhost that a distribution's package starts by default.
+		return err == nil && u.Scheme == "http" && !strings.EqualFold(u.Hostname(), "localhost")
 	}
 	uses := func(m joiner.Member) bool { return slices.ContainsFunc(slices.Concat(m.PeerURLs, m.ClientURLs), plain) }
-	anyPlain := slices.ContainsFunc(h.Settings.Policy.PeerURLs, plain) || slices.ContainsFunc(d.Members, uses)
-	return h.Settings.Secret && anyPlain
+	anyPlain := slices.ContainsFunc(s.Policy.PeerURLs, plain) || slices.ContainsFunc(members, uses)
+	return s.Secret && anyPlain
 }

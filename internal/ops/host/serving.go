@@ -5,35 +5,19 @@ import (
 	"crypto/tls"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Serving returns a serving.Guard for this host's member, based on the last observation.
-func (h *Host) Serving() serving.Guard {
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	if s.Self == 0 || s.Cluster.API == "v2" {
-		return serving.Guard{}
-	}
-	g := serving.Guard{Status: s, Prober: h.prober(), Log: h.Reporter.Log}
-	if s.Quorum {
-		g.Store = h.API.Store(s.Cluster.ID)
-	}
-	return g
-}
-
-// prober returns a client that presents an application's certificate where possible, because the JSON gateway rejects
+// NewProber returns a client that presents an application's certificate where possible, because the JSON gateway rejects
 // the admin certificate while auth is enabled.
-func (h *Host) prober() serving.Prober {
-	if simulated, canProbe := h.Observer.(serving.Prober); canProbe {
-		return simulated
-	}
-	s := h.Settings
+func NewProber(s settings.Settings) serving.Prober {
 	ownTLS := s.ClientTLS.Clone()
 	if ownTLS == nil {
-		ownTLS, _ = s.Client.Load() // New has already reported any error, and nil means the system's CAs
+		ownTLS, _ = s.Client.Load() // host.New has already reported any error, and nil means the system's CAs
 	}
 	if ownTLS != nil && len(s.CipherSuites) > 0 {
 		ownTLS.CipherSuites = slices.Clone(s.CipherSuites)
@@ -51,12 +35,12 @@ func (h *Host) prober() serving.Prober {
 
 // DeadGateways returns the members whose JSON gateway Patroni cannot use, each with the reason. It returns nothing if
 // the cluster has no Patroni keys, and searches for those keys only if a gateway is broken.
-func (h *Host) DeadGateways(ctx context.Context, s joiner.Status) map[joiner.ID]string {
+func DeadGateways(ctx context.Context, prober serving.Prober, keys patroni.Store, s joiner.Status) map[joiner.ID]string {
 	if !s.Quorum || s.Cluster.API != "v3" {
 		return nil
 	}
-	dead := serving.DeadGateways(ctx, h.prober(), s.Cluster.Members)
-	if len(dead) == 0 || !patroni.HasKeys(ctx, h.API, s.Cluster.ID) {
+	dead := serving.DeadGateways(ctx, prober, s.Cluster.Members)
+	if len(dead) == 0 || !patroni.HasKeys(ctx, keys, s.Cluster.ID) {
 		return nil
 	}
 	return dead

@@ -2,9 +2,13 @@ package host
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -25,7 +29,9 @@ func (h *Host) Settle(ctx context.Context, plan joiner.Plan) {
 	if err := h.Settings.LastStart.Save(h.Last.Disk.State == joiner.DiskData); err != nil {
 		h.Reporter.Log.Warnf("this start is not recorded, so a wrong data directory would look like a lost disk: %v", err)
 	}
-	h.recordOrigin(plan)
+	if err := recordOrigin(h.Settings, h.Last, plan); err != nil {
+		h.Reporter.Log.Warnf("setup may not recognize this data on a new system: %v", err)
+	}
 	h.registerMember(ctx, plan)
 	h.forceRaftEntries(ctx, plan)
 }
@@ -54,4 +60,20 @@ func (h *Host) registerMember(ctx context.Context, plan joiner.Plan) {
 	if err := h.Sources.Founding.Register(ctx, *plan.Entry); err != nil {
 		h.Reporter.Log.Warnf("this member is not registered with the token, so later hosts may not find the cluster: %v", err)
 	}
+}
+
+// AuthDueFile returns the file in which an initial member records that it still has to enable auth.
+func AuthDueFile(s settings.Settings) statedir.AuthDue {
+	if s.Certs == nil {
+		return ""
+	}
+	return statedir.AuthDueIn(string(s.Certs.Dir))
+}
+
+// recordAuthDue records that auth must be enabled in the cluster that this host's etcd is about to bootstrap.
+func recordAuthDue(s settings.Settings, c joiner.EtcdConfig) error {
+	if err := AuthDueFile(s).Record(c); err != nil {
+		return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
+	}
+	return nil
 }

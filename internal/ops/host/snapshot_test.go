@@ -50,10 +50,10 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 			t.Fatal(err)
 		}
 		ctx, stop := context.WithTimeout(t.Context(), 8*time.Second)
-		if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !h.triedSnapshot(h.Last.Clusters) {
-			t.Errorf("%s: %v, saved %v", c.name, err, h.snapshotAt)
+		if err := h.Do(ctx, decided(joiner.StepSnapshot)); err != nil || !h.lastSnapshot.isRecentFor(h.Last.Clusters) {
+			t.Errorf("%s: %v, saved %v", c.name, err, h.lastSnapshot.at)
 		}
-		if h.triedSnapshot([]joiner.Cluster{{ID: 0xc2}}) {
+		if h.lastSnapshot.isRecentFor([]joiner.Cluster{{ID: 0xc2}}) {
 			t.Errorf("%s: the snapshot is also accepted for another cluster", c.name)
 		}
 		stop()

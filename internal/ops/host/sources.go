@@ -48,3 +48,11 @@ func (h *Host) isConfirmedMember(ctx context.Context, d joiner.Disk) bool {
 	seen := h.API.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.decidesStart})
 	return joiner.Observation{Disk: d, Clusters: seen.Clusters}.IsMember()
 }
+
+// hintWarning returns the error of a source that only supplies addresses to try, or "".
+func hintWarning(hint joiner.Hint) string {
+	if hint.Error == "" {
+		return ""
+	}
+	return joiner.SourceName(hint.Source) + ": " + hint.Error
+}

@@ -19,9 +19,9 @@ func KnownStatus(p joiner.Policy, o joiner.Observation, s joiner.Status) joiner.
 }
 
 const (
-	// statusTimeout bounds AwaitStatus. It is long enough to see whether a member's log advances,
+	// StatusTimeout bounds AwaitStatus. It is long enough to see whether a member's log advances,
 	// or for an election to end.
-	statusTimeout = 3 * time.Second
+	StatusTimeout = 3 * time.Second
 	// RetryPause is the pause between two probes while waiting for a conclusive result.
 	RetryPause = 500 * time.Millisecond
 )
@@ -29,7 +29,7 @@ const (
 // AwaitStatus observes the cluster repeatedly until its status is conclusive, for a few seconds at
 // most. It returns the last status and the observation behind it.
 func AwaitStatus(ctx context.Context, p joiner.Policy, observe func(context.Context) (joiner.Observation, error)) (s joiner.Status, o joiner.Observation, err error) {
-	end := time.Now().Add(statusTimeout)
+	end := time.Now().Add(StatusTimeout)
 	for round := 1; ; round++ {
 		if o, err = observe(ctx); err != nil {
 			return s, o, err
@@ -64,7 +64,7 @@ func (h *Host) ObserveWithV2(ctx context.Context) (joiner.Observation, error) {
 	}
 	for i, c := range o.Clusters {
 		if c.MayHaveV2() {
-			o.Disk.V2, o.Clusters[i].V2 = h.ownV2(o.Disk), h.API.V2Data(ctx, c.ID)
+			o.Disk.V2, o.Clusters[i].V2 = ownV2(h.Settings.Policy, o.Disk), h.API.V2Data(ctx, c.ID)
 		}
 	}
 	return o, nil

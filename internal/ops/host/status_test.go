@@ -50,7 +50,7 @@ func TestAwaitStatus(t *testing.T) {
 				probes++
 				return c.probes[min(probes, len(c.probes))-1], c.err
 			})
-			if probes != c.want || !errors.Is(err, c.err) || time.Since(start) > statusTimeout+RetryPause {
+			if probes != c.want || !errors.Is(err, c.err) || time.Since(start) > StatusTimeout+RetryPause {
 				t.Errorf("%s: probed %d times in %s, want %d: %v", c.name, probes, time.Since(start), c.want, err)
 			}
 		})

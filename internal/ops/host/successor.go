@@ -5,18 +5,19 @@ import (
 	"fmt"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // UnsignedSuccession finds the recovery marker that declares this restored cluster the successor of an earlier one. If
 // the marker lacks the signature of one of this host's secrets, UnsignedSuccession returns its key with a value that
 // is signed with all of them. Otherwise it returns a key without a name.
-func (h *Host) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (etcdapi.Key, error) {
-	keys := joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys())
+func (sm Manager) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (etcdapi.Key, error) {
+	keys := joiner.SuccessionKeys(sm.Settings.CAs.SuccessionKeys())
 	if len(keys) < 2 {
 		return etcdapi.Key{}, nil
 	}
-	marks, err := h.API.Store(cluster).List(ctx, joiner.RestoredKeys)
+	marks, err := sm.API.Store(cluster).List(ctx, joiner.RestoredKeys)
 	for _, key := range marks {
 		if mark := joiner.ParseRecovered(key.Value); keys.LacksSignature(mark.Succession, cluster) {
 			mark.Succession = keys.Sign(mark.Succession)
@@ -29,16 +30,39 @@ func (h *Host) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (etcda
 
 // ResignSuccession signs the recovery marker of a restored cluster again with all of this host's secrets, so that new
 // hosts can still join when one of the secrets is dropped. It writes nothing in a cluster that is not a successor.
-func (h *Host) ResignSuccession(ctx context.Context, cluster joiner.ID) error {
+func (sm Manager) ResignSuccession(ctx context.Context, cluster joiner.ID) error {
 	const tries = 3 // the other hosts sign it, too
 	for range tries {
-		key, err := h.UnsignedSuccession(ctx, cluster)
+		key, err := sm.UnsignedSuccession(ctx, cluster)
 		if err != nil || key.Name == "" {
 			return err
 		}
-		if revision, err := h.API.Store(cluster).PutIf(ctx, key); err != nil || revision != 0 {
+		if revision, err := sm.API.Store(cluster).PutIf(ctx, key); err != nil || revision != 0 {
 			return err
 		}
 	}
 	return fmt.Errorf("sign the record of the restore: another host keeps changing a key below %s", joiner.RestoredKeys)
+}
+
+// ResignSize signs the cluster's size again with all of this host's secrets, so that the size stays valid when a
+// rotation drops one of them. It writes nothing if there is no size, if the size is invalid, or if it already has all
+// the signatures.
+func (sm Manager) ResignSize(ctx context.Context, cluster joiner.ID) error {
+	store, keys := sm.API.Store(cluster), sm.Settings.CAs.RolloutKeys()
+	const tries = 3 // the other hosts sign it, too
+	for range tries {
+		key, err := store.Get(ctx, joiner.SizeKey)
+		if err != nil {
+			return err
+		}
+		found := rollout.VerifySize(keys, cluster, key.Value)
+		if !found.SizeLacksSignature {
+			return nil
+		}
+		key.Value, key.Lease = rollout.SignSize(keys, cluster, found.Size), 0
+		if revision, err := store.PutIf(ctx, key); err != nil || revision != 0 {
+			return err
+		}
+	}
+	return fmt.Errorf("sign the size: another host keeps changing the key %s", joiner.SizeKey)
 }

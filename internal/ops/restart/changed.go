@@ -33,12 +33,12 @@ const (
 var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, because it was started by an older elastic-etcd or without elastic-etcd"}
 
 // PendingChanges returns what a restart of the unit would change, compared with the etcd that is running.
-func PendingChanges(ctx context.Context, h host.View, t *etcdunit.Target) ([]Change, error) {
+func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]Change, error) {
 	running, known := runningInputs(t)
 	if !known {
 		return []Change{unknownChange}, nil
 	}
-	s, err := h.Config().NextStart(ctx, t)
+	s, err := h.NextStart(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -48,8 +48,8 @@ func PendingChanges(ctx context.Context, h host.View, t *etcdunit.Target) ([]Cha
 // Reasons returns why this host's etcd needs a restart, as the strings that this host publishes in its key in etcd (see
 // package hostinfo). It returns nil if the reasons are unknown. They are always unknown on a host without a
 // configuration file, because its next start could have any flags.
-func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
-	if t.Manager == nil || !t.Unit.Up || !h.Config().Reporter.Configured {
+func Reasons(ctx context.Context, h *host.Host, t *etcdunit.Target) []string {
+	if t.Manager == nil || !t.Unit.Up || !h.Reporter.Configured {
 		return nil
 	}
 	changes, err := PendingChanges(ctx, h, t)
@@ -65,19 +65,20 @@ func Reasons(ctx context.Context, h host.View, t *etcdunit.Target) []string {
 
 // nextInputs is like inputsOf, but also predicts which package of etcd the start would choose, and which CAs it would
 // write from the secret.
-func nextInputs(ctx context.Context, h host.View, s settings.Settings) inputs {
-	if h.Latest().Disk.State != "" { // a downgrade can be detected only from the cluster
-		s.Etcd.Choose(ctx, h.Latest().Versions(s.Policy), joiner.Version{})
+func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
+	if h.Last.Disk.State != "" { // a downgrade can be detected only from the cluster
+		s.Etcd.Choose(ctx, h.Last.Versions(s.Policy), joiner.Version{})
 	}
 	in := inputsOf(s)
 	if s.Certs == nil {
 		return in
 	}
-	(&host.Host{Settings: s}).ChooseSecret(ctx, func() joiner.Observation {
-		if h.Latest().Disk.State == "" {
+	next := s // Choose may remove secrets from it
+	host.Manager{Settings: &next}.Choose(ctx, func() joiner.Observation {
+		if h.Last.Disk.State == "" {
 			_, _ = h.Observe(ctx) // if this fails, no members are known, and no CA is dropped
 		}
-		return h.Latest()
+		return h.Last
 	})
 	for _, flag := range caFlags {
 		if s.EtcdConf.Path(flag) == s.Certs.Dir.Path(membercerts.CAFile) {

@@ -24,7 +24,7 @@ import (
 
 // Check returns an error if the unit cannot be restarted without stopping other units, or if its etcd would not start
 // again. It changes nothing.
-func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
+func Check(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 	if t.Manager == nil {
 		return ErrNoUnit
 	}
@@ -38,7 +38,7 @@ func Check(ctx context.Context, h Host, t *etcdunit.Target) error {
 	if err := t.CheckRestartAlone(ctx); err != nil {
 		return err
 	}
-	s, err := h.Config().NextStart(ctx, t)
+	s, err := h.NextStart(ctx, t)
 	if err == nil && t.Unit.Up { // if etcd is down, trying to start it does no harm, and is the best check
 		err = checkStart(ctx, h, s, t)
 	}
@@ -62,7 +62,7 @@ func wouldFail(err error) error {
 
 // checkStart returns an error if the next start is certain to fail. It is stricter than a real start, at which a member
 // that has data is allowed to try despite any problem.
-func checkStart(ctx context.Context, h Host, s settings.Settings, t *etcdunit.Target) error {
+func checkStart(ctx context.Context, h *host.Host, s settings.Settings, t *etcdunit.Target) error {
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
 	next, err := h.With(s, logging.NewReporter(quiet))

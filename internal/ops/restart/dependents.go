@@ -18,25 +18,25 @@ import (
 // warnOfDependents names the units on this host that keep running during the restart, but that systemd would stop if
 // etcd failed to start. If the restart itself would stop them, there is no warning, because Check refuses such a
 // restart.
-func warnOfDependents(ctx context.Context, h host.View, t *etcdunit.Target) {
+func warnOfDependents(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 	if t.CheckRestartAlone(ctx) != nil {
 		return
 	}
 	for _, f := range t.CheckDependents(ctx) {
-		h.Config().Reporter.Log.Warn(f.Text)
+		h.Reporter.Log.Warn(f.Text)
 	}
 }
 
 // WarnOfAllDependents names the units on all hosts that systemd stops together with etcd. It is called before a
 // rolling operation. What it knows about another host dates from the last run of maintain there.
-func WarnOfAllDependents(ctx context.Context, h host.View, t *etcdunit.Target, s joiner.Status) {
+func WarnOfAllDependents(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status) {
 	warnOfDependents(ctx, h, t)
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // each host checks its own units in any case
+	infos, _ := hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID)) // each host checks its own units in any case
 	for _, m := range s.Cluster.Members {
 		if units := infos[m.ID].Dependents; units != "" && m.ID != s.Self {
-			h.Config().Reporter.Log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
+			h.Reporter.Log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
 				m.Name, format.Printable(units))
 		}
 	}
@@ -48,7 +48,7 @@ func WarnOfAllDependents(ctx context.Context, h host.View, t *etcdunit.Target, s
 // because elastic-etcd may then only be waiting for the cluster before it lets etcd start.
 func (r *run) stopRetries(ctx context.Context, s *start, now generator.State) {
 	const fewestVoters = 3 // the smallest cluster that has a quorum without this member
-	status, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Latest())
+	status, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
 	etcdHasRun := now.MainStarted != s.before.MainStarted && now.MainStarted != 0
 	awaitsRetry := strings.HasPrefix(now.Sub, "auto-restart")
 	clusterCanSpareMember := r.hasLock && status.Voters >= fewestVoters

@@ -17,14 +17,14 @@ const hostInfoTimeout = 3 * time.Second
 // RefreshHostInfo updates the "needs a restart" reasons that this host has published. It is called once etcd has
 // started, so that the other hosts do not see outdated reasons until the next run of maintain. If the update fails,
 // maintain makes it later.
-func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
-	s, _ := joiner.StatusOf(h.Config().Settings.Policy, h.Latest())
+func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
+	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	if t.Manager == nil || !s.Quorum || s.Self == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) {
+	err := hostinfo.Amend(ctx, h.API.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) {
 		if isUpToDate := info.Restart != nil && len(info.Restart) == 0; isUpToDate {
 			return
 		}
@@ -33,18 +33,18 @@ func RefreshHostInfo(ctx context.Context, h host.View, t *etcdunit.Target) {
 		}
 	})
 	if err != nil {
-		h.Config().Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
+		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
 }
 
 // PendingRestartReasons returns why each member needs a restart, for joiner.Status.Restarts. ownReasons is the result of Reasons.
 // Unless it is nil, it replaces the reasons that this host has published.
-func PendingRestartReasons(ctx context.Context, h host.View, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
+func PendingRestartReasons(ctx context.Context, h *host.Host, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
 	all := map[joiner.ID][]string{}
 	if s.Quorum {
 		ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 		defer cancel()
-		infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // the etcd user may lack the permission
+		infos, _ := hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID)) // the etcd user may lack the permission
 		for member, info := range infos {
 			all[member] = info.Restart
 		}

@@ -118,9 +118,9 @@ func recordPath(t *etcdunit.Target) string {
 }
 
 // RecordStart records the inputs with which the unit's etcd is about to start.
-func RecordStart(h host.View, t *etcdunit.Target) error {
-	s := h.Config().Settings
-	s.Etcd = h.Config().Etcd.Source // includes the package that this start has chosen
+func RecordStart(h *host.Host, t *etcdunit.Target) error {
+	s := h.Settings
+	s.Etcd = h.Etcd.Source // includes the package that this start has chosen
 	in := inputsOf(s)
 	if t.IsExecCondition { // this process runs in etcd's unit, as its ExecCondition=
 		in.Invocation = t.Unit.Invocation

@@ -12,9 +12,9 @@ func (r *run) guardPatroni(ctx context.Context) (err error) {
 	switch {
 	case !r.t.Unit.Up:
 	case r.ProtectPatroni:
-		_, err = r.h.GuardPatroni(ctx, joiner.Version{}, false)
+		_, err = r.h.Patroni().GuardRestart(ctx, joiner.Version{}, false)
 	default:
-		r.h.WarnOfPatroni(ctx)
+		r.h.Patroni().WarnOfRestart(ctx)
 	}
 	return err
 }

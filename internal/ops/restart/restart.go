@@ -65,7 +65,7 @@ type Result struct {
 // run is one restart.
 type run struct {
 	Options
-	h       configuredHost
+	h       *host.Host
 	t       *etcdunit.Target
 	result  Result
 	hasLock bool // this host may be holding the restart lock
@@ -78,8 +78,8 @@ type run struct {
 // Run restarts the etcd of a unit, or starts it if it is down, and returns once its member has caught up with the
 // leader. It is safe to call on all hosts at the same time. The settings of h must identify this host's member, by its
 // data directory and peer URLs. Errors carry an exit status.
-func Run(ctx context.Context, h Host, t *etcdunit.Target, o Options) (Result, error) {
-	r := &run{Options: o, h: configure(h), result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
+func Run(ctx context.Context, h *host.Host, t *etcdunit.Target, o Options) (Result, error) {
+	r := &run{Options: o, h: h, result: Result{Unit: t.Name, DryRun: o.DryRun, Action: None, Changes: []Change{}, Plans: []joiner.Plan{}}}
 	if t.Manager == nil {
 		return r.result, ErrNoUnit
 	}
@@ -116,7 +116,7 @@ func (r *run) run(ctx context.Context) error {
 		return r.dryRun(ctx)
 	}
 	if o, err := r.h.Observe(ctx); err == nil {
-		r.h.RecordHealthSample(ctx, o) // etcd's counters are lost when it exits
+		r.h.Health().RecordSample(ctx, o) // etcd's counters are lost when it exits
 	}
 	prepared, err := r.prepare(ctx)
 	if err == nil {
@@ -139,7 +139,7 @@ func (r *run) run(ctx context.Context) error {
 	}
 	err = r.confirmServed(ctx)
 	RefreshHostInfo(ctx, r.h, r.t)
-	r.h.RecordHealthSample(ctx, r.h.Latest())
+	r.h.Health().RecordSample(ctx, r.h.Last)
 	return err
 }
 
@@ -147,7 +147,7 @@ func (r *run) run(ctx context.Context) error {
 // member serves. That step may have to wait for another host, so only afterwards does it confirm that the coordinator
 // of a rolling operation is still running (see WithGate).
 func (r *run) finalChecksBeforeStop(ctx context.Context) error {
-	wasDown := !r.h.Latest().Disk.Running
+	wasDown := !r.h.Last.Disk.Running
 	err := r.recordServed(ctx)
 	if err == nil {
 		err = PassGate(ctx)
@@ -180,7 +180,7 @@ func (r *run) releaseLock(ctx context.Context) {
 	if r.result.Action == None {
 		p = r.policy()
 	}
-	joiner.EndHold(ctx, p, r.h.Latest(), r.h)
+	joiner.EndHold(ctx, p, r.h.Last, r.h)
 	r.hasLock = false
 }
 
@@ -219,7 +219,7 @@ func (r *run) reread(ctx context.Context) error {
 // reload makes systemd reload the unit's files, unless the configuration is invalid. After a reload with an invalid
 // configuration, the systemd generator would keep etcd from starting after its next crash.
 func (r *run) reload(ctx context.Context) error {
-	if _, err := r.h.Config().NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
+	if _, err := r.h.NextStart(ctx, r.t); errors.Is(err, host.ErrMistakes) {
 		return wouldFail(err)
 	}
 	if err := r.t.Reload(ctx); err != nil {
@@ -294,14 +294,14 @@ func (r *run) awaitLock(ctx context.Context) error {
 	if !r.t.Unit.Up || r.WithoutHold {
 		return nil
 	}
-	before := len(r.h.Steps())
+	before := len(r.h.CompletedSteps)
 	plan, err := r.h.Run(ctx, func(ctx context.Context, _ joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		return joiner.RunRestart(ctx, r.policy(), w)
 	})
 	if err != nil {
 		return err
 	}
-	r.result.Plans = append(append(r.result.Plans, r.h.Steps()[before:]...), plan)
+	r.result.Plans = append(append(r.result.Plans, r.h.CompletedSteps[before:]...), plan)
 	if plan.Step == joiner.StepDone {
 		r.hasLock = true
 		r.h.Reporter.End(plan)

@@ -7,11 +7,12 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
 // CheckServing is a host's check before a rolling operation stops any member. It fails if the next start is certain
 // to lose an endpoint, or if the last start has lost one. willRestart says whether this host would restart etcd.
-func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, willRestart bool) error {
+func CheckServing(ctx context.Context, h *host.Host, t *etcdunit.Target, willRestart bool) error {
 	if t.Manager == nil || !t.Unit.Up {
 		return nil
 	}
@@ -33,8 +34,8 @@ func CheckServing(ctx context.Context, h Host, t *etcdunit.Target, willRestart b
 
 // endpointsToKeep returns the endpoints that the running etcd serves. It also returns an error if the next start
 // cannot serve all of them.
-func endpointsToKeep(ctx context.Context, h Host, t *etcdunit.Target) ([]serving.Endpoint, error) {
-	next, err := h.Config().NextStart(ctx, t)
+func endpointsToKeep(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]serving.Endpoint, error) {
+	next, err := h.NextStart(ctx, t)
 	if err != nil {
 		return nil, wouldFail(err)
 	}
@@ -42,7 +43,7 @@ func endpointsToKeep(ctx context.Context, h Host, t *etcdunit.Target) ([]serving
 	if running, known := runningInputs(t); known && running.Listeners != nil {
 		listeners = running.Listeners
 	}
-	next.EtcdConf.Release = h.Latest().EtcdRelease
+	next.EtcdConf.Release = h.Last.EtcdRelease
 	guard := h.Serving()
 	served := guard.Served(ctx, listeners)
 	return served, guard.CheckNext(served, next.EtcdConf)

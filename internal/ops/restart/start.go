@@ -63,7 +63,7 @@ func (r *run) restart(ctx context.Context) error {
 		return exit.Unexpected(err)
 	}
 	answeredBefore, began := r.ownMember().Health.QuorumConfirmed, time.Now()
-	r.h.AnnotateHistory(incident.Restart)
+	r.h.Health().Annotate(r.h.Last, incident.Restart)
 	if err := r.t.Manager.Restart(context.WithoutCancel(ctx), r.t.Name); err != nil {
 		return exit.Unexpected(err)
 	}
@@ -152,6 +152,6 @@ func (r *run) whyNotBack(ctx context.Context, mustAnswer bool) string {
 
 // ownMember returns this host's member in the last observation, or the zero value.
 func (r *run) ownMember() joiner.Member {
-	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Latest())
+	s, _ := joiner.StatusOf(r.h.Settings.Policy, r.h.Last)
 	return s.Own()
 }

@@ -56,12 +56,12 @@ type Facts struct {
 	// Crashing has the members whose etcd keeps exiting, according to the health history. Gather does not set it.
 	Crashing []joiner.ID
 
-	// DeadGateways is the result of Host.DeadGateways.
+	// DeadGateways is the result of host.DeadGateways.
 	DeadGateways map[joiner.ID]string
 
-	// FailedUploads is the result of Host.FailedUploads.
+	// FailedUploads is the result of host.FailedUploads.
 	FailedUploads map[joiner.ID]backup.Failure
-	// LastUpload is the result of Host.LastUpload. The next two fields are set only if that could be read.
+	// LastUpload is the result of host.LastUpload. The next two fields are set only if that could be read.
 	LastUpload backup.Upload
 	// LacksUpload reports that this host is a member of a group, and has no bucket or program for its snapshots.
 	LacksUpload bool
@@ -104,7 +104,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	_, denied := joiner.ShutOut(p, o)
 	g := &gathering{facts: Facts{
 		Now: time.Now(), Status: s, NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
-		ElectionTimeout: h.ElectionTimeout(), Size: p.Size, Group: p.Group, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
+		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
 	}}
@@ -114,9 +114,9 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	canReadKeys := s.Quorum && s.Cluster.API == "v3"
 	g.readMembers(ctx, h, s)
 	g.readHosts(ctx, h, t, s, canReadKeys)
-	g.reads.Go(func() { g.readPatroni(ctx, h, s) })
+	g.reads.Go(func() { g.readPatroni(ctx, h.API, h.Root, s) })
 	g.reads.Go(func() {
-		problem := h.TokenProblem(ctx, o)
+		problem := host.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
 		g.add(func(f *Facts) { f.Status.Token = problem })
 	})
 	if canReadKeys {
@@ -134,16 +134,16 @@ func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Stat
 		}
 		g.reads.Go(func() {
 			asked := time.Now()
-			v, err := h.API.Vitals(ctx, m)
+			v, err := h.Client.Vitals(ctx, m)
 			if took := time.Since(asked); err == nil {
 				g.add(func(f *Facts) { f.Vitals[m.ID], f.ClockAhead[m.ID], f.AnswerTime[m.ID] = v, v.ClockAhead, took })
-				trip := h.API.RoundTrip(ctx, m)
+				trip := h.Client.RoundTrip(ctx, m)
 				g.add(func(f *Facts) { f.RoundTrip[m.ID] = trip })
 			}
 		})
 	}
 	g.reads.Go(func() {
-		members := h.WithQuotas(ctx, s).Cluster.Members
+		members := h.API.WithQuotas(ctx, s.Cluster.Members)
 		g.add(func(f *Facts) { f.Status.Cluster.Members = members })
 	})
 }
@@ -188,22 +188,22 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		s.Auth = authState(ctx, h, o, cluster)
 		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
 		if h.Settings.CAs != nil { // the estimate is only valid for a cluster that uses a secret
-			logins := h.KeptLogins(ctx, s)
+			logins := host.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
 	})
 	g.reads.Go(func() {
-		dead := h.DeadGateways(ctx, s)
+		dead := host.DeadGateways(ctx, h.Prober(), h.API, s)
 		g.add(func(f *Facts) { f.DeadGateways = dead })
 	})
 	g.reads.Go(func() {
-		failed := h.FailedUploads(ctx, s)
+		failed := host.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s)
 		g.add(func(f *Facts) { f.FailedUploads = failed })
 	})
 	g.reads.Go(func() { g.readUploads(ctx, h, s) })
 	g.reads.Go(func() {
 		var hashes Hashes
-		record, _ := h.API.LastComparison(ctx, cluster)
+		record, _ := h.Client.LastComparison(ctx, cluster)
 		if err := json.Unmarshal(record, &hashes); err == nil {
 			g.add(func(f *Facts) { f.Hashes = hashes })
 		}
@@ -211,7 +211,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 }
 
 func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Status) {
-	last, err := h.LastUpload(ctx, s.Cluster.ID)
+	last, err := host.LastUpload(ctx, h.API.Store(s.Cluster.ID), s.Cluster.ID)
 	if err != nil {
 		return
 	}
@@ -223,10 +223,10 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 	}
 }
 
-// authState is like Host.AuthState, but also works without a secret.
+// authState is like admin.Access.AuthState, but also works without a secret.
 func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
 	if h.Settings.CAs != nil {
-		return h.AuthState(ctx, o)
+		return host.Of(h).AuthState(ctx, o)
 	}
 	switch on, err := h.API.AuthIsOn(ctx, cluster); {
 	case err != nil:

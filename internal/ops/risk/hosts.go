@@ -88,9 +88,9 @@ func (f Facts) ownTimers() (all []Risk) {
 	return all
 }
 
-// snapshots reports a risk if no host has a recent snapshot. A host that has not published its state might have one, so
+// noRecentSnapshot reports a risk if no host has a recent snapshot. A host that has not published its state might have one, so
 // it normally prevents the report. An enabled timer that produces no snapshots is reported even then.
-func snapshots(f Facts) []Risk {
+func noRecentSnapshot(f Facts) []Risk {
 	var states []hostinfo.Snapshots
 	var last time.Time
 	for _, m := range f.Status.Cluster.Members {

@@ -202,7 +202,7 @@ func (f Facts) isJoining(m joiner.Member) bool {
 
 func deadGateways(f Facts) []Risk { return OfGateways(f.Status, f.DeadGateways) }
 
-// OfGateways returns a risk for each result of Host.DeadGateways.
+// OfGateways returns a risk for each result of host.DeadGateways.
 func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
 	for _, m := range s.Cluster.Members {
 		if why, isDead := dead[m.ID]; isDead {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -25,11 +24,17 @@ const (
 	PatroniFailsafeOff  Code = "patroni-failsafe-off"
 )
 
+// patroniAPI is the part of etcdapi.API that is needed to find Patroni's keys.
+type patroniAPI interface {
+	patroni.Store
+	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
+}
+
 // readPatroni reads Patroni's keys. The search for them may be incomplete on a large or slow etcd. That is reported
 // only if etcd denied access, or if this host or the keys show that Patroni is in use, so that a cluster without
 // Patroni gets no finding.
-func (g *gathering) readPatroni(ctx context.Context, h *host.Host, s joiner.Status) {
-	local := patroni.LocalDirs(h.Root)
+func (g *gathering) readPatroni(ctx context.Context, api patroniAPI, root string, s joiner.Status) {
+	local := patroni.LocalDirs(root)
 	if len(local) > 0 { // this reason remains if there is no quorum, or if Gather times out
 		g.add(func(f *Facts) { f.PatroniUnread = "no quorum of etcd members answered in time" })
 	}
@@ -39,15 +44,15 @@ func (g *gathering) readPatroni(ctx context.Context, h *host.Host, s joiner.Stat
 	var found patroni.Found
 	var err error
 	if s.Cluster.API == "v3" {
-		found, err = patroni.Read(ctx, h.API, s.Cluster.ID)
+		found, err = patroni.Read(ctx, api, s.Cluster.ID)
 	}
-	clusters, unread := patroni.Locate(h.Root, found.Clusters), ""
+	clusters, unread := patroni.Locate(root, found.Clusters), ""
 	mayMissClusters := found.Partial && len(local)+len(clusters) > 0
 	if etcdapi.IsDenied(err) || mayMissClusters {
 		unread = cmp.Or(err, errors.New("etcd has too many keys and leases to search them all")).Error()
 	}
 	g.add(func(f *Facts) { f.Patroni, f.PatroniUnread = clusters, unread })
-	if s.Cluster.Version.HasV2() && patroni.UsesV2(h.API.V2Data(ctx, s.Cluster.ID).Keys, local, clusters) {
+	if s.Cluster.Version.HasV2() && patroni.UsesV2(api.V2Data(ctx, s.Cluster.ID).Keys, local, clusters) {
 		g.add(func(f *Facts) {
 			f.PatroniUnread = "Patroni seems to use the v2 API (the section etcd instead of etcd3 in its configuration), which doctor cannot read and etcd 3.6 does not support"
 		})

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -77,7 +76,7 @@ func TestPatroni(t *testing.T) {
 
 // search is an etcd in which the search for Patroni finds no key of the v3 API.
 type search struct {
-	host.Members
+	patroniAPI
 	err               error
 	crowded, noQuorum bool
 	v2                []string
@@ -115,7 +114,7 @@ func TestPatroniUnread(t *testing.T) {
 		for _, root := range []string{withPatroni, t.TempDir()} {
 			var g gathering
 			s := joiner.Status{Quorum: !c.etcd.noQuorum, Cluster: joiner.Cluster{API: "v3", Version: joiner.Version{Major: 3, Minor: 5}}}
-			g.readPatroni(t.Context(), &host.Host{API: c.etcd, Root: root}, s)
+			g.readPatroni(t.Context(), c.etcd, root, s)
 			want := c.want
 			if root != withPatroni && !c.elsewhere {
 				want = ""

@@ -106,7 +106,7 @@ var rules = []func(Facts) []Risk{
 	patroniTTL,
 	patroniFailsafeOff,
 	timers,
-	snapshots,
+	noRecentSnapshot,
 	failedUploads,
 	noUpload,
 	keptLogins,

@@ -66,17 +66,10 @@ type cluster struct {
 	checkPatroni func(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error)
 }
 
-// Host is the part of host.Host that a session uses.
-type Host interface {
-	host.View
-	CheckPatroni(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error)
-}
-
 // Begin starts a session on the host of a member. Unless it fails, the caller must call End.
-func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
-	config := h.Config()
-	p := config.Settings.Policy
-	if config.Settings.Certs == nil {
+func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
+	p := h.Settings.Policy
+	if h.Settings.Certs == nil {
 		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed; what to do: run elastic-etcd restart on each host, which is safe to do on all hosts at the same time", o.Title))
 	}
 	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
@@ -87,10 +80,10 @@ func Begin(ctx context.Context, h Host, o Options) (*Session, error) {
 		return nil, err
 	}
 	return begin(ctx, o, cluster{
-		status: status, store: h.Store(status.Cluster.ID), log: config.Reporter.Log, timeout: config.Settings.Timeout,
-		keys:         func() Keys { return KeysOf(h.Config().Settings) },
-		checkPatroni: h.CheckPatroni,
-		disk:         statedir.LastRolloutIn(string(config.Settings.Certs.Dir)),
+		status: status, store: h.API.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
+		keys:         func() Keys { return KeysOf(h.Settings) },
+		checkPatroni: h.Patroni().CheckAll,
+		disk:         statedir.LastRolloutIn(string(h.Settings.Certs.Dir)),
 		observe: func(ctx context.Context) (joiner.Status, error) {
 			seen, err := h.Observe(ctx)
 			status, _ := joiner.StatusOf(p, seen)

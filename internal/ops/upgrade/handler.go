@@ -22,7 +22,7 @@ func (m Member) Do(ctx context.Context, t rollout.Task) error {
 		return err
 	}
 	for _, warning := range route.Warnings {
-		m.log().Warn(format.Printable(warning))
+		m.Host.Reporter.Log.Warn(format.Printable(warning))
 	}
 	return m.upgradeOneStep(ctx, f, route, t.Outage)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -38,19 +39,18 @@ func EtcdOfVersion(ctx context.Context, version string, ownEtcd etcdbin.Source, 
 // CheckByHand decides whether it is safe for the operator to replace this host's etcd manually by the etcd that h is
 // configured with. If there is no unit and no configuration file, it assumes that etcd runs with the variables in
 // environ.
-func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []string) (joiner.Plan, error) {
+func CheckByHand(ctx context.Context, h *host.Host, t *etcdunit.Target, environ []string) (joiner.Plan, error) {
 	o, err := h.ObserveWithV2(ctx)
 	if err != nil {
 		return joiner.Plan{}, err
 	}
-	config := h.Config()
-	conf, f := config.Settings.EtcdConf, Facts{Policy: config.Settings.Policy, Observation: o}
+	conf, f := h.Settings.EtcdConf, Facts{Policy: h.Settings.Policy, Observation: o}
 	if t.Name == "" && len(conf.Flags()) == 0 {
 		conf = etcdconf.OfEnviron(environ)
 	}
 	s, _ := joiner.StatusOf(f.Policy, o)
 	from := f.runningRelease(s)
-	next := startcheck.Program{Path: config.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
+	next := startcheck.Program{Path: h.Etcd.EtcdPath(), Version: o.EtcdVersion, Release: o.EtcdRelease}
 	var warnings []string
 	for _, p := range startcheck.Of(t.Unit, conf).CheckRoute(ctx, startcheck.Program{Version: from.Version, Release: from}, next) {
 		if p.IsFatal() {
@@ -63,16 +63,16 @@ func CheckByHand(ctx context.Context, h Host, t *etcdunit.Target, environ []stri
 	if plan.Reason != joiner.UpgradeReady {
 		return plan, nil
 	}
-	for _, warning := range h.PatroniWarnings(ctx) {
+	for _, warning := range h.Patroni().RestartWarnings(ctx) {
 		warnings = append(warnings, "; warning: "+warning)
 	}
 	plan.Text += strings.Join(warnings, "")
 	if crashesOnLog(f.Policy, o.EtcdVersion) {
 		plan = joiner.Plan{Step: joiner.StepRefuse, Reason: joiner.VersionSkew, Exit: joiner.ExitNeedsHuman, Text: oldEntriesText(o.EtcdVersion), Hint: manualSnapshotHint(o.EtcdVersion)}
 	}
-	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && config.Settings.CheckPackages() == nil {
+	if to := o.EtcdVersion; to.Minor >= etcdbin.Oldest.Minor && h.Settings.CheckPackages() == nil {
 		command := fmt.Sprintf("on all hosts, and run on one: elastic-etcd upgrade --to=%s", to)
-		if config.Settings.CAs == nil {
+		if h.Settings.CAs == nil {
 			command = fmt.Sprintf("on each host, and run there: elastic-etcd upgrade --this-host --to=%s", to)
 		}
 		plan.Hint = fmt.Sprintf("install the package %s %s; or by hand: %s", etcdbin.PackageName(to), command, plan.Hint)

@@ -25,7 +25,7 @@ import (
 
 // Member upgrades the etcd of this host, using the installed packages.
 type Member struct {
-	Host     Host
+	Host     *host.Host
 	Unit     *etcdunit.Target
 	Packages etcdbin.Host
 	DryRun   bool
@@ -33,8 +33,8 @@ type Member struct {
 
 // gatherFacts observes the cluster, and runs the etcd of each package to find out its release.
 func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
-	f.Policy = m.settings().Policy
-	f.Policy.DropsV2 = f.Policy.DropsV2 || m.settings().EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
+	f.Policy = m.Host.Settings.Policy
+	f.Policy.DropsV2 = f.Policy.DropsV2 || m.Host.Settings.EtcdConf.Get("v2-deprecation") == settings.SkipV2Check
 	if f.Observation, err = m.Host.ObserveWithV2(ctx); err != nil {
 		return f, err
 	}
@@ -46,9 +46,9 @@ func (m Member) gatherFacts(ctx context.Context) (f Facts, err error) {
 		r, err := etcdapi.LocalVersion(ctx, p.Etcd)
 		switch {
 		case err != nil:
-			m.log().Warnf("the package %s is ignored: %v", etcdbin.PackageName(p.Minor), err)
+			m.Host.Reporter.Log.Warnf("the package %s is ignored: %v", etcdbin.PackageName(p.Minor), err)
 		case r.Version != p.Minor:
-			m.log().Warnf("the package %s is ignored: %s is etcd %s", etcdbin.PackageName(p.Minor), p.Etcd, r)
+			m.Host.Reporter.Log.Warnf("the package %s is ignored: %s is etcd %s", etcdbin.PackageName(p.Minor), p.Etcd, r)
 		default:
 			f.Installed = append(f.Installed, r)
 		}
@@ -112,11 +112,11 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	if err != nil {
 		return s, err
 	}
-	if s, err = m.Host.Config().NextStart(ctx, t); err != nil || !t.Unit.Stale {
+	if s, err = m.Host.NextStart(ctx, t); err != nil || !t.Unit.Stale {
 		return s, err
 	}
 	if m.DryRun {
-		m.log().Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
+		m.Host.Reporter.Log.Warnf("the files of %s have changed, and a dry run sees that only after systemctl daemon-reload", t.Name)
 		return s, nil
 	}
 	if err := t.Reload(ctx); err != nil {
@@ -125,7 +125,7 @@ func (m Member) nextStart(ctx context.Context) (s settings.Settings, err error) 
 	if t, err = t.Reread(ctx); err != nil {
 		return s, err
 	}
-	return m.Host.Config().NextStart(ctx, t)
+	return m.Host.NextStart(ctx, t)
 }
 
 // walFile is the size of one file of etcd's write-ahead log, in bytes, and the free space that an upgrade requires.
@@ -224,8 +224,8 @@ func (m Member) finish(to joiner.Release) error {
 
 // checkRollback returns nil if it is safe to start the old etcd again after the new one has failed.
 func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
-	s, _, err := host.AwaitStatus(ctx, m.settings().Policy, m.Host.Observe)
-	failed := etcdbin.FailedUpgrade{From: from, HasOpenedData: m.Packages.MayHaveOpenedData(m.settings().Policy.DataDir), Self: s.Self}
+	s, _, err := host.AwaitStatus(ctx, m.Host.Settings.Policy, m.Host.Observe)
+	failed := etcdbin.FailedUpgrade{From: from, HasOpenedData: m.Packages.MayHaveOpenedData(m.Host.Settings.Policy.DataDir), Self: s.Self}
 	if err == nil && s.Quorum {
 		failed.Cluster = &s.Cluster
 	}
@@ -235,8 +235,8 @@ func (m Member) checkRollback(ctx context.Context, from joiner.Version) error {
 // await polls the cluster until the function condition returns nil or a permanent error, or until --timeout expires. In
 // a rolling operation, the coordinator displays this wait, and limits it by its own --timeout.
 func (m Member) await(ctx context.Context, condition func(joiner.Observation) error) error {
-	end, loggedReason := time.Now().Add(m.settings().Timeout), ""
-	reporter := m.Host.Config().Reporter
+	end, loggedReason := time.Now().Add(m.Host.Settings.Timeout), ""
+	reporter := m.Host.Reporter
 	defer reporter.Waiting("")
 	for {
 		o, err := m.Host.Observe(ctx)
@@ -262,7 +262,7 @@ func (m Member) await(ctx context.Context, condition func(joiner.Observation) er
 // other hosts may be restarting.
 func (m Member) awaitFacts(ctx context.Context) (Facts, error) {
 	err := m.await(ctx, func(o joiner.Observation) error {
-		s, err := Facts{Policy: m.settings().Policy, Observation: o}.status()
+		s, err := Facts{Policy: m.Host.Settings.Policy, Observation: o}.status()
 		if err == nil && o.Disk.Running && !releaseOf(s.Own()).Known() {
 			return exit.NotNow(errors.New("the etcd of this host is running, but does not report its version: elastic-etcd status shows why"))
 		}

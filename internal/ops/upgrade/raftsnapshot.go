@@ -64,15 +64,15 @@ const writers, entriesEach = 32, 128
 // forceRaftSnapshot adds entries to the raft log until this host's member has saved a raft snapshot. Each entry
 // deletes a key that does not exist, so no key and no revision changes.
 func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) error {
-	p, store := m.settings().Policy, m.Host.Store(m.Host.Latest().Disk.ClusterID)
+	p, store := m.Host.Settings.Policy, m.Host.API.Store(m.Host.Last.Disk.ClusterID)
 	if m.DryRun || to != nextMinor(from) || !crashesOnLog(p, to) {
 		return nil
 	}
-	if !m.Host.Latest().Disk.Running {
+	if !m.Host.Last.Disk.Running {
 		return exit.Refused(fmt.Errorf("%s; what to do: start its etcd %s, and run this command again", oldEntriesText(to), from))
 	}
-	m.log().Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
-	return addEntries(ctx, p, store, m.settings().Timeout, to)
+	m.Host.Reporter.Log.Info(oldEntriesText(to) + ": adding empty entries until etcd makes a snapshot")
+	return addEntries(ctx, p, store, m.Host.Settings.Timeout, to)
 }
 
 // addEntries writes until this host's log contains nothing on which the target version of etcd would crash.

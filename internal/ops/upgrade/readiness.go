@@ -26,7 +26,7 @@ type Readiness struct {
 
 func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.Status.Cluster.Version) }
 
-func (r Readiness) store() etcdapi.Store { return r.Host.Store(r.Status.Cluster.ID) }
+func (r Readiness) store() etcdapi.Store { return r.Host.API.Store(r.Status.Cluster.ID) }
 
 // IsDue reports whether the cluster lacks a recent statement for this member. It makes at most one read request.
 func (r Readiness) IsDue(ctx context.Context) bool {

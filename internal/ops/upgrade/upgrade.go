@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -50,7 +51,7 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 }
 
 func (r *Run) wholeCluster(ctx context.Context) error {
-	if r.settings().CAs == nil {
+	if r.Host.Settings.CAs == nil {
 		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed; what to do: for each minor version in sequence, run this on each host, which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR"))
 	}
 	f, err := r.gatherFacts(ctx)
@@ -157,7 +158,7 @@ func (r *Run) awaitVersion(ctx context.Context, minor joiner.Version) error {
 		return nil
 	}
 	return r.await(ctx, func(o joiner.Observation) error {
-		s, _ := joiner.StatusOf(r.settings().Policy, o)
+		s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
 		return CheckStepComplete(s, minor)
 	})
 }
@@ -184,7 +185,7 @@ func (r *Run) thisHost(ctx context.Context) error {
 	}
 	status, _ := f.status()
 	r.printRoute(f, []joiner.Member{status.Own()}, r.Goal.Minor, route)
-	if r.result.PatroniWarnings, err = r.Host.GuardPatroni(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
+	if r.result.PatroniWarnings, err = r.Host.Patroni().GuardRestart(ctx, r.Goal.Minor, r.IgnorePatroni); err != nil {
 		return err
 	}
 	to := route.Steps[0]
@@ -242,7 +243,7 @@ func (r *Run) printRoute(f Facts, members []joiner.Member, first joiner.Version,
 	fmt.Fprintf(r.Out, "route: etcd %s -> %s\n", strings.Join(r.result.From, " and "), strings.Join(r.result.Route, " -> "))
 	r.result.Warnings = append(r.result.Warnings, ownRoute.Warnings...)
 	for _, warning := range ownRoute.Warnings {
-		r.log().Warn(format.Printable(warning))
+		r.Host.Reporter.Log.Warn(format.Printable(warning))
 	}
 }
 
@@ -251,7 +252,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 		fmt.Fprintf(r.Out, "would save a snapshot in %s\n", r.Snapshots.Dir)
 		return nil
 	}
-	saved, err := r.Host.SaveSnapshot(ctx, r.Snapshots)
+	saved, err := host.Save(ctx, r.Host, r.Snapshots)
 	if err != nil {
 		return fmt.Errorf("no etcd is replaced without a snapshot, for which ELASTIC_ETCD_SNAPSHOT_DIR names the directory: %w", err)
 	}

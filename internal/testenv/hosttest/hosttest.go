@@ -2,7 +2,7 @@
 // etcd's unit. Unit tests run the real code, such as restart.Run, against it.
 //
 // It is designed for testing/synctest, in which waits and timeouts take no real time. A method of host.Members or
-// etcdunit.Manager that is not simulated panics when it is called.
+// etcdunit.Manager that is not simulated panics when it is called, and so does any use of Host.Client.
 package hosttest
 
 import (
@@ -94,7 +94,7 @@ func New(t *testing.T, voters int) *World {
 		t.Fatal(err)
 	}
 	h.API.Close()
-	h.API, h.Observer = members{World: w}, members{World: w}
+	h.API, h.Client, h.Observer = members{World: w}, nil, members{World: w}
 	h.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return w.Next, w.read(NextStart) }
 	w.Host, w.Unit = h, etcdunit.Of(w.Loaded)
 	w.Unit.Manager, w.Unit.HostRoot = systemd{World: w}, t.TempDir()
