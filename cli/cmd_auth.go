@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -56,11 +57,11 @@ func (cmd *authCmd) enable(ctx context.Context, _ *cli.Command) error {
 				return err
 			}
 		}
-		auth, err := cluster.SettleAuth(ctx, host.Of(h).Request(etcdauth.Request))
+		auth, err := cluster.SettleAuth(ctx, admin.Of(h).Request(etcdauth.Request))
 		if err == nil && !auth.Switched {
 			h.Reporter.Log.Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
 		}
-		host.Of(h).ReportAuth(cluster, auth)
+		admin.Of(h).ReportAuth(cluster, auth)
 		if auth.Switched {
 			for _, step := range afterwards {
 				h.Reporter.Log.Warn(step)
@@ -84,7 +85,7 @@ func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.H
 	if err := a.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
 		return err
 	}
-	cluster, err := host.Of(h).Dial(ctx)
+	cluster, err := admin.Of(h).Dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
@@ -101,7 +102,7 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
 		warnOfPatronisPrefix(h, client)
-		return cluster.Add(ctx, etcdauth.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: host.Of(h).Request(etcdauth.NewClient)})
+		return cluster.Add(ctx, etcdauth.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: admin.Of(h).Request(etcdauth.NewClient)})
 	})
 }
 
@@ -178,7 +179,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			return err
 		}
 		issued.InstalledIn = installedIn
-		host.Of(h).ReportAuth(cluster, issued.Auth)
+		admin.Of(h).ReportAuth(cluster, issued.Auth)
 		for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
 			h.Reporter.Log.Warn(warning)
 		}

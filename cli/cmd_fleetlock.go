@@ -51,7 +51,7 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	}
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())
 	logging.Notify(daemon.SdNotifyReady)
-	return fleetlock.Serve(ctx, l, log, cmd.withNewConnection(host.MayReboot), cmd.withNewConnection(host.IsBack))
+	return fleetlock.Serve(ctx, l, log, cmd.withNewConnection(fleetlock.MayReboot), cmd.withNewConnection(fleetlock.IsBack))
 }
 
 // withNewConnection returns a fleetlock.Question that reconnects to the cluster for every request, because

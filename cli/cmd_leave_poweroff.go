@@ -11,6 +11,8 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/poweroff"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -55,11 +57,11 @@ func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
 	markStopped := func() {}
 	err = a.withOwnMember(ctx, a.options, func(h *host.Host, _ *etcdunit.Target) (err error) {
 		markStopped = func() { // it needs no connection to etcd
-			if err := host.WriteLastHeartbeat(ctx, h.BucketToken(), h.Last); err != nil {
+			if err := tokenstate.WriteLastHeartbeat(ctx, h.BucketToken(), h.Last); err != nil {
 				log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
 			}
 		}
-		if plan, err = host.Leave(ctx, h, saveEarly); err != nil {
+		if plan, err = poweroff.Leave(ctx, h, saveEarly); err != nil {
 			return err
 		}
 		return a.reportResult(h, plan)

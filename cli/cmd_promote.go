@@ -11,8 +11,11 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -107,13 +110,13 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	cmd.restrict = nil // do not sandbox again on a retry: the kernel stacks at most 16 Landlock rulesets
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
-		if _, err := host.WriteHeartbeat(ctx, h.BucketToken(), h.Last, false); err != nil {
+		if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, false); err != nil {
 			h.Reporter.Log.Warnf("the bucket does not show yet that this member is running: %v", err)
 		}
-		host.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, h.Last)
+		ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, h.Last)
 		restart.RefreshHostInfo(ctx, h, t)
 		upgrade.PublishIfReady(ctx, h)
-		err = host.Of(h).AwaitAuth(ctx)
+		err = admin.Of(h).AwaitAuth(ctx)
 		if lost := h.Serving().Recheck(ctx); lost != nil { // etcd may have stopped serving a URL or an API, and the command that restarted it may have exited before checking that
 			h.Reporter.Log.Warn(lost)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/ops/clustersize"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -119,5 +120,5 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 	}
 	report := render.NewResize(s, hostInfos, size, p.Unit)
 	report.DryRun = cmd.dryRun
-	return report, host.Resize(ctx, h.API.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
+	return report, clustersize.Resize(ctx, h.API.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -131,9 +132,9 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 		}
 	}
 	to.Meter = cmd.progressMeter(h.Reporter.Log)
-	save := host.Save
+	save := snapshots.Save
 	if cmd.powersOff {
-		save = host.SaveLast
+		save = snapshots.SaveLast
 	}
 	saved, err := save(ctx, h, to)
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
@@ -150,7 +151,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	}
 	uploadErr := errors.Join(uploadToBucket(ctx, h, at, saved, to.Meter), cmd.runProgram(ctx, program, saved.File))
 	if !saved.WithoutQuorum {
-		host.Recorder{Settings: h.Settings, API: h.API, Log: h.Reporter.Log}.Record(ctx, h.Last, at != nil || program != "", uploadErr)
+		snapshots.Recorder{Settings: h.Settings, API: h.API, Log: h.Reporter.Log}.Record(ctx, h.Last, at != nil || program != "", uploadErr)
 	}
 	if uploadErr != nil {
 		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))
@@ -172,7 +173,7 @@ func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, save
 	remote, _, err := backup.OpenRemote(*at, h.Settings.Bucket, keys)
 	var m backup.Manifest
 	if err = cmp.Or(keysErr, err); err == nil {
-		m, err = remote.Upload(ctx, saved, host.OriginOf(h.Last, *saved.Cluster), meter)
+		m, err = remote.Upload(ctx, saved, snapshots.OriginOf(h.Last, *saved.Cluster), meter)
 	}
 	if err != nil {
 		return fmt.Errorf("the bucket did not get it: %w", err)

@@ -10,10 +10,15 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/disaster"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/clustersize"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -112,16 +117,16 @@ func (cmd *statusCmd) printOnce(ctx context.Context, h *host.Host, show statusFo
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
-		s.Auth, s.FileSizes = host.Of(h).AuthState(ctx, o), host.FileSizes(ctx, h.API.Store(s.Cluster.ID), s.Cluster)
-		if warning := render.LoginsWarning(host.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)); warning != "" {
+		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), clustersize.FileSizes(ctx, h.API.Store(s.Cluster.ID), s.Cluster)
+		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
 		if !cmd.canStop { // skip the slow checks: scripts run --can-stop in a loop
-			host.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
-			for _, r := range append(risk.OfGateways(s, host.DeadGateways(ctx, h.Prober(), h.API, s)), risk.OfUploads(s, host.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s))...) {
+			ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
+			for _, r := range append(risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API, s)), risk.OfUploads(s, snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s))...) {
 				h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
 			}
-			s.Token = host.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
+			s.Token = tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
 			s.Restarts = restart.PendingRestartReasons(ctx, h, s, cmd.ownRestartReasons)
 		}
 		secrets := cmd.querySecrets(ctx, h, s)
@@ -130,7 +135,7 @@ func (cmd *statusCmd) printOnce(ctx context.Context, h *host.Host, show statusFo
 			return exit.Unexpected(err)
 		}
 	}
-	return h.Reporter.WithHintsInFile(disaster.ExplainRestore(ctx, h, o, host.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
+	return h.Reporter.WithHintsInFile(disaster.ExplainRestore(ctx, h, o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, host.StatusExit(h.Settings.Policy, o, s, exitFor))))
 }
 
 func (cmd *statusCmd) print(s joiner.Status, show statusFormat) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/discovery/serve"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
@@ -118,7 +119,7 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
 // if the etcd program is a script or a launcher, which may need other access.
 func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
-	h.LogFile = host.FindLogFile(h.Settings)
+	h.LogFile = health.FindLogFile(h.Settings)
 	if !h.Etcd.WorksInSandbox() {
 		return nil
 	}

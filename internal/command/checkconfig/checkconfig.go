@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -148,10 +149,10 @@ func (c Checker) firewallFindings(ctx context.Context, conf *conffile.Config) (a
 	if err != nil { // checkSettings has reported it
 		return nil
 	}
-	for _, f := range host.InspectFirewall(ctx, s, nil) {
+	for _, f := range ports.InspectFirewall(ctx, s, nil) {
 		all = append(all, conffile.Finding{Text: f.String(), Warning: true})
 	}
-	for _, warning := range host.HealthCheckWarnings(ctx, s) {
+	for _, warning := range ports.HealthCheckWarnings(ctx, s) {
 		all = append(all, conffile.Finding{Text: warning, Warning: true})
 	}
 	return all

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 )
 
@@ -18,7 +19,7 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	var cluster *etcdauth.Cluster
 	o, err := r.observation()
 	if err == nil {
-		cluster, err = host.Of(h).DialObserved(o)
+		cluster, err = admin.Of(h).DialObserved(o)
 	}
 	if err != nil {
 		h.Reporter.Log.Warnf("auth may still be off, and the next run checks again: %v", err)
@@ -27,9 +28,9 @@ func switchAuthOn(ctx context.Context, r *Run) error {
 	defer cluster.Close()
 	var auth etcdauth.Auth
 	if r.DryRun {
-		_, auth.Switched, err = cluster.AuthState(ctx, host.Of(h).Request(etcdauth.Routine))
+		_, auth.Switched, err = cluster.AuthState(ctx, admin.Of(h).Request(etcdauth.Routine))
 	} else {
-		auth, err = host.Of(h).SettleAuth(ctx, cluster)
+		auth, err = admin.Of(h).SettleAuth(ctx, cluster)
 	}
 	if auth.Switched {
 		r.RecordAction("switch auth on in cluster %s", cluster.Status.Cluster.ID)

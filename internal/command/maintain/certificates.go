@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/clocks"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
@@ -15,10 +15,10 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	if certs == nil {
 		return nil
 	}
-	var clock host.Clock
+	var clock clocks.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
 		o, _ := r.observation() // if no members are known, this host's clock is used
-		clock = host.Compare(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
+		clock = clocks.Compare(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
 		if clock.Known {
 			certs = &confirmed
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -46,7 +47,7 @@ func writeHeartbeat(ctx context.Context, r *Run) error {
 	if err != nil { // other tasks report the error
 		return nil
 	}
-	repaired, err := host.WriteHeartbeat(ctx, r.Host.BucketToken(), o, r.DryRun)
+	repaired, err := tokenstate.WriteHeartbeat(ctx, r.Host.BucketToken(), o, r.DryRun)
 	if err != nil { // members do not need the bucket, and the next run tries again
 		r.Host.Reporter.Log.Warnf("the bucket does not show that this member is running: %v", err)
 		return nil

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -40,7 +40,7 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	mustRetry := h.Settings.Policy.Group && len(host.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s)) > 0
+	mustRetry := h.Settings.Policy.Group && len(snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s)) > 0
 	if !mustRetry && !snapshotIsDue(time.Now(), last, h.Settings.Policy.Group) {
 		return nil
 	}

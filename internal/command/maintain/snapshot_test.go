@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
@@ -59,7 +59,7 @@ func (h snapshotHost) inGroupWithRecord(age time.Duration) {
 
 func (h snapshotHost) recordsUpload(result error) {
 	_, _ = h.run.observation()
-	host.Recorder{Settings: h.Host.Settings, API: h.Host.API, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, true, result)
+	snapshots.Recorder{Settings: h.Host.Settings, API: h.Host.API, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, true, result)
 }
 
 // rotatesAfterUpload records a snapshot of a host with some secrets, and then gives the host others.
@@ -112,7 +112,7 @@ func TestStartSnapshot(t *testing.T) {
 		"a group, a failure before a snapshot that was not uploaded": {func(h snapshotHost) {
 			h.inGroupWithRecord(time.Hour)
 			h.recordsUpload(errors.New("HTTP 403"))
-			host.Recorder{Settings: h.Host.Settings, API: h.Host.API, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, false, nil)
+			snapshots.Recorder{Settings: h.Host.Settings, API: h.Host.API, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, false, nil)
 		}, true},
 		"a group, another host failed before a success": {func(h snapshotHost) {
 			h.inGroupWithRecord(time.Hour)

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -31,7 +32,7 @@ type Cluster struct {
 
 // Applications returns what the cluster knows about the applications that use it.
 func (c *Cluster) Applications(ctx context.Context) (etcdauth.Applications, error) {
-	admin, err := host.Of(c.Host).Dial(ctx)
+	admin, err := admin.Of(c.Host).Dial(ctx)
 	if err != nil {
 		return etcdauth.Applications{}, err
 	}

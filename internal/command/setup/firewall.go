@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -26,11 +26,11 @@ type hostFirewall interface {
 type localFirewall struct{ firewall.Runner }
 
 func (localFirewall) Inspect(ctx context.Context, s settings.Settings) []firewall.Finding {
-	return host.InspectFirewall(ctx, s, nil)
+	return ports.InspectFirewall(ctx, s, nil)
 }
 
 func (localFirewall) HealthCheckWarnings(ctx context.Context, s settings.Settings) []string {
-	return host.HealthCheckWarnings(ctx, s)
+	return ports.HealthCheckWarnings(ctx, s)
 }
 
 // checkFirewall warns about closed ports, or opens them if --open-firewall was given. It never removes a rule.
@@ -70,12 +70,12 @@ func (r *run) openFirewall(ctx context.Context, findings []firewall.Finding) err
 func WhyUnreachable(ctx context.Context, s settings.Settings) string {
 	disk, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	var causes []string
-	for _, f := range host.InspectFirewall(ctx, s, disk.Members) {
+	for _, f := range ports.InspectFirewall(ctx, s, disk.Members) {
 		if len(f.Closed) > 0 || f.ReadErr != nil {
 			causes = append(causes, f.String())
 		}
 	}
-	ports := firewall.PortsOf(host.PeerListenURLs(s))
+	ports := firewall.PortsOf(ports.PeerListenURLs(s))
 	if len(causes) == 0 && len(disk.Members) > 1 && hasNoPeers(ctx, ports) {
 		return fmt.Sprintf("no other member has connected to it. If the other members are running, a firewall is blocking TCP port %d of this host, and perhaps the client port too: "+
 			"open both ports on this host and in the network. To see this host's rules, run nft list ruleset or iptables-save", ports[0])

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/sys/firewall"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -33,7 +33,7 @@ func (r *run) warnOfHealthCheck(s settings.Settings) {
 		return
 	}
 	const why = "the group's health check must not depend on the quorum, as /health does, because an outage would then destroy all hosts and their data"
-	ports := firewall.PortsOf(host.HealthCheckURLs(s))
+	ports := firewall.PortsOf(ports.HealthCheckURLs(s))
 	if len(ports) == 0 {
 		r.warnf("%s: set ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381 in the configuration, and check %s on that port", why, HealthPath)
 		return

@@ -35,7 +35,7 @@ type Host struct {
 	Etcd     etcdbin.Program // the etcd binary that would start here
 	Reporter *logging.Reporter
 	Root     string // the directory that contains /etc, or "" for /
-	LogFile  string // the file to which etcd logs, if that is known: see FindLogFile
+	LogFile  string // the file to which etcd logs, if that is known: see health.FindLogFile
 	// CheckConfigWritable checks that etcd's configuration could be written. It is nil if the command
 	// writes none.
 	CheckConfigWritable func() error

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
@@ -33,7 +34,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	targets := Where(o.Discovery, o.Hints, h.observationCount)
 	h.observationCount++
 	targets.Data, targets.Self, targets.Known, targets.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.decidesStart
-	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, MigratesFromHTTP(h.Settings, o.Disk.Members)
+	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, secrets.MigratesFromHTTP(h.Settings, o.Disk.Members)
 	if o.Disk.Unread != "" { // the data is unreadable, so ask the running etcd for the members
 		targets.OwnClients = h.Settings.OwnClientURLs
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/ops/clocks"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -31,7 +32,7 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	if !sameMembers || !anyAnswered || time.Since(last.at) > peerProbeInterval {
 		began := time.Now()
 		answers := h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)
-		h.peerProbe = peerProbe{began, members, MarkRejections(ctx, h.Settings.Certs, answers)}
+		h.peerProbe = peerProbe{began, members, clocks.MarkRejections(ctx, h.Settings.Certs, answers)}
 	}
 	return h.peerProbe.answers
 }

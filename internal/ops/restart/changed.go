@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -74,7 +75,7 @@ func nextInputs(ctx context.Context, h *host.Host, s settings.Settings) inputs {
 		return in
 	}
 	next := s // Choose may remove secrets from it
-	host.Manager{Settings: &next}.Choose(ctx, func() joiner.Observation {
+	secrets.Manager{Settings: &next}.Choose(ctx, func() joiner.Observation {
 		if h.Last.Disk.State == "" {
 			_, _ = h.Observe(ctx) // if this fails, no members are known, and no CA is dropped
 		}

@@ -13,7 +13,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -56,12 +61,12 @@ type Facts struct {
 	// Crashing has the members whose etcd keeps exiting, according to the health history. Gather does not set it.
 	Crashing []joiner.ID
 
-	// DeadGateways is the result of host.DeadGateways.
+	// DeadGateways is the result of ports.DeadGateways.
 	DeadGateways map[joiner.ID]string
 
-	// FailedUploads is the result of host.FailedUploads.
+	// FailedUploads is the result of snapshots.FailedUploads.
 	FailedUploads map[joiner.ID]backup.Failure
-	// LastUpload is the result of host.LastUpload. The next two fields are set only if that could be read.
+	// LastUpload is the result of snapshots.LastUpload. The next two fields are set only if that could be read.
 	LastUpload backup.Upload
 	// LacksUpload reports that this host is a member of a group, and has no bucket or program for its snapshots.
 	LacksUpload bool
@@ -104,7 +109,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	_, denied := joiner.ShutOut(p, o)
 	g := &gathering{facts: Facts{
 		Now: time.Now(), Status: s, NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
-		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
+		ElectionTimeout: health.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group, HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},
 	}}
@@ -116,7 +121,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	g.readHosts(ctx, h, t, s, canReadKeys)
 	g.reads.Go(func() { g.readPatroni(ctx, h.API, h.Root, s) })
 	g.reads.Go(func() {
-		problem := host.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
+		problem := tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
 		g.add(func(f *Facts) { f.Status.Token = problem })
 	})
 	if canReadKeys {
@@ -164,7 +169,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 	if s.Data == joiner.OwnMember {
 		g.add(func(f *Facts) { f.Firewall = []firewall.Finding{{ReadErr: context.DeadlineExceeded}} })
 		g.reads.Go(func() {
-			if findings := host.InspectFirewall(ctx, h.Settings, s.Cluster.Members); ctx.Err() == nil {
+			if findings := ports.InspectFirewall(ctx, h.Settings, s.Cluster.Members); ctx.Err() == nil {
 				g.add(func(f *Facts) { f.Firewall = findings })
 			}
 		})
@@ -188,16 +193,16 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		s.Auth = authState(ctx, h, o, cluster)
 		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
 		if h.Settings.CAs != nil { // the estimate is only valid for a cluster that uses a secret
-			logins := host.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)
+			logins := admin.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
 	})
 	g.reads.Go(func() {
-		dead := host.DeadGateways(ctx, h.Prober(), h.API, s)
+		dead := ports.DeadGateways(ctx, h.Prober(), h.API, s)
 		g.add(func(f *Facts) { f.DeadGateways = dead })
 	})
 	g.reads.Go(func() {
-		failed := host.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s)
+		failed := snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s)
 		g.add(func(f *Facts) { f.FailedUploads = failed })
 	})
 	g.reads.Go(func() { g.readUploads(ctx, h, s) })
@@ -211,7 +216,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 }
 
 func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Status) {
-	last, err := host.LastUpload(ctx, h.API.Store(s.Cluster.ID), s.Cluster.ID)
+	last, err := snapshots.LastUpload(ctx, h.API.Store(s.Cluster.ID), s.Cluster.ID)
 	if err != nil {
 		return
 	}
@@ -226,7 +231,7 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 // authState is like admin.Access.AuthState, but also works without a secret.
 func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
 	if h.Settings.CAs != nil {
-		return host.Of(h).AuthState(ctx, o)
+		return admin.Of(h).AuthState(ctx, o)
 	}
 	switch on, err := h.API.AuthIsOn(ctx, cluster); {
 	case err != nil:

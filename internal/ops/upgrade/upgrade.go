@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -252,7 +252,7 @@ func (r *Run) saveSnapshot(ctx context.Context) error {
 		fmt.Fprintf(r.Out, "would save a snapshot in %s\n", r.Snapshots.Dir)
 		return nil
 	}
-	saved, err := host.Save(ctx, r.Host, r.Snapshots)
+	saved, err := snapshots.Save(ctx, r.Host, r.Snapshots)
 	if err != nil {
 		return fmt.Errorf("no etcd is replaced without a snapshot, for which ELASTIC_ETCD_SNAPSHOT_DIR names the directory: %w", err)
 	}

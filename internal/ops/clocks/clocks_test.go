@@ -1,4 +1,4 @@
-package host
+package clocks
 
 import (
 	"crypto/tls"

@@ -1,4 +1,6 @@
-package host
+// Package tokenstate writes a member's heartbeat to the bucket of its discovery token, and explains what is wrong with
+// a token or its cluster.
+package tokenstate
 
 import (
 	"context"

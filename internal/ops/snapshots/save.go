@@ -1,10 +1,12 @@
-package host
+// Package snapshots saves a snapshot of this host's cluster, and records in the cluster what was saved and uploaded.
+package snapshots
 
 import (
 	"context"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -12,15 +14,15 @@ import (
 
 // Save saves a snapshot of this host's cluster, and deletes old ones. If the cluster has no
 // quorum, it fails instead of waiting for one.
-func Save(ctx context.Context, h *Host, to backup.Store) (none backup.Snapshot, err error) {
-	s, o, err := AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+func Save(ctx context.Context, h *host.Host, to backup.Store) (none backup.Snapshot, err error) {
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return none, exit.Refused(err)
 	}
 	if denial, denied := joiner.NotRoot(h.Settings.Policy, o, "save a snapshot"); denied {
-		return none, DeniedExit(denial)
+		return none, host.DeniedExit(denial)
 	}
-	if err := StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
+	if err := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return none, err
 	}
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)
@@ -30,7 +32,7 @@ func Save(ctx context.Context, h *Host, to backup.Store) (none backup.Snapshot, 
 
 // SaveLast is like Save, for a host that is powering off. Without a quorum, it saves the data of this
 // host's member, because the host's disk may be about to be deleted.
-func SaveLast(ctx context.Context, h *Host, to backup.Store) (backup.Snapshot, error) {
+func SaveLast(ctx context.Context, h *host.Host, to backup.Store) (backup.Snapshot, error) {
 	saved, err := Save(ctx, h, to)
 	disk := h.Last.Disk
 	mayLackQuorum := exit.Code(err) == joiner.ExitNotNow && saved.File == ""

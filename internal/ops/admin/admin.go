@@ -1,4 +1,6 @@
-package host
+// Package admin connects to the cluster as etcd's user root, and enables auth in a cluster that this host has
+// bootstrapped.
+package admin
 
 import (
 	"context"
@@ -11,6 +13,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -20,23 +24,23 @@ import (
 type Access struct {
 	settings *settings.Settings
 	observe  func(context.Context) (joiner.Observation, error)
-	secrets  Manager
+	secrets  secrets.Manager
 	log      *logrus.Logger
 }
 
 // Of returns the Access of a host. It sends no request.
-func Of(h *Host) Access {
+func Of(h *host.Host) Access {
 	return Access{settings: &h.Settings, observe: h.Observe, secrets: h.Secrets(), log: h.Reporter.Log}
 }
 
 // Request returns this host's inputs to the decision about auth.
 func (a Access) Request(t etcdauth.Trigger) etcdauth.AuthRequest {
-	return etcdauth.AuthRequest{Trigger: t, Declined: a.settings.DeclinesAuth, AuthDue: AuthDueFile(*a.settings)}
+	return etcdauth.AuthRequest{Trigger: t, Declined: a.settings.DeclinesAuth, AuthDue: host.AuthDueFile(*a.settings)}
 }
 
 // AwaitAuth enables auth if this host still has to do so. Once that is done, further calls contact no member.
 func (a Access) AwaitAuth(ctx context.Context) error {
-	if !AuthDueFile(*a.settings).Pending() {
+	if !host.AuthDueFile(*a.settings).Pending() {
 		return nil
 	}
 	cluster, err := a.Dial(ctx)
@@ -55,7 +59,7 @@ func (a Access) SettleAuth(ctx context.Context, cluster *etcdauth.Cluster) (etcd
 	if err != nil {
 		return auth, err
 	}
-	if err := AuthDueFile(*a.settings).Remove(); err != nil {
+	if err := host.AuthDueFile(*a.settings).Remove(); err != nil {
 		a.log.Warn(err) // the next run finds nothing left to do, and clears the record
 	}
 	return auth, nil
@@ -70,7 +74,7 @@ func (a Access) ReportAuth(cluster *etcdauth.Cluster, auth etcdauth.Auth) {
 
 // Dial connects to the cluster as etcd's user root. It waits a few seconds for a quorum.
 func (a Access) Dial(ctx context.Context) (*etcdauth.Cluster, error) {
-	limited, cancel := context.WithTimeout(ctx, StatusTimeout)
+	limited, cancel := context.WithTimeout(ctx, host.StatusTimeout)
 	defer cancel()
 	for {
 		o, err := a.observe(ctx)
@@ -81,7 +85,7 @@ func (a Access) Dial(ctx context.Context) (*etcdauth.Cluster, error) {
 		if exit.Code(err) != joiner.ExitNotNow {
 			return cluster, err
 		}
-		sleep.For(limited, RetryPause)
+		sleep.For(limited, host.RetryPause)
 		if limited.Err() != nil {
 			return cluster, err
 		}
@@ -91,7 +95,7 @@ func (a Access) Dial(ctx context.Context) (*etcdauth.Cluster, error) {
 // DialObserved connects as root to the observed cluster, provided that it is this host's cluster and has a quorum.
 func (a Access) DialObserved(o joiner.Observation) (*etcdauth.Cluster, error) {
 	s, _ := joiner.StatusOf(a.settings.Policy, o)
-	if err := StatusExit(a.settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
+	if err := host.StatusExit(a.settings.Policy, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return nil, err
 	}
 	return etcdauth.Dial(withHTTPS(*a.settings, s), a.secrets.Valid(s))
@@ -108,7 +112,7 @@ func (a Access) AuthState(ctx context.Context, o joiner.Observation) joiner.Auth
 		return ""
 	}
 	defer cluster.Close()
-	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
 	defer cancel()
 	on, due, err := cluster.AuthState(ctx, a.Request(etcdauth.Routine))
 	switch {
@@ -125,7 +129,7 @@ func (a Access) AuthState(ctx context.Context, o joiner.Observation) joiner.Auth
 // withHTTPS changes the client URLs to https for members that still advertise http, but already serve TLS with the
 // secret on the same port. That lets applications get their certificates before http is turned off.
 func withHTTPS(own settings.Settings, s joiner.Status) joiner.Status {
-	if !MigratesFromHTTP(own, s.Cluster.Members) {
+	if !secrets.MigratesFromHTTP(own, s.Cluster.Members) {
 		return s
 	}
 	s.Cluster.Members = slices.Clone(s.Cluster.Members)

@@ -1,4 +1,6 @@
-package host
+// Package ports checks etcd's ports: that the firewall admits the other hosts, that the ports demand the right
+// certificates, and that the JSON gateway works.
+package ports
 
 import (
 	"context"

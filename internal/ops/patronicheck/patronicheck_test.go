@@ -1,4 +1,4 @@
-package host_test
+package patronicheck_test
 
 import (
 	"strings"

@@ -1,4 +1,5 @@
-package host
+// Package patronicheck refuses, or warns of, changes to etcd that would harm a Patroni cluster.
+package patronicheck
 
 import (
 	"context"

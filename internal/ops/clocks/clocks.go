@@ -1,4 +1,6 @@
-package host
+// Package clocks compares this host's clock with those of the other members, because a wrong clock makes
+// certificates invalid.
+package clocks
 
 import (
 	"context"

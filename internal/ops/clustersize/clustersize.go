@@ -1,10 +1,12 @@
-package host
+// Package clustersize sets the cluster-wide size in etcd, and reads the sizes that the hosts have configured.
+package clustersize
 
 import (
 	"context"
 	"fmt"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -42,7 +44,7 @@ func FileSizes(ctx context.Context, store etcdapi.Store, c joiner.Cluster) map[j
 	if c.Size == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, host.StatusTimeout)
 	defer cancel()
 	infos, _ := hostinfo.ReadAll(ctx, store) // on an error, status simply names no host
 	sizes := map[joiner.ID]int{}

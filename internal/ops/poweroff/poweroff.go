@@ -1,4 +1,5 @@
-package host
+// Package poweroff removes the member of a host that is powering off.
+package poweroff
 
 import (
 	"context"
@@ -7,13 +8,14 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Leave removes this host's member from the cluster if possible, and records the departure next to the data.
 // It does not stop etcd's unit, because systemd is about to stop it anyway, and will not restart it. If the cluster has no
 // quorum, it calls saveSnapshot while it waits for one.
-func Leave(ctx context.Context, h *Host, saveSnapshot func()) (joiner.Plan, error) {
+func Leave(ctx context.Context, h *host.Host, saveSnapshot func()) (joiner.Plan, error) {
 	h.Settings.Policy.Standby = false // --standby would wait without a time limit
 	h.Settings.Policy.PowersOff = true
 	d := &departingHost{World: h, dataDir: h.Settings.Policy.DataDir, log: h.Reporter.Log}

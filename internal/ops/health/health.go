@@ -1,4 +1,5 @@
-package host
+// Package health takes the health samples of this host's member, from which doctor reconstructs incidents.
+package health
 
 import (
 	"context"

@@ -1,4 +1,6 @@
-package host
+// Package secrets keeps a host in step with a rotation of the secret: it chooses the secret that signs the host's
+// certificates, records the secrets that the cluster has dropped, and signs keys in etcd with new ones.
+package secrets
 
 import (
 	"context"

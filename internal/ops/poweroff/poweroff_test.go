@@ -1,4 +1,4 @@
-package host
+package poweroff
 
 import (
 	"context"
@@ -13,13 +13,14 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // leftCluster shows no member to a probe, and records where the last one looked.
 type leftCluster struct {
-	Members
+	host.Members
 	answer error // to a removal
 	last   etcdapi.Where
 }
@@ -34,13 +35,13 @@ func (c *leftCluster) Remove(context.Context, joiner.ID, joiner.Member, etcdapi.
 }
 
 // hostWithData returns a host of a group, with the data directory of n3 from a cluster of three members that were killed.
-func hostWithData(t *testing.T, c *leftCluster) *Host {
+func hostWithData(t *testing.T, c *leftCluster) *host.Host {
 	t.Helper()
 	p := joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}, Group: true}
 	if out, err := exec.Command("tar", "-xzf", "../../../datadir/testdata/3.6.16.tar.gz", "-C", p.DataDir).CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v: %s", err, out)
 	}
-	h, err := New(settings.Settings{Policy: p, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
+	h, err := host.New(settings.Settings{Policy: p, Timeout: time.Minute, Etcd: etcdbin.Source{Given: true}}, logging.NewReporter(logrus.New()))
 	if err != nil {
 		t.Fatal(err)
 	}
