@@ -5,16 +5,20 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Restore bootstraps a new cluster on this host from a snapshot that has been verified.
@@ -144,4 +148,53 @@ func warnOfNewerEtcd(h *host.Host, snap backup.Snapshot) {
 	if etcd := h.Last.EtcdVersion; etcd.Known() && etcd.Minor > snap.Etcd.Minor {
 		h.Reporter.Log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
 	}
+}
+
+// maxPlausible is far above any revision that etcd or a jump reaches, and leaves room for a jump that is exact in JSON.
+const maxPlausible = 1 << 52
+
+// bump returns the number of revisions to skip.
+//
+// The clock alone is not enough if the cluster was restored after this snapshot by an earlier release, which jumps
+// further, or on a host whose clock was ahead. So the jump starts from the highest revision of which this host has
+// evidence: in its data, in its archives, or in the name of a later snapshot in the same directory.
+func (r Restore) bump(dataDir string) int64 {
+	if r.Bump != nil {
+		return *r.Bump
+	}
+	from, taken := r.Snapshot.Revision, takenAt(r.Snapshot)
+	for _, seen := range append(revisionsBeside(r.Snapshot.File, taken), datadir.HighestRevision(dataDir, taken)) {
+		if seen <= maxPlausible {
+			from = max(from, seen)
+		}
+	}
+	return revbump.Revision(from, time.Now()) - r.Snapshot.Revision
+}
+
+// revisionsBeside returns the revisions of the snapshots in the directory of file that were saved since the given time.
+func revisionsBeside(file string, since time.Time) (revisions []int64) {
+	entries, _ := os.ReadDir(filepath.Dir(file)) // a directory that cannot be listed has no evidence
+	for _, entry := range entries {
+		if name, valid := snapshot.Parse(entry.Name()); valid && !name.At.Before(since) {
+			revisions = append(revisions, name.Revision)
+		}
+	}
+	return revisions
+}
+
+// warnOfLongRevision warns if a bump gives the revision more digits than some clients can handle.
+func warnOfLongRevision(h *host.Host, revision, bump int64) {
+	if revision < revbump.LongRevision && bump >= revbump.LongRevision-revision {
+		h.Reporter.Log.Warnf("the revision is raised by %d, and will have more than 14 digits, which clients that use lua-cjson, such as APISIX, round; "+
+			"what to do: if you have such clients, check this host's clock, restore again with --bump-revision=1000000000, and then restart all clients", bump)
+	}
+}
+
+// twoSecretsWarning returns a warning if the restored cluster would trust two secrets. A snapshot from before a
+// rotation does not record that one of them was dropped, and there is no member left to ask.
+func twoSecretsWarning(s settings.Settings) string {
+	if len(s.CAs) < 2 {
+		return ""
+	}
+	return fmt.Sprintf("%s has the secrets %s, and the restored cluster trusts both, because a snapshot may be older than the record of dropped secrets: if a rotation has dropped one of them, remove it from the file before etcd starts", s.SecretFile, s.CAs)
 }

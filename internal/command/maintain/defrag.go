@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -17,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -132,4 +135,142 @@ func (r *Run) explainNoDefrag(plan joiner.Plan) error {
 		r.Host.Reporter.Log.Warnf("what to do: %s", environ.InFile(plan.Hint, plan.HintFlags()))
 	}
 	return nil
+}
+
+// renewEvery is the pause between two renewals of the defragmentation lock.
+const renewEvery = 2 * time.Second
+
+// defragAPI is the part of etcdapi.API that is needed to defragment a member and to renew the lock.
+type defragAPI interface {
+	Defragment(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	DefragmentFollower(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error
+	KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
+}
+
+// defragmenter executes joiner.StepDefragment.
+type defragmenter struct {
+	*Run
+	api     defragAPI
+	observe observer
+}
+
+// defragmentAndUnlock defragments the member while this host has the defragmentation lock, and then releases the
+// lock. If this run is interrupted, etcd keeps defragmenting, so the lock is left to expire.
+func (r defragmenter) defragmentAndUnlock(ctx context.Context, p joiner.Policy, plan joiner.Plan) error {
+	h, m, began := r.Host, *plan.Member, time.Now()
+	s, _ := joiner.StatusOf(p, h.Last)
+	h.Report(plan)
+	err := r.defragmentLocked(ctx, plan, s.Voters == 1)
+	took := time.Since(began).Round(time.Millisecond)
+	h.Reporter.History.SaveResult(err)
+	if ctx.Err() != nil {
+		return exit.NotNow(fmt.Errorf("interrupted: etcd may still be defragmenting, and the defragmentation lock expires within %s", joiner.IntentTime))
+	}
+	joiner.EndDefrag(ctx, p, m, h)
+	h.Health().RecordSample(ctx, h.Last) // the defragmentation may have caused a leader election, and doctor needs this sample to explain it
+	before, after := m.Details.DBSize, ownMember(p, h.Last).Details.DBSize
+	shrunk := 0 < after && after < before
+	switch {
+	case errors.Is(err, etcdapi.ErrNotBegun):
+		return exit.NotNow(err)
+	case errors.Is(err, errHangs):
+		return exit.Refused(err)
+	case err != nil && !shrunk: // if the database has shrunk, only the response was lost
+		return err
+	case after == 0:
+		r.RecordAction("defragment member %s (%q) in %s", m.ID, m.Name, took)
+	default:
+		r.RecordAction("defragment member %s (%q) from %s to %s in %s", m.ID, m.Name, format.Bytes(before), format.Bytes(after), took)
+	}
+	return nil
+}
+
+// defragmentLocked defragments the member. Whatever the result of that request, it then waits until the member answers
+// requests again, has exited, or hangs. isOnlyVoter means that there is no other member to lead the cluster, or to
+// process renewals of the lock.
+func (r defragmenter) defragmentLocked(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
+	h := r.Host
+	call := r.api.DefragmentFollower
+	if isOnlyVoter {
+		call = r.api.Defragment
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer cancel(nil)
+	watcher.Go(func() { cancel(r.keepLock(ctx, plan, isOnlyVoter)) })
+
+	err := call(ctx, plan.Cluster, *plan.Member)
+	if errors.Is(err, etcdapi.ErrNotBegun) {
+		return err
+	}
+	if err != nil && ctx.Err() == nil {
+		h.Reporter.Log.Warnf("%v: etcd may still be defragmenting, so the defragmentation lock is kept until the member answers requests again", err)
+	}
+	for r.api.Serves(ctx, plan.Cluster, *plan.Member) != nil {
+		sleep.For(ctx, host.RetryPause)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+	}
+	return err
+}
+
+// keepLock renews the defragmentation lock while the member is alive. It returns when waiting for the member has become
+// pointless, with an error that says why. While it runs, other goroutines may use only the API and the log of r.
+func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVoter bool) error {
+	h, lock := r.Host, *plan.Intent
+	lastUrgentRun, failing, previous := time.Now(), false, joiner.TurnGoesOn
+	for {
+		sleep.For(ctx, renewEvery)
+		if ctx.Err() != nil {
+			break
+		}
+		o, err := r.observe(ctx)
+		if ctx.Err() != nil {
+			break
+		}
+		progress := joiner.DecideTurn(o, plan.Cluster, plan.Member.ID)
+		switch {
+		case err == nil && !o.Disk.Running:
+			return errors.New("etcd has exited during the defragmentation: its log says why")
+		case progress == joiner.TurnIsLost:
+			return errHangs
+		case progress == joiner.TurnStalls && previous != progress:
+			h.Reporter.Log.Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes", nameOf(*plan.Member), joiner.IntentTime)
+		case progress == joiner.TurnGoesOn && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
+			failed := r.api.KeepIntent(ctx, plan.Cluster, &lock)
+			if failed != nil && !failing && ctx.Err() == nil {
+				h.Reporter.Log.Warnf("%v: trying again", failed)
+			}
+			failing = failed != nil
+		}
+		previous = progress
+		if time.Since(lastUrgentRun) >= timerPeriod {
+			r.runUrgentTasks(ctx, o, err)
+			lastUrgentRun = time.Now()
+		}
+	}
+	return ctx.Err()
+}
+
+var errHangs = errors.New("etcd hangs in its defragmentation, or its member was removed, so this host gives up the defragmentation lock: check the disk, then restart etcd")
+
+// timerPeriod is how often the timer starts maintain.
+const timerPeriod = time.Minute
+
+// runUrgentTasks runs the tasks that cannot wait until a long task has finished. They must run here, because the timer
+// does not start maintain again while this run lasts. A failure is only a warning here. If it persists, the next run
+// fails.
+func (r *Run) runUrgentTasks(ctx context.Context, o joiner.Observation, observeErr error) {
+	longTask := r.task
+	defer func() { r.task = longTask }()
+	r.observation = func() (joiner.Observation, error) { return o, observeErr }
+	for _, c := range []task{{"certificates", renewCertificates}, {"vitals", recordSample}, {"silence", recordUnreachable}} {
+		r.task = c.name
+		if err := c.do(ctx, r); err != nil && ctx.Err() == nil {
+			r.Host.Reporter.Log.Warnf("%s: %v", c.name, err)
+		}
+	}
 }

@@ -10,6 +10,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"strings"
 	"sync"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -17,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -115,4 +118,42 @@ func (r *Run) RunTasks(ctx context.Context) (Report, error) {
 // member.pem".
 func (r *Run) RecordAction(format string, args ...any) {
 	r.report.Done = append(r.report.Done, Action{r.task, fmt.Sprintf(format, args...)})
+}
+
+// Report is the output of maintain.
+type Report struct {
+	DryRun bool     `json:"dry_run"`
+	Done   []Action `json:"done"`
+	// Largest are the prefixes that fill the quota, if --nospace cannot free it.
+	Largest []Prefix `json:"largest_prefixes,omitempty"`
+}
+
+// Action is one thing that a maintenance task has done. Task is the name of that task.
+type Action struct {
+	Task string `json:"chore"`
+	Text string `json:"text"`
+}
+
+// Write prints the report as text, or as JSON.
+func (r Report) Write(w io.Writer, asJSON bool) error {
+	if asJSON {
+		return format.WriteJSON(w, r)
+	}
+	var b strings.Builder
+	lead := "done:"
+	if r.DryRun {
+		lead = "would"
+	}
+	for _, d := range r.Done {
+		fmt.Fprintln(&b, lead, format.Printable(d.Text))
+	}
+	if len(r.Done) == 0 {
+		b.WriteString("nothing to do\n")
+	}
+	if len(r.Largest) > 0 {
+		b.WriteString("the largest prefixes:\n")
+		writePrefixes(&b, r.Largest, "  ")
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
 }

@@ -5,15 +5,58 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/preflight"
 )
+
+// Observe reads the data directory, queries the discovery sources, and probes every member that they lead to. It also
+// stores the result in h.Last.
+//
+// On a host with our etcd packages, the observation determines which package to run. The checks of the data and of the
+// settings depend on the etcd version, so Observe starts over if the selection has changed.
+func (h *Host) Observe(ctx context.Context) (joiner.Observation, error) {
+	if h.Observer != nil {
+		o, err := h.Observer.Observe(ctx, h.Settings)
+		if err == nil {
+			h.Last = o
+		}
+		return o, err
+	}
+	o, err := h.observe(ctx)
+	if err != nil || h.Etcd.Packages == nil {
+		return o, err
+	}
+	var restore joiner.Version
+	if r := h.Settings.Policy.Restore; r != nil {
+		restore = r.Version
+	}
+	before, versions := h.Etcd.Binary, h.nextVersion.amend(o.Versions(h.Settings.Policy))
+	h.Etcd.Choose(ctx, versions, restore)
+	h.Settings.Etcd = h.Etcd.Source
+	if h.Etcd.Binary != before {
+		if o, err = h.observe(ctx); err != nil {
+			return o, err
+		}
+	}
+	if isNew := h.nextVersion.recordFault(h.Etcd.Chosen, o, versions); isNew {
+		return h.Observe(ctx)
+	}
+	o.EtcdLacks = h.Etcd.Lack(o.EtcdVersion)
+	h.Last = o
+	return o, nil
+}
 
 // observe makes one observation with the etcd binary that is currently selected.
 func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
@@ -153,4 +196,93 @@ func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Obs
 		h.warnOnce("unreached members", warning)
 	}
 	return seen
+}
+
+// checkForCopy handles a suspicious observation: no etcd was running on this host's data before the probe, and yet the
+// member to which the data belongs has answered. It records whether that answer came from another machine. If so,
+// joiner.CopiedData concludes that the data is a copy.
+//
+// If etcd started during the probe, the whole observation is outdated. The start may have changed the data, as it does
+// in a recovery, and the probe did not send the password to this host's member.
+func (h *Host) checkForCopy(ctx context.Context, o *joiner.Observation) (outdated bool) {
+	at := o.AnswersWithoutData(h.Settings.Policy)
+	if at == "" {
+		return false
+	}
+	if again, err := h.ReadDisk(); err == nil && again.Running {
+		return true
+	}
+	o.Disk.MemberRemote = onAnotherMachine(ctx, at)
+	return false
+}
+
+// onAnotherMachine reports whether this machine has none of the addresses of a URL. It returns false if that is unknown.
+func onAnotherMachine(ctx context.Context, rawURL string) bool {
+	u, err := url.Parse(rawURL)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", u.Hostname())
+	if err != nil {
+		return false
+	}
+	machine, err := address.ThisMachine()
+	return err == nil && !slices.ContainsFunc(addrs, func(a netip.Addr) bool { return a.Unmap().IsLoopback() || machine.Has(a.Unmap()) })
+}
+
+// quotas holds the database quota of each member that has been asked for it. Only etcd before 3.6 needs that request.
+type quotas map[joiner.ID]int64
+
+// addTo fills in the quotas of the members. It asks each member only once.
+func (q quotas) addTo(ctx context.Context, api Members, clusters []joiner.Cluster) {
+	for _, c := range clusters {
+		unasked := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
+			_, asked := q[m.ID]
+			return asked || m.Details.DBSize == 0 || m.Details.DBQuota != 0
+		})
+		if len(unasked) > 0 {
+			for _, m := range api.WithQuotas(ctx, unasked) {
+				q[m.ID] = m.Details.DBQuota
+			}
+		}
+		for i, m := range c.Members {
+			c.Members[i].Details.DBQuota = cmp.Or(m.Details.DBQuota, q[m.ID])
+		}
+	}
+}
+
+// OwnQuotaWarning returns a warning if the database in the data directory reaches the quota of the etcd that is about
+// to start on it. Otherwise it returns "".
+func OwnQuotaWarning(s settings.Settings) string {
+	path := filepath.Join(s.Policy.DataDir, "member", "snap", "db")
+	info, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	return s.Next.Quota().Warning("the database "+path, info.Size())
+}
+
+// ownV2 returns the v2 data in this host's data directory, even while etcd runs on it.
+func ownV2(p joiner.Policy, d joiner.Disk) joiner.V2Data {
+	if d.State != joiner.DiskData || !d.Running {
+		return d.V2
+	}
+	return datadir.ReadV2(p.DataDir, p.WALDir)
+}
+
+// WarnOfV2 warns if the cluster has v2 data, which a snapshot does not include. If no member
+// reports on it, this host's data directory is consulted instead.
+func (h *Host) WarnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
+	if !c.MayHaveV2() {
+		return
+	}
+	v := h.API.V2Data(ctx, c.ID)
+	if v.At == "" && d.ClusterID == c.ID {
+		v = ownV2(h.Settings.Policy, d)
+	}
+	if text := v.NotInSnapshot(); text != "" {
+		h.Reporter.Log.Warn(text)
+	}
 }

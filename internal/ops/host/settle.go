@@ -2,13 +2,19 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -76,4 +82,131 @@ func recordAuthDue(s settings.Settings, c joiner.EtcdConfig) error {
 		return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
 	}
 	return nil
+}
+
+// RecordEtcd records which etcd version the unit runs on the data from now on. A failure is only a warning, because
+// the next start can work out the right version from the data and the cluster. RecordEtcd also logs why a host that has
+// two minor versions joins with the older one.
+func (h *Host) RecordEtcd() {
+	v := h.nextVersion.amend(h.Last.Versions(h.Settings.Policy))
+	if v.NoUpgrade != "" && h.Last.EtcdVersion == v.Cluster && h.nextVersion.isInstalled {
+		h.Reporter.Log.Warnf("this host joins with etcd %s, although it has %s: %s", v.Cluster, v.Cluster.Next(), v.NoUpgrade)
+	}
+	if err := h.Etcd.RecordStart(h.Last.EtcdVersion); err != nil {
+		h.Reporter.Log.Warnf("the minor version of this host's etcd is not recorded: %v", err)
+	}
+}
+
+// recordOrigin lets setup recognize the data of the etcd that is about to start, if the disk is later attached to a new
+// system.
+func recordOrigin(s settings.Settings, o joiner.Observation, plan joiner.Plan) error {
+	startsWithSecret := plan.Config != nil && s.Certs != nil && s.Certs.CheckSecret() == nil
+	if !startsWithSecret || s.Policy.Unit == "" {
+		return nil
+	}
+	err := datadir.RecordOrigin(s.Policy.DataDir, datadir.Origin{Cluster: clusterToStartIn(s.Policy, o, *plan.Config), Secrets: s.Certs.CAs.IDs()})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// clusterToStartIn returns the cluster that an etcd with this configuration resumes, bootstraps or joins.
+func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig) joiner.ID {
+	switch {
+	case o.Disk.ClusterID != 0:
+		return o.Disk.ClusterID
+	case c.InitialClusterState == joiner.StateNew:
+		var founders []joiner.ID
+		for _, peer := range c.InitialCluster {
+			founders = append(founders, joiner.FounderID(peer.URLs, c.InitialClusterToken))
+		}
+		return joiner.FoundingID(founders)
+	}
+	status, _ := joiner.StatusOf(p, o)
+	return status.Cluster.ID
+}
+
+// RunAsMember runs a decision about this host's member, and then acts on its result: a voter
+// registers with the discovery service, and the unit of a removed member is stopped.
+func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decision) (joiner.Plan, error) {
+	plan, err := h.Run(ctx, decide)
+	if err != nil {
+		return plan, err
+	}
+	if plan.Step == joiner.StepDone {
+		h.registerMember(ctx, plan)
+	}
+	if plan.Reason == joiner.LeaveDone && t.Name != "" {
+		if err := stopRemoved(ctx, &h.Disk, h.Settings.Policy, t); err != nil {
+			h.Reporter.Log.Warnf("%s was not stopped: %v: if it restarts, it may join the cluster again. "+
+				"If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
+		}
+	}
+	return plan, nil
+}
+
+// removalTimeout bounds the wait for a removed etcd, which exits about a second after it has
+// applied its removal.
+const removalTimeout = 15 * time.Second
+
+// stopRemoved stops the unit of a removed member. An etcd with the defect removal-panics exits with
+// a failure, so Restart= would start it again and it would rejoin.
+//
+// The unit is stopped only if the data on this host confirms the removal, because a wrong --data-dir or a forged
+// member list must not stop the etcd of a current member.
+func stopRemoved(ctx context.Context, reader *datadir.Reader, p joiner.Policy, t *etcdunit.Target) error {
+	if err := awaitRemoval(ctx, reader, p, t); err != nil {
+		return err
+	}
+	return t.Manager.Stop(ctx, t.Name)
+}
+
+// awaitRemoval waits until etcd has written its removal to disk, or has exited.
+func awaitRemoval(ctx context.Context, reader *datadir.Reader, p joiner.Policy, t *etcdunit.Target) error {
+	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
+		return fmt.Errorf("its data directory is %q, not %q", unitDir, p.DataDir)
+	}
+	limited, cancel := context.WithTimeout(ctx, removalTimeout)
+	defer cancel()
+	for {
+		disk, err := reader.Read(p.DataDir, p.WALDir)
+		switch {
+		case err != nil:
+			return err
+		case disk.State != joiner.DiskData:
+			return fmt.Errorf("data directory %q has no member data", p.DataDir)
+		case disk.Removed || !disk.Running:
+			return nil
+		}
+		sleep.For(limited, 20*time.Millisecond)
+		if limited.Err() != nil {
+			return fmt.Errorf("its etcd is still running, and data directory %q does not show the removal", p.DataDir)
+		}
+	}
+}
+
+// PromotionUnit returns the transient unit in which promote runs after each start of etcd's unit.
+func PromotionUnit(etcdUnit string) string {
+	return generator.BesideName("elastic-etcd-promote", etcdUnit)
+}
+
+// StartPromotion runs this program in the PromotionUnit with args, which are the arguments of a promote command. It
+// does nothing if that unit is already running.
+func StartPromotion(ctx context.Context, m etcdunit.Manager, etcdUnit string, args, env []string) error {
+	binary, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	return m.StartBeside(ctx, generator.Beside{
+		Unit: etcdUnit, Name: PromotionUnit(etcdUnit),
+		Description: "Make the etcd learner of " + etcdUnit + " a voter",
+		Command:     append([]string{binary}, args...),
+		Environment: env,
+	})
+}
+
+// IsActiveOrStarting reports whether a unit is running, or is about to start.
+func IsActiveOrStarting(s generator.State) bool {
+	return s.Active == "active" || s.Active == "activating" || s.Queued
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Check returns an error if the unit cannot be restarted without stopping other units, or if its etcd would not start
@@ -113,4 +114,17 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 		}
 	}
 	return faults
+}
+
+// guardPatroni refuses, or warns of, a restart that would harm an old version of Patroni. Starting an etcd that is
+// down is always allowed.
+func (r *run) guardPatroni(ctx context.Context) (err error) {
+	switch {
+	case !r.t.Unit.Up:
+	case r.ProtectPatroni:
+		_, err = r.h.Patroni().GuardRestart(ctx, joiner.Version{}, false)
+	default:
+		r.h.Patroni().WarnOfRestart(ctx)
+	}
+	return err
 }

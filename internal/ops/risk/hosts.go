@@ -1,18 +1,26 @@
 package risk
 
-// The rules in this file check what each host has reported about itself.
-
 import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -216,4 +224,87 @@ func (f Facts) deleteArchivesAdvice(m joiner.Member) string {
 		words[i] = format.ShellWord(path)
 	}
 	return "Run: rm -r -- " + strings.Join(words, " ")
+}
+
+// firstUpload is the time that a new cluster gets to upload its first snapshot.
+const firstUpload = 15 * time.Minute
+
+// noUpload reports a group whose snapshots stay on its hosts. An empty bucket counts only if no upload is recorded,
+// because the snapshots may go elsewhere.
+func noUpload(f Facts) []Risk {
+	const consequence = ", so the data is lost if all hosts are destroyed"
+	const remedy = "In the hosts' configuration, set ELASTIC_ETCD_SNAPSHOT_RECIPIENT to a public key from age-keygen and, unless the token is in a bucket, " +
+		"ELASTIC_ETCD_SNAPSHOT_BUCKET. To upload at once, run on such a host: systemctl start " + snapshotService
+	members := f.Status.Cluster.Members
+	hadTime := slices.ContainsFunc(members, func(m joiner.Member) bool {
+		started := f.Vitals[m.ID].Started
+		return !started.IsZero() && f.Now.Sub(started.Add(-f.ClockAhead[m.ID])) > firstUpload
+	})
+	// A member of a group would have recorded its snapshot. Fixed hosts record none, and keep their disks.
+	mayBeFixedHosts := !f.Group && slices.ContainsFunc(members, func(m joiner.Member) bool { return f.hostInfoOf(m.ID).Snapshots == hostinfo.SnapshotRecent })
+	switch {
+	case f.LastUpload == backup.UploadDone:
+	case f.LastUpload == backup.UploadNone, f.LacksUpload:
+		return aboutCluster(NoUpload, Soon, "the group's snapshots are not uploaded"+consequence, remedy)
+	case f.BucketIsEmpty && hadTime && !mayBeFixedHosts && len(f.FailedUploads) == 0:
+		return aboutCluster(NoUpload, Soon, "the bucket of the token has no snapshot"+consequence, remedy)
+	}
+	return nil
+}
+
+func failedUploads(f Facts) []Risk { return OfUploads(f.Status, f.FailedUploads) }
+
+// OfUploads returns a risk for each member whose host failed to upload its last snapshot.
+func OfUploads(s joiner.Status, failures map[joiner.ID]backup.Failure) (all []Risk) {
+	for _, m := range s.Cluster.Members {
+		if f, failed := failures[m.ID]; failed {
+			all = append(all, aboutMember(m, UploadFails, Soon,
+				fmt.Sprintf("the upload of a snapshot from %s failed at %s: %s", incidentMember(m), f.Time.UTC().Format(time.RFC3339), f.Reason),
+				"Fix the cause. A group tries again every 10 minutes. To try at once, run on that host: systemctl start "+snapshotService))
+		}
+	}
+	return all
+}
+
+// ReadProxy returns the proxy variables of the etcd that runs on this host. It returns none if this user is not allowed
+// to read them. Call it before Landlock is enabled, because Landlock hides the environment of other processes.
+func ReadProxy(s settings.Settings, t *etcdunit.Target) proxyenv.Facts {
+	f := s.ProxyFacts(joiner.Observation{}, joiner.EtcdConfig{})
+	pid := datadir.Process(s.Policy.DataDir)
+	if pid == 0 && t.Etcd.Launch == etcdconf.Direct { // on some file systems, the process that holds the lock cannot be determined
+		pid = int(t.Unit.MainPID)
+	}
+	text, _ := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "environ"))
+	f.Vars = proxyenv.Read(environ.Vars(strings.Split(string(text), "\x00")).Get)
+	return f
+}
+
+// proxied reports that this host's etcd connects through a proxy. A proxy between members may be intended, but one
+// between etcd and its own JSON gateway never is.
+func proxied(f Facts) []Risk {
+	own, vars := f.Status.Own(), f.Proxy.Vars
+	var peers []string
+	for _, m := range f.Status.Cluster.Members {
+		if m.ID != own.ID {
+			peers = append(peers, vars.Proxied(m.PeerURLs)...)
+		}
+	}
+	gateway := f.Proxy.Gateway
+	if len(gateway) == 0 { // the listen URLs are unknown if a script starts etcd
+		gateway = proxyenv.Gateway(own.ClientURLs)
+	}
+	gateway = vars.Proxied(gateway)
+	remedy := "Start etcd with NO_PROXY='*' in its environment."
+	if f.Unit != "" {
+		remedy = "If elastic-etcd check-config reports the proxy, follow its advice. Then run: " + render.RestartCommand(f.Status)
+	}
+	switch {
+	case f.Status.Self == 0:
+	case len(gateway) > 0:
+		text := fmt.Sprintf("the JSON gateway of %s, which Patroni uses, dials its own member through %s", incidentMember(own), vars.Describe(gateway[0]))
+		return []Risk{aboutMember(own, Proxied, Soon, text, remedy)}
+	case len(peers) > 0 && f.Proxy.Mode != proxyenv.Yes:
+		return []Risk{aboutMember(own, Proxied, Advice, fmt.Sprintf("%s dials its peers through %s", incidentMember(own), vars.Describe(peers[0])), remedy)}
+	}
+	return nil
 }

@@ -1,7 +1,5 @@
 package risk
 
-// The rules in this file check the members and their data. The status command shows most of the same facts.
-
 import (
 	"cmp"
 	"fmt"
@@ -233,4 +231,23 @@ func oldRestartLock(f Facts) []Risk {
 	}
 	text += ". Until the lock is released, no other host can restart, upgrade, defragment, leave or take the lock to reboot"
 	return []Risk{aboutMember(holder, RestartLockOld, Soon, text, "If that etcd is not about to stop, run on its host: elastic-etcd hold --release")}
+}
+
+var tokenCodes = map[joiner.TokenProblemKind]Code{
+	joiner.TokenLost: TokenLost, joiner.TokenOutdated: TokenOutdated, joiner.TokenUnreachable: TokenUnreachable,
+}
+
+// token reports a discovery token with which no new host can join. In a group that is urgent, because the cloud may
+// terminate a host at any time, and its member then leaves without a replacement. An outage of the service may end by
+// itself.
+func token(f Facts) []Risk {
+	problem := f.Status.Token
+	if problem == nil {
+		return nil
+	}
+	urgency := Soon
+	if f.Group && problem.Kind != joiner.TokenUnreachable {
+		urgency = Now
+	}
+	return aboutCluster(tokenCodes[problem.Kind], urgency, problem.Text, strings.ToUpper(problem.Hint[:1])+problem.Hint[1:])
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -51,4 +52,13 @@ func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 	}
 	hasReachedQuorum := s.Quorum || entryUpdated
 	return max(voters, s.Voters) >= 3 && hasReachedQuorum
+}
+
+// joinRollingOperation takes part in a rolling operation if one is running, and returns when its coordinator exits.
+func joinRollingOperation(ctx context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil || r.Open == nil {
+		return nil
+	}
+	return rolloutexec.Participant{Host: r.Host, DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}.Run(ctx, o)
 }

@@ -5,9 +5,20 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
+
+// recordSample adds a health sample to the history that doctor analyzes. That happens in every run, so it is not
+// reported as an action.
+func recordSample(ctx context.Context, r *Run) error {
+	if o, err := r.observation(); err == nil && !r.DryRun {
+		r.Host.Health().RecordSample(ctx, o)
+	}
+	return nil
+}
 
 // publishHostInfo updates this host's host info, the key in which a host publishes its version and its state for the
 // other hosts. The key is only informational, and this host's etcd user might lack permission to write it, so the task
@@ -28,6 +39,29 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	}
 	if err := hostinfo.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
+	}
+	return nil
+}
+
+// publishReadiness publishes whether this member's data is ready for the next minor version, so that the hosts of an
+// auto-scaling group can upgrade the cluster when they boot from a newer image. The write is routine, and is not
+// reported as an action.
+func publishReadiness(ctx context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil || r.DryRun || !o.Disk.Running { // other tasks report the error
+		return nil
+	}
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	readiness := upgrade.Readiness{Host: r.Host, Status: s}
+	if !readiness.IsDue(ctx) {
+		return nil
+	}
+	forced, err := readiness.Publish(ctx)
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	if forced {
+		r.RecordAction("make etcd save a raft snapshot, so that hosts with etcd %s can join", s.Cluster.Version.Next())
 	}
 	return nil
 }

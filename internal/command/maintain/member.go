@@ -1,0 +1,121 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// checkData returns an error if this host's data is a copy of another host's, as on a cloned machine, so that the unit
+// shows up in systemctl --failed. Otherwise it records which disks hold the data. The start of etcd normally does that,
+// but older versions of elastic-etcd did not.
+func checkData(_ context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil {
+		return nil
+	}
+	if copied := joiner.CopiedData(r.Host.Settings.Policy, o); copied != nil {
+		r.hasCopiedData = true
+		return host.DeniedExit(*copied)
+	}
+	if o.Disk.Running && !r.DryRun {
+		r.Host.RecordMounts()
+	}
+	return nil
+}
+
+// silenceAPI is the part of etcdapi.API that is needed to keep the down-since timestamps.
+type silenceAPI interface {
+	KeepsSilences(ctx context.Context, cluster joiner.ID) bool
+	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
+	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
+}
+
+// recordUnreachable records in the cluster since when a member has been unreachable, which starts the clock for
+// --dead-after. It deletes that record once the member is back. Without a quorum, nothing can be recorded.
+func recordUnreachable(ctx context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil {
+		return nil
+	}
+	u, api := o.SilenceUpkeep(), r.silenceAPI
+	var errs []error
+	for _, f := range u.Delete {
+		var err error
+		if !r.DryRun {
+			err = api.ForgetSilence(ctx, u.Cluster, f)
+		}
+		errs = append(errs, err)
+		if err == nil {
+			r.RecordAction("delete the outdated record %s", f.StoredAt)
+		}
+	}
+	if len(u.Write) > 0 && !api.KeepsSilences(ctx, u.Cluster) {
+		u.Write = nil
+	}
+	for _, s := range u.Write {
+		written, err := r.DryRun, error(nil)
+		if !r.DryRun {
+			written, err = api.RecordSilence(ctx, s)
+		}
+		errs = append(errs, err)
+		if written {
+			r.RecordAction("record that member %s is unreachable", s.Member)
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return exit.NotNow(err)
+	}
+	return nil
+}
+
+// promoteLearner promotes this host's learner if elastic-etcd promote has failed, or was never run.
+func promoteLearner(ctx context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil {
+		return nil
+	}
+	m, caughtUp := joiner.CaughtUpLearner(o)
+	if !caughtUp || r.isPromoteRunning(ctx) {
+		return nil
+	}
+	plan := joiner.DecidePromotion(r.Host.Settings.Policy, o)
+	if !r.DryRun && !isBlocked(plan) {
+		if plan, err = r.Host.RunAsMember(ctx, r.Unit, joiner.TryPromotion); err != nil {
+			return err
+		}
+	}
+	switch {
+	case plan.Reason == joiner.PromoteFull: // in a full cluster, a learner may be meant to stay a learner
+		return nil
+	case plan.Step == joiner.StepDone, r.DryRun && plan.Step.Changes():
+		r.RecordAction("promote the learner %q to a voter", m.Name)
+		return nil
+	}
+	text := fmt.Sprintf("%q is still a learner: %s", m.Name, plan.Text)
+	if plan.Hint != "" {
+		text += "; what to do: " + plan.Hint
+	}
+	if plan.Step == joiner.StepRefuse {
+		return exit.With(plan.Exit, errors.New(text))
+	}
+	return exit.NotNow(errors.New(text))
+}
+
+func isBlocked(plan joiner.Plan) bool {
+	return plan.Step == joiner.StepWait || plan.Step == joiner.StepRefuse
+}
+
+// isPromoteRunning reports whether the unit that runs elastic-etcd promote is active. If so, maintain must not promote too,
+// because two runs on one host would both count as the owner of the membership lock.
+func (r *Run) isPromoteRunning(ctx context.Context) bool {
+	if r.Unit.Manager == nil {
+		return false
+	}
+	state, err := r.Unit.Manager.State(ctx, host.PromotionUnit(r.Unit.Name))
+	return err == nil && host.IsActiveOrStarting(state)
+}

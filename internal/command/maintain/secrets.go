@@ -1,0 +1,158 @@
+package maintain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/clocks"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// chooseSecret chooses the secret that renewCertificates signs with. If the choice changes, renewCertificates renews
+// the certificates and reports that. chooseSecret also records which secrets a rotation has dropped.
+func chooseSecret(ctx context.Context, r *Run) error {
+	choice := r.Host.Secrets().Choose(ctx, func() joiner.Observation {
+		o, _ := r.observation() // if no members are known, nothing changes
+		return o
+	})
+	recordErr := recordDropped(ctx, r)
+	switch {
+	case choice.TooEarlyWarning != "" && r.Host.Settings.CAs.ByID(choice.Signs) == nil:
+		return exit.Refused(errors.New(choice.TooEarlyWarning))
+	case choice.WaitReason != "":
+		return exit.NotNow(errors.New(choice.WaitReason))
+	}
+	return recordErr
+}
+
+// recordDropped updates the record of the secrets that rotations have dropped, in the cluster and on this host's disk.
+func recordDropped(ctx context.Context, r *Run) error {
+	certs := r.Host.Settings.Certs
+	if certs == nil {
+		return nil
+	}
+	o, _ := r.observation() // if no members are known, only the disk is written
+	if s, _ := joiner.StatusOf(r.Host.Settings.Policy, o); s.Data == joiner.OwnMember && s.Quorum {
+		written, failed := r.Host.Secrets().ShareDropped(ctx, s, r.DryRun)
+		if failed != nil { // the next run tries again, and the other hosts do the same
+			r.Host.Reporter.Log.Debugf("share the record of dropped secrets: %v", failed)
+		} else if len(written) > 0 {
+			r.RecordAction("record in the cluster that it has dropped the secret %s", strings.Join(written, " and "))
+		}
+	}
+	if r.DryRun {
+		return nil
+	}
+	if err := certs.RecordDropped(); err != nil {
+		return exit.NotNow(fmt.Errorf("record the dropped secrets: %w", err))
+	}
+	return nil
+}
+
+// renewCertificates renews the certificates that are due. It needs neither a quorum nor a running etcd. If the clocks
+// of the other members contradict this host's clock, it uses their time.
+func renewCertificates(ctx context.Context, r *Run) (err error) {
+	certs := r.Host.Settings.Certs
+	if certs == nil {
+		return nil
+	}
+	var clock clocks.Clock
+	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
+		o, _ := r.observation() // if no members are known, this host's clock is used
+		clock = clocks.Compare(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
+		if clock.Known {
+			certs = &confirmed
+		}
+	}
+	due := certs.Due(clock.Now())
+	if len(due) > 0 && !r.DryRun {
+		if due, err = certs.Renew(clock.Now()); err != nil {
+			return exit.Refused(err) // not a temporary error, even for a full disk: the unit must fail, so that the operator notices before the certificates expire
+		}
+	}
+	for _, renewal := range due {
+		r.RecordAction("renew %s: %s", certs.Dir.Path(renewal.File), renewal.Why)
+	}
+	return clock.Err()
+}
+
+// signSize adds the signature of a new secret to the stored cluster size, so that the size stays valid after the old
+// secret is dropped, even in a manual rotation.
+func signSize(ctx context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil {
+		return nil
+	}
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	if s.Data != joiner.OwnMember || !s.Cluster.SizeLacksSignature {
+		return nil
+	}
+	if !r.DryRun {
+		if err := r.Host.Secrets().ResignSize(ctx, s.Cluster.ID); err != nil {
+			return exit.NotNow(err)
+		}
+	}
+	r.RecordAction("sign the size %d with the secrets %s", s.Cluster.Size, r.Host.Settings.CAs)
+	return nil
+}
+
+// signSuccession adds the signature of a new secret to the succession record, so that the record stays valid after the
+// old secret is dropped. In that record, a restored cluster declares itself the successor of the lost cluster, which is
+// how the hosts of an auto-scaling group know that they may join it.
+func signSuccession(ctx context.Context, r *Run) error {
+	if !r.Host.Settings.Policy.Group {
+		return nil
+	}
+	o, err := r.observation()
+	if err != nil || !o.IsMember() {
+		return nil
+	}
+	key, err := r.Host.Secrets().UnsignedSuccession(ctx, o.Disk.ClusterID)
+	if key.Name != "" && !r.DryRun {
+		err = r.Host.Secrets().ResignSuccession(ctx, o.Disk.ClusterID)
+	}
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	if key.Name != "" {
+		r.RecordAction("sign the record of the restore with the secrets %s", r.Host.Settings.CAs)
+	}
+	return nil
+}
+
+// switchAuthOn enables authentication if that is still pending. Only the host of an initial member contacts the cluster
+// for this, and only until it has seen that nothing is left to do. Without a quorum, it cannot find out whether
+// anything is due, and only warns.
+func switchAuthOn(ctx context.Context, r *Run) error {
+	h := r.Host
+	if !host.AuthDueFile(h.Settings).Pending() {
+		return nil
+	}
+	var cluster *etcdauth.Cluster
+	o, err := r.observation()
+	if err == nil {
+		cluster, err = admin.Of(h).DialObserved(o)
+	}
+	if err != nil {
+		h.Reporter.Log.Warnf("auth may still be off, and the next run checks again: %v", err)
+		return nil
+	}
+	defer cluster.Close()
+	var auth etcdauth.Auth
+	if r.DryRun {
+		_, auth.Switched, err = cluster.AuthState(ctx, admin.Of(h).Request(etcdauth.Routine))
+	} else {
+		auth, err = admin.Of(h).SettleAuth(ctx, cluster)
+	}
+	if auth.Switched {
+		r.RecordAction("switch auth on in cluster %s", cluster.Status.Cluster.ID)
+	}
+	return err
+}
