@@ -36,7 +36,8 @@ func (a authAdvice) warnings(older datadir.Auth, newest *datadir.Auth) (all []st
 	expectedOn := wasOn || shouldBeOn
 	switch {
 	case !older.On && expectedOn:
-		all = append(all, fmt.Sprintf("auth is off in %s, so every client that can connect may read and write all keys; once etcd runs and each application has its login, %s", a.source, a.enableHint(older)))
+		all = append(all, fmt.Sprintf("auth is off in %s, so every client that can connect may read and write all keys; "+
+			"once etcd runs and each application has its login, %s", a.source, a.enableHint(older)))
 	case older.On && newest != nil && !newest.On:
 		all = append(all, fmt.Sprintf("auth is on in %s, and off in the data of this host: etcd will refuse applications that do not log in", a.source))
 	}
@@ -44,7 +45,8 @@ func (a authAdvice) warnings(older datadir.Auth, newest *datadir.Auth) (all []st
 		return append(all, a.userChanges(older.Users, newest.Users)...)
 	}
 	if names := clientsOf(older.Users); older.On || len(names) > 0 {
-		all = append(all, fmt.Sprintf("users, passwords and rights come from %s (users besides root: %s), so any later removal or change is undone; once etcd runs, check them: %s",
+		all = append(all, fmt.Sprintf("users, passwords and rights come from %s (users besides root: %s), "+
+			"so any later removal or change is undone; once etcd runs, check them: %s",
 			a.source, quoteNames(names), a.command("client list", "user list")))
 	}
 	return all

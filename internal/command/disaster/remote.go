@@ -70,7 +70,8 @@ func (c RemoteRestore) Run(ctx context.Context) (string, error) {
 		case remoterestore.CommandFailed:
 			return "", exit.NotNow(errors.New(format.Printable(plan.Text) + "; to try again, run the same command"))
 		case remoterestore.CommandRunning:
-			return "", refusal(plan.Text+": a restored cluster would be a second one", "to give up that cluster, scale the group to zero and back, and run this command again")
+			return "", refusal(plan.Text+": a restored cluster would be a second one",
+				"to give up that cluster, scale the group to zero and back, and run this command again")
 		case remoterestore.CommandUnknown:
 			return "", refusal(plan.Text, "check --secret-file; if it is right, replace all hosts of the group, run this command with --withdraw, and then run it again")
 		}
@@ -227,7 +228,8 @@ func (c RemoteRestore) Withdraw(ctx context.Context) (string, error) {
 func (c RemoteRestore) confirmDestroyed(ctx context.Context, r record) error {
 	const risk = "If it ever starts etcd again, another restore results in two clusters.\n"
 	if r.Invalid != "" {
-		return c.Consent(ctx, "The request cannot be verified, so any host of the group may have restored data. "+risk, "Were all hosts replaced since it was written?")
+		return c.Consent(ctx, "The request cannot be verified, so any host of the group may have restored data. "+risk,
+			"Were all hosts replaced since it was written?")
 	}
 	offers, err := c.Mailbox.Offers(ctx, remoterestore.OfferTTL)
 	if err != nil {
@@ -237,5 +239,6 @@ func (c RemoteRestore) confirmDestroyed(ctx context.Context, r record) error {
 		text := fmt.Sprintf("host %q has committed the restore, and was running within the last %s", r.Host.Name, remoterestore.OfferTTL)
 		return exit.NotNow(errors.New(logging.WithHint(text, withdrawHint)))
 	}
-	return c.Consent(ctx, fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk, "Is that host destroyed, with its disk?")
+	return c.Consent(ctx, fmt.Sprintf("Host %q may have the data of the restored cluster %s. ", r.Host.Name, r.Cluster)+risk,
+		"Is that host destroyed, with its disk?")
 }

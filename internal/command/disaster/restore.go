@@ -146,7 +146,8 @@ func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
 // undo an upgrade would not expect that.
 func warnOfNewerEtcd(h *host.Host, snap backup.Snapshot) {
 	if etcd := h.Last.EtcdVersion; etcd.Known() && etcd.Minor > snap.Etcd.Minor {
-		h.Reporter.Log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
+		h.Reporter.Log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, "+
+			"which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)
 	}
 }
 
@@ -196,5 +197,7 @@ func twoSecretsWarning(s settings.Settings) string {
 	if len(s.CAs) < 2 {
 		return ""
 	}
-	return fmt.Sprintf("%s has the secrets %s, and the restored cluster trusts both, because a snapshot may be older than the record of dropped secrets: if a rotation has dropped one of them, remove it from the file before etcd starts", s.SecretFile, s.CAs)
+	return fmt.Sprintf("%s has the secrets %s, and the restored cluster trusts both, "+
+		"because a snapshot may be older than the record of dropped secrets: "+
+		"if a rotation has dropped one of them, remove it from the file before etcd starts", s.SecretFile, s.CAs)
 }

@@ -52,7 +52,8 @@ func WhyNoSurvivor(err error, unit string) recovery.Refusal {
 	r := recovery.Refusal{Text: err.Error()}
 	switch {
 	case errors.Is(err, datadir.ErrRunning):
-		r.Reason, r.Hint = recovery.EtcdRuns, fmt.Sprintf("run elastic-etcd status: if the cluster has a quorum, no recovery is needed. Otherwise, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
+		r.Reason, r.Hint = recovery.EtcdRuns, fmt.Sprintf("run elastic-etcd status: if the cluster has a quorum, no recovery is needed. "+
+			"Otherwise, stop etcd first: systemctl stop %s", cmp.Or(unit, "etcd"))
 	case errors.Is(err, datadir.ErrNoData):
 		r.Reason, r.Hint = recovery.NoData, "if the data is in another directory, or on another disk, add --data-dir=DIR"
 	case errors.Is(err, os.ErrPermission):

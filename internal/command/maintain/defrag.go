@@ -152,7 +152,7 @@ type defragAPI interface {
 type defragmenter struct {
 	*Run
 	api     defragAPI
-	observe observer
+	observe host.ObserveFunc
 }
 
 // defragmentAndUnlock defragments the member while this host has the defragmentation lock, and then releases the
@@ -238,7 +238,8 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 		case progress == joiner.TurnIsLost:
 			return errHangs
 		case progress == joiner.TurnStalls && previous != progress:
-			h.Reporter.Log.Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes", nameOf(*plan.Member), joiner.IntentTime)
+			h.Reporter.Log.Warnf("%s has stopped replicating: the defragmentation lock expires in %s, unless replication resumes",
+				nameOf(*plan.Member), joiner.IntentTime)
 		case progress == joiner.TurnGoesOn && err == nil && !isOnlyVoter: // an error means that the data directory is unreadable, so the disk is bad
 			failed := r.api.KeepIntent(ctx, plan.Cluster, &lock)
 			if failed != nil && !failing && ctx.Err() == nil {
@@ -255,7 +256,8 @@ func (r defragmenter) keepLock(ctx context.Context, plan joiner.Plan, isOnlyVote
 	return ctx.Err()
 }
 
-var errHangs = errors.New("etcd hangs in its defragmentation, or its member was removed, so this host gives up the defragmentation lock: check the disk, then restart etcd")
+var errHangs = errors.New("etcd hangs in its defragmentation, or its member was removed, " +
+	"so this host gives up the defragmentation lock: check the disk, then restart etcd")
 
 // timerPeriod is how often the timer starts maintain.
 const timerPeriod = time.Minute

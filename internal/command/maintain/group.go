@@ -155,7 +155,8 @@ func (r *Run) evictDue(ctx context.Context, o joiner.Observation) error {
 			r.RecordAction("evict the dead member %s (%q)", step.Member.ID, step.Member.Name)
 		}
 	}
-	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight { // JoinInFlight: another host is changing the membership, and may be evicting the same member
+	// JoinInFlight: another host is changing the membership, and may be evicting the same member.
+	if err != nil || plan.Step == joiner.StepDone || plan.Reason == joiner.JoinInFlight {
 		return err
 	}
 	return exit.With(plan.Exit, fmt.Errorf("a dead member is not evicted: %s", plan.Text))

@@ -105,7 +105,8 @@ func compareHashes(ctx context.Context, r *Run) error {
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
 	dir, cluster := statedir.ComparisonsOf(h.Settings.HistoryDir), cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	known := KnownComparison(ctx, r.hashAPI, h.Settings, o)
-	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now()) // without a history directory, a host cannot record the last comparison, and so cannot know when the next is due
+	// Without a history directory, a host cannot record the last comparison, and so cannot know when the next is due.
+	scheduled := dir != "" && s.Self != 0 && known.isDue(time.Now())
 	noQuorumErr := host.StatusExit(h.Settings.Policy, o, s, func(joiner.Status) error { return nil })
 	var failed error
 	nothingToCompare := s.Cluster.API == "v2" || s.Voters < 2
@@ -252,7 +253,9 @@ func (c Comparison) differenceError() error {
 	found := fmt.Sprintf("at revision %d (%s)", c.Revision, c.Compared.Format(time.RFC3339))
 	const again = "then run: elastic-etcd maintain --hashes=now"
 	if c.Tied {
-		return exit.Refused(fmt.Errorf("the data of %s differs %s, and there is no majority to show which is right: compare their keys, replace the wrong member, %s", namesOf(members), found, again))
+		return exit.Refused(fmt.Errorf("the data of %s differs %s, and there is no majority to show which is right: "+
+			"compare their keys, replace the wrong member, %s", namesOf(members), found, again))
 	}
-	return exit.Refused(fmt.Errorf("the data of %s differs from that of the others %s: replace that member (elastic-etcd leave on its host), %s", namesOf(members), found, again))
+	return exit.Refused(fmt.Errorf("the data of %s differs from that of the others %s: "+
+		"replace that member (elastic-etcd leave on its host), %s", namesOf(members), found, again))
 }

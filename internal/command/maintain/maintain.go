@@ -53,9 +53,6 @@ var tasks = []task{
 	{"order", joinRollingOperation}, // last, because it runs until the operation is over
 }
 
-// observer makes a new observation, as host.Host.Observe does.
-type observer func(context.Context) (joiner.Observation, error)
-
 // Run is one run of all maintenance tasks.
 type Run struct {
 	Host   *host.Host

@@ -40,7 +40,7 @@ type noSpaceAPI interface {
 type spaceFreer struct {
 	*Run
 	api     noSpaceAPI
-	observe observer
+	observe host.ObserveFunc
 }
 
 // FreeSpace makes a full cluster accept writes again: it compacts, defragments each member, and clears the alarm NOSPACE.
@@ -301,7 +301,8 @@ func (d disks) mayDefragment(m joiner.Member) bool {
 // what names the action that needs them, for the message.
 func (d disks) requireRoom(bytes int64, what string) error {
 	if needed := bytes + spareRoom; d.own != 0 && d.free < needed {
-		return exit.Refused(fmt.Errorf("the disk of this host's member has %s free, and %s needs %s: %s", format.Bytes(d.free), what, format.Bytes(needed), freeDiskHint))
+		return exit.Refused(fmt.Errorf("the disk of this host's member has %s free, and %s needs %s: %s",
+			format.Bytes(d.free), what, format.Bytes(needed), freeDiskHint))
 	}
 	return nil
 }
@@ -330,7 +331,8 @@ func (d disks) checkNoneLeft(c joiner.Cluster, defragmentedSize int64) error {
 	if len(left) == 0 {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("still to defragment: %s; etcd %s crashes if its disk has no room for a copy of the database, and only its own host can check that: "+
+	return exit.Refused(fmt.Errorf("still to defragment: %s; "+
+		"etcd %s crashes if its disk has no room for a copy of the database, and only its own host can check that: "+
 		"run elastic-etcd maintain --nospace on each of these hosts, one after the other; or, if each has %s free, add --assume-room",
 		namesOf(left), left[0].Details.Version, format.Bytes(left[0].Details.CopySize()+spareRoom)))
 }

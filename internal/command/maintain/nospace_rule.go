@@ -76,7 +76,8 @@ func checkSafeToDefragment(s joiner.Status, alarmed bool) error {
 	case len(behind) > 0 && !alarmed:
 		return exit.NotNow(fmt.Errorf("the cluster still accepts writes, and not all members are caught up: start or remove %s first", namesOf(behind)))
 	case busy && !alarmed:
-		return exit.NotNow(errors.New("the cluster still accepts writes, and another host has the restart lock or is changing the membership: see elastic-etcd status"))
+		return exit.NotNow(errors.New("the cluster still accepts writes, " +
+			"and another host has the restart lock or is changing the membership: see elastic-etcd status"))
 	}
 	return nil
 }

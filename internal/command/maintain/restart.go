@@ -24,7 +24,8 @@ func returnToAddress(ctx context.Context, r *Run) error {
 		return err
 	}
 	if r.Unit.Manager == nil {
-		return exit.Refused(fmt.Errorf("etcd was started at another address while %s was missing, and this host has that address again: restart etcd to move it back", s.AddressToReturnTo))
+		return exit.Refused(fmt.Errorf("etcd was started at another address while %s was missing, "+
+			"and this host has that address again: restart etcd to move it back", s.AddressToReturnTo))
 	}
 	if !r.DryRun {
 		status, _ := joiner.StatusOf(s.Policy, o)

@@ -74,7 +74,8 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	due := certs.Due(clock.Now())
 	if len(due) > 0 && !r.DryRun {
 		if due, err = certs.Renew(clock.Now()); err != nil {
-			return exit.Refused(err) // not a temporary error, even for a full disk: the unit must fail, so that the operator notices before the certificates expire
+			// Not a temporary error, even for a full disk: the unit must fail, so that the operator notices before the certificates expire.
+			return exit.Refused(err)
 		}
 	}
 	for _, renewal := range due {

@@ -42,7 +42,8 @@ func (c Clock) Err() error {
 	if c.Behind == 0 {
 		return nil
 	}
-	return exit.NotNow(fmt.Errorf("this host's clock shows %s, but the clocks of the other members show %s: correct the clock", formatTime(time.Now()), formatTime(c.Now())))
+	return exit.NotNow(fmt.Errorf("this host's clock shows %s, but the clocks of the other members show %s: correct the clock",
+		formatTime(time.Now()), formatTime(c.Now())))
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
@@ -124,7 +125,8 @@ func MarkRejections(ctx context.Context, certs *membercerts.Host, answers []join
 			continue
 		}
 		answers[i].Dated = true
-		answers[i].Error = fmt.Sprintf("it is valid from %s to %s, but that member's clock shows %s (this host's clock: %s)", formatTime(ownCert.NotBefore), formatTime(ownCert.NotAfter), formatTime(memberTime), formatTime(time.Now()))
+		answers[i].Error = fmt.Sprintf("it is valid from %s to %s, but that member's clock shows %s (this host's clock: %s)",
+			formatTime(ownCert.NotBefore), formatTime(ownCert.NotAfter), formatTime(memberTime), formatTime(time.Now()))
 	}
 	return answers
 }

@@ -63,7 +63,8 @@ func (f File) ReadState() (m State, err error) {
 		return m, exit.Refused(err)
 	}
 	if err := json.Unmarshal(text, &m); err != nil || m.Cluster == 0 {
-		return m, exit.Refused(fmt.Errorf("the record of the last members is damaged. To start from the configured addresses, run: rm -- %s", format.ShellWord(f.statePath())))
+		return m, exit.Refused(fmt.Errorf("the record of the last members is damaged. "+
+			"To start from the configured addresses, run: rm -- %s", format.ShellWord(f.statePath())))
 	}
 	return m, nil
 }

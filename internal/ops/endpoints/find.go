@@ -113,7 +113,8 @@ func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (L
 	if s.Last.Cluster == 0 {
 		return List{}, exit.Refused(fmt.Errorf("%s: choose the cluster to track, for example with --accept=%s", strings.Join(found, ", and "), clusters[0].ID))
 	}
-	return List{}, exit.Refused(fmt.Errorf("the file tracks cluster %s, of which no quorum answers, but %s. If that cluster has replaced it, for example after a restore, add --accept=%s",
+	return List{}, exit.Refused(fmt.Errorf("the file tracks cluster %s, of which no quorum answers, but %s. "+
+		"If that cluster has replaced it, for example after a restore, add --accept=%s",
 		s.Last.Cluster, strings.Join(found, ", and "), clusters[0].ID))
 }
 
@@ -142,7 +143,8 @@ func noQuorumError(failures []joiner.Failure) error {
 // reliably, so the cluster is accepted even if the last run found a different one.
 func OfMember(p joiner.Policy, o joiner.Observation, tls bool) (List, error) {
 	s, _ := joiner.StatusOf(p, o)
-	confirmedByOwnMember := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID }) // in a cluster of one, no other member can confirm the list
+	// In a cluster of one, no other member can confirm the list.
+	confirmedByOwnMember := slices.ContainsFunc(s.Cluster.Word, func(w joiner.Witness) bool { return w.Member == o.Disk.MemberID })
 	trusted := s.Backed || confirmedByOwnMember
 	confirmed := s.Quorum && trusted
 	if !confirmed || s.Cluster.ID != o.Disk.ClusterID {
@@ -162,7 +164,14 @@ type Observer func(context.Context) (joiner.Status, joiner.Observation, error)
 // sources only if that fails.
 func Find(ctx context.Context, s settings.Settings, observe Observer, last State, accept joiner.ID) (List, error) {
 	// Without PeerTLS, New would read the files of s.Client, and a host that has only the secret has none.
-	api, err := etcdapi.New(etcdapi.Config{Endpoints: s.Endpoints, Client: s.Client, ClientTLS: s.ClientTLS, PeerTLS: s.ClientTLS, CipherSuites: s.CipherSuites, As: s.Credentials})
+	api, err := etcdapi.New(etcdapi.Config{
+		Endpoints:    s.Endpoints,
+		Client:       s.Client,
+		ClientTLS:    s.ClientTLS,
+		PeerTLS:      s.ClientTLS,
+		CipherSuites: s.CipherSuites,
+		As:           s.Credentials,
+	})
 	if err != nil {
 		return List{}, exit.Usagef("%w", err)
 	}

@@ -49,7 +49,8 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 		return h.Archive(plan)
 	case joiner.StepRecover:
 		h.Disk.PeerURLs = p.PeerURLs
-		return refuseUnlessTemporary(h.Disk.MakeAlone(p.DataDir, p.WALDir, h.Last.Disk.Recovery.Mark(time.Now())), "if the data cannot be used, run elastic-etcd recover plan again without this host")
+		err := h.Disk.MakeAlone(p.DataDir, p.WALDir, h.Last.Disk.Recovery.Mark(time.Now()))
+		return refuseUnlessTemporary(err, "if the data cannot be used, run elastic-etcd recover plan again without this host")
 	case joiner.StepRegister:
 		return h.register(ctx, *plan.Entry)
 	case joiner.StepClaim:

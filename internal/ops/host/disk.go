@@ -116,7 +116,8 @@ func readRefusal(err error) *joiner.Refusal {
 // It returns nil if err is nil.
 func recordWriteError(err error) error {
 	if errors.Is(err, datadir.ErrLink) {
-		return refuseUnlessTemporary(err, "put the whole data directory on that disk (with --data-dir, or with a link in place of the data directory), or only the WAL (with --wal-dir)", "data-dir", "wal-dir")
+		return refuseUnlessTemporary(err, "put the whole data directory on that disk "+
+			"(with --data-dir, or with a link in place of the data directory), or only the WAL (with --wal-dir)", "data-dir", "wal-dir")
 	}
 	return refuseUnlessTemporary(err, "make the data directory writable for this user, or pass a different --data-dir", "data-dir")
 }

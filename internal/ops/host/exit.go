@@ -100,7 +100,8 @@ func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 			Check: "compare the clocks (date -u), and then renew the certificates: on " + name + " and on this host, run: elastic-etcd maintain"}
 	case isTLS && hasValidityError:
 		o = Obstacle{Reason: "a certificate has expired or is not yet valid",
-			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name + ". To see the dates of that member's certificate, run: " + showCertificate}
+			Check: "compare the clocks (date -u), and renew the certificate of this host or of " + name +
+				". To see the dates of that member's certificate, run: " + showCertificate}
 	case isTLS:
 		o = Obstacle{Reason: "TLS fails", Check: "compare this host's CA and the address with the certificate of that member: " + showCertificate}
 	case f.Denied != "":

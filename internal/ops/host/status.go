@@ -28,9 +28,12 @@ const (
 	RetryPause = 500 * time.Millisecond
 )
 
+// ObserveFunc makes a new observation, as Host.Observe does.
+type ObserveFunc = func(context.Context) (joiner.Observation, error)
+
 // AwaitStatus observes the cluster repeatedly until its status is conclusive, for a few seconds at
 // most. It returns the last status and the observation behind it.
-func AwaitStatus(ctx context.Context, p joiner.Policy, observe func(context.Context) (joiner.Observation, error)) (s joiner.Status, o joiner.Observation, err error) {
+func AwaitStatus(ctx context.Context, p joiner.Policy, observe ObserveFunc) (s joiner.Status, o joiner.Observation, err error) {
 	end := time.Now().Add(StatusTimeout)
 	for round := 1; ; round++ {
 		if o, err = observe(ctx); err != nil {
@@ -89,7 +92,7 @@ func pauseAfter(s joiner.Status) time.Duration {
 
 // Watch calls show with the current status repeatedly, until ctx is done. It returns what StatusExit returned for the
 // last complete observation.
-func Watch(ctx context.Context, p joiner.Policy, observe func(context.Context) (joiner.Observation, error), withQuorum func(joiner.Status) error, show func(joiner.Status, error) error) error {
+func Watch(ctx context.Context, p joiner.Policy, observe ObserveFunc, withQuorum func(joiner.Status) error, show func(joiner.Status, error) error) error {
 	var last error = exit.NotNow(errors.New("interrupted before the first observation was complete"))
 	for first := true; ; first = false {
 		o, err := observe(ctx)

@@ -45,7 +45,8 @@ func WarnOfOpenPorts(ctx context.Context, log logrus.FieldLogger, own settings.S
 	}
 	if etcd.Get("peer-cert-allowed-cn") != "" {
 		if url, answers, _ := tryPort(ctx, dialer, m.PeerURLs, own.CAs.ClientTLS(secret.Client("elastic-etcd"))); answers {
-			log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: the running etcd lacks peer-cert-allowed-cn; %s", url, restartHint)
+			log.Warnf("the peer port %s admits the certificate of an application, which can read and change all data there: "+
+				"the running etcd lacks peer-cert-allowed-cn; %s", url, restartHint)
 		}
 	}
 }

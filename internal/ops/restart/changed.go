@@ -44,7 +44,8 @@ const (
 	Unknown    Kind = "unknown" // anything may have changed
 )
 
-var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, because it was started by an older elastic-etcd or without elastic-etcd"}
+var unknownChange = Change{Unknown, "it is not known which binary and settings etcd is running with, " +
+	"because it was started by an older elastic-etcd or without elastic-etcd"}
 
 // PendingChanges returns what a restart of the unit would change, compared with the etcd that is running.
 func PendingChanges(ctx context.Context, h *host.Host, t *etcdunit.Target) ([]Change, error) {

@@ -47,7 +47,8 @@ func Check(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
 }
 
 // ErrNoUnit is the error on a host whose etcd has no unit.
-var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, or run elastic-etcd hold, and then restart etcd in the way that it was started")
+var ErrNoUnit = exit.Usagef("no systemd unit is known to run etcd: give --unit=UNIT, " +
+	"or run elastic-etcd hold, and then restart etcd in the way that it was started")
 
 // wouldFail wraps an error from the check of the next start, to say that etcd was not stopped.
 func wouldFail(err error) error {
@@ -101,7 +102,8 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 	if program := next.Etcd.Binary; errors.Is(err, fs.ErrNotExist) && filepath.IsAbs(program) && !unitMayProvideProgram {
 		faults = append(faults, "the program "+program+" does not exist")
 	}
-	for _, p := range s.Next.Check(ctx, startcheck.Program{Path: next.Etcd.EtcdPath(), PackagedBinary: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}) {
+	program := startcheck.Program{Path: next.Etcd.EtcdPath(), PackagedBinary: next.Etcd.Chosen.Etcd, Version: release.Version, Release: release}
+	for _, p := range s.Next.Check(ctx, program) {
 		if !p.Uncertain && !p.Advisory {
 			faults = append(faults, strings.TrimPrefix(p.Place+": "+p.Text, ": "))
 		}

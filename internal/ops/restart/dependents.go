@@ -72,6 +72,7 @@ func (r *run) noteEtcdStaysStopped(err error) error {
 	if err == nil || r.protectedUnits == nil {
 		return err
 	}
-	return exit.With(exit.Code(err), fmt.Errorf("%w; etcd stays stopped, because each further attempt to start it would restart %s: correct the cause, and run on that host: elastic-etcd restart",
+	return exit.With(exit.Code(err), fmt.Errorf("%w; etcd stays stopped, because each further attempt to start it would restart %s: "+
+		"correct the cause, and run on that host: elastic-etcd restart",
 		err, strings.Join(r.protectedUnits, ", ")))
 }

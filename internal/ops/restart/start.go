@@ -130,7 +130,8 @@ func (r *run) awaitReturn(ctx context.Context, s *start, began time.Time, answer
 	if ctx.Err() != nil {
 		return exit.NotNow(fmt.Errorf("interrupted: systemd continues with the restart, as systemctl status %s shows", unit))
 	}
-	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it keeps trying, and journalctl -u %s has its log", time.Since(began).Round(time.Second), why, unit))
+	return exit.NotNow(fmt.Errorf("etcd is not back after %s: %s; it keeps trying, and journalctl -u %s has its log",
+		time.Since(began).Round(time.Second), why, unit))
 }
 
 const noAnswer = "its member does not answer this host"

@@ -62,7 +62,8 @@ func timers(f Facts) []Risk {
 	if hasOwnTimer {
 		remedy = "On that host, run: systemctl enable --now " + maintainTimer
 	}
-	return append(ownRisks, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(), "elastic-etcd maintain has never published the host info of "+joinNames(unreported), remedy)...)
+	return append(ownRisks, aboutMembers(unreported, TimerOff, f.urgencyWithoutMaintain(),
+		"elastic-etcd maintain has never published the host info of "+joinNames(unreported), remedy)...)
 }
 
 // urgencyWithoutMaintain returns how urgent it is that maintain does not run on a host. With a secret, the host's
@@ -166,7 +167,8 @@ func closedPorts(f Facts) (all []Risk) {
 		if finding.ReadErr == nil {
 			all = append(all, aboutMembers(self, FirewallClosed, Soon, finding.Problem(), finding.Remedy())...)
 		} else if errors.Is(finding.ReadErr, context.DeadlineExceeded) {
-			all = append(all, aboutMembers(self, FirewallUnchecked, Advice, "the firewall of this host was not checked, because the check timed out", "Run: elastic-etcd check-config")...)
+			all = append(all, aboutMembers(self, FirewallUnchecked, Advice,
+				"the firewall of this host was not checked, because the check timed out", "Run: elastic-etcd check-config")...)
 		}
 	}
 	return all
@@ -182,7 +184,8 @@ func droppedSecrets(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		if id := f.hostInfoOf(m.ID).DroppedSecret; secret.IsID(id) {
 			all = append(all, aboutMember(m, DroppedSecret, Soon,
-				fmt.Sprintf("the secret file of %s still contains the dropped secret %s. A cluster that is restored with that file may trust the secret again", incidentMember(m), id),
+				fmt.Sprintf("the secret file of %s still contains the dropped secret %s. "+
+					"A cluster that is restored with that file may trust the secret again", incidentMember(m), id),
 				remedy))
 		}
 	}

@@ -115,7 +115,8 @@ func certificates(f Facts) (all []Risk) {
 		if left < notice/7 {
 			urgency = Now
 		}
-		all = append(all, aboutMember(m, CertificateEnds, urgency, fmt.Sprintf("the certificate of %s: %s", incidentMember(m), render.Validity(expiry, f.Now)), remedy))
+		all = append(all, aboutMember(m, CertificateEnds, urgency,
+			fmt.Sprintf("the certificate of %s: %s", incidentMember(m), render.Validity(expiry, f.Now)), remedy))
 	}
 	return all
 }
@@ -161,7 +162,8 @@ func defects(f Facts) []Risk {
 		}
 	}
 	members := f.membersWhere(func(m joiner.Member) bool { return affected[m.ID] })
-	text := fmt.Sprintf("the etcd version on %s has %s: %s", joinNames(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
+	text := fmt.Sprintf("the etcd version on %s has %s: %s",
+		joinNames(members), format.Count(len(list), "known defect", "known defects"), strings.Join(list, ", "))
 	return aboutMembers(members, Defects, Advice, text, "To see their effects and how to fix them, run: elastic-etcd status --defects")
 }
 
@@ -183,7 +185,8 @@ func learners(f Facts) (all []Risk) {
 		case !m.Health.Following && m.Health.Reached == "":
 			remedy = f.downRemedy(f.liveness(m))
 		case hasAllVoters:
-			urgency, remedy = Advice, fmt.Sprintf("The cluster already has its configured size of %d without it. Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)
+			urgency, remedy = Advice, fmt.Sprintf("The cluster already has its configured size of %d without it. "+
+				"Unless it is meant to stay a learner, grow the cluster, or run on its host: elastic-etcd leave", size)
 		}
 		all = append(all, aboutMember(m, LearnerStays, urgency, text, remedy))
 	}
@@ -204,7 +207,8 @@ func deadGateways(f Facts) []Risk { return OfGateways(f.Status, f.DeadGateways) 
 func OfGateways(s joiner.Status, dead map[joiner.ID]string) (risks []Risk) {
 	for _, m := range s.Cluster.Members {
 		if why, isDead := dead[m.ID]; isDead {
-			risks = append(risks, aboutMember(m, GatewayDead, Now, fmt.Sprintf("the JSON gateway of %s does not work, so Patroni cannot use that member: %s", incidentMember(m), why),
+			risks = append(risks, aboutMember(m, GatewayDead, Now,
+				fmt.Sprintf("the JSON gateway of %s does not work, so Patroni cannot use that member: %s", incidentMember(m), why),
 				"on its host, correct enable-grpc-gateway, the proxy variables or the certificate of etcd, and run: elastic-etcd restart"))
 		}
 	}

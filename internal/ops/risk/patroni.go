@@ -54,7 +54,8 @@ func (g *gathering) readPatroni(ctx context.Context, api patroniAPI, root string
 	g.add(func(f *Facts) { f.Patroni, f.PatroniUnread = clusters, unread })
 	if s.Cluster.Version.HasV2() && patroni.UsesV2(api.V2Data(ctx, s.Cluster.ID).Keys, local, clusters) {
 		g.add(func(f *Facts) {
-			f.PatroniUnread = "Patroni seems to use the v2 API (the section etcd instead of etcd3 in its configuration), which doctor cannot read and etcd 3.6 does not support"
+			f.PatroniUnread = "Patroni seems to use the v2 API (the section etcd instead of etcd3 in its configuration), " +
+				"which doctor cannot read and etcd 3.6 does not support"
 		})
 	}
 }
@@ -178,14 +179,16 @@ func patroniRetryTimeout(f Facts) []Risk {
 		if f.Status.Voters < 2 || c.Failsafe || 2*timeout < c.Timeouts.Retry {
 			return ""
 		}
-		return fmt.Sprintf("an etcd election may take %s (twice the election timeout), which uses up the retry_timeout of %s, so Patroni may demote the primary when etcd loses its leader", 2*timeout, c.Timeouts.Retry)
+		return fmt.Sprintf("an etcd election may take %s (twice the election timeout), which uses up the retry_timeout of %s, "+
+			"so Patroni may demote the primary when etcd loses its leader", 2*timeout, c.Timeouts.Retry)
 	}, func(g patroni.Group) string {
 		var ttl time.Duration
 		for _, c := range g.Clusters {
 			c.Timeouts.Retry = retry
 			ttl = max(ttl, c.Timeouts.TTL, c.Timeouts.MinTTL())
 		}
-		return "lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " + g.HowToSet(formatSetting("retry_timeout", retry), formatSetting("ttl", ttl))
+		return "lower etcd's election timeout, or raise Patroni's timeouts, which makes a PostgreSQL failover slower. To raise them, " +
+			g.HowToSet(formatSetting("retry_timeout", retry), formatSetting("ttl", ttl))
 	})
 }
 
@@ -197,7 +200,8 @@ func patroniTTL(f Facts) []Risk {
 		if t.TTL >= t.MinTTL() {
 			return ""
 		}
-		return fmt.Sprintf("the ttl of %s is less than loop_wait plus twice retry_timeout (%s), so the leader key may expire while the primary still accepts writes", t.TTL, t.MinTTL())
+		return fmt.Sprintf("the ttl of %s is less than loop_wait plus twice retry_timeout (%s), "+
+			"so the leader key may expire while the primary still accepts writes", t.TTL, t.MinTTL())
 	}, func(g patroni.Group) string { return g.HowToSet(formatSetting("ttl", g.Clusters[0].Timeouts.MinTTL())) })
 }
 

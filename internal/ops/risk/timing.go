@@ -20,7 +20,11 @@ import (
 func slowSyncs(f Facts) (all []Risk) {
 	for _, m := range f.Status.Cluster.Members {
 		v := f.Vitals[m.ID]
-		slow := cmp.Or(describeSlowness(v.WALSyncs, "WAL fsyncs", 0.512, 1), describeSlowness(v.WALSyncs, "WAL fsyncs", 0.128, 50), describeSlowness(v.Commits, "database commits", 0.512, 1))
+		slow := cmp.Or(
+			describeSlowness(v.WALSyncs, "WAL fsyncs", 0.512, 1),
+			describeSlowness(v.WALSyncs, "WAL fsyncs", 0.128, 50),
+			describeSlowness(v.Commits, "database commits", 0.512, 1),
+		)
 		if slow != "" {
 			all = append(all, aboutMember(m, SlowSyncs, Soon, fmt.Sprintf("the disk of %s is slow: since etcd started, %s", incidentMember(m), slow),
 				"Give etcd a faster or a dedicated disk. To list the disks, run on that host: lsblk"))
@@ -69,7 +73,8 @@ func clocksApart(f Facts) []Risk {
 	if len(ahead) == 2 {
 		text = fmt.Sprintf("the clocks of %s are at least %s apart", joinNames(outliers), apart.Truncate(time.Second))
 	}
-	return aboutMembers(outliers, ClocksApart, Soon, text, "Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
+	return aboutMembers(outliers, ClocksApart, Soon, text,
+		"Synchronize the clocks of all hosts with NTP. To see whether a host is synchronized, run on that host: timedatectl status")
 }
 
 // roundTrip returns the usual round-trip time between two members, or 0 if it is unknown. etcd's mean is cumulative, so
@@ -115,7 +120,8 @@ func timeoutsTooShort(f Facts) []Risk {
 	}
 	const step, longestHeartbeat = 50, 5000 // etcd accepts no election timeout above 50 s
 	heartbeat := min(max((longest.Milliseconds()/step+1)*step, defaultHeartbeat.Milliseconds()), longestHeartbeat)
-	return aboutMembers(members, TimeoutsTooShort, urgency, fmt.Sprintf("the timeouts of %s are too short for a round trip of %s between members", joinNames(members), longest),
+	return aboutMembers(members, TimeoutsTooShort, urgency,
+		fmt.Sprintf("the timeouts of %s are too short for a round trip of %s between members", joinNames(members), longest),
 		f.timeoutsAdvice(heartbeat, 10*heartbeat))
 }
 
@@ -140,7 +146,8 @@ func timeoutsDiffer(f Facts) []Risk {
 	}
 	heartbeat, election := int64(slices.Max(heartbeats)), int64(slices.Max(elections))
 	heartbeat = cmp.Or(heartbeat, election/10)
-	return aboutMembers(members, TimeoutsDiffer, Soon, "the members have different heartbeat intervals or election timeouts, which causes unnecessary elections: "+strings.Join(texts, ", "),
+	return aboutMembers(members, TimeoutsDiffer, Soon,
+		"the members have different heartbeat intervals or election timeouts, which causes unnecessary elections: "+strings.Join(texts, ", "),
 		f.timeoutsAdvice(heartbeat, max(election, 5*heartbeat))) // etcd requires at least five heartbeat intervals
 }
 

@@ -75,7 +75,8 @@ func (c *operation) joinSeries(ctx context.Context) error {
 			c.unfinished.Members = append(c.unfinished.Members, m.ID)
 		}
 	} else if !c.rule.CheckOnly {
-		c.log.Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, unless something has changed on them", c.unfinished.Since.Local().Format(time.DateTime))
+		c.log.Infof("resuming the unfinished rolling operation of %s: hosts that are already done are skipped, "+
+			"unless something has changed on them", c.unfinished.Since.Local().Format(time.DateTime))
 	}
 	o.Series = c.unfinished.Series
 	return err

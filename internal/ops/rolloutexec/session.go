@@ -70,7 +70,9 @@ type cluster struct {
 func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 	p := h.Settings.Policy
 	if h.Settings.Certs == nil {
-		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, because its requests to the other hosts must be signed; what to do: run elastic-etcd restart on each host, which is safe to do on all hosts at the same time", o.Title))
+		return nil, exit.Refused(fmt.Errorf("%s needs a member of a cluster with a secret, "+
+			"because its requests to the other hosts must be signed; "+
+			"what to do: run elastic-etcd restart on each host, which is safe to do on all hosts at the same time", o.Title))
 	}
 	status, seen, err := host.AwaitStatus(ctx, p, h.Observe)
 	if err != nil {

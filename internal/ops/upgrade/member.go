@@ -135,7 +135,8 @@ const walFile = 64 << 20
 
 func checkRoom(dataDir string) error {
 	if free, err := datadir.FreeBesideDatabase(dataDir); err == nil && free < walFile {
-		return exit.NotNow(fmt.Errorf("the disk of %s has %s free, and the new etcd needs %s to start: free some space", dataDir, format.Bytes(free), format.Bytes(walFile)))
+		return exit.NotNow(fmt.Errorf("the disk of %s has %s free, and the new etcd needs %s to start: free some space",
+			dataDir, format.Bytes(free), format.Bytes(walFile)))
 	}
 	return nil
 }
@@ -206,7 +207,8 @@ func undo(packages etcdbin.Host, stopped bool, checkRollback func() error) (undo
 		if err := checkRollback(); err != nil {
 			// The hint begins with restart because upgrade needs a quorum, which a cluster of one or two voters has
 			// only once this member runs.
-			return false, fmt.Errorf("%w; what to do: correct the cause, and run on that host: elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=%s", err, r.Upgrade.To)
+			return false, fmt.Errorf("%w; what to do: correct the cause, and run on that host: "+
+				"elastic-etcd restart --if-changed && elastic-etcd upgrade --this-host --to=%s", err, r.Upgrade.To)
 		}
 	}
 	overwritten := r.InUse && r.Minor == r.Upgrade.To // a patch release replaces the older one, so there is nothing to go back to

@@ -50,7 +50,8 @@ func oldEntriesText(target joiner.Version) string {
 	if target.Minor == 6 {
 		what = "quorum reads of the v2 API"
 	}
-	return fmt.Sprintf("the write-ahead log of this host contains %s after its last raft snapshot, and etcd %s would crash at startup when it replays them", what, target)
+	return fmt.Sprintf("the write-ahead log of this host contains %s after its last raft snapshot, "+
+		"and etcd %s would crash at startup when it replays them", what, target)
 }
 
 func manualSnapshotHint(to joiner.Version) string {
@@ -106,7 +107,8 @@ func fillLog(ctx context.Context, timeout time.Duration, to joiner.Version, need
 			sleep.For(ctx, time.Second)
 		}
 		if ctx.Err() != nil {
-			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%v); what to do: run this command again, or %s", oldEntriesText(to), cmp.Or(failures[0], ctx.Err()), manualSnapshotHint(to)))
+			return exit.NotNow(fmt.Errorf("%s, and it has made no snapshot yet (%v); what to do: run this command again, or %s",
+				oldEntriesText(to), cmp.Or(failures[0], ctx.Err()), manualSnapshotHint(to)))
 		}
 	}
 	return nil

@@ -71,7 +71,8 @@ func (f Facts) status() (joiner.Status, error) {
 	case v.Major == 3 && v.Minor == 0, !v.Known():
 		return s, exit.NotNow(fmt.Errorf("cluster %s has not agreed on a version yet: start all its members", s.Cluster.ID))
 	case v.Major != 3 || v.Minor+1 < etcdbin.Oldest.Minor:
-		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, but the oldest packaged version is %s: upgrade it to 3.4 by hand first (docs/restart.md)", s.Cluster.ID, v, etcdbin.Oldest))
+		return s, exit.Refused(fmt.Errorf("cluster %s has version %s, but the oldest packaged version is %s: "+
+			"upgrade it to 3.4 by hand first (docs/restart.md)", s.Cluster.ID, v, etcdbin.Oldest))
 	}
 	return s, nil
 }
@@ -191,9 +192,11 @@ func (f Facts) remainingSteps(running joiner.Release, first joiner.Version, goal
 		case !found:
 			missing = append(missing, etcdbin.PackageName(minor))
 		case isGoal && goal.Exact.Known() && installed != goal.Exact:
-			return nil, exit.Refused(fmt.Errorf("the package %s has etcd %s, and not %s: install that release, or give --to=%s", etcdbin.PackageName(minor), installed, goal, minor))
+			return nil, exit.Refused(fmt.Errorf("the package %s has etcd %s, and not %s: install that release, or give --to=%s",
+				etcdbin.PackageName(minor), installed, goal, minor))
 		case isOlder:
-			return nil, exit.Refused(fmt.Errorf("this host runs etcd %s, and the package %s has the older %s: install a newer one", running, etcdbin.PackageName(minor), installed))
+			return nil, exit.Refused(fmt.Errorf("this host runs etcd %s, and the package %s has the older %s: install a newer one",
+				running, etcdbin.PackageName(minor), installed))
 		case minor.Minor < running.Minor && !downgrading:
 			return nil, exit.Refused(fmt.Errorf("this host runs etcd %s, which is newer than %s: %s", running, goal, downgradeHint))
 		default:

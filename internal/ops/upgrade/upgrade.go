@@ -52,7 +52,9 @@ func (r *Run) WholeCluster(ctx context.Context) (Result, error) {
 
 func (r *Run) wholeCluster(ctx context.Context) error {
 	if r.Host.Settings.CAs == nil {
-		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed; what to do: for each minor version in sequence, run this on each host, which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR"))
+		return exit.Refused(errors.New("upgrade needs a cluster with a secret, because its requests to the other hosts must be signed; " +
+			"what to do: for each minor version in sequence, run this on each host, " +
+			"which is safe to do on all hosts at the same time: elastic-etcd upgrade --this-host --to=MINOR"))
 	}
 	f, err := r.gatherFacts(ctx)
 	if err != nil {
@@ -202,14 +204,16 @@ func (r *Run) thisHost(ctx context.Context) error {
 }
 
 func (r *Run) begin(title string) {
-	r.result = Result{Result: rolloutexec.Result{Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{}}, From: []string{}, Route: []string{}, Warnings: []string{}}
+	r.result = Result{Result: rolloutexec.Result{Command: title, DryRun: r.DryRun, Orders: []rolloutexec.Outcome{}},
+		From: []string{}, Route: []string{}, Warnings: []string{}}
 }
 
 // After an upgrade, etcd still uses the unit and the user from Debian's package, although that package's binary is
 // not run.
 const (
 	debianPackage     = "/var/lib/dpkg/info/etcd-server.list"
-	keepDebianPackage = "keep the package etcd-server installed and held on each host that has it: removing it deletes etcd's systemd unit, and purging it deletes /var/lib/etcd"
+	keepDebianPackage = "keep the package etcd-server installed and held on each host that has it: " +
+		"removing it deletes etcd's systemd unit, and purging it deletes /var/lib/etcd"
 )
 
 func (r *Run) end(err error) (Result, error) {
