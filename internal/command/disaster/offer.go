@@ -321,7 +321,8 @@ func ExplainRestore(ctx context.Context, h *host.Host, o joiner.Observation, res
 	if text == "" {
 		return result
 	}
-	hint := fmt.Sprintf("on the machine that has the private key of the snapshots, run: elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s",
+	hint := fmt.Sprintf("on the machine that has the private key of the snapshots, run: "+
+		"elastic-etcd restore --remote --identity etcd-backup.key --secret-file %s --discovery %s",
 		format.ShellWord(h.Settings.SecretFile), format.ShellWord(h.Settings.Sources.Bootstrap.Bucket.Location().String()))
 	return exit.NotNow(errors.New(logging.WithHint(text, hint)))
 }
