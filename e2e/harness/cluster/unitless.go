@@ -10,7 +10,7 @@ import (
 
 // unitlessPatches let restart --all and maintain work on a host without systemd.
 var unitlessPatches = []struct{ file, old, new string }{
-	{"rollout.go", "restartHandler{h, t}", "orUnitless(restartHandler{h, t})"},
+	{"rollout.go", "rolloutexec.RestartHandler{Host: h, Unit: t}", "orUnitless(rolloutexec.RestartHandler{Host: h, Unit: t})"},
 	{"connect.go", "return nil, errNoUnit", "_ = errNoUnit"},
 }
 

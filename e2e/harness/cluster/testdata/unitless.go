@@ -19,11 +19,11 @@ import (
 // Then it creates a file, which the test removes once it has stopped etcd.
 type unitless struct{ h *host.Host }
 
-func orUnitless(p restartHandler) rolloutexec.Handler {
-	if p.t.Manager != nil {
+func orUnitless(p rolloutexec.RestartHandler) rolloutexec.Handler {
+	if p.Unit.Manager != nil {
 		return p
 	}
-	return unitless{p.h}
+	return unitless{p.Host}
 }
 
 func (unitless) Check(_ context.Context, task rollout.Task) (bool, error) {
