@@ -205,17 +205,11 @@ func (f bootstrapping) decideWithFullList() *Plan {
 // checkRegisteredSchemes refuses if all registered URLs use http and this host uses https. Such a host never contacts
 // http addresses (docs/strategies.md), so it would wait forever.
 func (f bootstrapping) checkRegisteredSchemes() *Plan {
-	var others []string
-	for _, e := range f.o.Discovery.Entries {
-		if p, err := e.Peer(); err == nil {
-			others = append(others, p.URLs...)
-		}
-	}
 	_, https := findURL(f.p.PeerURLs, func(u *url.URL) bool { return u.Scheme == "https" })
 	if !https || f.p.Endpoints || len(f.o.Views) > 0 {
 		return nil
 	}
-	plan := checkScheme(f.p, others, "http", "https")
+	plan := checkScheme(f.p, registeredURLs(f.o.Discovery.Entries), "http", "https")
 	if plan != nil {
 		plan = plan.withHint(advise("%s; or, if the members have moved to https, pass %s=https://MEMBER:2379", plan.advice(), flagEndpoints))
 	}
@@ -268,14 +262,8 @@ func (f bootstrapping) checkViewMatchesList(v View) *Plan {
 
 func (f bootstrapping) emitBootstrap() *Plan {
 	return &Plan{Step: StepEmit, Reason: Found,
-		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s", f.list.size, f.list.pluralVerb(), f.list.names(), f.list.clusterID(), f.sizeNote()),
-		Config: &EtcdConfig{
-			Name: f.p.Name, DataDir: f.p.DataDir, WALDir: f.p.WALDir,
-			InitialAdvertisePeerURLs: f.p.PeerURLs,
-			InitialCluster:           f.list.peers,
-			InitialClusterState:      StateNew,
-			InitialClusterToken:      f.list.token,
-		}}
+		Text:   fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s", f.list.size, f.list.pluralVerb(), f.list.names(), f.list.clusterID(), f.sizeNote()),
+		Config: f.p.etcdConfig(StateNew, f.list.peers, f.list.token)}
 }
 
 // waitAfterLostDisk handles an initial member that cannot prove that its etcd never ran. If it bootstrapped again, it
@@ -377,15 +365,12 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 // does not happen in a group or in a cluster with a secret.
 func (o Observation) registeredServer(p Policy) (Failure, bool) {
 	registered := o.Discovery.peerURLs()
-	for _, f := range o.Failures {
+	return find(o.Failures, func(f Failure) bool {
 		at := []string{f.URL}
 		hangsUnexpectedly := f.Hangs && (p.Group || p.HasSecret)
 		isOtherHost := overlap(registered, at) && !overlap(slices.Concat(p.PeerURLs, p.Unrelated), at)
-		if isOtherHost && (f.Denied != "" || hangsUnexpectedly) {
-			return f, true
-		}
-	}
-	return Failure{}, false
+		return isOtherHost && (f.Denied != "" || hangsUnexpectedly)
+	})
 }
 
 // checkBeforeRegistering returns a refusal if this host must not register as an initial member. A registration occupies

@@ -120,7 +120,7 @@ func decideWithDataWithoutQuorum(p Policy, o Observation) *Plan {
 func refuseForeignData(p Policy, o Observation, c Cluster) *Plan {
 	return refuse(DataForeign,
 		fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
-		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.moveAwayCommand(o.Disk.ClusterID.String())))
+		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.MoveAway(o.Disk.ClusterID.String())))
 }
 
 // whyNoQuorum explains why no quorum confirms the cluster of this host's data.
@@ -256,10 +256,7 @@ func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
 // resume returns the plan that starts etcd on its existing data. The configuration has no initial cluster, because etcd
 // ignores that setting if a WAL exists.
 func resume(p Policy, o Observation, r Reason, text string) *Plan {
-	plan := &Plan{Step: StepEmit, Reason: r, Text: text, Config: &EtcdConfig{
-		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
-		InitialAdvertisePeerURLs: p.PeerURLs, InitialClusterState: StateExisting,
-	}}
+	plan := &Plan{Step: StepEmit, Reason: r, Text: text, Config: p.etcdConfig(StateExisting, nil, "")}
 	if r == ResumeMember || o.restoredAsSuccessor(p) { // no quorum can confirm the only member before it starts
 		plan.Entry = registrationAfterJoin(p, o)
 	}

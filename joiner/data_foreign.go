@@ -29,25 +29,23 @@ func (o Observation) checkDataMatchesToken(p Policy) *Plan {
 }
 
 func wrongDiskHint(p Policy) string {
-	return fmt.Sprintf("pass the data directory of this host's member; if there is none, stop etcd and move this one away: %s", p.moveAwayCommand("foreign"))
+	return fmt.Sprintf("pass the data directory of this host's member; if there is none, stop etcd and move this one away: %s", p.MoveAway("foreign"))
 }
 
 // tokenViewListingHost returns a member of the token's cluster that lists this host, although the data belongs to
 // another cluster. It prefers a verified member. Restored data is exempt, because the token may still be that of the
 // former cluster, while the data is right.
 func (o Observation) tokenViewListingHost(p Policy) (View, bool) {
-	var found []View
-	if other, known := o.Discovery.bootstrappedID(); known && o.Discovery.hasRegistrations() && other != o.Disk.ClusterID && !o.clusterAnswers(o.Disk.ClusterID) && !p.Defaulted && !o.Disk.Restored {
-		for _, v := range o.Views {
-			if v.ClusterID == other && (Cluster{Members: v.Members}).lists(p.PeerURLs) {
-				found = append(found, v)
-			}
-		}
-	}
-	if len(found) == 0 {
+	other, known := o.Discovery.bootstrappedID()
+	isOtherToken := known && o.Discovery.hasRegistrations() && other != o.Disk.ClusterID
+	if !isOtherToken || o.clusterAnswers(o.Disk.ClusterID) || p.Defaulted || o.Disk.Restored {
 		return View{}, false
 	}
-	return found[max(0, slices.IndexFunc(found, func(v View) bool { return v.Verified }))], true
+	listsHost := func(v View) bool { return v.ClusterID == other && (Cluster{Members: v.Members}).lists(p.PeerURLs) }
+	if v, found := find(o.Views, func(v View) bool { return v.Verified && listsHost(v) }); found {
+		return v, true
+	}
+	return find(o.Views, listsHost)
 }
 
 // peerURLsInData returns the peer URLs of the other members as stored in the data.
@@ -69,7 +67,7 @@ func (o Observation) peerURLsInData() []string {
 // administrator configured a loopback peer URL, because that means a cluster on one machine.
 func (o Observation) checkNotPackageData(p Policy) *Plan {
 	at, alone := o.Disk.aloneAtLoopback()
-	_, reachable := findURL(p.PeerURLs, func(u *url.URL) bool { return !isLocalURL(u) })
+	_, reachable := findURL(p.PeerURLs, isRemoteURL)
 	isLocalOnPurpose := !reachable && !p.Defaulted
 	if !alone || o.Disk.bootstrappedWith(o.Discovery.Token) || isLocalOnPurpose || !o.expectsLargerCluster(p) {
 		return nil
@@ -80,7 +78,7 @@ func (o Observation) checkNotPackageData(p Policy) *Plan {
 	}
 	return refuse(DataPackaged,
 		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", p.DataDir, at, host),
-		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", p.moveAwayCommand("package"), o.Disk.MemberID, own, flagEndpoints))
+		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", p.MoveAway("package"), o.Disk.MemberID, own, flagEndpoints))
 }
 
 // aloneAtLoopback returns the peer URL of the only member in the data, if it is a
@@ -90,7 +88,7 @@ func (d Disk) aloneAtLoopback() (at string, alone bool) {
 		return "", false
 	}
 	urls := d.Members[0].PeerURLs
-	_, far := findURL(urls, func(u *url.URL) bool { return !isLocalURL(u) })
+	_, far := findURL(urls, isRemoteURL)
 	return urls[0], !far
 }
 
@@ -167,7 +165,7 @@ func CopiedData(p Policy, o Observation) *Plan {
 // lock of the original.
 func restartLockOfCopy(p Policy, refusal Plan) Plan {
 	if p.Releases {
-		return Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "nothing is released, because " + refusal.Text}
+		return *finish(HoldDone, "nothing is released, because "+refusal.Text)
 	}
 	return *mayStopNow(refusal.Text)
 }
@@ -201,5 +199,5 @@ func (o Observation) AnsweringMembers(cluster ID) []Member {
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.ClusterID == cluster }); i >= 0 && !found {
 		c.Members = o.Views[i].Members
 	}
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Health.Reached == "" })
+	return except(c.Members, func(m Member) bool { return m.Health.Reached == "" })
 }

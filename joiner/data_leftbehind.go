@@ -50,7 +50,7 @@ func refuseRestoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
 	}
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.moveAwayCommand("old"), o.howToJoinRestored(p, r), r.From.URL))
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.MoveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
 }
 
 // refuseRestoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
@@ -58,7 +58,7 @@ func refuseRestoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
 func refuseRestoredTwice(p Policy, o Observation, r Recovery) *Plan {
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.moveAwayCommand("old"), o.howToJoinRestored(p, r), r.From.URL))
+		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.MoveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
 }
 
 // checkFormerHasNoQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the
@@ -76,17 +76,13 @@ func (o Observation) checkFormerHasNoQuorum(p Policy) *Plan {
 	c := o.Clusters[i]
 	return refuse(RecoveredTwice,
 		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but the original cluster has a quorum again (%s): both clusters would accept writes", o.Disk.ClusterID, p.DataDir, c.ID, c.Word),
-		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.moveAwayCommand("restored")))
+		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.MoveAway("restored")))
 }
 
 // removedMemberListedBy returns a member of the cluster that this host's data records as removed. A removal is
 // permanent, and the member list is newer than the data, so the cluster and the data must have diverging histories.
 func (d Disk) removedMemberListedBy(c Cluster) (Member, bool) {
-	i := slices.IndexFunc(c.Members, func(m Member) bool { return slices.Contains(d.Gone, m.ID) })
-	if i < 0 {
-		return Member{}, false
-	}
-	return c.Members[i], true
+	return find(c.Members, func(m Member) bool { return slices.Contains(d.Gone, m.ID) })
 }
 
 // refuseRecoveredTwice refuses to choose between two histories. Either may have writes that
@@ -143,17 +139,12 @@ func (o Observation) markers(p Policy) []Recovery {
 		switch {
 		case r.Unread == "":
 			read = append(read, r)
-		case !overlap(p.Unrelated, []string{r.From.URL}) && o.mayConcern(p, r):
+		case overlap(p.Unrelated, []string{r.From.URL}):
+		case r.Restored == 0 || o.mayBeReplacement(p, r): // in this host's cluster, or in one that may have replaced it
 			unread = append(unread, r)
 		}
 	}
 	return append(read, unread...)
-}
-
-// mayConcern reports whether an unreadable marker may concern this host: it is in this host's cluster, or in one that
-// may have replaced it.
-func (o Observation) mayConcern(p Policy, r Recovery) bool {
-	return r.Restored == 0 || o.mayBeReplacement(p, r)
 }
 
 // mayBeReplacement reports whether another cluster, whose markers cannot be read, may have replaced this host's cluster.
@@ -192,7 +183,7 @@ func awaitMarker(p Policy, o Observation, r Recovery) *Plan {
 	if r.Restored != 0 {
 		text, hint := r.unreadableWarning()
 		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", p.DataDir, text),
-			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.moveAwayCommand("old"), o.howToJoinRestored(p, r)))
+			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.MoveAway("old"), o.howToJoinRestored(p, r)))
 	}
 	return wait(RecoveryUnclear,
 		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
@@ -209,7 +200,7 @@ func (r Recovery) unreadableWarning() (text string, hint advice) {
 // BesideRestore returns the plan that keeps etcd from starting on this host's data because its cluster was, or may
 // have been, restored elsewhere. A recovery from that data would run into the same plan when etcd starts.
 func BesideRestore(p Policy, o Observation) (Plan, bool) {
-	o.Recoveries = slices.DeleteFunc(slices.Clone(o.Recoveries), func(r Recovery) bool { return r.Restored == 0 })
+	o.Recoveries = except(o.Recoveries, func(r Recovery) bool { return r.Restored == 0 })
 	return planIfAny(checkNotLeftBehind(p, o, Cluster{}, false))
 }
 

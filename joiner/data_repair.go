@@ -66,8 +66,6 @@ func (d Disk) archivedAs(token string) Disk {
 	return Disk{State: DiskFresh, ReadOnly: d.ReadOnly, Archives: d.Archives, Record: &Record{Token: token, MemberID: d.MemberID, Spent: true}}
 }
 
-func last(plans []Plan) Plan { return plans[len(plans)-1] }
-
 // archiveForRepair archives the data if the operator has confirmed it.
 func (o Observation) archiveForRepair(p Policy, c Cluster) *Plan {
 	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", o.describeData(p), c.ID, c.Word)
@@ -79,7 +77,7 @@ func (o Observation) archiveForRepair(p Policy, c Cluster) *Plan {
 
 // alreadyArchived completes a repair whose data is already archived, possibly by an interrupted run.
 func (o Observation) alreadyArchived(p Policy) *Plan {
-	plan := &Plan{Step: StepDone, Reason: RepairDone, Exit: ExitDone, Text: fmt.Sprintf("the data directory %q has no member data", p.DataDir)}
+	plan := finish(RepairDone, fmt.Sprintf("the data directory %q has no member data", p.DataDir))
 	if len(o.Disk.Archives) > 0 {
 		plan.Text += ", and " + o.Disk.archivesText()
 	}

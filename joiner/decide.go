@@ -3,6 +3,7 @@ package joiner
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -90,10 +91,7 @@ var reasonsMentioningArchives = []Reason{
 }
 
 func (d Disk) archivesText() string {
-	var paths []string
-	for _, path := range d.Archives {
-		paths = append(paths, fmt.Sprintf("%q", path))
-	}
+	paths := mapped(d.Archives, strconv.Quote)
 	if len(paths) == 1 {
 		return "an archive of this host's data is in " + paths[0]
 	}

@@ -371,21 +371,13 @@ func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
 	case StepForget:
 		c.PendingJoin = nil
 	case StepPromote:
-		for i := range c.Members {
-			if c.Members[i].ID == plan.Member.ID {
-				c.Members[i].Learner = false
-			}
-		}
+		return c.afterPromotion(*plan.Member)
 	case StepRemove:
 		c.Members = slices.DeleteFunc(c.Members, func(m Member) bool { return m.ID == plan.Member.ID })
 	case StepAdd:
 		c.Members = append(c.Members, Member{PeerURLs: p.PeerURLs, Learner: plan.Learner})
 	case StepUpdate:
-		for i := range c.Members {
-			if c.Members[i].ID == plan.Member.ID {
-				c.Members[i].PeerURLs = p.PeerURLs
-			}
-		}
+		return c.withMember(plan.Member.ID, func(m *Member) { m.PeerURLs = p.PeerURLs })
 	}
 	return c
 }

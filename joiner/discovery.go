@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -105,8 +106,12 @@ func (d Discovery) After(before Discovery) Discovery {
 func (d Discovery) hasRegistrations() bool { return d.Kind != "" && !d.Listed() }
 
 // peerURLs returns the peer URLs of all valid entries.
-func (d Discovery) peerURLs() (urls []string) {
-	for _, e := range slices.Concat(d.Entries, d.Unconfirmed) {
+func (d Discovery) peerURLs() []string {
+	return registeredURLs(slices.Concat(d.Entries, d.Unconfirmed))
+}
+
+func registeredURLs(entries []Entry) (urls []string) {
+	for _, e := range entries {
 		if p, err := e.Peer(); err == nil {
 			urls = append(urls, p.URLs...)
 		}
@@ -173,30 +178,16 @@ func (f initialMembers) isComplete() bool { return f.size > 0 && len(f.peers) ==
 func (f initialMembers) clusterID() ID { return FoundingID(f.ids) }
 
 func (f initialMembers) names() string {
-	names := make([]string, len(f.peers))
-	for i, p := range f.peers {
-		names[i] = fmt.Sprintf("%q", p.Name)
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(mapped(f.peers, func(p Peer) string { return strconv.Quote(p.Name) }), ", ")
 }
 
 // isServedBy reports whether a view lists exactly these initial members.
 func (f initialMembers) isServedBy(v View) bool {
-	ids := make([]ID, len(v.Members))
-	for i, m := range v.Members {
-		ids[i] = m.ID
-	}
-	slices.Sort(ids)
-	return v.ClusterID == f.clusterID() && slices.Equal(ids, sorted(f.ids))
+	return v.ClusterID == f.clusterID() && slices.Equal(sorted(Cluster{Members: v.Members}.ids()), sorted(f.ids))
 }
 
 func (f initialMembers) has(e Entry) bool {
-	for _, p := range f.peers {
-		if Registration(p.Name, p.URLs, f.token) == e {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.peers, func(p Peer) bool { return Registration(p.Name, p.URLs, f.token) == e })
 }
 
 func (f initialMembers) pluralVerb() string {
@@ -272,12 +263,11 @@ func Registration(name string, peerURLs []string, token string) Entry {
 
 // entry returns the registration with this key.
 func (d Discovery) entry(key string) (Entry, bool) {
-	i := slices.IndexFunc(d.Entries, func(e Entry) bool { return e.Key == key })
-	if i < 0 {
-		return Entry{}, false
-	}
-	return d.Entries[i], true
+	return find(d.Entries, func(e Entry) bool { return e.Key == key })
 }
+
+// initialEntries returns the entries in the slots of the initial members.
+func (d Discovery) initialEntries() []Entry { return d.Entries[:min(len(d.Entries), max(d.Size, 0))] }
 
 // registrationAfterJoin returns the registration that a host writes after it has joined, so that later hosts find the
 // cluster when the initial members are gone. It never takes the slot of an initial member.

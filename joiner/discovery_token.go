@@ -42,7 +42,7 @@ func (e Entry) PlaceholderOf() (cluster ID, is bool) {
 
 // usedBy returns the cluster of the first placeholder in the slot of an initial member.
 func (d Discovery) usedBy() (cluster ID, found bool) {
-	for _, e := range d.Entries[:min(len(d.Entries), max(d.Size, 0))] {
+	for _, e := range d.initialEntries() {
 		if cluster, found = e.PlaceholderOf(); found {
 			return cluster, true
 		}
@@ -139,7 +139,7 @@ func UpdateToken(p Policy, o Observation) (u TokenUpdate) {
 	if !p.Group || c.InFlight() || o.sharesToken(p, c) {
 		return u
 	}
-	u.Delete = slices.DeleteFunc(slices.Clone(d.Entries[d.Size:]), c.hasMemberOf)
+	u.Delete = except(d.Entries[d.Size:], c.hasMemberOf)
 	return u
 }
 
@@ -194,7 +194,7 @@ func (o Observation) sharesToken(p Policy, c Cluster) bool {
 // hasMemberOf reports whether a registration leads to a member.
 func (c Cluster) hasMemberOf(e Entry) bool {
 	peer, err := e.Peer()
-	return err == nil && slices.ContainsFunc(c.Members, func(m Member) bool { return overlap(peer.URLs, m.PeerURLs) })
+	return err == nil && c.lists(peer.URLs)
 }
 
 // Members do not need their token, so nothing else shows that it is broken until a host has to be replaced.

@@ -130,13 +130,8 @@ func (j joining) awaitProofUnused(m Member) *Plan {
 // emitJoin emits the configuration of a member that has never run.
 func (j joining) emitJoin(m Member, text string) *Plan {
 	return &Plan{Step: StepEmit, Reason: JoinListed, Word: j.c.Word, Text: text,
-		Entry: registrationAfterJoin(j.p, j.o),
-		Config: &EtcdConfig{
-			Name: j.p.Name, DataDir: j.p.DataDir, WALDir: j.p.WALDir,
-			InitialAdvertisePeerURLs: j.p.PeerURLs,
-			InitialCluster:           memberList(j.p.Name, m.ID, j.c.Members),
-			InitialClusterState:      StateExisting,
-		}}
+		Entry:  registrationAfterJoin(j.p, j.o),
+		Config: j.p.etcdConfig(StateExisting, memberList(j.p.Name, m.ID, j.c.Members), "")}
 }
 
 // label names the member by its ID. A member that is added in a dry run has no ID.
@@ -316,9 +311,7 @@ func etcdCommand(c EtcdConfig) string {
 	}
 	command := "etcd --listen-peer-urls=" + shellQuote(strings.Join(listen, ","))
 	for _, s := range c.Settings() {
-		if s.Value != "" {
-			command += " --" + s.Flag + "=" + shellQuote(s.Value)
-		}
+		command += " --" + s.Flag + "=" + shellQuote(s.Value)
 	}
 	if strings.Contains(command, "=https:") {
 		command += " and the --peer-...-file flags of its unit"
@@ -362,12 +355,8 @@ func (o Observation) allViewsAgree(c Cluster) bool {
 
 // unreachableOutside returns a configured address that does not answer and is not on any host of this cluster.
 func (o Observation) unreachableOutside(c Cluster) (Failure, bool) {
-	i := slices.IndexFunc(o.Failures, func(f Failure) bool {
+	return find(o.Failures, func(f Failure) bool {
 		answers := slices.ContainsFunc(o.Views, func(v View) bool { return v.From == f.URL })
 		return f.Named && !answers && !slices.ContainsFunc(c.Members, func(m Member) bool { return onHosts(f.URL, slices.Concat(m.PeerURLs, m.ClientURLs)) })
 	})
-	if i < 0 {
-		return Failure{}, false
-	}
-	return o.Failures[i], true
 }

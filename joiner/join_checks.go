@@ -134,7 +134,7 @@ func (j joining) staysMember(m Member) bool {
 // checkAnyMemberDialable refuses to start with an existing entry if this host can reach no member.
 // etcd needs one member to start.
 func (j joining) checkAnyMemberDialable() *Plan {
-	others := slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+	others := except(j.c.Members, func(m Member) bool {
 		return !m.Started() || overlap(m.PeerURLs, j.p.PeerURLs)
 	})
 	if len(others) == 0 || slices.ContainsFunc(others, func(m Member) bool { return !j.hasUndialableAddress(m) }) {
@@ -218,15 +218,8 @@ func (a PeerAnswer) String() string {
 // Peers returns the other members of this host's cluster that are known to be running. The remaining members are
 // not probed, because an unrelated server may answer at their address, and must not block their removal.
 func (o Observation) Peers(p Policy) []Member {
-	c, several := o.clusterToJoin()
-	if o.Disk.State == DiskData {
-		own, _ := o.cluster(o.Disk.ClusterID)
-		c, several = &own, false
-	}
-	if c == nil || several {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+	c, _ := o.targetCluster()
+	return except(c.Members, func(m Member) bool {
 		isUnclearButCaughtUp := m.Health.Following && m.Health.Unclear != ""
 		runs := m.Health.Reached != "" || isUnclearButCaughtUp
 		return !runs || !m.Started() || m.ID == o.Disk.MemberID || overlap(m.PeerURLs, p.PeerURLs)

@@ -1,6 +1,9 @@
 package joiner
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // firstWithLearners is the first version with learners. Older versions silently add a
 // voter instead.
@@ -96,13 +99,10 @@ func (j joining) promoteAbandonedLearner() *Plan {
 // catchingUpLearner returns a learner that is catching up and can become a voter. In that case the cluster is full, but
 // its membership will change soon.
 func (j joining) catchingUpLearner() (Member, bool) {
-	for _, m := range j.c.Members {
-		h := m.Health
-		if m.Learner && m.Started() && j.c.ProgressUnknown == "" && presumedAlive(verdictOn(j.p, j.c, m)) && !h.Following && h.Stalled < j.p.DeadAfter && j.hasVoterSlot() {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return find(j.c.Members, func(m Member) bool {
+		isBehind := j.c.ProgressUnknown == "" && !m.Health.Following && m.Health.Stalled < j.p.DeadAfter
+		return m.Learner && m.Started() && isBehind && presumedAlive(verdictOn(j.p, j.c, m)) && j.hasVoterSlot()
+	})
 }
 
 // hasVoterSlot reports whether the cluster has a slot for another voter, if necessary after the removal of a dead one.
@@ -166,13 +166,9 @@ func (j joining) addBesideDeadVoter() *Plan {
 // etcdAdmitsWhileVoterDown predicts etcd's check of an add while a voter is down: a quorum of the
 // resulting voters must be connected.
 func (j joining) etcdAdmitsWhileVoterDown() bool {
-	for _, m := range j.c.Members {
-		if m.Health.Reached != "" && !m.AddsWhileDown {
-			return false
-		}
-	}
+	mayRefuse := func(m Member) bool { return m.Health.Reached != "" && !m.AddsWhileDown }
 	voters := j.c.voterCount()
-	return j.c.healthyCount() >= quorum(voters+1) && voters > 3
+	return !slices.ContainsFunc(j.c.Members, mayRefuse) && j.c.healthyCount() >= quorum(voters+1) && voters > 3
 }
 
 // promotionDefect returns a defect that makes the promotion of a learner harmful, and a description of the etcd that
@@ -182,7 +178,7 @@ func (j joining) promotionDefect() (d Defect, whose string, found bool) {
 		if m, found := d.confirmedMember(j.c); found {
 			return d, fmt.Sprintf("etcd %s of member %s", m.release(), describe(m)), true
 		}
-		if d.affects(j.o.EtcdRelease) {
+		if d.Affects(j.o.EtcdRelease) {
 			return d, fmt.Sprintf("this host's etcd %s", j.o.EtcdRelease), true
 		}
 	}

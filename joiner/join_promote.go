@@ -121,7 +121,7 @@ func finishPromotion(p Policy, o Observation, c Cluster, m Member) *Plan {
 	if plan := c.cleanUpAfterJoin(p); plan != nil {
 		return plan
 	}
-	plan := &Plan{Step: StepDone, Reason: PromoteDone, Exit: ExitDone, Text: fmt.Sprintf("member %s of cluster %s is a voter", describe(m), c.ID)}
+	plan := finish(PromoteDone, fmt.Sprintf("member %s of cluster %s is a voter", describe(m), c.ID))
 	if p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) && o.Discovery.LeadsTo(c.ID) {
 		plan.Entry = registrationAfterJoin(p, o)
 	}

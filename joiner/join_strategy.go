@@ -180,14 +180,11 @@ func (j joining) nextSize() int {
 // memberWithUnknownState returns a member whose state only the leader knows, while the leader's progress is unknown.
 // That state may show that the cluster will have a free slot.
 func (j joining) memberWithUnknownState() (Member, bool) {
-	for _, m := range j.c.Members {
+	return find(j.c.Members, func(m Member) bool {
 		mayBeDead := j.p.mayRemoveMembers() && m.Health.Reached == ""
 		mayFreeSlot := m.Learner || mayBeDead
-		if j.c.ProgressUnknown != "" && m.Started() && mayFreeSlot {
-			return m, true
-		}
-	}
-	return Member{}, false
+		return j.c.ProgressUnknown != "" && m.Started() && mayFreeSlot
+	})
 }
 
 // removeIfDead removes a dead member, or watches one that may be dead. It returns nil if all
@@ -235,16 +232,6 @@ func (j joining) firstToRemove(members []Member, v verdict) (Member, bool) {
 			-cmp.Compare(a.Health.Stalled, b.Health.Stalled),
 			cmp.Compare(a.ID, b.ID))
 	}), true
-}
-
-func compareBool(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
 }
 
 // remove removes a member so that this host can join. It does so only if this host can
@@ -325,13 +312,7 @@ func (j joining) ensureLock(replaces ID) *Plan {
 	return j.c.ensureLock(j.p, Intent{Purpose: ToJoin, Replaces: replaces, Size: j.sizeToRestore()})
 }
 
-func (c Cluster) ids() []ID {
-	ids := make([]ID, len(c.Members))
-	for i, m := range c.Members {
-		ids[i] = m.ID
-	}
-	return ids
-}
+func (c Cluster) ids() []ID { return mapped(c.Members, func(m Member) ID { return m.ID }) }
 
 // add adds this host as a voter, or first as a learner.
 func (j joining) add() *Plan {
@@ -446,7 +427,7 @@ func (j joining) handleHangingMembers() *Plan {
 // hangingMembers returns the members that hang, except this host's own entry and the member with the excluded ID. A
 // member that is listed at a loopback address counts as well, because a joining etcd would connect to itself.
 func (j joining) hangingMembers(excluded ID) []Member {
-	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+	return except(j.c.Members, func(m Member) bool {
 		delaysJoin := j.c.hangs(m) || j.hasUndialableAddress(m)
 		return !delaysJoin || m.ID == excluded || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
@@ -486,7 +467,7 @@ func (j joining) blockingVoters(excluded ID) []Member {
 	if _, refused := addsRefused().confirmedMember(j.c); !refused || j.c.ProgressUnknown != "" {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
+	return except(j.c.Members, func(m Member) bool {
 		return m.Learner || m.ID == excluded || presumedAlive(verdictOn(j.p, j.c, m)) || sameURLs(m.PeerURLs, j.p.PeerURLs)
 	})
 }

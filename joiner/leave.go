@@ -78,10 +78,14 @@ func (o Observation) checkLeaverIdentity(given Policy, c Cluster, m Member) *Pla
 // handOver returns the step that transfers the leadership away from this host's member m, or nil.
 func (c Cluster) handOver(m Member) *Plan {
 	if next, found := c.nextLeader(m); c.Leader == m.ID && found && c.canTransferLeadership() {
-		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
-			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
+		return c.leaderTransferStep(next)
 	}
 	return nil
+}
+
+func (c Cluster) leaderTransferStep(next Member) *Plan {
+	return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
+		Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
 }
 
 func (c Cluster) ownRemovalStep(p Policy, m Member) *Plan {
@@ -106,19 +110,14 @@ func (o Observation) ownMember(p Policy, c Cluster) (Member, bool) {
 	if o.Disk.State == DiskData {
 		return c.member(o.Disk.MemberID)
 	}
-	for _, m := range c.Members {
-		if sameURLs(m.PeerURLs, p.PeerURLs) {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return find(c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, p.PeerURLs) })
 }
 
 // isSelf reports whether a member certainly belongs to this host. The data identifies it, unless the data is a copy of
 // a member on another host. Without data, the name and the peer URLs must both match, because many members use etcd's
 // default URL.
 func (o Observation) isSelf(p Policy, m Member) bool {
-	elsewhere := p.Announces && !sameURLs(m.PeerURLs, p.PeerURLs) && !o.Disk.Running
+	elsewhere := p.advertisesOther(m) && !o.Disk.Running
 	if o.Disk.State == DiskData {
 		return !elsewhere
 	}
@@ -151,8 +150,7 @@ func finishLeave(p Policy, c Cluster) *Plan {
 	if plan := c.cleanUpAfterRemoval(p); plan != nil {
 		return plan
 	}
-	return &Plan{Step: StepDone, Reason: LeaveDone, Exit: ExitDone,
-		Text: fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", c.ID)}
+	return finish(LeaveDone, fmt.Sprintf("this host is not a member of cluster %s; disable its etcd, or the next start joins again as a new member", c.ID))
 }
 
 // cleanUpAfterRemoval returns the cleanup step after the removals, or nil. The operator is shrinking the cluster, so no

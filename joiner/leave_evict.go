@@ -49,7 +49,7 @@ func (j joining) evictionCandidates() ([]Member, *Plan) {
 		return j.c.Members, nil
 	}
 	if j.p.EvictsID != 0 {
-		return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool { return m.ID != j.p.EvictsID }), nil
+		return except(j.c.Members, func(m Member) bool { return m.ID != j.p.EvictsID }), nil
 	}
 	some := j.c.membersCalled(j.p.Evicts)
 	switch len(some) {
@@ -66,19 +66,13 @@ func (j joining) evictionCandidates() ([]Member, *Plan) {
 // membersCalled returns the members with this name or ID.
 func (c Cluster) membersCalled(who string) []Member {
 	id, err := ParseID(who)
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+	return except(c.Members, func(m Member) bool {
 		hasID := err == nil && m.ID == id
 		return m.Name != who && !hasID
 	})
 }
 
-func describeAll(members []Member) string {
-	all := make([]string, len(members))
-	for i, m := range members {
-		all[i] = describe(m)
-	}
-	return strings.Join(all, ", ")
-}
+func describeAll(members []Member) string { return strings.Join(mapped(members, describe), ", ") }
 
 // settleEvict stores the ID of the member to remove in the policy, because no observation shows it after the
 // removal.
@@ -94,7 +88,7 @@ func (p Policy) settleEvict(o Observation) Policy {
 // evict removes a dead member, or watches one that may be dead. It returns nil if no particular member was named
 // and none is dead.
 func (j joining) evict(some []Member) *Plan {
-	others := slices.DeleteFunc(slices.Clone(some), j.runsOnThisHost)
+	others := except(some, j.runsOnThisHost)
 	m, v := j.removalCandidate(others)
 	switch v {
 	case dead:
@@ -152,14 +146,13 @@ func (j joining) runsOnThisHost(m Member) bool {
 
 func (j joining) evictionDone() *Plan {
 	if j.p.EvictsDue {
-		return &Plan{Step: StepDone, Reason: EvictDone, Exit: ExitDone, Text: fmt.Sprintf("no member of cluster %s is due for eviction", j.c.ID)}
+		return finish(EvictDone, fmt.Sprintf("no member of cluster %s is due for eviction", j.c.ID))
 	}
 	text := fmt.Sprintf("no member of cluster %s is dead", j.c.ID)
 	if j.p.Evicts != "" {
 		text = fmt.Sprintf("%q is not a member of cluster %s any more", j.p.Evicts, j.c.ID)
 	}
-	return &Plan{Step: StepDone, Reason: EvictDone, Exit: ExitDone,
-		Text: text + "; disable the etcd of a host that you have evicted, or its next start joins again as a new member"}
+	return finish(EvictDone, text+"; disable the etcd of a host that you have evicted, or its next start joins again as a new member")
 }
 
 // When a group shrinks by killing hosts, no new host arrives that would remove their members. A dead voter still counts

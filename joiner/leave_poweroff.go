@@ -58,8 +58,7 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 	_, listed := c.member(o.Disk.MemberID)
 	wasRemoved := found && o.Disk.State == DiskData && !listed // etcd exits when its member is removed
 	if !o.Disk.Running && !wasRemoved {
-		return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone,
-			Text: fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir)}
+		return finish(HoldDone, fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir))
 	}
 	j, m, plan := o.leavingMember(p)
 	switch {
@@ -73,8 +72,7 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 }
 
 func leftAtPowerOff(cluster ID) *Plan {
-	return &Plan{Step: StepDone, Reason: LeaveDone, Exit: ExitDone,
-		Text: fmt.Sprintf("this host has left cluster %s; if it boots again, it joins as a new member", cluster)}
+	return finish(LeaveDone, fmt.Sprintf("this host has left cluster %s; if it boots again, it joins as a new member", cluster))
 }
 
 // lockAtPowerOff returns the membership lock as it applies to a host that is powering off. There is no time to wait, so
@@ -153,8 +151,7 @@ func (j poweringOff) stayAsLastVoter() *Plan {
 		return wait(LearnerInFlight, fmt.Sprintf("this host is the last voter of cluster %s, and can leave only if learner %s is promoted", j.c.ID, describe(j.c.Members[i])),
 			"check the etcd log of that learner")
 	}
-	return &Plan{Step: StepDone, Reason: LeaveLast, Exit: ExitDone,
-		Text: fmt.Sprintf("member %s is the last voter of cluster %s, and stays: the cluster is down until this host boots again", describe(j.m), j.c.ID)}
+	return finish(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s, and stays: the cluster is down until this host boots again", describe(j.m), j.c.ID))
 }
 
 // Departure is the record that a host of a group writes after the cluster has confirmed the removal

@@ -102,9 +102,7 @@ const IntentKey = "_elastic-etcd/intent"
 const IntentTime = 2 * time.Minute
 
 // isInForce reports whether the lock is in force. A lock that could not be read is assumed to be in force.
-func (i *Intent) isInForce() bool { return i != nil && i.mayHaveTimeLeft() }
-
-func (i *Intent) mayHaveTimeLeft() bool { return i.Left > 0 || i.Unclear != "" }
+func (i *Intent) isInForce() bool { return i != nil && (i.Left > 0 || i.Unclear != "") }
 
 // Age returns how long the host has held the lock, or zero if that is unknown.
 func (i *Intent) Age(now time.Time) time.Duration {
@@ -300,12 +298,10 @@ func (o Observation) cleanupStep(p Policy) *Plan {
 		if c.heldForAnotherProcess(p) {
 			continue
 		}
-		listed := false
-		for _, m := range c.Members {
+		listed := slices.ContainsFunc(c.Members, func(m Member) bool {
 			isFormerSelf := c.Intent != nil && m.ID == c.Intent.Former
-			isOwnEntry := sameURLs(m.PeerURLs, p.ownerURLs()) && !isFormerSelf
-			listed = listed || isOwnEntry
-		}
+			return sameURLs(m.PeerURLs, p.ownerURLs()) && !isFormerSelf
+		})
 		if i := c.ownLock(p); i != nil && !i.isNeededForStart(listed) {
 			return c.releaseStep(*i)
 		}
@@ -345,10 +341,7 @@ func (c Cluster) ActivePendingJoin() *Intent {
 	}
 	changedNothing := c.isUnchangedSinceJoinBegan() && !c.exceedsOnlyByLearners(c.PendingJoin.Size)
 	isComplete := c.PendingJoin.isFulfilled(c) && c.isMemberCountRestored()
-	if changedNothing || isComplete {
-		return nil
-	}
-	if c.isJoinOvertaken() {
+	if changedNothing || isComplete || c.isJoinOvertaken() {
 		return nil
 	}
 	return c.PendingJoin
@@ -411,7 +404,7 @@ func (c Cluster) membersBeforeJoin() []ID {
 	all := c.ids()
 	if b := c.ActivePendingJoin(); b != nil {
 		most := max(b.Size, len(all)+1) // at least one removed member marks the join as unfinished
-		gone := slices.DeleteFunc(slices.Clone(b.Of), func(id ID) bool { return slices.Contains(all, id) })
+		gone := except(b.Of, func(id ID) bool { return slices.Contains(all, id) })
 		all = append(all, gone[:min(len(gone), most-len(all))]...)
 	}
 	slices.Sort(all)

@@ -17,7 +17,7 @@ func DecideHold(p Policy, o Observation) Plan {
 		return restartLockOfCopy(p, *refusal)
 	}
 	s, found := StatusOf(p, o)
-	own, _ := s.Cluster.member(s.Self)
+	own := s.Own()
 	switch {
 	case !p.Releases && !s.Quorum && o.isStopped(p, own): // a reboot may bring it back
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
@@ -110,7 +110,7 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 const statusHint = "elastic-etcd status shows which members are missing"
 
 func mayStopNow(why string) *Plan {
-	return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "this host's etcd may stop now: " + why}
+	return finish(HoldDone, "this host's etcd may stop now: "+why)
 }
 
 // The leased part of the restart lock (Intent) expires, but an etcd that was allowed to stop may do so at any later
@@ -190,10 +190,7 @@ func (c Cluster) heldForAnotherProcess(p Policy) bool {
 // releaseRestartLock returns the step that releases this member's restart lock, including its record, or nil.
 func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
 	belongsToOperator := p.FleetLock && c.Hold != nil && !c.Hold.FleetLock
-	if c.Hold == nil || c.Hold.Member != self || c.NoIntent != "" || belongsToOperator {
-		return nil
-	}
-	if c.heldForAnotherProcess(p) {
+	if c.Hold == nil || c.Hold.Member != self || c.NoIntent != "" || belongsToOperator || c.heldForAnotherProcess(p) {
 		return nil
 	}
 	record := *c.Hold
@@ -223,5 +220,5 @@ func (s Status) decideRelease(p Policy) *Plan {
 	if i := c.ownLock(p); i != nil && i.Purpose == ToStop && !p.FleetLock { // an older elastic-etcd writes no record
 		return c.releaseStep(*i)
 	}
-	return &Plan{Step: StepDone, Reason: HoldDone, Exit: ExitDone, Text: "this host does not hold the restart lock: take the lock again before you stop its etcd"}
+	return finish(HoldDone, "this host does not hold the restart lock: take the lock again before you stop its etcd")
 }

@@ -87,14 +87,14 @@ var defragDetails = map[Reason]Reason{HoldRefused: DefragRefused, HoldDone: Defr
 
 func decideDefrag(p Policy, o Observation) Plan {
 	s, _ := StatusOf(p, o)
-	own, _ := s.Cluster.member(s.Self)
+	own := s.Own()
 	d := defragmenting{*cmp.Or(p.Defrag, &Defrag{}), p, o, s, s.Cluster, own}
 	isDue := !own.Learner && d.isDue(own.Details)
 	switch {
 	case !d.Now && !isDue:
-		return Plan{Step: StepDone, Reason: HoldDone, Text: "no defragmentation is due"}
+		return *finish(HoldDone, "no defragmentation is due")
 	case !d.Now && !d.Hours.has(d.Began+o.Elapsed):
-		return Plan{Step: StepDone, Reason: HoldDone, Text: fmt.Sprintf("the defragmentation is postponed until the hours %s", d.Hours)}
+		return *finish(HoldDone, fmt.Sprintf("the defragmentation is postponed until the hours %s", d.Hours))
 	case o.checkClusterReadable(p) != nil:
 		return *o.checkClusterReadable(p)
 	case !s.Quorum:
@@ -213,8 +213,7 @@ func (d defragmenting) next() *Plan {
 		next := slices.MaxFunc(others, func(a, b Member) int { // prefer a compact database, so that the new leader need not hand over again soon
 			return cmp.Or(c.compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unusedBytes(), a.Details.unusedBytes()))
 		})
-		return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: c.ID, Member: &next,
-			Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", c.ID, describe(next))}
+		return c.leaderTransferStep(next)
 	}
 	return &Plan{Step: StepDefragment, Reason: HoldDone, Cluster: c.ID, Member: &d.own, Intent: c.ownLock(d.p),
 		Text: fmt.Sprintf("defragmenting this host's member %s: %d of %d MB are in use", describe(d.own), db.DBInUse/1e6, db.DBSize/1e6)}
@@ -361,5 +360,5 @@ func (d Details) CopySize() int64 {
 // that copy. Older releases panic at their next write (etcd#18810).
 func (m Member) SurvivesFailedDefrag() bool {
 	r := m.release()
-	return r.Known() && r.atLeast(Version{3, 4}) && !fullDiskPanics().affects(r)
+	return r.Known() && r.atLeast(Version{3, 4}) && !fullDiskPanics().Affects(r)
 }

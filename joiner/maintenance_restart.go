@@ -121,13 +121,10 @@ func (r restarting) decideByTimeSlot() *Plan {
 
 // handOver transfers the leadership to a healthy voter, so that stopping etcd does not cause an election.
 func (r restarting) handOver() *Plan {
-	next, found := r.c.nextLeader(r.own)
-	leads := r.own.ID != 0 && r.c.Leader == r.own.ID
-	if !leads || !found || !r.c.canTransferLeadership() || r.KeepsLead {
+	if r.own.ID == 0 || r.KeepsLead {
 		return nil
 	}
-	return &Plan{Step: StepMoveLeader, Reason: LeaveLeader, Cluster: r.c.ID, Member: &next,
-		Text: fmt.Sprintf("this host is the leader of cluster %s: moving the leadership to member %s", r.c.ID, describe(next))}
+	return r.c.handOver(r.own)
 }
 
 // ForeseeRestart is a dry run of RunRestart: it predicts its steps.
@@ -191,11 +188,7 @@ func (c Cluster) withStopped(p Policy, stopped Member) Cluster {
 	if next, found := c.nextLeader(stopped); found && c.Leader == stopped.ID {
 		c.Leader = next.ID
 	}
-	c.Members = slices.Clone(c.Members)
-	for i := range c.Members {
-		if m := &c.Members[i]; m.ID == stopped.ID {
-			m.Version, m.Details, m.Health = Version{}, Details{}, Health{Refused: true, Silent: p.DeadAfter, Stalled: p.DeadAfter}
-		}
-	}
-	return c
+	return c.withMember(stopped.ID, func(m *Member) {
+		m.Version, m.Details, m.Health = Version{}, Details{}, Health{Refused: true, Silent: p.DeadAfter, Stalled: p.DeadAfter}
+	})
 }

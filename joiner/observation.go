@@ -1,7 +1,6 @@
 package joiner
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -445,6 +444,17 @@ func (o Observation) IsMember() bool {
 
 func (c Cluster) member(id ID) (Member, bool) { return memberIn(c.Members, id) }
 
+// withMember returns the cluster with a change to one member. The original stays as it is.
+func (c Cluster) withMember(id ID, change func(*Member)) Cluster {
+	c.Members = slices.Clone(c.Members)
+	for i := range c.Members {
+		if c.Members[i].ID == id {
+			change(&c.Members[i])
+		}
+	}
+	return c
+}
+
 // Gone returns the registrations of a removed member. It never includes the registrations of the initial members,
 // which occupy their slots permanently.
 func (d Discovery) Gone(m Member) []Entry {
@@ -527,11 +537,4 @@ func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 func (id *ID) UnmarshalText(text []byte) (err error) {
 	*id, err = ParseID(string(text))
 	return err
-}
-
-// sorted returns a sorted copy.
-func sorted[T cmp.Ordered](list []T) []T {
-	list = slices.Clone(list)
-	slices.Sort(list)
-	return list
 }

@@ -73,7 +73,7 @@ type Plan struct {
 	expectedWait waitLength
 	// hasUnconfirmedStep reports that the last step may have taken effect, although no observation shows it.
 	hasUnconfirmedStep bool
-	// waitsInQueue reports that the plan waits for another host's defragmentation or hash comparison. For unconsented,
+	// waitsInQueue reports that the plan waits for another host's defragmentation or hash comparison. For lacksConsent,
 	// see NeedsConsent.
 	waitsInQueue, lacksConsent bool
 
@@ -152,6 +152,10 @@ func watch(text string) *Plan {
 	return plan.withHint(advise("a member counts as dead only after it has been watched for the whole of %s without a change of leader: try again, or allow more time (%s)", flagDeadAfter, flagTimeout))
 }
 
+func finish(r Reason, text string) *Plan {
+	return &Plan{Step: StepDone, Reason: r, Text: text, Exit: ExitDone}
+}
+
 // Lasting reports whether a step moves or rewrites data, changes the membership, or moves the
 // leadership.
 func (s Step) Lasting() bool {
@@ -183,6 +187,14 @@ type EtcdConfig struct {
 	More []Setting `json:"-"`
 }
 
+// etcdConfig returns the configuration of this host's etcd.
+func (p Policy) etcdConfig(state string, cluster []Peer, token string) *EtcdConfig {
+	return &EtcdConfig{
+		Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir, InitialAdvertisePeerURLs: p.PeerURLs,
+		InitialCluster: cluster, InitialClusterState: state, InitialClusterToken: token,
+	}
+}
+
 // Peer is one "name=url[,name=url]" entry of an initial cluster.
 type Peer struct {
 	Name string   `json:"name"`
@@ -191,11 +203,7 @@ type Peer struct {
 
 // String returns the peer in the format of --initial-cluster.
 func (p Peer) String() string {
-	pairs := make([]string, len(p.URLs))
-	for i, u := range p.URLs {
-		pairs[i] = p.Name + "=" + u
-	}
-	return strings.Join(pairs, ",")
+	return strings.Join(mapped(p.URLs, func(u string) string { return p.Name + "=" + u }), ",")
 }
 
 // Setting is one etcd setting. Flag is its flag name, such as "data-dir".
@@ -213,23 +221,10 @@ func (c EtcdConfig) Settings() []Setting {
 		{"initial-cluster-state", c.InitialClusterState},
 		{"initial-cluster-token", c.InitialClusterToken},
 	}
-	all = append(all, c.More...)
-	set := all[:0]
-	for _, s := range all {
-		if s.Value != "" {
-			set = append(set, s)
-		}
-	}
-	return set
+	return slices.DeleteFunc(append(all, c.More...), func(s Setting) bool { return s.Value == "" })
 }
 
-func initialCluster(peers []Peer) string {
-	entries := make([]string, len(peers))
-	for i, p := range peers {
-		entries[i] = p.String()
-	}
-	return strings.Join(entries, ",")
-}
+func initialCluster(peers []Peer) string { return strings.Join(mapped(peers, Peer.String), ",") }
 
 // plainName matches names that never need quoting.
 var plainName = regexp.MustCompile(`^[A-Za-z0-9._:@-]+$`)

@@ -29,10 +29,7 @@ func ParseStrategy(s string) (Strategy, error) {
 	if slices.Contains(Strategies(), Strategy(s)) {
 		return Strategy(s), nil
 	}
-	names := make([]string, 0, 4)
-	for _, known := range Strategies() {
-		names = append(names, string(known))
-	}
+	names := mapped(Strategies(), func(known Strategy) string { return string(known) })
 	return "", fmt.Errorf("join strategy %q is not one of %s", s, strings.Join(names, ", "))
 }
 
@@ -168,10 +165,10 @@ func (p Policy) updateCommand(m Member) string {
 	return fmt.Sprintf("etcdctl member update %s --peer-urls=%s", m.ID, strings.Join(p.PeerURLs, ","))
 }
 
-// moveAwayCommand returns the command that moves this host's data aside, including a WAL in another directory. The data
+// MoveAway returns the command that moves this host's data aside, including a WAL in another directory. The data
 // directory itself stays, because it may be a mount point, and the etcd user may lack the permission to create a new
 // one.
-func (p Policy) moveAwayCommand(suffix string) string {
+func (p Policy) MoveAway(suffix string) string {
 	member, wal := strings.TrimRight(p.DataDir, "/")+"/member", strings.TrimRight(p.WALDir, "/")
 	command := "mv " + shellQuote(member) + " " + shellQuote(member+"."+suffix)
 	if wal != "" && !strings.HasPrefix(wal, member+"/") {
@@ -212,9 +209,6 @@ func ParseLearnerMode(s string) (LearnerMode, error) {
 	}
 	return "", fmt.Errorf("%q is not one of auto, always, never", s)
 }
-
-// MoveAway returns the command that moves the data of this host aside, for messages outside of plans.
-func (p Policy) MoveAway(suffix string) string { return p.moveAwayCommand(suffix) }
 
 // In an auto-scaling group, the cloud creates and destroys the hosts, and nobody logs in. The membership tracks the
 // group: a new host joins even if no member is dead, and a host that powers off leaves.

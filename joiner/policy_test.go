@@ -14,7 +14,7 @@ func TestMoveAway(t *testing.T) {
 		"/srv/etcd-wals": data + " && mv /srv/etcd-wals /srv/etcd-wals.old",
 	} {
 		for _, dir := range []string{"/srv/etcd", "/srv/etcd/"} {
-			if got := (Policy{DataDir: dir, WALDir: wal}).moveAwayCommand("old"); got != want {
+			if got := (Policy{DataDir: dir, WALDir: wal}).MoveAway("old"); got != want {
 				t.Errorf("data dir %q, WAL dir %q: %s", dir, wal, got)
 			}
 		}

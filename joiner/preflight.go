@@ -101,7 +101,7 @@ func checkAddressReachable(p Policy, others []string) *Plan {
 	if !bad {
 		return nil
 	}
-	far, spread := findURL(others, func(u *url.URL) bool { return !isLocalURL(u) })
+	far, spread := findURL(others, isRemoteURL)
 	if !spread {
 		return nil
 	}
@@ -150,7 +150,7 @@ func (p Policy) schemeHint(scheme string) advice {
 
 // checkCertificateUsable refuses a peer certificate that no member could accept.
 func (o Observation) checkCertificateUsable() *Plan {
-	return refuseCertificate(slices.DeleteFunc(slices.Clone(o.Preflight.Certificate), func(f Fault) bool { return f.Doubtful }))
+	return refuseCertificate(except(o.Preflight.Certificate, func(f Fault) bool { return f.Doubtful }))
 }
 
 // checkCertificateFlawless also refuses a certificate that the members might accept. It applies before a change to a
@@ -182,7 +182,7 @@ func (o Observation) checkNamesResolve() *Plan {
 // checkRealName refuses the name localhost on a host that advertises an address for other hosts. A host has that name
 // until it gets a real one, for example by DHCP at its first boot, and other new hosts have it too.
 func (p Policy) checkRealName() *Plan {
-	own, far := findURL(p.PeerURLs, func(u *url.URL) bool { return !isLocalURL(u) })
+	own, far := findURL(p.PeerURLs, isRemoteURL)
 	if far && isLoopbackName(p.Name) {
 		return refuseForNow(HostUnnamed, fmt.Sprintf("this host is called %q and would advertise %s: other hosts without a name have the same name", p.Name, own),
 			advise("wait until the host has its name, or give it one: hostnamectl hostname NAME; or pass %s=NAME", flagName))
@@ -190,13 +190,7 @@ func (p Policy) checkRealName() *Plan {
 	return nil
 }
 
-func joinFaults(list []Fault) string {
-	texts := make([]string, len(list))
-	for i, f := range list {
-		texts[i] = f.String()
-	}
-	return strings.Join(texts, "; ")
-}
+func joinFaults(list []Fault) string { return strings.Join(mapped(list, Fault.String), "; ") }
 
 // checkSettingsSyntax refuses to create a member from settings that have syntax errors.
 func (o Observation) checkSettingsSyntax() *Plan {

@@ -31,18 +31,10 @@ func keepsQuorum(healthy, votersAfter int) bool {
 }
 
 // voterCount counts the voting members, started or not.
-func (c Cluster) voterCount() int {
-	n := 0
-	for _, m := range c.Members {
-		if !m.Learner {
-			n++
-		}
-	}
-	return n
-}
+func (c Cluster) voterCount() int { return count(c.Members, func(m Member) bool { return !m.Learner }) }
 
 func (c Cluster) onlyVoters() []Member {
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.Learner })
+	return except(c.Members, func(m Member) bool { return m.Learner })
 }
 
 // healthyCount counts the healthy voters, according to the leader's replication progress. If that is unknown, a voter
@@ -121,7 +113,7 @@ func (m Member) lacksConnectionTo(other Member) bool {
 // isDisconnectedFromAll reports whether at least one other healthy member has reported its connections, and none of
 // those that have is connected to m.
 func (c Cluster) isDisconnectedFromAll(m Member) bool {
-	reporting := slices.DeleteFunc(slices.Clone(c.Members), func(by Member) bool {
+	reporting := except(c.Members, func(by Member) bool {
 		return by.ID == m.ID || by.Connections == nil || !c.isHealthy(by)
 	})
 	return len(reporting) > 0 && !slices.ContainsFunc(reporting, func(by Member) bool { return !by.lacksConnectionTo(m) })
@@ -159,13 +151,7 @@ func (c Cluster) healthyVoters(excluded ID) []Member {
 
 // votesFor counts the voters that a candidate reaches, including itself.
 func (c Cluster) votesFor(candidate Member, voters []Member) int {
-	votes := 0
-	for _, m := range voters {
-		if !c.arePartitioned(candidate, m) {
-			votes++
-		}
-	}
-	return votes
+	return count(voters, func(m Member) bool { return !c.arePartitioned(candidate, m) })
 }
 
 // countOutOfReach counts the voters that even the best connected voter cannot reach. Raft only needs one voter that
@@ -243,7 +229,7 @@ func (s Status) Closed() []Member {
 // closedMembers returns the running members whose peer port is closed. That includes a closed leader, although its
 // health cannot be read: a quorum has answered, so the leader must be running.
 func (c Cluster) closedMembers() []Member {
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool {
+	return except(c.Members, func(m Member) bool {
 		isClosedLeader := m.ID == c.Leader && c.hasClosedLeader()
 		runs := c.isHealthy(m) || isClosedLeader
 		return !runs || !c.isClosed(m)
@@ -275,11 +261,7 @@ func (c Cluster) peerWarnings(excluded ID) (all []string) {
 }
 
 func shortNames(members []Member) string {
-	names := make([]string, len(members))
-	for i, m := range members {
-		names[i] = m.shortName()
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(mapped(members, Member.shortName), ", ")
 }
 
 // needsForQuorum reports whether the cluster needs m for its quorum only because of partitions: the other healthy voters
@@ -343,15 +325,8 @@ func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
 	return slices.MaxFunc(some, func(a, b Member) int { return c.compareAsLeaders(c.Leader, a, b) }), true
 }
 
-// afterPromotion returns the cluster after the promotion of a learner.
 func (c Cluster) afterPromotion(learner Member) Cluster {
-	c.Members = slices.Clone(c.Members)
-	for i := range c.Members {
-		if c.Members[i].ID == learner.ID {
-			c.Members[i].Learner = false
-		}
-	}
-	return c
+	return c.withMember(learner.ID, func(m *Member) { m.Learner = false })
 }
 
 // isWeakenedBy reports whether the cluster would survive fewer failures with the learner as a voter. That happens if the

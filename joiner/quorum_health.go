@@ -121,7 +121,7 @@ func (h Health) mayHaveAnswered() bool { return h.Unclear != "" && !h.IsDisplace
 // hasReusedAddressesOf reports whether the configured addresses lead to c only because its hosts have received
 // addresses of members of another cluster, which still answers at more of the configured addresses than c does.
 func (c Cluster) hasReusedAddressesOf(other Cluster) bool {
-	reusing := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !overlap(m.PeerURLs, other.Reused) })
+	reusing := except(c.Members, func(m Member) bool { return !overlap(m.PeerURLs, other.Reused) })
 	return other.isCertain() && other.NamedAt > c.NamedAt && len(reusing) >= max(c.NamedAt, 1)
 }
 
@@ -261,12 +261,10 @@ func (t memberTimers) downRecordAge(at Times, c *Cluster, id ID) Duration {
 // quorumAdvanced reports whether the logs of a quorum of voters have grown since the last
 // observation.
 func (l *Ledger) quorumAdvanced(c Cluster) bool {
-	moved := 0
-	for _, m := range c.Members {
-		if t, known := l.timers[m.ID]; known && !m.Learner && m.Health.Match > t.match {
-			moved++
-		}
-	}
+	moved := count(c.Members, func(m Member) bool {
+		t, known := l.timers[m.ID]
+		return known && !m.Learner && m.Health.Match > t.match
+	})
 	return moved >= quorum(c.voterCount())
 }
 
@@ -468,10 +466,11 @@ func (t SilenceTrust) Value(s Silence) []byte {
 }
 
 func (t SilenceTrust) trusts(s Silence) bool {
-	return t.Unsigned || slices.ContainsFunc(t.Keys, func(key []byte) bool {
-		want := []byte(s.signature(key))
-		return slices.ContainsFunc(s.Signatures, func(got string) bool { return hmac.Equal([]byte(got), want) })
-	})
+	return t.Unsigned || slices.ContainsFunc(t.Keys, func(key []byte) bool { return hasSignature(s.Signatures, s.signature(key)) })
+}
+
+func hasSignature(signatures []string, want string) bool {
+	return slices.ContainsFunc(signatures, func(got string) bool { return hmac.Equal([]byte(got), []byte(want)) })
 }
 
 // StoredSilence is a key below SilenceKeys, as etcd reports it. Any client may have written it.

@@ -156,7 +156,7 @@ func (o Observation) checkNoOtherRestore(p Policy) *Plan {
 // FormerMembers returns the members that a restore probes: those in this host's data and those in the snapshot. A
 // trial restore at localhost does not compete with members on other hosts, so it does not probe them.
 func (p Policy) FormerMembers(d Disk) []Member {
-	return append(slices.Clip(d.Members), slices.DeleteFunc(slices.Clone(p.Former), p.isTrialAwayFrom)...)
+	return append(slices.Clip(d.Members), except(p.Former, p.isTrialAwayFrom)...)
 }
 
 // isTrialAwayFrom reports whether this restore is a trial at localhost, and the member is on another host.
@@ -220,14 +220,8 @@ func (o Observation) restoreUnderToken(p Policy) *Plan {
 
 func emitRestore(p Policy, token string) *Plan {
 	return &Plan{Step: StepEmit, Reason: Restore, Cluster: FoundingID([]ID{FounderID(p.PeerURLs, token)}),
-		Text: fmt.Sprintf("restoring the snapshot %q as a new cluster with this host as its only member", p.Restore.File),
-		Config: &EtcdConfig{
-			Name: p.Name, DataDir: p.DataDir, WALDir: p.WALDir,
-			InitialAdvertisePeerURLs: p.PeerURLs,
-			InitialCluster:           []Peer{{Name: p.Name, URLs: p.PeerURLs}},
-			InitialClusterState:      StateNew,
-			InitialClusterToken:      token,
-		}}
+		Text:   fmt.Sprintf("restoring the snapshot %q as a new cluster with this host as its only member", p.Restore.File),
+		Config: p.etcdConfig(StateNew, []Peer{{Name: p.Name, URLs: p.PeerURLs}}, token)}
 }
 
 // SnapshotSources returns the members from which a snapshot can be taken, the best first: this host's own member,
@@ -287,15 +281,11 @@ type Former struct {
 // MayRun returns a server that is a member of the former cluster or, if there is none, a server that may be one. In
 // the second case its Cluster is zero.
 func (f Former) MayRun(seen []Sighting) (Sighting, bool) {
-	seen = slices.DeleteFunc(slices.Clone(seen), func(s Sighting) bool { return f.dismisses(s) })
-	i := slices.IndexFunc(seen, f.runsAt)
-	if i < 0 {
-		i = slices.IndexFunc(seen, func(s Sighting) bool { return s.Cluster == 0 && !slices.ContainsFunc(seen, s.explainedBy) })
+	seen = except(seen, f.dismisses)
+	if s, runs := find(seen, f.runsAt); runs {
+		return s, true
 	}
-	if i < 0 {
-		return Sighting{}, false
-	}
-	return seen[i], true
+	return find(seen, func(s Sighting) bool { return s.Cluster == 0 && !slices.ContainsFunc(seen, s.explainedBy) })
 }
 
 // dismisses reports whether a sighting is ignored. If the operator declares a member unrelated, that covers all its
@@ -383,7 +373,7 @@ func (p Policy) isUnrelated(cluster ID) bool {
 func Restored(p Policy, o Observation, restored Plan) Plan {
 	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
 	steps := fmt.Sprintf("start etcd here%s; then on each other host, move the old data away (with the same data directory as here: %s), %s, and start etcd",
-		p.systemctlHint("start"), p.moveAwayCommand("old"), howOthersJoin(p, o, restored))
+		p.systemctlHint("start"), p.MoveAway("old"), howOthersJoin(p, o, restored))
 	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
 	case !p.Group:
 	case succeeds:
@@ -408,7 +398,7 @@ func howOthersJoin(p Policy, o Observation, restored Plan) string {
 		return "keep its --hosts"
 	case o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == o.Discovery.Token:
 		there = "the same token"
-	case o.Discovery.Listed() && o.Discovery.has(p.PeerURLs):
+	case o.Discovery.Listed() && overlap(registeredURLs(o.Discovery.Entries), p.PeerURLs):
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing"
 	case o.Discovery.Listed():
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing and " + there
@@ -421,14 +411,6 @@ func howOthersJoin(p Policy, o Observation, restored Plan) string {
 // isAmongHosts reports whether --hosts lists this host.
 func (o Observation) isAmongHosts(p Policy) bool {
 	return slices.ContainsFunc(o.Hints, func(h Hint) bool { return h.Source == SourceHosts && overlap(h.PeerURLs, p.PeerURLs) })
-}
-
-// has reports whether a list has an entry at one of these peer URLs.
-func (d Discovery) has(peerURLs []string) bool {
-	return slices.ContainsFunc(d.Entries, func(e Entry) bool {
-		p, err := e.Peer()
-		return err == nil && overlap(p.URLs, peerURLs)
-	})
 }
 
 // settingToFindHost returns the setting with which other hosts find this host's etcd. It uses a client URL from this
@@ -449,10 +431,8 @@ func (p Policy) ClientURLHere(o Observation) string {
 			urls = append(urls, m.ClientURLs...)
 		}
 	}
-	if i := slices.IndexFunc(urls, p.isReachedAt); i >= 0 {
-		return urls[i]
-	}
-	return ""
+	url, _ := find(urls, p.isReachedAt)
+	return url
 }
 
 // isReachedAt reports whether other hosts reach this host at a client URL. A loopback address would lead them to

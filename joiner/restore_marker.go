@@ -151,14 +151,14 @@ func (r Recovery) sharesPast(d Disk) bool {
 		_, member := memberIn(d.Members, id)
 		return !member && !slices.Contains(d.Gone, id)
 	}
-	return len(slices.DeleteFunc(slices.Clone(r.Lists), unknown)) > 1
+	return len(except(r.Lists, unknown)) > 1
 }
 
 // omitsQuorumOf reports whether the member list of the reporting server omits so many of the voters in the data that
 // the omitted voters could form a quorum on their own.
 func (r Recovery) omitsQuorumOf(d Disk) bool {
-	voters := slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.Learner })
-	without := slices.DeleteFunc(slices.Clone(voters), func(m Member) bool { return slices.Contains(r.Lists, m.ID) })
+	voters := except(d.Members, func(m Member) bool { return m.Learner })
+	without := except(voters, func(m Member) bool { return slices.Contains(r.Lists, m.ID) })
 	return len(without) >= quorum(len(voters))
 }
 
@@ -199,7 +199,7 @@ func (d Disk) afterRecovery() Disk {
 	r := *d.Recovery
 	r.Listed, r.CarriedOut = nil, true
 	d.Recovery, d.Departure, d.Removed, d.RemovalLogged = &r, nil, false, false
-	d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(m Member) bool { return m.ID != d.MemberID })
+	d.Members = except(d.Members, func(m Member) bool { return m.ID != d.MemberID })
 	return d
 }
 
@@ -238,15 +238,8 @@ func (keys SuccessionKeys) Sign(s Succession) Succession {
 }
 
 // countSigners counts the keys that have signed the record for this cluster.
-func (keys SuccessionKeys) countSigners(s Succession, cluster ID) (n int) {
-	for _, key := range keys {
-		want := []byte(s.signature(key))
-		signed := slices.ContainsFunc(s.Signatures, func(got string) bool { return hmac.Equal([]byte(got), want) })
-		if signed && s.Cluster == cluster {
-			n++
-		}
-	}
-	return n
+func (keys SuccessionKeys) countSigners(s Succession, cluster ID) int {
+	return count(keys, func(key []byte) bool { return hasSignature(s.Signatures, s.signature(key)) && s.Cluster == cluster })
 }
 
 // Succeeds reports whether the markers that were read from a cluster make it a successor of the token's cluster.
@@ -277,10 +270,7 @@ func (d Discovery) MayBeSuccessor(cluster ID) bool {
 
 // answeringClusters returns a view for each answer, with or without a quorum.
 func (o Observation) answeringClusters() []View {
-	var all []View
-	for _, c := range o.Clusters {
-		all = append(all, View{From: c.From, ClusterID: c.ID})
-	}
+	all := mapped(o.Clusters, func(c Cluster) View { return View{From: c.From, ClusterID: c.ID} })
 	return append(all, o.Views...)
 }
 
@@ -379,5 +369,5 @@ func (p Policy) suspendFirstHint() string {
 // through their token.
 func stepsInGroup(p Policy) string {
 	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, or move that away (with the same data directory as here: %s) and start etcd there; finally resume the group's replacements",
-		p.suspendFirstHint(), p.systemctlHint("start"), p.moveAwayCommand("old"))
+		p.suspendFirstHint(), p.systemctlHint("start"), p.MoveAway("old"))
 }

@@ -93,7 +93,8 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 	s.Identified = o.isMemberIdentified(p, s.Self)
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
-	s.Voters, s.Healthy, s.Newest = c.voterCount(), s.healthyCount(), c.newestIndex()
+	s.Voters, s.Newest = c.voterCount(), c.newestIndex()
+	s.Healthy = count(c.Members, func(m Member) bool { return !m.Learner && s.Takes(m) })
 	if !s.Quorum {
 		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
 		return s, true
@@ -113,17 +114,6 @@ func (o Observation) isMemberIdentified(p Policy, self ID) bool {
 	mayRunUnlisted := o.Disk.Running || mayHideMember
 	byPeerURLs := p.Announces && !mayRunUnlisted
 	return o.Disk.State == DiskData || byPeerURLs
-}
-
-// healthyCount counts the healthy voters.
-func (s Status) healthyCount() int {
-	n := 0
-	for _, m := range s.Cluster.Members {
-		if !m.Learner && s.Takes(m) {
-			n++
-		}
-	}
-	return n
 }
 
 // clusterToShow returns the cluster that a status shows, and whether it has a quorum. It prefers the cluster of this
@@ -191,7 +181,7 @@ func (o Observation) sourceOfView(v View) source {
 
 // clusterWithoutQuorum returns a cluster without a quorum, as described by the view from the most trustworthy address.
 func (o Observation) clusterWithoutQuorum(id ID) (c Cluster, ok bool) {
-	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
+	views := except(o.Views, func(v View) bool { return v.ClusterID != id })
 	if len(views) == 0 {
 		return Cluster{}, false
 	}
@@ -263,9 +253,6 @@ func (s Status) Takes(m Member) bool {
 	}
 	return s.Cluster.isHealthy(m)
 }
-
-// Exposures returns the known defects in the etcd versions of the members.
-func (s Status) Exposures() []Exposure { return s.Cluster.exposures() }
 
 // Alarms returns the kinds of all raised alarms.
 func (s Status) Alarms() []string {
@@ -357,7 +344,7 @@ func (s Status) canStop() (may bool, why advice) {
 	return may, why
 }
 
-// decideStop assumes that the list of members is correct.
+// mayStop assumes that the list of members is correct.
 func (s Status) mayStop() (may bool, why advice) {
 	c := s.Cluster
 	m, listed := c.member(s.Self)
@@ -390,22 +377,14 @@ func (s Status) mayStop() (may bool, why advice) {
 
 // hostsHint returns the addresses from --hosts, unless that flag is missing or is used to bootstrap.
 func (o Observation) hostsHint() (Hint, bool) {
-	i := slices.IndexFunc(o.Hints, func(h Hint) bool { return h.Source == SourceHosts })
-	if i < 0 {
-		return Hint{}, false
-	}
-	return o.Hints[i], true
-}
-
-// hasHosts reports whether --hosts is set, whether or not it is used to bootstrap.
-func (o Observation) hasHosts() bool {
-	_, isHint := o.hostsHint()
-	return isHint || o.Discovery.Source == SourceHosts
+	return find(o.Hints, func(h Hint) bool { return h.Source == SourceHosts })
 }
 
 // withStaleHostsHint extends the hint of a host without data that finds no member.
 func (o Observation) withStaleHostsHint(hint string) string {
-	if !o.hasHosts() || o.Disk.State == DiskData {
+	_, isHint := o.hostsHint()
+	hasHosts := isHint || o.Discovery.Source == SourceHosts
+	if !hasHosts || o.Disk.State == DiskData {
 		return hint
 	}
 	return hint + "; if the hosts in --hosts have been replaced, that list is out of date: elastic-etcd status on a member prints the setup command for a new host"
@@ -434,12 +413,9 @@ func (o Observation) staleHosts(p Policy, c Cluster) *StaleHosts {
 	default:
 		return nil
 	}
-	members := 0
-	for _, url := range listed {
-		if slices.ContainsFunc(c.Members, func(m Member) bool { return onHosts(url, m.PeerURLs) }) {
-			members++
-		}
-	}
+	members := count(listed, func(url string) bool {
+		return slices.ContainsFunc(c.Members, func(m Member) bool { return onHosts(url, m.PeerURLs) })
+	})
 	answering := c.NamedAt // the list may have a name where the member has an address
 	if p.Endpoints {
 		answering -= members // these may have answered twice

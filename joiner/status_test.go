@@ -252,7 +252,7 @@ func TestMayStopEverywhere(t *testing.T) {
 			if may, why := s.MayStop(); ok && may != (healthy*2 > len(states)) {
 				t.Fatalf("member %d of %s: %v, %s", n+1, states, may, why)
 			}
-			upgrade := DecideUpgrade(host(n+1), with(hasData(n+1, c), func(o *Observation) { o.EtcdVersion = c.Version.next() }))
+			upgrade := DecideUpgrade(host(n+1), with(hasData(n+1, c), func(o *Observation) { o.EtcdVersion = c.Version.Next() }))
 			if ready := healthy == len(states)-1 && (len(states) > 2 || states[n] == "healthy"); (upgrade.Reason == UpgradeReady) != ready {
 				t.Fatalf("member %d of %s: the upgrade has the reason %s", n+1, states, upgrade.Reason)
 			}

@@ -2,7 +2,6 @@ package joiner
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 )
@@ -50,19 +49,14 @@ func Warnings(p Policy, o Observation) []string {
 // isOnOneMachine reports whether all other members and registered hosts are at loopback
 // addresses, too: a cluster for a test or a demonstration.
 func (o Observation) isOnOneMachine(p Policy) bool {
-	var others []string
+	others := registeredURLs(o.Discovery.Entries)
 	for _, c := range o.Clusters {
 		for _, m := range c.Members {
 			others = append(others, m.PeerURLs...)
 		}
 	}
-	for _, e := range o.Discovery.Entries {
-		if peer, err := e.Peer(); err == nil {
-			others = append(others, peer.URLs...)
-		}
-	}
 	others = slices.DeleteFunc(others, func(u string) bool { return overlap([]string{u}, p.PeerURLs) })
-	_, far := findURL(others, func(u *url.URL) bool { return !isLocalURL(u) })
+	_, far := findURL(others, isRemoteURL)
 	return len(others) > 0 && !far
 }
 
@@ -172,10 +166,8 @@ func (o Observation) configuredPeerURLs(p Policy) []string {
 	for _, h := range o.Hints {
 		urls = append(urls, h.PeerURLs...)
 	}
-	for _, e := range o.Discovery.Entries {
-		if peer, err := e.Peer(); err == nil && o.Discovery.Listed() {
-			urls = append(urls, peer.URLs...)
-		}
+	if o.Discovery.Listed() {
+		urls = append(urls, registeredURLs(o.Discovery.Entries)...)
 	}
 	return slices.DeleteFunc(urls, func(u string) bool { return overlap([]string{u}, p.PeerURLs) })
 }
@@ -187,7 +179,7 @@ func (o Observation) quotaWarning(Policy) (text string, warn bool) {
 	if c == nil || own.Bytes == 0 {
 		return "", false
 	}
-	others := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return m.ID == o.Disk.MemberID || m.Details.DBQuota == 0 })
+	others := except(c.Members, func(m Member) bool { return m.ID == o.Disk.MemberID || m.Details.DBQuota == 0 })
 	if len(others) == 0 {
 		text = own.Warning("the database of cluster "+c.ID.String(), c.snapshotSender().Details.DBSize)
 		return text, text != "" && o.Disk.State == DiskFresh

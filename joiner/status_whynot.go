@@ -55,12 +55,7 @@ func (o Observation) seesStartedMember() bool {
 
 // startedView returns the first view that lists a member that has run.
 func (o Observation) startedView() (View, bool) {
-	for _, v := range o.Views {
-		if slices.ContainsFunc(v.Members, Member.Started) {
-			return v, true
-		}
-	}
-	return View{}, false
+	return find(o.Views, func(v View) bool { return slices.ContainsFunc(v.Members, Member.Started) })
 }
 
 func addressCountText(n int) string {
@@ -121,7 +116,7 @@ func (o Observation) failedSourcesRemark() string {
 // unformedView returns the view of an initial member of this cluster, if initial members answer and none of them knows
 // of a member that has ever served clients.
 func (o Observation) unformedView(id ID) (View, bool) {
-	views := slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool { return v.ClusterID != id })
+	views := except(o.Views, func(v View) bool { return v.ClusterID != id })
 	if len(views) == 0 || (Observation{Views: views}).seesStartedMember() {
 		return View{}, false
 	}
@@ -148,14 +143,14 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 	}
 	return *refuse(DataForeign,
 		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, peerURLsOf(v.Members)),
-		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.moveAwayCommand("unformed")))
+		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.MoveAway("unformed")))
 }
 
 // waitForOwnQuorum is like waitForQuorum, but for a command that inspects this host's cluster. It ignores the members of
 // other clusters that have a quorum, because they say nothing about this one.
 func waitForOwnQuorum(p Policy, o Observation) *Plan {
 	if o.Disk.State == DiskData {
-		o.Views = slices.DeleteFunc(slices.Clone(o.Views), func(v View) bool {
+		o.Views = except(o.Views, func(v View) bool {
 			_, quorate := o.cluster(v.ClusterID)
 			return quorate && v.ClusterID != o.Disk.ClusterID
 		})

@@ -77,10 +77,7 @@ type Word []Witness
 // String names the first witnesses and counts the rest.
 func (w Word) String() string {
 	const most = 3
-	var names []string
-	for _, witness := range w[:min(len(w), most)] {
-		names = append(names, witness.String())
-	}
+	names := mapped(w[:min(len(w), most)], Witness.String)
 	if len(w) > most {
 		names = append(names, fmt.Sprintf("%d more", len(w)-most))
 	}
@@ -149,7 +146,7 @@ func withoutBarred(said []Testimony) []Testimony {
 	left := said
 	for _, by := range said {
 		if by.Verified && len(by.Bars) > 0 {
-			left = slices.DeleteFunc(slices.Clone(left), func(t Testimony) bool { return by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member) })
+			left = except(left, func(t Testimony) bool { return by.Cluster == t.Cluster && slices.Contains(by.Bars, t.Member) })
 		}
 	}
 	return left
@@ -317,13 +314,7 @@ func (w Word) members() map[ID]bool {
 }
 
 func (b Belief) startedVoters() int {
-	n := 0
-	for _, m := range b.Members {
-		if m.Started() && !m.Learner {
-			n++
-		}
-	}
-	return n
+	return count(b.Members, func(m Member) bool { return m.Started() && !m.Learner })
 }
 
 // strongestList returns the list that has enough witnesses and beats every other list of
@@ -431,18 +422,11 @@ func (w Witness) source(known []Member, d Discovery) source {
 
 // isInitialMember reports whether a witness is on the host of an initial member.
 func (d Discovery) isInitialMember(w Witness) bool {
-	return slices.ContainsFunc(d.Entries[:min(len(d.Entries), max(d.Size, 0))], func(e Entry) bool {
-		p, err := e.Peer()
-		return err == nil && onHosts(w.URL, p.URLs)
-	})
+	return onHosts(w.URL, registeredURLs(d.initialEntries()))
 }
 
 func memberIn(list []Member, id ID) (Member, bool) {
-	i := slices.IndexFunc(list, func(m Member) bool { return m.ID == id })
-	if i < 0 {
-		return Member{}, false
-	}
-	return list[i], true
+	return find(list, func(m Member) bool { return m.ID == id })
 }
 
 // witnessesToChangeData is the number of members that must support a list before this host archives its data or updates
@@ -520,13 +504,9 @@ func (c Cluster) isCertain() bool { return Belief{Word: c.Word}.Certain() }
 
 // relevantDispute returns the dispute about the cluster of this host's data or sources.
 func (o Observation) relevantDispute() (Dispute, bool) {
-	i := slices.IndexFunc(o.Disputes, func(d Dispute) bool {
+	return find(o.Disputes, func(d Dispute) bool {
 		return d.Cluster == o.Disk.ClusterID || o.Discovery.LeadsTo(d.Cluster) || d.One.Named || d.Other.Named
 	})
-	if i < 0 {
-		return Dispute{}, false
-	}
-	return o.Disputes[i], true
 }
 
 // waitForListsToAgree waits until only one of two contradicting lists remains.

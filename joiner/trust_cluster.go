@@ -33,13 +33,7 @@ func (o Observation) matchesStaticList(c Cluster) bool {
 	if !o.Discovery.Listed() {
 		return true
 	}
-	n := 0
-	for _, e := range o.Discovery.Entries {
-		p, err := e.Peer()
-		if err == nil && slices.ContainsFunc(c.Members, func(m Member) bool { return overlap(m.PeerURLs, p.URLs) }) {
-			n++
-		}
-	}
+	n := count(o.Discovery.Entries, c.hasMemberOf)
 	recovered := slices.ContainsFunc(o.Recoveries, func(r Recovery) bool { return r.Unread == "" && c.Word.has(r.From) })
 	hasGrown := o.Discovery.dependsOnDNS() && 2*n >= len(c.Members)
 	isRecoveredFromList := recovered && n == len(c.Members)
@@ -142,8 +136,8 @@ func (o Observation) clusterToJoin() (c *Cluster, several bool) {
 // and its member list cannot have been forged, it ignores each cluster that is at no configured address and may have
 // been forged. Otherwise one unverified server could block the join by posing as a second cluster.
 func (o Observation) joinableClusters() []Cluster {
-	some := slices.DeleteFunc(slices.Clone(o.Clusters), func(c Cluster) bool { return !o.mayJoin(c) })
-	some = slices.DeleteFunc(slices.Clone(some), func(c Cluster) bool {
+	some := except(o.Clusters, func(c Cluster) bool { return !o.mayJoin(c) })
+	some = except(some, func(c Cluster) bool {
 		return !o.Discovery.LeadsTo(c.ID) && slices.ContainsFunc(some, c.hasReusedAddressesOf)
 	})
 	if len(some) < 2 || !slices.ContainsFunc(some, func(c Cluster) bool { return c.Named && c.isCertain() }) {

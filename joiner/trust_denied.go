@@ -169,14 +169,11 @@ func (o Observation) isOurAddress(f Failure) bool {
 }
 
 func (o Observation) initialMembersDeny() bool {
-	n := 0
-	for _, e := range o.Discovery.Entries[:min(len(o.Discovery.Entries), max(o.Discovery.Size, 0))] {
+	denies := func(e Entry) bool {
 		p, err := e.Peer()
-		if err == nil && slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Denied != "" && onHosts(f.URL, p.URLs) }) {
-			n++
-		}
+		return err == nil && slices.ContainsFunc(o.Failures, func(f Failure) bool { return f.Denied != "" && onHosts(f.URL, p.URLs) })
 	}
-	return n >= quorum(o.Discovery.Size)
+	return count(o.Discovery.initialEntries(), denies) >= quorum(o.Discovery.Size)
 }
 
 // credentialsRejected reports whether a cluster rejects this host's credentials. Waiting for an election is useless

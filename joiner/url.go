@@ -102,10 +102,7 @@ func sameURLs(a, b []string) bool {
 func sameURL(a, b string) bool { return a == b || canonical(a) == canonical(b) }
 
 func canonicalSet(urls []string) []string {
-	set := make([]string, len(urls))
-	for i, u := range urls {
-		set[i] = canonical(u)
-	}
+	set := mapped(urls, canonical)
 	slices.Sort(set)
 	return set
 }
@@ -119,14 +116,10 @@ func overlap(a, b []string) bool {
 
 // findURL returns the first URL that satisfies a condition.
 func findURL(urls []string, so func(*url.URL) bool) (string, bool) {
-	i := slices.IndexFunc(urls, func(s string) bool {
+	return find(urls, func(s string) bool {
 		u, err := url.Parse(s)
 		return err == nil && so(u)
 	})
-	if i < 0 {
-		return "", false
-	}
-	return urls[i], true
 }
 
 // isLoopbackName reports whether a host name means the local host, by RFC 6761 or in
@@ -155,6 +148,8 @@ func isLocalURL(u *url.URL) bool {
 	isLoopback := err == nil && addr.Unmap().IsLoopback()
 	return isLoopback || isUnspecifiedURL(u)
 }
+
+func isRemoteURL(u *url.URL) bool { return !isLocalURL(u) }
 
 // isUnspecifiedURL reports whether a URL is at 0.0.0.0 or [::].
 func isUnspecifiedURL(u *url.URL) bool {

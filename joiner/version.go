@@ -28,7 +28,7 @@ func (v Version) String() string {
 // must have the same minor version or the next one. etcd's own check also admits servers that
 // crash older members (3.6 into a 3.4 cluster).
 func (v Version) mayJoin(other Version) bool {
-	return v == other || v == other.next()
+	return v == other || v == other.Next()
 }
 
 // bootstrapsWith reports whether servers of the two versions can bootstrap a cluster together. The cluster then has
@@ -48,7 +48,8 @@ func (v Version) atLeast(other Version) bool {
 	return v.Major > other.Major || hasMinor
 }
 
-func (v Version) next() Version {
+// Next returns the next minor version.
+func (v Version) Next() Version {
 	if v == (Version{2, 3}) {
 		return Version{3, 0}
 	}

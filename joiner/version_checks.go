@@ -89,19 +89,16 @@ func (j joining) checkVersion() *Plan {
 			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
 	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && j.fitsServers(mine):
 		return j.o.refuseMembersReturn(j.c)
-	case !theirs.Known(), theirs == undecidedVersion && j.mayFitServers(mine):
+	case !theirs.Known(), theirs == undecidedVersion && j.c.everyServer(mine.mayJoin):
+		// No known version is too old for this etcd, so it may fit once the members have agreed on a version.
 		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", j.c.ID), "start all its members, or install their etcd version on this host")
 	case theirs == undecidedVersion:
 		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, j.c.ID, j.c.serverVersionsText()),
 			"install the etcd version of the members on this host")
 	}
 	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, j.c.ID, theirs),
-		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.next()))
+		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.Next()))
 }
-
-// mayFitServers reports whether this etcd may fit once the members have agreed on a
-// version: no known version is too old for it.
-func (j joining) mayFitServers(mine Version) bool { return j.c.everyServer(mine.mayJoin) }
 
 // fitsServers reports whether this host's etcd may join every member, and some member already runs the same version.
 // This etcd then writes no kind of entry that the members do not already receive from each other.
@@ -151,12 +148,7 @@ func (o Observation) etcdVersionText() string {
 // checkLostPromotions refuses to start etcd 3.6 or later on data with lost promotions. That etcd counts those members
 // as learners, and does not start with more than one learner.
 func (o Observation) checkLostPromotions(p Policy) *Plan {
-	learners := o.Disk.LostPromotions
-	for _, m := range o.Disk.Members {
-		if m.Learner {
-			learners++
-		}
-	}
+	learners := o.Disk.LostPromotions + count(o.Disk.Members, func(m Member) bool { return m.Learner })
 	if o.Disk.LostPromotions == 0 || learners < 2 || !o.EtcdVersion.atLeast(firstWithoutV2) {
 		return nil
 	}
@@ -207,7 +199,7 @@ func (o Observation) checkVersionAgainstViews() *Plan {
 // checkVersionAgainst checks the members that answer at addresses listed in this host's data. A single credible member
 // is enough to refuse, because this host's etcd would crash it.
 func (o Observation) checkVersionAgainst(cluster ID, members []Member, verified bool) *Plan {
-	met := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
+	met := except(members, func(m Member) bool {
 		return cluster != o.Disk.ClusterID || !o.Disk.listsAt(m.ID, m.Health.Reached)
 	})
 	met = o.Disk.credibleMembers(met, verified)
@@ -220,7 +212,7 @@ func (o Observation) checkVersionAgainst(cluster ID, members []Member, verified 
 // participatingMembers returns the members, except those that are known not to be caught up with the leader. An
 // unrelated server cannot be caught up.
 func (c Cluster) participatingMembers() []Member {
-	return slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return c.ProgressUnknown == "" && !m.Health.Following })
+	return except(c.Members, func(m Member) bool { return c.ProgressUnknown == "" && !m.Health.Following })
 }
 
 // credibleMembers drops the members that claim a version which this host's data refutes. The cluster may have been

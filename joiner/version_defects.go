@@ -63,13 +63,10 @@ func (r Releases) String() string {
 	return fmt.Sprintf("%s.%d to %s.%d", r.Minor, r.From, r.Minor, r.Fixed-1)
 }
 
-// affects reports whether a release is known and has the defect.
-func (d Defect) affects(r Release) bool {
+// Affects reports whether a release is known and has the defect.
+func (d Defect) Affects(r Release) bool {
 	return r.Known() && slices.ContainsFunc(d.Affected, func(some Releases) bool { return some.has(r) })
 }
-
-// Affects reports whether a release is known and has the defect.
-func (d Defect) Affects(r Release) bool { return d.affects(r) }
 
 // Fixed returns the first fixed release of each minor version that has one.
 func (d Defect) Fixed() []string {
@@ -84,17 +81,99 @@ func (d Defect) Fixed() []string {
 
 // Numbers returns the numbers of the upstream issues, such as "etcd#19557, etcd#20793", or the advisory.
 func (d Defect) Numbers() string {
-	list := make([]string, len(d.Upstream))
-	for i, n := range d.Upstream {
-		list[i] = fmt.Sprintf("etcd#%d", n)
-	}
+	list := mapped(d.Upstream, func(n int) string { return fmt.Sprintf("etcd#%d", n) })
 	return cmp.Or(d.Advisory, strings.Join(list, ", "))
 }
 
-// Defects returns all known defects.
+// Defects returns all known defects. Those that a rule looks up have a function of their own.
 func Defects() []Defect {
-	return []Defect{promotionLost(), promotionReplayed(), unstartedPromoted(), removedMembersReturn(), updateForgetsLearner(), addsRefused(), peerStaysLost(), removalPanics(), forcedLearners(), nestedUnchecked(), defragCorrupts(),
-		watchLeaks(), nospaceSkipsAuth(), txnDiverges(), leasesRevoked(), passwordEmptied(), fullDiskPanics()}
+	return []Defect{
+		promotionLost(),
+		promotionReplayed(),
+		{
+			Name: "unstarted-promoted", During: []Operation{DuringPromote},
+			Affected:   []Releases{{Version{3, 4}, 0, 24}, {Version{3, 5}, 0, 7}},
+			Effect:     "etcd promotes a learner that has never started, which can cost the cluster its quorum",
+			Upstream:   []int{15096},
+			Workaround: "promote with elastic-etcd promote instead of etcdctl",
+			Handling:   "promotes only a learner that is caught up with the leader's log",
+		},
+		removedMembersReturn(),
+		updateForgetsLearner(),
+		addsRefused(),
+		{
+			Name: "peer-stays-lost", During: []Operation{DuringAdd, DuringRemove},
+			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}, {Version{3, 7}, 0, notFixed}},
+			Effect:     "after a network failure, a member can believe that a healthy peer is lost until one of the two restarts, and refuse membership changes (unhealthy cluster)",
+			Upstream:   []int{14523},
+			Workaround: "send the change to another member (etcdctl --endpoints), or restart the one that refuses it",
+			Handling:   "sends the change to another member",
+		},
+		removalPanics(),
+		{
+			Name: "forced-learners", During: []Operation{DuringRecover},
+			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 25}, {Version{3, 6}, 0, 6}},
+			Effect:     "--force-new-cluster keeps learners in the member list",
+			Upstream:   []int{20896},
+			Workaround: "remove the learners before or after the recovery: etcdctl member remove ID",
+			Handling:   "nothing: it never starts etcd with this flag",
+		},
+		{
+			Name: "nested-txn-unchecked", During: []Operation{DuringAccess},
+			Affected:   []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
+			Effect:     "etcd checks no permission inside a nested transaction, so every client that can connect to the port can read and write all keys, even without a login",
+			Upstream:   []int{},
+			Advisory:   "CVE-2026-33343",
+			Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
+			Handling:   "client add and client remove warn",
+		},
+		defragCorrupts(),
+		{
+			Name: "watch-leaks", During: []Operation{DuringAccess},
+			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 33}, {Version{3, 6}, 0, 14}, {Version{3, 7}, 0, 1}},
+			Effect:     "a client that may read one key can watch all keys that sort after it",
+			Upstream:   []int{},
+			Advisory:   "GHSA-xg4h-6gfc-h4m8",
+			Workaround: "upgrade etcd, or give logins only to applications that may see all keys",
+			Handling:   "client add and client remove warn",
+		},
+		{
+			Name: "nospace-skips-auth", During: []Operation{DuringAccess},
+			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}},
+			FixedMinor: Version{3, 6},
+			Effect:     "while the NOSPACE alarm is raised, every client that can connect to the port can delete keys and switch auth off, even with a certificate that has no login. Such a client can also fill the database with leases",
+			Upstream:   []int{22386},
+			Workaround: "upgrade etcd to 3.6, or give certificates only to applications that may change all keys",
+			Handling:   "client add and client remove warn",
+		},
+		{
+			Name: "txn-diverges", During: []Operation{DuringUse},
+			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}},
+			FixedMinor: Version{3, 7},
+			Effect:     "a transaction that writes, and reads a compacted or future revision, fails on the member that receives it and succeeds on the others, so their data diverges permanently",
+			Upstream:   []int{18667, 21432},
+			Workaround: "do not specify a revision in a transaction that writes, especially not a revision from before a restore or a recovery",
+			Handling:   "maintain finds the member that differs when it compares the hashes",
+		},
+		{
+			Name: "leases-revoked", During: []Operation{DuringUse},
+			Affected:   []Releases{{Version{3, 4}, 0, 31}, {Version{3, 5}, 0, 13}},
+			Effect:     "a leader whose disk has stalled can afterwards revoke all leases, and with them Patroni's leader key",
+			Upstream:   []int{15247},
+			Workaround: "upgrade etcd, and give it a disk of its own",
+			Handling:   "status reports it",
+		},
+		{
+			Name: "password-emptied", During: []Operation{DuringUse},
+			Affected:   []Releases{{Version{3, 4}, 0, notFixed}},
+			FixedMinor: Version{3, 5},
+			Effect:     "during an upgrade, a password that is set through a member with 3.5 is empty on the members with 3.4",
+			Upstream:   []int{11943},
+			Workaround: "do not add users or change passwords with etcdctl until all members run 3.5",
+			Handling:   "its own commands never set a password in this way; upgrade-check warns",
+		},
+		fullDiskPanics(),
+	}
 }
 
 func promotionLost() Defect {
@@ -116,17 +195,6 @@ func promotionReplayed() Defect {
 		Upstream:   []int{20340, 20387},
 		Workaround: "run etcd 3.6.4 or later on every member",
 		Handling:   "adds this host as a voter if there is more than one voter and --learner=always is not set; otherwise warns",
-	}
-}
-
-func unstartedPromoted() Defect {
-	return Defect{
-		Name: "unstarted-promoted", During: []Operation{DuringPromote},
-		Affected:   []Releases{{Version{3, 4}, 0, 24}, {Version{3, 5}, 0, 7}},
-		Effect:     "etcd promotes a learner that has never started, which can cost the cluster its quorum",
-		Upstream:   []int{15096},
-		Workaround: "promote with elastic-etcd promote instead of etcdctl",
-		Handling:   "promotes only a learner that is caught up with the leader's log",
 	}
 }
 
@@ -163,17 +231,6 @@ func addsRefused() Defect {
 	}
 }
 
-func peerStaysLost() Defect {
-	return Defect{
-		Name: "peer-stays-lost", During: []Operation{DuringAdd, DuringRemove},
-		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}, {Version{3, 7}, 0, notFixed}},
-		Effect:     "after a network failure, a member can believe that a healthy peer is lost until one of the two restarts, and refuse membership changes (unhealthy cluster)",
-		Upstream:   []int{14523},
-		Workaround: "send the change to another member (etcdctl --endpoints), or restart the one that refuses it",
-		Handling:   "sends the change to another member",
-	}
-}
-
 func removalPanics() Defect {
 	return Defect{
 		Name: "removal-panics", During: []Operation{DuringRemove},
@@ -185,29 +242,6 @@ func removalPanics() Defect {
 	}
 }
 
-func forcedLearners() Defect {
-	return Defect{
-		Name: "forced-learners", During: []Operation{DuringRecover},
-		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 25}, {Version{3, 6}, 0, 6}},
-		Effect:     "--force-new-cluster keeps learners in the member list",
-		Upstream:   []int{20896},
-		Workaround: "remove the learners before or after the recovery: etcdctl member remove ID",
-		Handling:   "nothing: it never starts etcd with this flag",
-	}
-}
-
-func nestedUnchecked() Defect {
-	return Defect{
-		Name: "nested-txn-unchecked", During: []Operation{DuringAccess},
-		Affected:   []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
-		Effect:     "etcd checks no permission inside a nested transaction, so every client that can connect to the port can read and write all keys, even without a login",
-		Upstream:   []int{},
-		Advisory:   "CVE-2026-33343",
-		Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
-		Handling:   "client add and client remove warn",
-	}
-}
-
 func defragCorrupts() Defect {
 	return Defect{
 		Name: "defrag-corrupts", During: []Operation{DuringDefrag},
@@ -216,65 +250,6 @@ func defragCorrupts() Defect {
 		Upstream:   []int{20650, 20653, 20659},
 		Workaround: "upgrade etcd, or defragment only while few writes arrive",
 		Handling:   "maintain defragments such a member only with the operator's consent",
-	}
-}
-
-func watchLeaks() Defect {
-	return Defect{
-		Name: "watch-leaks", During: []Operation{DuringAccess},
-		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 33}, {Version{3, 6}, 0, 14}, {Version{3, 7}, 0, 1}},
-		Effect:     "a client that may read one key can watch all keys that sort after it",
-		Upstream:   []int{},
-		Advisory:   "GHSA-xg4h-6gfc-h4m8",
-		Workaround: "upgrade etcd, or give logins only to applications that may see all keys",
-		Handling:   "client add and client remove warn",
-	}
-}
-
-func nospaceSkipsAuth() Defect {
-	return Defect{
-		Name: "nospace-skips-auth", During: []Operation{DuringAccess},
-		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}},
-		FixedMinor: Version{3, 6},
-		Effect:     "while the NOSPACE alarm is raised, every client that can connect to the port can delete keys and switch auth off, even with a certificate that has no login. Such a client can also fill the database with leases",
-		Upstream:   []int{22386},
-		Workaround: "upgrade etcd to 3.6, or give certificates only to applications that may change all keys",
-		Handling:   "client add and client remove warn",
-	}
-}
-
-func txnDiverges() Defect {
-	return Defect{
-		Name: "txn-diverges", During: []Operation{DuringUse},
-		Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}},
-		FixedMinor: Version{3, 7},
-		Effect:     "a transaction that writes, and reads a compacted or future revision, fails on the member that receives it and succeeds on the others, so their data diverges permanently",
-		Upstream:   []int{18667, 21432},
-		Workaround: "do not specify a revision in a transaction that writes, especially not a revision from before a restore or a recovery",
-		Handling:   "maintain finds the member that differs when it compares the hashes",
-	}
-}
-
-func leasesRevoked() Defect {
-	return Defect{
-		Name: "leases-revoked", During: []Operation{DuringUse},
-		Affected:   []Releases{{Version{3, 4}, 0, 31}, {Version{3, 5}, 0, 13}},
-		Effect:     "a leader whose disk has stalled can afterwards revoke all leases, and with them Patroni's leader key",
-		Upstream:   []int{15247},
-		Workaround: "upgrade etcd, and give it a disk of its own",
-		Handling:   "status reports it",
-	}
-}
-
-func passwordEmptied() Defect {
-	return Defect{
-		Name: "password-emptied", During: []Operation{DuringUse},
-		Affected:   []Releases{{Version{3, 4}, 0, notFixed}},
-		FixedMinor: Version{3, 5},
-		Effect:     "during an upgrade, a password that is set through a member with 3.5 is empty on the members with 3.4",
-		Upstream:   []int{11943},
-		Workaround: "do not add users or change passwords with etcdctl until all members run 3.5",
-		Handling:   "its own commands never set a password in this way; upgrade-check warns",
 	}
 }
 
@@ -292,12 +267,12 @@ func fullDiskPanics() Defect {
 // DefragDefect returns the defect that makes a defragmentation risky, and whether this member has it.
 func (m Member) DefragDefect() (d Defect, has bool) {
 	d = defragCorrupts()
-	return d, d.affects(m.release())
+	return d, d.Affects(m.release())
 }
 
 // AddsWhileDown reports whether this etcd admits a new member, or learner, while a
 // voter is down. A quorum of the resulting voters must be connected.
-func (r Release) AddsWhileDown() bool { return r.hasLearners() && !addsRefused().affects(r) }
+func (r Release) AddsWhileDown() bool { return r.hasLearners() && !addsRefused().Affects(r) }
 
 // defects returns the known defects of a release, and the first release of the same minor version that fixes them
 // all. It omits defects that no release of that minor version fixes.
@@ -318,15 +293,15 @@ type Exposure struct {
 	Members []Member
 }
 
-// exposures returns the defects of the members whose release is known. Defects without a fixed patch release are
+// Exposures returns the defects of the members whose release is known. Defects without a fixed patch release are
 // omitted, because installing one would not help.
-func (c Cluster) exposures() []Exposure {
+func (s Status) Exposures() []Exposure {
 	var list []Exposure
 	for _, d := range Defects() {
 		if len(d.Fixed()) == 0 {
 			continue
 		}
-		if some := d.affectedMembers(c.Members); len(some) > 0 {
+		if some := d.affectedMembers(s.Cluster.Members); len(some) > 0 {
 			list = append(list, Exposure{d, some})
 		}
 	}
@@ -335,14 +310,14 @@ func (c Cluster) exposures() []Exposure {
 
 // affectedMembers returns the members that have the defect.
 func (d Defect) affectedMembers(members []Member) []Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return !d.affects(m.release()) })
+	return except(members, func(m Member) bool { return !d.Affects(m.release()) })
 }
 
 // confirmedMember returns a healthy member that has the defect. An unhealthy member may be another server at an old
 // address, and its answer alone must not keep this host from joining or starting. If even the answer of a healthy
 // member may be forged, two such members must have the defect.
 func (d Defect) confirmedMember(c Cluster) (Member, bool) {
-	affected := func(m Member) bool { return d.affects(m.release()) && c.participates(m) }
+	affected := func(m Member) bool { return d.Affects(m.release()) && c.participates(m) }
 	i := slices.IndexFunc(c.Members, affected)
 	if i < 0 {
 		return Member{}, false

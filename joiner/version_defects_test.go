@@ -49,7 +49,7 @@ func TestExposures(t *testing.T) {
 // A defect without a fixed release is in the table but not in the status.
 func TestExposuresOfAll(t *testing.T) {
 	for _, release := range []string{"3.4.34", "3.5.35", "3.6.16", "3.7.3"} {
-		if r, err := ParseRelease(release); err != nil || !removalPanics().affects(r) {
+		if r, err := ParseRelease(release); err != nil || !removalPanics().Affects(r) {
 			t.Errorf("%s does not have removal-panics", release)
 		}
 		for _, e := range (Status{Cluster: cluster("healthy", oneRuns(1, release))}).Exposures() {

@@ -20,7 +20,7 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	if plan := o.checkClusterReadable(p); plan != nil {
 		return *plan
 	}
-	own, _ := s.Cluster.member(s.Self)
+	own := s.Own()
 	u := upgrading{joining{p.settleLockOwner(o), o, s.Cluster}, s, own}
 	return *first(u.checkTargetKnown, u.doneIfRunsAlready, u.checkOneMinorVersion, u.awaitOwnVersion, u.awaitStorageConverted, u.checkUpgradeDefects, u.checkV2DataRemoved, u.checkSettings, u.checkAlarms, u.awaitOtherHosts, u.awaitOthersHealthy, u.decideStop)
 }
@@ -48,11 +48,11 @@ func (u upgrading) doneIfRunsAlready() *Plan {
 		return nil
 	}
 	text := fmt.Sprintf("this host's etcd runs %s already", u.o.etcdVersionText())
-	others := slices.DeleteFunc(slices.Clone(u.c.Members), func(m Member) bool { return m.release() == u.o.EtcdRelease })
+	others := except(u.c.Members, func(m Member) bool { return m.release() == u.o.EtcdRelease })
 	if len(others) > 0 {
 		text += "; members with another release: " + describeAll(others)
 	}
-	return &Plan{Step: StepDone, Reason: UpgradeDone, Exit: ExitDone, Text: text}
+	return finish(UpgradeDone, text)
 }
 
 // checkOneMinorVersion lets a cluster advance by one minor version at a time, and go back only through etcd's downgrade
@@ -68,13 +68,13 @@ func (u upgrading) checkOneMinorVersion() *Plan {
 		return u.c.refuseOlderEtcd(to)
 	case u.c.Downgrading:
 		return wait(VersionDowngrade, fmt.Sprintf("a downgrade of cluster %s to %s is in progress", u.c.ID, of), "finish the downgrade, or cancel it: etcdctl downgrade cancel")
-	case to == of.next():
+	case to == of.Next():
 		return nil
 	case u.c.everyServer(func(v Version) bool { return v != of && to.mayJoin(v) }):
 		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of), "start all its members, and wait a few seconds")
 	}
 	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: it would crash the other members", u.o.etcdVersionText(), u.c.ID, of),
-		fmt.Sprintf("upgrade all members to %s first", of.next()))
+		fmt.Sprintf("upgrade all members to %s first", of.Next()))
 }
 
 // refuseUnpreparedDowngrade refuses to start an older etcd before the cluster has prepared the downgrade. etcd prepares
@@ -94,7 +94,7 @@ func (c Cluster) refuseOlderEtcd(to Version) *Plan {
 	switch {
 	case !c.Version.atLeast(firstDowngradable):
 		return refuse(VersionSkew, text, fmt.Sprintf("etcd %s does not support downgrades: restore a snapshot from before the upgrade (elastic-etcd restore)", c.Version))
-	case to.next() != c.Version:
+	case to.Next() != c.Version:
 		return refuse(VersionSkew, text, "downgrade by one minor version at a time")
 	case c.Downgrading:
 		return wait(VersionDowngrade, text+" until its downgrade is prepared", "keep all members running, and wait a few seconds")
@@ -149,8 +149,7 @@ func (u upgrading) awaitOtherHosts() *Plan {
 	if u.c.isLockedByOther(u.p) {
 		return u.c.waitForLock()
 	}
-	own, _ := u.c.member(u.s.Self)
-	return u.c.awaitRestartLock(own)
+	return u.c.awaitRestartLock(u.own)
 }
 
 // awaitOthersHealthy waits until every other member is healthy, including learners, because etcd changes the cluster
@@ -286,7 +285,7 @@ func LeastBefore(to Version) Release {
 
 // UnmetConditions returns a warning for each condition that the members of an older minor version do not meet.
 func (c Cluster) UnmetConditions(to Version) (warnings []string) {
-	older := slices.DeleteFunc(slices.Clone(c.Members), func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
+	older := except(c.Members, func(m Member) bool { return !m.release().Known() || m.Version.atLeast(to) })
 	for _, condition := range upgradeConditions {
 		if condition.to != to || len(older) == 0 {
 			continue
@@ -318,9 +317,6 @@ const (
 	HasOldEntries Readiness = "old-entries" // in the log, after the last raft snapshot
 )
 
-// Next returns the next minor version.
-func (v Version) Next() Version { return v.next() }
-
 // NeedsReadiness reports whether the upgrade to this version has conditions that can only be checked in the data of
 // the members.
 func (v Version) NeedsReadiness() bool { return v == firstWithoutV2 || v == Version{3, 7} }
@@ -336,12 +332,12 @@ func (j joining) checkImageVersion() *Plan {
 	case !mine.atLeast(theirs):
 		return j.waitForNewerImage(fmt.Sprintf("cluster %s has version %s", j.c.ID, theirs), theirs)
 	case mine == theirs && !listed && j.isUpgraded(): // etcd may raise the version before this host has started
-		return j.waitForNewerImage(fmt.Sprintf("all running members of cluster %s have version %s", j.c.ID, theirs.next()), theirs.next())
+		return j.waitForNewerImage(fmt.Sprintf("all running members of cluster %s have version %s", j.c.ID, theirs.Next()), theirs.Next())
 	case mine == theirs:
 		return nil
-	case mine != theirs.next():
+	case mine != theirs.Next():
 		return waitForImage(fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: an upgrade cannot skip a minor version", mine, j.c.ID, theirs),
-			fmt.Sprintf("replace all hosts with an image that has etcd %s first", theirs.next()))
+			fmt.Sprintf("replace all hosts with an image that has etcd %s first", theirs.Next()))
 	case listed && j.o.Added: // the conditions held a moment ago, and the cluster waits for this member
 		return nil
 	}
@@ -364,14 +360,14 @@ func (j joining) isOwn(m Member) bool { return sameURLs(m.PeerURLs, j.p.PeerURLs
 // membersNotUpgraded returns the members that may run the version of the cluster. It leaves out members that have never
 // started or are dead, because they cannot become the leader, and so cannot send their data to this host.
 func (j joining) membersNotUpgraded() []Member {
-	return slices.DeleteFunc(slices.Clone(j.c.Members), func(m Member) bool {
-		return m.Version == j.c.Version.next() || !m.Started() || verdictOn(j.p, j.c, m) == dead
+	return except(j.c.Members, func(m Member) bool {
+		return m.Version == j.c.Version.Next() || !m.Started() || verdictOn(j.p, j.c, m) == dead
 	})
 }
 
 // isUpgraded reports whether all running members have the next minor version.
 func (j joining) isUpgraded() bool {
-	return len(j.membersNotUpgraded()) == 0 && slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == j.c.Version.next() })
+	return len(j.membersNotUpgraded()) == 0 && slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == j.c.Version.Next() })
 }
 
 // upgradeObstacle returns the first condition that keeps a new host from joining with the next minor version, or
@@ -384,7 +380,7 @@ func (j joining) upgradeObstacle() *Plan {
 	if j.c.UpgradeObstacle != "" {
 		return j.waitForUpgradeCondition(j.c.UpgradeObstacle, "fix the problem described above")
 	}
-	if v2 := j.c.V2; v2.At != "" && j.c.Version.next() == firstWithoutV2 {
+	if v2 := j.c.V2; v2.At != "" && j.c.Version.Next() == firstWithoutV2 {
 		return j.waitForUpgradeCondition(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd", "move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
 	}
 	for _, m := range old {
@@ -400,7 +396,7 @@ func (j joining) upgradeObstacle() *Plan {
 
 // memberObstacle returns why an old member is not ready for the next minor version.
 func (j joining) memberObstacle(m Member) *Plan {
-	to, who := j.c.Version.next(), "member "+describe(m)
+	to, who := j.c.Version.Next(), "member "+describe(m)
 	least := LeastBefore(to) // this release has none of the defects that harm an upgrade
 	switch {
 	case verdictOn(j.p, j.c, m) == undecided:
@@ -424,7 +420,7 @@ func (j joining) memberObstacle(m Member) *Plan {
 }
 
 func (j joining) waitForUpgradeCondition(why, hint string) *Plan {
-	return waitForImage(fmt.Sprintf("cluster %s cannot be upgraded from etcd %s to %s yet: %s", j.c.ID, j.c.Version, j.c.Version.next(), why), hint)
+	return waitForImage(fmt.Sprintf("cluster %s cannot be upgraded from etcd %s to %s yet: %s", j.c.ID, j.c.Version, j.c.Version.Next(), why), hint)
 }
 
 // whyNoUpgrade returns the value of Versions.NoUpgrade.
