@@ -11,57 +11,56 @@ import (
 
 // decideWithoutQuorum decides for a host without data when no quorum answers. This is the only path that bootstraps a
 // cluster. That other hosts are unreachable is never, by itself, a reason to bootstrap.
-func decideWithoutQuorum(p Policy, o Observation) *Plan {
-	if o.Discovery.Kind == "" {
-		return decideWithoutDiscovery(p, o)
+func (s searching) decideWithoutQuorum() *Plan {
+	if s.o.Discovery.Kind == "" {
+		return s.decideWithoutDiscovery()
 	}
-	if plan := checkDiscovery(p, o); plan != nil {
-		return plan
-	}
-	if cluster, used := o.Discovery.usedBy(); used {
-		return o.waitForUserOfToken(p, cluster)
-	}
-	list, err := initialMembersOf(o.Discovery)
+	return first(s.checkDiscovery, s.awaitUserOfToken, s.decideAsInitialMember)
+}
+
+// decideAsInitialMember validates the registrations, and decides by whether the list of initial members is complete.
+func (s searching) decideAsInitialMember() *Plan {
+	list, err := initialMembersOf(s.o.Discovery)
 	switch {
-	case err != nil && o.Discovery.Listed() && o.seesStartedMember(): // once a quorum answers, the list is not needed
-		return waitForQuorum(o)
+	case err != nil && s.o.Discovery.Listed() && s.o.seesStartedMember(): // once a quorum answers, the list is not needed
+		return waitForQuorum(s.o)
 	case err != nil:
-		_, registered := o.Discovery.entry(Registration(p.Name, p.PeerURLs, o.Discovery.Token).Key)
-		return refuse(DiscoveryInvalid, err.Error(), o.Discovery.invalidHint(registered))
+		_, registered := s.o.Discovery.entry(Registration(s.p.Name, s.p.PeerURLs, s.o.Discovery.Token).Key)
+		return refuse(DiscoveryInvalid, err.Error(), s.o.Discovery.invalidHint(registered))
 	}
-	f := bootstrapping{p, o, list, Registration(p.Name, p.PeerURLs, o.Discovery.Token)}
+	f := bootstrapping{s.p, s.o, list, Registration(s.p.Name, s.p.PeerURLs, s.o.Discovery.Token)}
 	if list.isComplete() {
 		return f.decideWithFullList()
 	}
 	return f.decideWithFreeSlots()
 }
 
-func decideWithoutDiscovery(p Policy, o Observation) *Plan {
-	if !p.Endpoints && len(o.Hints) == 0 {
+func (s searching) decideWithoutDiscovery() *Plan {
+	if !s.p.Endpoints && len(s.o.Hints) == 0 {
 		data, bySetup := "this host has no data", "run elastic-etcd setup --secret-file FILE --hosts LIST (the initial members of a new cluster add --new)"
-		if p.DataDir == "" { // status and evict need none
+		if s.p.DataDir == "" { // status and evict need none
 			data, bySetup = "no data directory is given", "run this as root on a host that was configured with elastic-etcd setup"
 		}
 		plan := Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
 			Text: "no source of members is configured, and " + data}
 		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
-	return waitForQuorum(o)
+	return waitForQuorum(s.o)
 }
 
 // checkDiscovery handles a discovery service that fails or does not know the token.
-func checkDiscovery(p Policy, o Observation) *Plan {
-	hasOtherSources := p.Endpoints || len(o.Hints) > 0
-	switch d := o.Discovery; {
-	case d.Error != "" && o.seesStartedMember():
-		return waitForQuorum(o)
+func (s searching) checkDiscovery() *Plan {
+	hasOtherSources := s.p.Endpoints || len(s.o.Hints) > 0
+	switch d := s.o.Discovery; {
+	case d.Error != "" && s.o.seesStartedMember():
+		return waitForQuorum(s.o)
 	case d.Refuses && !hasOtherSources:
 		return refuse(DiscoveryRefused, "the discovery service rejects this host: "+d.Error,
 			"check the user, password, CA, certificate and key for discovery, and the name in the certificate of the service")
 	case d.Error != "":
-		return o.waitForDiscovery()
+		return s.o.Discovery.waitForDiscovery()
 	case d.Missing && hasOtherSources: // they may lead to the cluster later
-		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), o.failureRemark()),
+		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), s.o.failureRemark()),
 			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
@@ -97,25 +96,38 @@ type bootstrapping struct {
 // decideWithFreeSlots handles a token with free slots. A bootstrap requires all slots to be filled, so no cluster exists
 // yet, unless the discovery service has lost registrations.
 func (f bootstrapping) decideWithFreeSlots() *Plan {
-	if f.o.seesStartedMember() {
-		return waitForQuorum(f.o)
+	return first(
+		f.awaitStartedCluster,
+		f.checkNotRenamed,
+		f.checkMayRegister,
+		f.checkRegistrationKept,
+		f.takeSlot,
+	)
+}
+
+// awaitStartedCluster waits for a quorum if a member has run, because a cluster exists in that case.
+func (f bootstrapping) awaitStartedCluster() *Plan {
+	if !f.o.seesStartedMember() {
+		return nil
 	}
-	if plan := f.checkNotRenamed(); plan != nil {
-		return plan
-	}
+	return waitForQuorum(f.o)
+}
+
+// checkMayRegister refuses a name or peer URL that is taken, and checks a host that has not registered yet.
+func (f bootstrapping) checkMayRegister() *Plan {
 	// In a bucket, the registration waits instead, until the other host has proved to be gone.
 	if err := f.list.checkConflict(f.ownEntry); err != nil && f.o.Discovery.Kind != KindBucket {
 		return f.refuseName(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): it has not registered, so the token remains usable", flagName, flagPeerURLs))
 	}
+	if _, registered := f.o.Discovery.entry(f.ownEntry.Key); registered {
+		return nil
+	}
+	return first(f.checkBeforeRegistering, f.checkNoHangingServer)
+}
+
+// takeSlot writes the bootstrap record, then registers this host, and then waits for the other initial members.
+func (f bootstrapping) takeSlot() *Plan {
 	_, registered := f.o.Discovery.entry(f.ownEntry.Key)
-	if !registered {
-		if plan := first(f.checkBeforeRegistering, f.checkNoHangingServer); plan != nil {
-			return plan
-		}
-	}
-	if plan := f.checkRegistrationKept(); plan != nil {
-		return plan
-	}
 	hasSlot := f.hasRecord() && registered
 	if plan := f.checkTokenIsUnused(); plan != nil && !hasSlot {
 		return plan
@@ -167,7 +179,7 @@ func (f bootstrapping) sizeNote() string {
 // hasRecord reports whether the bootstrap record proves that this host's etcd never ran under this token.
 func (f bootstrapping) hasRecord() bool {
 	id, err := ParseID(f.ownEntry.Key)
-	return err == nil && f.o.hasUnspentRecordOf(id) && f.o.Disk.Record.Token == f.list.token
+	return err == nil && f.o.Disk.hasUnspentRecordOf(id) && f.o.Disk.Record.Token == f.list.token
 }
 
 // hasSpentRecord reports whether this host has already run as an initial member under this token. The evidence is the
@@ -219,10 +231,7 @@ func (f bootstrapping) checkRegisteredSchemes() *Plan {
 // decideAsSurplusHost handles a host that is not among the initial members because it registered too late. It waits for
 // their cluster.
 func (f bootstrapping) decideAsSurplusHost() *Plan {
-	if f.o.seesStartedMember() {
-		return waitForQuorum(f.o)
-	}
-	if plan := first(f.checkNotRenamed, f.checkRegisteredSchemes); plan != nil {
+	if plan := first(f.awaitStartedCluster, f.checkNotRenamed, f.checkRegisteredSchemes); plan != nil {
 		return plan
 	}
 	return wait(ClusterUnreachable, fmt.Sprintf("%d initial members registered (%s), and this host is not one of them: it waits for their cluster%s",
@@ -329,16 +338,20 @@ func (f bootstrapping) checkRegistrationKept() *Plan {
 		advise("if one of them is running, pass its client URL: %s=URL; if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new", flagEndpoints))
 }
 
-// waitForUserOfToken handles a host without data whose token has a placeholder, while no quorum answers.
-func (o Observation) waitForUserOfToken(p Policy, cluster ID) *Plan {
-	if o.seesStartedMember() {
-		return waitForQuorum(o)
+// awaitUserOfToken handles a host without data whose token has a placeholder, while no quorum answers.
+func (s searching) awaitUserOfToken() *Plan {
+	cluster, used := s.o.Discovery.usedBy()
+	switch {
+	case !used:
+		return nil
+	case s.o.seesStartedMember():
+		return waitForQuorum(s.o)
 	}
-	hint := p.absentClusterHint(o.Discovery, "start the members of that cluster")
-	if o.Discovery.Kind == KindBucket && len(o.Discovery.peerURLs()) == 0 {
+	hint := s.p.absentClusterHint(s.o.Discovery, "start the members of that cluster")
+	if s.o.Discovery.Kind == KindBucket && len(s.o.Discovery.peerURLs()) == 0 {
 		hint = "the token has lost its addresses, and running members register again within a minute; if none is running, " + hint
 	}
-	return wait(ClusterUnreachable, fmt.Sprintf("%s is used by cluster %s: this host waits for that cluster%s", o.Discovery.Name(), cluster, o.failureRemark()), hint)
+	return wait(ClusterUnreachable, fmt.Sprintf("%s is used by cluster %s: this host waits for that cluster%s", s.o.Discovery.Name(), cluster, s.o.failureRemark()), hint)
 }
 
 // checkTokenIsUnused keeps a host from taking a free slot if there is a sign that the token has had a cluster, so that
@@ -351,7 +364,7 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 			fmt.Sprintf("%s has free slots, but earlier in this run it was full or a cluster answered: this host does not bootstrap another cluster", f.list.source),
 			hint+"; if there is no such cluster, try again")
 	}
-	if server, found := f.o.registeredServer(f.p); found {
+	if server, found := f.registeredServer(); found {
 		return wait(ClusterUnreachable,
 			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, and may be a member of a cluster that exists already: this host does not bootstrap another one (%s)",
 				f.list.source, server.URL, server.Error),
@@ -363,13 +376,13 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 // registeredServer returns a registered peer URL at which a server denies access or hangs. elastic-etcd starts no etcd
 // while a token has free slots. An etcd that has registered without elastic-etcd hangs until the token is full, but that
 // does not happen in a group or in a cluster with a secret.
-func (o Observation) registeredServer(p Policy) (Failure, bool) {
-	registered := o.Discovery.peerURLs()
-	return find(o.Failures, func(f Failure) bool {
-		at := []string{f.URL}
-		hangsUnexpectedly := f.Hangs && (p.Group || p.HasSecret)
-		isOtherHost := overlap(registered, at) && !overlap(slices.Concat(p.PeerURLs, p.Unrelated), at)
-		return isOtherHost && (f.Denied != "" || hangsUnexpectedly)
+func (f bootstrapping) registeredServer() (Failure, bool) {
+	registered := f.o.Discovery.peerURLs()
+	return find(f.o.Failures, func(server Failure) bool {
+		at := []string{server.URL}
+		hangsUnexpectedly := server.Hangs && (f.p.Group || f.p.HasSecret)
+		isOtherHost := overlap(registered, at) && !overlap(slices.Concat(f.p.PeerURLs, f.p.Unrelated), at)
+		return isOtherHost && (server.Denied != "" || hangsUnexpectedly)
 	})
 }
 
@@ -380,11 +393,12 @@ func (f bootstrapping) checkBeforeRegistering() *Plan {
 	for _, p := range f.list.peers {
 		others = append(others, p.URLs...)
 	}
-	return first(f.o.checkSettingsSyntax, f.o.checkWritable, f.o.checkDiskSpace, f.o.checkDeliverable,
+	disk, own := f.o.Disk, f.o.Preflight
+	return first(own.checkSettingsSyntax, disk.checkWritable, disk.checkDiskSpace, own.checkDeliverable,
 		f.checkExplicitAddress, f.checkRealName,
 		func() *Plan { return checkAddressReachable(f.p, others) },
 		func() *Plan { return checkScheme(f.p, others, "http", "https") },
-		f.o.checkCertificateUsable, f.o.checkStartable, f.o.checkNamesResolve, f.checkMembersDialable)
+		own.checkCertificateUsable, own.checkStartable, own.checkNamesResolve, f.checkMembersDialable)
 }
 
 // checkRealName is Policy.checkRealName for an initial member. Any name is allowed for the only initial member, and in a
@@ -496,13 +510,13 @@ func (o Observation) unreachedAt(url string) bool {
 }
 
 // unreachedHostsWarning warns an initial member about the addresses that neither accepted nor refused a connection.
-func (o Observation) unreachedHostsWarning(p Policy) (text string, warn bool) {
-	if o.Discovery.Kind == "" || o.Disk.State != DiskFresh || len(o.Clusters) > 0 {
+func (w warner) unreachedHostsWarning() (text string, warn bool) {
+	if w.o.Discovery.Kind == "" || w.o.Disk.State != DiskFresh || len(w.o.Clusters) > 0 {
 		return "", false
 	}
 	var urls []string
-	for _, f := range o.Failures {
-		if f.Unreached && f.For == "" && o.mayHideMember(p, f) {
+	for _, f := range w.o.Failures {
+		if f.Unreached && f.For == "" && w.o.mayHideMember(w.p, f) {
 			urls = append(urls, f.URL)
 		}
 	}

@@ -24,10 +24,8 @@ func (f bootstrapping) checkStaticList() *Plan {
 	case f.hasSpentRecord():
 		return f.waitAfterLostDisk()
 	}
-	if plan := first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS); plan != nil {
-		return plan
-	}
-	return f.list.recordStep(f.ownEntry)
+	return first(f.checkNoEarlierAnswer, f.checkBeforeRegistering, f.checkNoHangingServer, f.watchForMembers, f.awaitStableDNS,
+		func() *Plan { return f.list.recordStep(f.ownEntry) })
 }
 
 // checkNoEarlierAnswer keeps an initial member without a record from bootstrapping if members have answered earlier
@@ -50,7 +48,7 @@ func (f bootstrapping) watchForMembers() *Plan {
 		return nil
 	}
 	seen := f.o.failureRemark()
-	if text, unreached := f.o.unreachedHostsWarning(f.p); unreached {
+	if text, unreached := (warner{f.p, f.o}).unreachedHostsWarning(); unreached {
 		seen = "; " + text
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
@@ -67,19 +65,19 @@ func (o Observation) mayHaveOthers(p Policy) bool {
 
 // staticListWarning warns about a static list with --initial-cluster-state=new, because only files on this host's disk
 // show that the host has bootstrapped before. If it loses that disk, it may bootstrap again.
-func (o Observation) staticListWarning(p Policy) (text string, warn bool) {
-	if !o.Discovery.Listed() || !o.mayHaveOthers(p) {
+func (w warner) staticListWarning() (text string, warn bool) {
+	if !w.o.Discovery.Listed() || !w.o.mayHaveOthers(w.p) {
 		return "", false
 	}
 	mend := "--initial-cluster-state=new is set: set it to existing once the cluster is running"
-	if o.Discovery.Source == SourceHosts {
+	if w.o.Discovery.Source == SourceHosts {
 		mend = "--new is given: leave it out once the cluster is running (on a host that was configured with setup, this is automatic)"
 	}
 	risk := "an initial member that loses its disk, and reaches no other member during --dead-after, bootstraps a second cluster without the acknowledged writes"
-	if namesNoOthers := o.Discovery.Size == 1 && !p.Endpoints && len(o.Hints) == 0; namesNoOthers && !o.Discovery.FromDNS {
+	if namesNoOthers := w.o.Discovery.Size == 1 && !w.p.Endpoints && len(w.o.Hints) == 0; namesNoOthers && !w.o.Discovery.FromDNS {
 		risk = "this host bootstraps a second cluster if it loses its disk, even while the others run, because the list contains none of their addresses"
 	}
-	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", o.Discovery.Name(), mend, risk), true
+	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", w.o.Discovery.Name(), mend, risk), true
 }
 
 // waitAsUnlistedHost handles a host that is missing in a static list.
@@ -142,12 +140,12 @@ func (f bootstrapping) awaitStableDNS() *Plan {
 }
 
 // dnsWarning warns a host that is about to bootstrap a cluster from a list in DNS.
-func (o Observation) dnsWarning(p Policy) (text string, warn bool) {
-	bootstraps := o.Disk.State == DiskFresh && len(o.Clusters) == 0
-	if !bootstraps || !o.Discovery.dependsOnDNS() {
+func (w warner) dnsWarning() (text string, warn bool) {
+	bootstraps := w.o.Disk.State == DiskFresh && len(w.o.Clusters) == 0
+	if !bootstraps || !w.o.Discovery.dependsOnDNS() {
 		return "", false
 	}
-	return DNSBootstrapWarning(p), true
+	return DNSBootstrapWarning(w.p), true
 }
 
 // DNSBootstrapWarning states when initial members that are listed in DNS can bootstrap two clusters.

@@ -24,7 +24,7 @@ type testCase struct {
 var verbs = map[string]func(Policy, Observation) []Plan{
 	"start": nextSteps, "next": only(Decide), "plan": Foresee,
 	"promote": only(DecidePromotion), "leave": only(DecideLeave), "evict": RulesEvict.predict, "hold": RulesHold.predict, "repair": only(DecideRepair),
-	"restore": restoring, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
+	"restore": restoreSteps, "defrag": ForeseeDefrag, "upgrade": only(DecideUpgrade), "restart": ForeseeRestart, "after-stop": afterStop,
 	"power-off": powerOff,
 }
 
@@ -46,8 +46,8 @@ func only(decide func(Policy, Observation) Plan) func(Policy, Observation) []Pla
 	return func(p Policy, o Observation) []Plan { return []Plan{decide(p, o)} }
 }
 
-// restoring returns the next step of a restore, and the final plan if the restore succeeds.
-func restoring(p Policy, o Observation) []Plan {
+// restoreSteps returns the next step of a restore, and the final plan if the restore succeeds.
+func restoreSteps(p Policy, o Observation) []Plan {
 	p.Restore = cmp.Or(p.Restore, aSnapshot())
 	plan := RulesRestore.Decide(p, o)
 	if plan.Step != StepEmit {

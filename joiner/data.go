@@ -8,45 +8,94 @@ import (
 	"time"
 )
 
-// decideWithData decides for a host whose data directory holds the WAL of a member.
-func decideWithData(p Policy, o Observation) *Plan {
-	c, found := o.cluster(o.Disk.ClusterID)
-	m, listed := c.member(o.Disk.MemberID)
-	if plan := checkNotLeftBehind(p, o, c, listed); plan != nil {
-		return plan
+// resuming holds the input of a host whose data directory holds the WAL of a member.
+type resuming struct {
+	inCluster                // c is the cluster of the data, and is zero unless hasQuorum is set
+	own               Member // the member of the data, and zero unless listed is set
+	hasQuorum, listed bool
+}
+
+func resumingOf(p Policy, o Observation) resuming {
+	c, hasQuorum := o.cluster(o.Disk.ClusterID)
+	own, listed := c.member(o.Disk.MemberID)
+	return resuming{inCluster{p, o, c}, own, hasQuorum, listed}
+}
+
+func (r resuming) decide() *Plan {
+	plan := first(
+		r.checkNotLeftBehind,
+		r.handleRecovery,
+		r.decideWithoutQuorum,
+		r.checkVersionSkew,
+		r.handleChangedEntry,
+		r.resumeAsMember,
+	)
+	return explain(plan, r.refuseIfStartCrashes, r.forbidChangesIfDamaged)
+}
+
+// decideWithoutQuorum handles data whose cluster has no reachable quorum. etcd resumes, unless the data clearly belongs
+// to another cluster.
+func (r resuming) decideWithoutQuorum() *Plan {
+	if r.hasQuorum {
+		return nil
 	}
-	if plan := o.handleRecovery(p); plan != nil {
-		return plan
+	return first(
+		r.checkNotPackageData,
+		r.bootstrapAgain,
+		r.awaitElection,
+		r.checkFormerHasNoQuorum,
+		r.checkDataMatchesToken,
+		r.resumeIfListsDiffer,
+		r.checkNotForeign,
+		r.checkVersionAgainstViews,
+		r.resumeUnconfirmed,
+	)
+}
+
+// decideWhileRunning decides if an etcd has the data open. It refuses the data of a package, as the next start would.
+func (r resuming) decideWhileRunning() *Plan {
+	return first(r.checkNotPackageData, r.checkDataNotInUse, func() *Plan {
+		return r.resume(ResumeRunning, "etcd is already running on the data directory: nothing is changed")
+	})
+}
+
+// checkDataNotInUse refuses to start a second etcd on the data directory. That etcd would block on the file lock of the
+// first one, without logging anything, until systemd kills it.
+func (r resuming) checkDataNotInUse() *Plan {
+	if !r.p.StartsEtcd {
+		return nil
 	}
-	if !found {
-		return decideWithDataWithoutQuorum(p, o)
-	}
-	if listed {
-		if plan := o.checkVersionSkew(p, c); plan != nil {
-			return plan
-		}
-	}
-	switch {
-	case !listed && !o.mayArchive(p, c):
-		return handleUnconfirmedClaim(p, o, c, fmt.Sprintf("has removed member %s", o.Disk.MemberID),
+	return refuseForNow(DataInUse, fmt.Sprintf("another etcd is running on the data directory %q, so the etcd of this unit would block on its lock", r.p.DataDir),
+		"stop the other etcd; to find its process, run: fuser -v "+shellQuote(strings.TrimRight(r.p.DataDir, "/")+"/member/snap/db"))
+}
+
+// handleChangedEntry handles a cluster that does not list this host's member, or lists it at other peer URLs.
+func (r resuming) handleChangedEntry() *Plan {
+	switch d, m := r.o.Disk, r.own; {
+	case !r.listed && !d.mayArchive(r.p, r.c):
+		return r.handleUnconfirmedClaim(fmt.Sprintf("has removed member %s", d.MemberID),
 			"the data is not archived; if the member was indeed removed, stop etcd and run: elastic-etcd repair")
-	case !listed:
-		return handleRemovedMember(p, o, c)
-	case !sameURLs(m.PeerURLs, p.PeerURLs) && !o.Disk.hasStrongEvidence(c):
-		return handleUnconfirmedClaim(p, o, c, fmt.Sprintf("has member %s at %q", m.ID, m.PeerURLs), listedElsewhereText(p, c, m))
-	case !sameURLs(m.PeerURLs, p.PeerURLs):
-		return handleMovedMember(p, o, c, m)
+	case !r.listed:
+		return handleRemovedMember(r.p, r.o, r.c)
+	case sameURLs(m.PeerURLs, r.p.PeerURLs):
+		return nil
+	case !d.hasStrongEvidence(r.c):
+		return r.handleUnconfirmedClaim(fmt.Sprintf("has member %s at %q", m.ID, m.PeerURLs), listedElsewhereText(r.p, r.c, m))
 	}
-	if plan := p.unlessLenient(o.checkNotRolledBack(p, c, m)); plan != nil {
+	return r.handleMovedMember()
+}
+
+func (r resuming) resumeAsMember() *Plan {
+	if plan := r.p.unlessLenient(r.o.Disk.checkNotRolledBack(r.p, r.c, r.own)); plan != nil {
 		return plan
 	}
-	return resume(p, o, ResumeMember,
-		fmt.Sprintf("this host is member %s of cluster %s and has its data", m.ID, c.ID))
+	return r.resume(ResumeMember, fmt.Sprintf("this host is member %s of cluster %s and has its data", r.own.ID, r.c.ID))
 }
 
 // refuseIfStartCrashes replaces a plan to start etcd with a refusal if etcd would crash on its data.
-func (o Observation) refuseIfStartCrashes(p Policy, plan *Plan) *Plan {
-	if refusal := p.unlessLenient(cmp.Or(o.checkLostPromotions(p), o.checkOwnV2Data(p), o.checkOldEntries(p))); refusal != nil && plan.Step == StepEmit {
+func (r resuming) refuseIfStartCrashes(plan *Plan) *Plan {
+	crash := cmp.Or(r.o.checkLostPromotions(r.p), r.checkOwnV2Data(), r.checkOldEntries())
+	if refusal := r.p.unlessLenient(crash); refusal != nil && plan.Step == StepEmit {
 		return refusal
 	}
 	return plan
@@ -54,12 +103,12 @@ func (o Observation) refuseIfStartCrashes(p Policy, plan *Plan) *Plan {
 
 // handleUnconfirmedClaim handles a claim about this host's member that too few members confirm to act on it (see
 // trust.go). etcd resumes, and learns from its peers whether the member was removed.
-func handleUnconfirmedClaim(p Policy, o Observation, c Cluster, says, so string) *Plan {
-	text := fmt.Sprintf("cluster %s %s, according to %s", c.ID, says, c.Word)
-	if o.mayConfirm(c) {
+func (r resuming) handleUnconfirmedClaim(says, so string) *Plan {
+	text := fmt.Sprintf("cluster %s %s, according to %s", r.c.ID, says, r.c.Word)
+	if r.mayConfirm() {
 		return watch(text + ": waiting for another member listed in this host's data to confirm it")
 	}
-	return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s", text, p.DataDir, so))
+	return r.resume(ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s", text, r.p.DataDir, so))
 }
 
 // listedElsewhereText explains what happens to a member that is listed at other peer URLs. If its host has merely
@@ -74,45 +123,42 @@ func listedElsewhereText(p Policy, c Cluster, m Member) string {
 // mayConfirm reports whether another member may still confirm the claim. If the claim was confirmed earlier in this
 // run, it allows for a short gap: watching a moved member takes the whole of --dead-after, and a single slow answer
 // must not end that watch.
-func (o Observation) mayConfirm(c Cluster) bool {
-	if o.Confirmed > 0 {
-		return o.Elapsed-o.Confirmed < Duration(maxObservationGap)
+func (r resuming) mayConfirm() bool {
+	if r.o.Confirmed > 0 {
+		return r.o.Elapsed-r.o.Confirmed < Duration(maxObservationGap)
 	}
-	return o.Disk.countKnownWitnesses(c) > 0 && o.Elapsed < resumeGrace
+	return r.o.Disk.countKnownWitnesses(r.c) > 0 && r.o.Elapsed < resumeGrace
 }
 
 // awaitElection waits briefly for an election if members of this host's cluster answer without a quorum.
-func (o Observation) awaitElection() *Plan {
-	if !o.knownMemberAnswers() || o.watchedFor() >= resumeGrace || o.credentialsRejected() {
+func (r resuming) awaitElection() *Plan {
+	if !r.knownMemberAnswers() || r.o.watchedFor() >= resumeGrace || r.credentialsRejected() {
 		return nil
 	}
-	return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress", o.Disk.ClusterID))
+	return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress", r.o.Disk.ClusterID))
 }
 
-// decideWithDataWithoutQuorum handles data whose cluster has no reachable quorum. etcd resumes,
-// unless the data clearly belongs to another cluster.
-func decideWithDataWithoutQuorum(p Policy, o Observation) *Plan {
-	if plan := o.checkNotPackageData(p); plan != nil {
-		return plan
+// resumeIfListsDiffer starts etcd although two member lists of its cluster contradict each other.
+func (r resuming) resumeIfListsDiffer() *Plan {
+	d, found := r.o.relevantDispute()
+	if !found || d.Cluster != r.o.Disk.ClusterID {
+		return nil
 	}
-	if plan := cmp.Or(o.bootstrapAgain(p), o.awaitElection()); plan != nil {
-		return plan
+	return r.resume(ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
+}
+
+// checkNotForeign refuses if another cluster is certainly this host's, and nothing shows that the data's cluster exists.
+func (r resuming) checkNotForeign() *Plan {
+	ours, found := find(r.o.Clusters, func(c Cluster) bool { return r.o.isOurs(c, r.p) })
+	if !found || r.hasEvidenceOf(r.o.Disk.ClusterID) {
+		return nil
 	}
-	if plan := first(func() *Plan { return o.checkFormerHasNoQuorum(p) }, func() *Plan { return o.checkDataMatchesToken(p) }); plan != nil {
-		return plan
-	}
-	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return o.isOurs(c, p) })
-	if d, found := o.relevantDispute(); found && d.Cluster == o.Disk.ClusterID {
-		return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
-	}
-	if i < 0 || o.hasEvidenceOf(o.Disk.ClusterID) {
-		if plan := o.checkVersionAgainstViews(); plan != nil {
-			return plan
-		}
-		return resume(p, o, ResumeUnconfirmed,
-			fmt.Sprintf("this host has data of cluster %s, %s%s", o.Disk.ClusterID, o.whyNoQuorum(p), o.otherClusterRemark()))
-	}
-	return refuseForeignData(p, o, o.Clusters[i])
+	return refuseForeignData(r.p, r.o, ours)
+}
+
+func (r resuming) resumeUnconfirmed() *Plan {
+	return r.resume(ResumeUnconfirmed,
+		fmt.Sprintf("this host has data of cluster %s, %s%s", r.o.Disk.ClusterID, r.whyNoQuorum(), r.o.otherClusterRemark()))
 }
 
 // refuseForeignData refuses data of a cluster other than the configured one. No quorum
@@ -124,15 +170,15 @@ func refuseForeignData(p Policy, o Observation, c Cluster) *Plan {
 }
 
 // whyNoQuorum explains why no quorum confirms the cluster of this host's data.
-func (o Observation) whyNoQuorum(p Policy) string {
+func (r resuming) whyNoQuorum() string {
 	hinted := func(h Hint) bool { return len(h.PeerURLs)+len(h.ClientURLs) > 0 }
-	switch why := o.sourceErrors(); {
-	case p.Endpoints || len(o.Views) > 0 || len(o.Discovery.Entries) > 0 || slices.ContainsFunc(o.Hints, hinted):
+	switch why := r.o.sourceErrors(); {
+	case r.p.Endpoints || len(r.o.Views) > 0 || len(r.o.Discovery.Entries) > 0 || slices.ContainsFunc(r.o.Hints, hinted):
 		return "and no quorum of it answers"
 	case len(why) > 0:
 		return "and no source provides the addresses of its other members: " + strings.Join(why, "; ")
-	case o.Discovery.Kind != "":
-		return "and no source provides the addresses of its other members: " + o.Discovery.Name() + " has no registration"
+	case r.o.Discovery.Kind != "":
+		return "and no source provides the addresses of its other members: " + r.o.Discovery.Name() + " has no registration"
 	}
 	return "and no other member is configured (--discovery, --endpoints)"
 }
@@ -150,10 +196,10 @@ func (o Observation) otherClusterRemark() string {
 const resumeGrace = Duration(4 * time.Second)
 
 // knownMemberAnswers reports whether a member of this host's cluster answers at an address that is listed in the data.
-func (o Observation) knownMemberAnswers() bool {
-	return slices.ContainsFunc(o.Views, func(v View) bool {
-		isKnown := len(o.Disk.Members) == 0 || slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.listsAt(m.ID, v.From) })
-		return v.ClusterID == o.Disk.ClusterID && isKnown
+func (r resuming) knownMemberAnswers() bool {
+	return slices.ContainsFunc(r.o.Views, func(v View) bool {
+		isKnown := len(r.o.Disk.Members) == 0 || slices.ContainsFunc(r.o.Disk.Members, func(m Member) bool { return r.o.Disk.listsAt(m.ID, v.From) })
+		return v.ClusterID == r.o.Disk.ClusterID && isKnown
 	})
 }
 
@@ -164,11 +210,11 @@ func (o Observation) clusterAnswers(id ID) bool {
 
 // hasEvidenceOf reports whether anything besides the data directory shows that the cluster exists: a member that
 // answers, or the initial members or placeholders of the discovery token.
-func (o Observation) hasEvidenceOf(id ID) bool {
-	f, err := initialMembersOf(o.Discovery)
-	isOfToken := o.Discovery.hasRegistrations() && err == nil && f.isComplete() && f.clusterID() == id
-	user, used := o.Discovery.usedBy()
-	return o.clusterAnswers(id) || isOfToken || (used && user == id)
+func (r resuming) hasEvidenceOf(id ID) bool {
+	f, err := initialMembersOf(r.o.Discovery)
+	isOfToken := r.o.Discovery.hasRegistrations() && err == nil && f.isComplete() && f.clusterID() == id
+	user, used := r.o.Discovery.usedBy()
+	return r.o.clusterAnswers(id) || isOfToken || (used && user == id)
 }
 
 func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
@@ -188,46 +234,47 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 
 // handleMovedMember handles a member whose host has a new address. If the member still runs at the
 // old address, this host's data directory is a copy.
-func handleMovedMember(p Policy, o Observation, c Cluster, m Member) *Plan {
-	text := fmt.Sprintf("cluster %s lists member %s, whose data is in %q, at %q, not at %q", c.ID, m.ID, p.DataDir, m.PeerURLs, p.PeerURLs)
-	switch verdictOn(p, c, m) {
+func (r resuming) handleMovedMember() *Plan {
+	m := r.own
+	text := fmt.Sprintf("cluster %s lists member %s, whose data is in %q, at %q, not at %q", r.c.ID, m.ID, r.p.DataDir, m.PeerURLs, r.p.PeerURLs)
+	switch verdictOn(r.p, r.c, m) {
 	case alive:
-		if (joining{p, o, c}).mayHaveDied(m) {
+		if r.mayHaveDied(m) {
 			return watch(text + ", and other members name it as leader: waiting to see whether it is still alive")
 		}
 		return refuse(DataElsewhere, text+", and the member is running there",
 			"never run one data directory on two hosts; to archive this copy and join as a new member, run: elastic-etcd repair")
 	case starting:
-		return c.waitForLock()
+		return r.c.waitForLock()
 	case dead:
-		if plan := checkNewURLsFree(p, c, m, text); plan != nil {
+		if plan := checkNewURLsFree(r.p, r.c, m, text); plan != nil {
 			return plan
 		}
-		if plan := o.checkNotRolledBack(p, c, m); plan != nil {
+		if plan := r.o.Disk.checkNotRolledBack(r.p, r.c, m); plan != nil {
 			return plan
 		}
-		if plan := c.checkLearnerUpdate(m); plan != nil {
+		if plan := r.c.checkLearnerUpdate(m); plan != nil {
 			return plan
 		}
-		if p.Strategy == Prepare {
+		if r.p.Strategy == Prepare {
 			return refuse(NotPrepared, fmt.Sprintf("%s, and strategy %q changes nothing", text, Prepare),
-				"run: "+p.updateCommand(m))
+				"run: "+r.p.updateCommand(m))
 		}
-		if c.Denied != nil { // etcd would also start without elastic-etcd
-			return resume(p, o, ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, because this host is not permitted to update them (%s): %s", text, c.Denied.Reason, c.Denied.Text))
+		if r.c.Denied != nil { // etcd would also start without elastic-etcd
+			return r.resume(ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, because this host is not permitted to update them (%s): %s", text, r.c.Denied.Reason, r.c.Denied.Text))
 		}
-		if plan := (joining{p, o, c}).checkBeforeURLUpdate(); plan != nil {
+		if plan := (admission{r.inCluster}).checkBeforeURLUpdate(); plan != nil {
 			return plan
 		}
-		if len(o.Preflight.Unstartable) > 0 { // let etcd decide whether it can start
-			return resume(p, o, ResumeUnconfirmed, text+", and the listed peer URLs are left unchanged, because this host's etcd may fail to start")
+		if len(r.o.Preflight.Unstartable) > 0 { // let etcd decide whether it can start
+			return r.resume(ResumeUnconfirmed, text+", and the listed peer URLs are left unchanged, because this host's etcd may fail to start")
 		}
-		if plan := c.ensureLock(p, Intent{Purpose: ToRepair}); plan != nil {
+		if plan := r.c.ensureLock(r.p, Intent{Purpose: ToRepair}); plan != nil {
 			return plan
 		}
-		return &Plan{Step: StepUpdate, Reason: DataMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m, Text: text + ": updating its peer URLs"}
+		return &Plan{Step: StepUpdate, Reason: DataMoved, Cluster: r.c.ID, Seen: r.c.ids(), Intent: r.c.ownLock(r.p), Member: &m, Text: text + ": updating its peer URLs"}
 	case unknowable:
-		return waitForEvidence(c, m)
+		return waitForEvidence(r.c, m)
 	}
 	return watch(text + ": watching whether it still runs there")
 }
@@ -255,10 +302,10 @@ func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
 
 // resume returns the plan that starts etcd on its existing data. The configuration has no initial cluster, because etcd
 // ignores that setting if a WAL exists.
-func resume(p Policy, o Observation, r Reason, text string) *Plan {
-	plan := &Plan{Step: StepEmit, Reason: r, Text: text, Config: p.etcdConfig(StateExisting, nil, "")}
-	if r == ResumeMember || o.restoredAsSuccessor(p) { // no quorum can confirm the only member before it starts
-		plan.Entry = registrationAfterJoin(p, o)
+func (r resuming) resume(reason Reason, text string) *Plan {
+	plan := &Plan{Step: StepEmit, Reason: reason, Text: text, Config: r.p.etcdConfig(StateExisting, nil, "")}
+	if reason == ResumeMember || r.o.restoredAsSuccessor(r.p) { // no quorum can confirm the only member before it starts
+		plan.Entry = registrationAfterJoin(r.p, r.o)
 	}
 	return plan
 }
@@ -270,15 +317,15 @@ func resume(p Policy, o Observation, r Reason, text string) *Plan {
 // etcd writes a vote or an entry to its WAL before sending it to anyone, so an empty WAL proves the same as a bootstrap
 // record: this member has never taken part. Once any member has started, this rule does not apply, because etcd then
 // receives the log from that member's cluster.
-func (o Observation) bootstrapAgain(p Policy) *Plan {
-	d, r := o.Disk, o.Disk.Record
-	if !d.Unused || r == nil || o.existingClusterAnswers() || o.Heard {
+func (r resuming) bootstrapAgain() *Plan {
+	d, record := r.o.Disk, r.o.Disk.Record
+	if !d.Unused || record == nil || r.o.existingClusterAnswers() || r.o.Heard {
 		return nil
 	}
-	list, err := initialMembersOf(o.Discovery)
-	mine := Registration(p.Name, p.PeerURLs, list.token)
-	isInitialMember := err == nil && o.Discovery.Error == "" && list.isComplete() && list.has(mine)
-	isSameStart := r.Token == list.token && r.MemberID == d.MemberID && d.MemberID.String() == mine.Key
+	list, err := initialMembersOf(r.o.Discovery)
+	mine := Registration(r.p.Name, r.p.PeerURLs, list.token)
+	isInitialMember := err == nil && r.o.Discovery.Error == "" && list.isComplete() && list.has(mine)
+	isSameStart := record.Token == list.token && record.MemberID == d.MemberID && d.MemberID.String() == mine.Key
 	if !isInitialMember || !isSameStart || d.ClusterID != list.clusterID() {
 		return nil
 	}
@@ -296,24 +343,24 @@ const hintRepair = "to archive the data and join as a new member, run: elastic-e
 var hintLenient = advise("to start etcd anyway and let it check the data itself, set ELASTIC_ETCD_DATA_CHECK=warn or pass %s=warn", flagDataCheck)
 
 // refuseDamagedData refuses data on which etcd would crash, or would start without its log.
-func (o Observation) refuseDamagedData(p Policy) *Plan {
-	if o.Disk.MemberID == 0 {
-		return refuse(DataDamaged, o.damageText(p), advise("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
+func (d Disk) refuseDamagedData(p Policy) *Plan {
+	if d.MemberID == 0 {
+		return refuse(DataDamaged, d.damageText(p), advise("if etcd uses --wal-dir, pass the same %s here; otherwise, %s", flagWALDir, hintRepair))
 	}
-	return refuse(DataDamaged, o.damageText(p), advise("%s; %s", hintRepair, hintLenient))
+	return refuse(DataDamaged, d.damageText(p), advise("%s; %s", hintRepair, hintLenient))
 }
 
-func (o Observation) damageText(p Policy) string {
-	return fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, o.Disk.Detail)
+func (d Disk) damageText(p Policy) string {
+	return fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, d.Detail)
 }
 
 // forbidChangesIfDamaged applies if the data is damaged, but etcd is allowed to try to start on it. It replaces a plan
 // that would change anything with a refusal.
-func (o Observation) forbidChangesIfDamaged(p Policy, plan *Plan) *Plan {
-	if o.Disk.Detail == "" || !plan.Step.Changes() {
+func (r resuming) forbidChangesIfDamaged(plan *Plan) *Plan {
+	if r.o.Disk.Detail == "" || !plan.Step.Changes() {
 		return plan
 	}
-	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), which is never performed on damaged data", o.damageText(p), plan.Step, plan.Reason), hintRepair)
+	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), which is never performed on damaged data", r.o.Disk.damageText(r.p), plan.Step, plan.Reason), hintRepair)
 }
 
 // unlessLenient returns a refusal of the data check, or nil if the operator has turned those refusals into
@@ -332,13 +379,13 @@ func (p Policy) unlessLenient(refusal *Plan) *Plan {
 // checkNotRolledBack refuses a log that ends before the last entry that this member has acknowledged. It ignores a
 // member that answers, because its etcd may have started after the disk was read. The hint advises giving up data, so
 // the rule requires the same evidence as archiving the data does (see trust.go).
-func (o Observation) checkNotRolledBack(p Policy, c Cluster, m Member) *Plan {
+func (d Disk) checkNotRolledBack(p Policy, c Cluster, m Member) *Plan {
 	held := m.Health.Match
-	if o.Disk.Last == 0 || m.Health.Reached != "" || c.ProgressUnknown != "" || held <= o.Disk.Last || !o.Disk.hasStrongEvidence(c) {
+	if d.Last == 0 || m.Health.Reached != "" || c.ProgressUnknown != "" || held <= d.Last || !d.hasStrongEvidence(c) {
 		return nil
 	}
 	return refuse(DataDamaged,
-		fmt.Sprintf("the data directory %q was rolled back: its log ends with entry %d, but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, o.Disk.Last, m.ID, held, c.ID),
+		fmt.Sprintf("the data directory %q was rolled back: its log ends with entry %d, but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, d.Last, m.ID, held, c.ID),
 		"use the newest data of this member; if it is lost, to archive this copy and join as a new member, run: elastic-etcd repair")
 }
 

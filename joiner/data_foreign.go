@@ -14,15 +14,15 @@ import (
 // cluster answers without a quorum and lists this host. If that answer is verified by TLS, it refuses. An unverified
 // list may be forged and must not keep this host down, so the host only waits as long as an election takes, and then
 // resumes.
-func (o Observation) checkDataMatchesToken(p Policy) *Plan {
-	v, found := o.tokenViewListingHost(p)
-	text := fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s, which is the cluster of %s and lists this host", p.DataDir, o.Disk.ClusterID, v.From, v.ClusterID, o.Discovery.Name())
+func (r resuming) checkDataMatchesToken() *Plan {
+	v, found := r.o.tokenViewListingHost(r.p)
+	text := fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s, which is the cluster of %s and lists this host", r.p.DataDir, r.o.Disk.ClusterID, v.From, v.ClusterID, r.o.Discovery.Name())
 	switch {
 	case !found:
 		return nil
 	case v.Verified:
-		return refuse(DataForeign, text, wrongDiskHint(p))
-	case o.watchedFor() < resumeGrace && !o.credentialsRejected():
+		return refuse(DataForeign, text, wrongDiskHint(r.p))
+	case r.o.watchedFor() < resumeGrace && !r.credentialsRejected():
 		return watch(text + ": waiting for a quorum of that cluster to confirm it")
 	}
 	return nil
@@ -49,10 +49,10 @@ func (o Observation) tokenViewListingHost(p Policy) (View, bool) {
 }
 
 // peerURLsInData returns the peer URLs of the other members as stored in the data.
-func (o Observation) peerURLsInData() []string {
+func (d Disk) peerURLsInData() []string {
 	var urls []string
-	for _, m := range o.Disk.Members {
-		if m.ID != o.Disk.MemberID {
+	for _, m := range d.Members {
+		if m.ID != d.MemberID {
 			urls = append(urls, m.PeerURLs...)
 		}
 	}
@@ -65,20 +65,20 @@ func (o Observation) peerURLsInData() []string {
 
 // checkNotPackageData refuses such data if this host is configured for a larger cluster. It does not refuse if the
 // administrator configured a loopback peer URL, because that means a cluster on one machine.
-func (o Observation) checkNotPackageData(p Policy) *Plan {
-	at, alone := o.Disk.aloneAtLoopback()
-	_, reachable := findURL(p.PeerURLs, isRemoteURL)
-	isLocalOnPurpose := !reachable && !p.Defaulted
-	if !alone || o.Disk.bootstrappedWith(o.Discovery.Token) || isLocalOnPurpose || !o.expectsLargerCluster(p) {
+func (r resuming) checkNotPackageData() *Plan {
+	at, alone := r.o.Disk.aloneAtLoopback()
+	_, reachable := findURL(r.p.PeerURLs, isRemoteURL)
+	isLocalOnPurpose := !reachable && !r.p.Defaulted
+	if !alone || r.o.Disk.bootstrappedWith(r.o.Discovery.Token) || isLocalOnPurpose || !r.expectsLargerCluster() {
 		return nil
 	}
 	own, host := "http://ADDRESS:2380", "this host, which was given no peer URL (--initial-advertise-peer-urls),"
 	if reachable {
-		own, host = p.PeerURLs[0], fmt.Sprintf("this host at %q", p.PeerURLs)
+		own, host = r.p.PeerURLs[0], fmt.Sprintf("this host at %q", r.p.PeerURLs)
 	}
 	return refuse(DataPackaged,
-		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", p.DataDir, at, host),
-		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", p.MoveAway("package"), o.Disk.MemberID, own, flagEndpoints))
+		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", r.p.DataDir, at, host),
+		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", r.p.MoveAway("package"), r.o.Disk.MemberID, own, flagEndpoints))
 }
 
 // aloneAtLoopback returns the peer URL of the only member in the data, if it is a
@@ -100,15 +100,15 @@ func (d Disk) bootstrappedWith(token string) bool {
 
 // expectsLargerCluster reports whether the sources or settings of this host refer to more than one member. If no peer
 // URL is configured, the cluster may be on this machine alone, so only the sources count.
-func (o Observation) expectsLargerCluster(p Policy) bool {
+func (r resuming) expectsLargerCluster() bool {
 	others := func(h Hint) bool {
-		_, found := findURL(slices.Concat(h.PeerURLs, h.ClientURLs), func(u *url.URL) bool { return !isLocalURL(u) && !onHosts(u.String(), p.PeerURLs) })
+		_, found := findURL(slices.Concat(h.PeerURLs, h.ClientURLs), func(u *url.URL) bool { return !isLocalURL(u) && !onHosts(u.String(), r.p.PeerURLs) })
 		return found
 	}
-	tokenMayBeLarger := o.Discovery.hasRegistrations() && o.Discovery.Size != 1
-	bySources := o.Discovery.Size > 1 || tokenMayBeLarger || slices.ContainsFunc(o.Hints, others)
-	expectsOthers := p.Size > 1 || p.Group || p.Endpoints
-	bySettings := !p.Defaulted && expectsOthers
+	tokenMayBeLarger := r.o.Discovery.hasRegistrations() && r.o.Discovery.Size != 1
+	bySources := r.o.Discovery.Size > 1 || tokenMayBeLarger || slices.ContainsFunc(r.o.Hints, others)
+	expectsOthers := r.p.Size > 1 || r.p.Group || r.p.Endpoints
+	bySettings := !r.p.Defaulted && expectsOthers
 	return bySources || bySettings
 }
 
@@ -122,24 +122,24 @@ func (o Observation) expectsLargerCluster(p Policy) bool {
 // at an address of another machine.
 
 // originalMember returns the member of c that runs on another host, if this host has a copy of its data.
-func (o Observation) originalMember(p Policy, c Cluster) (m Member, isCopy bool) {
-	m, answers := o.answersWithoutData(c)
-	isElsewhere := p.advertisesOther(m) || o.Disk.MemberRemote
+func (d Disk) originalMember(p Policy, c Cluster) (m Member, isCopy bool) {
+	m, answers := d.answersWithoutData(c)
+	isElsewhere := p.advertisesOther(m) || d.MemberRemote
 	return m, answers && isElsewhere
 }
 
 // answersWithoutData returns the member of this host's data if it answers, although no etcd runs on that data.
-func (o Observation) answersWithoutData(c Cluster) (Member, bool) {
-	m, listed := c.member(o.Disk.MemberID)
-	idle := o.Disk.State == DiskData && !o.Disk.Running
-	return m, idle && c.ID == o.Disk.ClusterID && listed && m.Health.Reached != ""
+func (d Disk) answersWithoutData(c Cluster) (Member, bool) {
+	m, listed := c.member(d.MemberID)
+	idle := d.State == DiskData && !d.Running
+	return m, idle && c.ID == d.ClusterID && listed && m.Health.Reached != ""
 }
 
 // AnswersWithoutData returns the URL at which the member of this host's data answers although no etcd
 // runs on that data, or "". The observer then fills in Disk.MemberRemote.
 func (o Observation) AnswersWithoutData(p Policy) (url string) {
 	c, _, _ := o.clusterToShow(p)
-	if m, answers := o.answersWithoutData(c); answers {
+	if m, answers := o.Disk.answersWithoutData(c); answers {
 		return m.Health.Reached
 	}
 	return ""
@@ -149,7 +149,7 @@ func (o Observation) AnswersWithoutData(p Policy) (url string) {
 // all other hosts.
 func CopiedData(p Policy, o Observation) *Plan {
 	c, _, _ := o.clusterToShow(p)
-	m, isCopy := o.originalMember(p, c)
+	m, isCopy := o.Disk.originalMember(p, c)
 	if !isCopy {
 		return nil
 	}

@@ -11,72 +11,70 @@ import (
 //
 // It returns nil if enough members of the recovered cluster confirm its member list that this host may archive its data
 // (see trust.go). The member is then treated like any removed member.
-func checkNotLeftBehind(p Policy, o Observation, c Cluster, listed bool) *Plan {
-	o.Recoveries = o.markers(p)
-	r, found := o.blockingMarker(listed && c.isCertain())
-	other, twice := o.Disk.removedMemberListedBy(c)
-	isCredible := found || o.Disk.wasRemoved(c) || o.Disk.Trusts(c)
-	if twice && !listed && isCredible {
-		return refuseRecoveredTwice(p, o, c, other)
+func (r resuming) checkNotLeftBehind() *Plan {
+	mark, found := r.blockingMarker(r.listed && r.c.isCertain())
+	other, twice := r.o.Disk.removedMemberListedBy(r.c)
+	isCredible := found || r.o.Disk.wasRemoved(r.c) || r.o.Disk.Trusts(r.c)
+	if twice && !r.listed && isCredible {
+		return r.refuseRecoveredTwice(other)
 	}
-	countsAsRemoved := !listed && o.mayArchive(p, c) && c.Word.has(r.From)
+	countsAsRemoved := !r.listed && r.o.Disk.mayArchive(r.p, r.c) && r.c.Word.has(mark.From)
 	if !found || countsAsRemoved {
 		return nil
 	}
-	if r.Unread != "" {
-		return awaitMarker(p, o, r)
+	if mark.Unread != "" {
+		return r.awaitMarker(mark)
 	}
-	if r.Restored != 0 {
-		return refuseRestoredElsewhere(p, o, r)
+	if mark.Restored != 0 {
+		return r.refuseRestoredElsewhere(mark)
 	}
-	text := fmt.Sprintf("cluster %s was recovered without this host", o.Disk.ClusterID)
-	if r.Member != 0 {
-		text += fmt.Sprintf(", from the data of member %s (plan %q)", r.Member, r.Plan)
+	text := fmt.Sprintf("cluster %s was recovered without this host", r.o.Disk.ClusterID)
+	if mark.Member != 0 {
+		text += fmt.Sprintf(", from the data of member %s (plan %q)", mark.Member, mark.Plan)
 	}
 	return refuse(RecoveredWithoutUs,
-		fmt.Sprintf("%s, according to %s: with the old data in %q, this host could form a second cluster", text, r.From, p.DataDir),
+		fmt.Sprintf("%s, according to %s: with the old data in %q, this host could form a second cluster", text, mark.From, r.p.DataDir),
 		"to archive the old data and join the recovered cluster as a new member, run: elastic-etcd repair --yes")
 }
 
 // refuseRestoredElsewhere refuses data from before a restore. That data may be newer than the snapshot, so an operator
 // must decide which of the two to keep. If the former cluster still has a quorum, its members keep running (see
 // blockingMarker).
-func refuseRestoredElsewhere(p Policy, o Observation, r Recovery) *Plan {
-	if plan := o.awaitElection(); plan != nil {
+func (r resuming) refuseRestoredElsewhere(mark Recovery) *Plan {
+	if plan := r.awaitElection(); plan != nil {
 		return plan
 	}
-	if o.Disk.Restored {
-		return refuseRestoredTwice(p, o, r)
+	if r.o.Disk.Restored {
+		return r.refuseRestoredTwice(mark)
 	}
 	return refuse(RecoveredWithoutUs,
-		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", o.Disk.ClusterID, r.Restored, r.From, p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", p.MoveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
+		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", r.o.Disk.ClusterID, mark.Restored, mark.From, r.p.DataDir),
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // refuseRestoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
 // Clients would reach both clusters.
-func refuseRestoredTwice(p Policy, o Observation, r Recovery) *Plan {
+func (r resuming) refuseRestoredTwice(mark Recovery) *Plan {
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", o.Disk.ClusterID, p.DataDir, r.Restored, r.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", p.MoveAway("old"), o.howToJoinRestored(p, r), r.From.URL))
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", r.o.Disk.ClusterID, r.p.DataDir, mark.Restored, mark.From),
+		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // checkFormerHasNoQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the
 // former cluster came back while no restored member answered, or someone recovered the former cluster during the
 // restore. The server that reports the quorum must be as trustworthy as a server that reports the marker of a restore
 // (see blockingMarker).
-func (o Observation) checkFormerHasNoQuorum(p Policy) *Plan {
-	vouched := func(w Witness) bool { return w.Verified || o.vouchesFor(w) }
-	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool {
-		return o.Disk.Restore.leftClusterBehind(c) && slices.ContainsFunc(c.Word, vouched)
+func (r resuming) checkFormerHasNoQuorum() *Plan {
+	vouched := func(w Witness) bool { return w.Verified || r.vouchesFor(w) }
+	c, found := find(r.o.Clusters, func(c Cluster) bool {
+		return r.o.Disk.Restore.leftClusterBehind(c) && slices.ContainsFunc(c.Word, vouched)
 	})
-	if i < 0 {
+	if !found {
 		return nil
 	}
-	c := o.Clusters[i]
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but the original cluster has a quorum again (%s): both clusters would accept writes", o.Disk.ClusterID, p.DataDir, c.ID, c.Word),
-		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, p.MoveAway("restored")))
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but the original cluster has a quorum again (%s): both clusters would accept writes", r.o.Disk.ClusterID, r.p.DataDir, c.ID, c.Word),
+		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, r.p.MoveAway("restored")))
 }
 
 // removedMemberListedBy returns a member of the cluster that this host's data records as removed. A removal is
@@ -87,9 +85,9 @@ func (d Disk) removedMemberListedBy(c Cluster) (Member, bool) {
 
 // refuseRecoveredTwice refuses to choose between two histories. Either may have writes that
 // clients rely on.
-func refuseRecoveredTwice(p Policy, o Observation, c Cluster, other Member) *Plan {
+func (r resuming) refuseRecoveredTwice(other Member) *Plan {
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, but that member still runs the cluster without this host, according to %s", c.ID, p.DataDir, describe(other), c.Word),
+		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, but that member still runs the cluster without this host, according to %s", r.c.ID, r.p.DataDir, describe(other), r.c.Word),
 		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
 }
 
@@ -102,21 +100,21 @@ func refuseRecoveredTwice(p Policy, o Observation, c Cluster, other Member) *Pla
 //
 // While this host's member is certainly listed, only a verified marker counts. The marker of a restore counts only
 // while the former cluster has no certain quorum.
-func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
+func (r resuming) blockingMarker(listed bool) (Recovery, bool) {
 	hosts := map[string]bool{}
-	former, found := o.cluster(o.Disk.ClusterID)
+	former, found := r.o.cluster(r.o.Disk.ClusterID)
 	quorate := found && former.isCertain()
-	for _, r := range o.Recoveries {
-		isOutweighed := listed && !r.From.Verified
-		formerStillRuns := r.Restored != 0 && quorate
-		if !r.leavesBehind(o.Disk, listed) || isOutweighed || formerStillRuns {
+	for _, mark := range r.o.markers(r.p) {
+		isOutweighed := listed && !mark.From.Verified
+		formerStillRuns := mark.Restored != 0 && quorate
+		if !mark.leavesBehind(r.o.Disk, listed) || isOutweighed || formerStillRuns {
 			continue
 		}
-		if host := r.From.host(); host != SeveralIPs {
+		if host := mark.From.host(); host != SeveralIPs {
 			hosts[host] = true
 		}
-		if r.From.Verified || o.vouchesFor(r.From) || len(hosts) >= witnessesToChangeData {
-			return r, true
+		if mark.From.Verified || r.vouchesFor(mark.From) || len(hosts) >= witnessesToChangeData {
+			return mark, true
 		}
 	}
 	return Recovery{}, false
@@ -124,8 +122,8 @@ func (o Observation) blockingMarker(listed bool) (Recovery, bool) {
 
 // vouchesFor reports whether the host of a witness is named by this host's data, by the administrator, or by the
 // registration of an initial member.
-func (o Observation) vouchesFor(w Witness) bool {
-	return w.source(o.Disk.Members, o.Discovery) > fromStrangers || onHosts(w.URL, o.peerURLsInData())
+func (r resuming) vouchesFor(w Witness) bool {
+	return w.source(r.o.Disk.Members, r.o.Discovery) > fromStrangers || onHosts(w.URL, r.o.Disk.peerURLsInData())
 }
 
 // A recovery marker that cannot be read is not the same as a missing one. These rules decide when such a marker
@@ -179,15 +177,15 @@ func (o Observation) countAskedMembers(cluster ID) int {
 var readHint = advise("pass a user that can read these keys (%s), and the CA of the cluster (%s) or the client URL of that member (%s)", flagUser, flagCACert, flagEndpoints)
 
 // awaitMarker waits until the marker can be read, or until an operator decides.
-func awaitMarker(p Policy, o Observation, r Recovery) *Plan {
-	if r.Restored != 0 {
-		text, hint := r.unreadableWarning()
-		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", p.DataDir, text),
-			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, p.MoveAway("old"), o.howToJoinRestored(p, r)))
+func (r resuming) awaitMarker(mark Recovery) *Plan {
+	if mark.Restored != 0 {
+		text, hint := mark.unreadableWarning()
+		return wait(RecoveryUnclear, fmt.Sprintf("with the data in %q, this host could form a second cluster: %s", r.p.DataDir, text),
+			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, r.p.MoveAway("old"), r.howToJoinRestored(mark)))
 	}
 	return wait(RecoveryUnclear,
-		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", r.From, p.DataDir, o.Disk.ClusterID, RecoveredKey, r.Unread),
-		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellQuote(r.From.URL)))
+		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveredKey, mark.Unread),
+		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellQuote(mark.From.URL)))
 }
 
 // unreadableWarning returns the message about another cluster whose markers cannot be read, and a hint on how to
@@ -201,50 +199,50 @@ func (r Recovery) unreadableWarning() (text string, hint advice) {
 // have been, restored elsewhere. A recovery from that data would run into the same plan when etcd starts.
 func BesideRestore(p Policy, o Observation) (Plan, bool) {
 	o.Recoveries = except(o.Recoveries, func(r Recovery) bool { return r.Restored == 0 })
-	return planIfAny(checkNotLeftBehind(p, o, Cluster{}, false))
+	return planIfAny(resuming{inCluster: inCluster{p: p, o: o}}.checkNotLeftBehind())
 }
 
 // howToJoinRestored explains how a host, once its old data is moved away, joins the cluster that another host has
 // restored.
-func (o Observation) howToJoinRestored(p Policy, r Recovery) string {
-	start := "start etcd" + p.systemctlHint("start")
-	switch hosts, hasHosts := o.hostsHint(); {
-	case o.Discovery.LeadsTo(r.Restored) && p.Group:
+func (r resuming) howToJoinRestored(mark Recovery) string {
+	start := "start etcd" + r.p.systemctlHint("start")
+	switch hosts, hasHosts := r.o.hostsHint(); {
+	case r.o.Discovery.LeadsTo(mark.Restored) && r.p.Group:
 		return start
-	case !hasHosts || o.Discovery.Kind != "":
+	case !hasHosts || r.o.Discovery.Kind != "":
 		return "give this host the settings that elastic-etcd restore printed, and " + start
-	case onHosts(r.From.URL, hosts.PeerURLs):
+	case onHosts(mark.From.URL, hosts.PeerURLs):
 		return start
 	}
-	return fmt.Sprintf("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s", r.From.URL, start)
+	return fmt.Sprintf("put the host of %s into --hosts (elastic-etcd setup --hosts LIST), and %s", mark.From.URL, start)
 }
 
 // handleRecovery carries out a confirmed recovery before etcd starts. Afterwards the data itself says that this host is
 // the only member, so no later start can remove members again, as a forgotten --force-new-cluster would.
-func (o Observation) handleRecovery(p Policy) *Plan {
-	r := o.Disk.Recovery
-	if !r.Open() {
+func (r resuming) handleRecovery() *Plan {
+	record := r.o.Disk.Recovery
+	if !record.Open() {
 		return nil
 	}
-	c, found := o.cluster(r.Cluster)
+	c, found := r.o.cluster(record.Cluster)
 	switch {
-	case found && !o.Disk.Trusts(c):
+	case found && !r.o.Disk.Trusts(c):
 		return refuseForNow(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s reports that the cluster has a quorum without this host", r.Plan, r.Cluster, c.Word),
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s reports that the cluster has a quorum without this host", record.Plan, record.Cluster, c.Word),
 			advise("if that server is a member, the cluster is still running: to join it as a new member, run: elastic-etcd repair --yes; if it is not a member, stop that server, or pass the CA of the cluster (%s)", flagCACert))
 	case found:
 		return refuse(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but that cluster has a quorum without this host (%s)", r.Plan, r.Cluster, c.Word),
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Word),
 			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
 	}
 	switch {
-	case o.knownMemberAnswers() && o.watchedFor() < resumeGrace:
-		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress, so recovery plan %s waits", r.Cluster, r.Plan))
-	case o.knownMemberAnswers():
+	case r.knownMemberAnswers() && r.o.watchedFor() < resumeGrace:
+		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress, so recovery plan %s waits", record.Cluster, record.Plan))
+	case r.knownMemberAnswers():
 		return refuseForNow(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but another old member runs: its data may be newer", r.Plan, r.Cluster),
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but another old member runs: its data may be newer", record.Plan, record.Cluster),
 			"stop etcd on all other old members (elastic-etcd plan shows their addresses), then start etcd here again")
 	}
-	return &Plan{Step: StepRecover, Reason: RecoveryForced, Cluster: r.Cluster,
-		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, in the data directory %q", r.Plan, r.Member, r.Cluster, p.DataDir)}
+	return &Plan{Step: StepRecover, Reason: RecoveryForced, Cluster: record.Cluster,
+		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, in the data directory %q", record.Plan, record.Member, record.Cluster, r.p.DataDir)}
 }

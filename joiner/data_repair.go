@@ -9,38 +9,44 @@ import (
 // only archives the data. The next start of etcd removes the former member and joins as a new one. The data is archived
 // only if a dry run shows that this join would succeed.
 func DecideRepair(p Policy, o Observation) Plan {
-	return o.nameArchives(o.withWitnesses(*decideRepair(p, o)))
+	return *explain(repairing{p, o}.decide(), o.withWitnesses, o.Disk.nameArchives)
 }
 
-func decideRepair(p Policy, o Observation) *Plan {
-	switch d, disputed := o.relevantDispute(); {
-	case o.Disk.Running:
-		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data directory %q: its data is not archived", p.DataDir),
-			"stop etcd, then run elastic-etcd repair again"+p.systemctlHint("stop"))
-	case o.Disk.Unmounted != nil:
-		return o.Disk.Unmounted.refusal()
-	case o.Disk.State == DiskFresh:
-		return o.alreadyArchived(p)
-	case disputed:
-		return explainDataKept(p, "", waitForListsToAgree(d))
-	case o.Disk.NoArchive != "":
-		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", p.DataDir, o.Disk.NoArchive),
+// repairing holds the input of a host whose data is to be archived, so that it joins as a new member.
+type repairing struct {
+	p Policy
+	o Observation
+}
+
+func (r repairing) decide() *Plan {
+	switch disputed := r.o.awaitAgreement(); {
+	case r.o.Disk.Running:
+		return refuse(RepairRunning, fmt.Sprintf("etcd is running on the data directory %q: its data is not archived", r.p.DataDir),
+			"stop etcd, then run elastic-etcd repair again"+r.p.systemctlHint("stop"))
+	case r.o.Disk.Unmounted != nil:
+		return r.o.Disk.Unmounted.refusal()
+	case r.o.Disk.State == DiskFresh:
+		return r.alreadyArchived()
+	case disputed != nil:
+		return r.explainDataKept("", disputed)
+	case r.o.Disk.NoArchive != "":
+		return refuse(DataUnarchivable, fmt.Sprintf("the data in %q cannot be archived: %s", r.p.DataDir, r.o.Disk.NoArchive),
 			"move older archives (*.removed-*) or other files elsewhere, then run elastic-etcd repair again")
 	}
-	c, several := o.clusterToJoin()
+	c, several := r.o.clusterToJoin()
 	switch {
 	case c == nil || several:
-		return o.keepDataWithoutCluster(p)
-	case o.Disk.ClusterID != 0 && o.Disk.ClusterID != c.ID:
-		return refuseForeignData(p, o, *c)
+		return r.keepDataWithoutCluster()
+	case r.o.Disk.ClusterID != 0 && r.o.Disk.ClusterID != c.ID:
+		return refuseForeignData(r.p, r.o, *c)
 	}
-	if end := last(o.predictRejoin(p)); end.Step != StepEmit {
+	if end := last(r.predictRejoin()); end.Step != StepEmit {
 		if end.Reason == ClusterFull { // for example for a copy, or for a member that was replaced
-			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", p.systemctlHint("disable --now"), end.advice()))
+			end = *end.withHint(advise("if the cluster does not need this host, leave its etcd stopped%s; %s", r.p.systemctlHint("disable --now"), end.advice()))
 		}
-		return explainDataKept(p, afterRepair, &end)
+		return r.explainDataKept(afterRepair, &end)
 	}
-	return o.archiveForRepair(p, *c)
+	return r.archiveForRepair(*c)
 }
 
 // RepairSteps predicts the steps of a repair and of the next start of etcd. It returns
@@ -51,13 +57,13 @@ func RepairSteps(p Policy, o Observation) []Plan {
 	if plan.Step != StepArchive {
 		return nil
 	}
-	return append([]Plan{plan}, o.predictRejoin(p)...)
+	return append([]Plan{plan}, repairing{p, o}.predictRejoin()...)
 }
 
 // predictRejoin predicts the steps of the first start after the repair.
-func (o Observation) predictRejoin(p Policy) []Plan {
-	o.Disk = o.Disk.archivedAs(o.Discovery.Token)
-	return Foresee(p, o)
+func (r repairing) predictRejoin() []Plan {
+	r.o.Disk = r.o.Disk.archivedAs(r.o.Discovery.Token)
+	return Foresee(r.p, r.o)
 }
 
 // archivedAs returns the state of the disk after its data was archived. The spent record shows that etcd has run
@@ -67,38 +73,38 @@ func (d Disk) archivedAs(token string) Disk {
 }
 
 // archiveForRepair archives the data if the operator has confirmed it.
-func (o Observation) archiveForRepair(p Policy, c Cluster) *Plan {
-	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", o.describeData(p), c.ID, c.Word)
-	if !p.Consents {
+func (r repairing) archiveForRepair(c Cluster) *Plan {
+	text := fmt.Sprintf("%s; cluster %s has a quorum without this host (%s)", r.describeData(), c.ID, c.Word)
+	if !r.p.Consents {
 		return refuse(RepairUnasked, text+": nothing is changed without --yes", "to archive the data and join as a new member, run: elastic-etcd repair --yes")
 	}
 	return &Plan{Step: StepArchive, Reason: Repair, Cluster: c.ID, RecordRun: true, Text: text + ": archiving the data; the next start of etcd joins as a new member"}
 }
 
 // alreadyArchived completes a repair whose data is already archived, possibly by an interrupted run.
-func (o Observation) alreadyArchived(p Policy) *Plan {
-	plan := finish(RepairDone, fmt.Sprintf("the data directory %q has no member data", p.DataDir))
-	if len(o.Disk.Archives) > 0 {
-		plan.Text += ", and " + o.Disk.archivesText()
+func (r repairing) alreadyArchived() *Plan {
+	plan := finish(RepairDone, fmt.Sprintf("the data directory %q has no member data", r.p.DataDir))
+	if len(r.o.Disk.Archives) > 0 {
+		plan.Text += ", and " + r.o.Disk.archivesText()
 	}
-	plan.Text += "; to join as a new member, start etcd with elastic-etcd" + p.systemctlHint("start")
+	plan.Text += "; to join as a new member, start etcd with elastic-etcd" + r.p.systemctlHint("start")
 	return plan
 }
 
 // describeData describes the data to archive.
-func (o Observation) describeData(p Policy) string {
-	text := fmt.Sprintf("the data directory %q", p.DataDir)
-	if o.Disk.ClusterID != 0 {
-		text += fmt.Sprintf(" holds member %s of cluster %s", o.Disk.MemberID, o.Disk.ClusterID)
+func (r repairing) describeData() string {
+	text := fmt.Sprintf("the data directory %q", r.p.DataDir)
+	if r.o.Disk.ClusterID != 0 {
+		text += fmt.Sprintf(" holds member %s of cluster %s", r.o.Disk.MemberID, r.o.Disk.ClusterID)
 	}
-	o.Elapsed, o.Unwatched, o.Confirmed = max(o.Elapsed, resumeGrace), 0, 0
-	switch without := Decide(p, o); {
-	case o.Disk.State != DiskDamaged:
+	r.o.Elapsed, r.o.Unwatched, r.o.Confirmed = max(r.o.Elapsed, resumeGrace), 0, 0
+	switch without := Decide(r.p, r.o); {
+	case r.o.Disk.State != DiskDamaged:
 		return fmt.Sprintf("%s; with this data, starting etcd results in %s", text, without.Reason)
-	case o.Disk.ClusterID != 0:
-		return fmt.Sprintf("%s and is damaged: %s", text, o.Disk.Detail)
+	case r.o.Disk.ClusterID != 0:
+		return fmt.Sprintf("%s and is damaged: %s", text, r.o.Disk.Detail)
 	}
-	return fmt.Sprintf("%s is damaged, and its cluster is unknown: %s", text, o.Disk.Detail)
+	return fmt.Sprintf("%s is damaged, and its cluster is unknown: %s", text, r.o.Disk.Detail)
 }
 
 // afterRepair introduces the predicted result of the first start after a repair.
@@ -106,31 +112,31 @@ const afterRepair = "after a repair, starting etcd would result in: "
 
 // explainDataKept explains why the data is not archived: the plan prevents this host from joining
 // again.
-func explainDataKept(p Policy, what string, plan *Plan) *Plan {
+func (r repairing) explainDataKept(what string, plan *Plan) *Plan {
 	if plan.Step == StepWatch {
-		plan.Text = fmt.Sprintf("the data in %q is not archived yet: %s", p.DataDir, plan.Text)
+		plan.Text = fmt.Sprintf("the data in %q is not archived yet: %s", r.p.DataDir, plan.Text)
 		return plan
 	}
-	plan.Text = fmt.Sprintf("the data in %q is kept: %s%s", p.DataDir, what, plan.Text)
+	plan.Text = fmt.Sprintf("the data in %q is kept: %s%s", r.p.DataDir, what, plan.Text)
 	return plan
 }
 
 // keepDataWithoutCluster handles a host that no cluster can admit now. Its data may be the only
 // copy.
-func (o Observation) keepDataWithoutCluster(p Policy) *Plan {
-	plan := &o.predictRejoin(p)[0]
+func (r repairing) keepDataWithoutCluster() *Plan {
+	plan := &r.predictRejoin()[0]
 	holdsBack := plan.Step == StepWait || plan.Step == StepRefuse
 	if !holdsBack || slices.Contains(bootstrapReasons, plan.Reason) {
-		plan = waitForQuorum(o)
+		plan = waitForQuorum(r.o)
 	}
 	if plan.Reason != ClusterNoQuorum && plan.Reason != ClusterUnreachable {
-		return explainDataKept(p, afterRepair, plan)
+		return r.explainDataKept(afterRepair, plan)
 	}
 	hint := advise("start the other members, then run elastic-etcd repair again")
-	if v, lives := o.startedView(); lives && (Cluster{Members: v.Members}).voterCount() == 2 {
+	if v, lives := r.o.startedView(); lives && (Cluster{Members: v.Members}).voterCount() == 2 {
 		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when the cluster is running again, run elastic-etcd repair here", v.From)
 	}
-	return explainDataKept(p, "a repair needs a quorum of the other members: ", plan.withHint(hint))
+	return r.explainDataKept("a repair needs a quorum of the other members: ", plan.withHint(hint))
 }
 
 // bootstrapReasons lists the reasons that do not apply to a host with data, because its cluster already exists.

@@ -1,7 +1,6 @@
 package joiner
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,57 +10,59 @@ import (
 // give the same plan. docs/decision-table.md lists the rules by topic, not in the order
 // of evaluation.
 func Decide(p Policy, o Observation) Plan {
-	return o.nameArchives(o.explainMissingLock(o.withWitnesses(*decide(p, o))))
+	return *explain(decide(p, o), o.withWitnesses, o.explainMissingLock, o.Disk.nameArchives)
 }
 
+// decide selects the situation of this host by the state of its disk.
 func decide(p Policy, o Observation) *Plan {
 	switch {
 	case o.Disk.Running:
-		return first(
-			func() *Plan { return o.checkNotPackageData(p) }, // the next start would be refused
-			func() *Plan { return checkDataNotInUse(p) },
-			func() *Plan {
-				return resume(p, o, ResumeRunning, "etcd is already running on the data directory: nothing is changed")
-			})
+		return resumingOf(p, o).decideWhileRunning()
 	case o.Disk.Unmounted != nil:
 		return o.Disk.Unmounted.refusal()
 	case o.EtcdLacks != nil:
 		return wait(VersionUnknown, o.EtcdLacks.Text, o.EtcdLacks.Hint)
 	case o.hasLeft(p):
-		return o.decideAfterDeparture(p)
+		return departed{p, o}.decide()
 	case o.Disk.State == DiskDamaged:
-		return o.refuseDamagedData(p)
+		return o.Disk.refuseDamagedData(p)
 	case o.Disk.State == DiskData:
-		return o.forbidChangesIfDamaged(p, o.refuseIfStartCrashes(p, decideWithData(p, o)))
+		return resumingOf(p, o).decide()
 	case o.Disk.Moved != nil:
 		return o.Disk.Moved.refusal(p)
 	}
-	if plan := o.checkSuccessorHasNoRival(p); plan != nil {
-		return plan
-	}
-	switch c, several := o.clusterToJoin(); {
-	case several:
-		return refuseAmbiguousClusters(o)
-	case c != nil:
-		return joining{p, o, *c}.decide()
-	}
-	if d, found := o.relevantDispute(); found {
-		return waitForListsToAgree(d)
-	}
-	if plan := o.handleForeignCluster(p); plan != nil {
-		return plan
-	}
-	return explainDenial(p, o, o.explainUnformed(p, o.joinAsSecondVoter(p, decideWithoutQuorum(p, o))))
+	return searching{p, o}.decide()
 }
 
-// checkDataNotInUse refuses to start a second etcd on the data directory. That etcd would block on the file lock of the
-// first one, without logging anything, until systemd kills it.
-func checkDataNotInUse(p Policy) *Plan {
-	if !p.StartsEtcd {
-		return nil
+// searching holds the input of a host that has to find its cluster through its sources of members.
+type searching struct {
+	p Policy
+	o Observation
+}
+
+// decide decides for a host without data.
+func (s searching) decide() *Plan {
+	return first(
+		s.checkSuccessorHasNoRival,
+		s.joinCluster,
+		s.o.awaitAgreement,
+		s.handleForeignCluster,
+		s.bootstrapOrWait,
+	)
+}
+
+func (s searching) joinCluster() *Plan {
+	switch c, several := s.o.clusterToJoin(); {
+	case several:
+		return s.refuseAmbiguousClusters()
+	case c != nil:
+		return joining{inCluster{s.p, s.o, *c}}.decide()
 	}
-	return refuseForNow(DataInUse, fmt.Sprintf("another etcd is running on the data directory %q, so the etcd of this unit would block on its lock", p.DataDir),
-		"stop the other etcd; to find its process, run: fuser -v "+shellQuote(strings.TrimRight(p.DataDir, "/")+"/member/snap/db"))
+	return nil
+}
+
+func (s searching) bootstrapOrWait() *Plan {
+	return explain(s.decideWithoutQuorum(), s.joinAsSecondVoter, s.explainUnformed, s.explainDenial)
 }
 
 // first returns the plan of the first rule that applies, or nil. A rule returns nil if
@@ -75,11 +76,20 @@ func first(rules ...func() *Plan) *Plan {
 	return nil
 }
 
+// explain passes a plan through explanations, in their order. Each returns the plan that it receives, possibly with more
+// detail, or one that fits the facts better.
+func explain(plan *Plan, explanations ...func(*Plan) *Plan) *Plan {
+	for _, explanation := range explanations {
+		plan = explanation(plan)
+	}
+	return plan
+}
+
 // nameArchives adds the paths of archived data to a plan that needs an operator. An
 // archive may be the only copy left.
-func (o Observation) nameArchives(plan Plan) Plan {
-	if len(o.Disk.Archives) > 0 && slices.Contains(reasonsMentioningArchives, plan.Reason) {
-		plan.Text += "; " + o.Disk.archivesText()
+func (d Disk) nameArchives(plan *Plan) *Plan {
+	if len(d.Archives) > 0 && slices.Contains(reasonsMentioningArchives, plan.Reason) {
+		plan.Text += "; " + d.archivesText()
 	}
 	return plan
 }
@@ -96,4 +106,11 @@ func (d Disk) archivesText() string {
 		return "an archive of this host's data is in " + paths[0]
 	}
 	return "archives of this host's data are in " + strings.Join(paths, ", ")
+}
+
+// inCluster holds the input that all situations in a cluster with a quorum share.
+type inCluster struct {
+	p Policy
+	o Observation
+	c Cluster
 }

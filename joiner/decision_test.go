@@ -65,11 +65,11 @@ func asJSON(t *testing.T, v any) string {
 	return string(text)
 }
 
-func evicting(i *Intent) { i.Purpose = ToEvict }
+func toEvict(i *Intent) { i.Purpose = ToEvict }
 
 // TestReplay: every decision of a run can be replayed from JSON, even if the run keeps state, as leave does.
 func TestReplay(t *testing.T) {
-	mine := intent(1, leaving)
+	mine := intent(1, toLeave)
 	for name, c := range map[string]struct {
 		run   func(context.Context, Policy, World) (Plan, error)
 		p     Policy
@@ -85,8 +85,8 @@ func TestReplay(t *testing.T) {
 		}, "remove release"},
 		"evict": {RunEvict, host(9, func(p *Policy) { p.Evicts = hostName(3) }), []Observation{
 			observed(cluster("healthy healthy dead")),
-			observed(cluster("healthy healthy dead", intent(9, evicting))),
-			observed(cluster("healthy healthy", intent(9, evicting))),
+			observed(cluster("healthy healthy dead", intent(9, toEvict))),
+			observed(cluster("healthy healthy", intent(9, toEvict))),
 			observed(cluster("healthy healthy")),
 		}, "claim remove release"},
 	} {
@@ -181,9 +181,9 @@ func TestLeaveReplays(t *testing.T) {
 	p, steps := nowhere(1), []string{}
 	for _, o := range []Observation{
 		serving(1, cluster("healthy healthy healthy")),
-		serving(1, cluster("healthy healthy healthy", intent(1, leaving))),
-		serving(1, cluster("healthy healthy healthy", intent(1, leaving), leads(2))),
-		hasData(1, cluster("", intent(1, leaving), others)),
+		serving(1, cluster("healthy healthy healthy", intent(1, toLeave))),
+		serving(1, cluster("healthy healthy healthy", intent(1, toLeave), leads(2))),
+		hasData(1, cluster("", intent(1, toLeave), others)),
 		hasData(1, cluster("", others)),
 	} {
 		o = again(t, o)

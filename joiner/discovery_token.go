@@ -186,7 +186,7 @@ func (o Observation) membersOfRunningEtcd() (members []Member, runs bool) {
 // while the old cluster still runs. New hosts must find both clusters, so that they join neither.
 func (o Observation) sharesToken(p Policy, c Cluster) bool {
 	return slices.ContainsFunc(o.answeringClusters(), func(v View) bool {
-		mayBeOfToken := o.Discovery.LeadsTo(v.ClusterID) || o.isUncheckedSuccessor(p, v.ClusterID)
+		mayBeOfToken := o.Discovery.LeadsTo(v.ClusterID) || o.Discovery.isUncheckedSuccessor(p, v.ClusterID)
 		return v.ClusterID != c.ID && mayBeOfToken
 	})
 }
@@ -236,7 +236,7 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 		return &TokenProblem{TokenLost, "no new host can join, because " + why, d.replaceTokenHint()}
 	}
 	other, _ := d.bootstrappedID()
-	mayBeSuccessor := p.Group && p.HasSecret && o.isUncheckedSuccessor(p, o.Disk.ClusterID)
+	mayBeSuccessor := p.Group && p.HasSecret && o.Discovery.isUncheckedSuccessor(p, o.Disk.ClusterID)
 	switch {
 	case d.Refuses:
 		return &TokenProblem{TokenUnreachable, "no new host can join, because the discovery service rejects hosts with these settings: " + d.Error,

@@ -8,31 +8,32 @@ import (
 )
 
 // joining holds the input of a host that joins a cluster with a quorum.
-type joining struct {
-	p Policy
-	o Observation
-	c Cluster
-}
+type joining struct{ inCluster }
 
 // decide first handles members whose name or peer URLs conflict with this host's. If there is no conflict, the join
 // strategy decides.
 func (j joining) decide() *Plan {
-	if plan := j.o.checkOwnURLsFree(j.p, &j.c); plan != nil {
-		return plan
-	}
+	return first(
+		func() *Plan { return j.o.checkOwnURLsFree(j.p, &j.c) },
+		j.handleCollisions,
+		j.applyStrategy,
+	)
+}
+
+func (j joining) handleCollisions() *Plan {
 	for _, m := range j.c.Members {
 		if plan := j.handleCollision(m); plan != nil {
 			return plan
 		}
 	}
-	return j.applyStrategy()
+	return nil
 }
 
 // handleCollision handles a member with a peer URL or the name of this host. A dead member
 // with the same name is treated like any other dead member.
 func (j joining) handleCollision(m Member) *Plan {
 	switch {
-	case sameURLs(m.PeerURLs, j.p.PeerURLs) && j.o.isUnusedEntry(m):
+	case sameURLs(m.PeerURLs, j.p.PeerURLs) && j.o.Disk.isUnusedEntry(m):
 		return j.adopt(m)
 	case sameURLs(m.PeerURLs, j.p.PeerURLs):
 		if plan := j.recordLateInitialMember(m); plan != nil {
@@ -50,23 +51,23 @@ func (j joining) handleCollision(m Member) *Plan {
 // isUnusedEntry reports whether a member entry has never been used: the member has not published its name, and its log
 // is empty. The entry of an initial member has a name from the beginning, so in that case this host's bootstrap record
 // must prove that its etcd never ran.
-func (o Observation) isUnusedEntry(m Member) bool {
-	if m.Started() || m.Health.Match > 0 || o.ranAs(m.ID) {
+func (d Disk) isUnusedEntry(m Member) bool {
+	if m.Started() || m.Health.Match > 0 || d.ranAs(m.ID) {
 		return false
 	}
-	return m.Name == "" || o.hasUnspentRecordOf(m.ID)
+	return m.Name == "" || d.hasUnspentRecordOf(m.ID)
 }
 
 // ranAs reports whether a spent bootstrap record (see Record.Spent) shows that this host once ran as this member. The
 // data of that member has since been lost or archived.
-func (o Observation) ranAs(id ID) bool {
-	r := o.Disk.Record
+func (d Disk) ranAs(id ID) bool {
+	r := d.Record
 	return r != nil && r.Spent && r.MemberID != 0 && r.MemberID == id
 }
 
 // hasUnspentRecordOf reports whether an unspent bootstrap record of this member exists.
-func (o Observation) hasUnspentRecordOf(id ID) bool {
-	r := o.Disk.Record
+func (d Disk) hasUnspentRecordOf(id ID) bool {
+	r := d.Record
 	return r != nil && !r.Spent && r.MemberID == id
 }
 
@@ -76,7 +77,7 @@ func (o Observation) hasUnspentRecordOf(id ID) bool {
 // The emitted member list must still be correct when etcd starts, so this host holds the membership lock until
 // then.
 func (j joining) adopt(m Member) *Plan {
-	if plan := j.checkBeforeAdopting(m); plan != nil {
+	if plan := admission(j).checkBeforeAdopting(m); plan != nil {
 		return plan
 	}
 	if plan := j.awaitProofUnused(m); plan != nil {
@@ -111,7 +112,7 @@ func (j joining) lockToAdopt() *Plan {
 // onlyLooksUnused reports whether an entry looks unused, but nothing proves that it is. The member may have received
 // the log, and lost it before it published its name. etcd panics if it starts as such a member under the same leader.
 func (j joining) onlyLooksUnused(m Member) bool {
-	return j.c.ProgressUnknown != "" && !j.o.Added && !j.o.hasUnspentRecordOf(m.ID)
+	return j.c.ProgressUnknown != "" && !j.o.Added && !j.o.Disk.hasUnspentRecordOf(m.ID)
 }
 
 // maxProgressMisses is how many consecutive probes may lack the leader's progress before this host stops waiting
@@ -201,8 +202,8 @@ func (j joining) resolveURLConflict(m Member, h urlConflict) *Plan {
 
 // mayHaveDied reports whether an unreachable leader may have died so recently that the members still name it as
 // their leader.
-func (j joining) mayHaveDied(m Member) bool {
-	return j.c.aliveOnlyAsLeader(m) && j.o.watchedFor() < Duration(electionGrace)
+func (in inCluster) mayHaveDied(m Member) bool {
+	return in.c.aliveOnlyAsLeader(m) && in.o.watchedFor() < Duration(electionGrace)
 }
 
 // handleNameConflict handles a started member that has the same name as this host.
@@ -228,7 +229,7 @@ func (j joining) handleNameConflict(m Member) *Plan {
 // watchIfJoinPossible keeps collecting evidence about a member. It refuses right away if this host could not join even
 // after the member's removal.
 func (j joining) watchIfJoinPossible(m Member, why string) *Plan {
-	if plan := j.checkBeforeJoin(); plan != nil {
+	if plan := admission(j).checkBeforeJoin(); plan != nil {
 		return plan
 	}
 	return watchMember(j.c, m, why)
@@ -279,21 +280,24 @@ func (o Observation) NeedsEntries(plan Plan) (cluster ID, needs bool) {
 
 // joinAsSecondVoter replaces a plan that waits for a quorum, if this host is the second voter of a
 // cluster of one.
-func (o Observation) joinAsSecondVoter(p Policy, plan *Plan) *Plan {
-	j, one, mine, found := o.clusterOfOne(p)
-	if !found || !slices.Contains([]Reason{ClusterNoQuorum, FounderLostDisk, FoundersDiffer}, plan.Reason) || !o.allViewsAgree(j.c) {
+func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
+	j, one, mine, found := s.clusterOfOne()
+	if !found || !slices.Contains([]Reason{ClusterNoQuorum, FounderLostDisk, FoundersDiffer}, plan.Reason) || !s.allViewsAgree(j.c) {
 		return plan
 	}
-	if f, silent := o.unreachableOutside(j.c); silent {
+	if f, silent := s.unreachableOutside(j.c); silent {
 		return plan.withHint(advise("%s lists this host as the second voter of that cluster, but a newer list may be at %s: start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL))
 	}
-	if one.Name == p.Name {
+	if one.Name == s.p.Name {
 		return j.handleNameConflict(one)
 	}
-	if plan := first(func() *Plan { return j.checkBeforeAdopting(mine) }, func() *Plan { return o.refuseMembersReturnAmong(j.c.ID, []Member{one}) }); plan != nil {
+	if plan := admission(j).checkBeforeAdopting(mine); plan != nil {
 		return plan
 	}
-	ran := o.Disk.Record != nil && o.Disk.Record.Spent
+	if plan := s.o.etcd().refuseMembersReturnAmong(j.c.ID, []Member{one}); plan != nil {
+		return plan
+	}
+	ran := s.o.Disk.Record != nil && s.o.Disk.Record.Spent
 	if behind, known := one.Details.Unapplied(); ran || !known || behind > 0 { // known only from the client port
 		return plan.withHint(advise("this host is the second voter of that cluster; if its etcd has never run as %s, start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
 			mine.label(), etcdCommand(*j.emitJoin(mine, "").Config)))
@@ -321,19 +325,19 @@ func etcdCommand(c EtcdConfig) string {
 
 // clusterOfOne returns the cluster that is waiting for this host as its second voter. It also returns the first member
 // of that cluster (one) and the entry of this host (mine).
-func (o Observation) clusterOfOne(p Policy) (j joining, one, mine Member, found bool) {
-	for _, v := range o.Views {
+func (s searching) clusterOfOne() (j joining, one, mine Member, found bool) {
+	for _, v := range s.o.Views {
 		if len(v.Members) != 2 {
 			continue
 		}
 		one, mine = v.Members[0], v.Members[1]
-		if one.isEntryOf(p) {
+		if one.isEntryOf(s.p) {
 			one, mine = mine, one
 		}
 		c := Cluster{ID: v.ClusterID, From: v.From, Named: v.Named, Version: one.Version, Members: v.Members,
 			Word: Word{{URL: one.Health.Reached, Member: one.ID, Verified: v.Verified, Named: v.Named}}}
-		if mine.isEntryOf(p) && one.Started() && !one.Learner && one.Health.Reached != "" && o.mayJoin(c) {
-			return joining{p, o, c}, one, mine, true
+		if mine.isEntryOf(s.p) && one.Started() && !one.Learner && one.Health.Reached != "" && s.o.mayJoin(c) {
+			return joining{inCluster{s.p, s.o, c}}, one, mine, true
 		}
 	}
 	return joining{}, Member{}, Member{}, false
@@ -346,17 +350,17 @@ func (m Member) isEntryOf(p Policy) bool {
 }
 
 // allViewsAgree reports whether every answer contains the member list of this cluster, and none claims a quorum.
-func (o Observation) allViewsAgree(c Cluster) bool {
+func (s searching) allViewsAgree(c Cluster) bool {
 	list := Testimony{Cluster: c.ID, Members: c.Members}.agreementKey()
-	return len(o.Clusters) == 0 && !slices.ContainsFunc(o.Views, func(v View) bool {
+	return len(s.o.Clusters) == 0 && !slices.ContainsFunc(s.o.Views, func(v View) bool {
 		return v.Claims || Testimony{Cluster: v.ClusterID, Members: v.Members}.agreementKey() != list
 	})
 }
 
 // unreachableOutside returns a configured address that does not answer and is not on any host of this cluster.
-func (o Observation) unreachableOutside(c Cluster) (Failure, bool) {
-	return find(o.Failures, func(f Failure) bool {
-		answers := slices.ContainsFunc(o.Views, func(v View) bool { return v.From == f.URL })
+func (s searching) unreachableOutside(c Cluster) (Failure, bool) {
+	return find(s.o.Failures, func(f Failure) bool {
+		answers := slices.ContainsFunc(s.o.Views, func(v View) bool { return v.From == f.URL })
 		return f.Named && !answers && !slices.ContainsFunc(c.Members, func(m Member) bool { return onHosts(f.URL, slices.Concat(m.PeerURLs, m.ClientURLs)) })
 	})
 }

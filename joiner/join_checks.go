@@ -9,50 +9,68 @@ import (
 	"strings"
 )
 
+// admission checks whether the etcd of this host could start in a cluster, before anything is changed for it.
+type admission struct{ inCluster }
+
 // checkBeforeJoin returns a refusal if this host must not or could not join. It is checked before the first change,
 // because a voter that is added and never starts weakens the quorum.
-func (j joining) checkBeforeJoin() *Plan {
-	return first(j.o.checkSettingsSyntax, j.checkPermission, j.checkImageVersion, j.o.checkWritable, j.o.checkDiskSpace, j.o.checkDeliverable, j.p.checkRealName, j.checkOwnAddress, j.checkOwnScheme, j.checkCertificateForJoin, j.o.checkStartable, j.o.checkNamesResolve, j.checkMembersDialable, j.checkMembersSecrets, j.checkPeerPorts, j.checkAlarms, j.checkQuota, j.checkURLsListable, j.checkVersion, j.checkNoV2Data)
+func (a admission) checkBeforeJoin() *Plan {
+	disk, own := a.o.Disk, a.o.Preflight
+	return first(
+		own.checkSettingsSyntax, a.checkPermission, imageUpgrade(a).checkImageVersion,
+		// this host
+		disk.checkWritable, disk.checkDiskSpace, own.checkDeliverable, a.p.checkRealName, a.checkOwnAddress, a.checkOwnScheme,
+		a.checkCertificateForJoin, own.checkStartable, own.checkNamesResolve,
+		// the members
+		a.checkMembersDialable, a.checkMembersSecrets, a.checkPeerPorts, a.c.checkAlarms, a.checkQuota, a.checkURLsListable,
+		a.checkVersion, a.checkNoV2Data,
+	)
 }
 
 // checkBeforeAdopting returns a refusal if this host's etcd could not or must not start as this entry.
-func (j joining) checkBeforeAdopting(m Member) *Plan {
-	return first(j.o.checkDeliverable, j.o.checkStartable, j.checkQuota, j.checkURLsListable, j.checkAnyMemberDialable, j.checkImageVersion, func() *Plan { return j.checkVersionForEntry(m) }, j.checkNoV2Data)
+func (a admission) checkBeforeAdopting(m Member) *Plan {
+	return first(
+		a.o.Preflight.checkDeliverable, a.o.Preflight.checkStartable, a.checkQuota, a.checkURLsListable, a.checkAnyMemberDialable,
+		imageUpgrade(a).checkImageVersion, func() *Plan { return a.checkVersionForEntry(m) }, a.checkNoV2Data,
+	)
 }
 
 // checkBeforeURLUpdate returns a refusal if the peer URLs of this host's member must not be updated.
 // A cluster migrates from http to https by such updates.
-func (j joining) checkBeforeURLUpdate() *Plan {
-	return first(j.checkPermission, j.o.checkDeliverable, j.checkOwnAddress, j.checkKeepsTLS, j.o.checkCertificateFlawless, j.o.checkNamesResolve)
+func (a admission) checkBeforeURLUpdate() *Plan {
+	own := a.o.Preflight
+	return first(a.checkPermission, own.checkDeliverable, a.checkOwnAddress, a.checkKeepsTLS, own.checkCertificateFlawless, own.checkNamesResolve)
 }
 
 // checkKeepsTLS refuses to go back to http while all other members use https, because the setting must be out of date.
-func (j joining) checkKeepsTLS() *Plan {
-	m, _ := j.c.member(j.o.Disk.MemberID)
+func (a admission) checkKeepsTLS() *Plan {
+	m, _ := a.c.member(a.o.Disk.MemberID)
 	if _, plain := findURL(m.PeerURLs, func(u *url.URL) bool { return u.Scheme != "https" }); plain {
 		return nil
 	}
-	return checkScheme(j.p, j.otherPeerURLs(), "https")
+	return checkScheme(a.p, a.otherPeerURLs(), "https")
 }
 
 // checkOwnAddress refuses a loopback address if another member is on another host.
-func (j joining) checkOwnAddress() *Plan { return checkAddressReachable(j.p, j.otherPeerURLs()) }
+func (a admission) checkOwnAddress() *Plan { return checkAddressReachable(a.p, a.otherPeerURLs()) }
 
 // BlocksRejoin returns the refusal that a member of cluster c would get if it lost its data, and
 // nothing else changed.
 func BlocksRejoin(p Policy, o Observation, c Cluster) (Plan, bool) {
-	return planIfAny(joining{p, o, c}.checkBeforeJoin())
+	return planIfAny(admission{inCluster{p, o, c}}.checkBeforeJoin())
 }
 
 // checkOwnScheme refuses http if all members use https, and the reverse. A cluster with
 // both schemes is migrating, so it accepts either.
-func (j joining) checkOwnScheme() *Plan { return checkScheme(j.p, j.otherPeerURLs(), "http", "https") }
+func (a admission) checkOwnScheme() *Plan {
+	return checkScheme(a.p, a.otherPeerURLs(), "http", "https")
+}
 
 // otherPeerURLs returns the peer URLs of the started members other than this host.
-func (j joining) otherPeerURLs() []string {
+func (a admission) otherPeerURLs() []string {
 	var urls []string
-	for _, m := range j.c.Members {
-		if m.Started() && m.ID != j.o.Disk.MemberID && !overlap(m.PeerURLs, j.p.PeerURLs) {
+	for _, m := range a.c.Members {
+		if m.Started() && m.ID != a.o.Disk.MemberID && !overlap(m.PeerURLs, a.p.PeerURLs) {
 			urls = append(urls, m.PeerURLs...)
 		}
 	}
@@ -61,39 +79,39 @@ func (j joining) otherPeerURLs() []string {
 
 // checkCertificateForJoin checks the peer certificate before a join. If the members might accept the certificate
 // despite a fault, and a peer-port probe has presented it to them, their answers decide: see checkPeerPorts.
-func (j joining) checkCertificateForJoin() *Plan {
-	if slices.ContainsFunc(j.o.Preflight.Peers, func(a PeerAnswer) bool { return strings.HasPrefix(a.URL, "https://") }) {
-		return j.o.checkCertificateUsable()
+func (a admission) checkCertificateForJoin() *Plan {
+	if slices.ContainsFunc(a.o.Preflight.Peers, func(peer PeerAnswer) bool { return strings.HasPrefix(peer.URL, "https://") }) {
+		return a.o.Preflight.checkCertificateUsable()
 	}
-	return j.o.checkCertificateFlawless()
+	return a.o.Preflight.checkCertificateFlawless()
 }
 
 // The following rules check the existing members before this host joins.
 
 // checkAlarms refuses while the CORRUPT alarm is raised. etcd then rejects all requests,
 // and a new member could copy wrong data.
-func (j joining) checkAlarms() *Plan {
-	if slices.Contains(j.c.Alarms, AlarmRecovery) {
-		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: the cluster accepts no writes yet", j.c.ID),
+func (c Cluster) checkAlarms() *Plan {
+	if slices.Contains(c.Alarms, AlarmRecovery) {
+		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: the cluster accepts no writes yet", c.ID),
 			"run the same elastic-etcd recover apply on that host again")
 	}
 	who := ""
-	for _, m := range j.c.Members {
+	for _, m := range c.Members {
 		if slices.Contains(m.Alarms, "CORRUPT") {
 			who = " for member " + describe(m)
 		}
 	}
-	if who == "" && !slices.Contains(j.c.Alarms, "CORRUPT") {
+	if who == "" && !slices.Contains(c.Alarms, "CORRUPT") {
 		return nil
 	}
-	return refuse(AlarmCorrupt, fmt.Sprintf("the CORRUPT alarm is raised in cluster %s%s: the members hold different data", j.c.ID, who),
+	return refuse(AlarmCorrupt, fmt.Sprintf("the CORRUPT alarm is raised in cluster %s%s: the members hold different data", c.ID, who),
 		"find the member with wrong data (etcdctl endpoint hashkv --cluster), remove it (elastic-etcd leave on its host), then run: etcdctl alarm disarm")
 }
 
 // checkURLsListable refuses if a peer URL contains a separator. etcd accepts such a URL in an
 // add, but would split it in --initial-cluster.
-func (j joining) checkURLsListable() *Plan {
-	for _, m := range j.c.Members {
+func (a admission) checkURLsListable() *Plan {
+	for _, m := range a.c.Members {
 		if slices.ContainsFunc(m.PeerURLs, func(u string) bool { return strings.ContainsAny(u, ",\"' \t\r\n") }) {
 			return refuse(MemberUnlistable, fmt.Sprintf("member %s has the peer URLs %q, which --initial-cluster cannot represent", describe(m), m.PeerURLs),
 				fmt.Sprintf("change its URLs: etcdctl member update %s --peer-urls=URL; or remove it", m.ID))
@@ -117,36 +135,36 @@ func (c Cluster) spaceWarning() string {
 // never start.
 
 // checkMembersDialable refuses an add unless this host can reach every member that stays.
-func (j joining) checkMembersDialable() *Plan {
-	for _, m := range j.c.Members {
-		if j.hasUndialableAddress(m) && j.staysMember(m) {
-			return j.refuseUndialable(m)
+func (a admission) checkMembersDialable() *Plan {
+	for _, m := range a.c.Members {
+		if a.hasUndialableAddress(m) && a.staysMember(m) {
+			return a.refuseUndialable(m)
 		}
 	}
 	return nil
 }
 
 // staysMember reports whether a member will not be removed for this host's join.
-func (j joining) staysMember(m Member) bool {
-	return !j.p.mayRemoveMembers() || presumedAlive(verdictOn(j.p, j.c, m))
+func (a admission) staysMember(m Member) bool {
+	return !a.p.mayRemoveMembers() || presumedAlive(verdictOn(a.p, a.c, m))
 }
 
 // checkAnyMemberDialable refuses to start with an existing entry if this host can reach no member.
 // etcd needs one member to start.
-func (j joining) checkAnyMemberDialable() *Plan {
-	others := except(j.c.Members, func(m Member) bool {
-		return !m.Started() || overlap(m.PeerURLs, j.p.PeerURLs)
+func (a admission) checkAnyMemberDialable() *Plan {
+	others := except(a.c.Members, func(m Member) bool {
+		return !m.Started() || overlap(m.PeerURLs, a.p.PeerURLs)
 	})
-	if len(others) == 0 || slices.ContainsFunc(others, func(m Member) bool { return !j.hasUndialableAddress(m) }) {
+	if len(others) == 0 || slices.ContainsFunc(others, func(m Member) bool { return !a.hasUndialableAddress(m) }) {
 		return nil
 	}
-	return j.refuseUndialable(others[0])
+	return a.refuseUndialable(others[0])
 }
 
 // hasUndialableAddress reports whether this host cannot reach any peer URL of another member. If
 // this host advertises a loopback address too, both are on the same machine.
-func (j joining) hasUndialableAddress(m Member) bool {
-	return !overlap(m.PeerURLs, j.p.PeerURLs) && areAllUndialable(m.PeerURLs, j.p.PeerURLs)
+func (in inCluster) hasUndialableAddress(m Member) bool {
+	return !overlap(m.PeerURLs, in.p.PeerURLs) && areAllUndialable(m.PeerURLs, in.p.PeerURLs)
 }
 
 func areAllUndialable(urls, own []string) bool {
@@ -157,7 +175,7 @@ func areAllUndialable(urls, own []string) bool {
 	return len(urls) > 0 && !reachable
 }
 
-func (j joining) refuseUndialable(m Member) *Plan {
+func (a admission) refuseUndialable(m Member) *Plan {
 	return refuse(MemberUndialable,
 		fmt.Sprintf("member %s is listed at %q: other hosts cannot reach this address, so this host's etcd could not start", describe(m), m.PeerURLs),
 		fmt.Sprintf("let the etcd of that member listen at a reachable address (--listen-peer-urls), and update its entry: etcdctl member update %s --peer-urls=%s", m.ID, m.likelyPeerURL()))
@@ -180,13 +198,13 @@ func (m Member) likelyPeerURL() string {
 
 // checkMembersSecrets refuses a join if a running member signs with a secret that this host lacks. That happens in the
 // middle of a rotation, when the other members still accept this host. The two members could never talk to each other.
-func (j joining) checkMembersSecrets() *Plan {
-	for _, m := range j.c.Members {
-		i := slices.IndexFunc(j.o.Failures, func(f Failure) bool {
+func (a admission) checkMembersSecrets() *Plan {
+	for _, m := range a.c.Members {
+		i := slices.IndexFunc(a.o.Failures, func(f Failure) bool {
 			return f.Secret != "" && slices.Contains(slices.Concat(m.PeerURLs, m.ClientURLs), f.URL)
 		})
-		if i >= 0 && !m.Health.IsDisplaced() && verdictOn(j.p, j.c, m) == alive {
-			f := j.o.Failures[i]
+		if i >= 0 && !m.Health.IsDisplaced() && verdictOn(a.p, a.c, m) == alive {
+			f := a.o.Failures[i]
 			return refuseForNow(PeerCertificate, fmt.Sprintf("member %s signs with the secret %s, which this host does not have", describe(m), f.Secret), missingSecretHint(f.Secret))
 		}
 	}
@@ -250,21 +268,21 @@ func (o Observation) ToleratesRejections(p Policy) bool {
 
 // checkPeerPorts refuses if the running members reject this host's etcd at their peer ports, and waits if none of
 // them answers there. It only applies to a host that is about to join.
-func (j joining) checkPeerPorts() *Plan {
+func (a admission) checkPeerPorts() *Plan {
 	var silent []PeerAnswer
-	peers, tolerated := j.o.Peers(j.p), j.o.ToleratesRejections(j.p)
-	for _, a := range j.o.Preflight.Peers {
-		m, runs := memberIn(peers, a.Member)
-		failed := runs && a.Error != ""
-		excused := a.Rejects && tolerated
+	peers, tolerated := a.o.Peers(a.p), a.o.ToleratesRejections(a.p)
+	for _, answer := range a.o.Preflight.Peers {
+		m, runs := memberIn(peers, answer.Member)
+		failed := runs && answer.Error != ""
+		excused := answer.Rejects && tolerated
 		if !failed || excused {
 			continue
 		}
-		text := fmt.Sprintf("this host's etcd could not connect to member %s: %s", describe(m), a)
+		text := fmt.Sprintf("this host's etcd could not connect to member %s: %s", describe(m), answer)
 		switch {
-		case !a.Rejects:
-			silent = append(silent, a)
-		case a.Dated:
+		case !answer.Rejects:
+			silent = append(silent, answer)
+		case answer.Dated:
 			return refuseForNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host or of that member")
 		default:
 			return refuse(PeerCertificate, text, `give etcd a peer certificate like those of the members; the log of that member has the exact cause, after "rejected connection"`)
@@ -294,11 +312,11 @@ func (c Cluster) snapshotSender() (m Member) {
 
 // checkQuota refuses a host whose quota would stop the writes of the cluster. If the cluster has already reached
 // its own quota, this host makes nothing worse, and is allowed to replace a member.
-func (j joining) checkQuota() *Plan {
-	own, m := j.o.Preflight.Quota, j.c.snapshotSender()
+func (a admission) checkQuota() *Plan {
+	own, m := a.o.Preflight.Quota, a.c.snapshotSender()
 	theirs := m.Details.DBQuota
 	reachedTheirs := theirs > 0 && theirs <= own.Bytes
-	alarmSaysSo := theirs == 0 && j.c.spaceWarning() != ""
+	alarmSaysSo := theirs == 0 && a.c.spaceWarning() != ""
 	fullAlready := reachedTheirs || alarmSaysSo
 	if own.Assumed || !own.ReachedBy(m.Details.DBSize) || fullAlready {
 		return nil
@@ -307,5 +325,5 @@ func (j joining) checkQuota() *Plan {
 	if theirs != 0 {
 		hint += fmt.Sprintf(", for example with ETCD_QUOTA_BACKEND_BYTES=%d", theirs)
 	}
-	return refuse(DataNoSpace, fmt.Sprintf("the database of member %s has %d bytes, and %s: as a member, it would stop the writes of cluster %s", describe(m), m.Details.DBSize, own, j.c.ID), hint)
+	return refuse(DataNoSpace, fmt.Sprintf("the database of member %s has %d bytes, and %s: as a member, it would stop the writes of cluster %s", describe(m), m.Details.DBSize, own, a.c.ID), hint)
 }

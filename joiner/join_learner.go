@@ -88,7 +88,7 @@ func (j joining) promoteAbandonedLearner() *Plan {
 		if !j.c.safeToPromote() {
 			continue
 		}
-		if plan := first(j.checkPermission, j.checkAlarms, func() *Plan { return j.ensureLock(0) }); plan != nil {
+		if plan := first(j.checkPermission, j.c.checkAlarms, func() *Plan { return j.ensureLock(0) }); plan != nil {
 			return plan
 		}
 		return j.promotionStep(m, LearnerLeft, fmt.Sprintf("learner %s has caught up, but its host does not promote it", describe(m)))
@@ -124,7 +124,7 @@ func (j joining) removeVoterReplacedBy(learner Member) *Plan {
 	if !found || !j.p.mayRemoveMembers() || !j.c.safeToRemove(m) {
 		return nil
 	}
-	if plan := first(j.checkPermission, j.checkAlarms, func() *Plan { return j.ensureLock(0) }); plan != nil {
+	if plan := first(j.checkPermission, j.c.checkAlarms, func() *Plan { return j.ensureLock(0) }); plan != nil {
 		return plan
 	}
 	return j.removalStep(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and learner %s has caught up to replace it, but its host does not promote it", describe(m), describe(learner)))
@@ -151,7 +151,7 @@ func (j joining) addBesideDeadVoter() *Plan {
 	if !gone || !j.c.safeToRemove(m) || !j.c.safeToAdd() || len(j.c.Members) != j.size() || !j.etcdAdmitsWhileVoterDown() {
 		return nil
 	}
-	if plan := j.checkBeforeJoin(); plan != nil {
+	if plan := admission(j).checkBeforeJoin(); plan != nil {
 		return plan
 	}
 	if learner, refused := j.chooseRole(); refused != nil || !learner {

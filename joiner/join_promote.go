@@ -10,14 +10,14 @@ import (
 // DecidePromotion returns the next plan of a host whose etcd has started, until its
 // member is a voter. It is a pure function, like Decide.
 func DecidePromotion(p Policy, o Observation) Plan {
-	return o.explainMissingLock(o.withWitnesses(*decidePromotion(p, o)))
+	return *explain(decidePromotion(p, o), o.withWitnesses, o.explainMissingLock)
 }
 
 // CaughtUpLearner returns this host's member if it is a learner that runs here and has caught up.
 func CaughtUpLearner(o Observation) (Member, bool) {
 	c, _ := o.cluster(o.Disk.ClusterID)
 	m, _ := c.member(o.Disk.MemberID)
-	return m, o.Disk.Running && m.Learner && promoting{joining{o: o, c: c}, m}.isCaughtUp()
+	return m, o.Disk.Running && m.Learner && promoting{joining{inCluster{o: o, c: c}}, m}.isCaughtUp()
 }
 
 // TryPromotion is like RunPromotion, but for a timer: it returns at the first wait, because the next run tries
@@ -39,79 +39,86 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	}
 	c, found := o.cluster(o.Disk.ClusterID)
 	if !found {
-		return explainDenial(p, o, wait(ClusterNoQuorum, fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failureRemark()), "check etcd on this host and on the other members"))
+		return searching{p, o}.explainDenial(wait(ClusterNoQuorum, fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failureRemark()), "check etcd on this host and on the other members"))
 	}
 	m, listed := c.member(o.Disk.MemberID)
+	s := afterStart{inCluster{p, o, c}, m}
 	switch {
 	case !listed && !o.Disk.Trusts(c):
 		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), "check the log of this host's etcd: it reports if its member was removed")
 	case !listed:
 		return refuse(PromoteNotMember, fmt.Sprintf("cluster %s does not list member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir),
 			"stop etcd; the next run of elastic-etcd archives the data and joins as a new member")
-	case !m.Learner && c.voterCount() == 1 && hasMovedHere(p, o, c, m) && !o.Disk.Running:
+	case !m.Learner && c.voterCount() == 1 && s.hasMovedHere() && !o.Disk.Running:
 		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, and no etcd runs on the data directory %q yet", c.ID, m.PeerURLs, p.DataDir), "start etcd here, or stop it there")
-	case hasMovedHere(p, o, c, m) && !(m.Learner && m.Health.Following): // a learner that receives the log is promoted first
-		return updateMoved(p, c, m)
-	case !m.Learner && m.Health.Reached == "" && mayUpdatePeerURLs(p, o, c, m):
-		return awaitMoved(p, c, m)
+	case s.hasMovedHere() && !(m.Learner && m.Health.Following): // a learner that receives the log is promoted first
+		return s.updateMoved()
+	case !m.Learner && m.Health.Reached == "" && s.mayUpdatePeerURLs():
+		return s.awaitMoved()
 	case !m.Learner:
 		return finishPromotion(p.withIdentityOf(m), o, c, m)
 	}
-	return promoting{joining{p.withIdentityOf(m), o, c}, m}.decide()
+	return promoting{joining{inCluster{p.withIdentityOf(m), o, c}}, m}.decide()
+}
+
+// afterStart holds the input of a host whose etcd has started as the member m, possibly at a new address.
+type afterStart struct {
+	inCluster
+	m Member
 }
 
 // hasMovedHere reports whether a member has started at a new address before its entry could be updated, because no
 // quorum answered at the time. The entry must be updated now, or new and restarted members would contact the old
 // address. A learner does not receive the log until then.
-func hasMovedHere(p Policy, o Observation, c Cluster, m Member) bool {
-	isOnlyVoter := !m.Learner && c.voterCount() == 1
-	mayUpdate := isOnlyVoter || mayMoveHere(p, o, c, m)
-	return p.advertisesOther(m) && mayUpdate
+func (s afterStart) hasMovedHere() bool {
+	isOnlyVoter := !s.m.Learner && s.c.voterCount() == 1
+	mayUpdate := isOnlyVoter || s.mayMoveHere()
+	return s.p.advertisesOther(s.m) && mayUpdate
 }
 
 // mayMoveHere applies the rules for data that has moved (see handleMovedMember). The member must answer on this host.
 // Otherwise it may be running at its old address, and this data would be a copy. A learner that does not receive the
 // log cannot publish its new address, so it must be dead at the old one.
-func mayMoveHere(p Policy, o Observation, c Cluster, m Member) bool {
-	isDeadLearner := m.Learner && verdictOn(p.withIdentityOf(m), c, m) == dead
-	here := onHosts(m.Health.Reached, p.PeerURLs) || isDeadLearner
-	return here && mayUpdatePeerURLs(p, o, c, m)
+func (s afterStart) mayMoveHere() bool {
+	isDeadLearner := s.m.Learner && verdictOn(s.p.withIdentityOf(s.m), s.c, s.m) == dead
+	here := onHosts(s.m.Health.Reached, s.p.PeerURLs) || isDeadLearner
+	return here && s.mayUpdatePeerURLs()
 }
 
 // mayUpdatePeerURLs reports whether a member whose etcd runs here is listed elsewhere, and its entry may be updated to
 // the peer URLs of this host.
-func mayUpdatePeerURLs(p Policy, o Observation, c Cluster, m Member) bool {
-	return p.advertisesOther(m) && o.Disk.Running && p.Strategy != Prepare &&
-		checkNewURLsFree(p, c, m, "") == nil && joining{p, o, c}.checkBeforeURLUpdate() == nil
+func (s afterStart) mayUpdatePeerURLs() bool {
+	return s.p.advertisesOther(s.m) && s.o.Disk.Running && s.p.Strategy != Prepare &&
+		checkNewURLsFree(s.p, s.c, s.m, "") == nil && admission{s.inCluster}.checkBeforeURLUpdate() == nil
 }
 
 // awaitMoved waits, without holding the membership lock, for a moved voter that does not answer at any address. Its
 // etcd may not have published its new client URLs yet. If the run ended here, nothing would update its entry.
-func awaitMoved(p Policy, c Cluster, m Member) *Plan {
-	if plan := cmp.Or(c.cleanUpAfterJoin(p.withIdentityOf(m)), c.cleanUpAfterJoin(p)); plan != nil {
+func (s afterStart) awaitMoved() *Plan {
+	if plan := cmp.Or(s.c.cleanUpAfterJoin(s.p.withIdentityOf(s.m)), s.c.cleanUpAfterJoin(s.p)); plan != nil {
 		return plan
 	}
 	return wait(PromoteNotStarted,
-		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", c.ID, describe(m), m.PeerURLs, p.PeerURLs),
-		"check the log of this host's etcd; if it is serving clients, and no etcd of this member runs at the old address, run: "+p.updateCommand(m))
+		fmt.Sprintf("cluster %s lists member %s at %q, not at %q, and this host's etcd does not answer yet", s.c.ID, describe(s.m), s.m.PeerURLs, s.p.PeerURLs),
+		"check the log of this host's etcd; if it is serving clients, and no etcd of this member runs at the old address, run: "+s.p.updateCommand(s.m))
 }
 
 // updateMoved updates the peer URLs of this host's member. It does not wait for another host's join, because the
 // joining etcd contacts the voters at their listed addresses, and might never start. Updating a peer URL does not
 // affect the quorum.
-func updateMoved(p Policy, c Cluster, m Member) *Plan {
-	if plan := cmp.Or(c.explainDenialTo(p, "change its membership"), c.checkLearnerUpdate(m)); plan != nil {
+func (s afterStart) updateMoved() *Plan {
+	if plan := cmp.Or(s.c.explainDenialTo(s.p, "change its membership"), s.c.checkLearnerUpdate(s.m)); plan != nil {
 		return plan
 	}
-	if plan := c.ensureLock(p, Intent{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
+	if plan := s.c.ensureLock(s.p, Intent{Purpose: ToRepair}); plan != nil && plan.Step != StepWait {
 		return plan
 	}
-	who := "member " + describe(m)
-	if !m.Learner && c.voterCount() == 1 {
+	who := "member " + describe(s.m)
+	if !s.m.Learner && s.c.voterCount() == 1 {
 		who = "its only voter"
 	}
-	return &Plan{Step: StepUpdate, Reason: PromoteMoved, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m,
-		Text: fmt.Sprintf("cluster %s lists %s, this host, at %q: updating this to %q", c.ID, who, m.PeerURLs, p.PeerURLs)}
+	return &Plan{Step: StepUpdate, Reason: PromoteMoved, Cluster: s.c.ID, Seen: s.c.ids(), Intent: s.c.ownLock(s.p), Member: &s.m,
+		Text: fmt.Sprintf("cluster %s lists %s, this host, at %q: updating this to %q", s.c.ID, who, s.m.PeerURLs, s.p.PeerURLs)}
 }
 
 // finishPromotion cleans up after this host has become a voter: it deletes the join record, releases the membership
@@ -149,20 +156,28 @@ type promoting struct {
 // decide promotes the learner. It holds the membership lock only while the learner makes progress or a change is
 // being made, so that a slow learner never blocks other hosts.
 func (j promoting) decide() *Plan {
-	if plan := first(j.checkPermission, j.checkAlarms, j.awaitCatchUp, j.removeReplacedMember); plan != nil {
-		return plan
-	}
+	return first(
+		j.checkPermission,
+		j.c.checkAlarms,
+		j.awaitCatchUp,
+		j.removeReplacedMember,
+		j.checkQuorumSafe,
+		j.takeLock,
+		func() *Plan {
+			return j.promotionStep(j.m, PromoteReady, fmt.Sprintf("learner %s has caught up", describe(j.m)))
+		},
+	)
+}
+
+func (j promoting) checkQuorumSafe() *Plan {
 	if !j.c.safeToPromote() {
 		return j.c.waitQuorumAtRisk("one more voter", "start a member that is down")
 	}
-	if j.c.isWeakenedBy(j.m) {
+	if j.c.network().isWeakenedBy(j.m) {
 		return j.c.releaseBeforeWait(j.p, wait(QuorumAtRisk, fmt.Sprintf("with learner %s as a voter, cluster %s would survive fewer failures: %s",
-			describe(j.m), j.c.ID, strings.Join(j.c.afterPromotion(j.m).peerWarnings(0), "; ")), OpenPortsHint))
+			describe(j.m), j.c.ID, strings.Join(j.c.afterPromotion(j.m).network().peerWarnings(0), "; ")), OpenPortsHint))
 	}
-	if plan := j.takeLock(); plan != nil {
-		return plan
-	}
-	return j.promotionStep(j.m, PromoteReady, fmt.Sprintf("learner %s has caught up", describe(j.m)))
+	return nil
 }
 
 // takeLock returns the step that takes the membership lock for the promotion, or nil if this host holds it.

@@ -6,23 +6,31 @@ import (
 	"slices"
 )
 
-// applyStrategy applies the join strategy to a host that has no member entry and no conflict.
+// applyStrategy applies the join strategy to a host that has no member entry and no conflict:
+//   - prepare refuses, because only the administrator adds members.
+//   - add adds this host if the cluster has room.
+//   - replace also makes room in a full cluster, by removing a dead member (see Policy.mayRemoveMembers).
+//   - prune first removes all dead members.
 func (j joining) applyStrategy() *Plan {
 	if j.p.Strategy == Prepare {
 		return j.refuseNotPrepared()
 	}
-	if plan := first(j.checkPermission, j.checkImageVersion, j.promoteAbandonedLearner); plan != nil { // a standby host must not learn of these problems only on the day that it is needed
-		return plan
+	return first(
+		// A standby host must not learn of these two problems only on the day that it is needed.
+		j.checkPermission,
+		imageUpgrade(j).checkImageVersion,
+		j.promoteAbandonedLearner,
+		j.prune,
+		j.makeRoom,
+		j.add,
+	)
+}
+
+func (j joining) prune() *Plan {
+	if j.p.Strategy != Prune {
+		return nil
 	}
-	if j.p.Strategy == Prune {
-		if plan := j.removeIfDead(j.c.Members, PruneDead); plan != nil {
-			return plan
-		}
-	}
-	if j.isClusterFull() {
-		return j.makeRoom()
-	}
-	return j.add()
+	return j.removeIfDead(j.c.Members, PruneDead)
 }
 
 func (j joining) refuseNotPrepared() *Plan {
@@ -104,7 +112,10 @@ func (j joining) isClusterFull() bool { return j.size() > 0 && len(j.c.Members) 
 
 // makeRoom removes a dead member from a full cluster if this makes room for this host.
 func (j joining) makeRoom() *Plan {
-	if !j.p.mayRemoveMembers() {
+	switch {
+	case !j.isClusterFull():
+		return nil
+	case !j.p.mayRemoveMembers():
 		return j.explainFullCluster(fmt.Sprintf("strategy %q never removes a member", j.p.Strategy))
 	}
 	if plan := j.addBesideDeadVoter(); plan != nil {
@@ -205,9 +216,9 @@ func deadText(m Member) string { return fmt.Sprintf("member %s is dead", describ
 
 // removalCandidate returns the dead member to remove first, together with its verdict. If no member is dead, it returns
 // a member that may be dead. If there is no such member either, the verdict is alive.
-func (j joining) removalCandidate(members []Member) (Member, verdict) {
+func (in inCluster) removalCandidate(members []Member) (Member, verdict) {
 	for _, v := range []verdict{dead, undecided, unknowable} {
-		if m, found := j.firstToRemove(members, v); found {
+		if m, found := in.firstToRemove(members, v); found {
 			return m, v
 		}
 	}
@@ -216,10 +227,10 @@ func (j joining) removalCandidate(members []Member) (Member, verdict) {
 
 // firstToRemove returns the member to remove first among those with the verdict v. It prefers an entry that never
 // started, and then the member that has made no progress for the longest time.
-func (j joining) firstToRemove(members []Member, v verdict) (Member, bool) {
+func (in inCluster) firstToRemove(members []Member, v verdict) (Member, bool) {
 	var some []Member
 	for _, m := range members {
-		if verdictOn(j.p, j.c, m) == v {
+		if verdictOn(in.p, in.c, m) == v {
 			some = append(some, m)
 		}
 	}
@@ -237,7 +248,7 @@ func (j joining) firstToRemove(members []Member, v verdict) (Member, bool) {
 // remove removes a member so that this host can join. It does so only if this host can
 // be added afterwards.
 func (j joining) remove(m Member, r Reason, why string) *Plan {
-	if plan := j.checkBeforeJoin(); plan != nil {
+	if plan := admission(j).checkBeforeJoin(); plan != nil {
 		return plan
 	}
 	if j.p.Strategy == Replace && j.entriesToAdd(m) > 0 && !j.hasRoomWithout(dead) {
@@ -316,10 +327,7 @@ func (c Cluster) ids() []ID { return mapped(c.Members, func(m Member) ID { retur
 
 // add adds this host as a voter, or first as a learner.
 func (j joining) add() *Plan {
-	if plan := j.checkBeforeJoin(); plan != nil {
-		return plan
-	}
-	if plan := first(j.handleHangingMembers, j.handleBlockingVoters); plan != nil {
+	if plan := first(admission(j).checkBeforeJoin, j.handleHangingMembers, j.handleBlockingVoters); plan != nil {
 		return plan
 	}
 	learner, refused := j.chooseRole()
@@ -370,26 +378,26 @@ func (j joining) sizeText() string {
 }
 
 // removalStep returns the step that removes a dead member.
-func (j joining) removalStep(m Member, r Reason, why string) *Plan {
-	if plan := j.snapshotFirst(m); plan != nil {
+func (in inCluster) removalStep(m Member, r Reason, why string) *Plan {
+	if plan := in.snapshotFirst(m); plan != nil {
 		return plan
 	}
-	return &Plan{Step: StepRemove, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Member: &m,
-		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.shortName(), evidenceText(j.c, m))}
+	return &Plan{Step: StepRemove, Reason: r, Cluster: in.c.ID, Seen: in.c.ids(), Intent: in.c.ownLock(in.p), Member: &m,
+		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.shortName(), evidenceText(in.c, m))}
 }
 
 // snapshotFirst returns the step that saves a snapshot before m is removed, or nil. A snapshot is needed if one more
 // failure after the removal would cost the quorum, because the cluster may then have to be recovered, with one copy of
 // its data fewer. It is a separate step so that m is observed again before it is removed.
-func (j joining) snapshotFirst(m Member) *Plan {
-	if !j.p.Snapshots || j.o.Saved || j.c.API == "v2" || m.Learner || !m.Started() {
+func (in inCluster) snapshotFirst(m Member) *Plan {
+	if !in.p.Snapshots || in.o.Saved || in.c.API == "v2" || m.Learner || !m.Started() {
 		return nil
 	}
-	if keepsQuorum(j.c.healthyCountWithout(m)-1, j.c.voterCount()-1) { // the cluster survives one more failure
+	if keepsQuorum(in.c.healthyCountWithout(m)-1, in.c.voterCount()-1) { // the cluster survives one more failure
 		return nil
 	}
-	return &Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: j.c.ID, Member: &m,
-		Text: fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.shortName(), j.c.ID)}
+	return &Plan{Step: StepSnapshot, Reason: SnapshotFirst, Cluster: in.c.ID, Member: &m,
+		Text: fmt.Sprintf("without %s, cluster %s loses its quorum if one more voter fails: saving a snapshot before the removal", m.shortName(), in.c.ID)}
 }
 
 // firstBoundedJoinWait is the first version that, while joining, times out on a member that hangs. Older versions wait

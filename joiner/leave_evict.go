@@ -11,7 +11,7 @@ import (
 // function, like Decide. A member counts as dead by the same rules as in a join. The host that runs the command
 // does not have to be a member.
 func DecideEvict(p Policy, o Observation) Plan {
-	return o.explainMissingLock(o.withWitnesses(*decideEvict(p, o)))
+	return *explain(decideEvict(p, o), o.withWitnesses, o.explainMissingLock)
 }
 
 func decideEvict(p Policy, o Observation) *Plan {
@@ -19,16 +19,19 @@ func decideEvict(p Policy, o Observation) *Plan {
 	if !found {
 		return whyNot(p, o)
 	}
-	j := joining{p, o, c}
-	some, plan := j.evictionCandidates()
+	e := evicting{inCluster{p, o, c}}
+	some, plan := e.evictionCandidates()
 	if plan != nil {
 		return plan
 	}
-	if plan := first(j.checkPermission, func() *Plan { return j.evict(some) }); plan != nil {
+	if plan := first(e.checkPermission, func() *Plan { return e.evict(some) }); plan != nil {
 		return c.releaseBeforeWait(p, plan)
 	}
-	return first(func() *Plan { return c.cleanUpAfterRemoval(p) }, j.evictionDone)
+	return first(func() *Plan { return c.cleanUpAfterRemoval(p) }, e.evictionDone)
 }
+
+// evicting holds the input of a host that removes the dead members of other hosts.
+type evicting struct{ inCluster }
 
 // releaseBeforeWait releases the membership lock before a wait, so that other hosts can change the membership
 // meanwhile.
@@ -41,25 +44,25 @@ func (c Cluster) releaseBeforeWait(p Policy, plan *Plan) *Plan {
 
 // evictionCandidates returns the members that may be removed, or a refusal. The list is empty if the named member has
 // been removed since it was first seen.
-func (j joining) evictionCandidates() ([]Member, *Plan) {
-	if j.p.EvictsDue {
-		return DueForEviction(j.p, j.o), nil
+func (e evicting) evictionCandidates() ([]Member, *Plan) {
+	if e.p.EvictsDue {
+		return DueForEviction(e.p, e.o), nil
 	}
-	if j.p.Evicts == "" {
-		return j.c.Members, nil
+	if e.p.Evicts == "" {
+		return e.c.Members, nil
 	}
-	if j.p.EvictsID != 0 {
-		return except(j.c.Members, func(m Member) bool { return m.ID != j.p.EvictsID }), nil
+	if e.p.EvictsID != 0 {
+		return except(e.c.Members, func(m Member) bool { return m.ID != e.p.EvictsID }), nil
 	}
-	some := j.c.membersCalled(j.p.Evicts)
+	some := e.c.membersCalled(e.p.Evicts)
 	switch len(some) {
 	case 0:
-		return nil, refuse(EvictUnknown, fmt.Sprintf("cluster %s has no member with the name or ID %q, only %s", j.c.ID, j.p.Evicts, describeAll(j.c.Members)),
+		return nil, refuse(EvictUnknown, fmt.Sprintf("cluster %s has no member with the name or ID %q, only %s", e.c.ID, e.p.Evicts, describeAll(e.c.Members)),
 			"pass the name or the ID of a member, or --dead")
 	case 1:
 		return some, nil
 	}
-	return nil, refuse(EvictAmbiguous, fmt.Sprintf("%d members of cluster %s have the name or ID %q: %s", len(some), j.c.ID, j.p.Evicts, describeAll(some)),
+	return nil, refuse(EvictAmbiguous, fmt.Sprintf("%d members of cluster %s have the name or ID %q: %s", len(some), e.c.ID, e.p.Evicts, describeAll(some)),
 		"pass the ID of the dead one: elastic-etcd status shows it")
 }
 
@@ -87,46 +90,46 @@ func (p Policy) settleEvict(o Observation) Policy {
 
 // evict removes a dead member, or watches one that may be dead. It returns nil if no particular member was named
 // and none is dead.
-func (j joining) evict(some []Member) *Plan {
-	others := except(some, j.runsOnThisHost)
-	m, v := j.removalCandidate(others)
+func (e evicting) evict(some []Member) *Plan {
+	others := except(some, e.runsOnThisHost)
+	m, v := e.removalCandidate(others)
 	switch v {
 	case dead:
-		return j.evictDead(m)
+		return e.evictDead(m)
 	case undecided:
-		return watchMember(j.c, m, "it would be removed")
+		return watchMember(e.c, m, "it would be removed")
 	case unknowable:
-		return waitForEvidence(j.c, m)
+		return waitForEvidence(e.c, m)
 	}
-	if i := slices.IndexFunc(others, j.mayHaveDied); i >= 0 {
-		return watchMember(j.c, others[i], "other members name it as leader")
+	if i := slices.IndexFunc(others, e.mayHaveDied); i >= 0 {
+		return watchMember(e.c, others[i], "other members name it as leader")
 	}
-	if j.p.Evicts == "" || len(some) == 0 {
+	if e.p.Evicts == "" || len(some) == 0 {
 		return nil
 	}
-	return j.refuseEviction(some[0])
+	return e.refuseEviction(some[0])
 }
 
-func (j joining) evictDead(m Member) *Plan {
-	if !j.c.safeToRemove(m) {
-		return j.c.waitQuorumAtRisk(fmt.Sprintf("the removal of %s (%s)", m.shortName(), deadText(m)), "start the other members first")
+func (e evicting) evictDead(m Member) *Plan {
+	if !e.c.safeToRemove(m) {
+		return e.c.waitQuorumAtRisk(fmt.Sprintf("the removal of %s (%s)", m.shortName(), deadText(m)), "start the other members first")
 	}
-	if plan := j.c.ensureLock(j.p, Intent{Purpose: ToEvict}); plan != nil {
+	if plan := e.c.ensureLock(e.p, Intent{Purpose: ToEvict}); plan != nil {
 		return plan
 	}
-	return j.removalStep(m, EvictDead, deadText(m))
+	return e.removalStep(m, EvictDead, deadText(m))
 }
 
 // refuseEviction refuses to remove a member that is not dead.
-func (j joining) refuseEviction(m Member) *Plan {
-	if verdictOn(j.p, j.c, m) == starting {
-		return j.c.waitForLock()
+func (e evicting) refuseEviction(m Member) *Plan {
+	if verdictOn(e.p, e.c, m) == starting {
+		return e.c.waitForLock()
 	}
 	life := "it " + signOfLife(m)
-	if m.Health.Reached == "" && j.runsOnThisHost(m) {
+	if m.Health.Reached == "" && e.runsOnThisHost(m) {
 		life = "its etcd runs on this host"
 	}
-	return refuse(EvictAlive, fmt.Sprintf("member %s of cluster %s is not dead: %s", describe(m), j.c.ID, life),
+	return refuse(EvictAlive, fmt.Sprintf("member %s of cluster %s is not dead: %s", describe(m), e.c.ID, life),
 		"to remove a running member, run on its host: elastic-etcd leave")
 }
 
@@ -140,17 +143,17 @@ func signOfLife(m Member) string {
 
 // runsOnThisHost reports whether the etcd of a member holds the lock of this host's data directory. That proves that
 // the member is alive, just as an answer would. It is needed because a host cannot always reach its own member.
-func (j joining) runsOnThisHost(m Member) bool {
-	return j.o.Disk.Running && j.o.Disk.MemberID == m.ID
+func (in inCluster) runsOnThisHost(m Member) bool {
+	return in.o.Disk.Running && in.o.Disk.MemberID == m.ID
 }
 
-func (j joining) evictionDone() *Plan {
-	if j.p.EvictsDue {
-		return finish(EvictDone, fmt.Sprintf("no member of cluster %s is due for eviction", j.c.ID))
+func (e evicting) evictionDone() *Plan {
+	if e.p.EvictsDue {
+		return finish(EvictDone, fmt.Sprintf("no member of cluster %s is due for eviction", e.c.ID))
 	}
-	text := fmt.Sprintf("no member of cluster %s is dead", j.c.ID)
-	if j.p.Evicts != "" {
-		text = fmt.Sprintf("%q is not a member of cluster %s any more", j.p.Evicts, j.c.ID)
+	text := fmt.Sprintf("no member of cluster %s is dead", e.c.ID)
+	if e.p.Evicts != "" {
+		text = fmt.Sprintf("%q is not a member of cluster %s any more", e.p.Evicts, e.c.ID)
 	}
 	return finish(EvictDone, text+"; disable the etcd of a host that you have evicted, or its next start joins again as a new member")
 }

@@ -50,7 +50,7 @@ func RunPowerOff(ctx context.Context, p Policy, w World) (Plan, error) {
 // like Decide.
 func DecidePowerOff(p Policy, o Observation) Plan {
 	p.PowersOff, p.Snapshots = true, false // there is no time for a snapshot before a removal
-	return o.explainMissingLock(o.withWitnesses(*decidePowerOff(p, o)))
+	return *explain(decidePowerOff(p, o), o.withWitnesses, o.explainMissingLock)
 }
 
 func decidePowerOff(p Policy, o Observation) *Plan {
@@ -60,11 +60,11 @@ func decidePowerOff(p Policy, o Observation) *Plan {
 	if !o.Disk.Running && !wasRemoved {
 		return finish(HoldDone, fmt.Sprintf("no etcd runs on the data directory %q, so this host powers off without leaving its cluster", p.DataDir))
 	}
-	j, m, plan := o.leavingMember(p)
+	l, plan := leavingOf(p, o)
 	switch {
 	case plan == nil:
-		j.c.Intent = j.c.lockAtPowerOff(j.p)
-		return j.c.releaseBeforeWait(j.p, poweringOff{j, m}.decide())
+		l.c.Intent = l.c.lockAtPowerOff(l.p)
+		return l.c.releaseBeforeWait(l.p, poweringOff{l}.decide())
 	case plan.Reason == LeaveDone:
 		return leftAtPowerOff(c.ID)
 	}
@@ -99,23 +99,26 @@ func (c Cluster) mayRemoveUnder(i *Intent) bool {
 	return isEvicting || isLeaving
 }
 
-// poweringOff holds the input of a host whose member m is listed and running.
-type poweringOff struct {
-	joining
-	m Member
-}
+// poweringOff holds the input of a host whose member is listed and running.
+type poweringOff struct{ leaving }
 
 func (j poweringOff) decide() *Plan {
-	if !j.m.Learner && j.c.voterCount() == 1 {
-		return j.stayAsLastVoter()
-	}
-	if plan := first(j.checkPermission, j.removeDeadVoter); plan != nil {
-		return plan
-	}
-	if !j.c.safeToLeave(j.m) {
+	return first(
+		j.stayAsLastVoter,
+		j.checkPermission,
+		j.removeDeadVoter,
+		j.awaitSafeRemoval,
+		j.takeLock,
+		func() *Plan { return j.c.handOver(j.m) },
+		j.ownRemovalStep,
+	)
+}
+
+func (j poweringOff) awaitSafeRemoval() *Plan {
+	if !j.safeToLeave() {
 		return j.c.waitQuorumAtRisk("the removal of this host", "start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
 	}
-	return cmp.Or(j.takeLock(), j.c.handOver(j.m), j.c.ownRemovalStep(j.p, j.m))
+	return nil
 }
 
 func (j poweringOff) takeLock() *Plan {
@@ -132,7 +135,7 @@ func (j poweringOff) removeDeadVoter() *Plan {
 	if m, found := j.firstToRemove(others, dead); found && j.c.safeToRemove(m) {
 		return cmp.Or(j.takeLock(), j.removalStep(m, EvictDead, deadText(m)))
 	}
-	if j.c.safeToLeave(j.m) { // wait only for a member that is about to count as dead
+	if j.safeToLeave() { // wait only for a member that is about to count as dead
 		others = slices.DeleteFunc(others, func(m Member) bool {
 			return m.Health.untilDead(j.p) > j.p.recheckDuration() || j.o.Elapsed >= powerOffPatience
 		})
@@ -146,6 +149,9 @@ func (j poweringOff) removeDeadVoter() *Plan {
 // stayAsLastVoter gives a running learner a moment to become a voter, because the cluster would then outlive this
 // host.
 func (j poweringOff) stayAsLastVoter() *Plan {
+	if j.m.Learner || j.c.voterCount() != 1 {
+		return nil
+	}
 	i := slices.IndexFunc(j.c.Members, func(m Member) bool { return m.Learner && j.c.participates(m) })
 	if i >= 0 && j.o.Elapsed < powerOffPatience {
 		return wait(LearnerInFlight, fmt.Sprintf("this host is the last voter of cluster %s, and can leave only if learner %s is promoted", j.c.ID, describe(j.c.Members[i])),
@@ -194,26 +200,32 @@ func (o Observation) hasLeft(p Policy) bool {
 	return isRemoved && !d.Recovery.Open() && !o.IsMember()
 }
 
-// decideAfterDeparture decides for a host whose member has left. etcd never starts on its data, so the data cannot form
+// departed holds the input of a host whose member has left for good.
+type departed struct {
+	p Policy
+	o Observation
+}
+
+// decide decides for a host whose member has left. etcd never starts on its data, so the data cannot form
 // a second cluster, and it may be archived without the usual confirmation by two members. The data nevertheless stays
 // in place until a cluster can admit this host, because a recovery needs it if the last voter never returns.
-func (o Observation) decideAfterDeparture(p Policy) *Plan {
-	c, found := o.clusterToRejoin()
+func (d departed) decide() *Plan {
+	c, found := d.clusterToRejoin()
 	if !found {
-		return o.awaitLastVoter()
+		return first(d.o.awaitAgreement, d.awaitLastVoter)
 	}
 	// The last voter may have moved, and this host may have been given its old address. That voter updates its
 	// entry once it runs.
-	isInTheWay := func(m Member) bool { return overlap(m.PeerURLs, p.PeerURLs) && m.Health.Reached != "" }
+	isInTheWay := func(m Member) bool { return overlap(m.PeerURLs, d.p.PeerURLs) && m.Health.Reached != "" }
 	if i := slices.IndexFunc(c.Members, isInTheWay); i >= 0 {
 		return watch(fmt.Sprintf("cluster %s lists member %s, which answers at %s, with a peer URL of this host: waiting until that member has updated its address",
 			c.ID, describe(c.Members[i]), c.Members[i].Health.Reached)).withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
 	}
-	if o.Disk.NoArchive != "" && !p.keepsData() {
-		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", o.Disk.departureText(), p.DataDir, o.Disk.NoArchive),
+	if d.o.Disk.NoArchive != "" && !d.p.keepsData() {
+		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", d.o.Disk.departureText(), d.p.DataDir, d.o.Disk.NoArchive),
 			"the cluster has a quorum, so delete older archives (*.left-*, *.removed-*), or make room otherwise; this host then joins as a new member")
 	}
-	plan := handleRemovedMember(p, o, Cluster{ID: o.Disk.ClusterID})
+	plan := handleRemovedMember(d.p, d.o, Cluster{ID: d.o.Disk.ClusterID})
 	if plan.Step == StepArchive {
 		plan.Cluster = c.ID
 	}
@@ -222,11 +234,11 @@ func (o Observation) decideAfterDeparture(p Policy) *Plan {
 
 // clusterToRejoin returns the cluster of this host's data if it has a quorum. Otherwise it returns the cluster that
 // a new host would join, for example after a restore.
-func (o Observation) clusterToRejoin() (Cluster, bool) {
-	if c, found := o.cluster(o.Disk.ClusterID); found {
+func (d departed) clusterToRejoin() (Cluster, bool) {
+	if c, found := d.o.cluster(d.o.Disk.ClusterID); found {
 		return c, true
 	}
-	if c, several := o.clusterToJoin(); c != nil && !several && c.isCertain() {
+	if c, several := d.o.clusterToJoin(); c != nil && !several && c.isCertain() {
 		return *c, true
 	}
 	return Cluster{}, false
@@ -234,21 +246,18 @@ func (o Observation) clusterToRejoin() (Cluster, bool) {
 
 // awaitLastVoter waits for the voters that remained when this host left. If there were several, all but one of them may
 // have left later, so this host cannot know which one is the last voter.
-func (o Observation) awaitLastVoter() *Plan {
-	if d, found := o.relevantDispute(); found {
-		return waitForListsToAgree(d)
-	}
-	voters := o.Disk.remainingVoters()
+func (d departed) awaitLastVoter() *Plan {
+	voters := d.o.Disk.remainingVoters()
 	whom, boot := "the last voter, which is among ", "boot the hosts of these members"
 	if len(voters) == 1 {
 		whom, boot = "the last voter, ", "boot the host of that member"
 	}
 	reason := ClusterUnreachable
-	if o.clusterAnswers(o.Disk.ClusterID) {
+	if d.o.clusterAnswers(d.o.Disk.ClusterID) {
 		reason = ClusterNoQuorum
 	}
-	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", o.Disk.departureText(), whom, strings.Join(voters, ", "), o.failureRemark())
-	return wait(reason, strings.Join(append([]string{text}, o.sourceErrors()...), "; "),
+	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", d.o.Disk.departureText(), whom, strings.Join(voters, ", "), d.o.failureRemark())
+	return wait(reason, strings.Join(append([]string{text}, d.o.sourceErrors()...), "; "),
 		boot+"; if the last voter is lost for good, suspend the group's replacements, and run on each host that has data: elastic-etcd recover collect")
 }
 

@@ -11,7 +11,7 @@ import (
 // leads makes host n the leader.
 func leads(n int) func(*Cluster) { return func(c *Cluster) { c.Leader = founderID(n) } }
 
-var leaving = func(i *Intent) { i.Purpose = ToLeave }
+var toLeave = func(i *Intent) { i.Purpose = ToLeave }
 
 // TestSuccessor: the next leader is the voter with the most complete log. It is never a learner, an unhealthy
 // voter, or the member that leaves.
@@ -32,7 +32,7 @@ func TestSuccessor(t *testing.T) {
 // A leader that leaves transfers the leadership, is removed, and leaves no lock behind. It leaves none behind
 // either if it is not allowed to leave.
 func TestRunLeave(t *testing.T) {
-	mine := intent(1, leaving)
+	mine := intent(1, toLeave)
 	for _, c := range []struct {
 		p     Policy
 		world []Observation

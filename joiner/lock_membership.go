@@ -288,11 +288,11 @@ func (c Cluster) ownLock(p Policy) *Intent {
 // that the next host needs.
 func (o Observation) cleanupStep(p Policy) *Plan {
 	for _, c := range o.Clusters {
-		data := o.dataRelationTo(p, c, true)
+		data := o.Disk.dataRelationTo(p, c, true)
 		if data == OwnCopy && c.lists(p.ownerURLs()) { // a lock in this host's name belongs to the host that has the original
 			continue
 		}
-		if plan := c.releaseRestartLock(p, o.selfIn(p, c, data)); plan != nil && p.Releases {
+		if plan := c.releaseRestartLock(p, o.Disk.selfIn(p, c, data)); plan != nil && p.Releases {
 			return plan
 		}
 		if c.heldForAnotherProcess(p) {
@@ -425,7 +425,7 @@ func (c Cluster) isUnchangedSinceJoinBegan() bool {
 
 // explainMissingLock adds to the text of a plan that its change is made without the membership lock, and why. The log
 // already shows the attempt to take the lock, so a reader would otherwise assume that the host holds it.
-func (o Observation) explainMissingLock(plan Plan) Plan {
+func (o Observation) explainMissingLock(plan *Plan) *Plan {
 	c, found := o.cluster(plan.Cluster)
 	if found && c.NoIntent != "" && plan.Step.Lasting() && plan.Step != StepArchive {
 		plan.Text += "; this change is made without the membership lock: " + c.NoIntent

@@ -19,7 +19,7 @@ func DecideHold(p Policy, o Observation) Plan {
 	s, found := StatusOf(p, o)
 	own := s.Own()
 	switch {
-	case !p.Releases && !s.Quorum && o.isStopped(p, own): // a reboot may bring it back
+	case !p.Releases && !s.Quorum && o.Disk.isStopped(p, own): // a reboot may bring it back
 		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
 	case !found:
 		return WhyNot(p, o)
@@ -28,21 +28,21 @@ func DecideHold(p Policy, o Observation) Plan {
 	case p.Releases:
 		return *s.decideRelease(p)
 	}
-	return *s.Cluster.releaseBeforeWait(p, s.decideRestartLock(p, o.isStopped(p, own)))
+	return *s.Cluster.releaseBeforeWait(p, s.decideRestartLock(p, o.Disk.isStopped(p, own)))
 }
 
 // runsNoEtcd reports whether it is certain that no etcd runs on this host. If the data directory is empty, an etcd may
 // be running on another directory, unless the data directory was taken from etcd's unit.
-func (o Observation) runsNoEtcd(p Policy) bool {
-	isRightDir := o.Disk.State != DiskFresh || p.DataDirOfUnit
-	return !o.Disk.Running && o.Disk.Unread == "" && isRightDir
+func (d Disk) runsNoEtcd(p Policy) bool {
+	isRightDir := d.State != DiskFresh || p.DataDirOfUnit
+	return !d.Running && d.Unread == "" && isRightDir
 }
 
 // isStopped reports whether this host's member is known not to be running. Only the data directory can show that. A
 // missing answer cannot, because the others may reach a member that its own host does not, for example if the
 // host's name resolves to another address locally.
-func (o Observation) isStopped(p Policy, own Member) bool {
-	return o.runsNoEtcd(p) && own.Health.Reached == ""
+func (d Disk) isStopped(p Policy, own Member) bool {
+	return d.runsNoEtcd(p) && own.Health.Reached == ""
 }
 
 // settleLockOwner stores the name and the peer URLs of this host's member in the policy. The other hosts, and the
@@ -65,7 +65,7 @@ func (s Status) decideRestartLock(p Policy, stopped bool) *Plan {
 	switch {
 	case !may && s.Quorum && waitingIsUseless:
 		return refuse(HoldRefused, "this host's etcd must not stop: "+why, "if an outage of the cluster is acceptable, stop etcd anyway")
-	case !may && s.Quorum && c.mayBeForged() && !c.hasClosedLeader():
+	case !may && s.Quorum && c.mayBeForged() && !c.network().hasClosedLeader():
 		return c.waitQuorumAtRisk("stopping this host's etcd", "start a member that is down")
 	case !may:
 		return wait(QuorumAtRisk, "this host's etcd must not stop: "+why, s.stopHint())
@@ -95,7 +95,7 @@ func IsBack(p Policy, o Observation) (back bool, why Plan) {
 	switch {
 	case !s.Quorum && o.Disk.Unmounted != nil:
 		return false, *o.Disk.Unmounted.refusal()
-	case !s.Quorum && o.Disk.State == DiskFresh && o.runsNoEtcd(p): // its etcd has never run
+	case !s.Quorum && o.Disk.State == DiskFresh && o.Disk.runsNoEtcd(p): // its etcd has never run
 		return true, Plan{}
 	case s.Cluster.ID == 0:
 		return false, WhyNot(p, o)

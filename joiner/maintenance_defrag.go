@@ -100,7 +100,7 @@ func decideDefrag(p Policy, o Observation) Plan {
 	case !s.Quorum:
 		return WhyNot(p, o)
 	}
-	return *cmp.Or(d.checkPossible(), d.checkConsent(), d.checkRoomForCopy(), d.awaitOtherLocks(), d.awaitAllVoters(), d.next())
+	return *first(d.checkPossible, d.checkConsent, d.checkRoomForCopy, d.awaitOtherLocks, d.awaitAllVoters, d.next)
 }
 
 // defragmenting holds the input of a host whose database is due for defragmentation, in a cluster with a quorum.
@@ -117,7 +117,7 @@ type defragmenting struct {
 func (d defragmenting) checkPossible() *Plan {
 	const not = "this host's member is not defragmented: "
 	switch {
-	case d.s.Data != OwnMember || !d.o.Disk.Running || d.o.runsCopy(d.p, d.own):
+	case d.s.Data != OwnMember || !d.o.Disk.Running || d.o.Disk.runsCopy(d.p, d.own):
 		return refuseForNow(HoldRefused, not+fmt.Sprintf("no member of cluster %s runs on the data directory %q", d.c.ID, d.p.DataDir),
 			advise("start etcd, or pass its data directory (%s)", flagDataDir))
 	case d.c.API == "v2":
@@ -211,7 +211,7 @@ func (d defragmenting) next() *Plan {
 	others := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return m.ID == d.own.ID })
 	if c.Leader == d.own.ID && len(others) > 0 { // while a leader is blocked, no member renews a lease
 		next := slices.MaxFunc(others, func(a, b Member) int { // prefer a compact database, so that the new leader need not hand over again soon
-			return cmp.Or(c.compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unusedBytes(), a.Details.unusedBytes()))
+			return cmp.Or(c.network().compareAsLeaders(d.own.ID, a, b), cmp.Compare(b.Details.unusedBytes(), a.Details.unusedBytes()))
 		})
 		return c.leaderTransferStep(next)
 	}

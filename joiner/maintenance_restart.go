@@ -41,27 +41,8 @@ func DecideRestart(p Policy, o Observation) Plan {
 		return *plan
 	}
 	s, _ := StatusOf(p, o)
-	own := s.Own()
-	r := restarting{*cmp.Or(p.Restart, &Restart{}), p, o, s, s.Cluster, own}
-	if o.isStopped(p, own) && !s.Takes(own) {
-		return *mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", p.DataDir))
-	}
-	if plan := r.decideInSmallCluster(); plan != nil {
-		return *plan
-	}
-	plan := DecideHold(p, o)
-	cannotStoreLock := plan.Reason == HoldRefused && r.c.NoIntent != ""
-	needsRecord := plan.Step == StepClaim || cannotStoreLock
-	if needsRecord && slices.Contains(s.Alarms(), "NOSPACE") {
-		plan = *r.decideByTimeSlot()
-	}
-	switch {
-	case plan.Step == StepDone:
-		return *cmp.Or(r.handOver(), &plan)
-	case !s.Quorum:
-		plan.Hint += "; to restart this etcd without any check, run: systemctl restart " + p.unitName()
-	}
-	return plan
+	r := restarting{*cmp.Or(p.Restart, &Restart{}), p, o, s, s.Cluster, s.Own()}
+	return *first(r.doneIfStopped, r.decideInSmallCluster, r.takeLock)
 }
 
 // restarting holds the input of a host whose running etcd is to be restarted.
@@ -72,6 +53,13 @@ type restarting struct {
 	s   Status
 	c   Cluster
 	own Member
+}
+
+func (r restarting) doneIfStopped() *Plan {
+	if r.o.Disk.isStopped(r.p, r.own) && !r.s.Takes(r.own) {
+		return mayStopNow(fmt.Sprintf("no etcd runs on the data directory %q", r.p.DataDir))
+	}
+	return nil
 }
 
 // decideInSmallCluster decides for a voter of a cluster of one or two, and returns nil for all others.
@@ -92,6 +80,23 @@ func (r restarting) decideInSmallCluster() *Plan {
 		return refuse(HoldRefused, "this host's etcd must not stop: "+down, "to accept that, run this command again with --yes")
 	}
 	return mayStopNow(down)
+}
+
+// takeLock takes the restart lock or, if the cluster cannot store it, waits for a time slot. Then it gives up the leadership.
+func (r restarting) takeLock() *Plan {
+	plan := DecideHold(r.p, r.o)
+	cannotStoreLock := plan.Reason == HoldRefused && r.c.NoIntent != ""
+	needsRecord := plan.Step == StepClaim || cannotStoreLock
+	if needsRecord && slices.Contains(r.s.Alarms(), "NOSPACE") {
+		plan = *r.decideByTimeSlot()
+	}
+	switch {
+	case plan.Step == StepDone:
+		return cmp.Or(r.handOver(), &plan)
+	case !r.s.Quorum:
+		plan.Hint += "; to restart this etcd without any check, run: systemctl restart " + r.p.unitName()
+	}
+	return &plan
 }
 
 // decideByTimeSlot replaces the restart lock with time slots in a cluster that accepts no writes.
@@ -170,7 +175,7 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	}
 	o.Disk.Running, o.Disk.Last = false, 0 // the last index of a growing log says nothing about a rollback
 	o.Disk.StorageVersion = cmp.Or(own.Details.StorageVersion, o.Disk.StorageVersion)
-	if text, tooOld := o.versionWarning(p); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because etcd is down already
+	if text, tooOld := (warner{p, o}).versionWarning(); tooOld && o.EtcdVersion.Known() { // a start only warns about this, because etcd is down already
 		return *refuse(VersionSkew, text, "elastic-etcd upgrade-check shows which version may run here"), true
 	}
 	o.Elapsed = p.DeadAfter + resumeGrace

@@ -49,30 +49,30 @@ type Fault struct {
 func (f Fault) String() string { return f.What + ": " + f.Wrong }
 
 // checkWritable refuses if the data directory is read-only: etcd could never start.
-func (o Observation) checkWritable() *Plan {
-	if o.Disk.ReadOnly == "" {
+func (d Disk) checkWritable() *Plan {
+	if d.ReadOnly == "" {
 		return nil
 	}
-	return refuse(DataReadOnly, fmt.Sprintf("%s is on a read-only file system: etcd could not run", o.Disk.ReadOnly),
+	return refuse(DataReadOnly, fmt.Sprintf("%s is on a read-only file system: etcd could not run", d.ReadOnly),
 		advise("remount it read-write, or pass another %s", flagDataDir))
 }
 
 // checkDiskSpace refuses if the disk is full, because etcd could not start.
-func (o Observation) checkDiskSpace() *Plan {
-	if o.Disk.Short == "" {
+func (d Disk) checkDiskSpace() *Plan {
+	if d.Short == "" {
 		return nil
 	}
-	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+o.Disk.Short, advise("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
+	return refuseForNow(DataNoSpace, "etcd could not start on this host: "+d.Short, advise("free disk space, or pass another %s (%s)", flagDataDir, flagWALDir))
 }
 
 // checkDeliverable refuses if the decision cannot be passed to etcd. The member would be
 // added and never start.
-func (o Observation) checkDeliverable() *Plan {
-	if o.Preflight.Undeliverable == "" {
+func (pre Preflight) checkDeliverable() *Plan {
+	if pre.Undeliverable == "" {
 		return nil
 	}
-	text := "cannot pass the decision to etcd: " + o.Preflight.Undeliverable
-	if o.Preflight.UndeliverableForGood {
+	text := "cannot pass the decision to etcd: " + pre.Undeliverable
+	if pre.UndeliverableForGood {
 		return refuse(AnswerUndeliverable, text, "fix the problem described above")
 	}
 	return refuseForNow(AnswerUndeliverable, text, "make sure that the file system of that path is mounted, writable and not full")
@@ -80,8 +80,8 @@ func (o Observation) checkDeliverable() *Plan {
 
 // checkStartable refuses if etcd would fail on its files or settings. The member would be added
 // and never start.
-func (o Observation) checkStartable() *Plan {
-	found := o.Preflight.Unstartable
+func (pre Preflight) checkStartable() *Plan {
+	found := pre.Unstartable
 	if len(found) == 0 {
 		return nil
 	}
@@ -149,14 +149,14 @@ func (p Policy) schemeHint(scheme string) advice {
 }
 
 // checkCertificateUsable refuses a peer certificate that no member could accept.
-func (o Observation) checkCertificateUsable() *Plan {
-	return refuseCertificate(except(o.Preflight.Certificate, func(f Fault) bool { return f.Doubtful }))
+func (pre Preflight) checkCertificateUsable() *Plan {
+	return refuseCertificate(except(pre.Certificate, func(f Fault) bool { return f.Doubtful }))
 }
 
 // checkCertificateFlawless also refuses a certificate that the members might accept. It applies before a change to a
 // running cluster whose members have not seen the certificate.
-func (o Observation) checkCertificateFlawless() *Plan {
-	return refuseCertificate(o.Preflight.Certificate)
+func (pre Preflight) checkCertificateFlawless() *Plan {
+	return refuseCertificate(pre.Certificate)
 }
 
 func refuseCertificate(found []Fault) *Plan {
@@ -171,11 +171,11 @@ func refuseCertificate(found []Fault) *Plan {
 		advise("issue a certificate from the peer CA for all names in %s, valid for server and client use", flagPeerURLs))
 }
 
-func (o Observation) checkNamesResolve() *Plan {
-	if len(o.Preflight.Unresolved) == 0 {
+func (pre Preflight) checkNamesResolve() *Plan {
+	if len(pre.Unresolved) == 0 {
 		return nil
 	}
-	return refuseForNow(AdvertiseUnresolved, "this host would advertise a host name that does not resolve: "+joinFaults(o.Preflight.Unresolved),
+	return refuseForNow(AdvertiseUnresolved, "this host would advertise a host name that does not resolve: "+joinFaults(pre.Unresolved),
 		"add the name to DNS, or to /etc/hosts on every member; or advertise an IP address")
 }
 
@@ -193,11 +193,11 @@ func (p Policy) checkRealName() *Plan {
 func joinFaults(list []Fault) string { return strings.Join(mapped(list, Fault.String), "; ") }
 
 // checkSettingsSyntax refuses to create a member from settings that have syntax errors.
-func (o Observation) checkSettingsSyntax() *Plan {
-	if len(o.Preflight.Slips) == 0 {
+func (pre Preflight) checkSettingsSyntax() *Plan {
+	if len(pre.Slips) == 0 {
 		return nil
 	}
-	return refuse(AnswerUndeliverable, "etcd would not get the intended settings: "+strings.Join(o.Preflight.Slips, "; "),
+	return refuse(AnswerUndeliverable, "etcd would not get the intended settings: "+strings.Join(pre.Slips, "; "),
 		"correct that line, and run systemctl daemon-reload")
 }
 

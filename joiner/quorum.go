@@ -93,7 +93,7 @@ func (c Cluster) healthyCountWithout(m Member) int {
 	if c.isHealthy(m) {
 		healthy--
 	}
-	return healthy - c.countOutOfReach(c.healthyVoters(m.ID))
+	return healthy - c.network().countOutOfReach(c.healthyVoters(m.ID))
 }
 
 // A member that replicates the leader's log can reach the leader, but not necessarily the other members. Two
@@ -105,6 +105,11 @@ func (c Cluster) healthyCountWithout(m Member) int {
 // from a closed member, so it infers the member's connections from the reports of the others. Only positive evidence
 // counts: without it, two healthy members are assumed to reach each other, and the operator gets a warning.
 
+// network says which members of a cluster reach each other, and what that means for the quorum.
+type network struct{ c Cluster }
+
+func (c Cluster) network() network { return network{c} }
+
 // lacksConnectionTo reports whether the etcd of m says that it has no connection to other.
 func (m Member) lacksConnectionTo(other Member) bool {
 	return m.Connections != nil && !m.Connections[other.ID]
@@ -112,36 +117,36 @@ func (m Member) lacksConnectionTo(other Member) bool {
 
 // isDisconnectedFromAll reports whether at least one other healthy member has reported its connections, and none of
 // those that have is connected to m.
-func (c Cluster) isDisconnectedFromAll(m Member) bool {
-	reporting := except(c.Members, func(by Member) bool {
-		return by.ID == m.ID || by.Connections == nil || !c.isHealthy(by)
+func (n network) isDisconnectedFromAll(m Member) bool {
+	reporting := except(n.c.Members, func(by Member) bool {
+		return by.ID == m.ID || by.Connections == nil || !n.c.isHealthy(by)
 	})
 	return len(reporting) > 0 && !slices.ContainsFunc(reporting, func(by Member) bool { return !by.lacksConnectionTo(m) })
 }
 
 // isClosed reports whether a running member accepts no new connection at its peer port.
-func (c Cluster) isClosed(m Member) bool {
-	return m.Health.PeerPortClosed || c.isDisconnectedFromAll(m)
+func (n network) isClosed(m Member) bool {
+	return m.Health.PeerPortClosed || n.isDisconnectedFromAll(m)
 }
 
 // cannotConnect reports whether the etcd of one member cannot connect to another.
-func (c Cluster) cannotConnect(from, to Member) bool {
+func (n network) cannotConnect(from, to Member) bool {
 	if from.Connections != nil {
 		return from.lacksConnectionTo(to)
 	}
-	return c.isClosed(to)
+	return n.isClosed(to)
 }
 
 // arePartitioned reports whether there is evidence that two healthy members cannot reach each other. An established
 // connection survives when a port is closed. So if this host merely cannot open new connections to both members, while
 // every etcd that reports its connections is still connected to both, the two are assumed to be connected to each other
 // as well.
-func (c Cluster) arePartitioned(a, b Member) bool {
-	if a.ID == b.ID || a.ID == c.Leader || b.ID == c.Leader { // a healthy member reaches the leader
+func (n network) arePartitioned(a, b Member) bool {
+	if a.ID == b.ID || a.ID == n.c.Leader || b.ID == n.c.Leader { // a healthy member reaches the leader
 		return false
 	}
-	reportedByEtcd := a.lacksConnectionTo(b) || b.lacksConnectionTo(a) || c.isDisconnectedFromAll(a) || c.isDisconnectedFromAll(b)
-	return reportedByEtcd && c.cannotConnect(a, b) && c.cannotConnect(b, a)
+	reportedByEtcd := a.lacksConnectionTo(b) || b.lacksConnectionTo(a) || n.isDisconnectedFromAll(a) || n.isDisconnectedFromAll(b)
+	return reportedByEtcd && n.cannotConnect(a, b) && n.cannotConnect(b, a)
 }
 
 // healthyVoters returns the voters that count for the quorum, except the member with the excluded ID.
@@ -150,16 +155,16 @@ func (c Cluster) healthyVoters(excluded ID) []Member {
 }
 
 // votesFor counts the voters that a candidate reaches, including itself.
-func (c Cluster) votesFor(candidate Member, voters []Member) int {
-	return count(voters, func(m Member) bool { return !c.arePartitioned(candidate, m) })
+func (n network) votesFor(candidate Member, voters []Member) int {
+	return count(voters, func(m Member) bool { return !n.arePartitioned(candidate, m) })
 }
 
 // countOutOfReach counts the voters that even the best connected voter cannot reach. Raft only needs one voter that
 // reaches a quorum.
-func (c Cluster) countOutOfReach(voters []Member) int {
+func (n network) countOutOfReach(voters []Member) int {
 	most := 0
 	for _, m := range voters {
-		most = max(most, c.votesFor(m, voters))
+		most = max(most, n.votesFor(m, voters))
 	}
 	return len(voters) - most
 }
@@ -169,13 +174,13 @@ const maxVotersSearched = 11
 
 // tolerance returns how many healthy voters can fail, in the worst case, while the others can still form a quorum
 // with each other. It is negative if they cannot form one now.
-func (c Cluster) tolerance() int {
-	healthy := c.healthyVoters(0)
-	failures := len(healthy) - quorum(c.voterCount())
-	if len(healthy) > maxVotersSearched || c.partitions(healthy) == nil {
+func (n network) tolerance() int {
+	healthy := n.c.healthyVoters(0)
+	failures := len(healthy) - quorum(n.c.voterCount())
+	if len(healthy) > maxVotersSearched || n.partitions(healthy) == nil {
 		return failures
 	}
-	for failures > 0 && !c.survives(nil, healthy, failures) {
+	for failures > 0 && !n.survives(nil, healthy, failures) {
 		failures--
 	}
 	return failures
@@ -183,12 +188,12 @@ func (c Cluster) tolerance() int {
 
 // survives reports whether a quorum remains after the given number of failures, no matter which of the voters in
 // mayFail are the ones that fail. The voters in the list staying never fail.
-func (c Cluster) survives(staying, mayFail []Member, failures int) bool {
+func (n network) survives(staying, mayFail []Member, failures int) bool {
 	if failures == 0 || len(mayFail) == 0 {
 		left := slices.Concat(staying, mayFail)
-		return len(left)-c.countOutOfReach(left) >= quorum(c.voterCount())
+		return len(left)-n.countOutOfReach(left) >= quorum(n.c.voterCount())
 	}
-	return c.survives(staying, mayFail[1:], failures-1) && c.survives(slices.Concat(staying, mayFail[:1]), mayFail[1:], failures)
+	return n.survives(staying, mayFail[1:], failures-1) && n.survives(slices.Concat(staying, mayFail[:1]), mayFail[1:], failures)
 }
 
 // Partition is a pair of healthy voters that cannot reach each other.
@@ -198,10 +203,10 @@ func (p Partition) String() string {
 	return fmt.Sprintf("%s and %s cannot reach each other", p[0].shortName(), p[1].shortName())
 }
 
-func (c Cluster) partitions(voters []Member) (all []Partition) {
+func (n network) partitions(voters []Member) (all []Partition) {
 	for i, a := range voters {
 		for _, b := range voters[i+1:] {
-			if c.arePartitioned(a, b) {
+			if n.arePartitioned(a, b) {
 				all = append(all, Partition{a, b})
 			}
 		}
@@ -214,7 +219,7 @@ func (s Status) Partitions() []Partition {
 	if !s.Quorum {
 		return nil
 	}
-	return s.Cluster.partitions(s.Cluster.healthyVoters(0))
+	return s.Cluster.network().partitions(s.Cluster.healthyVoters(0))
 }
 
 // Closed returns the members whose peer port is closed: they take part in the cluster, but accept no new connection at
@@ -223,16 +228,16 @@ func (s Status) Closed() []Member {
 	if !s.Quorum {
 		return nil
 	}
-	return s.Cluster.closedMembers()
+	return s.Cluster.network().closedMembers()
 }
 
 // closedMembers returns the running members whose peer port is closed. That includes a closed leader, although its
 // health cannot be read: a quorum has answered, so the leader must be running.
-func (c Cluster) closedMembers() []Member {
-	return except(c.Members, func(m Member) bool {
-		isClosedLeader := m.ID == c.Leader && c.hasClosedLeader()
-		runs := c.isHealthy(m) || isClosedLeader
-		return !runs || !c.isClosed(m)
+func (n network) closedMembers() []Member {
+	return except(n.c.Members, func(m Member) bool {
+		isClosedLeader := m.ID == n.c.Leader && n.hasClosedLeader()
+		runs := n.c.isHealthy(m) || isClosedLeader
+		return !runs || !n.isClosed(m)
 	})
 }
 
@@ -246,15 +251,15 @@ func (s Status) PeerWarnings() []string {
 	if !s.Quorum {
 		return nil
 	}
-	return s.Cluster.peerWarnings(0)
+	return s.Cluster.network().peerWarnings(0)
 }
 
 // peerWarnings is like PeerWarnings, but omits the partitions of the member with the excluded ID.
-func (c Cluster) peerWarnings(excluded ID) (all []string) {
-	if closed := c.closedMembers(); len(closed) > 0 {
+func (n network) peerWarnings(excluded ID) (all []string) {
+	if closed := n.closedMembers(); len(closed) > 0 {
 		all = append(all, "new connections to the peer port of "+shortNames(closed)+" fail")
 	}
-	for _, p := range c.partitions(c.healthyVoters(excluded)) {
+	for _, p := range n.partitions(n.c.healthyVoters(excluded)) {
 		all = append(all, p.String())
 	}
 	return all
@@ -266,24 +271,24 @@ func shortNames(members []Member) string {
 
 // needsForQuorum reports whether the cluster needs m for its quorum only because of partitions: the other healthy voters
 // would be numerous enough for a quorum of the given number of voters, but too few of them reach each other.
-func (c Cluster) needsForQuorum(m Member, voters int) bool {
-	left := c.healthyCountWithout(m)
-	return left < quorum(voters) && left+c.countOutOfReach(c.healthyVoters(m.ID)) >= quorum(voters)
+func (n network) needsForQuorum(m Member, voters int) bool {
+	left := n.c.healthyCountWithout(m)
+	return left < quorum(voters) && left+n.countOutOfReach(n.c.healthyVoters(m.ID)) >= quorum(voters)
 }
 
 // whyNeededForQuorum returns the explanation for a member for which needsForQuorum is true.
-func (c Cluster) whyNeededForQuorum(m Member) string {
-	return "the other voters could not form a quorum with each other: " + strings.Join(c.peerWarnings(m.ID), "; ")
+func (n network) whyNeededForQuorum(m Member) string {
+	return "the other voters could not form a quorum with each other: " + strings.Join(n.peerWarnings(m.ID), "; ")
 }
 
 // warningWithout returns a warning to append to the message that permits stopping or removing m, or "".
-func (c Cluster) warningWithout(m Member) string {
-	all := c.peerWarnings(m.ID)
-	unseen := slices.DeleteFunc(c.healthyVoters(m.ID), func(other Member) bool {
+func (n network) warningWithout(m Member) string {
+	all := n.peerWarnings(m.ID)
+	unseen := slices.DeleteFunc(n.c.healthyVoters(m.ID), func(other Member) bool {
 		return other.Connections != nil || other.Health.Reached != ""
 	})
 	pairs := len(unseen) * (len(unseen) - 1) / 2
-	if m.ID == c.Leader && len(c.partitions(unseen)) < pairs {
+	if m.ID == n.c.Leader && len(n.partitions(unseen)) < pairs {
 		all = append(all, shortNames(unseen)+" do not answer this host, so it is not known whether they reach each other")
 	}
 	if all == nil {
@@ -293,14 +298,14 @@ func (c Cluster) warningWithout(m Member) string {
 }
 
 // hasClosedLeader reports whether the leader's progress is unknown because its ports are closed.
-func (c Cluster) hasClosedLeader() bool {
-	leader, _ := c.member(c.Leader)
-	return c.ProgressUnknown != "" && leader.ID != 0 && c.isDisconnectedFromAll(leader)
+func (n network) hasClosedLeader() bool {
+	leader, _ := n.c.member(n.c.Leader)
+	return n.c.ProgressUnknown != "" && leader.ID != 0 && n.isDisconnectedFromAll(leader)
 }
 
 // stopHint says what to do if MayStop refuses.
 func (s Status) stopHint() string {
-	isAboutPorts := s.Cluster.needsForQuorum(s.Own(), s.Voters) || s.Cluster.hasClosedLeader()
+	isAboutPorts := s.Cluster.network().needsForQuorum(s.Own(), s.Voters) || s.Cluster.network().hasClosedLeader()
 	if s.Quorum && isAboutPorts {
 		return OpenPortsHint
 	}
@@ -310,9 +315,9 @@ func (s Status) stopHint() string {
 // compareAsLeaders orders voters by how well they could lead the cluster once the member that is about to leave or stop
 // is gone. A leader must reach a quorum. Its ports should also be open, because other hosts can learn only from the
 // leader who is healthy.
-func (c Cluster) compareAsLeaders(leaving ID, a, b Member) int {
-	voters := c.healthyVoters(leaving)
-	return cmp.Or(cmp.Compare(c.votesFor(a, voters), c.votesFor(b, voters)), compareBool(c.isClosed(b), c.isClosed(a)))
+func (n network) compareAsLeaders(leaving ID, a, b Member) int {
+	voters := n.c.healthyVoters(leaving)
+	return cmp.Or(cmp.Compare(n.votesFor(a, voters), n.votesFor(b, voters)), compareBool(n.isClosed(b), n.isClosed(a)))
 }
 
 // Successor returns the healthy voter to which the leader should transfer the leadership, among the voters for which
@@ -322,7 +327,7 @@ func (c Cluster) Successor(able func(Member) bool) (Member, bool) {
 	if len(some) == 0 {
 		return Member{}, false
 	}
-	return slices.MaxFunc(some, func(a, b Member) int { return c.compareAsLeaders(c.Leader, a, b) }), true
+	return slices.MaxFunc(some, func(a, b Member) int { return c.network().compareAsLeaders(c.Leader, a, b) }), true
 }
 
 func (c Cluster) afterPromotion(learner Member) Cluster {
@@ -331,6 +336,6 @@ func (c Cluster) afterPromotion(learner Member) Cluster {
 
 // isWeakenedBy reports whether the cluster would survive fewer failures with the learner as a voter. That happens if the
 // quorum grows, and the learner cannot reach the voters that would need its vote for that larger quorum.
-func (c Cluster) isWeakenedBy(learner Member) bool {
-	return c.isHealthy(learner) && c.afterPromotion(learner).tolerance() < c.tolerance()
+func (n network) isWeakenedBy(learner Member) bool {
+	return n.c.isHealthy(learner) && n.c.afterPromotion(learner).network().tolerance() < n.tolerance()
 }

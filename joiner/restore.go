@@ -38,59 +38,68 @@ func (r Restoring) LeavesBehind(d Disk) []ID {
 
 // DecideRestore returns the next plan of a host that creates a new cluster from a snapshot. It is a pure function,
 // like Decide. The last plan emits the configuration with which the data is restored.
-func DecideRestore(p Policy, o Observation) Plan { return o.nameArchives(*decideRestore(p, o)) }
+func DecideRestore(p Policy, o Observation) Plan {
+	return *explain(restoring{p, o}.decide(), o.Disk.nameArchives)
+}
 
-func decideRestore(p Policy, o Observation) *Plan {
-	if plan := first(o.Disk.Unmounted.refusal, func() *Plan { return o.checkFormerStopped(p) }, func() *Plan { return o.checkBeforeRestore(p) }); plan != nil {
-		return plan
-	}
-	if plan := o.checkBeforeSuccession(p); plan != nil {
-		return plan
-	}
-	if o.Disk.State != DiskFresh {
-		return o.archiveForRestore(p)
-	}
-	if o.Discovery.isOnlyInitialMember(p) {
-		return o.restoreUnderToken(p)
-	}
-	return emitRestore(p, p.Restore.Token)
+// restoring holds the input of a host that restores the snapshot in Policy.Restore.
+type restoring struct {
+	p Policy
+	o Observation
+}
+
+func (r restoring) decide() *Plan {
+	return first(
+		r.o.Disk.Unmounted.refusal,
+		r.checkFormerStopped,
+		r.checkFormerMembers,
+		r.checkNoOtherRestore,
+		r.checkBeforeRestore,
+		r.checkBeforeSuccession,
+		r.archiveForRestore,
+		r.restoreUnderToken,
+		func() *Plan { return r.emitRestore(r.p.Restore.Token) },
+	)
 }
 
 // checkFormerStopped refuses while a member of the former cluster, or of a cluster that was restored from it, is
 // running or may be running. A member without a quorum counts too, because the others may come back.
-func (o Observation) checkFormerStopped(p Policy) *Plan {
-	stopAll := p.suspendFirstHint() + "stop etcd on all hosts, then restore again" + p.systemctlHint("stop")
+func (r restoring) checkFormerStopped() *Plan {
 	former := func(id ID, named bool) bool {
-		isConfigured := named || o.Discovery.LeadsTo(id)
-		isRelated := isConfigured && !p.isUnrelated(id)
-		return id == o.Disk.ClusterID || isRelated
+		isConfigured := named || r.o.Discovery.LeadsTo(id)
+		isRelated := isConfigured && !r.p.isUnrelated(id)
+		return id == r.o.Disk.ClusterID || isRelated
 	}
-	for _, c := range o.Clusters {
+	for _, c := range r.o.Clusters {
 		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
-				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, and stop etcd on all hosts first%s", p.systemctlHint("start"), o.unrelatedClusterHint(c.ID)))
+				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, and stop etcd on all hosts first%s", r.p.systemctlHint("start"), r.unrelatedClusterHint(c.ID)))
 		}
 	}
-	if o.Disk.Running {
-		return refuse(RestoreRunning, fmt.Sprintf("etcd is running on the data directory %q: nothing is restored", p.DataDir), stopAll)
+	if r.o.Disk.Running {
+		return refuse(RestoreRunning, fmt.Sprintf("etcd is running on the data directory %q: nothing is restored", r.p.DataDir), r.stopAllHint())
 	}
-	for _, v := range o.Views {
+	for _, v := range r.o.Views {
 		if former(v.ClusterID, v.Named) {
-			return o.refuseRunningMember(v.ClusterID, v.From, stopAll)
+			return r.refuseRunningMember(v.ClusterID, v.From)
 		}
 	}
-	return first(func() *Plan { return o.checkFormerMembers(p, stopAll) }, func() *Plan { return o.checkNoOtherRestore(p) })
+	return nil
 }
 
-func (o Observation) refuseRunningMember(cluster ID, at, stopAll string) *Plan {
+func (r restoring) refuseRunningMember(cluster ID, at string) *Plan {
 	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: together with other old members it could regain a quorum, and run alongside the restored cluster", cluster, at),
-		advise("%s%s", stopAll, o.unrelatedClusterHint(cluster)))
+		advise("%s%s", r.stopAllHint(), r.unrelatedClusterHint(cluster)))
+}
+
+func (r restoring) stopAllHint() string {
+	return r.p.suspendFirstHint() + "stop etcd on all hosts, then restore again" + r.p.systemctlHint("stop")
 }
 
 // unrelatedClusterHint returns the advice for restoring a copy of a running cluster, for example for a staging site. It
 // returns none on a host that has the data of that cluster.
-func (o Observation) unrelatedClusterHint(cluster ID) advice {
-	if cluster == o.Disk.ClusterID {
+func (r restoring) unrelatedClusterHint(cluster ID) advice {
+	if cluster == r.o.Disk.ClusterID {
 		return advice{}
 	}
 	return advise("; if that cluster should keep running, and has different clients than the restored cluster, pass %s=%s", flagUnrelated, cluster)
@@ -98,16 +107,16 @@ func (o Observation) unrelatedClusterHint(cluster ID) advice {
 
 // checkFormerMembers applies Former.MayRun to the cluster of the snapshot and to the cluster of this host's
 // data. The two differ if an earlier restore is repeated.
-func (o Observation) checkFormerMembers(p Policy, stopAll string) *Plan {
-	seen := slices.Concat(o.Sightings, o.denyingServers(p))
-	for _, cluster := range []ID{p.Restore.Cluster, cmp.Or(o.Disk.ClusterID, p.Restore.Cluster)} {
-		former := Former{Cluster: cluster, Members: (Cluster{Members: p.Former}).ids(), Unrelated: p.Unrelated}
+func (r restoring) checkFormerMembers() *Plan {
+	seen := slices.Concat(r.o.Sightings, r.denyingServers())
+	for _, cluster := range []ID{r.p.Restore.Cluster, cmp.Or(r.o.Disk.ClusterID, r.p.Restore.Cluster)} {
+		former := Former{Cluster: cluster, Members: (Cluster{Members: r.p.Former}).ids(), Unrelated: r.p.Unrelated}
 		switch s, found := former.MayRun(seen); {
 		case !found:
 		case s.Cluster == 0:
 			return s.unidentifiedRefusal()
-		case s.Cluster == o.Disk.ClusterID || !p.isUnrelated(s.Cluster):
-			return o.refuseRunningMember(s.Cluster, s.URL, stopAll)
+		case s.Cluster == r.o.Disk.ClusterID || !r.p.isUnrelated(s.Cluster):
+			return r.refuseRunningMember(s.Cluster, s.URL)
 		}
 	}
 	return nil
@@ -125,10 +134,12 @@ func (s Sighting) unidentifiedRefusal() *Plan {
 
 // denyingServers returns additional servers that deny access, such as those at guessed client ports. It skips only
 // addresses that are listed by other clusters alone, because these cannot lead to a former member.
-func (o Observation) denyingServers(p Policy) (seen []Sighting) {
-	former := func(id ID) bool { return id == o.Disk.ClusterID || id == p.Restore.Cluster || o.Discovery.LeadsTo(id) }
-	for _, f := range o.Failures {
-		asked := slices.ContainsFunc(o.Sightings, func(s Sighting) bool { return s.URL == f.URL })
+func (r restoring) denyingServers() (seen []Sighting) {
+	former := func(id ID) bool {
+		return id == r.o.Disk.ClusterID || id == r.p.Restore.Cluster || r.o.Discovery.LeadsTo(id)
+	}
+	for _, f := range r.o.Failures {
+		asked := slices.ContainsFunc(r.o.Sightings, func(s Sighting) bool { return s.URL == f.URL })
 		mayBeFormer := f.Named || len(f.Of) == 0 || slices.ContainsFunc(f.Of, former)
 		if !asked && f.Denied != "" && mayBeFormer {
 			seen = append(seen, Sighting{URL: f.URL, For: strings.Fields(f.For), Error: f.Error, Denied: f.Denied})
@@ -138,16 +149,16 @@ func (o Observation) denyingServers(p Policy) (seen []Sighting) {
 }
 
 // checkNoOtherRestore refuses if a cluster answers that is, or may be, another restore of the same cluster.
-func (o Observation) checkNoOtherRestore(p Policy) *Plan {
-	for _, r := range o.markers(p) {
+func (r restoring) checkNoOtherRestore() *Plan {
+	for _, mark := range r.o.markers(r.p) {
 		switch {
-		case r.Restored == 0 || p.isUnrelated(r.Restored):
-		case r.Unread != "":
-			text, hint := r.unreadableWarning()
+		case mark.Restored == 0 || r.p.isUnrelated(mark.Restored):
+		case mark.Unread != "":
+			text, hint := mark.unreadableWarning()
 			return refuseForNow(RestoreRunning, "a restored cluster could be a second one: "+text, hint)
 		default:
-			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, according to %s: restoring here would create a second cluster", r.Restored, r.From),
-				fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; to restore this snapshot instead, stop etcd at %s first", r.From.URL))
+			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, according to %s: restoring here would create a second cluster", mark.Restored, mark.From),
+				fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; to restore this snapshot instead, stop etcd at %s first", mark.From.URL))
 		}
 	}
 	return nil
@@ -168,35 +179,39 @@ func (p Policy) isTrialAwayFrom(m Member) bool {
 }
 
 // checkBeforeRestore refuses if etcd could not run on the restored data, or if other hosts could not join it.
-func (o Observation) checkBeforeRestore(p Policy) *Plan {
-	if o.EtcdLacks != nil {
-		return refuse(VersionSkew, o.EtcdLacks.Text, o.EtcdLacks.Hint)
+func (r restoring) checkBeforeRestore() *Plan {
+	if r.o.EtcdLacks != nil {
+		return refuse(VersionSkew, r.o.EtcdLacks.Text, r.o.EtcdLacks.Hint)
 	}
-	if own, of := o.EtcdVersion, p.Restore.Version; own.Known() && !own.atLeast(of) {
-		return refuse(VersionSkew, fmt.Sprintf("the snapshot %q was written by etcd %s, and this host has etcd %s", p.Restore.File, of, own),
+	if own, of := r.o.EtcdVersion, r.p.Restore.Version; own.Known() && !own.atLeast(of) {
+		return refuse(VersionSkew, fmt.Sprintf("the snapshot %q was written by etcd %s, and this host has etcd %s", r.p.Restore.File, of, own),
 			fmt.Sprintf("install etcd %s, or restore a snapshot of etcd %s", of, own))
 	}
-	if p.Defaulted {
-		return refuseWithoutAddress(p, "no peer URL is configured: other hosts could not join the restored member at etcd's default "+p.PeerURLs[0])
+	if r.p.Defaulted {
+		return refuseWithoutAddress(r.p, "no peer URL is configured: other hosts could not join the restored member at etcd's default "+r.p.PeerURLs[0])
 	}
-	return first(o.checkWritable, o.checkDiskSpace, func() *Plan { return checkAddressReachable(p, nil) }, o.checkCertificateUsable, o.checkNamesResolve)
+	return first(r.o.Disk.checkWritable, r.o.Disk.checkDiskSpace, func() *Plan { return checkAddressReachable(r.p, nil) },
+		r.o.Preflight.checkCertificateUsable, r.o.Preflight.checkNamesResolve)
 }
 
 // archiveForRestore archives the data of the former member, if the operator has confirmed it.
-func (o Observation) archiveForRestore(p Policy) *Plan {
-	text := fmt.Sprintf("the data directory %q has data", p.DataDir)
-	if o.Disk.ClusterID != 0 {
-		text = fmt.Sprintf("the data directory %q has the data of member %s of cluster %s", p.DataDir, o.Disk.MemberID, o.Disk.ClusterID)
+func (r restoring) archiveForRestore() *Plan {
+	if r.o.Disk.State == DiskFresh {
+		return nil
+	}
+	text := fmt.Sprintf("the data directory %q has data", r.p.DataDir)
+	if r.o.Disk.ClusterID != 0 {
+		text = fmt.Sprintf("the data directory %q has the data of member %s of cluster %s", r.p.DataDir, r.o.Disk.MemberID, r.o.Disk.ClusterID)
 	}
 	switch {
-	case o.Disk.NoArchive != "":
-		return refuse(DataUnarchivable, fmt.Sprintf("%s, which cannot be archived: %s", text, o.Disk.NoArchive),
+	case r.o.Disk.NoArchive != "":
+		return refuse(DataUnarchivable, fmt.Sprintf("%s, which cannot be archived: %s", text, r.o.Disk.NoArchive),
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
-	case !p.Consents:
+	case !r.p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
-			"to lose fewer writes, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+p.Restore.Flags+shellQuote(p.Restore.File))
+			"to lose fewer writes, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+shellQuote(r.p.Restore.File))
 	}
-	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !o.Discovery.isOnlyInitialMember(p), Text: text + ": archiving it, to restore the snapshot"}
+	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !r.o.Discovery.isOnlyInitialMember(r.p), Text: text + ": archiving it, to restore the snapshot"}
 }
 
 // isOnlyInitialMember reports whether this host is or can be the only initial member of a token.
@@ -207,21 +222,24 @@ func (d Discovery) isOnlyInitialMember(p Policy) bool {
 
 // restoreUnderToken restores under a new token of size 1, by the rules of a bootstrap. The restored cluster then has
 // the ID that is derived from this token, so all other hosts with the token join it.
-func (o Observation) restoreUnderToken(p Policy) *Plan {
-	plan := decideWithoutQuorum(p, o)
+func (r restoring) restoreUnderToken() *Plan {
+	if !r.o.Discovery.isOnlyInitialMember(r.p) {
+		return nil
+	}
+	plan := searching{r.p, r.o}.decideWithoutQuorum()
 	switch {
 	case plan.Reason == Found:
-		return emitRestore(p, o.Discovery.Token)
+		return r.emitRestore(r.o.Discovery.Token)
 	case plan.Reason == FounderLostDisk: // the token was used by a cluster that is gone
-		return emitRestore(p, p.Restore.Token)
+		return r.emitRestore(r.p.Restore.Token)
 	}
 	return plan
 }
 
-func emitRestore(p Policy, token string) *Plan {
-	return &Plan{Step: StepEmit, Reason: Restore, Cluster: FoundingID([]ID{FounderID(p.PeerURLs, token)}),
-		Text:   fmt.Sprintf("restoring the snapshot %q as a new cluster with this host as its only member", p.Restore.File),
-		Config: p.etcdConfig(StateNew, []Peer{{Name: p.Name, URLs: p.PeerURLs}}, token)}
+func (r restoring) emitRestore(token string) *Plan {
+	return &Plan{Step: StepEmit, Reason: Restore, Cluster: FoundingID([]ID{FounderID(r.p.PeerURLs, token)}),
+		Text:   fmt.Sprintf("restoring the snapshot %q as a new cluster with this host as its only member", r.p.Restore.File),
+		Config: r.p.etcdConfig(StateNew, []Peer{{Name: r.p.Name, URLs: r.p.PeerURLs}}, token)}
 }
 
 // SnapshotSources returns the members from which a snapshot can be taken, the best first: this host's own member,
@@ -373,7 +391,7 @@ func (p Policy) isUnrelated(cluster ID) bool {
 func Restored(p Policy, o Observation, restored Plan) Plan {
 	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
 	steps := fmt.Sprintf("start etcd here%s; then on each other host, move the old data away (with the same data directory as here: %s), %s, and start etcd",
-		p.systemctlHint("start"), p.MoveAway("old"), howOthersJoin(p, o, restored))
+		p.systemctlHint("start"), p.MoveAway("old"), restoring{p, o}.howOthersJoin(restored))
 	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
 	case !p.Group:
 	case succeeds:
@@ -391,26 +409,26 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 
 // howOthersJoin returns the settings with which the other hosts join the restored cluster. They include a size,
 // because the cluster would otherwise count as full with its one member.
-func howOthersJoin(p Policy, o Observation, restored Plan) string {
-	there := p.settingToFindHost(o)
+func (r restoring) howOthersJoin(restored Plan) string {
+	there := r.p.settingToFindHost(r.o)
 	switch {
-	case o.Discovery.Kind == "" && o.isAmongHosts(p): // the number of hosts is the size
+	case r.o.Discovery.Kind == "" && r.isAmongHosts(): // the number of hosts is the size
 		return "keep its --hosts"
-	case o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == o.Discovery.Token:
+	case r.o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == r.o.Discovery.Token:
 		there = "the same token"
-	case o.Discovery.Listed() && overlap(registeredURLs(o.Discovery.Entries), p.PeerURLs):
+	case r.o.Discovery.Listed() && overlap(registeredURLs(r.o.Discovery.Entries), r.p.PeerURLs):
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing"
-	case o.Discovery.Listed():
+	case r.o.Discovery.Listed():
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing and " + there
-	case o.Discovery.hasRegistrations(): // anyone who knows the old token can answer for its cluster
-		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
+	case r.o.Discovery.hasRegistrations(): // anyone who knows the old token can answer for its cluster
+		return fmt.Sprintf("remove the old ELASTIC_ETCD_DISCOVERY, set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, r.formerSize())
 	}
-	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, formerSize(p, o))
+	return fmt.Sprintf("set %s and ELASTIC_ETCD_CLUSTER_SIZE=%d", there, r.formerSize())
 }
 
 // isAmongHosts reports whether --hosts lists this host.
-func (o Observation) isAmongHosts(p Policy) bool {
-	return slices.ContainsFunc(o.Hints, func(h Hint) bool { return h.Source == SourceHosts && overlap(h.PeerURLs, p.PeerURLs) })
+func (r restoring) isAmongHosts() bool {
+	return slices.ContainsFunc(r.o.Hints, func(h Hint) bool { return h.Source == SourceHosts && overlap(h.PeerURLs, r.p.PeerURLs) })
 }
 
 // settingToFindHost returns the setting with which other hosts find this host's etcd. It uses a client URL from this
@@ -446,12 +464,12 @@ func (p Policy) isReachedAt(client string) bool {
 
 // formerSize returns the size of the cluster before it was lost. The snapshot may have been taken while a member
 // was missing.
-func formerSize(p Policy, o Observation) int {
+func (r restoring) formerSize() int {
 	switch {
-	case p.hasConfiguredSize():
-		return p.Size
-	case o.Discovery.Size > 1:
-		return o.Discovery.Size
+	case r.p.hasConfiguredSize():
+		return r.p.Size
+	case r.o.Discovery.Size > 1:
+		return r.o.Discovery.Size
 	}
-	return max(p.Restore.Members, 3)
+	return max(r.p.Restore.Members, 3)
 }

@@ -276,27 +276,27 @@ func (o Observation) answeringClusters() []View {
 
 // isUncheckedSuccessor reports whether a cluster may be a successor whose record could not be read. An etcd that
 // has started without a quorum answers only at its peer port.
-func (o Observation) isUncheckedSuccessor(p Policy, cluster ID) bool {
-	return o.Discovery.MayBeSuccessor(cluster) && !slices.Contains(o.Discovery.Checked, cluster) && !p.isUnrelated(cluster)
+func (d Discovery) isUncheckedSuccessor(p Policy, cluster ID) bool {
+	return d.MayBeSuccessor(cluster) && !slices.Contains(d.Checked, cluster) && !p.isUnrelated(cluster)
 }
 
 // checkSuccessorHasNoRival keeps a host without data from joining while a successor and another cluster of the
 // token answer. A member without a quorum is enough, because its peers may come back.
-func (o Observation) checkSuccessorHasNoRival(p Policy) *Plan {
-	all := o.answeringClusters()
-	i := slices.IndexFunc(all, func(v View) bool { return slices.Contains(o.Discovery.Successors, v.ClusterID) })
+func (s searching) checkSuccessorHasNoRival() *Plan {
+	all := s.o.answeringClusters()
+	i := slices.IndexFunc(all, func(v View) bool { return slices.Contains(s.o.Discovery.Successors, v.ClusterID) })
 	if i < 0 {
 		return nil
 	}
 	successor := all[i]
-	text := fmt.Sprintf("cluster %s at %s was restored as the successor of the cluster of %s", successor.ClusterID, successor.From, o.Discovery.Name())
+	text := fmt.Sprintf("cluster %s at %s was restored as the successor of the cluster of %s", successor.ClusterID, successor.From, s.o.Discovery.Name())
 	for _, v := range all {
 		switch {
 		case v.ClusterID == successor.ClusterID:
-		case o.Discovery.LeadsTo(v.ClusterID):
+		case s.o.Discovery.LeadsTo(v.ClusterID):
 			return wait(ClustersAmbiguous, fmt.Sprintf("%s, but cluster %s at %s belongs to that token too: this host joins neither", text, v.ClusterID, v.From),
 				"decide which of the two to keep, and terminate the hosts of the other, or stop etcd there")
-		case o.isUncheckedSuccessor(p, v.ClusterID):
+		case s.o.Discovery.isUncheckedSuccessor(s.p, v.ClusterID):
 			text := fmt.Sprintf("%s, but cluster %s at %s may be a successor too, because its keys cannot be read: this host joins neither", text, v.ClusterID, v.From)
 			return wait(ClustersAmbiguous, text, uncheckedHint(v))
 		}
@@ -324,17 +324,17 @@ func (p Policy) whyNoSuccession() string {
 // checkBeforeSuccession makes a restore in a group wait until it knows that no other cluster of the token is running.
 // It also waits for the discovery service, because without the registrations this host knows neither the ID of the
 // token's cluster nor the addresses of the latest members.
-func (o Observation) checkBeforeSuccession(p Policy) *Plan {
-	if !p.Group || !o.Discovery.hasRegistrations() || p.whyNoSuccession() != "" {
+func (r restoring) checkBeforeSuccession() *Plan {
+	if !r.p.Group || !r.o.Discovery.hasRegistrations() || r.p.whyNoSuccession() != "" {
 		return nil
 	}
-	if o.Discovery.Error != "" {
-		return wait(DiscoveryDown, "the other hosts of the group could not join a cluster that is restored without the discovery service: "+o.Discovery.Error,
+	if r.o.Discovery.Error != "" {
+		return wait(DiscoveryDown, "the other hosts of the group could not join a cluster that is restored without the discovery service: "+r.o.Discovery.Error,
 			"bring the service back, and restore again; or restore with --group=false, and give the other hosts the settings that it prints")
 	}
-	for _, v := range o.answeringClusters() {
-		if o.isUncheckedSuccessor(p, v.ClusterID) {
-			return refuseForNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, o.Discovery.Name()), uncheckedHint(v))
+	for _, v := range r.o.answeringClusters() {
+		if r.o.Discovery.isUncheckedSuccessor(r.p, v.ClusterID) {
+			return refuseForNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, r.o.Discovery.Name()), uncheckedHint(v))
 		}
 	}
 	return nil

@@ -85,12 +85,12 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 		return Status{CertificateEnds: o.Preflight.CertificateEnds, Unmounted: o.Disk.Unmounted}, false
 	}
 	c := s.Cluster
-	s.Data, s.Unread, s.Unmounted = o.dataRelationTo(p, c, s.Quorum), o.Disk.Unread, o.Disk.Unmounted
+	s.Data, s.Unread, s.Unmounted = o.Disk.dataRelationTo(p, c, s.Quorum), o.Disk.Unread, o.Disk.Unmounted
 	if s.Data == OwnCopy {
 		s.Original = o.Disk.MemberID
 	}
-	s.Self = o.selfIn(p, c, s.Data)
-	s.Identified = o.isMemberIdentified(p, s.Self)
+	s.Self = o.Disk.selfIn(p, c, s.Data)
+	s.Identified = o.Disk.isMemberIdentified(p, s.Self)
 	s.CertificateEnds = o.Preflight.CertificateEnds
 	s.Backed = len(o.Disk.Members) == 0 || o.Disk.Trusts(c)
 	s.Voters, s.Newest = c.voterCount(), c.newestIndex()
@@ -99,7 +99,7 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 		s.Tolerance = min(s.Healthy-quorum(s.Voters), -1)
 		return s, true
 	}
-	s.Tolerance = c.tolerance()
+	s.Tolerance = c.network().tolerance()
 	if s.Data != OwnForeign {
 		s.StaleHosts = o.staleHosts(p, c)
 	}
@@ -109,11 +109,11 @@ func StatusOf(p Policy, o Observation) (s Status, ok bool) {
 // isMemberIdentified reports whether the data or the peer URLs say which member belongs to this host. The peer URLs are
 // not enough if an etcd may be running on data that is damaged or could not be read, because its member may have other
 // URLs.
-func (o Observation) isMemberIdentified(p Policy, self ID) bool {
-	mayHideMember := o.Disk.Unread != "" && self == 0
-	mayRunUnlisted := o.Disk.Running || mayHideMember
+func (d Disk) isMemberIdentified(p Policy, self ID) bool {
+	mayHideMember := d.Unread != "" && self == 0
+	mayRunUnlisted := d.Running || mayHideMember
 	byPeerURLs := p.Announces && !mayRunUnlisted
-	return o.Disk.State == DiskData || byPeerURLs
+	return d.State == DiskData || byPeerURLs
 }
 
 // clusterToShow returns the cluster that a status shows, and whether it has a quorum. It prefers the cluster of this
@@ -189,21 +189,21 @@ func (o Observation) clusterWithoutQuorum(id ID) (c Cluster, ok bool) {
 	return Cluster{ID: id, From: v.From, ProgressUnknown: "the cluster has no quorum", Members: v.Members}, true
 }
 
-func (o Observation) dataRelationTo(p Policy, c Cluster, proven bool) OwnData {
-	_, listed := c.member(o.Disk.MemberID)
-	_, isCopy := o.originalMember(p, c)
+func (d Disk) dataRelationTo(p Policy, c Cluster, proven bool) OwnData {
+	_, listed := c.member(d.MemberID)
+	_, isCopy := d.originalMember(p, c)
 	switch {
-	case o.Disk.Unmounted != nil:
+	case d.Unmounted != nil:
 		return OwnUnmounted
 	case isCopy:
 		return OwnCopy
-	case o.Disk.Unread != "":
+	case d.Unread != "":
 		return OwnUnread
-	case o.Disk.State == DiskDamaged:
+	case d.State == DiskDamaged:
 		return OwnDamaged
-	case o.Disk.State != DiskData:
+	case d.State != DiskData:
 		return OwnNone
-	case o.Disk.ClusterID != c.ID:
+	case d.ClusterID != c.ID:
 		return OwnForeign
 	case listed:
 		return OwnMember
@@ -215,12 +215,12 @@ func (o Observation) dataRelationTo(p Policy, c Cluster, proven bool) OwnData {
 
 // selfIn returns this host's member, identified by its data or by configured peer URLs.
 // The default peer URL does not identify it, as many members have it.
-func (o Observation) selfIn(p Policy, c Cluster, data OwnData) ID {
+func (d Disk) selfIn(p Policy, c Cluster, data OwnData) ID {
 	if data == OwnMember {
-		return o.Disk.MemberID
+		return d.MemberID
 	}
 	for _, m := range c.Members {
-		if o.Disk.State != DiskData && p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) {
+		if d.State != DiskData && p.Announces && sameURLs(m.PeerURLs, p.PeerURLs) {
 			return m.ID
 		}
 	}
@@ -356,14 +356,14 @@ func (s Status) mayStop() (may bool, why advice) {
 		return true, advise("this host is not a member of cluster %s", c.ID)
 	case m.Learner:
 		return true, advise("this host's member %s is a learner and does not vote", describe(m))
-	case c.needsForQuorum(m, s.Voters):
-		return false, advise("%s", c.whyNeededForQuorum(m))
+	case c.network().needsForQuorum(m, s.Voters):
+		return false, advise("%s", c.network().whyNeededForQuorum(m))
 	}
 	text := advise("%d of %d voters would remain healthy, and the quorum is %d", max(left, 0), s.Voters, needed)
 	switch {
 	case left >= needed:
-		return true, advise("%s%s", text, c.warningWithout(m))
-	case c.hasClosedLeader():
+		return true, advise("%s%s", text, c.network().warningWithout(m))
+	case c.network().hasClosedLeader():
 		return false, advise("%s: only the leader knows who else is healthy, and new connections to it fail", text)
 	case s.Healthy < s.Voters:
 		return false, advise("%s: start the other members first (elastic-etcd status shows which)", text)

@@ -9,8 +9,9 @@ import (
 // Warnings returns problems that do not stop the decision. A host with data resumes
 // despite them.
 func Warnings(p Policy, o Observation) []string {
-	list := slices.Concat(o.dataWarnings(p), o.Preflight.Slips, o.Preflight.Doubts)
-	if own, bad := findURL(p.PeerURLs, isLocalURL); bad && !o.isOnOneMachine(p) {
+	w := warner{p, o}
+	list := slices.Concat(w.dataWarnings(), o.Preflight.Slips, o.Preflight.Doubts)
+	if own, bad := findURL(p.PeerURLs, isLocalURL); bad && !w.isOnOneMachine() {
 		list = append(list, fmt.Sprintf("this host advertises %s: other hosts cannot reach this address", own))
 	}
 	for _, f := range o.Preflight.Unstartable {
@@ -24,8 +25,11 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, a.String())
 		}
 	}
-	for _, warning := range []func(Policy) (string, bool){o.versionWarning, o.otherTokenWarning, o.otherURLsWarning, o.changedAddressWarning, o.movedAwayWarning, o.staticListWarning, o.dnsWarning, o.unreachedHostsWarning, o.v2Warning, o.oldEntriesWarning, o.quotaWarning} {
-		if text, warn := warning(p); warn {
+	for _, warning := range []func() (string, bool){
+		w.versionWarning, w.otherTokenWarning, w.otherURLsWarning, w.changedAddressWarning, w.movedAwayWarning,
+		w.staticListWarning, w.dnsWarning, w.unreachedHostsWarning, w.v2Warning, w.oldEntriesWarning, w.quotaWarning,
+	} {
+		if text, warn := warning(); warn {
 			list = append(list, text)
 		}
 	}
@@ -34,7 +38,7 @@ func Warnings(p Policy, o Observation) []string {
 			list = append(list, text)
 		}
 	}
-	if text, warn := o.promotionWarning(p); warn {
+	if text, warn := w.promotionWarning(); warn {
 		list = append(list, text)
 	}
 	if d := o.Discovery; d.Error != "" || d.Missing {
@@ -46,33 +50,39 @@ func Warnings(p Policy, o Observation) []string {
 	return list
 }
 
+// warner finds the problems that do not stop a decision.
+type warner struct {
+	p Policy
+	o Observation
+}
+
 // isOnOneMachine reports whether all other members and registered hosts are at loopback
 // addresses, too: a cluster for a test or a demonstration.
-func (o Observation) isOnOneMachine(p Policy) bool {
-	others := registeredURLs(o.Discovery.Entries)
-	for _, c := range o.Clusters {
+func (w warner) isOnOneMachine() bool {
+	others := registeredURLs(w.o.Discovery.Entries)
+	for _, c := range w.o.Clusters {
 		for _, m := range c.Members {
 			others = append(others, m.PeerURLs...)
 		}
 	}
-	others = slices.DeleteFunc(others, func(u string) bool { return overlap([]string{u}, p.PeerURLs) })
+	others = slices.DeleteFunc(others, func(u string) bool { return overlap([]string{u}, w.p.PeerURLs) })
 	_, far := findURL(others, isRemoteURL)
 	return len(others) > 0 && !far
 }
 
 // dataWarnings returns the findings of the data check that did not lead to a refusal.
-func (o Observation) dataWarnings(p Policy) (list []string) {
-	if o.Disk.Warning != "" {
-		list = append(list, o.Disk.Warning)
+func (w warner) dataWarnings() (list []string) {
+	if w.o.Disk.Warning != "" {
+		list = append(list, w.o.Disk.Warning)
 	}
 	const left = "; etcd decides whether it starts"
-	if o.Disk.State == DiskData && o.Disk.Detail != "" {
-		list = append(list, o.damageText(p)+left)
+	if w.o.Disk.State == DiskData && w.o.Disk.Detail != "" {
+		list = append(list, w.o.Disk.damageText(w.p)+left)
 	}
-	c, _ := o.cluster(o.Disk.ClusterID)
-	m, _ := c.member(o.Disk.MemberID)
-	for _, refusal := range []*Plan{o.checkNotRolledBack(p, c, m), o.checkLostPromotions(p)} {
-		if refusal != nil && p.LenientData {
+	c, _ := w.o.cluster(w.o.Disk.ClusterID)
+	m, _ := c.member(w.o.Disk.MemberID)
+	for _, refusal := range []*Plan{w.o.Disk.checkNotRolledBack(w.p, c, m), w.o.checkLostPromotions(w.p)} {
+		if refusal != nil && w.p.LenientData {
 			list = append(list, refusal.Text+left)
 		}
 	}
@@ -80,55 +90,55 @@ func (o Observation) dataWarnings(p Policy) (list []string) {
 }
 
 // isStoppedWithoutQuorum reports whether this host has data, and no quorum of its cluster answers.
-func (o Observation) isStoppedWithoutQuorum() bool {
-	_, quorate := o.cluster(o.Disk.ClusterID)
-	return o.Disk.State == DiskData && !o.Disk.Running && !quorate
+func (w warner) isStoppedWithoutQuorum() bool {
+	_, quorate := w.o.cluster(w.o.Disk.ClusterID)
+	return w.o.Disk.State == DiskData && !w.o.Disk.Running && !quorate
 }
 
 // otherTokenWarning warns if the token and the data belong to different clusters. etcd resumes, so clients that know
 // the hosts of both clusters may reach either one.
-func (o Observation) otherTokenWarning(p Policy) (text string, warn bool) {
-	other, known := o.Discovery.bootstrappedID()
-	if !o.isStoppedWithoutQuorum() || !known || !o.Discovery.hasRegistrations() || other == o.Disk.ClusterID || o.clusterAnswers(o.Disk.ClusterID) {
+func (w warner) otherTokenWarning() (text string, warn bool) {
+	other, known := w.o.Discovery.bootstrappedID()
+	if !w.isStoppedWithoutQuorum() || !known || !w.o.Discovery.hasRegistrations() || other == w.o.Disk.ClusterID || w.o.clusterAnswers(w.o.Disk.ClusterID) {
 		return "", false
 	}
-	mayBeSuccessor := p.Group && !o.Disk.Restored && !o.clusterAnswers(other) // the data of a host that joined a successor does not show that it is one
-	if mayBeSuccessor || o.restoredAsSuccessor(p) {
+	mayBeSuccessor := w.p.Group && !w.o.Disk.Restored && !w.o.clusterAnswers(other) // the data of a host that joined a successor does not show that it is one
+	if mayBeSuccessor || w.o.restoredAsSuccessor(w.p) {
 		return "", false
 	}
-	text = fmt.Sprintf("%s belongs to cluster %s, but the data directory %q belongs to cluster %s", o.Discovery.Name(), other, p.DataDir, o.Disk.ClusterID)
-	if o.Disk.Restored {
+	text = fmt.Sprintf("%s belongs to cluster %s, but the data directory %q belongs to cluster %s", w.o.Discovery.Name(), other, w.p.DataDir, w.o.Disk.ClusterID)
+	if w.o.Disk.Restored {
 		return text + ", which was restored from a snapshot: remove the old token from the settings of all hosts, and keep the data", true
 	}
-	if v, found := o.tokenViewListingHost(p); found {
+	if v, found := w.o.tokenViewListingHost(w.p); found {
 		text += fmt.Sprintf("; %s answers as cluster %s and lists this host, but this is not verified (pass --cacert), so etcd resumes", v.From, other)
 	}
-	return text + "; if this is the wrong disk, clients may reach two clusters: " + wrongDiskHint(p), true
+	return text + "; if this is the wrong disk, clients may reach two clusters: " + wrongDiskHint(w.p), true
 }
 
 // otherURLsWarning warns if this host's etcd runs where the cluster lists it, but the settings have other peer URLs.
 // The settings may predate a manual change.
-func (o Observation) otherURLsWarning(p Policy) (text string, warn bool) {
-	c, _ := o.cluster(o.Disk.ClusterID)
-	m, listed := c.member(o.Disk.MemberID)
-	if !listed || !o.Disk.Running || !p.Announces || sameURLs(m.PeerURLs, p.PeerURLs) || !onHosts(m.Health.Reached, m.PeerURLs) {
+func (w warner) otherURLsWarning() (text string, warn bool) {
+	c, _ := w.o.cluster(w.o.Disk.ClusterID)
+	m, listed := c.member(w.o.Disk.MemberID)
+	if !listed || !w.o.Disk.Running || !w.p.Announces || sameURLs(m.PeerURLs, w.p.PeerURLs) || !onHosts(m.Health.Reached, m.PeerURLs) {
 		return "", false
 	}
 	return fmt.Sprintf("cluster %s lists this host's member at %s, where it runs, but this host is configured with %s: the next start of etcd updates the list or is refused, so if the member list is right, correct the settings before you restart etcd",
-		c.ID, quoteFirstURLs(m.PeerURLs), quoteFirstURLs(p.PeerURLs)), true
+		c.ID, quoteFirstURLs(m.PeerURLs), quoteFirstURLs(w.p.PeerURLs)), true
 }
 
 // changedAddressWarning warns if this host's peer URLs differ from those in its data. A
 // single-member cluster is updated automatically (promote-moved).
-func (o Observation) changedAddressWarning(p Policy) (text string, warn bool) {
-	m, known := memberIn(o.Disk.Members, o.Disk.MemberID)
-	if !o.isStoppedWithoutQuorum() || len(o.Disk.Members) < 2 || !known || p.Defaulted || sameURLs(m.PeerURLs, p.PeerURLs) || areAllUndialable(p.PeerURLs, m.PeerURLs) {
+func (w warner) changedAddressWarning() (text string, warn bool) {
+	m, known := memberIn(w.o.Disk.Members, w.o.Disk.MemberID)
+	if !w.isStoppedWithoutQuorum() || len(w.o.Disk.Members) < 2 || !known || w.p.Defaulted || sameURLs(m.PeerURLs, w.p.PeerURLs) || areAllUndialable(w.p.PeerURLs, m.PeerURLs) {
 		return "", false
 	}
-	if i := slices.IndexFunc(o.Disk.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, p.PeerURLs) }); i >= 0 {
-		return exchangedDisksText(p, m, o.Disk.Members[i]), true
+	if i := slices.IndexFunc(w.o.Disk.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, w.p.PeerURLs) }); i >= 0 {
+		return exchangedDisksText(w.p, m, w.o.Disk.Members[i]), true
 	}
-	return fmt.Sprintf("the data directory %q lists this host's member %s at %s, but this host is configured with %s. %s", p.DataDir, m.ID, quoteFirstURLs(m.PeerURLs), quoteFirstURLs(p.PeerURLs), o.howToRestoreOldAddresses(p)), true
+	return fmt.Sprintf("the data directory %q lists this host's member %s at %s, but this host is configured with %s. %s", w.p.DataDir, m.ID, quoteFirstURLs(m.PeerURLs), quoteFirstURLs(w.p.PeerURLs), w.howToRestoreOldAddresses()), true
 }
 
 // exchangedDisksText explains that this host has the address of another member. The old address of this host's member
@@ -140,49 +150,49 @@ func exchangedDisksText(p Policy, m, other Member) string {
 
 // movedAwayWarning warns if the configured addresses match none of the other members in the data. Host names are not
 // compared, because etcd resolves them again.
-func (o Observation) movedAwayWarning(p Policy) (text string, warn bool) {
-	known, given := o.peerURLsInData(), o.configuredPeerURLs(p)
-	if !o.isStoppedWithoutQuorum() || len(o.Disk.Members) < 2 || len(known) == 0 || len(given) == 0 || !areAllIPAddresses(known, given) || onSomeHost(known, given) {
+func (w warner) movedAwayWarning() (text string, warn bool) {
+	known, given := w.o.Disk.peerURLsInData(), w.configuredPeerURLs()
+	if !w.isStoppedWithoutQuorum() || len(w.o.Disk.Members) < 2 || len(known) == 0 || len(given) == 0 || !areAllIPAddresses(known, given) || onSomeHost(known, given) {
 		return "", false
 	}
-	text = fmt.Sprintf("the data directory %q lists the other members at %s, but this host is configured with %s", p.DataDir, quoteFirstURLs(known), quoteFirstURLs(given))
-	if _, explained := o.changedAddressWarning(p); explained {
+	text = fmt.Sprintf("the data directory %q lists the other members at %s, but this host is configured with %s", w.p.DataDir, quoteFirstURLs(known), quoteFirstURLs(given))
+	if _, explained := w.changedAddressWarning(); explained {
 		return text, true
 	}
-	return text + ". " + o.howToRestoreOldAddresses(p), true
+	return text + ". " + w.howToRestoreOldAddresses(), true
 }
 
 // howToRestoreOldAddresses explains how to recover a cluster after all hosts have moved.
-func (o Observation) howToRestoreOldAddresses(p Policy) string {
-	n := quorum(len(o.Disk.Members))
+func (w warner) howToRestoreOldAddresses() string {
+	n := quorum(len(w.o.Disk.Members))
 	return fmt.Sprintf("While no quorum of cluster %s answers, its members contact each other at the old addresses, and no command can change that. If they have moved, restore the old addresses on %d of the %d hosts, in addition to the new ones (ip address add OLD/PREFIX dev INTERFACE), and start etcd there. Once they have a quorum, update the address of each member: etcdctl member update ID --peer-urls=NEW (for this host: %s --peer-urls=%s)",
-		o.Disk.ClusterID, n, len(o.Disk.Members), o.Disk.MemberID, strings.Join(p.PeerURLs, ","))
+		w.o.Disk.ClusterID, n, len(w.o.Disk.Members), w.o.Disk.MemberID, strings.Join(w.p.PeerURLs, ","))
 }
 
 // configuredPeerURLs returns the configured peer URLs of other hosts. Registrations are
 // excluded, as they may be outdated.
-func (o Observation) configuredPeerURLs(p Policy) []string {
+func (w warner) configuredPeerURLs() []string {
 	var urls []string
-	for _, h := range o.Hints {
+	for _, h := range w.o.Hints {
 		urls = append(urls, h.PeerURLs...)
 	}
-	if o.Discovery.Listed() {
-		urls = append(urls, registeredURLs(o.Discovery.Entries)...)
+	if w.o.Discovery.Listed() {
+		urls = append(urls, registeredURLs(w.o.Discovery.Entries)...)
 	}
-	return slices.DeleteFunc(urls, func(u string) bool { return overlap([]string{u}, p.PeerURLs) })
+	return slices.DeleteFunc(urls, func(u string) bool { return overlap([]string{u}, w.p.PeerURLs) })
 }
 
 // quotaWarning warns if this host would be the first to stop the writes of the cluster.
-func (o Observation) quotaWarning(Policy) (text string, warn bool) {
-	own := o.Preflight.Quota
-	c, _ := o.clusterToJoin()
+func (w warner) quotaWarning() (text string, warn bool) {
+	own := w.o.Preflight.Quota
+	c, _ := w.o.clusterToJoin()
 	if c == nil || own.Bytes == 0 {
 		return "", false
 	}
-	others := except(c.Members, func(m Member) bool { return m.ID == o.Disk.MemberID || m.Details.DBQuota == 0 })
+	others := except(c.Members, func(m Member) bool { return m.ID == w.o.Disk.MemberID || m.Details.DBQuota == 0 })
 	if len(others) == 0 {
 		text = own.Warning("the database of cluster "+c.ID.String(), c.snapshotSender().Details.DBSize)
-		return text, text != "" && o.Disk.State == DiskFresh
+		return text, text != "" && w.o.Disk.State == DiskFresh
 	}
 	if slices.ContainsFunc(others, func(m Member) bool { return m.Details.DBQuota > 0 && m.Details.DBQuota <= own.Bytes }) {
 		return "", false
@@ -193,12 +203,12 @@ func (o Observation) quotaWarning(Policy) (text string, warn bool) {
 
 // promotionWarning warns a host that joins as a learner, or joins a cluster with a
 // learner.
-func (o Observation) promotionWarning(p Policy) (text string, warn bool) {
-	c, several := o.clusterToJoin()
-	if c == nil || several || o.Disk.State == DiskData {
+func (w warner) promotionWarning() (text string, warn bool) {
+	c, several := w.o.clusterToJoin()
+	if c == nil || several || w.o.Disk.State == DiskData {
 		return "", false
 	}
-	j := joining{p, o, *c}
+	j := joining{inCluster{w.p, w.o, *c}}
 	text = j.promotionDefectText()
 	return text, text != "" && j.expectsPromotion()
 }

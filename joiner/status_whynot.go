@@ -11,38 +11,39 @@ import (
 func WhyNot(p Policy, o Observation) Plan { return *whyNot(p, o) }
 
 func whyNot(p Policy, o Observation) *Plan {
+	s := searching{p, o}
 	if plan := o.Disk.Unmounted.refusal(); plan != nil {
 		return plan
 	}
 	if len(o.joinableClusters()) > 1 && o.Disk.State != DiskData {
-		return refuseAmbiguousClusters(o)
+		return s.refuseAmbiguousClusters()
 	}
-	if d, found := o.relevantDispute(); found {
-		return waitForListsToAgree(d)
+	if plan := o.awaitAgreement(); plan != nil {
+		return plan
 	}
-	if plan := o.handleForeignCluster(p); plan != nil && o.Disk.State != DiskData {
+	if plan := s.handleForeignCluster(); plan != nil && o.Disk.State != DiskData {
 		return plan
 	}
 	if o.Discovery.Kind == "" && !p.Endpoints && len(o.Views) == 0 && o.Disk.State != DiskData {
-		return decideWithoutDiscovery(p, o)
+		return s.decideWithoutDiscovery()
 	}
 	if o.Discovery.Error != "" && len(o.Views) == 0 {
-		return explainDenial(p, o, o.waitForDiscovery())
+		return s.explainDenial(o.Discovery.waitForDiscovery())
 	}
 	if o.Discovery.Missing && o.Contacts == 0 {
 		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(), advise("check the URL of the token, or pass %s", flagEndpoints))
 	}
-	return explainDenial(p, o, waitForOwnQuorum(p, o))
+	return s.explainDenial(s.waitForOwnQuorum())
 }
 
-func (o Observation) waitForDiscovery() *Plan {
-	if o.Discovery.FromDNS {
-		return wait(DiscoveryDown, o.Discovery.Error, "check the DNS records of that name, and the DNS servers of this host")
+func (d Discovery) waitForDiscovery() *Plan {
+	if d.FromDNS {
+		return wait(DiscoveryDown, d.Error, "check the DNS records of that name, and the DNS servers of this host")
 	}
-	if o.Discovery.Kind == KindBucket {
-		return wait(DiscoveryDown, o.Discovery.Name()+" cannot be used: "+o.Discovery.Error, bucketHint)
+	if d.Kind == KindBucket {
+		return wait(DiscoveryDown, d.Name()+" cannot be used: "+d.Error, bucketHint)
 	}
-	return wait(DiscoveryDown, "no answer from the discovery service: "+o.Discovery.Error,
+	return wait(DiscoveryDown, "no answer from the discovery service: "+d.Error,
 		advise("check the %s flags, the service itself, and any HTTP proxy (HTTP_PROXY, HTTPS_PROXY, NO_PROXY)", flagDiscovery))
 }
 
@@ -148,24 +149,24 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 
 // waitForOwnQuorum is like waitForQuorum, but for a command that inspects this host's cluster. It ignores the members of
 // other clusters that have a quorum, because they say nothing about this one.
-func waitForOwnQuorum(p Policy, o Observation) *Plan {
-	if o.Disk.State == DiskData {
-		o.Views = except(o.Views, func(v View) bool {
-			_, quorate := o.cluster(v.ClusterID)
-			return quorate && v.ClusterID != o.Disk.ClusterID
+func (s searching) waitForOwnQuorum() *Plan {
+	if s.o.Disk.State == DiskData {
+		s.o.Views = except(s.o.Views, func(v View) bool {
+			_, quorate := s.o.cluster(v.ClusterID)
+			return quorate && v.ClusterID != s.o.Disk.ClusterID
 		})
 	}
-	return o.explainNewGroup(p, o.explainUnformed(p, waitForQuorum(o)))
+	return explain(waitForQuorum(s.o), s.explainUnformed, s.explainNewGroup)
 }
 
 // explainNewGroup says if the token at a discovery service suggests that a group, of which no member answers, has never
 // formed. A bucket has better evidence.
-func (o Observation) explainNewGroup(p Policy, plan *Plan) *Plan {
-	d := o.Discovery
+func (s searching) explainNewGroup(plan *Plan) *Plan {
+	d := s.o.Discovery
 	_, hasRun := d.usedBy()
-	mayBeNew := p.Group && d.hasRegistrations() && d.Kind != KindBucket && d.Size > 0 && !hasRun
+	mayBeNew := s.p.Group && d.hasRegistrations() && d.Kind != KindBucket && d.Size > 0 && !hasRun
 	switch {
-	case !mayBeNew || len(o.Views) > 0 || o.Disk.State == DiskData:
+	case !mayBeNew || len(s.o.Views) > 0 || s.o.Disk.State == DiskData:
 	case d.freeSlots() > 0:
 		return wait(ClusterUnreachable, fmt.Sprintf("according to %s, the cluster has not been bootstrapped: %d of %d initial members are registered", d.Name(), len(d.Entries), d.Size),
 			"launch the other initial members; "+newTokenHint)
@@ -179,20 +180,20 @@ const newTokenHint = "if the registered hosts were destroyed, and no cluster has
 
 // explainUnformed replaces the message "no member answers" if an initial member does answer and is waiting for the
 // others.
-func (o Observation) explainUnformed(p Policy, plan *Plan) *Plan {
-	id, _ := o.Discovery.bootstrappedID()
-	_, hasRun := o.Discovery.usedBy()
-	mayBeNewGroup := p.Group && o.Discovery.hasRegistrations() && !hasRun
-	if v, unformed := o.unformedView(id); unformed && mayBeNewGroup && plan.Reason == ClusterUnreachable {
+func (s searching) explainUnformed(plan *Plan) *Plan {
+	id, _ := s.o.Discovery.bootstrappedID()
+	_, hasRun := s.o.Discovery.usedBy()
+	mayBeNewGroup := s.p.Group && s.o.Discovery.hasRegistrations() && !hasRun
+	if v, unformed := s.o.unformedView(id); unformed && mayBeNewGroup && plan.Reason == ClusterUnreachable {
 		return wait(ClusterUnreachable, unformedText(v),
 			"if the other initial members still exist, start them, and open their peer ports; "+newTokenHint)
 	}
-	i := slices.IndexFunc(o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(p.PeerURLs) })
-	if plan.Reason != ClusterUnreachable || o.Discovery.Kind != "" || i < 0 || o.seesStartedMember() {
+	i := slices.IndexFunc(s.o.Views, func(v View) bool { return (Cluster{Members: v.Members}).lists(s.p.PeerURLs) })
+	if plan.Reason != ClusterUnreachable || s.o.Discovery.Kind != "" || i < 0 || s.o.seesStartedMember() {
 		return plan
 	}
-	text := unformedText(o.Views[i])
-	if o.Disk.State == DiskData {
+	text := unformedText(s.o.Views[i])
+	if s.o.Disk.State == DiskData {
 		return wait(ClusterUnreachable, text, "start the other initial members with the same list (if they have never run, with --new), and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
 	}
 	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",

@@ -452,9 +452,9 @@ func (d Disk) wasRemoved(c Cluster) bool {
 // nothing that could be lost, so any such cluster is evidence enough. That exception does not apply if the data cannot
 // be archived automatically, because the result would be a refusal, and such weak evidence must not keep this host
 // down.
-func (o Observation) mayArchive(p Policy, c Cluster) bool {
-	nothingToLose := o.Disk.Unused && o.Disk.NoArchive == "" && !p.keepsData()
-	return o.Disk.wasRemoved(c) || nothingToLose
+func (d Disk) mayArchive(p Policy, c Cluster) bool {
+	nothingToLose := d.Unused && d.NoArchive == "" && !p.keepsData()
+	return d.wasRemoved(c) || nothingToLose
 }
 
 // Trusts reports whether the answers about a cluster are trustworthy enough to keep this host's etcd from starting.
@@ -509,15 +509,19 @@ func (o Observation) relevantDispute() (Dispute, bool) {
 	})
 }
 
-// waitForListsToAgree waits until only one of two contradicting lists remains.
-func waitForListsToAgree(d Dispute) *Plan {
+// awaitAgreement waits until only one of two contradicting member lists remains.
+func (o Observation) awaitAgreement() *Plan {
+	d, found := o.relevantDispute()
+	if !found {
+		return nil
+	}
 	return wait(ListsDiffer,
 		fmt.Sprintf("%s and %s report different member lists of cluster %s, and no evidence shows which one is correct", d.One, d.Other, d.Cluster),
 		advise("find out which of the two is a member of your cluster, and stop the other one; or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))
 }
 
 // withWitnesses adds the witnesses to a plan that depends on a member list.
-func (o Observation) withWitnesses(plan Plan) Plan {
+func (o Observation) withWitnesses(plan *Plan) *Plan {
 	if c, found := o.cluster(plan.Cluster); found && plan.Step.Lasting() {
 		plan.Word = c.Word
 	}

@@ -61,23 +61,23 @@ func (o Observation) isOurs(c Cluster, p Policy) bool {
 
 // handleForeignCluster handles clusters that are not this host's. It prevents the host from joining them, and from
 // bootstrapping a cluster while another one answers at the addresses of this token.
-func (o Observation) handleForeignCluster(p Policy) *Plan {
-	if len(o.Clusters) == 0 {
+func (s searching) handleForeignCluster() *Plan {
+	if len(s.o.Clusters) == 0 {
 		return nil
 	}
-	if plan := o.checkOwnURLsFree(p, nil); plan != nil {
+	if plan := s.o.checkOwnURLsFree(s.p, nil); plan != nil {
 		return plan
 	}
-	c := o.Clusters[0]
-	if o.Discovery.Kind == "" || o.configuresOtherCluster(c) {
+	c := s.o.Clusters[0]
+	if s.o.Discovery.Kind == "" || s.o.configuresOtherCluster(c) {
 		return nil
 	}
-	if o.Discovery.Kind == KindBucket && o.Discovery.Origin() == 0 {
+	if s.o.Discovery.Kind == KindBucket && s.o.Discovery.Origin() == 0 {
 		return wait(ClusterForeign, fmt.Sprintf("cluster %s answers at %s, but %s does not name a cluster, as after a loss of objects in the bucket: this host waits for the repair of the token",
-			c.ID, c.From, o.Discovery.Name()), "the members repair it within a minute, or at once with: elastic-etcd maintain")
+			c.ID, c.From, s.o.Discovery.Name()), "the members repair it within a minute, or at once with: elastic-etcd maintain")
 	}
-	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: this host does not join it", o.Discovery.Name(), c.ID, c.From),
-		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, o.Discovery.howToDisableBootstrap("with a list also ")))
+	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: this host does not join it", s.o.Discovery.Name(), c.ID, c.From),
+		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, s.o.Discovery.howToDisableBootstrap("with a list also ")))
 }
 
 // checkOwnURLsFree refuses if an etcd outside the cluster to join already uses a peer URL of this
@@ -146,11 +146,11 @@ func (o Observation) joinableClusters() []Cluster {
 	return slices.DeleteFunc(some, func(c Cluster) bool { return !c.Named && !c.isCertain() })
 }
 
-func refuseAmbiguousClusters(o Observation) *Plan {
-	some := o.joinableClusters()
+func (s searching) refuseAmbiguousClusters() *Plan {
+	some := s.o.joinableClusters()
 	a, b := some[0], some[1]
 	hint := advise("pass %s of one cluster only, or use a separate discovery token for each cluster", flagEndpoints)
-	if _, hasHosts := o.hostsHint(); hasHosts {
+	if _, hasHosts := s.o.hostsHint(); hasHosts {
 		hint = advise("name the hosts of one cluster only, in --hosts and in any other source of members")
 	}
 	return refuse(ClustersAmbiguous,

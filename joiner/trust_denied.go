@@ -72,17 +72,17 @@ func (f Failure) hint() advice {
 
 // explainDenial replaces a plan that waits for servers with the denial, if those servers are running and deny access
 // to this host.
-func explainDenial(p Policy, o Observation, plan *Plan) *Plan {
+func (s searching) explainDenial(plan *Plan) *Plan {
 	if !slices.Contains([]Reason{ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, DiscoveryDown}, plan.Reason) {
 		return plan
 	}
-	if i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.Secret != "" }); i >= 0 && p.Group {
+	if i := slices.IndexFunc(s.o.Failures, func(f Failure) bool { return f.Secret != "" }); i >= 0 && s.p.Group {
 		// The addresses of a group are reused, so the server may belong to another cluster, and the host keeps waiting.
 		// But it is more likely a member, and then the advice to restore or recover the cluster would do harm.
-		f := o.Failures[i]
+		f := s.o.Failures[i]
 		plan = plan.withHint(advise("if %s is a member, %s; if it belongs to another cluster, check why no member answers (docs/group.md)", f.URL, missingSecretHint(f.Secret)))
 	}
-	return cmp.Or(o.explainHiddenMembers(p), plan)
+	return cmp.Or(s.o.explainHiddenMembers(s.p), plan)
 }
 
 // missingSecretHint is the hint for a host of a group that lacks the secret with which a member signs. Typically its
@@ -178,8 +178,8 @@ func (o Observation) initialMembersDeny() bool {
 
 // credentialsRejected reports whether a cluster rejects this host's credentials. Waiting for an election is useless
 // then.
-func (o Observation) credentialsRejected() bool {
-	f, found := o.accessDenial()
+func (r resuming) credentialsRejected() bool {
+	f, found := r.o.accessDenial()
 	return found && f.Denied != TLSFailed
 }
 
@@ -202,4 +202,6 @@ func deniedHint(r Reason) advice {
 
 // checkPermission refuses before the first change if the cluster would not permit this host to
 // change its membership.
-func (j joining) checkPermission() *Plan { return j.c.explainDenialTo(j.p, "change its membership") }
+func (in inCluster) checkPermission() *Plan {
+	return in.c.explainDenialTo(in.p, "change its membership")
+}

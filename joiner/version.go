@@ -185,7 +185,7 @@ func (o Observation) Versions(p Policy) Versions {
 		v.Cluster, v.Downgrading = c.Version, c.Downgrading
 	}
 	if p.Group && !v.HasData && c.hasAgreedVersion() {
-		v.JoinsGroup, v.NoUpgrade = true, joining{p, o, c}.whyNoUpgrade()
+		v.JoinsGroup, v.NoUpgrade = true, imageUpgrade{inCluster{p, o, c}}.whyNoUpgrade()
 	}
 	if v.Data.Known() || v.Cluster.Known() {
 		return v

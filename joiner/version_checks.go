@@ -5,22 +5,38 @@ import (
 	"slices"
 )
 
+// ownEtcd is the etcd that this host is about to start.
+type ownEtcd struct {
+	version Version
+	release Release
+}
+
+func (o Observation) etcd() ownEtcd { return ownEtcd{o.EtcdVersion, o.EtcdRelease} }
+
+// String returns its version as precisely as it is known.
+func (e ownEtcd) String() string {
+	if e.release.Known() {
+		return e.release.String()
+	}
+	return e.version.String()
+}
+
 // checkVersionForEntry returns a refusal if this host's etcd must not start with its existing entry. The version was not
 // checked when the entry was added. An initial member that starts late is allowed to start even if a version is
 // unknown.
-func (j joining) checkVersionForEntry(m Member) *Plan {
-	mine, theirs := j.o.EtcdVersion, j.c.Version
-	founder := j.o.hasUnspentRecordOf(m.ID)
+func (a admission) checkVersionForEntry(m Member) *Plan {
+	mine, theirs := a.o.EtcdVersion, a.c.Version
+	founder := a.o.Disk.hasUnspentRecordOf(m.ID)
 	isUnknown := !mine.Known() || !theirs.Known()
 	switch {
 	case founder && isUnknown:
-		return j.o.refuseMembersReturn(j.c)
-	case founder && theirs == undecidedVersion && j.c.everyServer(mine.bootstrapsWith):
-		return j.o.refuseMembersReturn(j.c) // the members agree on the oldest version once this initial member is up
+		return a.o.etcd().refuseMembersReturn(a.c)
+	case founder && theirs == undecidedVersion && a.c.everyServer(mine.bootstrapsWith):
+		return a.o.etcd().refuseMembersReturn(a.c) // the members agree on the oldest version once this initial member is up
 	case mine.Major == 2 && theirs.Major == 2: // the cluster version is 2.1 until all initial members have started
 		return nil
 	}
-	return j.checkVersion()
+	return a.checkVersion()
 }
 
 // checkVersionForResume returns a refusal if this host's etcd must not resume in this cluster. An unknown version is not
@@ -29,82 +45,82 @@ func (j joining) checkVersionForEntry(m Member) *Plan {
 //
 // The comparison is with the cluster version, even if a member is newer: this host's data has the cluster version,
 // and an etcd that skips a minor version panics on it.
-func (j joining) checkVersionForResume() *Plan {
-	if j.c.hasAgreedVersion() && j.o.EtcdVersion.crashesMembersOf(j.c.Version) {
-		return j.o.refuseTooNew("cluster " + j.c.ID.String() + " has version " + j.c.Version.String())
+func (r resuming) checkVersionForResume() *Plan {
+	if r.c.hasAgreedVersion() && r.o.EtcdVersion.crashesMembersOf(r.c.Version) {
+		return r.o.etcd().refuseTooNew("cluster " + r.c.ID.String() + " has version " + r.c.Version.String())
 	}
-	if j.o.EtcdVersion.Known() && j.c.hasAgreedVersion() && j.c.Downgrading && !j.o.EtcdVersion.atLeast(j.c.Version) {
-		return j.c.refuseUnpreparedDowngrade(j.o.EtcdVersion)
+	if r.o.EtcdVersion.Known() && r.c.hasAgreedVersion() && r.c.Downgrading && !r.o.EtcdVersion.atLeast(r.c.Version) {
+		return r.c.refuseUnpreparedDowngrade(r.o.EtcdVersion)
 	}
-	if plan := j.o.refuseCrashingMembers(j.c.ID, j.o.Disk.credibleMembers(j.c.participatingMembers(), j.c.isVerified())); plan != nil && !j.c.hasAgreedVersion() {
+	if plan := r.o.etcd().refuseCrashingMembers(r.c.ID, r.o.Disk.credibleMembers(r.c.participatingMembers(), r.c.isVerified())); plan != nil && !r.c.hasAgreedVersion() {
 		return plan
 	}
-	return j.o.refuseMembersReturn(j.c)
+	return r.o.etcd().refuseMembersReturn(r.c)
 }
 
 // versionWarning warns about the version of an etcd that resumes.
-func (o Observation) versionWarning(p Policy) (text string, warn bool) {
-	c, found := o.cluster(o.Disk.ClusterID)
-	mine := o.EtcdVersion
+func (w warner) versionWarning() (text string, warn bool) {
+	c, found := w.o.cluster(w.o.Disk.ClusterID)
+	mine := w.o.EtcdVersion
 	switch {
-	case o.Disk.State != DiskData || o.Disk.Running || p.AnyVersion:
+	case w.o.Disk.State != DiskData || w.o.Disk.Running || w.p.AnyVersion:
 	case !mine.Known():
 		return "the version of this host's etcd is unknown: an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
 	case found && c.hasAgreedVersion() && !c.Downgrading && !mine.atLeast(c.Version):
 		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
-	case mine.atLeast(firstDowngradable) && !mine.atLeast(o.Disk.StorageVersion): // 3.5 does not check the format
-		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, o.Disk.StorageVersion), true
+	case mine.atLeast(firstDowngradable) && !mine.atLeast(w.o.Disk.StorageVersion): // 3.5 does not check the format
+		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, w.o.Disk.StorageVersion), true
 	}
 	return "", false
 }
 
 // refuseCrashingMembers returns a refusal if this host's etcd would crash a member whose version is known.
-func (o Observation) refuseCrashingMembers(cluster ID, members []Member) *Plan {
-	i := slices.IndexFunc(members, func(m Member) bool { return o.EtcdVersion.crashesMembersOf(m.Version) })
+func (e ownEtcd) refuseCrashingMembers(cluster ID, members []Member) *Plan {
+	i := slices.IndexFunc(members, func(m Member) bool { return e.version.crashesMembersOf(m.Version) })
 	if i < 0 {
 		return nil
 	}
-	return o.refuseTooNew(fmt.Sprintf("member %s of cluster %s has version %s", describe(members[i]), cluster, members[i].Version))
+	return e.refuseTooNew(fmt.Sprintf("member %s of cluster %s has version %s", describe(members[i]), cluster, members[i].Version))
 }
 
-func (o Observation) refuseTooNew(what string) *Plan {
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor version newer would crash its members", o.EtcdVersion, what),
+func (e ownEtcd) refuseTooNew(what string) *Plan {
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor version newer would crash its members", e.version, what),
 		advise("nothing was changed: install the previous etcd version or the next minor version, and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
 }
 
-func (j joining) checkVersion() *Plan {
-	mine, theirs := j.o.EtcdVersion, j.c.Version
+func (a admission) checkVersion() *Plan {
+	mine, theirs := a.o.EtcdVersion, a.c.Version
 	switch {
-	case j.p.AnyVersion:
+	case a.p.AnyVersion:
 		return nil
-	case !mine.Known() && j.o.EtcdMissing:
+	case !mine.Known() && a.o.EtcdMissing:
 		return wait(VersionUnknown, "this host's etcd is missing: its version was known earlier in this run", "finish the installation of etcd")
-	case !mine.Known() && j.o.EtcdLate != "":
-		return wait(VersionUnknown, "this host's etcd does not report its version: "+j.o.EtcdLate, advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
+	case !mine.Known() && a.o.EtcdLate != "":
+		return wait(VersionUnknown, "this host's etcd does not report its version: "+a.o.EtcdLate, advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
 	case !mine.Known():
 		return refuse(VersionUnknown, "the version of this host's etcd is unknown, and a wrong version can destroy the cluster",
 			advise("pass %s=PATH or %s=X.Y.Z (to skip the check at your own risk: %s=any)", flagEtcdBinary, flagEtcdVersion, flagEtcdVersion))
-	case j.c.Downgrading:
-		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: no host can join until that is finished", j.c.ID, theirs),
+	case a.c.Downgrading:
+		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: no host can join until that is finished", a.c.ID, theirs),
 			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
-	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && j.fitsServers(mine):
-		return j.o.refuseMembersReturn(j.c)
-	case !theirs.Known(), theirs == undecidedVersion && j.c.everyServer(mine.mayJoin):
+	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && a.c.fitsServers(mine):
+		return a.o.etcd().refuseMembersReturn(a.c)
+	case !theirs.Known(), theirs == undecidedVersion && a.c.everyServer(mine.mayJoin):
 		// No known version is too old for this etcd, so it may fit once the members have agreed on a version.
-		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", j.c.ID), "start all its members, or install their etcd version on this host")
+		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", a.c.ID), "start all its members, or install their etcd version on this host")
 	case theirs == undecidedVersion:
-		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, j.c.ID, j.c.serverVersionsText()),
+		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, a.c.ID, a.c.serverVersionsText()),
 			"install the etcd version of the members on this host")
 	}
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, j.c.ID, theirs),
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, a.c.ID, theirs),
 		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.Next()))
 }
 
 // fitsServers reports whether this host's etcd may join every member, and some member already runs the same version.
 // This etcd then writes no kind of entry that the members do not already receive from each other.
-func (j joining) fitsServers(mine Version) bool {
-	known := slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == mine })
-	return known && j.c.everyServer(mine.mayJoin)
+func (c Cluster) fitsServers(mine Version) bool {
+	known := slices.ContainsFunc(c.Members, func(m Member) bool { return m.Version == mine })
+	return known && c.everyServer(mine.mayJoin)
 }
 
 // These rules look up known defects (version_defects.go) before a step.
@@ -114,35 +130,27 @@ var firstWithoutV2 = Version{3, 6}
 
 // refuseMembersReturn refuses to start etcd 3.6 or later in a cluster whose members have the defect
 // removed-members-return.
-func (o Observation) refuseMembersReturn(c Cluster) *Plan {
+func (e ownEtcd) refuseMembersReturn(c Cluster) *Plan {
 	m, found := removedMembersReturn().confirmedMember(c)
-	if !found || !o.EtcdVersion.atLeast(firstWithoutV2) {
+	if !found || !e.version.atLeast(firstWithoutV2) {
 		return nil
 	}
-	return o.membersReturnRefusal(m, c.ID)
+	return e.membersReturnRefusal(m, c.ID)
 }
 
 // refuseMembersReturnAmong is like refuseMembersReturn, but for single members that answer without a quorum.
-func (o Observation) refuseMembersReturnAmong(id ID, met []Member) *Plan {
+func (e ownEtcd) refuseMembersReturnAmong(id ID, met []Member) *Plan {
 	some := removedMembersReturn().affectedMembers(met)
-	if len(some) == 0 || !o.EtcdVersion.atLeast(firstWithoutV2) {
+	if len(some) == 0 || !e.version.atLeast(firstWithoutV2) {
 		return nil
 	}
-	return o.membersReturnRefusal(some[0], id)
+	return e.membersReturnRefusal(some[0], id)
 }
 
-func (o Observation) membersReturnRefusal(m Member, id ID) *Plan {
+func (e ownEtcd) membersReturnRefusal(m Member, id ID) *Plan {
 	d := removedMembersReturn()
-	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s, %s)", o.etcdVersionText(), describe(m), id, m.PeerURLs, m.release(), d.Effect, d.Name, d.Numbers()),
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s, %s)", e, describe(m), id, m.PeerURLs, m.release(), d.Effect, d.Name, d.Numbers()),
 		d.Workaround+"; until then, do not run etcd 3.6 on this host either: elastic-etcd status shows the versions")
-}
-
-// etcdVersionText returns the version of this host's etcd as precisely as it is known.
-func (o Observation) etcdVersionText() string {
-	if o.EtcdRelease.Known() {
-		return o.EtcdRelease.String()
-	}
-	return o.EtcdVersion.String()
 }
 
 // checkLostPromotions refuses to start etcd 3.6 or later on data with lost promotions. That etcd counts those members
@@ -153,7 +161,7 @@ func (o Observation) checkLostPromotions(p Policy) *Plan {
 		return nil
 	}
 	d := promotionLost()
-	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners (%d): %s (%s, %s)", o.etcdVersionText(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Name, d.Numbers()),
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners (%d): %s (%s, %s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.Name, d.Numbers()),
 		"install etcd 3.5.26 or a later 3.5 on this host, start it once, and then upgrade to 3.6")
 }
 
@@ -173,11 +181,14 @@ func (c Cluster) checkLearnerUpdate(m Member) *Plan {
 // therefore be consistent with what this host knows independently, from its data and from the leader's log.
 
 // checkVersionSkew returns a refusal if the version of this host's etcd must not run in this cluster.
-func (o Observation) checkVersionSkew(p Policy, c Cluster) *Plan {
-	if o.Disk.acceptsVersion(c) {
-		return (joining{p, o, c}).checkVersionForResume()
+func (r resuming) checkVersionSkew() *Plan {
+	switch {
+	case !r.listed:
+		return nil
+	case r.o.Disk.acceptsVersion(r.c):
+		return r.checkVersionForResume()
 	}
-	return o.checkVersionAgainst(c.ID, c.Members, false)
+	return r.checkVersionAgainst(r.c.ID, r.c.Members, false)
 }
 
 // acceptsVersion reports whether the answers are trustworthy enough to accept the version of a cluster.
@@ -187,9 +198,9 @@ func (d Disk) acceptsVersion(c Cluster) bool {
 }
 
 // checkVersionAgainstViews is like checkVersionAgainst, but for clusters without a quorum.
-func (o Observation) checkVersionAgainstViews() *Plan {
-	for _, v := range o.Views {
-		if plan := o.checkVersionAgainst(v.ClusterID, v.Members, v.Verified); plan != nil {
+func (r resuming) checkVersionAgainstViews() *Plan {
+	for _, v := range r.o.Views {
+		if plan := r.checkVersionAgainst(v.ClusterID, v.Members, v.Verified); plan != nil {
 			return plan
 		}
 	}
@@ -198,15 +209,15 @@ func (o Observation) checkVersionAgainstViews() *Plan {
 
 // checkVersionAgainst checks the members that answer at addresses listed in this host's data. A single credible member
 // is enough to refuse, because this host's etcd would crash it.
-func (o Observation) checkVersionAgainst(cluster ID, members []Member, verified bool) *Plan {
+func (r resuming) checkVersionAgainst(cluster ID, members []Member, verified bool) *Plan {
 	met := except(members, func(m Member) bool {
-		return cluster != o.Disk.ClusterID || !o.Disk.listsAt(m.ID, m.Health.Reached)
+		return cluster != r.o.Disk.ClusterID || !r.o.Disk.listsAt(m.ID, m.Health.Reached)
 	})
-	met = o.Disk.credibleMembers(met, verified)
-	if plan := o.refuseCrashingMembers(cluster, met); plan != nil {
+	met = r.o.Disk.credibleMembers(met, verified)
+	if plan := r.o.etcd().refuseCrashingMembers(cluster, met); plan != nil {
 		return plan
 	}
-	return o.refuseMembersReturnAmong(cluster, met)
+	return r.o.etcd().refuseMembersReturnAmong(cluster, met)
 }
 
 // participatingMembers returns the members, except those that are known not to be caught up with the leader. An

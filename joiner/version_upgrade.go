@@ -20,14 +20,26 @@ func DecideUpgrade(p Policy, o Observation) Plan {
 	if plan := o.checkClusterReadable(p); plan != nil {
 		return *plan
 	}
-	own := s.Own()
-	u := upgrading{joining{p.settleLockOwner(o), o, s.Cluster}, s, own}
-	return *first(u.checkTargetKnown, u.doneIfRunsAlready, u.checkOneMinorVersion, u.awaitOwnVersion, u.awaitStorageConverted, u.checkUpgradeDefects, u.checkV2DataRemoved, u.checkSettings, u.checkAlarms, u.awaitOtherHosts, u.awaitOthersHealthy, u.decideStop)
+	u := upgrading{inCluster{p.settleLockOwner(o), o, s.Cluster}, s, s.Own()}
+	return *first(
+		u.checkTargetKnown,
+		u.doneIfRunsAlready,
+		u.checkOneMinorVersion,
+		u.awaitOwnVersion,
+		u.awaitStorageConverted,
+		u.checkUpgradeDefects,
+		u.checkV2DataRemoved,
+		u.checkSettings,
+		u.c.checkAlarms,
+		u.awaitOtherHosts,
+		u.awaitOthersHealthy,
+		u.decideStop,
+	)
 }
 
 // upgrading holds the input of a host whose etcd is to be replaced.
 type upgrading struct {
-	joining
+	inCluster
 	s   Status
 	own Member // zero if this host is not a member
 }
@@ -47,7 +59,7 @@ func (u upgrading) doneIfRunsAlready() *Plan {
 	if u.own.Health.Reached == "" || u.own.Details.Version == "" || u.own.release() != u.o.EtcdRelease {
 		return nil
 	}
-	text := fmt.Sprintf("this host's etcd runs %s already", u.o.etcdVersionText())
+	text := fmt.Sprintf("this host's etcd runs %s already", u.o.etcd())
 	others := except(u.c.Members, func(m Member) bool { return m.release() == u.o.EtcdRelease })
 	if len(others) > 0 {
 		text += "; members with another release: " + describeAll(others)
@@ -73,7 +85,7 @@ func (u upgrading) checkOneMinorVersion() *Plan {
 	case u.c.everyServer(func(v Version) bool { return v != of && to.mayJoin(v) }):
 		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of), "start all its members, and wait a few seconds")
 	}
-	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: it would crash the other members", u.o.etcdVersionText(), u.c.ID, of),
+	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: it would crash the other members", u.o.etcd(), u.c.ID, of),
 		fmt.Sprintf("upgrade all members to %s first", of.Next()))
 }
 
@@ -106,7 +118,7 @@ func (c Cluster) refuseOlderEtcd(to Version) *Plan {
 // stopped or the minor version does not change. The rules for defects and for a downgrade depend on both.
 func (u upgrading) awaitOwnVersion() *Plan {
 	sameMinor := u.o.EtcdVersion == u.c.Version && !u.c.Downgrading
-	if u.own.ID == 0 || sameMinor || u.own.release().Known() || u.o.isStopped(u.p, u.own) {
+	if u.own.ID == 0 || sameMinor || u.own.release().Known() || u.o.Disk.isStopped(u.p, u.own) {
 		return nil
 	}
 	return wait(VersionUnknown, fmt.Sprintf("this host's member %s did not report its version, so it is not known whether etcd %s can replace it", describe(u.own), u.o.EtcdVersion),
@@ -200,7 +212,7 @@ func (u upgrading) allowUpgrade(why string, hold bool) *Plan {
 	if untold := u.awaitOtherVersions(); untold != nil {
 		return untold
 	}
-	to := u.o.etcdVersionText()
+	to := u.o.etcd()
 	text := fmt.Sprintf("this host's etcd may be replaced by %s now: %s%s", to, why, u.v2Caveat())
 	if names, fixed := u.o.EtcdRelease.defects(); len(names) > 0 {
 		text += fmt.Sprintf("; %s has known defects (%s), which are fixed in %s", to, strings.Join(names, ", "), fixed)
@@ -321,31 +333,34 @@ const (
 // the members.
 func (v Version) NeedsReadiness() bool { return v == firstWithoutV2 || v == Version{3, 7} }
 
+// imageUpgrade holds the input of a new host of a group, whose etcd may have another version than the cluster.
+type imageUpgrade struct{ inCluster }
+
 // checkImageVersion makes the host of a group wait while its etcd version must not join. It does not refuse, because the
 // cluster may later reach a version that fits, and after a refusal nobody would start the unit again.
-func (j joining) checkImageVersion() *Plan {
-	mine, theirs := j.o.EtcdVersion, j.c.Version
-	listed := slices.ContainsFunc(j.c.Members, func(m Member) bool { return j.isOwn(m) && !m.Started() })
+func (u imageUpgrade) checkImageVersion() *Plan {
+	mine, theirs := u.o.EtcdVersion, u.c.Version
+	listed := slices.ContainsFunc(u.c.Members, func(m Member) bool { return sameURLs(m.PeerURLs, u.p.PeerURLs) && !m.Started() })
 	switch {
-	case !j.p.Group || j.p.AnyVersion || !mine.Known() || !j.c.hasAgreedVersion() || j.c.Downgrading:
-		return nil // see joining.checkVersion
+	case !u.p.Group || u.p.AnyVersion || !mine.Known() || !u.c.hasAgreedVersion() || u.c.Downgrading:
+		return nil // see admission.checkVersion
 	case !mine.atLeast(theirs):
-		return j.waitForNewerImage(fmt.Sprintf("cluster %s has version %s", j.c.ID, theirs), theirs)
-	case mine == theirs && !listed && j.isUpgraded(): // etcd may raise the version before this host has started
-		return j.waitForNewerImage(fmt.Sprintf("all running members of cluster %s have version %s", j.c.ID, theirs.Next()), theirs.Next())
+		return u.waitForNewerImage(fmt.Sprintf("cluster %s has version %s", u.c.ID, theirs), theirs)
+	case mine == theirs && !listed && u.isUpgraded(): // etcd may raise the version before this host has started
+		return u.waitForNewerImage(fmt.Sprintf("all running members of cluster %s have version %s", u.c.ID, theirs.Next()), theirs.Next())
 	case mine == theirs:
 		return nil
 	case mine != theirs.Next():
-		return waitForImage(fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: an upgrade cannot skip a minor version", mine, j.c.ID, theirs),
+		return waitForImage(fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: an upgrade cannot skip a minor version", mine, u.c.ID, theirs),
 			fmt.Sprintf("replace all hosts with an image that has etcd %s first", theirs.Next()))
-	case listed && j.o.Added: // the conditions held a moment ago, and the cluster waits for this member
+	case listed && u.o.Added: // the conditions held a moment ago, and the cluster waits for this member
 		return nil
 	}
-	return j.upgradeObstacle()
+	return u.upgradeObstacle()
 }
 
-func (j joining) waitForNewerImage(because string, needed Version) *Plan {
-	return waitForImage(fmt.Sprintf("this host's etcd has version %s, and %s: no old member is left, so an older image cannot undo the upgrade", j.o.EtcdVersion, because),
+func (u imageUpgrade) waitForNewerImage(because string, needed Version) *Plan {
+	return waitForImage(fmt.Sprintf("this host's etcd has version %s, and %s: no old member is left, so an older image cannot undo the upgrade", u.o.EtcdVersion, because),
 		fmt.Sprintf("launch hosts from an image that has etcd %s; a downgrade requires logging in to the members (docs/restart.md)", needed))
 }
 
@@ -355,80 +370,78 @@ func waitForImage(text, hint string) *Plan {
 	return plan
 }
 
-func (j joining) isOwn(m Member) bool { return sameURLs(m.PeerURLs, j.p.PeerURLs) }
-
 // membersNotUpgraded returns the members that may run the version of the cluster. It leaves out members that have never
 // started or are dead, because they cannot become the leader, and so cannot send their data to this host.
-func (j joining) membersNotUpgraded() []Member {
-	return except(j.c.Members, func(m Member) bool {
-		return m.Version == j.c.Version.Next() || !m.Started() || verdictOn(j.p, j.c, m) == dead
+func (u imageUpgrade) membersNotUpgraded() []Member {
+	return except(u.c.Members, func(m Member) bool {
+		return m.Version == u.c.Version.Next() || !m.Started() || verdictOn(u.p, u.c, m) == dead
 	})
 }
 
 // isUpgraded reports whether all running members have the next minor version.
-func (j joining) isUpgraded() bool {
-	return len(j.membersNotUpgraded()) == 0 && slices.ContainsFunc(j.c.Members, func(m Member) bool { return m.Version == j.c.Version.Next() })
+func (u imageUpgrade) isUpgraded() bool {
+	return len(u.membersNotUpgraded()) == 0 && slices.ContainsFunc(u.c.Members, func(m Member) bool { return m.Version == u.c.Version.Next() })
 }
 
 // upgradeObstacle returns the first condition that keeps a new host from joining with the next minor version, or
 // nil. It must not depend on the version of this host's etcd, because its result is used to choose that version.
-func (j joining) upgradeObstacle() *Plan {
-	if j.isUpgraded() {
+func (u imageUpgrade) upgradeObstacle() *Plan {
+	if u.isUpgraded() {
 		return nil
 	}
-	old := j.membersNotUpgraded()
-	if j.c.UpgradeObstacle != "" {
-		return j.waitForUpgradeCondition(j.c.UpgradeObstacle, "fix the problem described above")
+	old := u.membersNotUpgraded()
+	if u.c.UpgradeObstacle != "" {
+		return u.waitForUpgradeCondition(u.c.UpgradeObstacle, "fix the problem described above")
 	}
-	if v2 := j.c.V2; v2.At != "" && j.c.Version.Next() == firstWithoutV2 {
-		return j.waitForUpgradeCondition(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd", "move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
+	if v2 := u.c.V2; v2.At != "" && u.c.Version.Next() == firstWithoutV2 {
+		return u.waitForUpgradeCondition(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd", "move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
 	}
 	for _, m := range old {
-		if plan := j.memberObstacle(m); plan != nil {
+		if plan := u.memberObstacle(m); plan != nil {
 			return plan
 		}
 	}
-	if m, found := j.firstToRemove(old, undecided); found {
-		return watchMember(j.c, m, "the upgrade depends on it unless it is dead")
+	if m, found := u.firstToRemove(old, undecided); found {
+		return watchMember(u.c, m, "the upgrade depends on it unless it is dead")
 	}
 	return nil
 }
 
 // memberObstacle returns why an old member is not ready for the next minor version.
-func (j joining) memberObstacle(m Member) *Plan {
-	to, who := j.c.Version.Next(), "member "+describe(m)
+func (u imageUpgrade) memberObstacle(m Member) *Plan {
+	to, who := u.c.Version.Next(), "member "+describe(m)
 	least := LeastBefore(to) // this release has none of the defects that harm an upgrade
 	switch {
-	case verdictOn(j.p, j.c, m) == undecided:
+	case verdictOn(u.p, u.c, m) == undecided:
 		return nil
 	case !m.release().Known():
-		return j.waitForUpgradeCondition(who+" does not report its version to this host", "let this host reach the client URL of that member")
+		return u.waitForUpgradeCondition(who+" does not report its version to this host", "let this host reach the client URL of that member")
 	case m.release().Patch < least.Patch:
-		return j.waitForUpgradeCondition(fmt.Sprintf("%s runs etcd %s, and all members need %s or later first", who, m.release(), least),
-			fmt.Sprintf("replace all hosts with an image that has the latest etcd %s first", j.c.Version))
+		return u.waitForUpgradeCondition(fmt.Sprintf("%s runs etcd %s, and all members need %s or later first", who, m.release(), least),
+			fmt.Sprintf("replace all hosts with an image that has the latest etcd %s first", u.c.Version))
 	case !to.NeedsReadiness(), m.Readiness == Ready:
 		return nil
 	case m.Readiness == HasV2Data:
-		return j.waitForUpgradeCondition(who+" has data of the v2 API, on which the new etcd would crash",
+		return u.waitForUpgradeCondition(who+" has data of the v2 API, on which the new etcd would crash",
 			fmt.Sprintf("to see how to remove it, run on that host: elastic-etcd upgrade-check --to=%s.0", to))
 	case m.Readiness == HasOldEntries:
-		return j.waitForUpgradeCondition(who+" has entries of an older etcd after its last raft snapshot, on which the new etcd would crash",
+		return u.waitForUpgradeCondition(who+" has entries of an older etcd after its last raft snapshot, on which the new etcd would crash",
 			"its host tries every hour to make etcd save a raft snapshot; to see why that fails, run there: journalctl -u elastic-etcd-maintain.service")
 	}
-	return j.waitForUpgradeCondition("the host of "+who+" has not published whether its data is ready",
+	return u.waitForUpgradeCondition("the host of "+who+" has not published whether its data is ready",
 		"wait a minute; if the problem persists, check that the host was set up with --group and the same secret, that its clock is right, and that elastic-etcd-maintain.timer runs there")
 }
 
-func (j joining) waitForUpgradeCondition(why, hint string) *Plan {
-	return waitForImage(fmt.Sprintf("cluster %s cannot be upgraded from etcd %s to %s yet: %s", j.c.ID, j.c.Version, j.c.Version.Next(), why), hint)
+func (u imageUpgrade) waitForUpgradeCondition(why, hint string) *Plan {
+	return waitForImage(fmt.Sprintf("cluster %s cannot be upgraded from etcd %s to %s yet: %s", u.c.ID, u.c.Version, u.c.Version.Next(), why), hint)
 }
 
 // whyNoUpgrade returns the value of Versions.NoUpgrade.
-func (j joining) whyNoUpgrade() string {
-	if j.c.Downgrading {
+func (u imageUpgrade) whyNoUpgrade() string {
+	if u.c.Downgrading {
 		return "a downgrade is in progress"
 	}
-	if plan := j.upgradeObstacle(); plan != nil {
+	if plan := u.upgradeObstacle(); plan != nil {
 		return plan.Text
 	}
 	return ""

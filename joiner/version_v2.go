@@ -64,15 +64,15 @@ func (v V2Data) crashesEtcd(p Policy, etcd Version) bool {
 
 // v2CrashText returns the message that this host's etcd would crash on its data.
 func (o Observation) v2CrashText(p Policy) string {
-	return fmt.Sprintf("the data directory %q has %s: etcd %s would crash on this data", p.DataDir, o.Disk.V2.description(), o.etcdVersionText())
+	return fmt.Sprintf("the data directory %q has %s: etcd %s would crash on this data", p.DataDir, o.Disk.V2.description(), o.etcd())
 }
 
 // checkOwnV2Data refuses to start an etcd that would crash on this host's v2 data.
-func (o Observation) checkOwnV2Data(p Policy) *Plan {
-	if !o.Disk.V2.crashesEtcd(p, o.EtcdVersion) {
+func (r resuming) checkOwnV2Data() *Plan {
+	if !r.o.Disk.V2.crashesEtcd(r.p, r.o.EtcdVersion) {
 		return nil
 	}
-	return refuse(VersionSkew, o.v2CrashText(p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+o.Disk.V2.howToRemove())
+	return refuse(VersionSkew, r.o.v2CrashText(r.p), "nothing is lost: install etcd 3.5 again, and start it; before the upgrade, "+r.o.Disk.V2.howToRemove())
 }
 
 // CrashesOnOldEntries reports whether etcd panics in this version when it replays V2Data.OldEntries.
@@ -80,20 +80,20 @@ func (v Version) CrashesOnOldEntries() bool { return v.atLeast(Version{3, 7}) }
 
 // oldEntriesWarning warns that this host's etcd would crash on its log. That does not prevent planning an upgrade,
 // because an upgrade makes etcd save a raft snapshot first.
-func (o Observation) oldEntriesWarning(p Policy) (text string, warn bool) {
-	if !o.Disk.V2.OldEntries || !o.EtcdVersion.CrashesOnOldEntries() {
+func (w warner) oldEntriesWarning() (text string, warn bool) {
+	if !w.o.Disk.V2.OldEntries || !w.o.EtcdVersion.CrashesOnOldEntries() {
 		return "", false
 	}
-	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 or older after its last raft snapshot", o.etcdVersionText(), p.DataDir), true
+	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 or older after its last raft snapshot", w.o.etcd(), w.p.DataDir), true
 }
 
 // checkOldEntries refuses to start an etcd that would crash on this host's log.
-func (o Observation) checkOldEntries(p Policy) *Plan {
-	text, crashes := o.oldEntriesWarning(p)
+func (r resuming) checkOldEntries() *Plan {
+	text, crashes := warner{r.p, r.o}.oldEntriesWarning()
 	switch {
 	case !crashes:
 		return nil
-	case o.clusterToRunIn().Version.CrashesOnOldEntries():
+	case r.o.clusterToRunIn().Version.CrashesOnOldEntries():
 		return refuse(VersionSkew, text, "an older etcd cannot run in this cluster, so archive this data and get a copy from the other members: elastic-etcd repair --yes")
 	}
 	return refuse(VersionSkew, text, "nothing is lost: go back to the etcd that this host ran before, and use elastic-etcd upgrade; "+
@@ -122,26 +122,26 @@ func (c Cluster) MayHaveV2() bool {
 func (v Version) HasV2() bool { return v.Known() && !v.atLeast(firstWithoutV2) }
 
 // checkNoV2Data refuses an etcd that would crash on the log or the snapshot that the leader sends.
-func (j joining) checkNoV2Data() *Plan {
-	v := j.c.V2
-	if !v.hasContent() || !j.o.LeavesV2(j.c) || j.p.DropsV2 {
+func (in inCluster) checkNoV2Data() *Plan {
+	v := in.c.V2
+	if !v.hasContent() || !in.o.LeavesV2(in.c) || in.p.DropsV2 {
 		return nil
 	}
-	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, according to %s: etcd %s would crash on this data", j.c.ID, v.description(), v.At, j.o.etcdVersionText()),
+	return refuse(VersionSkew, fmt.Sprintf("cluster %s has %s, according to %s: etcd %s would crash on this data", in.c.ID, v.description(), v.At, in.o.etcd()),
 		"keep etcd 3.5 on this host for now; before the upgrade, "+v.howToRemove())
 }
 
 // v2Warning warns about data on which etcd will crash. It also warns the first host that joins with an etcd without
 // the v2 API, because that host cannot find out what the logs of the members contain.
-func (o Observation) v2Warning(p Policy) (text string, warn bool) {
-	if o.Disk.V2.crashesEtcd(p, o.EtcdVersion) {
-		return o.v2CrashText(p), true
+func (w warner) v2Warning() (text string, warn bool) {
+	if w.o.Disk.V2.crashesEtcd(w.p, w.o.EtcdVersion) {
+		return w.o.v2CrashText(w.p), true
 	}
-	c, _ := o.clusterToJoin()
-	if c == nil || o.Disk.State != DiskFresh || !o.LeavesV2(*c) || !c.everyServer(Version.HasV2) {
+	c, _ := w.o.clusterToJoin()
+	if c == nil || w.o.Disk.State != DiskFresh || !w.o.LeavesV2(*c) || !c.everyServer(Version.HasV2) {
 		return "", false
 	}
-	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", o.etcdVersionText(), c.ID), true
+	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", w.o.etcd(), c.ID), true
 }
 
 // checkV2DataRemoved refuses an upgrade after which etcd would crash on v2 data.
