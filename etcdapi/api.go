@@ -211,14 +211,6 @@ func New(cfg Config) (*API, error) {
 	return a, nil
 }
 
-// cloneOrLoad returns a copy of the given configuration, or reads the files if there is none.
-func (f TLSFiles) cloneOrLoad(given *tls.Config) (*tls.Config, *certfile.Dates, error) {
-	if given != nil {
-		return given.Clone(), nil, nil
-	}
-	return f.load()
-}
-
 func (cfg Config) peerFiles() TLSFiles {
 	switch {
 	case cfg.PeerAutoTLS:
@@ -260,3 +252,8 @@ func (a *API) Close() {
 	a.peer.CloseIdleConnections()
 	a.conns.close()
 }
+
+// Sight is the result of one Look.
+//
+// Deprecated: Use [Snapshot].
+type Sight = Snapshot

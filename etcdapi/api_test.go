@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -57,3 +58,6 @@ func TestEndpoints(t *testing.T) {
 		t.Errorf("guess with TLS files is %s", got)
 	}
 }
+
+// A program may still keep the result of Look as a Sight.
+var _ func(*API, context.Context, Where) Sight = (*API).Look

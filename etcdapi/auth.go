@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -55,6 +56,7 @@ type authError struct {
 }
 
 func (e authError) Error() string { return e.err.Error() }
+
 func (e authError) Unwrap() error { return e.err }
 
 var (
@@ -217,4 +219,17 @@ func normalizedText(err error) string {
 // user that a client certificate names.
 func isPermissionDenied(err error) bool {
 	return lacksRole(err) || status.Code(err) == codes.PermissionDenied || isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) || isEtcdError(err, rpctypes.ErrGRPCUserNotFound)
+}
+
+// IsDenied reports whether etcd has refused a request for lack of a login or a permission.
+func IsDenied(err error) bool { return denialReason(err) != "" }
+
+// AuthIsOn reports whether clients must log in. If it returns an error, it also returns true.
+func (a *API) AuthIsOn(ctx context.Context, cluster joiner.ID) (on bool, err error) {
+	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
+		const mayRun34 = true // as during an upgrade
+		on, err = etcdconn.AuthIsOn(ctx, c.auth, mayRun34)
+		return err
+	})
+	return on || err != nil, err
 }

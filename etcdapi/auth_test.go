@@ -335,3 +335,31 @@ func TestNoPasswordForForgedList(t *testing.T) {
 		}
 	}
 }
+
+// The password is sent exactly as it is in the file. If etcd rejects it, the error mentions invisible
+// characters.
+func TestInvisiblePartOfPassword(t *testing.T) {
+	for password, want := range map[string]string{"a b": "", "ab ": "ends with a blank", "\ufeffab": "starts with a byte order mark"} {
+		as := inFile(t, password).current()
+		text := errWrongPassword(as, "is wrong").Error()
+		if as.Password != password || strings.Contains(text, as.File+" "+want) != (want != "") {
+			t.Errorf("%q is sent as %q: %s", password, as.Password, text)
+		}
+	}
+}
+
+// etcd 3.4 and 3.5 deny a hash, a defragmentation and a snapshot with the differently worded errors of
+// their auth store.
+func TestDenialsOfTheAuthStore(t *testing.T) {
+	allowed := func() error { return nil }
+	for _, text := range []string{"auth: user not found", "auth: revision in header is old", "auth: permission denied"} {
+		g := &guard{named: status.Error(codes.Unknown, text)}
+		if err := call(t.Context(), newAuthConn(g, Credentials{User: "root", Password: rootPassword}, allowed)); err != nil || g.count() != 1 {
+			t.Errorf("%s: %v after %d logins", text, err, g.count())
+		}
+	}
+	g := &guard{named: status.Error(codes.Unknown, "auth: user not found")}
+	if err := call(t.Context(), newAuthConn(g, Credentials{}, allowed)); denialReason(err) != joiner.AuthRequired {
+		t.Errorf("without a user: %v", err)
+	}
+}

@@ -14,16 +14,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// memberClient changes the membership through one server, by the v2 or the v3 API.
-type memberClient interface {
-	lockClient
-	add(ctx context.Context, peerURLs []string, learner bool) error
-	remove(ctx context.Context, id joiner.ID) error
-	update(ctx context.Context, id joiner.ID, peerURLs []string) error
-	promote(ctx context.Context, id joiner.ID) error
-	moveLeader(ctx context.Context, to joiner.ID) error
-}
-
 // Under holds the preconditions under which a membership change may be made.
 type Under struct {
 	// Seen lists the members that the caller saw when it decided on the change, and from which it
@@ -215,13 +205,6 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, observedAt time
 	}
 }
 
-// lastSeen returns when the cluster was last observed, by the wall clock.
-func (a *API) lastSeen(cluster joiner.ID) time.Time {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.accepted[cluster].observedAt
-}
-
 // renewLock renews the membership lock of a change, if it has one.
 func (a *API) renewLock(ctx context.Context, c change) error {
 	if c.under.Intent == nil {
@@ -248,132 +231,4 @@ func (a *API) serverIfNeeded(ctx context.Context, c change) (*answer, error) {
 		return nil, errors.New("the members have changed since the decision")
 	}
 	return &at, nil
-}
-
-func idsOf(list []joiner.Member) []joiner.ID {
-	ids := make([]joiner.ID, len(list))
-	for i, m := range list {
-		ids[i] = m.ID
-	}
-	slices.Sort(ids)
-	return ids
-}
-
-func (a *API) call(ctx context.Context, c change, at answer) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
-	defer cancel()
-	server, err := a.memberClient(at)
-	if err != nil {
-		return err
-	}
-	return c.do(ctx, server)
-}
-
-func (a *API) memberClient(at answer) (memberClient, error) {
-	if at.api == "v2" {
-		return a.v2Client(at.url)
-	}
-	return a.conns.get(at.url)
-}
-
-// preferredServer returns the leader that the last Look found. If there is none, it returns any member that has a
-// quorum.
-func (a *API) preferredServer(ctx context.Context, cluster joiner.ID) (answer, error) {
-	a.mu.Lock()
-	leaderAnswers := a.accepted[cluster].leaderAnswers
-	a.mu.Unlock()
-	for _, ans := range leaderAnswers {
-		if !a.isRemoved(ans.endpoint) {
-			return ans, nil
-		}
-	}
-	return a.quorumMember(ctx, cluster)
-}
-
-// quorumMember returns the answer of a server with a fresh member list that a quorum has confirmed. It
-// prefers the leader, and then whichever other witness of the accepted list answers first. It uses a member
-// in avoid only if no other member answers.
-func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...joiner.ID) (answer, error) {
-	leader, leaderPorts, rest := a.clientsOf(cluster)
-	others, avoided := a.splitByMember(rest, avoid)
-	order := [][]endpoint{leaderPorts, others, avoided}
-	if slices.Contains(avoid, leader) {
-		order = [][]endpoint{others, leaderPorts, avoided}
-	}
-	var errs []error
-	for _, some := range order {
-		if len(some) == 0 {
-			continue
-		}
-		ans, err := a.firstWithQuorum(ctx, cluster, avoid, some)
-		if err == nil {
-			return ans, nil
-		}
-		errs = append(errs, err)
-	}
-	if len(errs) == 0 {
-		return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: no client URL is known", cluster)
-	}
-	return answer{}, errs[0]
-}
-
-// splitByMember splits client ports into those of the given members and all others.
-func (a *API) splitByMember(list []endpoint, of []joiner.ID) (others, theirs []endpoint) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, c := range list {
-		if slices.Contains(of, a.memberAt[c]) {
-			theirs = append(theirs, c)
-		} else {
-			others = append(others, c)
-		}
-	}
-	return others, theirs
-}
-
-func (a *API) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []joiner.ID, clients []endpoint) (answer, error) {
-	var fallback *answer
-	var errs []error
-	for ans := range askAll(ctx, clients, a.askForList) {
-		switch err := ans.checkQuorum(cluster); {
-		case err != nil:
-			errs = append(errs, err)
-		case slices.Contains(avoid, ans.member):
-			fallback = &ans
-		default:
-			return ans, nil
-		}
-	}
-	if fallback != nil {
-		return *fallback, nil
-	}
-	return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: %w", cluster, joinErrors(errs))
-}
-
-// checkQuorum returns an error unless a quorum of this cluster confirmed the answer.
-func (a answer) checkQuorum(cluster joiner.ID) error {
-	switch {
-	case a.err != nil:
-		return a.err
-	case a.cluster != cluster:
-		return fmt.Errorf("%s is in cluster %s", a.url, a.cluster)
-	case a.quorumErr != nil:
-		return fmt.Errorf("%s: %w", a.url, a.quorumErr)
-	case !a.quorumConfirmed:
-		return fmt.Errorf("%s is a learner", a.url)
-	}
-	return nil
-}
-
-func memberOf(list []joiner.Member, id joiner.ID) (joiner.Member, bool) {
-	i := slices.IndexFunc(list, func(m joiner.Member) bool { return m.ID == id })
-	if i < 0 {
-		return joiner.Member{}, false
-	}
-	return list[i], true
-}
-
-// identicalURLs reports whether two sets of URLs are the same, byte for byte.
-func identicalURLs(a, b []string) bool {
-	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }

@@ -1,162 +1,21 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
-	"slices"
-	"sync"
+	"net/http"
+	"syscall"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv2 "go.etcd.io/etcd/client/v2"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
-
-// These bounds limit one Look. Discovery entries and member lists may be forged, and
-// must not make this host scan a network.
-const (
-	maxDepth     = 2   // from a given address to the members that it lists, and on to the members that they list
-	maxLearned   = 64  // addresses taken from the answers of one host
-	maxEndpoints = 512 // in total; much larger than what one host can contribute
-)
-
-// lookState is the state of a running Look. It asks an address as soon as an answer lists it, so an address
-// that times out delays only the end of the Look, and not the other requests.
-type lookState struct {
-	api    *API
-	ctx    context.Context
-	cancel context.CancelFunc
-	tasks  sync.WaitGroup
-
-	results         chan answer
-	evidenceResults chan evidenceResult
-
-	where                Where
-	explicit             map[endpoint]bool       // URLs that the operator gave with an explicit scheme
-	skippedPlainHTTP     map[endpoint]bool       // not asked because of plain http
-	named                map[endpoint]bool       // given by the operator
-	guesses              map[endpoint][]endpoint // guessed client ports, with the peer ports they were guessed from
-	peerGuesses          map[endpoint]endpoint   // guessed peer ports, with the client port they were guessed from
-	givenOrListed        map[endpoint]bool       // given or listed, so not a guess
-	depths               map[endpoint]int        // every asked endpoint, with its distance from a given address
-	requestTimes         map[endpoint]time.Time  // when each endpoint was asked
-	listedByHost         map[string]int          // number of addresses that a host was the first to list
-	resumeTimeoutExpired bool                    // resumeTimeout has expired
-	pending              map[endpoint]bool
-	answers              []answer
-	lateAnswers          []answer // late answers since the last Look; they only prove that a member is alive
-	unconfirmed          []answer // answers of guessed endpoints that no other answer confirms yet
-
-	acceptedLists     map[joiner.ID]acceptedList
-	disputes          []joiner.Dispute
-	evidenceRequested map[string]bool     // the accepted lists whose evidence has been requested, by Belief.Key
-	evidence          map[string]evidence // by Belief.Key
-}
-
-// evidenceResult is the evidence that was gathered for the accepted member list with this key.
-type evidenceResult struct {
-	key string
-	evidence
-}
-
-func newLookState(ctx context.Context, a *API, where Where) *lookState {
-	ctx, cancel := context.WithCancel(ctx)
-	return &lookState{
-		api: a, ctx: ctx, cancel: cancel,
-		results:           make(chan answer, maxEndpoints),
-		evidenceResults:   make(chan evidenceResult, maxEndpoints),
-		where:             where,
-		explicit:          map[endpoint]bool{},
-		skippedPlainHTTP:  map[endpoint]bool{},
-		named:             map[endpoint]bool{},
-		guesses:           map[endpoint][]endpoint{},
-		peerGuesses:       map[endpoint]endpoint{},
-		givenOrListed:     map[endpoint]bool{},
-		depths:            map[endpoint]int{},
-		requestTimes:      map[endpoint]time.Time{},
-		listedByHost:      map[string]int{},
-		pending:           map[endpoint]bool{},
-		acceptedLists:     map[joiner.ID]acceptedList{},
-		evidenceRequested: map[string]bool{},
-		evidence:          map[string]evidence{},
-	}
-}
-
-// seed asks all known addresses, those of the operator first.
-func (l *lookState) seed(where Where) {
-	for _, c := range append(parseEndpoints(peerPort, where.Spelled), l.api.endpoints...) {
-		l.explicit[c] = true
-	}
-	l.askNamed(l.api.endpoints)
-	l.askNamed(parseEndpoints(clientPort, where.Clients))
-	peers := parseEndpoints(peerPort, where.Peers)
-	l.askNamed(peers)
-	l.askGuessedClients(peers)
-	own := parseEndpoints(peerPort, l.api.ownPeerURLs)
-	if l.api.thorough && len(l.named)+len(where.Registered) == 0 {
-		l.askNamed(own) // without any other address, the command is about this host
-		l.markGuessesNamed(own)
-	}
-	for _, c := range append(own, parseEndpoints(peerPort, where.Registered)...) {
-		l.ask(c, 0)
-		l.askGuessedClients([]endpoint{c})
-	}
-	l.askGuessedPeers()
-	for _, c := range append(l.api.rememberedEndpoints(), parseEndpoints(clientPort, where.OwnClients)...) {
-		l.ask(c, 0)
-	}
-	if l.api.thorough || where.outdated || len(l.named)+len(where.Registered) == 0 {
-		l.askKnownMembers()
-	}
-}
-
-// askKnownMembers asks the other members that this host's data directory lists. That finds the cluster even if no
-// discovery source is available.
-func (l *lookState) askKnownMembers() {
-	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self })
-	for _, c := range sortedFirstN(l.api.remoteEndpoints(others), maxRemembered) {
-		l.ask(c, 0)
-		if c.port == peerPort {
-			l.askGuessedClients([]endpoint{c})
-		}
-	}
-}
-
-func (l *lookState) askNamed(list []endpoint) {
-	for _, c := range list {
-		l.named[c], l.givenOrListed[c] = true, true
-		l.ask(c, 0)
-	}
-}
-
-// askGuessedClients asks the likely client ports of these peers.
-func (l *lookState) askGuessedClients(peers []endpoint) {
-	for _, peer := range peers {
-		guess := l.api.guessClient(peer)
-		onlyClientsUseTLS := l.named[peer] && l.api.verifies(guess)
-		if l.refusesPlain(peer) && !onlyClientsUseTLS {
-			continue
-		}
-		l.guesses[guess] = append(l.guesses[guess], peer)
-		l.ask(guess, 0)
-	}
-}
-
-// ask starts a request to an endpoint, unless this Look has asked it already.
-func (l *lookState) ask(c endpoint, depth int) {
-	if l.refusesPlain(c) {
-		l.skippedPlainHTTP[c] = true
-		return
-	}
-	if _, asked := l.depths[c]; asked || depth > maxDepth || len(l.depths) >= maxEndpoints || l.api.isRemoved(c) {
-		return
-	}
-	l.depths[c] = depth
-	l.start(c)
-}
-
-func (l *lookState) start(c endpoint) {
-	l.pending[c], l.requestTimes[c] = true, time.Now()
-	l.tasks.Go(func() { l.results <- l.withMarker(l.ctx, l.api.askOrContinueInBackground(l.ctx, c)) })
-}
 
 // ask asks one endpoint within the probe timeout.
 func (a *API) ask(ctx context.Context, c endpoint) answer { return a.askFor(ctx, c, false) }
@@ -179,178 +38,309 @@ func (a *API) askFor(ctx context.Context, c endpoint, listOnly bool) (ans answer
 	return a.askClient(ctx, c, listOnly)
 }
 
-func (a *API) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, a.probeTimeout, fmt.Errorf("no complete answer within %s", a.probeTimeout))
+// askPeer asks a peer port for the member list.
+func (a *API) askPeer(ctx context.Context, c endpoint) answer {
+	ans := answer{endpoint: c}
+	where := c.url + "/members"
+	r, err := get(ctx, a.peer, where)
+	if err != nil {
+		ans.err = err
+		return ans
+	}
+	cluster, list, err := parsePeerMembers(r)
+	if err != nil {
+		ans.err = fmt.Errorf("GET %s: %w", where, err)
+		return ans
+	}
+	ans.cluster, ans.list, ans.certificateExpiry, ans.autoTLS = cluster, list, r.expiry, r.autoTLS
+	ans.secrets = r.secrets
+	a.recordLateAnswer(ans) // record it now, because the server may freeze again before the next request
+	if r, err := get(ctx, a.peer, c.url+"/version"); err == nil {
+		ans.versions, _ = parseVersions(r.body) // the answer is valid even without a version
+	}
+	return ans
 }
 
-// run collects answers until the pending ones can no longer affect the result.
-func (l *lookState) run() {
-	late := time.NewTimer(resumeTimeout)
-	defer late.Stop()
-	for !l.isDone() {
-		select {
-		case <-late.C:
-			l.resumeTimeoutExpired = true
-		case ans := <-l.results:
-			l.receive(ans)
-		case v := <-l.evidenceResults:
-			l.evidence[v.key] = v.evidence
-		}
+func parsePeerMembers(r reply) (joiner.ID, []joiner.Member, error) {
+	cluster, err := clusterOf(r)
+	if err != nil {
+		return 0, nil, err
 	}
-	l.identifyPeerPorts()
-	l.addTimedOut()
-	l.cancel()
-	l.tasks.Wait()
-	l.lateAnswers = l.api.takeLateAnswers()
-	// Sort by address, so that the result does not depend on the order of arrival.
-	slices.SortFunc(l.answers, func(a, b answer) int { return compareEndpoints(a.endpoint, b.endpoint) })
+	var raw []struct {
+		ID         uint64 // larger than 2^53, so not a float
+		Name       string
+		PeerURLs   []string
+		ClientURLs []string
+		IsLearner  bool
+	}
+	if err := json.Unmarshal(r.body, &raw); err != nil {
+		return 0, nil, fmt.Errorf("member list: %w", err)
+	}
+	list := make([]joiner.Member, 0, len(raw))
+	for _, m := range raw {
+		list = append(list, joiner.Member{ID: joiner.ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner})
+	}
+	list, err = checkMembers(list)
+	return cluster, list, err
 }
 
-func (l *lookState) receive(ans answer) {
-	delete(l.pending, ans.endpoint)
-	l.consider(ans)
-	l.api.recordTrusted(l, ans)
-	l.retryWithPassword()
-	l.evaluate()
+// askClient asks a client port for a member list that a quorum has confirmed. If there is no quorum, it
+// returns the member's local list.
+func (a *API) askClient(ctx context.Context, c endpoint, listOnly bool) answer {
+	byGRPC := func() answer {
+		ans := answer{endpoint: c, api: "v3", listOnly: listOnly}
+		ans.err = a.askV3(ctx, &ans)
+		return ans
+	}
+	if a.speaksGRPC(c) {
+		byGRPC = async(byGRPC)
+	} else {
+		a.conns.connect(c.url) // connect during the version request, because most servers speak gRPC
+	}
+	v, expiry, err := a.versionOf(ctx, c)
+	ans := answer{endpoint: c, api: "v3", err: err}
+	switch {
+	case err == nil && v.server.Major == 2:
+		a.conns.drop(c.url)
+		ans.api, ans.versions = "v2", v
+		ans.err = a.askV2(ctx, &ans)
+	case err == nil:
+		ans = byGRPC()
+	case maybeOnlyGRPC(ctx, err):
+		if ans = byGRPC(); ans.err != nil {
+			ans.err = fmt.Errorf("%w; and by gRPC: %w", err, ans.err)
+		}
+	case !a.speaksGRPC(c):
+		a.conns.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next Look would fail
+	}
+	ans.certificateExpiry, ans.clusterVersion = expiry, v.clusterVersion
+	if !ans.server.Known() {
+		ans.versions = v
+	}
+	return ans
 }
 
-// consider adds an answer to the results if it may be used (see mayUse), and otherwise sets it aside in
-// l.unconfirmed. Each added answer may confirm answers that were set aside, so they are checked again.
-func (l *lookState) consider(ans answer) {
-	if !l.mayUse(ans) {
-		l.unconfirmed = append(l.unconfirmed, ans)
-		return
+func (a *API) versionOf(ctx context.Context, c endpoint) (versions, time.Time, error) {
+	where := c.url + "/version"
+	r, err := get(ctx, a.client, where)
+	if err != nil {
+		return versions{}, time.Time{}, err
 	}
-	l.addAnswer(ans)
-	for i, other := range l.unconfirmed {
-		if l.mayUse(other) {
-			l.unconfirmed = slices.Delete(l.unconfirmed, i, i+1)
-			l.consider(other)
-			return
-		}
+	v, err := parseVersions(r.body)
+	if err != nil {
+		return versions{}, time.Time{}, fmt.Errorf("GET %s: %w", where, err)
 	}
+	return v, r.expiry, nil
 }
 
-// addAnswer adds an answer to the results, and asks the addresses that it lists.
-func (l *lookState) addAnswer(ans answer) {
-	l.answers = append(l.answers, ans)
-	from := l.api.resolved.host(ans.url)
-	for _, c := range l.api.remoteEndpoints(ans.list) {
-		if !l.mayAskListed(c, ans) {
-			l.skippedPlainHTTP[c] = true
-			continue
-		}
-		if _, asked := l.depths[c]; !asked && l.listedByHost[from] >= maxLearned {
-			continue // a host that lists too many addresses must not crowd out the others
-		} else if !asked {
-			l.listedByHost[from]++
-		}
-		l.givenOrListed[c] = true
-		l.ask(c, l.depths[ans.endpoint]+1)
+// maybeOnlyGRPC reports whether the port may speak only gRPC, as with etcd's
+// --listen-client-http-urls.
+func maybeOnlyGRPC(ctx context.Context, err error) bool {
+	if errors.As(err, new(tlsError)) || errors.Is(err, syscall.ECONNREFUSED) || ctx.Err() != nil {
+		return false
 	}
-}
-
-// isDone reports whether the pending answers can no longer affect the result.
-func (l *lookState) isDone() bool {
-	for id := range l.acceptedLists {
-		if _, known := l.evidenceOn(id); !known {
-			return false
-		}
-	}
-	for c := range l.pending {
-		if l.api.thorough || l.mustWaitFor(c) {
-			return false
-		}
+	var status statusError
+	if errors.As(err, &status) {
+		return status.code == http.StatusMethodNotAllowed || status.code == http.StatusUnsupportedMediaType
 	}
 	return true
 }
 
-// mustWaitFor reports whether a Look that is not thorough still needs the answer of an endpoint.
-func (l *lookState) mustWaitFor(c endpoint) bool {
-	return !l.isRedundant(c) && !l.hasGivenUpOn(c) && !l.waitedEnough(c)
+// askV3 asks a client port over gRPC. It sends its requests in parallel, and checks that the same server
+// answers all of them.
+func (a *API) askV3(ctx context.Context, ans *answer) error {
+	c, err := a.conns.get(ans.url)
+	if err != nil {
+		return fmt.Errorf("dial %s: %w", ans.url, err)
+	}
+	localList := async(func() listResult { return c.listMembers(ctx, clientv3.WithSerializable()) })
+	fresh := async(func() listResult { return c.listMembers(ctx) })
+	alarms := func() alarmResult { return c.readAlarms(ctx) }
+	if a.wasLeader(ans.endpoint) && !ans.listOnly { // it is most likely still the leader
+		alarms = async(alarms)
+	}
+	status, err := c.Status(ctx, ans.url)
+	if err != nil {
+		a.conns.dropIfBroken(ans.url, err)
+		return fmt.Errorf("status of %s: %w", ans.url, cause(ctx, err))
+	}
+	ans.cluster, ans.member = joiner.ID(status.Header.ClusterId), joiner.ID(status.Header.MemberId)
+	ans.leader, ans.term, ans.status = joiner.ID(status.Leader), status.RaftTerm, detailsOf((*pb.StatusResponse)(status))
+	if v, err := ParseVersion(status.Version); err == nil {
+		ans.server, ans.addsWhileDown, ans.serverText = v, addsWhileDown(status.Version), displayVersion(status.Version)
+	}
+	if status.IsLearner {
+		return nil // a learner refuses to list the members
+	}
+	// The member's local list is useful even without a quorum.
+	if ans.list, ans.quorumErr = localList().membersFrom(ans); ans.quorumErr == nil {
+		ans.quorumErr = c.confirmList(ctx, ans, fresh, alarms)
+	}
+	ans.quorumConfirmed = ans.quorumErr == nil
+	return nil
 }
 
-// hasGivenUpOn reports whether this Look need not wait for an endpoint, because an earlier Look has already
-// waited for it. That applies to an endpoint that timed out, and to a slow endpoint that is known only from
-// a discovery registration. The Look still waits if it has no accepted member list, or if a single host
-// could have forged one.
-func (l *lookState) hasGivenUpOn(c endpoint) bool {
-	for _, b := range l.acceptedLists {
-		if !b.Certain() {
-			return false
+// confirmList replaces the list in ans by one that a quorum has confirmed. Before 3.5, etcd does not
+// consult the quorum for its member list. It does for the alarms, so the list is read after the alarms,
+// when it is known to be current.
+func (c v3Client) confirmList(ctx context.Context, ans *answer, fresh func() listResult, alarms func() alarmResult) error {
+	if ans.leader == 0 {
+		return errors.New("it knows no leader")
+	}
+	if ans.needsLogEntry() {
+		if err := alarms().addTo(ctx, ans); err != nil {
+			return err
 		}
 	}
-	switch {
-	case len(l.acceptedLists) == 0:
-		return false
-	case l.api.timeoutOf(c) != nil:
-		return true
+	if !hasLinearizableMemberList(ans.server) {
+		fresh = func() listResult { return c.listMembers(ctx) }
 	}
-	return l.api.wasSlow(c) && l.isOnlyRegistered(c)
+	list, err := fresh().membersFrom(ans)
+	if err != nil {
+		return err
+	}
+	ans.list = list
+	return nil
 }
 
-// isOnlyRegistered reports whether an endpoint is known only from a discovery registration: the operator did
-// not give it, and neither an accepted member list nor this host's data contains it.
-func (l *lookState) isOnlyRegistered(c endpoint) bool {
-	leads := func(m joiner.Member) bool { return l.leadsTo(c, m) }
-	for _, b := range l.acceptedLists {
-		if slices.ContainsFunc(b.Members, leads) {
-			return false
+// listResult is a server's response to a request for the member list.
+type listResult struct {
+	*clientv3.MemberListResponse
+	err error
+}
+
+func (c v3Client) listMembers(ctx context.Context, opts ...clientv3.OpOption) listResult {
+	res, err := c.MemberList(ctx, opts...)
+	return listResult{res, cause(ctx, err)}
+}
+
+// membersFrom returns the member list, after checking that it comes from the same server as ans.
+func (l listResult) membersFrom(ans *answer) ([]joiner.Member, error) {
+	if l.err != nil {
+		return nil, fmt.Errorf("list the members: %w", l.err)
+	}
+	if by := l.Header; joiner.ID(by.ClusterId) != ans.cluster || joiner.ID(by.MemberId) != ans.member {
+		return nil, fmt.Errorf("list the members: several servers answer at %s", ans.url)
+	}
+	return checkMembers(fromV3(l.Members))
+}
+
+func fromV3(raw []*pb.Member) []joiner.Member {
+	list := make([]joiner.Member, 0, len(raw))
+	for _, m := range raw {
+		list = append(list, joiner.Member{ID: joiner.ID(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.IsLearner})
+	}
+	return list
+}
+
+// v2Probe is a key that never exists. A quorum read of it tests whether the server has a quorum.
+const v2Probe = "/_elastic-etcd/quorum-probe"
+
+// askV2 asks the client port of an etcd 2.3.
+func (a *API) askV2(ctx context.Context, ans *answer) error {
+	member, leader, err := a.v2Self(ctx, ans.url)
+	if err != nil {
+		return err
+	}
+	// Read the member's own list first: the quorum check may use up the remaining time.
+	cluster, list, err := a.v2Members(ctx, ans.url)
+	if err != nil {
+		return err
+	}
+	ans.cluster, ans.member, ans.leader, ans.list = cluster, member, leader, list
+	ans.quorumErr = a.confirmListV2(ctx, ans)
+	ans.quorumConfirmed = ans.quorumErr == nil
+	return nil
+}
+
+func (a *API) confirmListV2(ctx context.Context, ans *answer) error {
+	if ans.leader == 0 {
+		return errors.New("it knows no leader")
+	}
+	if err := a.v2Quorum(ctx, ans.url); err != nil {
+		return err
+	}
+	cluster, list, err := a.v2Members(ctx, ans.url)
+	if err != nil {
+		return err
+	}
+	if cluster != ans.cluster {
+		return fmt.Errorf("several servers answer at %s", ans.url)
+	}
+	ans.list = list
+	return nil
+}
+
+func (a *API) v2Self(ctx context.Context, base string) (member, leader joiner.ID, err error) {
+	where := base + "/v2/stats/self"
+	r, err := get(ctx, a.client, where)
+	if err != nil {
+		return 0, 0, err
+	}
+	var raw struct {
+		ID         joiner.ID
+		LeaderInfo struct{ Leader string }
+	}
+	if err := json.Unmarshal(r.body, &raw); err != nil {
+		return 0, 0, fmt.Errorf("GET %s: %w", where, err)
+	}
+	leader, _ = joiner.ParseID(raw.LeaderInfo.Leader) // "" if there is no leader
+	return raw.ID, leader, nil
+}
+
+// v2Quorum does a quorum read. Later answers of this server are then at least as new as
+// the start of this read.
+func (a *API) v2Quorum(ctx context.Context, base string) error {
+	c, err := a.v2Client(base)
+	if err != nil {
+		return err
+	}
+	_, err = clientv2.NewKeysAPI(c).Get(ctx, v2Probe, &clientv2.GetOptions{Quorum: true})
+	switch refused := (clientv2.Error{}); {
+	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized && a.credentials.hasUser() && a.checkPasswordAllowed(base) != nil:
+		return a.checkPasswordAllowed(base)
+	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized:
+		return cmp.Or(c.checkRootRole(ctx, a.credentials), error(refused))
+	case err != nil && !clientv2.IsKeyNotFound(err):
+		return fmt.Errorf("no quorum: %w", cause(ctx, v2Detail(err)))
+	}
+	return nil
+}
+
+// v2Members works like MembersAPI.List of client/v2, which does not return the cluster
+// ID.
+func (a *API) v2Members(ctx context.Context, base string) (joiner.ID, []joiner.Member, error) {
+	where := base + "/v2/members"
+	r, err := get(ctx, a.client, where)
+	if err != nil {
+		return 0, nil, err
+	}
+	cluster, list, err := parseV2Members(r)
+	if err != nil {
+		return 0, nil, fmt.Errorf("GET %s: %w", where, err)
+	}
+	return cluster, list, nil
+}
+
+func parseV2Members(r reply) (joiner.ID, []joiner.Member, error) {
+	cluster, err := clusterOf(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	var raw struct {
+		Members []struct {
+			ID                   joiner.ID
+			Name                 string
+			PeerURLs, ClientURLs []string
 		}
 	}
-	return !l.isNamedOrGuessedFromNamed(c) && !slices.ContainsFunc(l.where.Known, leads)
-}
-
-// isRedundant reports whether an endpoint is just another address of a member that has already answered, in a
-// cluster whose evidence is complete. Such an endpoint is still needed in two cases:
-//
-//   - The member is not caught up, so its peer port may belong to another member.
-//   - The member has not confirmed the list, so it may still contradict it.
-func (l *lookState) isRedundant(c endpoint) bool {
-	for id, b := range l.acceptedLists {
-		if !l.clusterVersion(b).Known() {
-			continue
-		}
-		for _, m := range b.Members {
-			if l.leadsTo(c, m) && l.hasReturnedList(b, m, c) {
-				e, _ := l.evidenceOn(id)
-				identified := e.caughtUp(m.ID) || l.identifiesAs(id, m)
-				if e.err == nil && identified {
-					return true
-				}
-				return l.quorumConfirmed(id, m)
-			}
-		}
+	if err := json.Unmarshal(r.body, &raw); err != nil {
+		return 0, nil, fmt.Errorf("member list: %w", err)
 	}
-	return false
-}
-
-// quorumConfirmed reports whether the member has given an answer that a quorum confirmed.
-func (l *lookState) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
-	e, _ := l.evidenceOn(cluster)
-	return e.quorumConfirmed[m.ID] ||
-		slices.ContainsFunc(l.answers, func(ans answer) bool { return ans.quorumConfirmed && l.isFrom(ans, cluster, m) })
-}
-
-// answerFrom returns an answer of the member, or nil. That may be a late answer to an earlier Look. If this
-// host's member also answers on another host, the answer from the other host takes precedence, because the
-// etcd on this host may be running on a copy of its data, with the same member ID.
-func (l *lookState) answerFrom(cluster joiner.ID, m joiner.Member) (first *answer) {
-	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
-		switch {
-		case !l.isFrom(ans, cluster, m):
-		case m.ID == l.where.Self && l.isElsewhere(ans.endpoint, m):
-			return &ans
-		case first == nil:
-			first = &ans
-		}
+	var list []joiner.Member
+	for _, m := range raw.Members {
+		list = append(list, joiner.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
-	return first
-}
-
-// isElsewhere reports whether an endpoint is on a host that the member's peer URLs name, and that host is
-// not this one.
-func (l *lookState) isElsewhere(c endpoint, m joiner.Member) bool {
-	isOn := func(u string) bool { return l.api.resolved.host(u) == l.api.resolved.host(c.url) }
-	return slices.ContainsFunc(m.PeerURLs, isOn) && !slices.ContainsFunc(l.api.ownPeerURLs, isOn)
+	list, err = checkMembers(list)
+	return cluster, list, err
 }

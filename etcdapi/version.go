@@ -3,12 +3,15 @@ package etcdapi
 import (
 	"bytes"
 	"context"
+	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -144,4 +147,50 @@ func (h *limitedBuffer) Write(p []byte) (int, error) {
 	room := max(0, maxVersionOutput-h.kept.Len())
 	h.kept.Write(p[:min(len(p), room)])
 	return len(p), nil
+}
+
+// maxVersion is longer than any version of etcd.
+const maxVersion = 32 // bytes
+
+// displayVersion returns a version for display, such as 3.6.16 or 3.7.0-rc.1. It returns "" if
+// the text is not a version.
+func displayVersion(s string) string {
+	s = strings.TrimPrefix(strings.TrimSpace(s), "v")
+	if _, err := semver.NewVersion(s); err != nil || len(s) > maxVersion {
+		return ""
+	}
+	return s
+}
+
+const (
+	serverModule = "go.etcd.io/etcd/server/v3"
+	apiModule    = "go.etcd.io/etcd/api/v3" // has the version that etcd --version prints
+)
+
+// versionFromBuildInfo reads the release from the build information in an etcd binary, which is 50 times as fast as
+// running it. etcd 3.5 and later have this information, although some distributions' builds lack it. A file
+// that other users can change is not read, because the parser is not designed for hostile input.
+func versionFromBuildInfo(binary string) (joiner.Release, bool) {
+	if boundedfile.AsNobody(binary) != nil {
+		return joiner.Release{}, false
+	}
+	info, err := buildinfo.ReadFile(binary)
+	if err != nil {
+		return joiner.Release{}, false
+	}
+	modules := append(info.Deps, &info.Main)
+	if moduleVersion(modules, serverModule) == "" {
+		return joiner.Release{}, false
+	}
+	v := moduleVersion(modules, apiModule)
+	r, err := ParseRelease(v)
+	return r, err == nil && !strings.Contains(v, "-") // a version with a hyphen, such as that of a commit after a release, is not reliable
+}
+
+func moduleVersion(modules []*debug.Module, path string) string {
+	i := slices.IndexFunc(modules, func(m *debug.Module) bool { return m.Path == path })
+	if i < 0 {
+		return ""
+	}
+	return modules[i].Version
 }

@@ -1,0 +1,150 @@
+package etcdapi
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"iter"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func (a *API) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, a.probeTimeout, fmt.Errorf("no complete answer within %s", a.probeTimeout))
+}
+
+// cause replaces the error of a canceled request by the cause of the cancellation, such as a descriptive
+// timeout.
+func cause(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// memberClient changes the membership through one server, by the v2 or the v3 API.
+type memberClient interface {
+	lockClient
+	add(ctx context.Context, peerURLs []string, learner bool) error
+	remove(ctx context.Context, id joiner.ID) error
+	update(ctx context.Context, id joiner.ID, peerURLs []string) error
+	promote(ctx context.Context, id joiner.ID) error
+	moveLeader(ctx context.Context, to joiner.ID) error
+}
+
+func (a *API) memberClient(at answer) (memberClient, error) {
+	if at.api == "v2" {
+		return a.v2Client(at.url)
+	}
+	return a.conns.get(at.url)
+}
+
+func (a *API) call(ctx context.Context, c change, at answer) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+	defer cancel()
+	server, err := a.memberClient(at)
+	if err != nil {
+		return err
+	}
+	return c.do(ctx, server)
+}
+
+func (a *API) withLockClientAt(ctx context.Context, at answer, do func(context.Context, lockClient) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+	defer cancel()
+	server, err := a.memberClient(at)
+	if err != nil {
+		return err
+	}
+	return do(ctx, server)
+}
+
+// listens reports whether a port accepts connections.
+func (a *API) listens(ctx context.Context, at string) bool { return a.dialOnce(ctx, at) == nil }
+
+func (a *API) dialOnce(ctx context.Context, at string) error {
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	u, err := url.Parse(at)
+	if err != nil {
+		return err
+	}
+	conn, err := a.resolved.dial(ctx, u.Host)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// isLocalAddress reports whether an address belongs to this host, which may have several. A connection to a
+// local address has the same IP address at both ends.
+func (a *API) isLocalAddress(ctx context.Context, c endpoint) bool {
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	u, err := url.Parse(c.url)
+	if err != nil {
+		return false
+	}
+	conn, err := a.resolved.dial(ctx, u.Host)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	from, _, _ := net.SplitHostPort(conn.LocalAddr().String())
+	to, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	return from == to
+}
+
+// roots returns the CAs with which this host verifies a kind of port, or nil for those of the system.
+func (a *API) roots(p port) *x509.CertPool {
+	client := a.client
+	if p == peerPort {
+		client = a.peer
+	}
+	if t, is := client.Transport.(*http.Transport); is && t.TLSClientConfig != nil {
+		return t.TLSClientConfig.RootCAs
+	}
+	return nil
+}
+
+// askAll calls ask for all questions in parallel, and yields the answers as they arrive. If the caller
+// leaves the loop early, it cancels the remaining calls and waits for them.
+func askAll[Q, A any](ctx context.Context, questions []Q, ask func(context.Context, Q) A) iter.Seq[A] {
+	return func(yield func(A) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		answers := make(chan A, len(questions))
+		var tasks sync.WaitGroup
+		defer tasks.Wait()
+		defer cancel()
+		for _, q := range questions {
+			tasks.Go(func() { answers <- ask(ctx, q) })
+		}
+		for range questions {
+			if !yield(<-answers) {
+				return
+			}
+		}
+	}
+}
+
+// async starts f in a goroutine, and returns a function that waits for its result.
+func async[T any](f func() T) func() T {
+	result := make(chan T, 1)
+	go func() { result <- f() }()
+	return func() T { return <-result }
+}
+
+// joinErrors combines several errors on one line.
+func joinErrors(errs []error) error {
+	texts := make([]string, len(errs))
+	for i, err := range errs {
+		texts[i] = err.Error()
+	}
+	return errors.New(strings.Join(texts, "; "))
+}

@@ -1,0 +1,134 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// preferredServer returns the leader that the last Look found. If there is none, it returns any member that has a
+// quorum.
+func (a *API) preferredServer(ctx context.Context, cluster joiner.ID) (answer, error) {
+	a.mu.Lock()
+	leaderAnswers := a.accepted[cluster].leaderAnswers
+	a.mu.Unlock()
+	for _, ans := range leaderAnswers {
+		if !a.isRemoved(ans.endpoint) {
+			return ans, nil
+		}
+	}
+	return a.quorumMember(ctx, cluster)
+}
+
+// quorumMember returns the answer of a server with a fresh member list that a quorum has confirmed. It
+// prefers the leader, and then whichever other witness of the accepted list answers first. It uses a member
+// in avoid only if no other member answers.
+func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...joiner.ID) (answer, error) {
+	leader, leaderPorts, rest := a.clientsOf(cluster)
+	others, avoided := a.splitByMember(rest, avoid)
+	order := [][]endpoint{leaderPorts, others, avoided}
+	if slices.Contains(avoid, leader) {
+		order = [][]endpoint{others, leaderPorts, avoided}
+	}
+	var errs []error
+	for _, some := range order {
+		if len(some) == 0 {
+			continue
+		}
+		ans, err := a.firstWithQuorum(ctx, cluster, avoid, some)
+		if err == nil {
+			return ans, nil
+		}
+		errs = append(errs, err)
+	}
+	if len(errs) == 0 {
+		return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: no client URL is known", cluster)
+	}
+	return answer{}, errs[0]
+}
+
+func (a *API) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []joiner.ID, clients []endpoint) (answer, error) {
+	var fallback *answer
+	var errs []error
+	for ans := range askAll(ctx, clients, a.askForList) {
+		switch err := ans.checkQuorum(cluster); {
+		case err != nil:
+			errs = append(errs, err)
+		case slices.Contains(avoid, ans.member):
+			fallback = &ans
+		default:
+			return ans, nil
+		}
+	}
+	if fallback != nil {
+		return *fallback, nil
+	}
+	return answer{}, fmt.Errorf("no member of cluster %s with a quorum answers: %w", cluster, joinErrors(errs))
+}
+
+// withV3 calls do with a client of the cluster. It allows only one ProbeTimeout, because a slow request may
+// delay the start of etcd on this host.
+func (a *API) withV3(ctx context.Context, cluster joiner.ID, do func(context.Context, v3Client) error) error {
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	at, err := a.preferredServer(ctx, cluster)
+	if err != nil {
+		return err
+	}
+	c, err := a.conns.get(at.url)
+	if err != nil {
+		return err
+	}
+	return cause(ctx, do(ctx, c))
+}
+
+// connectTo returns a client that is connected to m itself, and the status of m.
+func (a *API) connectTo(ctx context.Context, cluster joiner.ID, m joiner.Member) (c v3Client, status *pb.StatusResponse, err error) {
+	err = errors.New("none of its client URLs is known")
+	for _, url := range a.clientURLsOf(m) {
+		if c, status, err = a.connectAt(ctx, url, cluster, m.ID); err == nil {
+			break
+		}
+	}
+	return c, status, err
+}
+
+// clientURLsOf returns the client URLs at which m answered in the last Look, followed by the ones that it
+// advertises.
+func (a *API) clientURLsOf(m joiner.Member) (urls []string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for at, id := range a.memberAt {
+		if id == m.ID && at.port == clientPort {
+			urls = append(urls, at.url)
+		}
+	}
+	for _, url := range m.ClientURLs {
+		if at, err := parseClientURL(url, a.clientScheme); err == nil && a.memberAt[at] != m.ID {
+			urls = append(urls, at.url)
+		}
+	}
+	return urls
+}
+
+func (a *API) connectAt(ctx context.Context, url string, cluster, member joiner.ID) (v3Client, *pb.StatusResponse, error) {
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	c, err := a.conns.get(url)
+	if err != nil {
+		return c, nil, err
+	}
+	status, err := c.snapshots.Status(ctx, &pb.StatusRequest{})
+	switch {
+	case err != nil:
+		return c, nil, fmt.Errorf("status of %s: %w", url, cause(ctx, err))
+	case joiner.ID(status.Header.GetClusterId()) != cluster || joiner.ID(status.Header.GetMemberId()) != member:
+		return c, nil, fmt.Errorf("another member answers at %s", url)
+	}
+	return c, status, nil
+}

@@ -1,0 +1,267 @@
+package etcdapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// These keys store two locks and a record. The membership lock says which host is changing the membership.
+// The join record (joiner.Cluster.PendingJoin) describes a join that has begun but not finished. The
+// restart lock says which host is allowed to stop its member.
+const (
+	membershipLockKey = joiner.IntentKey
+	joinRecordKey     = joiner.PendingJoinKey
+	restartLockKey    = joiner.HoldKey
+)
+
+// maxLockSize limits the size of a lock's value, because any etcd client can write the key.
+const maxLockSize = 4 << 10 // bytes
+
+// errLockLost means that this host no longer holds the membership lock.
+var errLockLost = errors.New("this host has lost the membership lock (key " + membershipLockKey + "): it expired, or another host took it over")
+
+// errLockUnusable means that our user is not allowed to read or write the key, or that the database is
+// full.
+var errLockUnusable = errors.New("the key " + membershipLockKey + " cannot be used")
+
+// lockClient reads and writes the locks and the recovery marker through one server. Its errors wrap
+// errLockUnusable if the cluster cannot store locks, and errLockLost if this host does not hold the lock.
+type lockClient interface {
+	// readLocks returns the current membership lock, the join record, the restart lock and, if withSize is
+	// set, the key with the cluster size. The parameter lease is the lease that the membership lock had at
+	// an earlier read, or 0. If it is unchanged, its TTL is read in parallel, which saves a round trip.
+	readLocks(ctx context.Context, lease int64, withSize bool) (locks, error)
+	// claim acquires the membership lock. If the lock is for a join, claim also writes the join record. If
+	// it is for stopping a member, claim also writes the restart lock. With etcd 3, it sets the lease and
+	// the revision in i.
+	claim(ctx context.Context, i *joiner.Intent) error
+	renew(ctx context.Context, i joiner.Intent) error
+	release(ctx context.Context, i joiner.Intent) error
+	deleteJoinRecord(ctx context.Context, begun joiner.Intent) error
+	// readMarker returns the recovery marker, or nil. writeMarker writes it.
+	readMarker(ctx context.Context) (*joiner.Recovered, error)
+	writeMarker(ctx context.Context, r joiner.Recovered) error
+}
+
+// Claim acquires the membership lock i, with a TTL of joiner.IntentTime. If i has a Revision, it takes over
+// the lock that has this revision. If i has a Lease, it renews the lock that this host already holds. If
+// the cluster cannot store locks, Claim does nothing, and later Looks report the reason. With etcd 3, Claim
+// sets Lease and Revision in i when it acquires the lock.
+func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
+	if i.Purpose == joiner.ToStop && i.Lease == 0 {
+		i.Process = a.processStart(ctx, a.acceptedMembers(cluster), i.Member)
+	}
+	return a.withLockClient(ctx, cluster, "acquire the membership lock", func(ctx context.Context, k lockClient) error {
+		if i.Lease != 0 {
+			return k.renew(ctx, *i)
+		}
+		i.Since = time.Now().UTC().Truncate(time.Second)
+		err := k.claim(ctx, i)
+		if err == nil {
+			a.recordLease(cluster, i.Lease)
+		}
+		return err
+	})
+}
+
+// Release releases this host's membership lock. It is not an error if the lock is already gone. If i is a
+// restart lock, Release deletes it together with the membership lock that was written with it.
+func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error {
+	return a.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k lockClient) error {
+		return k.release(ctx, i)
+	})
+}
+
+// Forget deletes the join record. It does nothing if the record is absent or belongs to
+// a newer join.
+func (a *API) Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error {
+	return a.withLockClient(ctx, cluster, "delete the join record", func(ctx context.Context, k lockClient) error {
+		return k.deleteJoinRecord(ctx, begun)
+	})
+}
+
+func (a *API) withLockClient(ctx context.Context, cluster joiner.ID, what string, do func(context.Context, lockClient) error) error {
+	at, err := a.preferredServer(ctx, cluster)
+	if err == nil {
+		err = a.withLockClientAt(ctx, at, do)
+	}
+	if errors.Is(err, errLockUnusable) {
+		a.recordLockFailure(cluster, err)
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s in cluster %s: %w", what, cluster, err)
+	}
+	return nil
+}
+
+// lockFailure records why and when the membership lock could not be written to a cluster.
+type lockFailure struct {
+	why error
+	at  time.Time
+}
+
+// lockFailureTTL is how long a lockFailure is remembered. After that the write is tried again, because the
+// operator may have freed space or granted a role.
+const lockFailureTTL = time.Minute
+
+// recordLockFailure records that a cluster cannot store locks.
+func (a *API) recordLockFailure(cluster joiner.ID, why error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lockFailures[cluster] = lockFailure{why, time.Now()}
+}
+
+func (a *API) recentLockFailure(cluster joiner.ID) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if f := a.lockFailures[cluster]; time.Since(f.at) < lockFailureTTL {
+		return f.why
+	}
+	return nil
+}
+
+// locks has the membership lock, the join record, the restart lock and the cluster size, which are read
+// together.
+type locks struct {
+	membershipLock, joinRecord, restartLock *joiner.Intent
+	signedSize                              *mvccpb.KeyValue // the signed cluster size, or nil
+	verifiedSize                            joiner.Resized   // the verified content of signedSize
+	whyNoLocks                              string           // why the cluster cannot store locks
+	err                                     error            // why the locks cannot be read or stored
+}
+
+// readLocks reads the locks from all reporters (see acceptedList.reporters), which must agree.
+func (a *API) readLocks(ctx context.Context, reporters []answer) locks {
+	var all []locks
+	for read := range askAll(ctx, reporters, a.readLocksAt) {
+		all = append(all, read)
+	}
+	for _, read := range all[1:] {
+		if !read.equal(all[0]) {
+			return locks{membershipLock: &joiner.Intent{Unclear: "the leader does not answer, and the members disagree"}}
+		}
+	}
+	return all[0]
+}
+
+func (i locks) equal(other locks) bool {
+	return i.whyNoLocks == other.whyNoLocks && i.verifiedSize == other.verifiedSize && sameLock(i.membershipLock, other.membershipLock) && sameLock(i.joinRecord, other.joinRecord) && sameLock(i.restartLock, other.restartLock)
+}
+
+// sameLock reports whether two members returned the same lock. It ignores the remaining TTL, which differs
+// between two reads.
+func sameLock(a, b *joiner.Intent) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.Revision == b.Revision && a.Lease == b.Lease && a.Unclear == b.Unclear && lockValue(*a) == lockValue(*b)
+}
+
+// readLocksAt reads the locks from one server, and adds the reason if the cluster cannot store locks.
+// Another host's lock must be respected even if this host cannot write one.
+func (a *API) readLocksAt(ctx context.Context, at answer) (read locks) {
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	server, err := a.memberClient(at)
+	if err == nil {
+		read, err = server.readLocks(ctx, a.lastLease(at.cluster), len(a.sizeKeys) > 0)
+	}
+	if read.signedSize != nil {
+		read.verifiedSize = rollout.VerifySize(a.sizeKeys, at.cluster, read.signedSize.Value)
+	}
+	if err == nil && read.membershipLock != nil {
+		a.recordLease(at.cluster, read.membershipLock.Lease)
+	}
+	switch {
+	case errors.Is(err, errLockUnusable):
+		return locks{whyNoLocks: err.Error(), err: err}
+	case err != nil: // a lock may exist although it cannot be read
+		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, err: err}
+	}
+	if read.err = a.recentLockFailure(at.cluster); read.err != nil {
+		read.whyNoLocks = read.err.Error()
+	}
+	return read
+}
+
+func (a *API) lastLease(cluster joiner.ID) int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.leases[cluster]
+}
+
+func (a *API) recordLease(cluster joiner.ID, lease int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.leases[cluster] = lease
+}
+
+// parseLock parses the value of a lock's key. An invalid value is treated as a lock that an unknown host
+// holds.
+func parseLock(value []byte) *joiner.Intent {
+	i := &joiner.Intent{}
+	if len(value) > maxLockSize || json.Unmarshal(value, i) != nil {
+		return &joiner.Intent{Name: "unknown"}
+	}
+	*i = storedFields(*i)
+	return i
+}
+
+// lockValue returns the value that is stored for a lock.
+func lockValue(i joiner.Intent) string {
+	b, _ := json.Marshal(storedFields(i)) // cannot fail: it has only strings, numbers and a time that was valid
+	return string(b)
+}
+
+// storedFields returns a lock without the fields that are not part of its stored value.
+func storedFields(i joiner.Intent) joiner.Intent {
+	i.Lease, i.Revision, i.Left, i.Unclear = 0, 0, 0, ""
+	i.HoldRevision, i.Restarted, i.Record = 0, false, false
+	return i
+}
+
+// KeepIntent renews this host's membership lock while the member in i cannot answer, as during a
+// defragmentation. It therefore sends the request to another member. If the lock has expired and no other
+// host has taken it, KeepIntent acquires it again, and stores the new lease in i.
+func (a *API) KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
+	at, err := a.quorumMember(ctx, cluster, i.Member)
+	if err == nil {
+		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) error {
+			if err := k.renew(ctx, *i); !errors.Is(err, errLockLost) {
+				return err
+			}
+			i.Revision = 0
+			return k.claim(ctx, i)
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("renew the membership lock in cluster %s: %w", cluster, err)
+	}
+	return nil
+}
+
+// restartedSince reports whether the etcd with this start time is a newer process than the one that a
+// restart lock records. A different start time alone does not prove that, because the reported time is
+// derived from the boot time, which shifts when the clock is set. So the process must also have started
+// after the lock was taken, allowing for the rounding of both times.
+func restartedSince(lock joiner.Intent, started int64) bool {
+	return lock.Process != 0 && started != 0 && started != lock.Process && time.UnixMilli(started).After(lock.Since.Add(-2*time.Second))
+}
+
+// checkRestartLock sets Restarted if the member that holds the restart lock has restarted. It does so only
+// in a thorough Look, because only the commands that may allow a host to stop need this, and they all set
+// Config.Thorough.
+func (a *API) checkRestartLock(ctx context.Context, b acceptedList, lock *joiner.Intent) {
+	if lock != nil && lock.Process != 0 && a.thorough {
+		lock.Restarted = restartedSince(*lock, a.processStart(ctx, b.Members, lock.Member))
+	}
+}

@@ -1,0 +1,294 @@
+package etcdapi
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/certfile"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+func (l *lookState) clusters() []joiner.Cluster {
+	var list []joiner.Cluster
+	for _, b := range l.acceptedLists {
+		list = append(list, l.cluster(b))
+	}
+	slices.SortFunc(list, func(a, b joiner.Cluster) int { return cmp.Compare(a.ID, b.ID) })
+	return list
+}
+
+func (l *lookState) cluster(b acceptedList) joiner.Cluster {
+	best := b.reporters()[0]
+	c := joiner.Cluster{
+		ID: b.Cluster, From: best.url, API: best.api, Word: b.Word,
+		Leader: b.Leader, Term: b.Term, Version: l.clusterVersion(b),
+		Members: slices.Clone(b.Members), Named: l.api.isNamed(b.Cluster), NamedAt: l.countNamedAddresses(b.Cluster),
+	}
+	e, _ := l.evidenceOn(c.ID)
+	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.membershipLock, e.joinRecord, e.restartLock, e.whyNoLocks
+	c.Resized = e.verifiedSize
+	c.Silences, c.LeaderStarted = e.downSince.found, e.downSince.leaderStarted
+	c.Denied, c.Downgrading = e.denial, e.downgrading
+	if e.err != nil {
+		c.ProgressUnknown = e.err.Error()
+	} else {
+		c.Leader, c.Term = e.leader, e.term
+	}
+	for i := range c.Members {
+		l.addFindings(c.ID, &c.Members[i], e)
+		c.Members[i].Alarms = e.alarms[c.Members[i].ID]
+	}
+	l.addConnections(&c, e.connections)
+	c.Alarms = b.nonMemberAlarms(e.alarms)
+	return c
+}
+
+// addFindings adds what is known about one member.
+func (l *lookState) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
+	if e.err == nil {
+		m.Health.Match, m.Health.Following, m.Health.Receiving = e.match[m.ID], e.caughtUp(m.ID), e.receiving[m.ID]
+	}
+	l.addOwnFindings(cluster, m)
+	if e.err == nil && m.Health.Reached == "" {
+		m.Health.Stranger = l.strangerAt(cluster, *m)
+	}
+}
+
+// addOwnFindings adds what this host has observed directly about a member, as opposed to what the leader
+// reports.
+func (l *lookState) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
+	if ans := l.answerFrom(cluster, *m); ans != nil {
+		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, l.quorumConfirmed(cluster, *m)
+	} else {
+		m.Health.Unclear = l.accessFailure(*m)
+		m.Health.Refused, m.Health.Other = l.refusesAll(cluster, *m)
+	}
+	for _, ans := range l.answers {
+		if l.isFrom(ans, cluster, *m) && ans.server.Known() {
+			m.Version, m.AddsWhileDown = ans.server, ans.addsWhileDown
+			m.Details = ans.mergeDetails(m.Details)
+		}
+	}
+}
+
+// refusesAll reports whether all asked addresses of a member refuse connections. If a different member of
+// the cluster answers at one of them, it returns false and that address.
+func (l *lookState) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, other string) {
+	asked := 0
+	for _, ans := range l.answers {
+		switch {
+		case !slices.Contains(endpointsOf(m), ans.endpoint):
+			continue
+		case ans.cluster == cluster:
+			other = ans.url
+		case !errors.Is(ans.err, syscall.ECONNREFUSED):
+			return false, ""
+		}
+		asked++
+	}
+	return asked > 0 && other == "", other
+}
+
+// accessFailure returns the TLS or authentication error that keeps this host from observing a member, or
+// "".
+func (l *lookState) accessFailure(m joiner.Member) string {
+	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
+		if ans.accessDenied() && slices.Contains(endpointsOf(m), ans.endpoint) {
+			return ans.err.Error()
+		}
+	}
+	return ""
+}
+
+func (l *lookState) views() []joiner.View {
+	var list []joiner.View
+	for _, ans := range l.answers {
+		if ans.isComplete() && !l.supportsAcceptedList(ans) && len(ans.list) > 0 {
+			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: l.api.isNamed(ans.cluster), Members: l.membersWithFindings(ans), Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && l.api.verifies(ans.endpoint)})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b joiner.View) int { return cmp.Compare(a.From, b.From) })
+	return list
+}
+
+// membersWithFindings returns the members of one answer, with what this host observed of each.
+func (l *lookState) membersWithFindings(ans answer) []joiner.Member {
+	members := slices.Clone(ans.list)
+	for i := range members {
+		l.addOwnFindings(ans.cluster, &members[i])
+	}
+	return members
+}
+
+func (l *lookState) failures(clusters []joiner.Cluster) []joiner.Failure {
+	list := append(l.ignoredGuesses(), l.plainHTTPFailures()...)
+	for _, ans := range l.answers {
+		if err := withValidityHint(l.failure(ans, clusters), l.api.dates[ans.port]); err != nil {
+			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.reportedDenial(ans, err), Of: l.clustersListing(ans.endpoint), For: l.guessOrigin(ans.endpoint)}
+			noConnection := errors.As(ans.err, new(connectError))
+			f.Hangs, f.Unreached = ans.timedOut && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
+			if failedOnAutoTLS(err) {
+				f.AutoTLS = string(ans.port)
+			}
+			if f.Secret = foreignSecret(err); f.Secret != "" {
+				f.Error += fmt.Sprintf(": it has the secret %s, which this host does not have", f.Secret)
+			}
+			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
+			f.Rotates = f.Denied == joiner.AuthFailed && l.api.passwordIsRotating(err)
+			f.Named = l.isNamedOrOwn(ans.endpoint) || slices.ContainsFunc(f.Of, l.api.isNamed)
+			list = append(list, f)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })
+	return list
+}
+
+// reportedDenial returns why a server denies access. It ignores a guessed port of this host,
+// where an unrelated program may run.
+func (l *lookState) reportedDenial(ans answer, err error) joiner.Reason {
+	if l.isGuessedOwnPort(ans.endpoint) {
+		return ""
+	}
+	return denialReason(err)
+}
+
+func (l *lookState) failure(ans answer, clusters []joiner.Cluster) error {
+	_, isGuessedPeer := l.peerGuessOrigin(ans.endpoint)
+	onlyGuessed := func() bool { return isGuessedPeer || l.isWrongGuess(ans.endpoint) }
+	switch {
+	case ans.err != nil && onlyGuessed():
+		return nil
+	case ans.err != nil:
+		return ans.err
+	case ans.quorumErr != nil:
+		return fmt.Errorf("member %s answers, but %w", ans.member, ans.quorumErr)
+	case ans.displacedMember != 0:
+		return fmt.Errorf("another member of cluster %s answers at this address of member %s", ans.cluster, ans.displacedMember)
+	}
+	for _, c := range clusters {
+		if ans.cluster != c.ID && slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), ans.endpoint) }) {
+			return fmt.Errorf("the address of a member of cluster %s answers for cluster %s", c.ID, ans.cluster)
+		}
+	}
+	return nil
+}
+
+// addConnections adds to each member the connections that it reports, and whether this host could connect
+// to its peer port. The result for the peer port is used only if a member runs on this host. A host without
+// a member may be on a different network, from which peer ports are not meant to be reachable.
+//
+// etcd has a single flag for both directions of a connection. If a member's peer port is blocked, the flag
+// stays off after the inbound direction has failed, although the outbound direction works. So if this host
+// has just connected to a peer, that peer counts as connected, whatever the member on this host reports.
+func (l *lookState) addConnections(c *joiner.Cluster, reported connections) {
+	_, listed := memberOf(c.Members, l.where.Self)
+	runsHere := listed && l.where.Running && l.where.Data == c.ID
+	own := reported[l.where.Self]
+	for i := range c.Members {
+		m := &c.Members[i]
+		m.Connections = reported[m.ID]
+		if reported == nil || !runsHere || m.ID == l.where.Self {
+			continue
+		}
+		answers := l.peerAnswers(*m)
+		m.Health.PeerPortClosed = len(answers) > 0 && !slices.ContainsFunc(answers, func(ans answer) bool { return !ans.foundPortClosed() })
+		if own != nil && slices.ContainsFunc(answers, func(ans answer) bool { return l.isFrom(ans, c.ID, *m) }) {
+			own[m.ID] = true
+		}
+	}
+}
+
+// peerAnswers returns the results of the requests to the peer URLs of a member.
+func (l *lookState) peerAnswers(m joiner.Member) []answer {
+	ports := parseEndpoints(peerPort, m.PeerURLs)
+	return slices.DeleteFunc(slices.Clone(l.answers), func(ans answer) bool { return !slices.Contains(ports, ans.endpoint) })
+}
+
+// countNamedAddresses counts the addresses given by the operator at which a cluster answers,
+// directly or at the guessed client port.
+func (l *lookState) countNamedAddresses(cluster joiner.ID) int {
+	n := 0
+	for c := range l.named {
+		if slices.ContainsFunc(l.answers, func(ans answer) bool {
+			reachedThrough := ans.endpoint == c || slices.Contains(l.guesses[ans.endpoint], c)
+			return ans.cluster == cluster && reachedThrough
+		}) {
+			n++
+		}
+	}
+	return n
+}
+
+// clustersListing returns the clusters that have a member at an address. It uses accepted member lists,
+// lists from addresses that the operator gave, lists received over verified TLS, and this host's data.
+func (l *lookState) clustersListing(c endpoint) []joiner.ID {
+	var ids []joiner.ID
+	for _, ans := range l.answers {
+		credible := l.supportsAcceptedList(ans) || l.isFromNamedAddress(ans) || l.api.verifies(ans.endpoint)
+		if credible && slices.Contains(ans.listedEndpoints(), c) {
+			ids = append(ids, ans.cluster)
+		}
+	}
+	if slices.ContainsFunc(l.where.Known, func(m joiner.Member) bool { return l.leadsTo(c, m) }) {
+		ids = append(ids, l.where.Data)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// isWrongGuess reports whether a member list shows that a client port was guessed wrongly: the member from
+// whose peer URL it was guessed does not advertise it.
+func (l *lookState) isWrongGuess(c endpoint) bool {
+	return !l.givenOrListed[c] && slices.ContainsFunc(l.answers, func(other answer) bool {
+		return slices.ContainsFunc(other.list, func(m joiner.Member) bool {
+			return m.Started() && l.leadsTo(c, m) && !slices.Contains(endpointsOf(m), c)
+		})
+	})
+}
+
+// ignoredGuesses returns a failure for each answer of a guessed endpoint that was not used.
+func (l *lookState) ignoredGuesses() []joiner.Failure {
+	var list []joiner.Failure
+	for _, ans := range l.unconfirmed {
+		if l.isWrongGuess(ans.endpoint) || len(l.guesses[ans.endpoint]) == 0 {
+			continue
+		}
+		list = append(list, joiner.Failure{URL: ans.url, Error: fmt.Sprintf(
+			"ignored: an etcd of cluster %s answers, but that cluster has no member at %s (if its client port is not %d, set --client-port)",
+			ans.cluster, l.guesses[ans.endpoint][0].url, l.api.clientPort)})
+	}
+	return list
+}
+
+// maxPlainHTTPFailures bounds the reported endpoints that were not asked.
+const maxPlainHTTPFailures = 8
+
+// plainHTTPFailures returns the endpoints that were not asked because of plain http.
+func (l *lookState) plainHTTPFailures() []joiner.Failure {
+	var list []joiner.Failure
+	for c := range l.skippedPlainHTTP {
+		if _, asked := l.depths[c]; !asked {
+			list = append(list, joiner.Failure{URL: c.url, Error: "not asked: plain http does not prove who answers, and this host uses TLS (to ask it anyway, add the URL to --endpoints or --initial-cluster)"})
+		}
+	}
+	slices.SortFunc(list, func(a, b joiner.Failure) int { return strings.Compare(a.URL, b.URL) })
+	return list[:min(len(list), maxPlainHTTPFailures)]
+}
+
+// addSuccessors fills in Successors and Checked.
+func (s *Snapshot) addSuccessors(answers []answer) {
+	for _, ans := range answers {
+		if ans.successionChecked && !slices.Contains(s.Checked, ans.cluster) {
+			s.Checked = append(s.Checked, ans.cluster)
+		}
+		if ans.isSuccessor && !slices.Contains(s.Successors, ans.cluster) {
+			s.Successors = append(s.Successors, ans.cluster)
+		}
+	}
+	slices.Sort(s.Checked)
+	slices.Sort(s.Successors)
+}

@@ -1,0 +1,226 @@
+package etcdapi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv2 "go.etcd.io/etcd/client/v2"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Marked returns the recovery marker of a cluster, or nil if it has none. The cluster must have a quorum.
+func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovered, err error) {
+	at, err := a.quorumMember(ctx, cluster)
+	if err == nil {
+		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) (err error) { r, err = k.readMarker(ctx); return err })
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
+	}
+	return r, nil
+}
+
+// MarkRecovered clears the alarm that blocks writes in a recovered cluster (joiner.RecoveryAlarm), and
+// writes the recovery marker. Members that an earlier recovery left behind stay in the marker. If the
+// cluster has this marker already, its content does not change.
+func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error {
+	at, err := a.quorumMember(ctx, cluster)
+	if err == nil {
+		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) error { return k.writeMarker(ctx, r) })
+	}
+	if err != nil {
+		return fmt.Errorf("write the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
+	}
+	return nil
+}
+
+// errMarkerChanged means that another host has written the recovery marker in the meantime.
+var errMarkerChanged = errors.New("another host has changed the key in the meantime")
+
+// withMarker adds the recovery marker to an answer, if the marker can affect what this host does. The read
+// does not require a quorum, because the other members of the recovered cluster may be down.
+func (l *lookState) withMarker(ctx context.Context, ans answer) answer {
+	ans = l.withSuccession(ctx, ans)
+	if ans.port == clientPort && len(ans.list) > 0 && l.isFromOtherCluster(ans) {
+		ans.leftBehind, ans.markerErr = l.leftByRestore(ctx, ans)
+	}
+	if ans.port != clientPort || len(ans.list) == 0 || !l.needsMarker(ans) {
+		return ans
+	}
+	ctx, cancel := l.api.withProbeTimeout(ctx)
+	defer cancel()
+	server, err := l.api.memberClient(ans)
+	if err == nil {
+		ans.marker, err = server.readMarker(ctx)
+	}
+	ans.markerErr = err
+	return ans
+}
+
+// needsMarker reports whether the recovery marker can affect what this host does. That is so in only two
+// cases. First, this host has data, but the cluster no longer lists its member, so a recovery may have left
+// it behind. Second, this host has no data, and the cluster does not have the ID that follows from this
+// host's list of initial members, and a marker may explain that.
+func (l *lookState) needsMarker(ans answer) bool {
+	if l.where.Self == 0 {
+		return l.where.Discovery.Listed() && !l.where.Discovery.Founded(ans.cluster)
+	}
+	_, listed := memberOf(ans.list, l.where.Self)
+	return !listed && ans.cluster == l.where.Data
+}
+
+// leftBehindMembers returns the members that the recovery marker names as left behind.
+func (a answer) leftBehindMembers() []joiner.ID {
+	if a.marker == nil {
+		return nil
+	}
+	return a.marker.Barred
+}
+
+// readMarker reads the recovery marker from the server's local data, without a quorum. It returns nil if
+// there is none. If the value is too long to receive, the key still counts as a marker, with unknown
+// content.
+func (c v3Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), Serializable: true})
+	switch {
+	case isTooLong(err):
+		return parseMarker(nil), nil
+	case err != nil:
+		return nil, classifyLockError(ctx, err)
+	case len(res.Kvs) == 0:
+		return nil, nil
+	}
+	return parseMarker(res.Kvs[0].Value), nil
+}
+
+func parseMarker(value []byte) *joiner.Recovered {
+	r := joiner.ParseRecovered(value)
+	return &r
+}
+
+func (c v3Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
+	if _, err := c.AlarmDisarm(ctx, &clientv3.AlarmMember{MemberID: uint64(joiner.RecoveryAlarm), Alarm: pb.AlarmType_CORRUPT}); err != nil {
+		return classifyLockError(ctx, err)
+	}
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey)})
+	if err != nil {
+		return classifyLockError(ctx, err)
+	}
+	revision := int64(0)
+	if len(res.Kvs) > 0 {
+		stored := joiner.ParseRecovered(res.Kvs[0].Value)
+		if stored.Plan == r.Plan && len(stored.After(r).Barred) == len(stored.Barred) {
+			return nil // the usual case; do not write it again, which etcd would refuse during an alarm
+		}
+		revision, r = res.Kvs[0].ModRevision, r.After(stored)
+	}
+	done, err := c.keys.Txn(ctx, &pb.TxnRequest{
+		Compare: []*pb.Compare{keyModifiedAt(joiner.RecoveredKey, revision)},
+		Success: []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(joiner.RecoveredKey), Value: []byte(r.Value())})},
+	})
+	switch {
+	case err != nil:
+		return classifyLockError(ctx, err)
+	case !done.Succeeded:
+		return errMarkerChanged
+	}
+	return nil
+}
+
+func (c v2Client) readMarker(ctx context.Context) (*joiner.Recovered, error) {
+	res, err := clientv2.NewKeysAPI(c.Client).Get(ctx, joiner.RecoveredKey, nil)
+	switch {
+	case clientv2.IsKeyNotFound(err):
+		return nil, nil
+	case errors.As(err, new(*http.MaxBytesError)):
+		return parseMarker(nil), nil
+	case err != nil:
+		return nil, v2LockError(err)
+	}
+	return parseMarker([]byte(res.Node.Value)), nil
+}
+
+func (c v2Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
+	keys := clientv2.NewKeysAPI(c.Client)
+	options := &clientv2.SetOptions{PrevExist: clientv2.PrevNoExist}
+	res, err := keys.Get(ctx, joiner.RecoveredKey, &clientv2.GetOptions{Quorum: true})
+	if err == nil {
+		options = &clientv2.SetOptions{PrevIndex: res.Node.ModifiedIndex}
+		r = r.After(joiner.ParseRecovered([]byte(res.Node.Value)))
+	}
+	if err == nil || clientv2.IsKeyNotFound(err) {
+		_, err = keys.Set(ctx, joiner.RecoveredKey, r.Value(), options)
+	}
+	if err = v2LockError(err); errors.Is(err, errLockLost) {
+		return errMarkerChanged
+	}
+	return err
+}
+
+// RestoreMarks returns the markers of all restores in the history of the cluster at a client URL.
+func (a *API) RestoreMarks(ctx context.Context, url string) (marks []joiner.Recovered, err error) {
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	server, err := a.conns.get(url)
+	if err != nil {
+		return nil, err
+	}
+	// The range includes the marker of a recovery that happened before the snapshot was taken.
+	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), RangeEnd: []byte(joiner.RestoredKeysEnd), Serializable: true})
+	if err != nil {
+		return nil, cause(ctx, err)
+	}
+	for _, kv := range res.Kvs {
+		marks = append(marks, joiner.ParseRecovered(kv.Value))
+	}
+	return marks, nil
+}
+
+// A cluster that was restored from a snapshot has a new cluster ID. To a host with data of the former
+// cluster it looks like an unrelated cluster, and only its markers show that this data was left behind.
+
+// isFromOtherCluster reports whether an answer comes from a different cluster than the one in this host's data.
+func (l *lookState) isFromOtherCluster(ans answer) bool {
+	return l.where.Self != 0 && ans.cluster != l.where.Data
+}
+
+// leftByRestore reports whether a restore has left this host's data behind. That is the case if the
+// answering cluster was restored from a snapshot that contains this host's member, or from a snapshot of
+// this host's cluster. If this host's data was itself restored, it is also the case if both restores have
+// the same origin. It returns an error if the markers cannot be read.
+func (l *lookState) leftByRestore(ctx context.Context, ans answer) (bool, error) {
+	if ans.api != "v3" { // etcd 2 cannot be restored from a snapshot
+		return false, nil
+	}
+	marks, err := l.api.RestoreMarks(ctx, ans.url)
+	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
+		return mark.LeftByRestore(l.where.Self, l.where.Data) || l.where.restoredFromSameOrigin(ans.cluster, mark)
+	}), err
+}
+
+// restoredFromSameOrigin reports whether this host's data and the cluster with this marker were restored
+// from snapshots of the same cluster. It returns false if this host's restore replaced that very cluster,
+// because the operator has then abandoned the cluster, and not this host's data.
+func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.Recovered) bool {
+	return mark.SharesOrigin(w.Restore) && !slices.Contains(w.Restore.Former, cluster)
+}
+
+// withSuccession adds to an answer whether its cluster is a successor, that is, whether it was restored
+// from the cluster that the discovery token bootstrapped. Only a server that TLS has verified is asked,
+// because any other could copy the ID and the marker of a real successor.
+func (l *lookState) withSuccession(ctx context.Context, ans answer) answer {
+	keys, token := l.where.SuccessionKeys, l.where.Discovery
+	isV3Client := ans.port == clientPort && ans.api == "v3" && ans.isComplete()
+	if len(keys) == 0 || !isV3Client || !l.api.verifies(ans.endpoint) || !token.MayBeSuccessor(ans.cluster) {
+		return ans
+	}
+	marks, err := l.api.RestoreMarks(ctx, ans.url)
+	ans.successionChecked, ans.isSuccessor = err == nil, keys.Succeeds(token, ans.cluster, marks)
+	return ans
+}
