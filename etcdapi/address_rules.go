@@ -58,6 +58,11 @@ func (a *API) usableClientURLs(m joiner.Member) (urls []string) {
 	return urls
 }
 
+// reachedAndUsableURLs returns the URL at which a member has answered, which may be "", and its usableClientURLs.
+func (a *API) reachedAndUsableURLs(m joiner.Member) []string {
+	return slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...))
+}
+
 // localMember returns the member whose etcd runs on this host, if the data directory and the settings agree
 // on its peer URLs. Otherwise it returns the zero Member, because the host has moved or has a copy of the
 // data, and the member with this ID may then run on another host.

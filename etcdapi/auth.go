@@ -59,9 +59,7 @@ func (e authError) Error() string { return e.err.Error() }
 
 func (e authError) Unwrap() error { return e.err }
 
-var (
-	errUserRequired = authError{reason: joiner.AuthRequired, err: errors.New("the cluster has auth on, and no user is given")}
-)
+var errUserRequired = authError{reason: joiner.AuthRequired, err: errors.New("the cluster has auth on, and no user is given")}
 
 func errWrongPassword(as Credentials, what string) error {
 	if unseen := boundedfile.Unseen(as.Password); unseen != "" && as.File != "" {

@@ -2,7 +2,6 @@ package etcdapi
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -68,34 +67,30 @@ func (a *API) recordOwn(where Where) {
 	a.ownPorts, a.ownRuns = ports, where.Running
 }
 
-// recordTrusted records the client ports to which the password may be sent: the ones that the operator
-// gave, and the ones that the latest answer lists, if two hosts have returned that same list.
-func (a *API) recordTrusted(l *lookState, last answer) {
-	if !a.credentials.hasUser() {
-		return
-	}
+// allowPassword records client ports to which the password may be sent.
+func (a *API) allowPassword(ports []endpoint) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for c := range l.depths {
-		if c.port == clientPort && l.isNamedOrGuessedFromNamed(c) {
-			a.mayGetPassword[c] = true
-		}
-	}
-	if l.listedOnTwoHosts(last) {
-		maps.Copy(a.mayGetPassword, l.clientPortsOf(last))
+	for _, c := range ports {
+		a.mayGetPassword[c] = true
 	}
 }
 
-// clientPortsOf returns the client ports of the members that an answer lists.
-func (l *lookState) clientPortsOf(ans answer) map[endpoint]bool {
-	ports := map[endpoint]bool{}
+// recordTrusted records the client ports to which the password may be sent: the ones that the operator
+// gave, and the ones that the latest answer lists, if two hosts have returned that same list.
+func (l *lookState) recordTrusted(last answer) {
+	if !l.api.credentials.hasUser() {
+		return
+	}
+	var ports []endpoint
+	confirmed := l.listedOnTwoHosts(last)
 	for c := range l.depths {
-		listed := slices.ContainsFunc(ans.list, func(m joiner.Member) bool { return l.leadsTo(c, m) })
-		if c.port == clientPort && listed {
-			ports[c] = true
+		listed := confirmed && slices.ContainsFunc(last.list, func(m joiner.Member) bool { return l.leadsTo(c, m) })
+		if c.port == clientPort && (listed || l.isNamedOrGuessedFromNamed(c)) {
+			ports = append(ports, c)
 		}
 	}
-	return ports
+	l.api.allowPassword(ports)
 }
 
 // listedOnTwoHosts reports whether members on two hosts return the same list.

@@ -294,7 +294,7 @@ func TestPasswordForListedAddress(t *testing.T) {
 		for _, m := range list[:hosts] {
 			ans := answer{endpoint: endpoint{peerPort, m.PeerURLs[0]}, cluster: 1, list: list}
 			l.answers = append(l.answers, ans)
-			a.recordTrusted(l, ans)
+			l.recordTrusted(ans)
 		}
 		if err := a.checkPasswordAllowed(asked.url); (err == nil) != (hosts == 2) {
 			t.Errorf("%d hosts: %v", hosts, err)
@@ -328,7 +328,7 @@ func TestNoPasswordForForgedList(t *testing.T) {
 		asked := endpoint{clientPort, evil.ClientURLs[0]}
 		l.depths[asked], l.answers = 0, answers
 		for _, ans := range answers {
-			a.recordTrusted(l, ans)
+			l.recordTrusted(ans)
 		}
 		if a.checkPasswordAllowed(asked.url) == nil {
 			t.Errorf("%s: the password may go to %s", name, asked.url)

@@ -118,9 +118,7 @@ func (a *API) rememberedEndpoints() []endpoint {
 // clientsOf returns the client ports that confirmed the last accepted member list of a cluster, separately
 // for the leader and for the other members.
 func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, others []endpoint) {
-	a.mu.Lock()
-	b := a.accepted[cluster]
-	a.mu.Unlock()
+	b := a.lastAccepted(cluster)
 	for _, ans := range b.witnesses {
 		switch {
 		case a.isRemoved(ans.endpoint):
@@ -133,11 +131,11 @@ func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, other
 	return b.Leader, leaderPorts, others
 }
 
-// lastSeen returns when the cluster was last observed, by the wall clock.
-func (a *API) lastSeen(cluster joiner.ID) time.Time {
+// lastAccepted returns the most recently accepted member list of a cluster.
+func (a *API) lastAccepted(cluster joiner.ID) acceptedList {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.accepted[cluster].observedAt
+	return a.accepted[cluster]
 }
 
 // splitByMember splits client ports into those of the given members and all others.
@@ -152,13 +150,6 @@ func (a *API) splitByMember(list []endpoint, of []joiner.ID) (others, theirs []e
 		}
 	}
 	return others, theirs
-}
-
-// acceptedMembers returns the members of a cluster as the last Look found them.
-func (a *API) acceptedMembers(cluster joiner.ID) []joiner.Member {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.accepted[cluster].Members
 }
 
 // updateLedgers records the results of this Look in the history of each cluster (joiner.Ledger), and adds

@@ -144,7 +144,7 @@ func (a *API) MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member
 		if ans.leader == m.ID {
 			return nil
 		}
-		return a.call(ctx, change{do: func(ctx context.Context, c memberClient) error { return c.moveLeader(ctx, m.ID) }}, ans)
+		return a.withMemberClient(ctx, ans, func(ctx context.Context, c memberClient) error { return c.moveLeader(ctx, m.ID) })
 	}
 	return fmt.Errorf("move the leadership of cluster %s to member %s: no leader answers", cluster, m.ID)
 }
@@ -169,7 +169,7 @@ func (a *API) execute(ctx context.Context, c change) error {
 func (a *API) changeUnderLock(ctx context.Context, c change) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeWindow, fmt.Errorf("it took longer than %s", changeWindow))
 	defer cancel()
-	observedAt := a.lastSeen(c.cluster)
+	observedAt := a.lastAccepted(c.cluster).observedAt
 	renewed := async(func() error { return a.renewLock(ctx, c) })
 	server, err := a.serverIfNeeded(ctx, c)
 	if unheld := renewed(); err == nil && server != nil {
@@ -189,7 +189,7 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, observedAt time
 		if age := a.wallClock().Sub(observedAt); age < 0 || age > cmp.Or(c.maxEvidenceAge, changeWindow) {
 			return fmt.Errorf("%s have passed since the members were seen, which is too long to base a change on", age.Round(time.Millisecond))
 		}
-		err := a.call(ctx, c, at)
+		err := a.withMemberClient(ctx, at, c.do)
 		if err == nil {
 			return nil
 		}
@@ -214,7 +214,7 @@ func (a *API) renewLock(ctx context.Context, c change) error {
 	if err != nil {
 		return err
 	}
-	return a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) error { return k.renew(ctx, *c.under.Intent) })
+	return a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.renew(ctx, *c.under.Intent) })
 }
 
 // serverIfNeeded returns a server that can make the change, or nil if the change is not needed.

@@ -11,12 +11,17 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 func (a *API) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, a.probeTimeout, fmt.Errorf("no complete answer within %s", a.probeTimeout))
+}
+
+func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", limit))
 }
 
 // cause replaces the error of a canceled request by the cause of the cancellation, such as a descriptive
@@ -45,18 +50,8 @@ func (a *API) memberClient(at answer) (memberClient, error) {
 	return a.conns.get(at.url)
 }
 
-func (a *API) call(ctx context.Context, c change, at answer) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
-	defer cancel()
-	server, err := a.memberClient(at)
-	if err != nil {
-		return err
-	}
-	return c.do(ctx, server)
-}
-
-func (a *API) withLockClientAt(ctx context.Context, at answer, do func(context.Context, lockClient) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+func (a *API) withMemberClient(ctx context.Context, at answer, do func(context.Context, memberClient) error) error {
+	ctx, cancel := withTimeout(ctx, changeTimeout)
 	defer cancel()
 	server, err := a.memberClient(at)
 	if err != nil {
@@ -65,17 +60,19 @@ func (a *API) withLockClientAt(ctx context.Context, at answer, do func(context.C
 	return do(ctx, server)
 }
 
-// listens reports whether a port accepts connections.
-func (a *API) listens(ctx context.Context, at string) bool { return a.dialOnce(ctx, at) == nil }
-
-func (a *API) dialOnce(ctx context.Context, at string) error {
+func (a *API) dial(ctx context.Context, to endpoint) (net.Conn, error) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	u, err := url.Parse(at)
+	u, err := url.Parse(to.url)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	conn, err := a.resolved.dial(ctx, u.Host)
+	return a.resolved.dial(ctx, u.Host)
+}
+
+// dialOnce returns nil if a port accepts connections.
+func (a *API) dialOnce(ctx context.Context, to endpoint) error {
+	conn, err := a.dial(ctx, to)
 	if err == nil {
 		conn.Close()
 	}
@@ -84,14 +81,8 @@ func (a *API) dialOnce(ctx context.Context, at string) error {
 
 // isLocalAddress reports whether an address belongs to this host, which may have several. A connection to a
 // local address has the same IP address at both ends.
-func (a *API) isLocalAddress(ctx context.Context, c endpoint) bool {
-	ctx, cancel := a.withProbeTimeout(ctx)
-	defer cancel()
-	u, err := url.Parse(c.url)
-	if err != nil {
-		return false
-	}
-	conn, err := a.resolved.dial(ctx, u.Host)
+func (a *API) isLocalAddress(ctx context.Context, at endpoint) bool {
+	conn, err := a.dial(ctx, at)
 	if err != nil {
 		return false
 	}

@@ -112,11 +112,10 @@ var errExpectsTLS = errors.New("the port speaks https, but the URL says http")
 // statusFailure returns the error for a status other than 200. It recognizes the response of a Go server
 // that expects TLS on this port.
 func statusFailure(res *http.Response, body []byte) error {
-	err := statusError{res.Status, res.StatusCode}
 	if res.TLS == nil && res.StatusCode == http.StatusBadRequest && string(body) == "Client sent an HTTP request to an HTTPS server.\n" {
 		return tlsError{errExpectsTLS}
 	}
-	return err
+	return statusError{res.Status, res.StatusCode}
 }
 
 func getJSON[T any](ctx context.Context, c *http.Client, url string) (body T, err error) {
@@ -178,35 +177,22 @@ type handshake struct {
 }
 
 func (h *handshake) watch(ctx context.Context) context.Context {
-	accept := func() {
+	record := func(change func()) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.accepted = true
-	}
-	setLookup := func(name string) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.lookup = name
+		change()
 	}
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		DNSStart: func(info httptrace.DNSStartInfo) { setLookup(info.Host) },
+		DNSStart: func(info httptrace.DNSStartInfo) { record(func() { h.lookup = info.Host }) },
 		DNSDone: func(info httptrace.DNSDoneInfo) {
 			if info.Err == nil {
-				setLookup("")
+				record(func() { h.lookup = "" })
 			}
 		},
-		TLSHandshakeStart: accept,
-		GotConn:           func(httptrace.GotConnInfo) { accept() },
-		TLSHandshakeDone: func(_ tls.ConnectionState, err error) {
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			h.done, h.err = true, err
-		},
-		GotFirstResponseByte: func() {
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			h.answered = true
-		},
+		TLSHandshakeStart:    func() { record(func() { h.accepted = true }) },
+		GotConn:              func(httptrace.GotConnInfo) { record(func() { h.accepted = true }) },
+		TLSHandshakeDone:     func(_ tls.ConnectionState, err error) { record(func() { h.done, h.err = true, err }) },
+		GotFirstResponseByte: func() { record(func() { h.answered = true }) },
 	})
 }
 
@@ -239,11 +225,8 @@ func (h *handshake) explain(ctx context.Context, err error) error {
 
 // isAlert reports whether an error is a TLS alert, which may also arrive after the handshake.
 func isAlert(err error) bool {
-	op := (*net.OpError)(nil)
-	if !errors.As(err, &op) {
-		return false
-	}
-	return op.Op == "remote error" || op.Op == "local error"
+	op, is := errors.AsType[*net.OpError](err)
+	return is && (op.Op == "remote error" || op.Op == "local error")
 }
 
 // isHandshakeRejection reports whether a handshake failed because of what the server sent, as opposed to a timeout or

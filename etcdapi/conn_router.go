@@ -14,15 +14,20 @@ import (
 // preferredServer returns the leader that the last Look found. If there is none, it returns any member that has a
 // quorum.
 func (a *API) preferredServer(ctx context.Context, cluster joiner.ID) (answer, error) {
-	a.mu.Lock()
-	leaderAnswers := a.accepted[cluster].leaderAnswers
-	a.mu.Unlock()
-	for _, ans := range leaderAnswers {
+	for _, ans := range a.lastAccepted(cluster).leaderAnswers {
 		if !a.isRemoved(ans.endpoint) {
 			return ans, nil
 		}
 	}
 	return a.quorumMember(ctx, cluster)
+}
+
+func (a *API) preferredClient(ctx context.Context, cluster joiner.ID) (v3Client, error) {
+	at, err := a.preferredServer(ctx, cluster)
+	if err != nil {
+		return v3Client{}, err
+	}
+	return a.conns.get(at.url)
 }
 
 // quorumMember returns the answer of a server with a fresh member list that a quorum has confirmed. It
@@ -76,11 +81,7 @@ func (a *API) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []jo
 func (a *API) withV3(ctx context.Context, cluster joiner.ID, do func(context.Context, v3Client) error) error {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	at, err := a.preferredServer(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	c, err := a.conns.get(at.url)
+	c, err := a.preferredClient(ctx, cluster)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,9 @@ func (c *conns) connection(url string) (connection, error) {
 	if known, there := c.open[url]; there {
 		return known, nil
 	}
-	client, err := c.dial(url)
+	config := etcdconn.Config(url, c.tls, c.resolved.dial, maxBody)
+	config.MaxUnaryRetries = 1 // the number of attempts, despite its name
+	client, err := clientv3.New(config)
 	if err != nil {
 		return connection{}, err
 	}
@@ -88,18 +90,8 @@ func (c *conns) connect(url string) {
 	}
 }
 
-func (c *conns) dial(url string) (*clientv3.Client, error) {
-	config := etcdconn.Config(url, c.tls, c.resolved.dial, maxBody)
-	config.MaxUnaryRetries = 1 // the number of attempts, despite its name
-	return clientv3.New(config)
-}
-
 func (c *conns) drop(url string) {
-	c.mu.Lock()
-	known, there := c.open[url]
-	delete(c.open, url)
-	c.mu.Unlock()
-	if there {
+	if known, there := c.detach(url); there {
 		known.client.Close()
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -34,35 +33,28 @@ type evidence struct {
 // gatherEvidence collects the evidence on a cluster, such as which members are caught up and which host holds the
 // membership lock. The parameter extraURLs lists additional URLs at which to ask for the leader's progress.
 func (a *API) gatherEvidence(ctx context.Context, b acceptedList, extraURLs []string) evidence {
-	var storedLocks locks
-	var reading sync.WaitGroup
-	reading.Go(func() {
-		storedLocks = a.readLocks(ctx, b.reporters())
-		a.checkRestartLock(ctx, b, storedLocks.restartLock)
+	storedLocks := async(func() locks {
+		read := a.readLocks(ctx, b.reporters())
+		a.checkRestartLock(ctx, b, read.restartLock)
+		return read
 	})
-	var denial *joiner.Barred
-	reading.Go(func() { denial = a.checkAuthorized(ctx, b.reporters()) })
-	var downSince downSinceRecords
-	reading.Go(func() { downSince = a.readDownSince(ctx, b) })
-	var reads linearizableReads
-	reading.Go(func() { reads = a.readLinearizable(ctx, b, a.thorough) })
-	var connected connections
-	reading.Go(func() { connected = a.readConnections(ctx, b.Members) })
+	denial := async(func() *joiner.Barred { return a.checkAuthorized(ctx, b.reporters()) })
+	downSince := async(func() downSinceRecords { return a.readDownSince(ctx, b) })
+	reads := async(func() linearizableReads { return a.readLinearizable(ctx, b, a.thorough) })
+	connected := async(func() connections { return a.readConnections(ctx, b.Members) })
 	alarms, err := a.alarms(ctx, b)
 	e := evidence{err: err}
 	if err == nil {
 		e = a.awaitCatchUp(ctx, b, extraURLs)
 	}
 	e.alarms = alarms
-	reading.Wait()
-	e.linearizableReads = reads
-	if e.err != nil && !a.thorough {
-		e.linearizableReads = a.readLinearizable(ctx, b, true) // without the leader's report, this shows which members are part of the quorum
+	e.locks, e.denial, e.downSince, e.linearizableReads, e.connections = storedLocks(), denial(), downSince(), reads(), connected()
+	if e.err != nil && !a.thorough { // without the leader's report, this shows which members are part of the quorum
+		e.linearizableReads = a.readLinearizable(ctx, b, true)
 	}
-	if lockDenial := a.accessDenial(storedLocks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
-		denial, lockDenial.Intent = lockDenial, true
+	if lockDenial := a.accessDenial(e.locks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
+		e.denial, lockDenial.Intent = lockDenial, true
 	}
-	e.denial, e.locks, e.downSince, e.connections = denial, storedLocks, downSince, connected
 	return e
 }
 
@@ -151,7 +143,7 @@ func commonAlarms(each []map[joiner.ID][]string) map[joiner.ID][]string {
 func (b acceptedList) nonMemberAlarms(alarms map[joiner.ID][]string) []string {
 	var kinds []string
 	for id, raised := range alarms {
-		if _, listed := memberOf(b.Members, id); !listed {
+		if !hasMember(b.Members, id) {
 			kinds = append(kinds, raised...)
 		}
 	}

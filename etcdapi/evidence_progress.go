@@ -152,13 +152,12 @@ func (a *API) overdueIndex(cluster joiner.ID, p progress, now time.Time) uint64 
 	return c.list[0].index
 }
 
-// allCaughtUp reports whether all these members have the newest entry.
 func (e evidence) allCaughtUp(list []joiner.Member) bool {
 	return !slices.ContainsFunc(list, func(m joiner.Member) bool { return !e.caughtUp(m.ID) })
 }
 
 // findLeader asks the leader for its progress. It tries the leader's client URLs and other likely URLs on
-// its hosts, because the advertised URL may be localhost or may not answer.
+// its hosts, because the advertised URL may be localhost or may not answer. The first valid answer wins.
 func (a *API) findLeader(ctx context.Context, b acceptedList, extraURLs []string) (from string, p progress, err error) {
 	leader, _ := memberOf(b.Members, b.Leader)
 	urls := slices.Concat(a.usableClientURLs(leader), extraURLs)
@@ -166,18 +165,13 @@ func (a *API) findLeader(ctx context.Context, b acceptedList, extraURLs []string
 		urls = append(urls, ans.url)
 	}
 	slices.Sort(urls)
-	return a.firstProgress(ctx, b, slices.Compact(urls))
-}
-
-// firstProgress asks all URLs in parallel and returns the first valid answer.
-func (a *API) firstProgress(ctx context.Context, b acceptedList, urls []string) (from string, p progress, err error) {
 	type found struct {
 		from string
 		progress
 		err error
 	}
 	var errs []error
-	for f := range askAll(ctx, urls, func(ctx context.Context, u string) found {
+	for f := range askAll(ctx, slices.Compact(urls), func(ctx context.Context, u string) found {
 		p, err := a.progressAt(ctx, u, b)
 		return found{u, p, err}
 	}) {

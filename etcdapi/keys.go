@@ -91,9 +91,7 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 // API. Only an etcd with --enable-v2 answers. None of the requests is a quorum read, because such a read
 // goes through the raft log, and would crash every etcd 3.6 in the cluster.
 func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Data) {
-	a.mu.Lock()
-	witnesses := a.accepted[cluster].witnesses
-	a.mu.Unlock()
+	witnesses := a.lastAccepted(cluster).witnesses
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	for v := range askAll(ctx, witnesses, a.v2DataAt) {

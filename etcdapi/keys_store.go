@@ -86,7 +86,7 @@ func (s *store) try(ctx context.Context, at answer, limit time.Duration, request
 	if at.api != "v3" {
 		return errors.New("this is not supported with etcd 2")
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", limit))
+	ctx, cancel := withTimeout(ctx, limit)
 	defer cancel()
 	c, err := s.api.conns.get(at.url)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -57,9 +58,9 @@ type lockClient interface {
 // sets Lease and Revision in i when it acquires the lock.
 func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
 	if i.Purpose == joiner.ToStop && i.Lease == 0 {
-		i.Process = a.processStart(ctx, a.acceptedMembers(cluster), i.Member)
+		i.Process = a.processStart(ctx, a.lastAccepted(cluster).Members, i.Member)
 	}
-	return a.withLockClient(ctx, cluster, "acquire the membership lock", func(ctx context.Context, k lockClient) error {
+	return a.withLockClient(ctx, cluster, "acquire the membership lock", func(ctx context.Context, k memberClient) error {
 		if i.Lease != 0 {
 			return k.renew(ctx, *i)
 		}
@@ -75,7 +76,7 @@ func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) er
 // Release releases this host's membership lock. It is not an error if the lock is already gone. If i is a
 // restart lock, Release deletes it together with the membership lock that was written with it.
 func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error {
-	return a.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k lockClient) error {
+	return a.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k memberClient) error {
 		return k.release(ctx, i)
 	})
 }
@@ -83,15 +84,15 @@ func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) e
 // Forget deletes the join record. It does nothing if the record is absent or belongs to
 // a newer join.
 func (a *API) Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error {
-	return a.withLockClient(ctx, cluster, "delete the join record", func(ctx context.Context, k lockClient) error {
+	return a.withLockClient(ctx, cluster, "delete the join record", func(ctx context.Context, k memberClient) error {
 		return k.deleteJoinRecord(ctx, begun)
 	})
 }
 
-func (a *API) withLockClient(ctx context.Context, cluster joiner.ID, what string, do func(context.Context, lockClient) error) error {
+func (a *API) withLockClient(ctx context.Context, cluster joiner.ID, what string, do func(context.Context, memberClient) error) error {
 	at, err := a.preferredServer(ctx, cluster)
 	if err == nil {
-		err = a.withLockClientAt(ctx, at, do)
+		err = a.withMemberClient(ctx, at, do)
 	}
 	if errors.Is(err, errLockUnusable) {
 		a.recordLockFailure(cluster, err)
@@ -113,7 +114,6 @@ type lockFailure struct {
 // operator may have freed space or granted a role.
 const lockFailureTTL = time.Minute
 
-// recordLockFailure records that a cluster cannot store locks.
 func (a *API) recordLockFailure(cluster joiner.ID, why error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -141,10 +141,7 @@ type locks struct {
 
 // readLocks reads the locks from all reporters (see acceptedList.reporters), which must agree.
 func (a *API) readLocks(ctx context.Context, reporters []answer) locks {
-	var all []locks
-	for read := range askAll(ctx, reporters, a.readLocksAt) {
-		all = append(all, read)
-	}
+	all := slices.Collect(askAll(ctx, reporters, a.readLocksAt))
 	for _, read := range all[1:] {
 		if !read.equal(all[0]) {
 			return locks{membershipLock: &joiner.Intent{Unclear: "the leader does not answer, and the members disagree"}}
@@ -235,7 +232,7 @@ func storedFields(i joiner.Intent) joiner.Intent {
 func (a *API) KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
 	at, err := a.quorumMember(ctx, cluster, i.Member)
 	if err == nil {
-		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) error {
+		err = a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error {
 			if err := k.renew(ctx, *i); !errors.Is(err, errLockLost) {
 				return err
 			}

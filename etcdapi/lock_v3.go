@@ -73,7 +73,7 @@ func (c v3Client) readAll(ctx context.Context, withSize bool) (res *pb.TxnRespon
 		for i, key := range records {
 			reads = append(reads, readOp(key, skipped&(1<<i) != 0))
 		}
-		res, err = c.read(ctx, reads...)
+		res, err = c.keys.Txn(ctx, &pb.TxnRequest{Success: reads})
 		if !isTooLong(err) {
 			return res, err
 		}
@@ -81,11 +81,6 @@ func (c v3Client) readAll(ctx context.Context, withSize bool) (res *pb.TxnRespon
 	return nil, errValueTooLong(membershipLockKey, err)
 }
 
-func (c v3Client) read(ctx context.Context, all ...*pb.RequestOp) (*pb.TxnResponse, error) {
-	return c.keys.Txn(ctx, &pb.TxnRequest{Success: all})
-}
-
-// errValueTooLong returns the error for a value that is too long to receive.
 func errValueTooLong(key string, err error) error {
 	return fmt.Errorf("the value of the key %s is too long, so it cannot have been written by elastic-etcd: delete the key: %w", key, err)
 }
@@ -145,7 +140,7 @@ func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
 	if err != nil {
 		return classifyLockError(ctx, err)
 	}
-	res, err := c.keys.Txn(ctx, claimTxn(modifiedAt(i.Revision), *i, lease.ID))
+	res, err := c.keys.Txn(ctx, claimTxn(*i, lease.ID))
 	switch {
 	case err != nil:
 		c.revoke(ctx, lease.ID)
@@ -158,13 +153,13 @@ func (c v3Client) claim(ctx context.Context, i *joiner.Intent) error {
 	return nil
 }
 
-func claimTxn(when *pb.Compare, i joiner.Intent, lease int64) *pb.TxnRequest {
+func claimTxn(i joiner.Intent, lease int64) *pb.TxnRequest {
 	value := []byte(lockValue(i))
 	puts := []*pb.RequestOp{put(&pb.PutRequest{Key: []byte(membershipLockKey), Value: value, Lease: lease})}
 	if i.Of != nil {
 		puts = append(puts, put(&pb.PutRequest{Key: []byte(joinRecordKey), Value: value}))
 	}
-	txn := &pb.TxnRequest{Compare: []*pb.Compare{when}, Success: puts}
+	txn := &pb.TxnRequest{Compare: []*pb.Compare{keyModifiedAt(membershipLockKey, i.Revision)}, Success: puts}
 	if i.Purpose == joiner.ToStop {
 		txn.Compare = append(txn.Compare, keyModifiedAt(restartLockKey, i.HoldRevision))
 		txn.Success = append(txn.Success, put(&pb.PutRequest{Key: []byte(restartLockKey), Value: value}))
@@ -176,9 +171,7 @@ func put(r *pb.PutRequest) *pb.RequestOp {
 	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: r}}
 }
 
-// modifiedAt compares the revision of the membership lock. Revision 0 matches an absent key.
-func modifiedAt(revision int64) *pb.Compare { return keyModifiedAt(membershipLockKey, revision) }
-
+// keyModifiedAt compares the revision of a key. Revision 0 matches an absent key.
 func keyModifiedAt(key string, revision int64) *pb.Compare {
 	return &pb.Compare{
 		Key: []byte(key), Target: pb.Compare_MOD, Result: pb.Compare_EQUAL,

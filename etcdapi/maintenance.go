@@ -70,7 +70,13 @@ func (a *API) Revision(ctx context.Context, cluster joiner.ID) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	revision, err := a.revision(ctx, at)
+	ctx, cancel := a.withProbeTimeout(ctx)
+	defer cancel()
+	var revision int64
+	c, err := a.conns.get(at.url)
+	if err == nil {
+		revision, err = c.revision(ctx)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("ask %s for its revision: %w", at.url, err)
 	}
@@ -160,19 +166,11 @@ func (a *API) EachKey(ctx context.Context, cluster joiner.ID, visit func(key str
 	}
 }
 
-// revision returns the latest revision. The read needs a quorum.
-func (a *API) revision(ctx context.Context, at answer) (int64, error) {
-	ctx, cancel := a.withProbeTimeout(ctx)
-	defer cancel()
-	c, err := a.conns.get(at.url)
-	if err != nil {
-		return 0, err
-	}
+// revision returns the latest revision. The read is linearizable, so the server answers only if it has a quorum, and
+// after it has applied everything that was committed.
+func (c v3Client) revision(ctx context.Context) (int64, error) {
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true})
-	if err != nil {
-		return 0, cause(ctx, err)
-	}
-	return res.Header.Revision, nil
+	return res.GetHeader().GetRevision(), cause(ctx, err)
 }
 
 // Stir makes an idle cluster write a raft entry from time to time during the next minutes, even after this
@@ -180,11 +178,7 @@ func (a *API) revision(ctx context.Context, at answer) (int64, error) {
 // starting. It grants leases without keys, because the expiry of a lease is a raft entry that does not
 // change the revision. See joiner.Observation.NeedsEntries.
 func (a *API) Stir(ctx context.Context, cluster joiner.ID) error {
-	at, err := a.preferredServer(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	c, err := a.conns.get(at.url)
+	c, err := a.preferredClient(ctx, cluster)
 	if err != nil {
 		return err
 	}

@@ -104,15 +104,12 @@ func (v *voterCopy) fail(err error) error {
 	return fmt.Errorf("member %s: %w", v.Member, err)
 }
 
-// readLatest reads the current revision of a voter. The read is linearizable, so the voter answers only
-// after it has applied everything that was committed.
 func (v *voterCopy) readLatest(ctx context.Context) error {
-	res, err := v.client.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.RecoveredKey), CountOnly: true})
-	if err != nil {
-		return cause(ctx, err)
+	latest, err := v.client.revision(ctx)
+	if err == nil {
+		v.latest = latest
 	}
-	v.latest = res.Header.GetRevision()
-	return nil
+	return err
 }
 
 // highestRevision returns the highest revision of any voter, and sets Short for the voters that stay below
@@ -121,7 +118,7 @@ func (v *voterCopy) readLatest(ctx context.Context) error {
 // however many writes arrive: it is missing a write.
 func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (highest int64, err error) {
 	read := func(v *voterCopy) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+		ctx, cancel := withTimeout(ctx, changeTimeout)
 		defer cancel()
 		return v.readLatest(ctx)
 	}
@@ -248,13 +245,9 @@ func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []b
 // because if the members' data differs, a condition on the revision could succeed on some members and fail
 // on others.
 func (a *API) RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+	ctx, cancel := withTimeout(ctx, changeTimeout)
 	defer cancel()
-	at, err := a.preferredServer(ctx, cluster)
-	if err != nil {
-		return err
-	}
-	c, err := a.conns.get(at.url)
+	c, err := a.preferredClient(ctx, cluster)
 	if err != nil {
 		return err
 	}

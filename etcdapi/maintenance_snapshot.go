@@ -94,7 +94,7 @@ func (a *API) snapshotFrom(ctx context.Context, ans answer, serializable bool) (
 // awaitRead checks the cluster of a member. Unless the read is serializable, it returns only after the member has applied
 // every write that the cluster has acknowledged.
 func (a *API) awaitRead(ctx context.Context, c v3Client, cluster joiner.ID, serializable bool) error {
-	ctx, stop := context.WithTimeoutCause(ctx, changeTimeout, fmt.Errorf("no answer within %s", changeTimeout))
+	ctx, stop := withTimeout(ctx, changeTimeout)
 	defer stop()
 	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), KeysOnly: true, Serializable: serializable})
 	switch {

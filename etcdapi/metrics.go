@@ -22,7 +22,7 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
 	var failure error
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
+	for _, url := range a.reachedAndUsableURLs(m) {
 		if url == "" {
 			continue
 		}
@@ -50,7 +50,7 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Duration) {
 	ctx, cancel := a.withProbeTimeout(ctx)
 	defer cancel()
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
+	for _, url := range a.reachedAndUsableURLs(m) {
 		for range 3 {
 			asked := time.Now()
 			if _, err := get(ctx, a.client, url+"/version"); err != nil {
@@ -93,7 +93,7 @@ func (a *API) WithQuotas(ctx context.Context, members []joiner.Member) []joiner.
 }
 
 func (a *API) quotaOf(ctx context.Context, m joiner.Member) int64 {
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
+	for _, url := range a.reachedAndUsableURLs(m) {
 		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the quota is unknown
 		if quota := parseQuota(r.body, m.ID); quota != 0 {
 			return quota
@@ -105,13 +105,20 @@ func (a *API) quotaOf(ctx context.Context, m joiner.Member) int64 {
 var (
 	quotaMetric  = regexp.MustCompile(`\netcd_server_quota_backend_bytes (\S+)\n`)
 	serverMetric = regexp.MustCompile(`\netcd_server_id\{server_id="(\w+)"\}`)
+	loginsMetric = regexp.MustCompile(`\ngrpc_server_handled_total\{grpc_code="OK",grpc_method="Authenticate",[^}]*\} (\S+)\n`)
+	startMetric  = regexp.MustCompile(`\nprocess_start_time_seconds (\S+)\n`)
+	heapMetric   = regexp.MustCompile(`\ngo_memstats_heap_inuse_bytes (\S+)\n`)
 )
 
-// parseQuota returns zero if the metrics are those of another member, which can happen behind a proxy.
+// isFromOtherMember reports whether the metrics are those of another member, which can happen behind a proxy.
+func isFromOtherMember(metrics []byte, id joiner.ID) bool {
+	server := serverMetric.FindSubmatch(metrics)
+	return server != nil && string(server[1]) != id.String()
+}
+
 func parseQuota(metrics []byte, id joiner.ID) int64 {
-	quota, server := quotaMetric.FindSubmatch(metrics), serverMetric.FindSubmatch(metrics)
-	isOtherMember := server != nil && string(server[1]) != id.String()
-	if quota == nil || isOtherMember {
+	quota := quotaMetric.FindSubmatch(metrics)
+	if quota == nil || isFromOtherMember(metrics, id) {
 		return 0
 	}
 	bytes, err := strconv.ParseFloat(string(quota[1]), 64)
@@ -136,7 +143,7 @@ func (a *API) Logins(ctx context.Context, members []joiner.Member) (all []joiner
 }
 
 func (a *API) loginsOf(ctx context.Context, m joiner.Member) joiner.LoginCount {
-	for _, url := range slices.Compact(append([]string{m.Health.Reached}, a.usableClientURLs(m)...)) {
+	for _, url := range a.reachedAndUsableURLs(m) {
 		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the count is unknown
 		if count := parseLogins(r.body, m.ID, time.Now()); count.Heap > 0 {
 			return count
@@ -145,15 +152,8 @@ func (a *API) loginsOf(ctx context.Context, m joiner.Member) joiner.LoginCount {
 	return joiner.LoginCount{}
 }
 
-var (
-	loginsMetric = regexp.MustCompile(`\ngrpc_server_handled_total\{grpc_code="OK",grpc_method="Authenticate",[^}]*\} (\S+)\n`)
-	startMetric  = regexp.MustCompile(`\nprocess_start_time_seconds (\S+)\n`)
-	heapMetric   = regexp.MustCompile(`\ngo_memstats_heap_inuse_bytes (\S+)\n`)
-)
-
-// parseLogins returns zero if the metrics are those of another member, which can happen behind a proxy.
 func parseLogins(metrics []byte, id joiner.ID, now time.Time) joiner.LoginCount {
-	if server := serverMetric.FindSubmatch(metrics); server != nil && string(server[1]) != id.String() {
+	if isFromOtherMember(metrics, id) {
 		return joiner.LoginCount{}
 	}
 	value := func(metric *regexp.Regexp) float64 {

@@ -187,7 +187,9 @@ func (l *lookState) seed(where Where) {
 	own := parseEndpoints(peerPort, l.api.ownPeerURLs)
 	if l.api.thorough && len(l.named)+len(where.Registered) == 0 {
 		l.askNamed(own) // without any other address, the command is about this host
-		l.markGuessesNamed(own)
+		for _, peer := range own {
+			l.named[l.api.guessClient(peer)] = true
+		}
 	}
 	for _, c := range append(own, parseEndpoints(peerPort, where.Registered)...) {
 		l.ask(c, 0)
@@ -278,7 +280,7 @@ func (l *lookState) run() {
 func (l *lookState) receive(ans answer) {
 	delete(l.pending, ans.endpoint)
 	l.consider(ans)
-	l.api.recordTrusted(l, ans)
+	l.recordTrusted(ans)
 	l.retryWithPassword()
 	l.evaluate()
 }

@@ -90,8 +90,9 @@ func (l *lookState) mayUse(ans answer) bool {
 	if client, guessed := l.peerGuessOrigin(ans.endpoint); guessed && ans.isComplete() && !l.isSameEtcd(ans, client) {
 		return false
 	}
-	return !ans.isComplete() || !l.isOnlyGuessed(ans.endpoint) || l.listsGuessOrigin(ans) || ans.cluster == l.where.Data ||
-		slices.ContainsFunc(l.answers, func(other answer) bool { return other.cluster == ans.cluster })
+	listsOrigin := slices.ContainsFunc(l.guesses[ans.endpoint], ans.lists)
+	isKnownCluster := ans.cluster == l.where.Data || slices.ContainsFunc(l.answers, func(o answer) bool { return o.cluster == ans.cluster })
+	return !ans.isComplete() || !l.isOnlyGuessed(ans.endpoint) || listsOrigin || isKnownCluster
 }
 
 // quorumConfirmed reports whether the member has given an answer that a quorum confirmed.
@@ -144,10 +145,7 @@ func (l *lookState) clusterVersion(b acceptedList) joiner.Version {
 // member has been removed: the host would archive its data, lose those addresses with it, and then find no
 // cluster.
 func (l *lookState) sourcesOutdated(byData []answer) bool {
-	return len(l.acceptedLists) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, func(ans answer) bool {
-		_, listed := memberOf(ans.list, l.where.Self)
-		return listed && ans.cluster == l.where.Data
-	})
+	return len(l.acceptedLists) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, l.listsOwnMember)
 }
 
 // endpointsOf returns the addresses of the listed members, and those where they answered.

@@ -121,7 +121,7 @@ func (a *API) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.Mem
 // strangerAt describes the unrelated server at the addresses of a member that has not answered. It returns "" if there
 // is none, or if any server that denies access at those addresses may be the member.
 func (l *lookState) strangerAt(cluster joiner.ID, m joiner.Member) (found string) {
-	answers := slices.DeleteFunc(slices.Concat(l.answers, l.lateAnswers), func(ans answer) bool { return !slices.Contains(endpointsOf(m), ans.endpoint) })
+	answers := slices.DeleteFunc(slices.Concat(l.answers, l.lateAnswers), func(ans answer) bool { return !ans.belongsTo(m) })
 	var peerPorts []endpoint // of the unrelated server
 	var unexplained []endpoint
 	for _, ans := range answers {

@@ -47,7 +47,6 @@ func (l *lookState) cluster(b acceptedList) joiner.Cluster {
 	return c
 }
 
-// addFindings adds what is known about one member.
 func (l *lookState) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
 	if e.err == nil {
 		m.Health.Match, m.Health.Following, m.Health.Receiving = e.match[m.ID], e.caughtUp(m.ID), e.receiving[m.ID]
@@ -81,7 +80,7 @@ func (l *lookState) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool
 	asked := 0
 	for _, ans := range l.answers {
 		switch {
-		case !slices.Contains(endpointsOf(m), ans.endpoint):
+		case !ans.belongsTo(m):
 			continue
 		case ans.cluster == cluster:
 			other = ans.url
@@ -97,7 +96,7 @@ func (l *lookState) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool
 // "".
 func (l *lookState) accessFailure(m joiner.Member) string {
 	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
-		if ans.accessDenied() && slices.Contains(endpointsOf(m), ans.endpoint) {
+		if ans.accessDenied() && ans.belongsTo(m) {
 			return ans.err.Error()
 		}
 	}
@@ -170,7 +169,7 @@ func (l *lookState) failure(ans answer, clusters []joiner.Cluster) error {
 		return fmt.Errorf("another member of cluster %s answers at this address of member %s", ans.cluster, ans.displacedMember)
 	}
 	for _, c := range clusters {
-		if ans.cluster != c.ID && slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), ans.endpoint) }) {
+		if ans.cluster != c.ID && slices.ContainsFunc(c.Members, ans.belongsTo) {
 			return fmt.Errorf("the address of a member of cluster %s answers for cluster %s", c.ID, ans.cluster)
 		}
 	}
@@ -185,8 +184,7 @@ func (l *lookState) failure(ans answer, clusters []joiner.Cluster) error {
 // stays off after the inbound direction has failed, although the outbound direction works. So if this host
 // has just connected to a peer, that peer counts as connected, whatever the member on this host reports.
 func (l *lookState) addConnections(c *joiner.Cluster, reported connections) {
-	_, listed := memberOf(c.Members, l.where.Self)
-	runsHere := listed && l.where.Running && l.where.Data == c.ID
+	runsHere := hasMember(c.Members, l.where.Self) && l.where.Running && l.where.Data == c.ID
 	own := reported[l.where.Self]
 	for i := range c.Members {
 		m := &c.Members[i]
@@ -245,7 +243,7 @@ func (l *lookState) clustersListing(c endpoint) []joiner.ID {
 func (l *lookState) isWrongGuess(c endpoint) bool {
 	return !l.givenOrListed[c] && slices.ContainsFunc(l.answers, func(other answer) bool {
 		return slices.ContainsFunc(other.list, func(m joiner.Member) bool {
-			return m.Started() && l.leadsTo(c, m) && !slices.Contains(endpointsOf(m), c)
+			return m.Started() && l.leadsTo(c, m) && !c.belongsTo(m)
 		})
 	})
 }
@@ -279,7 +277,6 @@ func (l *lookState) plainHTTPFailures() []joiner.Failure {
 	return list[:min(len(list), maxPlainHTTPFailures)]
 }
 
-// addSuccessors fills in Successors and Checked.
 func (s *Snapshot) addSuccessors(answers []answer) {
 	for _, ans := range answers {
 		if ans.successionChecked && !slices.Contains(s.Checked, ans.cluster) {

@@ -18,23 +18,12 @@ func (l *lookState) isOnlyGuessed(c endpoint) bool {
 	return len(l.guesses[c]) > 0 && !l.givenOrListed[c] && !acceptedAsOwn
 }
 
-func (l *lookState) listsGuessOrigin(ans answer) bool {
-	return slices.ContainsFunc(l.guesses[ans.endpoint], ans.lists)
-}
-
 // isFromNamedAddress reports whether the operator gave the address of an answer. A guessed client port counts too, if
 // the operator gave the peer port from which it was guessed, and the answer lists that peer port.
 func (l *lookState) isFromNamedAddress(ans answer) bool {
 	return l.named[ans.endpoint] || slices.ContainsFunc(l.guesses[ans.endpoint], func(peer endpoint) bool {
 		return l.named[peer] && ans.lists(peer)
 	})
-}
-
-// markGuessesNamed treats the guessed client ports of these peers as given by the operator.
-func (l *lookState) markGuessesNamed(peers []endpoint) {
-	for _, peer := range peers {
-		l.named[l.api.guessClient(peer)] = true
-	}
 }
 
 // isNamedOrOwn reports whether an address, or the peer URL from which it was guessed, was given by the operator or
@@ -82,7 +71,7 @@ func (l *lookState) isFrom(ans answer, cluster joiner.ID, m joiner.Member) bool 
 	case ans.cluster != cluster:
 		return false
 	case ans.port == peerPort:
-		return ans.displacedMember != m.ID && slices.Contains(endpointsOf(m), ans.endpoint)
+		return ans.displacedMember != m.ID && ans.belongsTo(m)
 	}
 	if ans.member != m.ID {
 		return false

@@ -203,7 +203,6 @@ func (c v3Client) confirmList(ctx context.Context, ans *answer, fresh func() lis
 	return nil
 }
 
-// listResult is a server's response to a request for the member list.
 type listResult struct {
 	*clientv3.MemberListResponse
 	err error

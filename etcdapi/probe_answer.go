@@ -75,6 +75,9 @@ func endpointsOf(m joiner.Member) []endpoint {
 	return append(parseEndpoints(peerPort, m.PeerURLs), parseEndpoints(clientPort, m.ClientURLs)...)
 }
 
+// belongsTo reports whether an endpoint is one of the URLs of a member.
+func (c endpoint) belongsTo(m joiner.Member) bool { return slices.Contains(endpointsOf(m), c) }
+
 // parseVersions parses the body of /version. A cluster without an agreed version
 // reports "not_decided", which gives the zero version.
 func parseVersions(body []byte) (versions, error) {
@@ -146,6 +149,10 @@ func memberOf(list []joiner.Member, id joiner.ID) (joiner.Member, bool) {
 	return list[i], true
 }
 
+func hasMember(list []joiner.Member, id joiner.ID) bool {
+	return slices.ContainsFunc(list, func(m joiner.Member) bool { return m.ID == id })
+}
+
 // identicalURLs reports whether two sets of URLs are the same, byte for byte.
 func identicalURLs(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
@@ -172,7 +179,7 @@ func (a answer) lists(c endpoint) bool {
 func (l *lookState) isSameEtcd(ans answer, client endpoint) bool {
 	return slices.ContainsFunc(ans.list, func(m joiner.Member) bool {
 		clients := parseEndpoints(clientPort, m.ClientURLs)
-		advertisesElsewhere := slices.Contains(endpointsOf(m), ans.endpoint) && !client.sameHost(clients)
+		advertisesElsewhere := ans.belongsTo(m) && !client.sameHost(clients)
 		return slices.Contains(clients, client) || advertisesElsewhere
 	})
 }

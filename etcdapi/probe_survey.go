@@ -54,7 +54,7 @@ func (a *API) surveyAddresses(members []joiner.Member, where Where) map[endpoint
 
 // surveyOne returns what runs at an address, or nil if no etcd runs there.
 func (a *API) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *joiner.Sighting {
-	awaitDial := async(func() error { return a.dialOnce(ctx, c.url) })
+	awaitDial := async(func() error { return a.dialOnce(ctx, c) })
 	ans, dialErr := a.ask(ctx, c), awaitDial()
 	s := &joiner.Sighting{URL: c.url, For: peerURLs, Cluster: ans.cluster, Members: ans.list}
 	var status statusError
@@ -91,15 +91,14 @@ func (a *API) ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, me
 // uses TLS, plain http URLs are skipped unless they are in Config.Endpoints.
 func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testimony, failures []joiner.Failure) {
 	var asked []endpoint
-	a.mu.Lock()
 	for _, raw := range urls {
 		c, err := parseClientURL(raw, a.clientScheme)
 		allowed := !a.refusesPlain(c) || slices.Contains(a.endpoints, c)
 		if err == nil && allowed && !slices.Contains(asked, c) {
-			asked, a.mayGetPassword[c] = append(asked, c), true
+			asked = append(asked, c)
 		}
 	}
-	a.mu.Unlock()
+	a.allowPassword(asked)
 	for ans := range askAll(ctx, sortedFirstN(asked, maxEndpoints), a.askMemberList) {
 		if err := cmp.Or(ans.err, ans.quorumErr); err != nil {
 			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: denialReason(err)})

@@ -14,7 +14,6 @@ import (
 // is alive, because its content may be outdated by the next Look. The next Look therefore asks the address
 // again, and waits for it.
 
-// timeouts has the addresses that have timed out.
 type timeouts struct {
 	why         map[endpoint]error // why there was no answer
 	lateAnswers []answer           // answers that arrived since the last Look
@@ -69,7 +68,7 @@ func (a *API) recordLateAnswer(ans answer) {
 func (a *API) isBack(m joiner.Member) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.ContainsFunc(a.timeouts.lateAnswers, func(ans answer) bool { return slices.Contains(endpointsOf(m), ans.endpoint) })
+	return slices.ContainsFunc(a.timeouts.lateAnswers, func(ans answer) bool { return ans.belongsTo(m) })
 }
 
 // listensAgain reports whether a member that refused connections in the last Look accepts one
@@ -78,8 +77,8 @@ func (a *API) listensAgain(ctx context.Context, m joiner.Member) bool {
 	if !m.Health.Refused {
 		return false
 	}
-	for up := range askAll(ctx, a.closedPortsOf(m), func(ctx context.Context, c endpoint) bool { return a.listens(ctx, c.url) }) {
-		if up {
+	for err := range askAll(ctx, a.closedPortsOf(m), a.dialOnce) {
+		if err == nil {
 			return true
 		}
 	}

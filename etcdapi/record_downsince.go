@@ -27,7 +27,6 @@ type Records struct {
 // that record itself.
 var ErrRecordsIgnored = errors.New("down-since records are ignored on this host")
 
-// downSinceRecords has the down-since records that were read from a cluster.
 type downSinceRecords struct {
 	found          []joiner.FoundSilence
 	leaderStarted  int64
@@ -86,7 +85,6 @@ type authState struct {
 	at      time.Time
 }
 
-// authStateTTL is how long an authState is cached.
 const authStateTTL = 30 * time.Second
 
 func (a *API) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) joiner.SilenceTrust {
@@ -96,20 +94,15 @@ func (a *API) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) jo
 	}
 	known := a.auth.Load()
 	if known == nil || known.cluster != cluster || time.Since(known.at) > authStateTTL {
-		known = &authState{cluster, c.authIsOff(ctx), time.Now()}
+		const mayRun34 = true                             // the unreachable member has an unknown version, and may be 3.4 during an upgrade
+		on, _ := etcdconn.AuthIsOn(ctx, c.auth, mayRun34) // true if it is unknown
+		known = &authState{cluster, !on, time.Now()}
 		if ctx.Err() == nil {
 			a.auth.Store(known)
 		}
 	}
 	trust.Unsigned = known.off
 	return trust
-}
-
-// authIsOff reports whether authentication is disabled. It returns false if that is unknown.
-func (c v3Client) authIsOff(ctx context.Context) bool {
-	const mayRun34 = true // the unreachable member has an unknown version, and may be 3.4 during an upgrade
-	on, _ := etcdconn.AuthIsOn(ctx, c.auth, mayRun34)
-	return !on
 }
 
 // KeepsSilences reports whether this host would trust the down-since records that it writes.
@@ -136,7 +129,7 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 		if err != nil {
 			return err
 		}
-		s.LeaderStarted = a.processStart(ctx, a.acceptedMembers(s.Cluster), s.Leader)
+		s.LeaderStarted = a.processStart(ctx, a.lastAccepted(s.Cluster).Members, s.Leader)
 		lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.SilenceTime / time.Second)})
 		if err != nil {
 			return err

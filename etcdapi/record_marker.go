@@ -18,7 +18,7 @@ import (
 func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovered, err error) {
 	at, err := a.quorumMember(ctx, cluster)
 	if err == nil {
-		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) (err error) { r, err = k.readMarker(ctx); return err })
+		err = a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) (err error) { r, err = k.readMarker(ctx); return err })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
@@ -32,7 +32,7 @@ func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovere
 func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error {
 	at, err := a.quorumMember(ctx, cluster)
 	if err == nil {
-		err = a.withLockClientAt(ctx, at, func(ctx context.Context, k lockClient) error { return k.writeMarker(ctx, r) })
+		err = a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.writeMarker(ctx, r) })
 	}
 	if err != nil {
 		return fmt.Errorf("write the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
@@ -71,8 +71,7 @@ func (l *lookState) needsMarker(ans answer) bool {
 	if l.where.Self == 0 {
 		return l.where.Discovery.Listed() && !l.where.Discovery.Founded(ans.cluster)
 	}
-	_, listed := memberOf(ans.list, l.where.Self)
-	return !listed && ans.cluster == l.where.Data
+	return !hasMember(ans.list, l.where.Self) && ans.cluster == l.where.Data
 }
 
 // leftBehindMembers returns the members that the recovery marker names as left behind.

@@ -15,7 +15,7 @@ import (
 func (l *lookState) answersWithKnownMembers(ctx context.Context) []answer {
 	answers := slices.Clone(l.answers)
 	own := l.acceptedLists[l.where.Data]
-	if _, listed := memberOf(own.Members, l.where.Self); !listed || !own.Certain() {
+	if !hasMember(own.Members, l.where.Self) || !own.Certain() {
 		answers = l.askMore(ctx, answers, l.unaskedKnownEndpoints())
 	}
 	return answers
@@ -130,12 +130,12 @@ func (l *lookState) mayHideMarker(ans answer, locked map[endpoint]answer) bool {
 
 // isExpectedAddress reports whether an address is in this host's data, or was given by the operator.
 func (l *lookState) isExpectedAddress(c endpoint) bool {
-	return l.named[c] || slices.ContainsFunc(l.where.Known, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), c) })
+	return l.named[c] || slices.ContainsFunc(l.where.Known, c.belongsTo)
 }
 
 // memberAtOwnAddress returns the member that an answer lists at the address from which the answer came, or nil.
 func (a answer) memberAtOwnAddress() *joiner.Member {
-	if i := slices.IndexFunc(a.list, func(m joiner.Member) bool { return slices.Contains(endpointsOf(m), a.endpoint) }); i >= 0 {
+	if i := slices.IndexFunc(a.list, a.belongsTo); i >= 0 {
 		return &a.list[i]
 	}
 	return nil
@@ -169,8 +169,7 @@ func (l *lookState) markersKnown(server answer, answers []answer) bool {
 }
 
 func (l *lookState) listsOwnMember(ans answer) bool {
-	_, listed := memberOf(ans.list, l.where.Self)
-	return listed && ans.cluster == l.where.Data
+	return hasMember(ans.list, l.where.Self) && ans.cluster == l.where.Data
 }
 
 // quorumListsOwnMember reports whether a quorum of the voters in this host's data list this host's member
@@ -246,7 +245,7 @@ func (l *lookState) unreadableAt(server, client answer, answers []answer) joiner
 func whyUnreadable(server, locked answer, answers []answer) string {
 	why := cmp.Or(server.markerErr, locked.err)
 	for _, ans := range answers {
-		if m := server.memberAtOwnAddress(); why == nil && m != nil && slices.Contains(endpointsOf(*m), ans.endpoint) {
+		if m := server.memberAtOwnAddress(); why == nil && m != nil && ans.belongsTo(*m) {
 			why = cmp.Or(ans.markerErr, ans.err, ans.quorumErr)
 		}
 	}

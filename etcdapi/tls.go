@@ -37,23 +37,15 @@ func (f TLSFiles) Load() (*tls.Config, error) {
 // certificate.
 func (f TLSFiles) load() (*tls.Config, *certfile.Dates, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
-	if err := f.loadCA(c); err != nil {
-		return nil, nil, err
+	if f.CA != "" {
+		c.RootCAs = x509.NewCertPool()
+		if err := certfile.AddCAs(c.RootCAs, f.CA); err != nil {
+			return nil, nil, fmt.Errorf("read CA: %w", err)
+		}
+		pinAutoTLS(c, f.CA)
 	}
 	dates, err := f.loadCert(c)
 	return c, dates, err
-}
-
-func (f TLSFiles) loadCA(c *tls.Config) error {
-	if f.CA == "" {
-		return nil
-	}
-	c.RootCAs = x509.NewCertPool()
-	if err := certfile.AddCAs(c.RootCAs, f.CA); err != nil {
-		return fmt.Errorf("read CA: %w", err)
-	}
-	pinAutoTLS(c, f.CA)
-	return nil
 }
 
 func (f TLSFiles) loadCert(c *tls.Config) (*certfile.Dates, error) {
@@ -169,7 +161,6 @@ func isAutoTLS(cert *x509.Certificate) bool {
 	return bytes.Equal(cert.RawSubject, cert.RawIssuer) && cert.Subject.String() == "O=etcd"
 }
 
-// presentsAutoTLS reports whether the server of a connection presents an auto-TLS certificate.
 func presentsAutoTLS(state *tls.ConnectionState) bool {
 	return state != nil && len(state.PeerCertificates) > 0 && isAutoTLS(state.PeerCertificates[0])
 }

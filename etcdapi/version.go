@@ -105,9 +105,7 @@ func askVersion(ctx context.Context, binary string) (joiner.Release, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: boundedfile.AsNobody(binary)}
 	cmd.WaitDelay = time.Second // child processes may keep the pipe open
 	if err := cmd.Run(); err != nil {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
-		}
+		err = cause(ctx, err)
 		if cmd.SysProcAttr.Credential != nil && errors.Is(err, fs.ErrPermission) {
 			err = fmt.Errorf("%w (run as an unprivileged user, because users other than root can change the file)", err)
 		}
