@@ -74,14 +74,14 @@ func TestMayAskListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(a.Close)
-	l := newLookState(t.Context(), a, Where{})
+	p := a.newPoll(t.Context(), Where{})
 	plain := endpoint{clientPort, "http://10.0.0.2:2379"}
 	for from, want := range map[endpoint]bool{
 		{peerPort, "https://10.0.0.1:2380"}:  true,
 		{peerPort, "http://10.0.0.1:2380"}:   false,
 		{clientPort, "http://10.0.0.1:2379"}: false,
 	} {
-		if got := l.mayAskListed(plain, answer{endpoint: from}); got != want {
+		if got := p.targets.mayAskListed(plain, answer{endpoint: from}); got != want {
 			t.Errorf("of %s: %v", from.url, got)
 		}
 	}
@@ -93,12 +93,12 @@ func TestLoopbackIsNoMember(t *testing.T) {
 	advertises := []string{"http://localhost:2379", "http://127.0.0.1:2379", "http://10.0.0.1:2379"}
 	for peer, want := range map[string]int{"http://10.0.0.1:2380": 1, "http://10.0.0.9:2380": 3, "http://127.0.0.1:2380": 3} {
 		a := newTestAPI(t, longTimeout)
-		a.ownPeerURLs = []string{"http://10.0.0.9:2380"}
+		a.addrs.ownPeerURLs = []string{"http://10.0.0.9:2380"}
 		m := joiner.Member{ID: 1, PeerURLs: []string{peer}, ClientURLs: advertises}
-		if got := a.remoteEndpoints([]joiner.Member{m}); len(got) != want+1 {
+		if got := a.addrs.remoteEndpoints([]joiner.Member{m}); len(got) != want+1 {
 			t.Errorf("of the member at %s these are asked: %v", peer, got)
 		}
-		if got := a.usableClientURLs(m); len(got) != want {
+		if got := a.addrs.usableClientURLs(m); len(got) != want {
 			t.Errorf("the leader at %s is asked for the progress at %q", peer, got)
 		}
 	}
@@ -107,9 +107,9 @@ func TestLoopbackIsNoMember(t *testing.T) {
 // TestPlainLeader: if this host has TLS files, it does not ask the leader for the raft progress over plain http.
 func TestPlainLeader(t *testing.T) {
 	a := newTestAPI(t, longTimeout)
-	a.requiresTLS[clientPort] = true
+	a.addrs.requiresTLS[clientPort] = true
 	m := joiner.Member{ID: 1, PeerURLs: []string{"https://10.0.0.1:2380"}, ClientURLs: []string{"http://10.0.0.1:2378", "https://10.0.0.1:2379"}}
-	if got := a.usableClientURLs(m); len(got) != 1 || got[0] != "https://10.0.0.1:2379" {
+	if got := a.addrs.usableClientURLs(m); len(got) != 1 || got[0] != "https://10.0.0.1:2379" {
 		t.Errorf("it is asked at %q", got)
 	}
 }
@@ -122,8 +122,8 @@ func TestPlainPeerProvesNothing(t *testing.T) {
 	b := acceptedList{Belief: joiner.Belief{Cluster: 0xc1, Members: []joiner.Member{{ID: 2, Name: "two", PeerURLs: []string{server.URL}, ClientURLs: []string{"http://127.9.9.2:2"}}}}, witnesses: []answer{{}}}
 	for _, secured := range []bool{false, true} {
 		a := newTestAPI(t, longTimeout)
-		a.requiresTLS[peerPort] = secured
-		if l := a.readLinearizable(t.Context(), b, true); l.quorumConfirmed[2] == secured {
+		a.addrs.requiresTLS[peerPort] = secured
+		if l := a.newPoll(t.Context(), Where{}).evidence.readLinearizable(t.Context(), b, true); l.quorumConfirmed[2] == secured {
 			t.Errorf("with TLS files: %t; it is proven to take part: %t", secured, l.quorumConfirmed[2])
 		}
 	}
@@ -156,7 +156,7 @@ func TestRunningHere(t *testing.T) {
 	} {
 		a := apiOf(t, db1)
 		a.recordOwn(c.where)
-		if got := a.resolved.own.ID; got != c.want {
+		if got := a.conns.resolved.own.ID; got != c.want {
 			t.Errorf("%s: the own member is %s, want %s", what, got, c.want)
 		}
 	}
@@ -166,7 +166,7 @@ func TestRunningHere(t *testing.T) {
 // prove that this member is down.
 func TestSurveyOfNamesAtLoopback(t *testing.T) {
 	a := apiOf(t, db1)
-	a.resolved.open = func(context.Context, joiner.Member, string) (net.Conn, error) {
+	a.conns.resolved.open = func(context.Context, joiner.Member, string) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, 1)}, Err: syscall.ECONNREFUSED}
 	}
 	seen := a.Survey(t.Context(), []joiner.Member{db1, db2}, Where{})

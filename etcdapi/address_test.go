@@ -15,7 +15,7 @@ func TestZoneInURL(t *testing.T) {
 	if err != nil || c.url != peer {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	if got := newTestAPI(t, longTimeout).guessClient(c); got.url != "http://[fe80::1%25lo]:1" {
+	if got := newTestAPI(t, longTimeout).addrs.guessClient(c); got.url != "http://[fe80::1%25lo]:1" {
 		t.Errorf("guessed %+v", got)
 	}
 	s := newTestAPI(t, longTimeout).Look(t.Context(), Where{Registered: []string{peer}})

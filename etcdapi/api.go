@@ -34,13 +34,8 @@ package etcdapi
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
-	"net/http"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -106,108 +101,42 @@ type Config struct {
 // API queries etcd servers. It remembers the members that it has found, and tracks across Looks how long
 // each has been unreachable or stalled. Its methods may be called concurrently.
 type API struct {
-	ownPeerURLs    []string
-	endpoints      []endpoint
-	clientPort     int
-	peerPort       int    // the default peer port to try
-	clientScheme   string // default scheme of client URLs
-	thorough       bool
-	probeTimeout   time.Duration
-	hasCA          map[port]bool // ports for which the operator gave a CA
-	requiresTLS    map[port]bool // ports on which plain http URLs are skipped
-	allowPlainHTTP atomic.Bool   // ask plain http URLs anyway, see Where.Plain
-	client, peer   *http.Client
-	dates          map[port]*certfile.Dates // the validity of this host's certificates; nil if there is no certificate
-	conns          conns
-	resolved       *dialedIPs // the IP address of each dialed host name
-	credentials    Credentials
-	records        Records
-	sizeKeys       map[string][]byte
-	auth           atomic.Pointer[authState]
-	wallClock      func() time.Time // the wall clock, which also advances while the machine is suspended
-
-	lifetime   context.Context // canceled by Close
-	cancel     context.CancelFunc
-	background sync.WaitGroup // requests that outlive their Look
-
-	mu             sync.Mutex // protects the fields below
-	timeouts       timeouts
-	commits        map[joiner.ID]commits
-	leases         map[joiner.ID]int64 // the lease of the membership lock that was last seen in each cluster
-	ledgers        map[joiner.ID]*joiner.Ledger
-	knownEndpoints map[joiner.ID][]endpoint
-	namedClusters  map[joiner.ID]bool // the clusters that were found at an address that the operator gave
-	// accepted has the most recently accepted member list of each cluster.
-	accepted       map[joiner.ID]acceptedList
-	mayGetPassword map[endpoint]bool      // client ports to which the password may be sent
-	ownPorts       []endpoint             // client ports of this host's own etcd
-	ownRuns        bool                   // whether that etcd runs
-	memberAt       map[endpoint]joiner.ID // the member found at each client port by the last Look
-	grpc           map[endpoint]bool      // whether that member runs etcd 3
-	leaders        map[endpoint]bool      // whether that member is the leader
-	closedPorts    map[endpoint]bool      // endpoints that refused the connection in the last Look
-	slow           map[endpoint]bool      // endpoints that took half of the probe timeout or more
-	removed        map[endpoint]time.Time // when the member at this client port was removed
-	// lockFailures has, for each cluster, the reason why the membership lock could not be written.
-	lockFailures map[joiner.ID]lockFailure
-	// authorized has the clusters whose membership our user is allowed to change.
-	authorized map[joiner.ID]bool
+	thorough   bool
+	addrs      *addressRules
+	cache      *cache
+	password   *passwordGuard
+	conns      *conns
+	prober     *prober
+	router     *router
+	changer    *changer
+	locks      *lockStore
+	downSince  *downSinceStore
+	metrics    *metricsReader
+	authorizer *authorizer
+	hasher     *hasher
 }
 
 // New creates an API. It reads the TLS files and checks the endpoints. Errors name the
 // file or the endpoint. New opens no connection.
 func New(cfg Config) (*API, error) {
-	clientTLS, clientDates, err := cfg.Client.cloneOrLoad(cfg.ClientTLS)
-	if err != nil {
-		return nil, fmt.Errorf("TLS to client ports: %w", err)
-	}
-	peerTLS, peerDates, err := cfg.peerFiles().cloneOrLoad(cfg.PeerTLS)
-	if err != nil {
-		return nil, fmt.Errorf("TLS to peer ports: %w", err)
-	}
-	if len(cfg.CipherSuites) > 0 {
-		suites := withDefaultSuites(cfg.CipherSuites)
-		clientTLS.CipherSuites, peerTLS.CipherSuites = suites, suites
-	}
-	resolved := &dialedIPs{open: dialShortLived, ipOf: map[string]string{}, lastAsked: map[string]time.Time{}}
-	a := &API{
-		ownPeerURLs:    cfg.Own,
-		clientPort:     cfg.ClientPort,
-		peerPort:       defaultPeerPort,
-		clientScheme:   "http",
-		thorough:       cfg.Thorough,
-		probeTimeout:   cfg.ProbeTimeout,
-		client:         newHTTPClient(clientTLS, clientPort, resolved),
-		peer:           newHTTPClient(peerTLS, peerPort, resolved),
-		resolved:       resolved,
-		credentials:    cfg.As,
-		records:        cfg.Records,
-		sizeKeys:       cfg.SizeKeys,
-		wallClock:      func() time.Time { return time.Now().Round(0) },
-		authorized:     map[joiner.ID]bool{},
-		ledgers:        map[joiner.ID]*joiner.Ledger{},
-		knownEndpoints: map[joiner.ID][]endpoint{},
-		namedClusters:  map[joiner.ID]bool{},
-		accepted:       map[joiner.ID]acceptedList{},
-		dates:          map[port]*certfile.Dates{clientPort: clientDates, peerPort: peerDates},
-		hasCA:          map[port]bool{clientPort: cfg.Client.CA != "", peerPort: cfg.peerFiles().CA != ""},
-		requiresTLS:    map[port]bool{clientPort: cfg.Client != TLSFiles{}, peerPort: cfg.peerFiles() != TLSFiles{} || anyHTTPS(cfg.Own)},
-		removed:        map[endpoint]time.Time{},
-		mayGetPassword: map[endpoint]bool{},
-		lockFailures:   map[joiner.ID]lockFailure{},
-		timeouts:       timeouts{why: map[endpoint]error{}},
-		commits:        map[joiner.ID]commits{},
-		leases:         map[joiner.ID]int64{},
-	}
-	a.lifetime, a.cancel = context.WithCancel(context.Background())
-	a.conns = conns{tls: clientTLS, as: cfg.As, certificateUser: trackCommonName(clientTLS), checkPasswordAllowed: a.checkPasswordAllowed, resolved: resolved, open: map[string]connection{}}
-	if cfg.acceptsAutoTLSPeers() {
-		acceptAutoTLS(a.peer.Transport.(*http.Transport))
-	}
-	a.applyDefaults(cfg)
-	if err := a.addEndpoints(cfg.Endpoints); err != nil {
+	a := &API{thorough: cfg.Thorough, addrs: newAddressRules(cfg), cache: newCache()}
+	a.password = &passwordGuard{addrs: a.addrs, mu: &a.cache.mu, mayGetPassword: map[endpoint]bool{}}
+	var err error
+	if a.conns, err = newConns(cfg, a.password); err != nil {
 		return nil, err
 	}
+	if err := a.addrs.addEndpoints(cfg.Endpoints); err != nil {
+		return nil, err
+	}
+	a.prober = &prober{addrs: a.addrs, cache: a.cache, conns: a.conns, password: a.password}
+	a.prober.lifetime, a.prober.cancel = context.WithCancel(context.Background())
+	a.router = &router{addrs: a.addrs, cache: a.cache, conns: a.conns, prober: a.prober}
+	a.changer = &changer{cache: a.cache, conns: a.conns, router: a.router}
+	a.locks = &lockStore{cache: a.cache, conns: a.conns, router: a.router, sizeKeys: cfg.SizeKeys}
+	a.metrics = &metricsReader{addrs: a.addrs, conns: a.conns}
+	a.downSince = &downSinceStore{conns: a.conns, metrics: a.metrics, records: cfg.Records}
+	a.authorizer = &authorizer{cache: a.cache, conns: a.conns, password: a.password}
+	a.hasher = &hasher{router: a.router, moveLeader: a.MoveLeader}
 	return a, nil
 }
 
@@ -221,36 +150,13 @@ func (cfg Config) peerFiles() TLSFiles {
 	return cfg.Client
 }
 
-func (a *API) applyDefaults(cfg Config) {
-	if cfg.ProbeTimeout <= 0 {
-		a.probeTimeout = defaultProbeTimeout
-	}
-	if cfg.ClientPort == 0 {
-		a.clientPort = defaultClientPort
-	}
-	if cfg.Client != (TLSFiles{}) {
-		a.clientScheme = "https"
-	}
-}
-
-func (a *API) addEndpoints(raw []string) error {
-	for _, s := range raw {
-		c, err := parseClientURL(s, a.clientScheme)
-		if err != nil {
-			return err
-		}
-		a.endpoints = append(a.endpoints, c)
-	}
-	return nil
-}
-
 // Close closes all connections. The API cannot be used afterwards.
 func (a *API) Close() {
-	a.cancel()
-	a.background.Wait()
-	a.client.CloseIdleConnections()
-	a.peer.CloseIdleConnections()
-	a.conns.close()
+	a.prober.cancel()
+	a.prober.background.Wait()
+	a.conns.client.CloseIdleConnections()
+	a.conns.peer.CloseIdleConnections()
+	a.conns.grpc.close()
 }
 
 // Sight is the result of one Look.

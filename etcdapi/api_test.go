@@ -40,21 +40,21 @@ func TestNewErrors(t *testing.T) {
 
 func TestEndpoints(t *testing.T) {
 	a := newTestAPI(t, longTimeout, "10.0.0.1:2379", "https://[::1]:2379/")
-	if got := []string{a.endpoints[0].url, a.endpoints[1].url}; got[0] != "http://10.0.0.1:2379" || got[1] != "https://[::1]:2379" {
+	if got := []string{a.addrs.endpoints[0].url, a.addrs.endpoints[1].url}; got[0] != "http://10.0.0.1:2379" || got[1] != "https://[::1]:2379" {
 		t.Errorf("endpoints %q", got)
 	}
-	a.clientPort = 4001
+	a.addrs.clientPort = 4001
 	for peer, want := range map[string]string{
 		"http://10.0.0.1:2380": "http://10.0.0.1:4001",
 		"https://[::1]:2380":   "https://[::1]:4001",
 		"https://host:7001":    "https://host:4001",
 	} {
-		if got := a.guessClient(endpoint{peerPort, peer}); got != (endpoint{clientPort, want}) {
+		if got := a.addrs.guessClient(endpoint{peerPort, peer}); got != (endpoint{clientPort, want}) {
 			t.Errorf("guess for %s is %v, want %s", peer, got, want)
 		}
 	}
-	a.clientScheme = "https"
-	if got := a.guessClient(endpoint{peerPort, "http://10.0.0.1:2380"}).url; got != "https://10.0.0.1:4001" {
+	a.addrs.clientScheme = "https"
+	if got := a.addrs.guessClient(endpoint{peerPort, "http://10.0.0.1:2380"}).url; got != "https://10.0.0.1:4001" {
 		t.Errorf("guess with TLS files is %s", got)
 	}
 }

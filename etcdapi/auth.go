@@ -80,16 +80,21 @@ func lacksRole(err error) bool {
 	return errors.As(err, &refused) && refused.isMissingRole
 }
 
+// authorizer finds out whether our user may change the membership, and explains a denial.
+type authorizer struct {
+	cache    *cache
+	conns    *conns
+	password *passwordGuard
+}
+
 // passwordIsRotating reports whether etcd rejected a password that was valid earlier and that comes from a
 // file. That suggests that the password was changed in the cluster, and that the file will be updated soon.
-func (a *API) passwordIsRotating(err error) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return isWrongPassword(err) && a.credentials.File != "" && len(a.authorized) > 0
+func (a *authorizer) passwordIsRotating(err error) bool {
+	return isWrongPassword(err) && a.conns.credentials.File != "" && a.cache.wasEverAuthorized()
 }
 
 // accessDenial converts an authError to the type that joiner uses. It returns nil for other errors.
-func (a *API) accessDenial(err error) *joiner.Barred {
+func (a *authorizer) accessDenial(err error) *joiner.Barred {
 	var refused authError
 	if !errors.As(err, &refused) {
 		return nil
@@ -112,17 +117,17 @@ func denialReason(err error) joiner.Reason {
 // checkAuthorized checks in advance whether our user is allowed to change the membership of a cluster, so
 // that a change does not fail halfway. It returns the denial, or nil if the user has the permission or the
 // check was inconclusive. Only a success is cached.
-func (a *API) checkAuthorized(ctx context.Context, reporters []answer) *joiner.Barred {
+func (a *authorizer) checkAuthorized(ctx context.Context, reporters []answer) *joiner.Barred {
 	cluster := reporters[0].cluster
-	if a.isAuthorized(cluster) {
+	if a.cache.isAuthorized(cluster) {
 		return nil
 	}
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	var denial *joiner.Barred
 	for err := range askAll(ctx, reporters, a.checkRootRoleAt) {
 		if err == nil {
-			a.setAuthorized(cluster)
+			a.cache.setAuthorized(cluster)
 		}
 		if denial = a.accessDenial(err); denial == nil {
 			return nil // not a denial: if the user lacks the role, the change itself will fail
@@ -131,34 +136,40 @@ func (a *API) checkAuthorized(ctx context.Context, reporters []answer) *joiner.B
 	return denial
 }
 
-func (a *API) checkRootRoleAt(ctx context.Context, at answer) error {
-	if err := a.checkPasswordAllowed(at.url); a.credentials.hasUser() && err != nil {
+func (a *authorizer) checkRootRoleAt(ctx context.Context, at answer) error {
+	if err := a.password.check(at.url); a.conns.credentials.hasUser() && err != nil {
 		return err
 	}
 	if at.api == "v2" {
-		c, err := a.v2Client(at.url)
+		c, err := a.conns.v2Client(at.url)
 		if err != nil {
 			return err
 		}
-		return c.checkRootRole(ctx, a.credentials)
+		return c.checkRootRole(ctx, a.conns.credentials)
 	}
-	c, err := a.conns.get(at.url)
+	c, err := a.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}
 	return c.checkRootRole(ctx)
 }
 
-func (a *API) isAuthorized(cluster joiner.ID) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.authorized[cluster]
+func (c *cache) isAuthorized(cluster joiner.ID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.authorized[cluster]
 }
 
-func (a *API) setAuthorized(cluster joiner.ID) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.authorized[cluster] = true
+func (c *cache) wasEverAuthorized() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.authorized) > 0
+}
+
+func (c *cache) setAuthorized(cluster joiner.ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.authorized[cluster] = true
 }
 
 // checkRootRole returns nil if our user has the role root. It tests this by reading the definition of the
@@ -224,7 +235,7 @@ func IsDenied(err error) bool { return denialReason(err) != "" }
 
 // AuthIsOn reports whether clients must log in. If it returns an error, it also returns true.
 func (a *API) AuthIsOn(ctx context.Context, cluster joiner.ID) (on bool, err error) {
-	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
+	err = a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
 		const mayRun34 = true // as during an upgrade
 		on, err = etcdconn.AuthIsOn(ctx, c.auth, mayRun34)
 		return err

@@ -2,14 +2,24 @@ package etcdapi
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The password must not be sent to every server that asks for it. Anyone who can write to a discovery
-// service can register an address, and a fake server asks for a password just like a real one.
+// passwordGuard decides which servers may get the password. Not every server that asks for it may, because anyone who
+// can write to a discovery service can register an address, and a fake server asks just like a real one.
+type passwordGuard struct {
+	addrs *addressRules
+
+	mu             *sync.Mutex       // that of the cache; protects the fields below
+	mayGetPassword map[endpoint]bool // client ports to which the password may be sent
+	ownPorts       []endpoint        // client ports of this host's own etcd
+	ownRuns        bool              // whether that etcd runs
+}
 
 var (
 	errPlainHTTP = authError{reason: joiner.AuthFailed, err: errors.New("the password is not sent over plain http, because TLS files are given (to send it anyway, add the URL to --endpoints)")}
@@ -19,7 +29,7 @@ var (
 	errNotOwnEtcd = errors.New("it asks for the password, which a server on this host gets only while etcd runs on this host's data, or if its URL is in --endpoints")
 )
 
-// checkPasswordAllowed returns an error if the password must not be sent to a server. It may be sent to:
+// check returns an error if the password must not be sent to a server. It may be sent to:
 //
 //   - endpoints that the operator gave
 //   - servers verified by the operator's CA
@@ -27,24 +37,24 @@ var (
 //   - this host's own etcd, while it runs
 //
 // If client TLS files are given, plain http is allowed only for endpoints that the operator gave.
-func (a *API) checkPasswordAllowed(base string) error {
+func (g *passwordGuard) check(base string) error {
 	c := endpoint{clientPort, base}
 	https := strings.HasPrefix(base, "https://")
 	switch {
-	case slices.Contains(a.endpoints, c), a.verifies(c):
+	case slices.Contains(g.addrs.endpoints, c), g.addrs.verifies(c):
 		return nil
-	case a.clientScheme == "https" && !https && !a.allowPlainHTTP.Load():
+	case g.addrs.clientScheme == "https" && !https && !g.addrs.allowPlainHTTP.Load():
 		return errPlainHTTP
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	own := slices.Contains(a.ownPorts, c)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	own := slices.Contains(g.ownPorts, c)
 	switch {
-	case own && a.ownRuns:
+	case own && g.ownRuns:
 		return nil
-	case own, c.sameHost(parseEndpoints(peerPort, a.ownPeerURLs)):
+	case own, c.sameHost(parseEndpoints(peerPort, g.addrs.ownPeerURLs)):
 		return errNotOwnEtcd
-	case !a.mayGetPassword[c]:
+	case !g.mayGetPassword[c]:
 		return errUntrusted
 	}
 	return nil
@@ -53,53 +63,59 @@ func (a *API) checkPasswordAllowed(base string) error {
 // recordOwn records the client ports of this host's own etcd, and whether that etcd is running. While it is
 // down, any local user can listen on its ports, and the other members still list those addresses. A local
 // user can also listen on any other port of this host.
-func (a *API) recordOwn(where Where) {
+func (g *passwordGuard) recordOwn(where Where) {
 	var ports []endpoint
-	for _, peer := range parseEndpoints(peerPort, a.ownPeerURLs) {
-		ports = append(ports, a.guessClient(peer))
+	for _, peer := range parseEndpoints(peerPort, g.addrs.ownPeerURLs) {
+		ports = append(ports, g.addrs.guessClient(peer))
 	}
 	if self, known := memberOf(where.Known, where.Self); known && !where.Restores {
 		ports = parseEndpoints(clientPort, self.ClientURLs)
 	}
-	a.resolved.setOwn(a.localMember(where))
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.ownPorts, a.ownRuns = ports, where.Running
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.ownPorts, g.ownRuns = ports, where.Running
 }
 
-// allowPassword records client ports to which the password may be sent.
-func (a *API) allowPassword(ports []endpoint) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// allow records client ports to which the password may be sent.
+func (g *passwordGuard) allow(ports []endpoint) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, c := range ports {
-		a.mayGetPassword[c] = true
+		g.mayGetPassword[c] = true
 	}
+}
+
+// keepOnly withdraws the permission of allow from all URLs but these.
+func (g *passwordGuard) keepOnly(urls map[string]bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.DeleteFunc(g.mayGetPassword, func(c endpoint, _ bool) bool { return !urls[c.url] })
 }
 
 // recordTrusted records the client ports to which the password may be sent: the ones that the operator
 // gave, and the ones that the latest answer lists, if two hosts have returned that same list.
-func (l *lookState) recordTrusted(last answer) {
-	if !l.api.credentials.hasUser() {
+func (p *poll) recordTrusted(last answer) {
+	if !p.conns.credentials.hasUser() {
 		return
 	}
 	var ports []endpoint
-	confirmed := l.listedOnTwoHosts(last)
-	for c := range l.depths {
-		listed := confirmed && slices.ContainsFunc(last.list, func(m joiner.Member) bool { return l.leadsTo(c, m) })
-		if c.port == clientPort && (listed || l.isNamedOrGuessedFromNamed(c)) {
+	confirmed := p.findings.listedOnTwoHosts(last)
+	for c := range p.targets.depths {
+		listed := confirmed && slices.ContainsFunc(last.list, func(m joiner.Member) bool { return p.targets.leadsTo(c, m) })
+		if c.port == clientPort && (listed || p.targets.isNamedOrGuessedFromNamed(c)) {
 			ports = append(ports, c)
 		}
 	}
-	l.api.allowPassword(ports)
+	p.password.allow(ports)
 }
 
 // listedOnTwoHosts reports whether members on two hosts return the same list.
-func (l *lookState) listedOnTwoHosts(ans answer) bool {
+func (f *findings) listedOnTwoHosts(ans answer) bool {
 	hosts := map[string]bool{}
-	for _, other := range l.answers {
-		listsItself := slices.ContainsFunc(other.list, func(m joiner.Member) bool { return l.leadsTo(other.endpoint, m) })
+	for _, other := range f.answers {
+		listsItself := slices.ContainsFunc(other.list, func(m joiner.Member) bool { return f.targets.leadsTo(other.endpoint, m) })
 		if listsItself && other.cluster == ans.cluster && sameMembers(other.list, ans.list) {
-			hosts[l.api.resolved.host(other.url)] = true
+			hosts[f.resolved.host(other.url)] = true
 		}
 	}
 	delete(hosts, joiner.SeveralIPs)
@@ -108,14 +124,14 @@ func (l *lookState) listedOnTwoHosts(ans answer) bool {
 
 // retryWithPassword repeats the requests that failed because the server asked for the password, as soon as the
 // password may be sent to that server.
-func (l *lookState) retryWithPassword() {
-	again := func(ans answer) bool { return ans.passwordWasWithheld() && l.api.checkPasswordAllowed(ans.url) == nil }
-	for _, ans := range slices.Concat(l.answers, l.unconfirmed) {
+func (p *poll) retryWithPassword() {
+	again := func(ans answer) bool { return ans.passwordWasWithheld() && p.password.check(ans.url) == nil }
+	for _, ans := range slices.Concat(p.findings.answers, p.findings.unconfirmed) {
 		if again(ans) {
-			l.start(ans.endpoint)
+			p.start(ans.endpoint)
 		}
 	}
-	l.answers, l.unconfirmed = slices.DeleteFunc(l.answers, again), slices.DeleteFunc(l.unconfirmed, again)
+	p.findings.answers, p.findings.unconfirmed = slices.DeleteFunc(p.findings.answers, again), slices.DeleteFunc(p.findings.unconfirmed, again)
 }
 
 func (a answer) passwordWasWithheld() bool {

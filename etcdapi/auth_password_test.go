@@ -51,9 +51,9 @@ func TestPasswordForOwnEtcd(t *testing.T) {
 		a.recordOwn(c.where)
 		for _, url := range []string{guessed, advertised, other} {
 			if url != advertised || len(c.where.Known) > 0 {
-				a.mayGetPassword[endpoint{clientPort, url}] = true // as two members list it
+				a.password.mayGetPassword[endpoint{clientPort, url}] = true // as two members list it
 			}
-			if err := a.checkPasswordAllowed(url); (err == nil) != (url == c.want) {
+			if err := a.password.check(url); (err == nil) != (url == c.want) {
 				t.Errorf("%s: %s: %v", name, url, err)
 			}
 		}
@@ -68,7 +68,7 @@ func TestNoPasswordForLocalListener(t *testing.T) {
 		f.locked = true
 		f.members = []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{"http://127.0.0.1:1"}, ClientURLs: []string{f.url}}}
 		a := withUser(t, Config{Own: f.members[0].PeerURLs})
-		a.clientPort = portOf(t, f.url)
+		a.addrs.clientPort = portOf(t, f.url)
 		a.Look(t.Context(), Where{Data: f.cluster, Self: 1, Known: f.members, Running: running})
 		if f.gotPassword != running {
 			t.Errorf("etcd runs: %t; the server got the password: %t", running, f.gotPassword)
@@ -81,10 +81,10 @@ func TestNoPasswordForLocalListener(t *testing.T) {
 func TestUntrustedServerCannotDeny(t *testing.T) {
 	a := withUser(t, Config{})
 	stranger := answer{endpoint: endpoint{clientPort, locked(t, true)}, api: "v2", cluster: 0xc1}
-	if err := a.checkRootRoleAt(t.Context(), stranger); !errors.Is(err, errUntrusted) {
+	if err := a.authorizer.checkRootRoleAt(t.Context(), stranger); !errors.Is(err, errUntrusted) {
 		t.Errorf("got %v", err)
 	}
-	if denial := a.checkAuthorized(t.Context(), []answer{stranger}); denial != nil {
+	if denial := a.authorizer.checkAuthorized(t.Context(), []answer{stranger}); denial != nil {
 		t.Errorf("denial: %+v", denial)
 	}
 }

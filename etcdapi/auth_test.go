@@ -260,10 +260,10 @@ func TestPasswordAllowed(t *testing.T) {
 		{TLSFiles{CA: "ca"}, "https://10.0.0.1:2379", true},
 		{TLSFiles{CA: "ca"}, "http://10.0.0.9:2379", true}, // given by the operator
 	} {
-		a := &API{endpoints: []endpoint{{clientPort, "http://10.0.0.9:2379"}}, clientScheme: "http", hasCA: map[port]bool{clientPort: c.client.CA != ""},
+		g := &passwordGuard{addrs: newAddressRules(Config{Client: c.client}), mu: &sync.Mutex{},
 			mayGetPassword: map[endpoint]bool{{clientPort, "http://10.0.0.2:2379"}: true, {clientPort, "https://10.0.0.2:2379"}: true}}
-		a.applyDefaults(Config{Client: c.client, ProbeTimeout: 1, ClientPort: 1})
-		if got := a.checkPasswordAllowed(c.url) == nil; got != c.want {
+		g.addrs.endpoints = []endpoint{{clientPort, "http://10.0.0.9:2379"}}
+		if got := g.check(c.url) == nil; got != c.want {
 			t.Errorf("%v, %s: %v", c.client, c.url, got)
 		}
 	}
@@ -288,15 +288,15 @@ func TestPasswordForListedAddress(t *testing.T) {
 	asked := endpoint{clientPort, "http://127.0.0.2:11"}
 	for _, hosts := range []int{1, 2} {
 		a := newTestAPI(t, longTimeout)
-		a.credentials = Credentials{User: "root"}
-		l := newLookState(t.Context(), a, Where{})
-		l.depths[asked] = 0
+		a.conns.credentials = Credentials{User: "root"}
+		p := a.newPoll(t.Context(), Where{})
+		p.targets.depths[asked] = 0
 		for _, m := range list[:hosts] {
 			ans := answer{endpoint: endpoint{peerPort, m.PeerURLs[0]}, cluster: 1, list: list}
-			l.answers = append(l.answers, ans)
-			l.recordTrusted(ans)
+			p.findings.answers = append(p.findings.answers, ans)
+			p.recordTrusted(ans)
 		}
-		if err := a.checkPasswordAllowed(asked.url); (err == nil) != (hosts == 2) {
+		if err := a.password.check(asked.url); (err == nil) != (hosts == 2) {
 			t.Errorf("%d hosts: %v", hosts, err)
 		}
 	}
@@ -322,15 +322,15 @@ func TestNoPasswordForForgedList(t *testing.T) {
 		"a dot at the end":  {said(dotted, dotted, evil), said(evil, dotted, evil)},
 	} {
 		a := newTestAPI(t, longTimeout)
-		a.credentials = Credentials{User: "root"}
-		l := newLookState(t.Context(), a, Where{})
-		a.resolved.recordIP("evil.example:1", &net.TCPAddr{IP: net.ParseIP("127.0.0.66"), Port: 1})
+		a.conns.credentials = Credentials{User: "root"}
+		p := a.newPoll(t.Context(), Where{})
+		a.conns.resolved.recordIP("evil.example:1", &net.TCPAddr{IP: net.ParseIP("127.0.0.66"), Port: 1})
 		asked := endpoint{clientPort, evil.ClientURLs[0]}
-		l.depths[asked], l.answers = 0, answers
+		p.targets.depths[asked], p.findings.answers = 0, answers
 		for _, ans := range answers {
-			l.recordTrusted(ans)
+			p.recordTrusted(ans)
 		}
-		if a.checkPasswordAllowed(asked.url) == nil {
+		if a.password.check(asked.url) == nil {
 			t.Errorf("%s: the password may go to %s", name, asked.url)
 		}
 	}

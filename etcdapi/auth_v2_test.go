@@ -97,7 +97,7 @@ func TestPasswordRotates(t *testing.T) {
 			t.Error("the valid password is not used")
 		}
 		if writeFile(t, was.File, "a guess\n"); !file {
-			a.credentials = Credentials{User: "root", Password: "a guess"}
+			a.conns.credentials = Credentials{User: "root", Password: "a guess"}
 		}
 		if rotates() != file {
 			t.Errorf("from a file %t: rotates %t", file, !file)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,98 +19,123 @@ const (
 	maxRemembered = 16
 )
 
-// remember stores the addresses of each cluster, for the next Look and for membership changes. An accepted
-// member list replaces the stored addresses, so that removed members are forgotten.
-func (a *API) remember(l *lookState, seen time.Time) {
-	a.forgetUnasked(l)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.recordMembers(l)
-	a.recordSlow(l)
-	a.recordTimeouts(l)
-	for id, b := range l.acceptedLists {
-		b.observedAt = seen
-		a.knownEndpoints[id], a.accepted[id] = l.endpointsOf(b), b
-	}
-	for _, ans := range l.answers {
-		hasRoom := a.namedClusters[ans.cluster] || len(a.namedClusters) < maxClusters
-		if ans.isComplete() && l.isFromNamedAddress(ans) && hasRoom {
-			a.namedClusters[ans.cluster] = true
-		}
-		if _, accepted := l.acceptedLists[ans.cluster]; ans.isComplete() && !accepted {
-			list := append(a.knownEndpoints[ans.cluster], ans.endpoint)
-			a.knownEndpoints[ans.cluster] = sortedFirstN(append(list, ans.listedEndpoints()...), maxRemembered)
-		}
-	}
-	a.forgetExcessClusters(l)
+// cache is what an API remembers from one poll to the next.
+type cache struct {
+	wallClock func() time.Time // the wall clock, which also advances while the machine is suspended
+
+	mu sync.Mutex // protects the fields below, and those of passwordGuard
+
+	accepted       map[joiner.ID]acceptedList // the most recently accepted member list of each cluster
+	knownEndpoints map[joiner.ID][]endpoint
+	namedClusters  map[joiner.ID]bool // the clusters that were found at an address that the operator gave
+	ledgers        map[joiner.ID]*joiner.Ledger
+	commits        map[joiner.ID]commits
+	leases         map[joiner.ID]int64       // the lease of the membership lock that was last seen
+	lockFailures   map[joiner.ID]lockFailure // why the membership lock could not be written
+	authorized     map[joiner.ID]bool        // the clusters whose membership our user is allowed to change
+
+	memberAt    map[endpoint]joiner.ID // the member found at each client port by the last poll
+	isGRPC      map[endpoint]bool      // whether that member runs etcd 3
+	leaders     map[endpoint]bool      // whether that member is the leader
+	closedPorts map[endpoint]bool      // endpoints that refused the connection in the last poll
+	slow        map[endpoint]bool      // endpoints that took half of the probe timeout or more
+	removed     map[endpoint]time.Time // when the member at this client port was removed
+	timedOut    map[endpoint]error     // why there was no answer
+	lateAnswers []answer               // answers of timed-out endpoints that arrived since the last poll
 }
 
-// forgetUnasked drops all state for the addresses that this Look did not ask. Otherwise memory would grow
-// without limit: a spare host polls for months, and anyone who knows the discovery token can keep
-// registering new addresses.
-func (a *API) forgetUnasked(l *lookState) {
-	urls := map[string]bool{}
-	for c := range l.depths {
-		urls[c.url] = true
+func newCache() *cache {
+	return &cache{
+		wallClock:      func() time.Time { return time.Now().Round(0) },
+		accepted:       map[joiner.ID]acceptedList{},
+		knownEndpoints: map[joiner.ID][]endpoint{},
+		namedClusters:  map[joiner.ID]bool{},
+		ledgers:        map[joiner.ID]*joiner.Ledger{},
+		commits:        map[joiner.ID]commits{},
+		leases:         map[joiner.ID]int64{},
+		lockFailures:   map[joiner.ID]lockFailure{},
+		authorized:     map[joiner.ID]bool{},
+		removed:        map[endpoint]time.Time{},
+		timedOut:       map[endpoint]error{},
 	}
-	a.conns.closeAllExcept(urls)
-	a.resolved.expire(urls, time.Now(), idleTimeout+a.probeTimeout)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	maps.DeleteFunc(a.mayGetPassword, func(c endpoint, _ bool) bool { return !urls[c.url] })
+}
+
+// remember stores the addresses of each cluster, for the next Look and for membership changes. An accepted
+// member list replaces the stored addresses, so that removed members are forgotten.
+func (c *cache) remember(f *findings, seen time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.recordMembers(f)
+	c.recordSlow(f)
+	c.recordTimeouts(f)
+	for id, b := range f.acceptedLists {
+		b.observedAt = seen
+		c.knownEndpoints[id], c.accepted[id] = f.endpointsOf(b), b
+	}
+	for _, ans := range f.answers {
+		hasRoom := c.namedClusters[ans.cluster] || len(c.namedClusters) < maxClusters
+		if ans.isComplete() && f.targets.isFromNamedAddress(ans) && hasRoom {
+			c.namedClusters[ans.cluster] = true
+		}
+		if _, accepted := f.acceptedLists[ans.cluster]; ans.isComplete() && !accepted {
+			list := append(c.knownEndpoints[ans.cluster], ans.endpoint)
+			c.knownEndpoints[ans.cluster] = sortedFirstN(append(list, ans.listedEndpoints()...), maxRemembered)
+		}
+	}
+	c.forgetExcessClusters(f)
 }
 
 // recordSlow stores the endpoints that took half of the probe timeout or more, in this Look
 // or an earlier one.
-func (a *API) recordSlow(l *lookState) {
+func (c *cache) recordSlow(f *findings) {
 	slow := map[endpoint]bool{}
-	for c := range l.depths {
-		slow[c] = a.slow[c]
+	for ep := range f.targets.depths {
+		slow[ep] = c.slow[ep]
 	}
-	for _, ans := range slices.Concat(l.answers, l.unconfirmed) {
+	for _, ans := range slices.Concat(f.answers, f.unconfirmed) {
 		slow[ans.endpoint] = slow[ans.endpoint] || ans.slow
 	}
-	a.slow = slow
+	c.slow = slow
 }
 
-func (a *API) wasSlow(c endpoint) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.slow[c]
+func (c *cache) wasSlow(ep endpoint) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.slow[ep]
 }
 
 // forgetExcessClusters drops the clusters that exceed maxClusters. It always keeps the cluster of this host's data,
 // the cluster that its discovery token bootstrapped, and the clusters that the operator named.
-func (a *API) forgetExcessClusters(l *lookState) {
-	ids := slices.Sorted(maps.Keys(a.knownEndpoints))
+func (c *cache) forgetExcessClusters(f *findings) {
+	ids := slices.Sorted(maps.Keys(c.knownEndpoints))
 	mustKeep := func(id joiner.ID) bool {
-		return id == l.where.Data || l.where.Discovery.Founded(id) || a.namedClusters[id]
+		return id == f.where.Data || f.where.Discovery.Founded(id) || c.namedClusters[id]
 	}
 	others := slices.DeleteFunc(slices.Clone(ids), mustKeep)
 	room := max(0, maxClusters-(len(ids)-len(others)))
 	for _, id := range others[min(len(others), room):] {
-		delete(a.knownEndpoints, id)
-		delete(a.accepted, id)
-		delete(a.ledgers, id)
-		delete(a.commits, id)
-		delete(a.leases, id)
+		delete(c.knownEndpoints, id)
+		delete(c.accepted, id)
+		delete(c.ledgers, id)
+		delete(c.commits, id)
+		delete(c.leases, id)
 	}
 }
 
 // isNamed reports whether an address that the operator gave has ever led to this
 // cluster.
-func (a *API) isNamed(cluster joiner.ID) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.namedClusters[cluster]
+func (c *cache) isNamed(cluster joiner.ID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.namedClusters[cluster]
 }
 
 // rememberedEndpoints returns all stored addresses in a fixed order.
-func (a *API) rememberedEndpoints() []endpoint {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (c *cache) rememberedEndpoints() []endpoint {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	var list []endpoint
-	for _, some := range a.knownEndpoints {
+	for _, some := range c.knownEndpoints {
 		list = append(list, some...)
 	}
 	return sortedFirstN(list, len(list))
@@ -117,11 +143,11 @@ func (a *API) rememberedEndpoints() []endpoint {
 
 // clientsOf returns the client ports that confirmed the last accepted member list of a cluster, separately
 // for the leader and for the other members.
-func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, others []endpoint) {
-	b := a.lastAccepted(cluster)
+func (c *cache) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, others []endpoint) {
+	b := c.lastAccepted(cluster)
 	for _, ans := range b.witnesses {
 		switch {
-		case a.isRemoved(ans.endpoint):
+		case c.isRemoved(ans.endpoint):
 		case slices.ContainsFunc(b.leaderAnswers, func(l answer) bool { return l.endpoint == ans.endpoint }):
 			leaderPorts = append(leaderPorts, ans.endpoint)
 		default:
@@ -131,22 +157,40 @@ func (a *API) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, other
 	return b.Leader, leaderPorts, others
 }
 
+// clientURLsOf returns the client URLs at which m answered in the last Look, followed by the ones that it
+// advertises.
+func (c *cache) clientURLsOf(m joiner.Member, scheme string) (urls []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for at, id := range c.memberAt {
+		if id == m.ID && at.port == clientPort {
+			urls = append(urls, at.url)
+		}
+	}
+	for _, url := range m.ClientURLs {
+		if at, err := parseClientURL(url, scheme); err == nil && c.memberAt[at] != m.ID {
+			urls = append(urls, at.url)
+		}
+	}
+	return urls
+}
+
 // lastAccepted returns the most recently accepted member list of a cluster.
-func (a *API) lastAccepted(cluster joiner.ID) acceptedList {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.accepted[cluster]
+func (c *cache) lastAccepted(cluster joiner.ID) acceptedList {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.accepted[cluster]
 }
 
 // splitByMember splits client ports into those of the given members and all others.
-func (a *API) splitByMember(list []endpoint, of []joiner.ID) (others, theirs []endpoint) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, c := range list {
-		if slices.Contains(of, a.memberAt[c]) {
-			theirs = append(theirs, c)
+func (c *cache) splitByMember(list []endpoint, of []joiner.ID) (others, theirs []endpoint) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, ep := range list {
+		if slices.Contains(of, c.memberAt[ep]) {
+			theirs = append(theirs, ep)
 		} else {
-			others = append(others, c)
+			others = append(others, ep)
 		}
 	}
 	return others, theirs
@@ -154,24 +198,24 @@ func (a *API) splitByMember(list []endpoint, of []joiner.ID) (others, theirs []e
 
 // updateLedgers records the results of this Look in the history of each cluster (joiner.Ledger), and adds
 // to each member how long it has been unreachable or stalled.
-func (a *API) updateLedgers(l *lookState, clusters []joiner.Cluster) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (c *cache) updateLedgers(f *findings, clusters []joiner.Cluster) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for i := range clusters {
-		c := &clusters[i]
-		if a.ledgers[c.ID] == nil {
-			a.ledgers[c.ID] = &joiner.Ledger{}
+		cluster := &clusters[i]
+		if c.ledgers[cluster.ID] == nil {
+			c.ledgers[cluster.ID] = &joiner.Ledger{}
 		}
-		e, _ := l.evidenceOn(c.ID)
-		a.ledgers[c.ID].Note(joiner.Times{Now: time.Now(), Asked: l.askedAt(c.Members), Matched: e.matchedAt, Read: e.reportedAt, Aged: e.downSince.agesMeasuredAt}, c)
+		e, _ := f.evidenceOn(cluster.ID)
+		c.ledgers[cluster.ID].Note(joiner.Times{Now: time.Now(), Asked: f.targets.askedAt(cluster.Members), Matched: e.matchedAt, Read: e.reportedAt, Aged: e.downSince.agesMeasuredAt}, cluster)
 	}
 }
 
 // closedPortsOf returns the endpoints of a member that refused the connection in the last Look.
-func (a *API) closedPortsOf(m joiner.Member) []endpoint {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return slices.DeleteFunc(endpointsOf(m), func(c endpoint) bool { return !a.closedPorts[c] })
+func (c *cache) closedPortsOf(m joiner.Member) []endpoint {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(endpointsOf(m), func(ep endpoint) bool { return !c.closedPorts[ep] })
 }
 
 // etcd panics if its status is read while it applies its own removal (etcd-io/etcd#21966), and systemd
@@ -182,48 +226,48 @@ const removedGrace = 15 * time.Second
 
 // recordMembers records which member answers at each client port, whether it speaks gRPC and is the leader,
 // and which ports are closed.
-func (a *API) recordMembers(l *lookState) {
-	a.memberAt, a.grpc, a.leaders, a.closedPorts = map[endpoint]joiner.ID{}, map[endpoint]bool{}, map[endpoint]bool{}, map[endpoint]bool{}
-	for _, ans := range l.answers {
-		a.closedPorts[ans.endpoint] = errors.Is(ans.err, syscall.ECONNREFUSED)
+func (c *cache) recordMembers(f *findings) {
+	c.memberAt, c.isGRPC, c.leaders, c.closedPorts = map[endpoint]joiner.ID{}, map[endpoint]bool{}, map[endpoint]bool{}, map[endpoint]bool{}
+	for _, ans := range f.answers {
+		c.closedPorts[ans.endpoint] = errors.Is(ans.err, syscall.ECONNREFUSED)
 		if ans.port == clientPort && ans.isComplete() {
-			a.memberAt[ans.endpoint], a.grpc[ans.endpoint] = ans.member, ans.api == "v3"
-			a.leaders[ans.endpoint] = ans.member == ans.leader
+			c.memberAt[ans.endpoint], c.isGRPC[ans.endpoint] = ans.member, ans.api == "v3"
+			c.leaders[ans.endpoint] = ans.member == ans.leader
 		}
 	}
 }
 
 // speaksGRPC reports whether an etcd 3 answered at an endpoint in the last Look.
-func (a *API) speaksGRPC(c endpoint) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.grpc[c]
+func (c *cache) speaksGRPC(ep endpoint) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.isGRPC[ep]
 }
 
 // wasLeader reports whether the leader answered at an endpoint in the last Look.
-func (a *API) wasLeader(c endpoint) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.leaders[c]
+func (c *cache) wasLeader(ep endpoint) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.leaders[ep]
 }
 
 // markRemoved records that a member is about to be removed.
-func (a *API) markRemoved(m joiner.Member) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (c *cache) markRemoved(m joiner.Member) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(a.removed, func(_ endpoint, at time.Time) bool { return now.Sub(at) >= removedGrace })
-	for c, id := range a.memberAt {
+	maps.DeleteFunc(c.removed, func(_ endpoint, at time.Time) bool { return now.Sub(at) >= removedGrace })
+	for ep, id := range c.memberAt {
 		if id == m.ID {
-			a.removed[c] = now
+			c.removed[ep] = now
 		}
 	}
 }
 
 // isRemoved reports whether the member at a client port was removed recently.
-func (a *API) isRemoved(c endpoint) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	at, removed := a.removed[c]
+func (c *cache) isRemoved(ep endpoint) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	at, removed := c.removed[ep]
 	return removed && time.Since(at) < removedGrace
 }

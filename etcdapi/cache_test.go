@@ -43,7 +43,7 @@ func TestManyAddressesDoNotDisplaceMembers(t *testing.T) {
 	f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 	a := newTestAPI(t, longTimeout)
 	_, port, _ := strings.Cut(strings.TrimPrefix(f.url, "http://"), ":")
-	fmt.Sscan(port, &a.clientPort)
+	fmt.Sscan(port, &a.addrs.clientPort)
 	f.members[0].PeerURLs = []string{"http://127.0.0.1:1"}
 	where := Where{Registered: append(crowd(t, 12), "http://127.0.0.1:1")}
 	for look := range 3 {
@@ -51,8 +51,8 @@ func TestManyAddressesDoNotDisplaceMembers(t *testing.T) {
 		if len(s.Clusters) != 1 || s.Clusters[0].ID != f.cluster {
 			t.Fatalf("Look %d: want the cluster of the members, got %+v after %d addresses", look, s.Clusters, s.Contacts)
 		}
-		if len(a.knownEndpoints) > maxClusters {
-			t.Errorf("Look %d: %d clusters are remembered", look, len(a.knownEndpoints))
+		if len(a.cache.knownEndpoints) > maxClusters {
+			t.Errorf("Look %d: %d clusters are remembered", look, len(a.cache.knownEndpoints))
 		}
 	}
 }
@@ -66,8 +66,8 @@ func TestOwnClusterIsRemembered(t *testing.T) {
 	f.cluster = 0xfff // sorts after all the other cluster IDs
 	a := newTestAPI(t, longTimeout, f.url)
 	a.Look(t.Context(), Where{Registered: crowd(t, 12)})
-	if _, known := a.knownEndpoints[f.cluster]; !known || len(a.knownEndpoints) != maxClusters {
-		t.Errorf("%d clusters are remembered, the one that the admin named: %t", len(a.knownEndpoints), known)
+	if _, known := a.cache.knownEndpoints[f.cluster]; !known || len(a.cache.knownEndpoints) != maxClusters {
+		t.Errorf("%d clusters are remembered, the one that the admin named: %t", len(a.cache.knownEndpoints), known)
 	}
 }
 
@@ -82,20 +82,20 @@ func TestHangingHostIsAwaitedOnce(t *testing.T) {
 	stranger := "http://" + frozen.Addr().String()
 	for several, awaited := range map[bool]bool{true: false, false: true} {
 		a := newTestAPI(t, longTimeout)
-		a.slow = map[endpoint]bool{{peerPort, stranger}: true}
-		l := newLookState(t.Context(), a, Where{})
-		l.pending[endpoint{peerPort, stranger}] = true
+		a.cache.slow = map[endpoint]bool{{peerPort, stranger}: true}
+		p := a.newPoll(t.Context(), Where{})
+		p.pending[endpoint{peerPort, stranger}] = true
 		word := joiner.Word{{URL: "http://10.0.0.1:2379", Member: 1}}
 		if several {
 			word = append(word, joiner.Witness{URL: "http://10.0.0.2:2379", Member: 2})
 		}
 		b := joiner.Belief{Word: word}
-		l.acceptedLists[1], l.evidence[b.Key()] = acceptedList{Belief: b}, evidence{}
-		if l.isDone() == awaited {
+		p.findings.acceptedLists[1], p.findings.evidence[b.Key()] = acceptedList{Belief: b}, evidence{}
+		if p.isDone() == awaited {
 			t.Errorf("two hosts give the list: %t; want it awaited: %t", several, awaited)
 		}
-		a.slow = nil
-		if l.isDone() {
+		a.cache.slow = nil
+		if p.isDone() {
 			t.Error("the first Look does not wait")
 		}
 	}
@@ -111,12 +111,12 @@ func TestForgedClientURLsDoNotEndTheWait(t *testing.T) {
 		return []joiner.Member{{ID: 1, Name: "one", PeerURLs: []string{peer.url}, ClientURLs: []string{clientURL}}}
 	}
 	for believedURL, awaited := range map[string]bool{client.url: false, "http://127.9.9.66:2379": true} {
-		l := newLookState(t.Context(), newTestAPI(t, longTimeout), Where{})
-		l.pending[client], l.guesses[client] = true, []endpoint{peer}
-		l.answers = []answer{{endpoint: peer, cluster: 0xc1, list: listAt(client.url), versions: version}}
+		p := newTestAPI(t, longTimeout).newPoll(t.Context(), Where{})
+		p.pending[client], p.targets.guesses[client] = true, []endpoint{peer}
+		p.findings.answers = []answer{{endpoint: peer, cluster: 0xc1, list: listAt(client.url), versions: version}}
 		b := joiner.Belief{Cluster: 0xc1, Leader: 1, Members: listAt(believedURL)}
-		l.acceptedLists[b.Cluster], l.evidence[b.Key()] = acceptedList{Belief: b}, evidence{linearizableReads: linearizableReads{quorumConfirmed: map[joiner.ID]bool{1: true}}}
-		if l.isDone() == awaited {
+		p.findings.acceptedLists[b.Cluster], p.findings.evidence[b.Key()] = acceptedList{Belief: b}, evidence{linearizableReads: linearizableReads{quorumConfirmed: map[joiner.ID]bool{1: true}}}
+		if p.isDone() == awaited {
 			t.Errorf("the accepted list has %s; want the client port awaited: %t", believedURL, awaited)
 		}
 	}
@@ -133,7 +133,7 @@ func TestSlowAreRemembered(t *testing.T) {
 	a, stranger := newTestAPI(t, 50*time.Millisecond), "http://"+frozen.Addr().String()
 	for i, want := range []bool{true, true, false} {
 		a.Look(t.Context(), Where{Registered: []string{stranger, stranger}[:2-i/2*2]})
-		if got := a.wasSlow(endpoint{peerPort, stranger}); got != want {
+		if got := a.cache.wasSlow(endpoint{peerPort, stranger}); got != want {
 			t.Errorf("Look %d: %t", i, got)
 		}
 	}
@@ -165,7 +165,7 @@ func TestRemovedIsLeftAlone(t *testing.T) {
 	if two.asked != before {
 		t.Errorf("it was asked %d times", two.asked-before)
 	}
-	if len(one.requested()) != 2 || a.isRemoved(endpoint{clientPort, one.url}) {
+	if len(one.requested()) != 2 || a.cache.isRemoved(endpoint{clientPort, one.url}) {
 		t.Errorf("changes at the other member: %q", one.requested())
 	}
 }

@@ -44,7 +44,7 @@ type change struct {
 // It takes at most one ProbeTimeout plus 15 s (changeWindow), which is much less than the TTL of the
 // membership lock. So no request is sent after the lock has expired. Add does not retry.
 func (a *API) Add(ctx context.Context, cluster joiner.ID, peerURLs []string, learner bool, under Under) error {
-	return a.execute(ctx, change{
+	return a.changer.execute(ctx, change{
 		under:   under,
 		what:    fmt.Sprintf("add member %q to cluster %s", peerURLs, cluster),
 		cluster: cluster,
@@ -59,8 +59,8 @@ func (a *API) Add(ctx context.Context, cluster joiner.ID, peerURLs []string, lea
 // Remove removes m. It fails if, since the member was last observed, its peer URLs have changed, it has
 // started, or it has answered. Removing a member that is already gone is not an error.
 func (a *API) Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, under Under) error {
-	listens := sync.OnceValue(async(func() bool { return a.listensAgain(ctx, m) }))
-	return a.execute(ctx, change{
+	listens := sync.OnceValue(async(func() bool { return a.prober.listensAgain(ctx, m) }))
+	return a.changer.execute(ctx, change{
 		under:          under,
 		what:           fmt.Sprintf("remove member %s from cluster %s", m.ID, cluster),
 		cluster:        cluster,
@@ -77,10 +77,10 @@ func (a *API) Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, un
 			return listed, nil
 		},
 		do: func(ctx context.Context, c memberClient) error {
-			if a.isBack(m) || listens() {
+			if a.cache.isBack(m) || listens() {
 				return errors.New("it is responding again") // the next Look identifies the server
 			}
-			a.markRemoved(m)
+			a.cache.markRemoved(m)
 			return c.remove(ctx, m.ID)
 		},
 	})
@@ -89,8 +89,8 @@ func (a *API) Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, un
 // Update sets the peer URLs of m. It fails if the member's URLs have changed since it was observed, or if
 // it still runs at its old URLs on another host. If it has the new URLs already, Update does nothing.
 func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string, under Under) error {
-	elsewhere := sync.OnceValue(async(func() string { return a.runsElsewhere(ctx, cluster, m, peerURLs) }))
-	return a.execute(ctx, change{
+	elsewhere := sync.OnceValue(async(func() string { return a.prober.runsElsewhere(ctx, cluster, m, peerURLs) }))
+	return a.changer.execute(ctx, change{
 		under:   under,
 		what:    fmt.Sprintf("update member %s of cluster %s to %q", m.ID, cluster, peerURLs),
 		cluster: cluster,
@@ -117,7 +117,7 @@ func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, pe
 
 // Promote makes the learner m a voter. It does nothing if m is a voter already.
 func (a *API) Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, under Under) error {
-	return a.execute(ctx, change{
+	return a.changer.execute(ctx, change{
 		under:   under,
 		what:    fmt.Sprintf("promote member %s of cluster %s", m.ID, cluster),
 		cluster: cluster,
@@ -136,24 +136,31 @@ func (a *API) Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, u
 // MoveLeader transfers the leadership of a cluster to m. It sends the request to the leader, because no
 // other member accepts it. If m is the leader already, MoveLeader does nothing.
 func (a *API) MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
-	_, leaderPorts, others := a.clientsOf(cluster)
-	for ans := range askAll(ctx, append(leaderPorts, others...), a.ask) {
+	_, leaderPorts, others := a.cache.clientsOf(cluster)
+	for ans := range askAll(ctx, append(leaderPorts, others...), a.prober.ask) {
 		if ans.checkQuorum(cluster) != nil || ans.member != ans.leader {
 			continue
 		}
 		if ans.leader == m.ID {
 			return nil
 		}
-		return a.withMemberClient(ctx, ans, func(ctx context.Context, c memberClient) error { return c.moveLeader(ctx, m.ID) })
+		return a.conns.withMemberClient(ctx, ans, func(ctx context.Context, c memberClient) error { return c.moveLeader(ctx, m.ID) })
 	}
 	return fmt.Errorf("move the leadership of cluster %s to member %s: no leader answers", cluster, m.ID)
+}
+
+// changer makes membership changes, after checking their preconditions.
+type changer struct {
+	cache  *cache
+	conns  *conns
+	router *router
 }
 
 // execute makes a change if it is still needed. A call that returns an error may still have taken effect:
 // for example, etcd reports "server stopped" if the cluster loses its leader because of the change. So
 // after an error, the member list decides whether the change succeeded.
-func (a *API) execute(ctx context.Context, c change) error {
-	if err := a.changeUnderLock(ctx, c); err != nil {
+func (ch *changer) execute(ctx context.Context, c change) error {
+	if err := ch.changeUnderLock(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", c.what, err)
 	}
 	return nil
@@ -166,35 +173,35 @@ func (a *API) execute(ctx context.Context, c change) error {
 // All of this must finish within changeWindow, and the Look on which the change is based must not be older
 // than changeWindow either. The age is measured by the wall clock, because timers do not run while the
 // machine is suspended.
-func (a *API) changeUnderLock(ctx context.Context, c change) error {
+func (ch *changer) changeUnderLock(ctx context.Context, c change) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, changeWindow, fmt.Errorf("it took longer than %s", changeWindow))
 	defer cancel()
-	observedAt := a.lastAccepted(c.cluster).observedAt
-	renewed := async(func() error { return a.renewLock(ctx, c) })
-	server, err := a.serverIfNeeded(ctx, c)
+	observedAt := ch.cache.lastAccepted(c.cluster).observedAt
+	renewed := async(func() error { return ch.renewLock(ctx, c) })
+	server, err := ch.serverIfNeeded(ctx, c)
 	if unheld := renewed(); err == nil && server != nil {
 		err = unheld
 	}
 	if err != nil || server == nil {
 		return err
 	}
-	return a.changeAt(ctx, c, *server, observedAt)
+	return ch.changeAt(ctx, c, *server, observedAt)
 }
 
 // changeAt sends the change to one server. A member that wrongly considers healthy peers disconnected
 // rejects every change (etcd#14523), so after such a rejection the other members are tried. The parameter
 // observedAt is the time of the Look on which the change is based.
-func (a *API) changeAt(ctx context.Context, c change, at answer, observedAt time.Time) error {
+func (ch *changer) changeAt(ctx context.Context, c change, at answer, observedAt time.Time) error {
 	for {
-		if age := a.wallClock().Sub(observedAt); age < 0 || age > cmp.Or(c.maxEvidenceAge, changeWindow) {
+		if age := ch.cache.wallClock().Sub(observedAt); age < 0 || age > cmp.Or(c.maxEvidenceAge, changeWindow) {
 			return fmt.Errorf("%s have passed since the members were seen, which is too long to base a change on", age.Round(time.Millisecond))
 		}
-		err := a.withMemberClient(ctx, at, c.do)
+		err := ch.conns.withMemberClient(ctx, at, c.do)
 		if err == nil {
 			return nil
 		}
 		c.avoid = append(slices.Clip(c.avoid), at.member)
-		next, listErr := a.serverIfNeeded(ctx, c)
+		next, listErr := ch.serverIfNeeded(ctx, c)
 		switch {
 		case next == nil && listErr == nil:
 			return nil // the change took effect despite the error
@@ -206,20 +213,20 @@ func (a *API) changeAt(ctx context.Context, c change, at answer, observedAt time
 }
 
 // renewLock renews the membership lock of a change, if it has one.
-func (a *API) renewLock(ctx context.Context, c change) error {
+func (ch *changer) renewLock(ctx context.Context, c change) error {
 	if c.under.Intent == nil {
 		return nil
 	}
-	at, err := a.preferredServer(ctx, c.cluster)
+	at, err := ch.router.preferredServer(ctx, c.cluster)
 	if err != nil {
 		return err
 	}
-	return a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.renew(ctx, *c.under.Intent) })
+	return ch.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.renew(ctx, *c.under.Intent) })
 }
 
 // serverIfNeeded returns a server that can make the change, or nil if the change is not needed.
-func (a *API) serverIfNeeded(ctx context.Context, c change) (*answer, error) {
-	at, err := a.quorumMember(ctx, c.cluster, c.avoid...)
+func (ch *changer) serverIfNeeded(ctx context.Context, c change) (*answer, error) {
+	at, err := ch.router.quorumMember(ctx, c.cluster, c.avoid...)
 	if err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func TestChanges(t *testing.T) {
 			f := pair(t, seen.PeerURLs, nil)
 			a := newTestAPI(t, longTimeout, f.url)
 			lookAt(t, a)
-			a.wallClock = func() time.Time { return time.Now().Add(c.slept) }
+			a.cache.wallClock = func() time.Time { return time.Now().Add(c.slept) }
 			if err := c.do(a); err == nil || !strings.Contains(err.Error(), "since the members were seen") || len(f.requested()) > 0 {
 				t.Errorf("changes %q: %v", f.requested(), err)
 			}
@@ -155,7 +155,7 @@ func TestSuspendedDuringLook(t *testing.T) {
 	dead := joiner.Member{ID: 2, PeerURLs: []string{"http://127.9.9.2:1"}}
 	f := pair(t, dead.PeerURLs, nil)
 	a := newTestAPI(t, longTimeout, f.url)
-	a.wallClock = f.minuteLaterOncePolled
+	a.cache.wallClock = f.minuteLaterOncePolled
 	lookAt(t, a)
 	err := a.Remove(t.Context(), 0xc1, dead, Under{})
 	if err == nil || !strings.Contains(err.Error(), "since the members were seen") || len(f.requested()) > 0 {

@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -13,11 +14,60 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (a *API) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, a.probeTimeout, fmt.Errorf("no complete answer within %s", a.probeTimeout))
+// conns has the connections to all servers, by HTTP and by gRPC. It does not choose a server, see router.
+type conns struct {
+	client, peer *http.Client
+	grpc         *grpcPool
+	resolved     *dialedIPs
+	dates        map[port]*certfile.Dates // the validity of this host's certificates; nil if there is no certificate
+	credentials  Credentials
+	password     *passwordGuard
+	probeTimeout time.Duration
+}
+
+func newConns(cfg Config, password *passwordGuard) (*conns, error) {
+	clientTLS, clientDates, err := cfg.Client.cloneOrLoad(cfg.ClientTLS)
+	if err != nil {
+		return nil, fmt.Errorf("TLS to client ports: %w", err)
+	}
+	peerTLS, peerDates, err := cfg.peerFiles().cloneOrLoad(cfg.PeerTLS)
+	if err != nil {
+		return nil, fmt.Errorf("TLS to peer ports: %w", err)
+	}
+	if len(cfg.CipherSuites) > 0 {
+		suites := withDefaultSuites(cfg.CipherSuites)
+		clientTLS.CipherSuites, peerTLS.CipherSuites = suites, suites
+	}
+	resolved := &dialedIPs{open: dialShortLived, ipOf: map[string]string{}, lastAsked: map[string]time.Time{}}
+	c := &conns{
+		client:       newHTTPClient(clientTLS, clientPort, resolved),
+		peer:         newHTTPClient(peerTLS, peerPort, resolved),
+		resolved:     resolved,
+		dates:        map[port]*certfile.Dates{clientPort: clientDates, peerPort: peerDates},
+		credentials:  cfg.As,
+		password:     password,
+		probeTimeout: cmp.Or(max(cfg.ProbeTimeout, 0), defaultProbeTimeout),
+	}
+	c.grpc = &grpcPool{
+		tls:                  clientTLS,
+		as:                   cfg.As,
+		certificateUser:      trackCommonName(clientTLS),
+		checkPasswordAllowed: password.check,
+		resolved:             resolved,
+		open:                 map[string]connection{},
+	}
+	if cfg.acceptsAutoTLSPeers() {
+		acceptAutoTLS(c.peer.Transport.(*http.Transport))
+	}
+	return c, nil
+}
+
+func (c *conns) withProbeTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, c.probeTimeout, fmt.Errorf("no complete answer within %s", c.probeTimeout))
 }
 
 func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
@@ -43,36 +93,36 @@ type memberClient interface {
 	moveLeader(ctx context.Context, to joiner.ID) error
 }
 
-func (a *API) memberClient(at answer) (memberClient, error) {
+func (c *conns) memberClient(at answer) (memberClient, error) {
 	if at.api == "v2" {
-		return a.v2Client(at.url)
+		return c.v2Client(at.url)
 	}
-	return a.conns.get(at.url)
+	return c.grpc.get(at.url)
 }
 
-func (a *API) withMemberClient(ctx context.Context, at answer, do func(context.Context, memberClient) error) error {
+func (c *conns) withMemberClient(ctx context.Context, at answer, do func(context.Context, memberClient) error) error {
 	ctx, cancel := withTimeout(ctx, changeTimeout)
 	defer cancel()
-	server, err := a.memberClient(at)
+	server, err := c.memberClient(at)
 	if err != nil {
 		return err
 	}
 	return do(ctx, server)
 }
 
-func (a *API) dial(ctx context.Context, to endpoint) (net.Conn, error) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (c *conns) dial(ctx context.Context, to endpoint) (net.Conn, error) {
+	ctx, cancel := c.withProbeTimeout(ctx)
 	defer cancel()
 	u, err := url.Parse(to.url)
 	if err != nil {
 		return nil, err
 	}
-	return a.resolved.dial(ctx, u.Host)
+	return c.resolved.dial(ctx, u.Host)
 }
 
 // dialOnce returns nil if a port accepts connections.
-func (a *API) dialOnce(ctx context.Context, to endpoint) error {
-	conn, err := a.dial(ctx, to)
+func (c *conns) dialOnce(ctx context.Context, to endpoint) error {
+	conn, err := c.dial(ctx, to)
 	if err == nil {
 		conn.Close()
 	}
@@ -81,8 +131,8 @@ func (a *API) dialOnce(ctx context.Context, to endpoint) error {
 
 // isLocalAddress reports whether an address belongs to this host, which may have several. A connection to a
 // local address has the same IP address at both ends.
-func (a *API) isLocalAddress(ctx context.Context, at endpoint) bool {
-	conn, err := a.dial(ctx, at)
+func (c *conns) isLocalAddress(ctx context.Context, at endpoint) bool {
+	conn, err := c.dial(ctx, at)
 	if err != nil {
 		return false
 	}
@@ -93,10 +143,10 @@ func (a *API) isLocalAddress(ctx context.Context, at endpoint) bool {
 }
 
 // roots returns the CAs with which this host verifies a kind of port, or nil for those of the system.
-func (a *API) roots(p port) *x509.CertPool {
-	client := a.client
+func (c *conns) roots(p port) *x509.CertPool {
+	client := c.client
 	if p == peerPort {
-		client = a.peer
+		client = c.peer
 	}
 	if t, is := client.Transport.(*http.Transport); is && t.TLSClientConfig != nil {
 		return t.TLSClientConfig.RootCAs

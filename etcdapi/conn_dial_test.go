@@ -14,14 +14,14 @@ func TestDialed(t *testing.T) {
 	f := newFake(t, 1)
 	named := strings.Replace(f.url, "127.0.0.1", "localhost", 1)
 	a := newTestAPI(t, longTimeout, named)
-	if got := a.resolved.ip(named); got != "" {
+	if got := a.conns.resolved.ip(named); got != "" {
 		t.Errorf("before it was asked: %q", got)
 	}
 	a.Look(t.Context(), Where{})
-	if got := a.resolved.ip(named); got != "127.0.0.1" || a.resolved.host(named) != got {
+	if got := a.conns.resolved.ip(named); got != "127.0.0.1" || a.conns.resolved.host(named) != got {
 		t.Errorf("%s resolved to %q", named, got)
 	}
-	if got := a.resolved.ip(f.url); got != "" || a.resolved.host(f.url) != "127.0.0.1" {
+	if got := a.conns.resolved.ip(f.url); got != "" || a.conns.resolved.host(f.url) != "127.0.0.1" {
 		t.Errorf("for an IP address, it returns %q", got)
 	}
 }
@@ -43,14 +43,14 @@ func TestNameResolvesToSeveralIPs(t *testing.T) {
 func TestDialedByGRPC(t *testing.T) {
 	named := strings.Replace(newFake(t, 1).url, "127.0.0.1", "localhost", 1)
 	a := newTestAPI(t, longTimeout)
-	c, err := a.conns.get(named)
+	c, err := a.conns.grpc.get(named)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := c.checkRootRole(t.Context()); err == nil {
 		t.Error("etcd 2.3 answers by gRPC")
 	}
-	if got := a.resolved.ip(named); got != "127.0.0.1" {
+	if got := a.conns.resolved.ip(named); got != "127.0.0.1" {
 		t.Errorf("%s resolved to %q", named, got)
 	}
 }

@@ -11,31 +11,39 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// router chooses the member of a cluster to which a request is sent.
+type router struct {
+	addrs  *addressRules
+	cache  *cache
+	conns  *conns
+	prober *prober
+}
+
 // preferredServer returns the leader that the last Look found. If there is none, it returns any member that has a
 // quorum.
-func (a *API) preferredServer(ctx context.Context, cluster joiner.ID) (answer, error) {
-	for _, ans := range a.lastAccepted(cluster).leaderAnswers {
-		if !a.isRemoved(ans.endpoint) {
+func (r *router) preferredServer(ctx context.Context, cluster joiner.ID) (answer, error) {
+	for _, ans := range r.cache.lastAccepted(cluster).leaderAnswers {
+		if !r.cache.isRemoved(ans.endpoint) {
 			return ans, nil
 		}
 	}
-	return a.quorumMember(ctx, cluster)
+	return r.quorumMember(ctx, cluster)
 }
 
-func (a *API) preferredClient(ctx context.Context, cluster joiner.ID) (v3Client, error) {
-	at, err := a.preferredServer(ctx, cluster)
+func (r *router) preferredClient(ctx context.Context, cluster joiner.ID) (v3Client, error) {
+	at, err := r.preferredServer(ctx, cluster)
 	if err != nil {
 		return v3Client{}, err
 	}
-	return a.conns.get(at.url)
+	return r.conns.grpc.get(at.url)
 }
 
 // quorumMember returns the answer of a server with a fresh member list that a quorum has confirmed. It
 // prefers the leader, and then whichever other witness of the accepted list answers first. It uses a member
 // in avoid only if no other member answers.
-func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...joiner.ID) (answer, error) {
-	leader, leaderPorts, rest := a.clientsOf(cluster)
-	others, avoided := a.splitByMember(rest, avoid)
+func (r *router) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...joiner.ID) (answer, error) {
+	leader, leaderPorts, rest := r.cache.clientsOf(cluster)
+	others, avoided := r.cache.splitByMember(rest, avoid)
 	order := [][]endpoint{leaderPorts, others, avoided}
 	if slices.Contains(avoid, leader) {
 		order = [][]endpoint{others, leaderPorts, avoided}
@@ -45,7 +53,7 @@ func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...join
 		if len(some) == 0 {
 			continue
 		}
-		ans, err := a.firstWithQuorum(ctx, cluster, avoid, some)
+		ans, err := r.firstWithQuorum(ctx, cluster, avoid, some)
 		if err == nil {
 			return ans, nil
 		}
@@ -57,10 +65,10 @@ func (a *API) quorumMember(ctx context.Context, cluster joiner.ID, avoid ...join
 	return answer{}, errs[0]
 }
 
-func (a *API) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []joiner.ID, clients []endpoint) (answer, error) {
+func (r *router) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []joiner.ID, clients []endpoint) (answer, error) {
 	var fallback *answer
 	var errs []error
-	for ans := range askAll(ctx, clients, a.askForList) {
+	for ans := range askAll(ctx, clients, r.prober.askForList) {
 		switch err := ans.checkQuorum(cluster); {
 		case err != nil:
 			errs = append(errs, err)
@@ -78,10 +86,10 @@ func (a *API) firstWithQuorum(ctx context.Context, cluster joiner.ID, avoid []jo
 
 // withV3 calls do with a client of the cluster. It allows only one ProbeTimeout, because a slow request may
 // delay the start of etcd on this host.
-func (a *API) withV3(ctx context.Context, cluster joiner.ID, do func(context.Context, v3Client) error) error {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (r *router) withV3(ctx context.Context, cluster joiner.ID, do func(context.Context, v3Client) error) error {
+	ctx, cancel := r.conns.withProbeTimeout(ctx)
 	defer cancel()
-	c, err := a.preferredClient(ctx, cluster)
+	c, err := r.preferredClient(ctx, cluster)
 	if err != nil {
 		return err
 	}
@@ -89,38 +97,20 @@ func (a *API) withV3(ctx context.Context, cluster joiner.ID, do func(context.Con
 }
 
 // connectTo returns a client that is connected to m itself, and the status of m.
-func (a *API) connectTo(ctx context.Context, cluster joiner.ID, m joiner.Member) (c v3Client, status *pb.StatusResponse, err error) {
+func (r *router) connectTo(ctx context.Context, cluster joiner.ID, m joiner.Member) (c v3Client, status *pb.StatusResponse, err error) {
 	err = errors.New("none of its client URLs is known")
-	for _, url := range a.clientURLsOf(m) {
-		if c, status, err = a.connectAt(ctx, url, cluster, m.ID); err == nil {
+	for _, url := range r.cache.clientURLsOf(m, r.addrs.clientScheme) {
+		if c, status, err = r.connectAt(ctx, url, cluster, m.ID); err == nil {
 			break
 		}
 	}
 	return c, status, err
 }
 
-// clientURLsOf returns the client URLs at which m answered in the last Look, followed by the ones that it
-// advertises.
-func (a *API) clientURLsOf(m joiner.Member) (urls []string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for at, id := range a.memberAt {
-		if id == m.ID && at.port == clientPort {
-			urls = append(urls, at.url)
-		}
-	}
-	for _, url := range m.ClientURLs {
-		if at, err := parseClientURL(url, a.clientScheme); err == nil && a.memberAt[at] != m.ID {
-			urls = append(urls, at.url)
-		}
-	}
-	return urls
-}
-
-func (a *API) connectAt(ctx context.Context, url string, cluster, member joiner.ID) (v3Client, *pb.StatusResponse, error) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (r *router) connectAt(ctx context.Context, url string, cluster, member joiner.ID) (v3Client, *pb.StatusResponse, error) {
+	ctx, cancel := r.conns.withProbeTimeout(ctx)
 	defer cancel()
-	c, err := a.conns.get(url)
+	c, err := r.conns.grpc.get(url)
 	if err != nil {
 		return c, nil, err
 	}

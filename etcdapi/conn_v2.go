@@ -18,18 +18,18 @@ import (
 // v2Client changes the membership through one server.
 type v2Client struct{ clientv2.Client }
 
-func (a *API) v2Client(base string) (v2Client, error) {
+func (c *conns) v2Client(base string) (v2Client, error) {
 	cfg := clientv2.Config{
 		Endpoints:     []string{base},
-		Transport:     limitedBodies{a.client.Transport},
+		Transport:     limitedBodies{c.client.Transport},
 		CheckRedirect: func(int) error { return errors.New("it redirects elsewhere") },
 	}
-	if a.checkPasswordAllowed(base) == nil {
-		as := a.credentials.current()
+	if c.password.check(base) == nil {
+		as := c.credentials.current()
 		cfg.Username, cfg.Password = as.User, as.Password
 	}
-	c, err := clientv2.New(cfg)
-	return v2Client{c}, err
+	client, err := clientv2.New(cfg)
+	return v2Client{client}, err
 }
 
 // add works like MembersAPI.Add of client/v2, but accepts several URLs.

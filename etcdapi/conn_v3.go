@@ -13,9 +13,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// conns has one gRPC connection for each client URL. A broken connection is dropped instead of reused,
+// grpcPool has one gRPC connection for each client URL. A broken connection is dropped instead of reused,
 // because gRPC backs off for longer after each failed attempt to reconnect.
-type conns struct {
+type grpcPool struct {
 	tls                  *tls.Config
 	as                   Credentials
 	certificateUser      *commonName
@@ -43,8 +43,8 @@ type v3Client struct {
 	snapshots pb.MaintenanceClient
 }
 
-func (c *conns) get(url string) (v3Client, error) {
-	known, err := c.connection(url)
+func (p *grpcPool) get(url string) (v3Client, error) {
+	known, err := p.connection(url)
 	if err != nil {
 		return v3Client{}, err
 	}
@@ -62,62 +62,62 @@ func (c *conns) get(url string) (v3Client, error) {
 }
 
 // connection returns the connection to a URL, and creates it if necessary. It does not block.
-func (c *conns) connection(url string) (connection, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.closed {
+func (p *grpcPool) connection(url string) (connection, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed {
 		return connection{}, errors.New("the API is closed")
 	}
-	if known, there := c.open[url]; there {
+	if known, there := p.open[url]; there {
 		return known, nil
 	}
-	config := etcdconn.Config(url, c.tls, c.resolved.dial, maxBody)
+	config := etcdconn.Config(url, p.tls, p.resolved.dial, maxBody)
 	config.MaxUnaryRetries = 1 // the number of attempts, despite its name
 	client, err := clientv3.New(config)
 	if err != nil {
 		return connection{}, err
 	}
-	known := connection{client, newAuthConn(client.ActiveConnection(), c.as, func() error { return c.checkPasswordAllowed(url) })}
-	known.calls.certificateUser = c.certificateUser
-	c.open[url] = known
+	known := connection{client, newAuthConn(client.ActiveConnection(), p.as, func() error { return p.checkPasswordAllowed(url) })}
+	known.calls.certificateUser = p.certificateUser
+	p.open[url] = known
 	return known, nil
 }
 
 // connect starts to connect in the background. A failure is reported by the first request.
-func (c *conns) connect(url string) {
-	if known, err := c.connection(url); err == nil {
+func (p *grpcPool) connect(url string) {
+	if known, err := p.connection(url); err == nil {
 		known.client.ActiveConnection().Connect()
 	}
 }
 
-func (c *conns) drop(url string) {
-	if known, there := c.detach(url); there {
+func (p *grpcPool) drop(url string) {
+	if known, there := p.detach(url); there {
 		known.client.Close()
 	}
 }
 
 // closeAllExcept drops all connections except those to these URLs. The dropped connections may lead to
 // servers whose address came only from an untrusted source.
-func (c *conns) closeAllExcept(urls map[string]bool) {
-	c.mu.Lock()
+func (p *grpcPool) closeAllExcept(urls map[string]bool) {
+	p.mu.Lock()
 	var unused []connection
-	for url, known := range c.open {
+	for url, known := range p.open {
 		if !urls[url] {
 			unused = append(unused, known)
-			delete(c.open, url)
+			delete(p.open, url)
 		}
 	}
-	c.mu.Unlock()
+	p.mu.Unlock()
 	for _, known := range unused {
 		known.client.Close()
 	}
 }
 
-func (c *conns) close() {
-	c.mu.Lock()
-	open := c.open
-	c.open, c.closed = nil, true
-	c.mu.Unlock()
+func (p *grpcPool) close() {
+	p.mu.Lock()
+	open := p.open
+	p.open, p.closed = nil, true
+	p.mu.Unlock()
 	for _, known := range open {
 		known.client.Close()
 	}
@@ -125,20 +125,20 @@ func (c *conns) close() {
 
 // dropIfBroken drops a connection after an error. The connection is kept if the caller canceled the
 // request, or if the server answers but denies access.
-func (c *conns) dropIfBroken(url string, err error) {
+func (p *grpcPool) dropIfBroken(url string, err error) {
 	if !errors.Is(err, context.Canceled) && denialReason(err) == "" {
-		c.drop(url)
+		p.drop(url)
 	}
 }
 
 // detach removes a connection from the pool and hands it to the caller, who must close it. This protects a
 // long call: a Look drops the pooled connections to a member that does not answer, which would abort the
 // call.
-func (c *conns) detach(url string) (connection, bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	known, there := c.open[url]
-	delete(c.open, url)
+func (p *grpcPool) detach(url string) (connection, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	known, there := p.open[url]
+	delete(p.open, url)
 	return known, there
 }
 

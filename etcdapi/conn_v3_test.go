@@ -20,7 +20,7 @@ func TestReconnectsImmediately(t *testing.T) {
 			farLook(t, a)
 			time.Sleep(time.Second)
 		}
-		if n := len(a.conns.open); n != 2 {
+		if n := len(a.conns.grpc.open); n != 2 {
 			t.Errorf("%d connections by gRPC to the 2 members that run", n)
 		}
 		c.net.listeners[farHost(3)+":2379"] = port
@@ -36,22 +36,22 @@ func TestForgetsUnasked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := farAPI(t, newFarCluster(t, 3))
 		farLook(t, a)
-		asked := len(a.resolved.lastAsked)
+		asked := len(a.conns.resolved.lastAsked)
 		stranger := endpoint{clientPort, "http://stranger.example:2379"}
-		if _, err := a.conns.get(stranger.url); err != nil {
+		if _, err := a.conns.grpc.get(stranger.url); err != nil {
 			t.Fatal(err)
 		}
-		a.mayGetPassword[stranger] = true
-		a.resolved.recordIP("stranger.example:2379", &net.TCPAddr{IP: net.ParseIP("10.0.0.66"), Port: 2379})
-		a.resolved.lastAsked["stranger.example:2379"] = time.Now()
+		a.password.mayGetPassword[stranger] = true
+		a.conns.resolved.recordIP("stranger.example:2379", &net.TCPAddr{IP: net.ParseIP("10.0.0.66"), Port: 2379})
+		a.conns.resolved.lastAsked["stranger.example:2379"] = time.Now()
 		farLook(t, a)
-		if len(a.conns.open) != 3 || len(a.mayGetPassword) != 0 || a.resolved.ip(stranger.url) != "10.0.0.66" {
-			t.Errorf("at once: %d connections, %d trusted, IP %q", len(a.conns.open), len(a.mayGetPassword), a.resolved.ip(stranger.url))
+		if len(a.conns.grpc.open) != 3 || len(a.password.mayGetPassword) != 0 || a.conns.resolved.ip(stranger.url) != "10.0.0.66" {
+			t.Errorf("at once: %d connections, %d trusted, IP %q", len(a.conns.grpc.open), len(a.password.mayGetPassword), a.conns.resolved.ip(stranger.url))
 		}
 		time.Sleep(2 * idleTimeout)
 		farLook(t, a)
-		if n := len(a.resolved.lastAsked); n != asked || a.resolved.ip(stranger.url) != "" {
-			t.Errorf("later: %d names, want %d; IP %q", n, asked, a.resolved.ip(stranger.url))
+		if n := len(a.conns.resolved.lastAsked); n != asked || a.conns.resolved.ip(stranger.url) != "" {
+			t.Errorf("later: %d names, want %d; IP %q", n, asked, a.conns.resolved.ip(stranger.url))
 		}
 	})
 }

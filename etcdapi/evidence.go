@@ -30,29 +30,41 @@ type evidence struct {
 	connections connections
 }
 
-// gatherEvidence collects the evidence on a cluster, such as which members are caught up and which host holds the
+// evidenceReader sends the requests that make up the evidence.
+type evidenceReader struct {
+	thorough   bool
+	addrs      *addressRules
+	conns      *conns
+	authorizer *authorizer
+	metrics    *metricsReader
+	locks      *lockStore
+	downSince  *downSinceStore
+	progress   *progressReader
+}
+
+// gather collects the evidence on a cluster, such as which members are caught up and which host holds the
 // membership lock. The parameter extraURLs lists additional URLs at which to ask for the leader's progress.
-func (a *API) gatherEvidence(ctx context.Context, b acceptedList, extraURLs []string) evidence {
+func (er *evidenceReader) gather(ctx context.Context, b acceptedList, extraURLs []string) evidence {
 	storedLocks := async(func() locks {
-		read := a.readLocks(ctx, b.reporters())
-		a.checkRestartLock(ctx, b, read.restartLock)
+		read := er.locks.readLocks(ctx, b.reporters())
+		er.checkRestartLock(ctx, b, read.restartLock)
 		return read
 	})
-	denial := async(func() *joiner.Barred { return a.checkAuthorized(ctx, b.reporters()) })
-	downSince := async(func() downSinceRecords { return a.readDownSince(ctx, b) })
-	reads := async(func() linearizableReads { return a.readLinearizable(ctx, b, a.thorough) })
-	connected := async(func() connections { return a.readConnections(ctx, b.Members) })
-	alarms, err := a.alarms(ctx, b)
+	denial := async(func() *joiner.Barred { return er.authorizer.checkAuthorized(ctx, b.reporters()) })
+	downSince := async(func() downSinceRecords { return er.downSince.readDownSince(ctx, b) })
+	reads := async(func() linearizableReads { return er.readLinearizable(ctx, b, er.thorough) })
+	connected := async(func() connections { return er.readConnections(ctx, b.Members) })
+	alarms, err := er.alarms(ctx, b)
 	e := evidence{err: err}
 	if err == nil {
-		e = a.awaitCatchUp(ctx, b, extraURLs)
+		e = er.progress.awaitCatchUp(ctx, b, extraURLs)
 	}
 	e.alarms = alarms
 	e.locks, e.denial, e.downSince, e.linearizableReads, e.connections = storedLocks(), denial(), downSince(), reads(), connected()
-	if e.err != nil && !a.thorough { // without the leader's report, this shows which members are part of the quorum
-		e.linearizableReads = a.readLinearizable(ctx, b, true)
+	if e.err != nil && !er.thorough { // without the leader's report, this shows which members are part of the quorum
+		e.linearizableReads = er.readLinearizable(ctx, b, true)
 	}
-	if lockDenial := a.accessDenial(e.locks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
+	if lockDenial := er.authorizer.accessDenial(e.locks.err); lockDenial != nil { // this can also happen to a user that was authorized earlier
 		e.denial, lockDenial.Intent = lockDenial, true
 	}
 	return e
@@ -103,13 +115,13 @@ func (a alarmResult) addTo(ctx context.Context, ans *answer) error {
 
 // alarms returns the alarms on which all reporters (see acceptedList.reporters) agree. If the leader did not
 // answer, the reporters may not have been asked for alarms yet, so they are asked now.
-func (a *API) alarms(ctx context.Context, b acceptedList) (map[joiner.ID][]string, error) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (er *evidenceReader) alarms(ctx context.Context, b acceptedList) (map[joiner.ID][]string, error) {
+	ctx, cancel := er.conns.withProbeTimeout(ctx)
 	defer cancel()
 	var each []map[joiner.ID][]string
 	for _, ans := range b.reporters() {
 		if ans.api == "v3" && ans.alarms == nil {
-			if err := a.listAlarmsAt(ctx, &ans); err != nil {
+			if err := er.listAlarmsAt(ctx, &ans); err != nil {
 				return nil, err
 			}
 		}
@@ -118,8 +130,8 @@ func (a *API) alarms(ctx context.Context, b acceptedList) (map[joiner.ID][]strin
 	return commonAlarms(each), nil
 }
 
-func (a *API) listAlarmsAt(ctx context.Context, ans *answer) error {
-	c, err := a.conns.get(ans.url)
+func (er *evidenceReader) listAlarmsAt(ctx context.Context, ans *answer) error {
+	c, err := er.conns.grpc.get(ans.url)
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
@@ -164,8 +176,8 @@ type linearizableReads struct {
 // downgradeEnabledHandler). Whether a downgrade is in progress is taken from the leader's answer or, if the
 // leader does not answer, from any member that says so. It normally returns as soon as the leader has
 // answered. With waitForAll, it waits for every member, to find out which members are part of the quorum.
-func (a *API) readLinearizable(ctx context.Context, b acceptedList, waitForAll bool) linearizableReads {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (er *evidenceReader) readLinearizable(ctx context.Context, b acceptedList, waitForAll bool) linearizableReads {
+	ctx, cancel := er.conns.withProbeTimeout(ctx)
 	defer cancel()
 	type result struct {
 		by      memberPeerPort
@@ -178,13 +190,13 @@ func (a *API) readLinearizable(ctx context.Context, b acceptedList, waitForAll b
 		return l
 	}
 	for s := range askAll(ctx, peerPortsOf(b.Members), func(ctx context.Context, p memberPeerPort) result {
-		enabled, err := a.downgradeEnabled(ctx, p.endpoint, b.Cluster)
+		enabled, err := er.downgradeEnabled(ctx, p.endpoint, b.Cluster)
 		return result{p, enabled, err}
 	}) {
 		if s.err != nil {
 			continue
 		}
-		if !a.refusesPlain(s.by.endpoint) {
+		if !er.addrs.refusesPlain(s.by.endpoint) {
 			l.quorumConfirmed[s.by.id] = true
 		}
 		if s.by.id == b.Leader {
@@ -219,9 +231,9 @@ func peerPortsOf(list []joiner.Member) []memberPeerPort {
 	return ports
 }
 
-func (a *API) downgradeEnabled(ctx context.Context, peer endpoint, cluster joiner.ID) (bool, error) {
+func (er *evidenceReader) downgradeEnabled(ctx context.Context, peer endpoint, cluster joiner.ID) (bool, error) {
 	where := peer.url + "/downgrade/enabled"
-	r, err := get(ctx, a.peer, where)
+	r, err := get(ctx, er.conns.peer, where)
 	if err != nil {
 		return false, err
 	}
@@ -244,8 +256,8 @@ type connections map[joiner.ID]map[joiner.ID]bool
 
 // readConnections asks each member which peers it is connected to. It does so only in a thorough Look,
 // because only the commands that may stop or remove a voter need this, and they all set Config.Thorough.
-func (a *API) readConnections(ctx context.Context, members []joiner.Member) connections {
-	if !a.thorough || len(members) < 2 {
+func (er *evidenceReader) readConnections(ctx context.Context, members []joiner.Member) connections {
+	if !er.thorough || len(members) < 2 {
 		return nil
 	}
 	type report struct {
@@ -254,7 +266,7 @@ func (a *API) readConnections(ctx context.Context, members []joiner.Member) conn
 	}
 	all := connections{}
 	for r := range askAll(ctx, members, func(ctx context.Context, m joiner.Member) report {
-		v, _ := a.Vitals(ctx, m) // without an answer, the connections are unknown
+		v, _ := er.metrics.vitals(ctx, m) // without an answer, the connections are unknown
 		return report{m.ID, v.Peers}
 	}) {
 		all[r.by] = connectionsOf(r.by, r.peers, members)

@@ -18,11 +18,11 @@ const (
 	// network, every etcd version takes 6 ms in the median and at most 41 ms. Between continents, it takes a
 	// round trip of 400 ms plus a heartbeat interval.
 	catchUpTime = 700 * time.Millisecond
-	// firstPoll and longestPoll are the shortest and longest interval between two requests to the leader. The
+	// shortestWait and longestWait are the shortest and longest interval between two requests to the leader. The
 	// interval grows because each request briefly pauses the leader, which collects memory statistics for the
 	// response.
-	firstPoll   = 5 * time.Millisecond
-	longestPoll = 100 * time.Millisecond
+	shortestWait = 5 * time.Millisecond
+	longestWait  = 100 * time.Millisecond
 )
 
 // progress is the leader's view of how far each member has replicated the log.
@@ -80,27 +80,35 @@ func (e *evidence) update(p progress, now time.Time) {
 	e.progress, e.matchedAt, e.reportedAt = p, matched, now
 }
 
+// progressReader asks the leader how far the members have replicated the log.
+type progressReader struct {
+	thorough bool
+	addrs    *addressRules
+	cache    *cache
+	conns    *conns
+}
+
 // awaitCatchUp asks the leader which members have the most recently committed entry. It polls until all
 // awaited members have it, for at most catchUpTime.
-func (a *API) awaitCatchUp(ctx context.Context, b acceptedList, extraURLs []string) evidence {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (pr *progressReader) awaitCatchUp(ctx context.Context, b acceptedList, extraURLs []string) evidence {
+	ctx, cancel := pr.conns.withProbeTimeout(ctx)
 	defer cancel()
-	from, p, err := a.findLeader(ctx, b, extraURLs)
+	from, p, err := pr.findLeader(ctx, b, extraURLs)
 	if err != nil {
 		return evidence{err: err}
 	}
 	e := evidence{targetIndex: p.commit}
 	e.update(p, time.Now())
 	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the Look waits.
-	overdue := a.overdueIndex(b.Cluster, p, e.reportedAt)
-	awaited := slices.DeleteFunc(a.membersToAwait(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
+	overdue := pr.cache.overdueIndex(b.Cluster, p, e.reportedAt)
+	awaited := slices.DeleteFunc(pr.membersToAwait(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
 	catchUpCtx, stop := context.WithTimeout(ctx, catchUpTime)
 	defer stop()
-	for wait := firstPoll; !e.allCaughtUp(awaited); wait = min(2*wait, longestPoll) {
+	for wait := shortestWait; !e.allCaughtUp(awaited); wait = min(2*wait, longestWait) {
 		if waited := sleep.For(catchUpCtx, wait); !waited {
 			break
 		}
-		if p, e.err = a.progressAt(ctx, from, b); e.err != nil {
+		if p, e.err = pr.progressAt(ctx, from, b); e.err != nil {
 			return e
 		}
 		e.update(p, time.Now())
@@ -111,10 +119,10 @@ func (a *API) awaitCatchUp(ctx context.Context, b acceptedList, extraURLs []stri
 // membersToAwait returns the members that a Look waits for until they have caught up. These are all members that
 // have started. Unless the Look is thorough, it leaves out this host's own member: either that member is
 // not running, as at boot, or it answers this host directly.
-func (a *API) membersToAwait(list []joiner.Member) []joiner.Member {
+func (pr *progressReader) membersToAwait(list []joiner.Member) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(list), func(m joiner.Member) bool {
-		own := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(a.ownPeerURLs, u) })
-		skipOwn := own && !a.thorough
+		own := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(pr.addrs.ownPeerURLs, u) })
+		skipOwn := own && !pr.thorough
 		return !m.Started() || skipOwn
 	})
 }
@@ -134,22 +142,22 @@ type commit struct {
 // overdueIndex returns the index of the newest entry that this leader is known to have committed at least
 // catchUpTime ago. Every healthy member has that entry by now. After an election it returns zero, because a
 // new leader does not immediately know the progress of the others.
-func (a *API) overdueIndex(cluster joiner.ID, p progress, now time.Time) uint64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	c := a.commits[cluster]
-	if c.leader != p.leader || c.term != p.term {
-		c = commits{leader: p.leader, term: p.term}
+func (c *cache) overdueIndex(cluster joiner.ID, p progress, now time.Time) uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.commits[cluster]
+	if known.leader != p.leader || known.term != p.term {
+		known = commits{leader: p.leader, term: p.term}
 	}
-	c.list = append(c.list, commit{p.commit, now})
-	for len(c.list) > 1 && now.Sub(c.list[1].at) >= catchUpTime {
-		c.list = c.list[1:]
+	known.list = append(known.list, commit{p.commit, now})
+	for len(known.list) > 1 && now.Sub(known.list[1].at) >= catchUpTime {
+		known.list = known.list[1:]
 	}
-	a.commits[cluster] = c
-	if now.Sub(c.list[0].at) < catchUpTime {
+	c.commits[cluster] = known
+	if now.Sub(known.list[0].at) < catchUpTime {
 		return 0
 	}
-	return c.list[0].index
+	return known.list[0].index
 }
 
 func (e evidence) allCaughtUp(list []joiner.Member) bool {
@@ -158,9 +166,9 @@ func (e evidence) allCaughtUp(list []joiner.Member) bool {
 
 // findLeader asks the leader for its progress. It tries the leader's client URLs and other likely URLs on
 // its hosts, because the advertised URL may be localhost or may not answer. The first valid answer wins.
-func (a *API) findLeader(ctx context.Context, b acceptedList, extraURLs []string) (from string, p progress, err error) {
+func (pr *progressReader) findLeader(ctx context.Context, b acceptedList, extraURLs []string) (from string, p progress, err error) {
 	leader, _ := memberOf(b.Members, b.Leader)
-	urls := slices.Concat(a.usableClientURLs(leader), extraURLs)
+	urls := slices.Concat(pr.addrs.usableClientURLs(leader), extraURLs)
 	for _, ans := range b.leaderAnswers {
 		urls = append(urls, ans.url)
 	}
@@ -172,7 +180,7 @@ func (a *API) findLeader(ctx context.Context, b acceptedList, extraURLs []string
 	}
 	var errs []error
 	for f := range askAll(ctx, slices.Compact(urls), func(ctx context.Context, u string) found {
-		p, err := a.progressAt(ctx, u, b)
+		p, err := pr.progressAt(ctx, u, b)
 		return found{u, p, err}
 	}) {
 		if f.err == nil {
@@ -188,9 +196,9 @@ func (a *API) findLeader(ctx context.Context, b acceptedList, extraURLs []string
 
 // progressAt asks one URL for the progress. It accepts the answer only if it comes from the leader of the
 // accepted member list, and covers every listed member.
-func (a *API) progressAt(ctx context.Context, base string, b acceptedList) (progress, error) {
+func (pr *progressReader) progressAt(ctx context.Context, base string, b acceptedList) (progress, error) {
 	where := base + "/debug/vars"
-	r, err := get(ctx, a.client, where)
+	r, err := get(ctx, pr.conns.client, where)
 	if err != nil {
 		return progress{}, err
 	}

@@ -83,7 +83,7 @@ func TestNamedLeader(t *testing.T) {
 	if c, _ := lookAt(t, a); len(c.Word) != 3 || c.ProgressUnknown == "" || c.Members[1].Health.Following {
 		t.Errorf("with the witnesses %s: %+v", c.Word, c)
 	}
-	if _, leads, others := a.clientsOf(f.cluster); len(leads) != 1 || leads[0].url != f.url || len(others) != 2 {
+	if _, leads, others := a.cache.clientsOf(f.cluster); len(leads) != 1 || leads[0].url != f.url || len(others) != 2 {
 		t.Errorf("changes are sent to %v, then to %v", leads, others)
 	}
 }

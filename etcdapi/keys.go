@@ -17,7 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// This file reads the keys of applications, which may be numerous and large. Each read therefore has a
+// The v3 keys of applications may be numerous and large. Each read of them therefore has a
 // limit, and returns more = true if it has left something out.
 
 // maxLeaseAnswer is the limit in bytes for the keys of one lease.
@@ -25,7 +25,7 @@ const maxLeaseAnswer = 16 << 10
 
 // KeyNames returns up to limit keys with a prefix, in sorted order.
 func (a *API) KeyNames(ctx context.Context, cluster joiner.ID, prefix string, limit int) (names []string, more bool, err error) {
-	res, more, err := a.firstKeys(ctx, cluster, prefix, limit, true)
+	res, more, err := a.router.firstKeys(ctx, cluster, prefix, limit, true)
 	for _, kv := range res.GetKvs() {
 		names = append(names, string(kv.Key))
 	}
@@ -34,7 +34,7 @@ func (a *API) KeyNames(ctx context.Context, cluster joiner.ID, prefix string, li
 
 // KeyValues returns up to limit keys with a prefix, and their values.
 func (a *API) KeyValues(ctx context.Context, cluster joiner.ID, prefix string, limit int) (values map[string][]byte, more bool, err error) {
-	res, more, err := a.firstKeys(ctx, cluster, prefix, limit, false)
+	res, more, err := a.router.firstKeys(ctx, cluster, prefix, limit, false)
 	values = map[string][]byte{}
 	for _, kv := range res.GetKvs() {
 		values[string(kv.Key)] = kv.Value
@@ -42,8 +42,8 @@ func (a *API) KeyValues(ctx context.Context, cluster joiner.ID, prefix string, l
 	return values, more, err
 }
 
-func (a *API) firstKeys(ctx context.Context, cluster joiner.ID, prefix string, limit int, keysOnly bool) (res *pb.RangeResponse, more bool, err error) {
-	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
+func (r *router) firstKeys(ctx context.Context, cluster joiner.ID, prefix string, limit int, keysOnly bool) (res *pb.RangeResponse, more bool, err error) {
+	err = r.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
 		res, err = c.keys.Range(ctx, &pb.RangeRequest{
 			Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix)), Limit: int64(limit), KeysOnly: keysOnly, Serializable: true,
 		})
@@ -62,7 +62,7 @@ func (a *API) firstKeys(ctx context.Context, cluster joiner.ID, prefix string, l
 // lease that has hundreds of keys. Its cost does not depend on the number of keys without a lease.
 func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) (names []string, more bool, err error) {
 	var all *pb.LeaseLeasesResponse
-	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
+	err = a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) (err error) {
 		all, err = c.leases.LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
 		return err
 	})
@@ -73,7 +73,7 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 		return nil, false, fmt.Errorf("list the leases: %w", err)
 	}
 	for _, lease := range all.Leases[:min(limit, len(all.Leases))] {
-		err := a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
+		err := a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 			res, err := c.leases.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: lease.ID, Keys: true}, grpc.MaxCallRecvMsgSize(maxLeaseAnswer))
 			for _, key := range res.GetKeys() {
 				names = append(names, string(key))
@@ -91,10 +91,10 @@ func (a *API) LeasedKeyNames(ctx context.Context, cluster joiner.ID, limit int) 
 // API. Only an etcd with --enable-v2 answers. None of the requests is a quorum read, because such a read
 // goes through the raft log, and would crash every etcd 3.6 in the cluster.
 func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Data) {
-	witnesses := a.lastAccepted(cluster).witnesses
-	ctx, cancel := a.withProbeTimeout(ctx)
+	witnesses := a.cache.lastAccepted(cluster).witnesses
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
-	for v := range askAll(ctx, witnesses, a.v2DataAt) {
+	for v := range askAll(ctx, witnesses, a.conns.v2DataAt) {
 		if len(v.Keys) > 0 || v.Auth {
 			return v
 		}
@@ -108,15 +108,15 @@ func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Dat
 // maxV2Keys limits the number of keys that are reported.
 const maxV2Keys = 64
 
-func (a *API) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
+func (c *conns) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
 	// With --experimental-enable-v2v3, the keys are stored in the v3 database, and this response is empty.
-	if _, err := getJSON[struct{}](ctx, a.client, ans.url+"/v2/stats/store"); err != nil {
+	if _, err := getJSON[struct{}](ctx, c.client, ans.url+"/v2/stats/store"); err != nil {
 		return v
 	}
-	v.At, v.Auth = ans.url, a.hasV2Auth(ctx, ans.url)
+	v.At, v.Auth = ans.url, c.hasV2Auth(ctx, ans.url)
 	top, _ := getJSON[struct {
 		Node struct{ Nodes []struct{ Key string } }
-	}](ctx, a.client, ans.url+"/v2/keys/")
+	}](ctx, c.client, ans.url+"/v2/keys/")
 	for _, n := range top.Node.Nodes {
 		v.Keys = append(v.Keys, n.Key)
 	}
@@ -126,12 +126,12 @@ func (a *API) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {
 }
 
 // hasV2Auth reports whether there are users or roles of the API v2. The role root is built in.
-func (a *API) hasV2Auth(ctx context.Context, base string) bool {
+func (c *conns) hasV2Auth(ctx context.Context, base string) bool {
 	type list struct{ Users, Roles []json.RawMessage }
-	users, err := getJSON[list](ctx, a.client, base+"/v2/auth/users")
+	users, err := getJSON[list](ctx, c.client, base+"/v2/auth/users")
 	if status, is := errors.AsType[statusError](err); is && status.code == http.StatusUnauthorized {
 		return true // authentication is enabled, so the user root exists
 	}
-	roles, _ := getJSON[list](ctx, a.client, base+"/v2/auth/roles")
+	roles, _ := getJSON[list](ctx, c.client, base+"/v2/auth/roles")
 	return len(users.Users) > 0 || len(roles.Roles) > 1
 }

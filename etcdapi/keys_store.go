@@ -47,10 +47,13 @@ type Store interface {
 }
 
 // Store returns a Store for a cluster that an earlier Look has found.
-func (a *API) Store(cluster joiner.ID) Store { return &store{api: a, cluster: cluster} }
+func (a *API) Store(cluster joiner.ID) Store {
+	return &store{conns: a.conns, router: a.router, cluster: cluster}
+}
 
 type store struct {
-	api      *API
+	conns    *conns
+	router   *router
 	cluster  joiner.ID
 	fallback atomic.Pointer[answer] // the member to use after a request to another one has failed
 }
@@ -62,9 +65,9 @@ func (s *store) do(ctx context.Context, what string, request func(context.Contex
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	err = s.try(ctx, at, s.api.probeTimeout, request)
+	err = s.try(ctx, at, s.conns.probeTimeout, request)
 	if retryMayHelp := err != nil && !errors.Is(err, ErrLeaseGone) && ctx.Err() == nil; retryMayHelp {
-		if other, findErr := s.api.quorumMember(ctx, s.cluster, at.member); findErr == nil {
+		if other, findErr := s.router.quorumMember(ctx, s.cluster, at.member); findErr == nil {
 			s.fallback.Store(&other)
 			err = s.try(ctx, other, changeTimeout, request)
 		}
@@ -79,7 +82,7 @@ func (s *store) server(ctx context.Context) (answer, error) {
 	if at := s.fallback.Load(); at != nil {
 		return *at, nil
 	}
-	return s.api.preferredServer(ctx, s.cluster)
+	return s.router.preferredServer(ctx, s.cluster)
 }
 
 func (s *store) try(ctx context.Context, at answer, limit time.Duration, request func(context.Context, v3Client) error) error {
@@ -88,7 +91,7 @@ func (s *store) try(ctx context.Context, at answer, limit time.Duration, request
 	}
 	ctx, cancel := withTimeout(ctx, limit)
 	defer cancel()
-	c, err := s.api.conns.get(at.url)
+	c, err := s.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}

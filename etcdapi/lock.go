@@ -58,16 +58,16 @@ type lockClient interface {
 // sets Lease and Revision in i when it acquires the lock.
 func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
 	if i.Purpose == joiner.ToStop && i.Lease == 0 {
-		i.Process = a.processStart(ctx, a.lastAccepted(cluster).Members, i.Member)
+		i.Process = a.metrics.processStart(ctx, a.cache.lastAccepted(cluster).Members, i.Member)
 	}
-	return a.withLockClient(ctx, cluster, "acquire the membership lock", func(ctx context.Context, k memberClient) error {
+	return a.locks.withLockClient(ctx, cluster, "acquire the membership lock", func(ctx context.Context, k memberClient) error {
 		if i.Lease != 0 {
 			return k.renew(ctx, *i)
 		}
 		i.Since = time.Now().UTC().Truncate(time.Second)
 		err := k.claim(ctx, i)
 		if err == nil {
-			a.recordLease(cluster, i.Lease)
+			a.cache.recordLease(cluster, i.Lease)
 		}
 		return err
 	})
@@ -76,7 +76,7 @@ func (a *API) Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) er
 // Release releases this host's membership lock. It is not an error if the lock is already gone. If i is a
 // restart lock, Release deletes it together with the membership lock that was written with it.
 func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error {
-	return a.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k memberClient) error {
+	return a.locks.withLockClient(ctx, cluster, "release the membership lock", func(ctx context.Context, k memberClient) error {
 		return k.release(ctx, i)
 	})
 }
@@ -84,18 +84,26 @@ func (a *API) Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) e
 // Forget deletes the join record. It does nothing if the record is absent or belongs to
 // a newer join.
 func (a *API) Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error {
-	return a.withLockClient(ctx, cluster, "delete the join record", func(ctx context.Context, k memberClient) error {
+	return a.locks.withLockClient(ctx, cluster, "delete the join record", func(ctx context.Context, k memberClient) error {
 		return k.deleteJoinRecord(ctx, begun)
 	})
 }
 
-func (a *API) withLockClient(ctx context.Context, cluster joiner.ID, what string, do func(context.Context, memberClient) error) error {
-	at, err := a.preferredServer(ctx, cluster)
+// lockStore reads and writes the locks of a cluster, and notices if the cluster cannot store them.
+type lockStore struct {
+	cache    *cache
+	conns    *conns
+	router   *router
+	sizeKeys map[string][]byte
+}
+
+func (s *lockStore) withLockClient(ctx context.Context, cluster joiner.ID, what string, do func(context.Context, memberClient) error) error {
+	at, err := s.router.preferredServer(ctx, cluster)
 	if err == nil {
-		err = a.withMemberClient(ctx, at, do)
+		err = s.conns.withMemberClient(ctx, at, do)
 	}
 	if errors.Is(err, errLockUnusable) {
-		a.recordLockFailure(cluster, err)
+		s.cache.recordLockFailure(cluster, err)
 		return nil
 	}
 	if err != nil {
@@ -114,16 +122,16 @@ type lockFailure struct {
 // operator may have freed space or granted a role.
 const lockFailureTTL = time.Minute
 
-func (a *API) recordLockFailure(cluster joiner.ID, why error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.lockFailures[cluster] = lockFailure{why, time.Now()}
+func (c *cache) recordLockFailure(cluster joiner.ID, why error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lockFailures[cluster] = lockFailure{why, time.Now()}
 }
 
-func (a *API) recentLockFailure(cluster joiner.ID) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if f := a.lockFailures[cluster]; time.Since(f.at) < lockFailureTTL {
+func (c *cache) recentLockFailure(cluster joiner.ID) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if f := c.lockFailures[cluster]; time.Since(f.at) < lockFailureTTL {
 		return f.why
 	}
 	return nil
@@ -140,8 +148,8 @@ type locks struct {
 }
 
 // readLocks reads the locks from all reporters (see acceptedList.reporters), which must agree.
-func (a *API) readLocks(ctx context.Context, reporters []answer) locks {
-	all := slices.Collect(askAll(ctx, reporters, a.readLocksAt))
+func (s *lockStore) readLocks(ctx context.Context, reporters []answer) locks {
+	all := slices.Collect(askAll(ctx, reporters, s.readLocksAt))
 	for _, read := range all[1:] {
 		if !read.equal(all[0]) {
 			return locks{membershipLock: &joiner.Intent{Unclear: "the leader does not answer, and the members disagree"}}
@@ -165,18 +173,18 @@ func sameLock(a, b *joiner.Intent) bool {
 
 // readLocksAt reads the locks from one server, and adds the reason if the cluster cannot store locks.
 // Another host's lock must be respected even if this host cannot write one.
-func (a *API) readLocksAt(ctx context.Context, at answer) (read locks) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (s *lockStore) readLocksAt(ctx context.Context, at answer) (read locks) {
+	ctx, cancel := s.conns.withProbeTimeout(ctx)
 	defer cancel()
-	server, err := a.memberClient(at)
+	server, err := s.conns.memberClient(at)
 	if err == nil {
-		read, err = server.readLocks(ctx, a.lastLease(at.cluster), len(a.sizeKeys) > 0)
+		read, err = server.readLocks(ctx, s.cache.lastLease(at.cluster), len(s.sizeKeys) > 0)
 	}
 	if read.signedSize != nil {
-		read.verifiedSize = rollout.VerifySize(a.sizeKeys, at.cluster, read.signedSize.Value)
+		read.verifiedSize = rollout.VerifySize(s.sizeKeys, at.cluster, read.signedSize.Value)
 	}
 	if err == nil && read.membershipLock != nil {
-		a.recordLease(at.cluster, read.membershipLock.Lease)
+		s.cache.recordLease(at.cluster, read.membershipLock.Lease)
 	}
 	switch {
 	case errors.Is(err, errLockUnusable):
@@ -184,22 +192,22 @@ func (a *API) readLocksAt(ctx context.Context, at answer) (read locks) {
 	case err != nil: // a lock may exist although it cannot be read
 		return locks{membershipLock: &joiner.Intent{Unclear: err.Error()}, err: err}
 	}
-	if read.err = a.recentLockFailure(at.cluster); read.err != nil {
+	if read.err = s.cache.recentLockFailure(at.cluster); read.err != nil {
 		read.whyNoLocks = read.err.Error()
 	}
 	return read
 }
 
-func (a *API) lastLease(cluster joiner.ID) int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.leases[cluster]
+func (c *cache) lastLease(cluster joiner.ID) int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.leases[cluster]
 }
 
-func (a *API) recordLease(cluster joiner.ID, lease int64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.leases[cluster] = lease
+func (c *cache) recordLease(cluster joiner.ID, lease int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.leases[cluster] = lease
 }
 
 // parseLock parses the value of a lock's key. An invalid value is treated as a lock that an unknown host
@@ -230,9 +238,9 @@ func storedFields(i joiner.Intent) joiner.Intent {
 // defragmentation. It therefore sends the request to another member. If the lock has expired and no other
 // host has taken it, KeepIntent acquires it again, and stores the new lease in i.
 func (a *API) KeepIntent(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error {
-	at, err := a.quorumMember(ctx, cluster, i.Member)
+	at, err := a.router.quorumMember(ctx, cluster, i.Member)
 	if err == nil {
-		err = a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error {
+		err = a.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error {
 			if err := k.renew(ctx, *i); !errors.Is(err, errLockLost) {
 				return err
 			}
@@ -257,8 +265,8 @@ func restartedSince(lock joiner.Intent, started int64) bool {
 // checkRestartLock sets Restarted if the member that holds the restart lock has restarted. It does so only
 // in a thorough Look, because only the commands that may allow a host to stop need this, and they all set
 // Config.Thorough.
-func (a *API) checkRestartLock(ctx context.Context, b acceptedList, lock *joiner.Intent) {
-	if lock != nil && lock.Process != 0 && a.thorough {
-		lock.Restarted = restartedSince(*lock, a.processStart(ctx, b.Members, lock.Member))
+func (er *evidenceReader) checkRestartLock(ctx context.Context, b acceptedList, lock *joiner.Intent) {
+	if lock != nil && lock.Process != 0 && er.thorough {
+		lock.Restarted = restartedSince(*lock, er.metrics.processStart(ctx, b.Members, lock.Member))
 	}
 }

@@ -87,13 +87,13 @@ func TestBusyIsNotUnusable(t *testing.T) {
 		}
 		defer a.Close()
 		const url = "http://127.9.9.1:1"
-		if _, err := a.conns.get(url); err != nil {
+		if _, err := a.conns.grpc.get(url); err != nil {
 			t.Fatal(err)
 		}
-		known := a.conns.open[url]
+		known := a.conns.grpc.open[url]
 		known.calls = newAuthConn(busy{err: err}, Credentials{}, passwordCheck(true))
-		a.conns.open[url] = known
-		read := a.readLocksAt(t.Context(), answer{endpoint: endpoint{clientPort, url}, cluster: 1, api: "v3"})
+		a.conns.grpc.open[url] = known
+		read := a.locks.readLocksAt(t.Context(), answer{endpoint: endpoint{clientPort, url}, cluster: 1, api: "v3"})
 		i, none := read.membershipLock, read.whyNoLocks
 		if (none != "") != impossible || (i != nil && i.Unclear != "") == impossible {
 			t.Errorf("%v: reads %+v, %q", err, i, none)
@@ -220,7 +220,7 @@ func TestClaimChecksRevisionV2(t *testing.T) {
 	}{{"", 0, false}, {"another's", 0, true}, {"another's", 5, false}, {"another's", 4, true}} {
 		f := newFake(t, 1)
 		f.membershipLock = c.there
-		client, err := newTestAPI(t, longTimeout, f.url).v2Client(f.url)
+		client, err := newTestAPI(t, longTimeout, f.url).conns.v2Client(f.url)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -31,7 +31,7 @@ func (a *API) DefragmentFollower(ctx context.Context, cluster joiner.ID, m joine
 }
 
 func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member, mayLead bool) error {
-	c, status, err := a.connectTo(ctx, cluster, m)
+	c, status, err := a.router.connectTo(ctx, cluster, m)
 	isFollower := err == nil && status.Leader != 0 && joiner.ID(status.Leader) != m.ID
 	if err == nil && !mayLead && !isFollower {
 		err = errors.New("the member is no longer a follower")
@@ -39,8 +39,8 @@ func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member
 	if err != nil {
 		return fmt.Errorf("defragment member %s: %w: %w", m.ID, ErrNotBegun, err)
 	}
-	for _, url := range a.clientURLsOf(m) {
-		if detached, found := a.conns.detach(url); found {
+	for _, url := range a.cache.clientURLsOf(m, a.addrs.clientScheme) {
+		if detached, found := a.conns.grpc.detach(url); found {
 			defer detached.client.Close()
 		}
 	}
@@ -54,11 +54,11 @@ func (a *API) defragment(ctx context.Context, cluster joiner.ID, m joiner.Member
 // defragmented, or before it has applied the entries that arrived during that time. Its raft progress is no
 // indication, because it keeps replicating the log throughout.
 func (a *API) Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) error {
-	c, _, err := a.connectTo(ctx, cluster, m)
+	c, _, err := a.router.connectTo(ctx, cluster, m)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	_, err = c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), CountOnly: true})
 	return cause(ctx, err)
@@ -66,14 +66,14 @@ func (a *API) Serves(ctx context.Context, cluster joiner.ID, m joiner.Member) er
 
 // Revision returns the latest revision of a cluster.
 func (a *API) Revision(ctx context.Context, cluster joiner.ID) (int64, error) {
-	at, err := a.quorumMember(ctx, cluster)
+	at, err := a.router.quorumMember(ctx, cluster)
 	if err != nil {
 		return 0, err
 	}
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	var revision int64
-	c, err := a.conns.get(at.url)
+	c, err := a.conns.grpc.get(at.url)
 	if err == nil {
 		revision, err = c.revision(ctx)
 	}
@@ -87,7 +87,7 @@ func (a *API) Revision(ctx context.Context, cluster joiner.ID) (int64, error) {
 // deleted it. etcd waits for that even if the revision has been compacted already. The only time limit is
 // that of ctx.
 func (a *API) Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, revision int64) error {
-	c, _, err := a.connectTo(ctx, cluster, m)
+	c, _, err := a.router.connectTo(ctx, cluster, m)
 	if err == nil {
 		_, err = c.keys.Compact(ctx, &pb.CompactionRequest{Revision: revision, Physical: true})
 	}
@@ -100,11 +100,11 @@ func (a *API) Compact(ctx context.Context, cluster joiner.ID, m joiner.Member, r
 // ClearNoSpace clears the NOSPACE alarm of every member, including former members. It clears no other
 // alarm.
 func (a *API) ClearNoSpace(ctx context.Context, cluster joiner.ID) error {
-	at, err := a.quorumMember(ctx, cluster)
+	at, err := a.router.quorumMember(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	c, err := a.conns.get(at.url)
+	c, err := a.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}
@@ -136,11 +136,11 @@ const (
 
 // EachKey calls visit for every key in sorted order, with the combined size of the key and its value.
 func (a *API) EachKey(ctx context.Context, cluster joiner.ID, visit func(key string, bytes int64)) error {
-	at, err := a.quorumMember(ctx, cluster)
+	at, err := a.router.quorumMember(ctx, cluster)
 	if err != nil {
 		return err
 	}
-	c, err := a.conns.get(at.url)
+	c, err := a.conns.grpc.get(at.url)
 	if err != nil {
 		return err
 	}
@@ -178,7 +178,7 @@ func (c v3Client) revision(ctx context.Context) (int64, error) {
 // starting. It grants leases without keys, because the expiry of a lease is a raft entry that does not
 // change the revision. See joiner.Observation.NeedsEntries.
 func (a *API) Stir(ctx context.Context, cluster joiner.ID) error {
-	c, err := a.preferredClient(ctx, cluster)
+	c, err := a.router.preferredClient(ctx, cluster)
 	if err != nil {
 		return err
 	}

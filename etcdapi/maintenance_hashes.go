@@ -38,13 +38,13 @@ type Copy struct {
 // computes a hash. So Copies asks one voter at a time, the leader last, and only while all voters are
 // serving.
 func (a *API) Copies(ctx context.Context, cluster joiner.ID) (Copies, error) {
-	return a.copies(ctx, cluster, false)
+	return a.hasher.copies(ctx, cluster, false)
 }
 
 // CopiesOfFollowers is like Copies, but if hashing is slow, it transfers the leadership before it asks the
 // leader. The reason is that no lease can be renewed while the leader computes a hash.
 func (a *API) CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (Copies, error) {
-	return a.copies(ctx, cluster, true)
+	return a.hasher.copies(ctx, cluster, true)
 }
 
 // longHash is the duration above which hashing on the leader disturbs clients more than a leader change
@@ -64,8 +64,14 @@ type voterCopy struct {
 	latest int64 // its revision at the last read
 }
 
-func (a *API) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (Copies, error) {
-	at, err := a.quorumMember(ctx, cluster)
+// hasher asks the voters of a cluster for the hashes of their data.
+type hasher struct {
+	router     *router
+	moveLeader func(ctx context.Context, cluster joiner.ID, to joiner.Member) error
+}
+
+func (h *hasher) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (Copies, error) {
+	at, err := h.router.quorumMember(ctx, cluster)
 	if err != nil {
 		return Copies{}, err
 	}
@@ -85,8 +91,8 @@ func (a *API) copies(ctx context.Context, cluster joiner.ID, spareLeader bool) (
 		}
 	}
 	asked := 0
-	if c.Revision, err = a.highestRevision(ctx, cluster, voters); err == nil {
-		asked, err = a.hashOneByOne(ctx, cluster, voters, c.Revision, hashTime(at.status.DBSize), spareLeader)
+	if c.Revision, err = h.highestRevision(ctx, cluster, voters); err == nil {
+		asked, err = h.hashOneByOne(ctx, cluster, voters, c.Revision, hashTime(at.status.DBSize), spareLeader)
 	}
 	for _, v := range voters[asked:] {
 		v.Err = cmp.Or(v.Err, fmt.Errorf("it was not asked, because of %w", err))
@@ -116,14 +122,14 @@ func (v *voterCopy) readLatest(ctx context.Context) error {
 // it. A linearizable read sees everything that an earlier one saw. Each voter is therefore read twice. A
 // voter whose second read is still below the highest revision of the first round cannot just be lagging,
 // however many writes arrive: it is missing a write.
-func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (highest int64, err error) {
+func (h *hasher) highestRevision(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (highest int64, err error) {
 	read := func(v *voterCopy) error {
 		ctx, cancel := withTimeout(ctx, changeTimeout)
 		defer cancel()
 		return v.readLatest(ctx)
 	}
 	for _, v := range voters {
-		if v.client, _, err = a.connectTo(ctx, cluster, v.member); err == nil {
+		if v.client, _, err = h.router.connectTo(ctx, cluster, v.member); err == nil {
 			err = read(v)
 		}
 		if err != nil {
@@ -143,18 +149,18 @@ func (a *API) highestRevision(ctx context.Context, cluster joiner.ID, voters []*
 // hashOneByOne requests the hashes, and returns how many voters it has finished. It stops at the first
 // failure, because that member may still be busy hashing, and keeping a second member busy could cost the
 // quorum.
-func (a *API) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*voterCopy, revision int64, limit time.Duration, spareLeader bool) (int, error) {
+func (h *hasher) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*voterCopy, revision int64, limit time.Duration, spareLeader bool) (int, error) {
 	var longest time.Duration
 	for i, v := range voters {
 		if v.Short {
 			continue
 		}
-		leader, err := a.leaderIfAllServe(ctx, cluster, voters)
+		leader, err := h.leaderIfAllServe(ctx, cluster, voters)
 		if err != nil {
 			return i, err
 		}
 		if spareLeader && leader == v.Member && longest > longHash && sameHashes(voters[:i]) {
-			if err := a.MoveLeader(ctx, cluster, voters[0].member); err != nil {
+			if err := h.moveLeader(ctx, cluster, voters[0].member); err != nil {
 				return i, v.fail(fmt.Errorf("it is the leader, and transferring the leadership failed: %w", err))
 			}
 		}
@@ -168,9 +174,9 @@ func (a *API) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*vot
 }
 
 // leaderIfAllServe returns the leader, or an error if a voter does not answer or has no leader.
-func (a *API) leaderIfAllServe(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (leader joiner.ID, err error) {
+func (h *hasher) leaderIfAllServe(ctx context.Context, cluster joiner.ID, voters []*voterCopy) (leader joiner.ID, err error) {
 	for _, v := range voters {
-		_, status, err := a.connectTo(ctx, cluster, v.member)
+		_, status, err := h.router.connectTo(ctx, cluster, v.member)
 		if leader = joiner.ID(status.GetLeader()); leader == 0 {
 			return 0, fmt.Errorf("member %s: %w", v.Member, cmp.Or(err, errors.New("it has no leader")))
 		}
@@ -228,7 +234,7 @@ const comparisonKey = "_elastic-etcd/hashes"
 
 // LastComparison returns what RecordComparison has stored, or nil. It adds no entry to the raft log.
 func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []byte, err error) {
-	err = a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
+	err = a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(comparisonKey), Serializable: true})
 		if kvs := res.GetKvs(); len(kvs) > 0 {
 			record = kvs[0].Value
@@ -247,7 +253,7 @@ func (a *API) LastComparison(ctx context.Context, cluster joiner.ID) (record []b
 func (a *API) RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error {
 	ctx, cancel := withTimeout(ctx, changeTimeout)
 	defer cancel()
-	c, err := a.preferredClient(ctx, cluster)
+	c, err := a.router.preferredClient(ctx, cluster)
 	if err != nil {
 		return err
 	}

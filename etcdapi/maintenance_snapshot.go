@@ -34,9 +34,9 @@ type Stream struct {
 // snapshot contains every write that was acknowledged before the call. An earlier Look must have found the
 // cluster. etcd 2.3 cannot send snapshots.
 func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*Stream, error) {
-	_, leaderPorts, others := a.clientsOf(cluster)
+	_, leaderPorts, others := a.cache.clientsOf(cluster)
 	var candidates []answer
-	for ans := range askAll(ctx, append(leaderPorts, others...), a.ask) {
+	for ans := range askAll(ctx, append(leaderPorts, others...), a.prober.ask) {
 		if ans.checkQuorum(cluster) == nil && slices.Contains(from, ans.member) {
 			candidates = append(candidates, ans)
 		}
@@ -44,7 +44,7 @@ func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID)
 	slices.SortFunc(candidates, func(a, b answer) int { return slices.Index(from, a.member) - slices.Index(from, b.member) })
 	errs := []error{fmt.Errorf("no healthy member of cluster %s sends a snapshot", cluster)}
 	for _, ans := range candidates {
-		s, err := a.snapshotFrom(ctx, ans, false)
+		s, err := a.conns.snapshotFrom(ctx, ans, false)
 		if err == nil {
 			return s, nil
 		}
@@ -57,8 +57,8 @@ func (a *API) Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID)
 // fails if a password is needed, because etcd cannot check one without a quorum.
 func (a *API) SnapshotWithoutQuorum(ctx context.Context, cluster, member joiner.ID, urls []string) (*Stream, error) {
 	errs := []error{fmt.Errorf("member %s sends no snapshot", member)}
-	for _, at := range slices.DeleteFunc(parseEndpoints(clientPort, urls), a.refusesPlain) {
-		s, err := a.snapshotFrom(ctx, answer{endpoint: at, cluster: cluster, member: member}, true)
+	for _, at := range slices.DeleteFunc(parseEndpoints(clientPort, urls), a.addrs.refusesPlain) {
+		s, err := a.conns.snapshotFrom(ctx, answer{endpoint: at, cluster: cluster, member: member}, true)
 		if err == nil {
 			return s, nil
 		}
@@ -67,20 +67,20 @@ func (a *API) SnapshotWithoutQuorum(ctx context.Context, cluster, member joiner.
 	return nil, joinErrors(errs)
 }
 
-func (a *API) snapshotFrom(ctx context.Context, ans answer, serializable bool) (*Stream, error) {
-	c, err := a.conns.get(ans.url)
+func (c *conns) snapshotFrom(ctx context.Context, ans answer, serializable bool) (*Stream, error) {
+	server, err := c.grpc.get(ans.url)
 	if err != nil {
 		return nil, err
 	}
-	if err := a.awaitRead(ctx, c, ans.cluster, serializable); err != nil {
+	if err := c.awaitRead(ctx, server, ans.cluster, serializable); err != nil {
 		return nil, err
 	}
-	if err := a.logInAsRoot(ctx, c); err != nil {
+	if err := c.logInAsRoot(ctx, server); err != nil {
 		return nil, err
 	}
 	s := &Stream{From: ans.url, Member: ans.member}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
-	if s.stream, err = c.snapshots.Snapshot(s.ctx, &pb.SnapshotRequest{}); err == nil {
+	if s.stream, err = server.snapshots.Snapshot(s.ctx, &pb.SnapshotRequest{}); err == nil {
 		err = s.begin()
 	}
 	if err != nil {
@@ -93,10 +93,10 @@ func (a *API) snapshotFrom(ctx context.Context, ans answer, serializable bool) (
 
 // awaitRead checks the cluster of a member. Unless the read is serializable, it returns only after the member has applied
 // every write that the cluster has acknowledged.
-func (a *API) awaitRead(ctx context.Context, c v3Client, cluster joiner.ID, serializable bool) error {
+func (c *conns) awaitRead(ctx context.Context, server v3Client, cluster joiner.ID, serializable bool) error {
 	ctx, stop := withTimeout(ctx, changeTimeout)
 	defer stop()
-	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), KeysOnly: true, Serializable: serializable})
+	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), KeysOnly: true, Serializable: serializable})
 	switch {
 	case err != nil:
 		return cause(ctx, err)
@@ -109,13 +109,13 @@ func (a *API) awaitRead(ctx context.Context, c v3Client, cluster joiner.ID, seri
 // logInAsRoot obtains a token for the snapshot stream, because a stream does not log in by itself. It makes
 // a call that needs the role root, as a snapshot does. A plain read might not trigger a login, because the
 // user of the client certificate may be allowed to read.
-func (a *API) logInAsRoot(ctx context.Context, c v3Client) error {
-	if !a.credentials.hasUser() {
+func (c *conns) logInAsRoot(ctx context.Context, server v3Client) error {
+	if !c.credentials.hasUser() {
 		return nil
 	}
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := c.withProbeTimeout(ctx)
 	defer cancel()
-	return cause(ctx, c.checkRootRole(ctx))
+	return cause(ctx, server.checkRootRole(ctx))
 }
 
 // begin reads the first chunk, which includes the number of remaining bytes.

@@ -17,17 +17,27 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// metricsReader reads the /metrics of members.
+type metricsReader struct {
+	addrs *addressRules
+	conns *conns
+}
+
 // Vitals reads the /metrics of a member. It needs no quorum, and adds no entry to the log.
 func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+	return a.metrics.vitals(ctx, m)
+}
+
+func (mr *metricsReader) vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
+	ctx, cancel := mr.conns.withProbeTimeout(ctx)
 	defer cancel()
 	var failure error
-	for _, url := range a.reachedAndUsableURLs(m) {
+	for _, url := range mr.addrs.reachedAndUsableURLs(m) {
 		if url == "" {
 			continue
 		}
 		asked := time.Now()
-		r, err := get(ctx, a.client, url+"/metrics")
+		r, err := get(ctx, mr.conns.client, url+"/metrics")
 		if err == nil {
 			v, id := parseVitals(r.body)
 			if id == m.ID {
@@ -48,12 +58,12 @@ func (a *API) Vitals(ctx context.Context, m joiner.Member) (Vitals, error) {
 // uses the fastest of three small requests, because a new connection, a lost packet or a busy host can only
 // add time.
 func (a *API) RoundTrip(ctx context.Context, m joiner.Member) (fastest time.Duration) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
-	for _, url := range a.reachedAndUsableURLs(m) {
+	for _, url := range a.addrs.reachedAndUsableURLs(m) {
 		for range 3 {
 			asked := time.Now()
-			if _, err := get(ctx, a.client, url+"/version"); err != nil {
+			if _, err := get(ctx, a.conns.client, url+"/version"); err != nil {
 				break
 			}
 			if took := time.Since(asked); fastest == 0 || took < fastest {
@@ -79,22 +89,22 @@ func clockAhead(header http.Header, asked, answered time.Time) time.Duration {
 // WithQuotas returns a copy of the members, and fills in the database quota of those that answer but do not
 // report it in their status. It reads the quota from /metrics, which is too large to be read in every Look.
 func (a *API) WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member {
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	members = slices.Clone(members)
 	var asked sync.WaitGroup
 	for i, m := range members {
 		if m.Details.DBSize > 0 && m.Details.DBQuota == 0 {
-			asked.Go(func() { members[i].Details.DBQuota = a.quotaOf(ctx, m) })
+			asked.Go(func() { members[i].Details.DBQuota = a.metrics.quotaOf(ctx, m) })
 		}
 	}
 	asked.Wait()
 	return members
 }
 
-func (a *API) quotaOf(ctx context.Context, m joiner.Member) int64 {
-	for _, url := range a.reachedAndUsableURLs(m) {
-		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the quota is unknown
+func (mr *metricsReader) quotaOf(ctx context.Context, m joiner.Member) int64 {
+	for _, url := range mr.addrs.reachedAndUsableURLs(m) {
+		r, _ := get(ctx, mr.conns.client, url+"/metrics") // without an answer, the quota is unknown
 		if quota := parseQuota(r.body, m.ID); quota != 0 {
 			return quota
 		}
@@ -131,10 +141,10 @@ func parseQuota(metrics []byte, id joiner.ID) int64 {
 // Logins returns how many logins each member has served. It leaves out the members whose /metrics cannot be
 // read.
 func (a *API) Logins(ctx context.Context, members []joiner.Member) (all []joiner.LoginCount) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	answering := slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool { return m.Health.Reached == "" })
-	for count := range askAll(ctx, answering, a.loginsOf) {
+	for count := range askAll(ctx, answering, a.metrics.loginsOf) {
 		if count.Heap > 0 {
 			all = append(all, count)
 		}
@@ -142,9 +152,9 @@ func (a *API) Logins(ctx context.Context, members []joiner.Member) (all []joiner
 	return all
 }
 
-func (a *API) loginsOf(ctx context.Context, m joiner.Member) joiner.LoginCount {
-	for _, url := range a.reachedAndUsableURLs(m) {
-		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the count is unknown
+func (mr *metricsReader) loginsOf(ctx context.Context, m joiner.Member) joiner.LoginCount {
+	for _, url := range mr.addrs.reachedAndUsableURLs(m) {
+		r, _ := get(ctx, mr.conns.client, url+"/metrics") // without an answer, the count is unknown
 		if count := parseLogins(r.body, m.ID, time.Now()); count.Heap > 0 {
 			return count
 		}
@@ -177,15 +187,15 @@ var startedAt = regexp.MustCompile(`(?m)^process_start_time_seconds (\S+)$`)
 
 // processStart returns when the etcd of a member was started, in milliseconds since 1970 by the clock
 // of its host, or zero if that is unknown.
-func (a *API) processStart(ctx context.Context, members []joiner.Member, id joiner.ID) int64 {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (mr *metricsReader) processStart(ctx context.Context, members []joiner.Member, id joiner.ID) int64 {
+	ctx, cancel := mr.conns.withProbeTimeout(ctx)
 	defer cancel()
 	m, _ := memberOf(members, id)
 	ask := func(ctx context.Context, url string) int64 {
-		r, _ := get(ctx, a.client, url+"/metrics") // without an answer, the time is unknown
+		r, _ := get(ctx, mr.conns.client, url+"/metrics") // without an answer, the time is unknown
 		return parseProcessStart(r.body, id)
 	}
-	for started := range askAll(ctx, a.usableClientURLs(m), ask) {
+	for started := range askAll(ctx, mr.addrs.usableClientURLs(m), ask) {
 		if started != 0 {
 			return started
 		}

@@ -82,26 +82,44 @@ type Where struct {
 // except that it adds one empty entry to the raft log, to see which members replicate it.
 func (a *API) Look(ctx context.Context, where Where) Snapshot {
 	if where.Plain {
-		a.allowPlainHTTP.Store(true)
+		a.addrs.allowPlainHTTP.Store(true)
 	}
 	a.recordOwn(where)
-	l := newLookState(ctx, a, where)
-	seen := a.timeLook(func() {
-		l.seed(where)
-		l.run()
+	p := a.newPoll(ctx, where)
+	seen := timePoll(a.cache.wallClock, func() {
+		p.seed()
+		p.run()
 	})
-	a.remember(l, seen)
-	a.retryTimedOut(l)
-	answers := l.answersWithKnownMembers(ctx)
-	if l.sourcesOutdated(answers[len(l.answers):]) {
+	p.forgetUnasked()
+	a.cache.remember(p.findings, seen)
+	p.retryTimedOut()
+	search := p.markerSearch()
+	answers := search.answersWithKnownMembers(ctx)
+	if p.findings.sourcesOutdated(answers[len(p.findings.answers):]) {
 		where.outdated = true
 		return a.Look(ctx, where)
 	}
-	s := Snapshot{Clusters: l.clusters(), Disputes: l.disputes, Views: l.views(), Recoveries: l.recoveries(ctx, answers), Contacts: len(l.depths), Named: len(l.named)}
-	s.Failures = l.failures(s.Clusters)
+	rb := &resultBuilder{
+		where: where, targets: p.targets, findings: p.findings,
+		addrs: a.addrs, cache: a.cache, conns: a.conns, authorizer: a.authorizer,
+	}
+	s := Snapshot{
+		Clusters:   rb.clusters(),
+		Disputes:   p.findings.disputes,
+		Views:      rb.views(),
+		Recoveries: search.recoveries(ctx, answers),
+		Contacts:   len(p.targets.depths),
+		Named:      len(p.targets.named),
+	}
+	s.Failures = rb.failures(s.Clusters)
 	s.addSuccessors(answers)
-	a.updateLedgers(l, s.Clusters)
+	a.cache.updateLedgers(p.findings, s.Clusters)
 	return s
+}
+
+func (a *API) recordOwn(where Where) {
+	a.conns.resolved.setOwn(a.addrs.localMember(where))
+	a.password.recordOwn(where)
 }
 
 // These bounds limit one Look. Discovery entries and member lists may be forged, and
@@ -112,37 +130,30 @@ const (
 	maxEndpoints = 512 // in total; much larger than what one host can contribute
 )
 
-// lookState is the state of a running Look. It asks an address as soon as an answer lists it, so an address
-// that times out delays only the end of the Look, and not the other requests.
-type lookState struct {
-	api    *API
-	ctx    context.Context
-	cancel context.CancelFunc
-	tasks  sync.WaitGroup
+// poll sends the requests of one call of Look. It asks an address as soon as an answer lists it, so an address
+// that times out delays only the end of the poll, and not the other requests.
+type poll struct {
+	thorough bool
+	where    Where
+	addrs    *addressRules
+	cache    *cache
+	conns    *conns
+	password *passwordGuard
+	prober   *prober
+	markers  *markerReader
+	evidence *evidenceReader
+	targets  *targets
+	findings *findings
+	wait     *waitRules
 
-	results         chan answer
-	evidenceResults chan evidenceResult
-
-	where                Where
-	explicit             map[endpoint]bool       // URLs that the operator gave with an explicit scheme
-	skippedPlainHTTP     map[endpoint]bool       // not asked because of plain http
-	named                map[endpoint]bool       // given by the operator
-	guesses              map[endpoint][]endpoint // guessed client ports, with the peer ports they were guessed from
-	peerGuesses          map[endpoint]endpoint   // guessed peer ports, with the client port they were guessed from
-	givenOrListed        map[endpoint]bool       // given or listed, so not a guess
-	depths               map[endpoint]int        // every asked endpoint, with its distance from a given address
-	requestTimes         map[endpoint]time.Time  // when each endpoint was asked
-	listedByHost         map[string]int          // number of addresses that a host was the first to list
-	resumeTimeoutExpired bool                    // resumeTimeout has expired
-	pending              map[endpoint]bool
-	answers              []answer
-	lateAnswers          []answer // late answers since the last Look; they only prove that a member is alive
-	unconfirmed          []answer // answers of guessed endpoints that no other answer confirms yet
-
-	acceptedLists     map[joiner.ID]acceptedList
-	disputes          []joiner.Dispute
-	evidenceRequested map[string]bool     // the accepted lists whose evidence has been requested, by Belief.Key
-	evidence          map[string]evidence // by Belief.Key
+	ctx               context.Context
+	cancel            context.CancelFunc
+	tasks             sync.WaitGroup
+	results           chan answer
+	evidenceResults   chan evidenceResult
+	pending           map[endpoint]bool
+	listedByHost      map[string]int  // number of addresses that a host was the first to list
+	evidenceRequested map[string]bool // the accepted lists whose evidence has been requested, by Belief.Key
 }
 
 // evidenceResult is the evidence that was gathered for the accepted member list with this key.
@@ -151,173 +162,194 @@ type evidenceResult struct {
 	evidence
 }
 
-func newLookState(ctx context.Context, a *API, where Where) *lookState {
+func (a *API) newPoll(ctx context.Context, where Where) *poll {
+	t := newTargets(a.thorough, a.addrs, a.conns.resolved)
+	f := &findings{
+		where: where, addrs: a.addrs, resolved: a.conns.resolved, targets: t,
+		acceptedLists: map[joiner.ID]acceptedList{}, evidence: map[string]evidence{},
+	}
 	ctx, cancel := context.WithCancel(ctx)
-	return &lookState{
-		api: a, ctx: ctx, cancel: cancel,
+	return &poll{
+		thorough: a.thorough, where: where, targets: t, findings: f, ctx: ctx, cancel: cancel,
+		addrs: a.addrs, cache: a.cache, conns: a.conns, password: a.password, prober: a.prober,
+		markers: &markerReader{where: where, addrs: a.addrs, conns: a.conns},
+		wait:    &waitRules{where: where, addrs: a.addrs, cache: a.cache, targets: t, findings: f},
+		evidence: &evidenceReader{
+			thorough: a.thorough, addrs: a.addrs, conns: a.conns,
+			authorizer: a.authorizer, metrics: a.metrics, locks: a.locks, downSince: a.downSince,
+			progress: &progressReader{thorough: a.thorough, addrs: a.addrs, cache: a.cache, conns: a.conns},
+		},
 		results:           make(chan answer, maxEndpoints),
 		evidenceResults:   make(chan evidenceResult, maxEndpoints),
-		where:             where,
-		explicit:          map[endpoint]bool{},
-		skippedPlainHTTP:  map[endpoint]bool{},
-		named:             map[endpoint]bool{},
-		guesses:           map[endpoint][]endpoint{},
-		peerGuesses:       map[endpoint]endpoint{},
-		givenOrListed:     map[endpoint]bool{},
-		depths:            map[endpoint]int{},
-		requestTimes:      map[endpoint]time.Time{},
-		listedByHost:      map[string]int{},
 		pending:           map[endpoint]bool{},
-		acceptedLists:     map[joiner.ID]acceptedList{},
+		listedByHost:      map[string]int{},
 		evidenceRequested: map[string]bool{},
-		evidence:          map[string]evidence{},
 	}
 }
 
+func (p *poll) markerSearch() *markerSearch {
+	return &markerSearch{where: p.where, addrs: p.addrs, prober: p.prober, targets: p.targets, findings: p.findings, reader: p.markers}
+}
+
 // seed asks all known addresses, those of the operator first.
-func (l *lookState) seed(where Where) {
-	for _, c := range append(parseEndpoints(peerPort, where.Spelled), l.api.endpoints...) {
-		l.explicit[c] = true
+func (p *poll) seed() {
+	for _, c := range append(parseEndpoints(peerPort, p.where.Spelled), p.addrs.endpoints...) {
+		p.targets.explicit[c] = true
 	}
-	l.askNamed(l.api.endpoints)
-	l.askNamed(parseEndpoints(clientPort, where.Clients))
-	peers := parseEndpoints(peerPort, where.Peers)
-	l.askNamed(peers)
-	l.askGuessedClients(peers)
-	own := parseEndpoints(peerPort, l.api.ownPeerURLs)
-	if l.api.thorough && len(l.named)+len(where.Registered) == 0 {
-		l.askNamed(own) // without any other address, the command is about this host
+	p.askNamed(p.addrs.endpoints)
+	p.askNamed(parseEndpoints(clientPort, p.where.Clients))
+	peers := parseEndpoints(peerPort, p.where.Peers)
+	p.askNamed(peers)
+	p.askGuessedClients(peers)
+	own := parseEndpoints(peerPort, p.addrs.ownPeerURLs)
+	if p.thorough && len(p.targets.named)+len(p.where.Registered) == 0 {
+		p.askNamed(own) // without any other address, the command is about this host
 		for _, peer := range own {
-			l.named[l.api.guessClient(peer)] = true
+			p.targets.named[p.addrs.guessClient(peer)] = true
 		}
 	}
-	for _, c := range append(own, parseEndpoints(peerPort, where.Registered)...) {
-		l.ask(c, 0)
-		l.askGuessedClients([]endpoint{c})
+	for _, c := range append(own, parseEndpoints(peerPort, p.where.Registered)...) {
+		p.ask(c, 0)
+		p.askGuessedClients([]endpoint{c})
 	}
-	l.askGuessedPeers()
-	for _, c := range append(l.api.rememberedEndpoints(), parseEndpoints(clientPort, where.OwnClients)...) {
-		l.ask(c, 0)
+	p.askGuessedPeers()
+	for _, c := range append(p.cache.rememberedEndpoints(), parseEndpoints(clientPort, p.where.OwnClients)...) {
+		p.ask(c, 0)
 	}
-	if l.api.thorough || where.outdated || len(l.named)+len(where.Registered) == 0 {
-		l.askKnownMembers()
+	if p.thorough || p.where.outdated || len(p.targets.named)+len(p.where.Registered) == 0 {
+		p.askKnownMembers()
 	}
 }
 
 // askKnownMembers asks the other members that this host's data directory lists. That finds the cluster even if no
 // discovery source is available.
-func (l *lookState) askKnownMembers() {
-	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self })
-	for _, c := range sortedFirstN(l.api.remoteEndpoints(others), maxRemembered) {
-		l.ask(c, 0)
+func (p *poll) askKnownMembers() {
+	others := slices.DeleteFunc(slices.Clone(p.where.Known), func(m joiner.Member) bool { return m.ID == p.where.Self })
+	for _, c := range sortedFirstN(p.addrs.remoteEndpoints(others), maxRemembered) {
+		p.ask(c, 0)
 		if c.port == peerPort {
-			l.askGuessedClients([]endpoint{c})
+			p.askGuessedClients([]endpoint{c})
 		}
 	}
 }
 
-func (l *lookState) askNamed(list []endpoint) {
+func (p *poll) askNamed(list []endpoint) {
 	for _, c := range list {
-		l.named[c], l.givenOrListed[c] = true, true
-		l.ask(c, 0)
+		p.targets.named[c], p.targets.givenOrListed[c] = true, true
+		p.ask(c, 0)
 	}
 }
 
 // askGuessedClients asks the likely client ports of these peers.
-func (l *lookState) askGuessedClients(peers []endpoint) {
+func (p *poll) askGuessedClients(peers []endpoint) {
 	for _, peer := range peers {
-		guess := l.api.guessClient(peer)
-		onlyClientsUseTLS := l.named[peer] && l.api.verifies(guess)
-		if l.refusesPlain(peer) && !onlyClientsUseTLS {
+		guess := p.addrs.guessClient(peer)
+		onlyClientsUseTLS := p.targets.named[peer] && p.addrs.verifies(guess)
+		if p.targets.refusesPlain(peer) && !onlyClientsUseTLS {
 			continue
 		}
-		l.guesses[guess] = append(l.guesses[guess], peer)
-		l.ask(guess, 0)
+		p.targets.guesses[guess] = append(p.targets.guesses[guess], peer)
+		p.ask(guess, 0)
 	}
 }
 
 // ask starts a request to an endpoint, unless this Look has asked it already.
-func (l *lookState) ask(c endpoint, depth int) {
-	if l.refusesPlain(c) {
-		l.skippedPlainHTTP[c] = true
+func (p *poll) ask(c endpoint, depth int) {
+	if p.targets.refusesPlain(c) {
+		p.targets.skippedPlainHTTP[c] = true
 		return
 	}
-	if _, asked := l.depths[c]; asked || depth > maxDepth || len(l.depths) >= maxEndpoints || l.api.isRemoved(c) {
+	if _, asked := p.targets.depths[c]; asked || depth > maxDepth || len(p.targets.depths) >= maxEndpoints || p.cache.isRemoved(c) {
 		return
 	}
-	l.depths[c] = depth
-	l.start(c)
+	p.targets.depths[c] = depth
+	p.start(c)
 }
 
-func (l *lookState) start(c endpoint) {
-	l.pending[c], l.requestTimes[c] = true, time.Now()
-	l.tasks.Go(func() { l.results <- l.withMarker(l.ctx, l.api.askOrContinueInBackground(l.ctx, c)) })
+func (p *poll) start(c endpoint) {
+	p.pending[c], p.targets.requestTimes[c] = true, time.Now()
+	p.tasks.Go(func() { p.results <- p.markers.withMarker(p.ctx, p.prober.askOrContinueInBackground(p.ctx, c)) })
 }
 
 // run collects answers until the pending ones can no longer affect the result.
-func (l *lookState) run() {
+func (p *poll) run() {
 	late := time.NewTimer(resumeTimeout)
 	defer late.Stop()
-	for !l.isDone() {
+	for !p.isDone() {
 		select {
 		case <-late.C:
-			l.resumeTimeoutExpired = true
-		case ans := <-l.results:
-			l.receive(ans)
-		case v := <-l.evidenceResults:
-			l.evidence[v.key] = v.evidence
+			p.wait.resumeTimeoutExpired = true
+		case ans := <-p.results:
+			p.receive(ans)
+		case v := <-p.evidenceResults:
+			p.findings.evidence[v.key] = v.evidence
 		}
 	}
-	l.identifyPeerPorts()
-	l.addTimedOut()
-	l.cancel()
-	l.tasks.Wait()
-	l.lateAnswers = l.api.takeLateAnswers()
+	p.identifyPeerPorts()
+	p.addTimedOut()
+	p.cancel()
+	p.tasks.Wait()
+	p.findings.lateAnswers = p.cache.takeLateAnswers()
 	// Sort by address, so that the result does not depend on the order of arrival.
-	slices.SortFunc(l.answers, func(a, b answer) int { return compareEndpoints(a.endpoint, b.endpoint) })
+	slices.SortFunc(p.findings.answers, func(a, b answer) int { return compareEndpoints(a.endpoint, b.endpoint) })
 }
 
-func (l *lookState) receive(ans answer) {
-	delete(l.pending, ans.endpoint)
-	l.consider(ans)
-	l.recordTrusted(ans)
-	l.retryWithPassword()
-	l.evaluate()
+// isDone reports whether the pending answers can no longer affect the result.
+func (p *poll) isDone() bool {
+	for id := range p.findings.acceptedLists {
+		if _, known := p.findings.evidenceOn(id); !known {
+			return false
+		}
+	}
+	for c := range p.pending {
+		if p.thorough || p.wait.mustWaitFor(c) {
+			return false
+		}
+	}
+	return true
+}
+
+func (p *poll) receive(ans answer) {
+	delete(p.pending, ans.endpoint)
+	p.consider(ans)
+	p.recordTrusted(ans)
+	p.retryWithPassword()
+	p.evaluate()
 }
 
 // consider adds an answer to the results if it may be used (see mayUse), and otherwise sets it aside in
 // l.unconfirmed. Each added answer may confirm answers that were set aside, so they are checked again.
-func (l *lookState) consider(ans answer) {
-	if !l.mayUse(ans) {
-		l.unconfirmed = append(l.unconfirmed, ans)
+func (p *poll) consider(ans answer) {
+	if !p.findings.mayUse(ans) {
+		p.findings.unconfirmed = append(p.findings.unconfirmed, ans)
 		return
 	}
-	l.addAnswer(ans)
-	for i, other := range l.unconfirmed {
-		if l.mayUse(other) {
-			l.unconfirmed = slices.Delete(l.unconfirmed, i, i+1)
-			l.consider(other)
+	p.addAnswer(ans)
+	for i, other := range p.findings.unconfirmed {
+		if p.findings.mayUse(other) {
+			p.findings.unconfirmed = slices.Delete(p.findings.unconfirmed, i, i+1)
+			p.consider(other)
 			return
 		}
 	}
 }
 
 // addAnswer adds an answer to the results, and asks the addresses that it lists.
-func (l *lookState) addAnswer(ans answer) {
-	l.answers = append(l.answers, ans)
-	from := l.api.resolved.host(ans.url)
-	for _, c := range l.api.remoteEndpoints(ans.list) {
-		if !l.mayAskListed(c, ans) {
-			l.skippedPlainHTTP[c] = true
+func (p *poll) addAnswer(ans answer) {
+	p.findings.answers = append(p.findings.answers, ans)
+	from := p.conns.resolved.host(ans.url)
+	for _, c := range p.addrs.remoteEndpoints(ans.list) {
+		if !p.targets.mayAskListed(c, ans) {
+			p.targets.skippedPlainHTTP[c] = true
 			continue
 		}
-		if _, asked := l.depths[c]; !asked && l.listedByHost[from] >= maxLearned {
+		if _, asked := p.targets.depths[c]; !asked && p.listedByHost[from] >= maxLearned {
 			continue // a host that lists too many addresses must not crowd out the others
 		} else if !asked {
-			l.listedByHost[from]++
+			p.listedByHost[from]++
 		}
-		l.givenOrListed[c] = true
-		l.ask(c, l.depths[ans.endpoint]+1)
+		p.targets.givenOrListed[c] = true
+		p.ask(c, p.targets.depths[ans.endpoint]+1)
 	}
 }
 
@@ -326,15 +358,15 @@ func (l *lookState) addAnswer(ans answer) {
 // peer ports on the hosts of the given client URLs.
 
 // askGuessedPeers asks the likely peer ports of the client endpoints that the operator gave.
-func (l *lookState) askGuessedPeers() {
-	if !l.api.thorough {
+func (p *poll) askGuessedPeers() {
+	if !p.thorough {
 		return
 	}
-	for _, client := range l.api.endpoints {
-		peer := l.api.guessPeer(client)
-		if _, asked := l.depths[peer]; !asked {
-			l.peerGuesses[peer] = client
-			l.ask(peer, 0)
+	for _, client := range p.addrs.endpoints {
+		peer := p.addrs.guessPeer(client)
+		if _, asked := p.targets.depths[peer]; !asked {
+			p.targets.peerGuesses[peer] = client
+			p.ask(peer, 0)
 		}
 	}
 }
@@ -342,26 +374,26 @@ func (l *lookState) askGuessedPeers() {
 // evaluate decides which member lists are accepted, given the answers received so far. For each newly
 // accepted list, it starts to gather evidence as soon as the leader has answered, or immediately if no
 // request to the leader is pending.
-func (l *lookState) evaluate() {
-	beliefs, disputes := joiner.Believe(l.testimonies(), l.where.Known, l.where.Discovery)
-	l.disputes, l.acceptedLists = disputes, map[joiner.ID]acceptedList{}
+func (p *poll) evaluate() {
+	beliefs, disputes := joiner.Believe(p.findings.testimonies(), p.where.Known, p.where.Discovery)
+	p.findings.disputes, p.findings.acceptedLists = disputes, map[joiner.ID]acceptedList{}
 	for _, b := range beliefs {
-		found := l.withAnswers(b)
-		l.acceptedLists[b.Cluster] = found
-		ready := len(found.leaderAnswers) > 0 || !l.awaitsLeader(b)
-		if key := b.Key(); ready && !l.evidenceRequested[key] {
-			l.evidenceRequested[key] = true
-			more := l.moreLeaderURLs(b)
-			l.tasks.Go(func() { l.evidenceResults <- evidenceResult{key, l.api.gatherEvidence(l.ctx, found, more)} })
+		found := p.findings.withAnswers(b)
+		p.findings.acceptedLists[b.Cluster] = found
+		ready := len(found.leaderAnswers) > 0 || !p.awaitsLeader(b)
+		if key := b.Key(); ready && !p.evidenceRequested[key] {
+			p.evidenceRequested[key] = true
+			more := p.moreLeaderURLs(b)
+			p.tasks.Go(func() { p.evidenceResults <- evidenceResult{key, p.evidence.gather(p.ctx, found, more)} })
 		}
 	}
 }
 
 // awaitsLeader reports whether an answer of the leader is pending.
-func (l *lookState) awaitsLeader(b joiner.Belief) bool {
+func (p *poll) awaitsLeader(b joiner.Belief) bool {
 	leader, _ := memberOf(b.Members, b.Leader)
-	for c := range l.pending {
-		if c.port == clientPort && l.leadsTo(c, leader) {
+	for c := range p.pending {
+		if c.port == clientPort && p.targets.leadsTo(c, leader) {
 			return true
 		}
 	}
@@ -370,16 +402,16 @@ func (l *lookState) awaitsLeader(b joiner.Belief) bool {
 
 // moreLeaderURLs returns further client URLs on the leader's hosts: the ones that the operator gave, and
 // the guessed ones. They are needed because etcd may serve /debug/vars on a different port than gRPC.
-func (l *lookState) moreLeaderURLs(b joiner.Belief) []string {
+func (p *poll) moreLeaderURLs(b joiner.Belief) []string {
 	leader, _ := memberOf(b.Members, b.Leader)
 	var urls []string
-	for c := range l.named {
-		if c.port == clientPort && c.sameHost(endpointsOf(leader)) && !l.api.isRemoved(c) {
+	for c := range p.targets.named {
+		if c.port == clientPort && c.sameHost(endpointsOf(leader)) && !p.cache.isRemoved(c) {
 			urls = append(urls, c.url)
 		}
 	}
 	for _, peer := range parseEndpoints(peerPort, leader.PeerURLs) {
-		urls = append(urls, l.api.guessClient(peer).url)
+		urls = append(urls, p.addrs.guessClient(peer).url)
 	}
 	slices.Sort(urls)
 	return slices.Compact(urls)
@@ -387,22 +419,35 @@ func (l *lookState) moreLeaderURLs(b joiner.Belief) []string {
 
 // addTimedOut adds a failed answer for each endpoint that timed out earlier and that this Look did not wait
 // for.
-func (l *lookState) addTimedOut() {
-	for c := range l.pending {
-		if why := l.api.timeoutOf(c); why != nil {
-			l.answers = append(l.answers, answer{endpoint: c, err: why, slow: true, timedOut: true})
+func (p *poll) addTimedOut() {
+	for c := range p.pending {
+		if why := p.cache.timeoutOf(c); why != nil {
+			p.findings.answers = append(p.findings.answers, answer{endpoint: c, err: why, slow: true, timedOut: true})
 		}
 	}
 }
 
 // retryTimedOut asks the endpoints that timed out in this Look again, so that an answer is also noticed
 // between two Looks.
-func (a *API) retryTimedOut(l *lookState) {
-	for _, ans := range l.answers {
-		if ans.timedOut && !l.pending[ans.endpoint] {
-			a.askInBackground(ans.endpoint)
+func (p *poll) retryTimedOut() {
+	for _, ans := range p.findings.answers {
+		if ans.timedOut && !p.pending[ans.endpoint] {
+			p.prober.askInBackground(ans.endpoint)
 		}
 	}
+}
+
+// forgetUnasked drops all state for the addresses that this Look did not ask. Otherwise memory would grow
+// without limit: a spare host polls for months, and anyone who knows the discovery token can keep
+// registering new addresses.
+func (p *poll) forgetUnasked() {
+	urls := map[string]bool{}
+	for c := range p.targets.depths {
+		urls[c.url] = true
+	}
+	p.conns.grpc.closeAllExcept(urls)
+	p.conns.resolved.expire(urls, time.Now(), idleTimeout+p.conns.probeTimeout)
+	p.password.keepOnly(urls)
 }
 
 const (
@@ -413,22 +458,22 @@ const (
 	maxClockGap = time.Second
 )
 
-// timeLook calls run, which sends the requests of a Look, and returns the timestamp of the results, by the
+// timePoll calls run, which sends the requests of a Look, and returns the timestamp of the results, by the
 // wall clock.
 //
 // The timestamp is normally the end of the Look, because timeouts limit how old the answers can be. If it
 // were the start of the Look, an untrusted server could answer slowly and thereby make all results too old
 // for a membership change. But timeouts do not help if this host is suspended or frozen during the Look, so
 // in that case the timestamp is the start.
-func (a *API) timeLook(run func()) time.Time {
-	start, ended := a.wallClock(), make(chan struct{})
-	timestamp := async(func() time.Time { return a.endUnlessInterrupted(start, ended) })
+func timePoll(wallClock func() time.Time, run func()) time.Time {
+	start, ended := wallClock(), make(chan struct{})
+	timestamp := async(func() time.Time { return endUnlessInterrupted(wallClock, start, ended) })
 	run()
 	close(ended)
 	return timestamp()
 }
 
-func (a *API) endUnlessInterrupted(start time.Time, ended <-chan struct{}) time.Time {
+func endUnlessInterrupted(wallClock func() time.Time, start time.Time, ended <-chan struct{}) time.Time {
 	last := start
 	for running := true; running; {
 		select {
@@ -436,7 +481,7 @@ func (a *API) endUnlessInterrupted(start time.Time, ended <-chan struct{}) time.
 			running = false
 		case <-time.After(clockCheckInterval):
 		}
-		now := a.wallClock()
+		now := wallClock()
 		if now.Sub(last).Abs() > maxClockGap {
 			return start
 		}

@@ -7,10 +7,21 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// This file answers three questions: which answers are accepted, to which servers the password may be sent,
-// and which servers may be asked over plain http.
-//
-// Package joiner decides the first question (joiner/trust.go), from the answers that the Look passes to it.
+// findings has the answers of one poll, and what follows from them. Package joiner decides which member lists are
+// accepted (joiner.Believe).
+type findings struct {
+	where    Where
+	addrs    *addressRules
+	resolved *dialedIPs
+	targets  *targets
+
+	answers       []answer
+	lateAnswers   []answer // late answers since the last poll; they only prove that a member is alive
+	unconfirmed   []answer // answers of guessed endpoints that no other answer confirms yet
+	acceptedLists map[joiner.ID]acceptedList
+	disputes      []joiner.Dispute
+	evidence      map[string]evidence // by Belief.Key
+}
 
 // acceptedList is an accepted member list, with the answers that support it.
 type acceptedList struct {
@@ -31,29 +42,29 @@ func (b acceptedList) reporters() []answer {
 }
 
 // testimonies returns all member lists that were received, whether or not a quorum confirmed them.
-func (l *lookState) testimonies() []joiner.Testimony {
+func (f *findings) testimonies() []joiner.Testimony {
 	var lists []joiner.Testimony
-	for _, ans := range l.answers {
+	for _, ans := range f.answers {
 		if len(ans.list) > 0 {
 			lists = append(lists, joiner.Testimony{
 				Bars: ans.leftBehindMembers(), URL: ans.url, Cluster: ans.cluster, Member: ans.member, Leader: ans.leader, Term: ans.term, Members: ans.list, Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
-				Verified: l.api.verifies(ans.endpoint), Named: l.isNamedOrGuessedFromNamed(ans.endpoint), For: l.guessOrigins(ans.endpoint), IP: l.api.resolved.ip(ans.url),
+				Verified: f.addrs.verifies(ans.endpoint), Named: f.targets.isNamedOrGuessedFromNamed(ans.endpoint), For: f.targets.guessOrigins(ans.endpoint), IP: f.resolved.ip(ans.url),
 			})
 		}
 	}
 	return lists
 }
 
-func (l *lookState) withAnswers(b joiner.Belief) acceptedList {
+func (f *findings) withAnswers(b joiner.Belief) acceptedList {
 	found := acceptedList{Belief: b}
 	leader, _ := memberOf(b.Members, b.Leader)
-	for _, ans := range l.answers {
+	for _, ans := range f.answers {
 		isWitness := slices.ContainsFunc(b.Word, func(w joiner.Witness) bool { return w.URL == ans.url })
 		if !ans.quorumConfirmed || ans.cluster != b.Cluster || !isWitness {
 			continue
 		}
 		found.witnesses = append(found.witnesses, ans)
-		if ans.member == b.Leader && l.isAt(ans.endpoint, leader) {
+		if ans.member == b.Leader && f.targets.isAt(ans.endpoint, leader) {
 			found.leaderAnswers = append(found.leaderAnswers, ans)
 		}
 	}
@@ -61,55 +72,55 @@ func (l *lookState) withAnswers(b joiner.Belief) acceptedList {
 }
 
 // supportsAcceptedList reports whether an answer supports an accepted member list.
-func (l *lookState) supportsAcceptedList(ans answer) bool {
-	return slices.ContainsFunc(l.acceptedLists[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
+func (f *findings) supportsAcceptedList(ans answer) bool {
+	return slices.ContainsFunc(f.acceptedLists[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
 }
 
 // hasReturnedList reports whether the member itself has returned the accepted list, from the same host as endpoint
 // c. The addresses in the lists are compared too, because a forged list may have the real members with
 // other client URLs.
-func (l *lookState) hasReturnedList(b acceptedList, m joiner.Member, c endpoint) bool {
+func (f *findings) hasReturnedList(b acceptedList, m joiner.Member, c endpoint) bool {
 	sameState := func(x, y joiner.Member) bool { return x.Learner == y.Learner && x.Started() == y.Started() }
-	return slices.ContainsFunc(l.answers, func(ans answer) bool {
+	return slices.ContainsFunc(f.answers, func(ans answer) bool {
 		sameList := sameMembers(ans.list, b.Members) && slices.EqualFunc(ans.list, b.Members, sameState)
-		return sameList && ans.endpoint.sameHost([]endpoint{c}) && l.isFrom(ans, b.Cluster, m)
+		return sameList && ans.endpoint.sameHost([]endpoint{c}) && f.targets.isFrom(ans, b.Cluster, m)
 	})
 }
 
 // evidenceOn returns the evidence on a cluster, if it is complete.
-func (l *lookState) evidenceOn(cluster joiner.ID) (evidence, bool) {
-	b, accepted := l.acceptedLists[cluster]
-	e, known := l.evidence[b.Key()]
+func (f *findings) evidenceOn(cluster joiner.ID) (evidence, bool) {
+	b, accepted := f.acceptedLists[cluster]
+	e, known := f.evidence[b.Key()]
 	return e, accepted && known
 }
 
 // mayUse reports whether an answer may be used. The answer of a guessed client port is used only if it
 // lists a member at the peer port from which it was guessed, or if its cluster is known from this host's
 // data or from another answer. For a guessed peer port, see isSameEtcd.
-func (l *lookState) mayUse(ans answer) bool {
-	if client, guessed := l.peerGuessOrigin(ans.endpoint); guessed && ans.isComplete() && !l.isSameEtcd(ans, client) {
+func (f *findings) mayUse(ans answer) bool {
+	if client, guessed := f.targets.peerGuessOrigin(ans.endpoint); guessed && ans.isComplete() && !ans.isSameEtcd(client) {
 		return false
 	}
-	listsOrigin := slices.ContainsFunc(l.guesses[ans.endpoint], ans.lists)
-	isKnownCluster := ans.cluster == l.where.Data || slices.ContainsFunc(l.answers, func(o answer) bool { return o.cluster == ans.cluster })
-	return !ans.isComplete() || !l.isOnlyGuessed(ans.endpoint) || listsOrigin || isKnownCluster
+	listsOrigin := slices.ContainsFunc(f.targets.guesses[ans.endpoint], ans.lists)
+	isKnownCluster := ans.cluster == f.where.Data || slices.ContainsFunc(f.answers, func(o answer) bool { return o.cluster == ans.cluster })
+	return !ans.isComplete() || !f.targets.isOnlyGuessed(ans.endpoint) || listsOrigin || isKnownCluster
 }
 
 // quorumConfirmed reports whether the member has given an answer that a quorum confirmed.
-func (l *lookState) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
-	e, _ := l.evidenceOn(cluster)
+func (f *findings) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
+	e, _ := f.evidenceOn(cluster)
 	return e.quorumConfirmed[m.ID] ||
-		slices.ContainsFunc(l.answers, func(ans answer) bool { return ans.quorumConfirmed && l.isFrom(ans, cluster, m) })
+		slices.ContainsFunc(f.answers, func(ans answer) bool { return ans.quorumConfirmed && f.targets.isFrom(ans, cluster, m) })
 }
 
 // answerFrom returns an answer of the member, or nil. That may be a late answer to an earlier Look. If this
 // host's member also answers on another host, the answer from the other host takes precedence, because the
 // etcd on this host may be running on a copy of its data, with the same member ID.
-func (l *lookState) answerFrom(cluster joiner.ID, m joiner.Member) (first *answer) {
-	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
+func (f *findings) answerFrom(cluster joiner.ID, m joiner.Member) (first *answer) {
+	for _, ans := range slices.Concat(f.answers, f.lateAnswers) {
 		switch {
-		case !l.isFrom(ans, cluster, m):
-		case m.ID == l.where.Self && l.isElsewhere(ans.endpoint, m):
+		case !f.targets.isFrom(ans, cluster, m):
+		case m.ID == f.where.Self && f.targets.isElsewhere(ans.endpoint, m):
 			return &ans
 		case first == nil:
 			first = &ans
@@ -120,13 +131,13 @@ func (l *lookState) answerFrom(cluster joiner.ID, m joiner.Member) (first *answe
 
 // clusterVersion returns the cluster version that the leader reports. A client port that speaks only gRPC
 // does not report it. In that case it returns the version that the other members report, if they all agree.
-func (l *lookState) clusterVersion(b acceptedList) joiner.Version {
+func (f *findings) clusterVersion(b acceptedList) joiner.Version {
 	var versions []joiner.Version
 	for _, m := range b.Members {
-		for _, ans := range l.answers {
+		for _, ans := range f.answers {
 			switch {
-			case !ans.clusterVersion.Known() || !l.isFrom(ans, b.Cluster, m):
-			case m.ID == b.Leader && l.isAt(ans.endpoint, m):
+			case !ans.clusterVersion.Known() || !f.targets.isFrom(ans, b.Cluster, m):
+			case m.ID == b.Leader && f.targets.isAt(ans.endpoint, m):
 				return ans.clusterVersion
 			default:
 				versions = append(versions, ans.clusterVersion)
@@ -144,17 +155,17 @@ func (l *lookState) clusterVersion(b acceptedList) joiner.Version {
 // replaced, so Look uses the addresses in the data directory instead. Look must not do so if this host's
 // member has been removed: the host would archive its data, lose those addresses with it, and then find no
 // cluster.
-func (l *lookState) sourcesOutdated(byData []answer) bool {
-	return len(l.acceptedLists) == 0 && !l.where.outdated && !l.where.Restores && slices.ContainsFunc(byData, l.listsOwnMember)
+func (f *findings) sourcesOutdated(byData []answer) bool {
+	return len(f.acceptedLists) == 0 && !f.where.outdated && !f.where.Restores && slices.ContainsFunc(byData, f.where.listsOwnMember)
 }
 
 // endpointsOf returns the addresses of the listed members, and those where they answered.
-func (l *lookState) endpointsOf(b acceptedList) []endpoint {
+func (f *findings) endpointsOf(b acceptedList) []endpoint {
 	var list []endpoint
 	for _, m := range b.Members {
 		list = append(list, endpointsOf(m)...)
-		for _, ans := range l.answers {
-			if l.isFrom(ans, b.Cluster, m) {
+		for _, ans := range f.answers {
+			if f.targets.isFrom(ans, b.Cluster, m) {
 				list = append(list, ans.endpoint)
 			}
 		}

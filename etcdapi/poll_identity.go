@@ -17,37 +17,37 @@ import (
 
 // A peer port does not say which member it belongs to. If a host name or an IP address is reassigned, the
 // address of a dead member may lead to another member, whose answers would make the dead one look alive.
-// But a peer port rejects a raft stream that is addressed to another member. This file uses that to check
+// But a peer port rejects a raft stream that is addressed to another member. A poll uses that to check
 // who answers at the address of a member that is not replicating the log.
 
 // wrongReceiver is the response of etcd 2.3 to 3.7 to a raft stream that is addressed to another member.
 const wrongReceiver = "to field mismatch"
 
 // identifyPeerPorts finds the peer ports at which a member other than the listed one answers.
-func (l *lookState) identifyPeerPorts() {
+func (p *poll) identifyPeerPorts() {
 	var asking sync.WaitGroup
-	refusing := make([]joiner.ID, len(l.answers))
-	for i, ans := range l.answers {
-		if m, doubtful := l.memberToIdentify(ans); doubtful {
-			asking.Go(func() { refusing[i] = l.api.idIfStreamRejected(l.ctx, ans, m) })
+	refusing := make([]joiner.ID, len(p.findings.answers))
+	for i, ans := range p.findings.answers {
+		if m, doubtful := p.findings.memberToIdentify(ans); doubtful {
+			asking.Go(func() { refusing[i] = p.prober.idIfStreamRejected(p.ctx, ans, m) })
 		}
 	}
 	asking.Wait()
 	for i, id := range refusing {
-		l.answers[i].displacedMember = id
+		p.findings.answers[i].displacedMember = id
 	}
 }
 
 // memberToIdentify returns the member that is listed at the address of an answer, if that member is not
 // caught up and no client port has identified it. Other members are not tested, because each test causes a
 // warning in etcd's log.
-func (l *lookState) memberToIdentify(ans answer) (joiner.Member, bool) {
-	e, known := l.evidenceOn(ans.cluster)
+func (f *findings) memberToIdentify(ans answer) (joiner.Member, bool) {
+	e, known := f.evidenceOn(ans.cluster)
 	if ans.port != peerPort || !known || e.err != nil {
 		return joiner.Member{}, false
 	}
-	for _, m := range l.acceptedLists[ans.cluster].Members {
-		if l.isFrom(ans, ans.cluster, m) && !e.caughtUp(m.ID) && !l.identifiesAs(ans.cluster, m) {
+	for _, m := range f.acceptedLists[ans.cluster].Members {
+		if f.targets.isFrom(ans, ans.cluster, m) && !e.caughtUp(m.ID) && !f.identifiesAs(ans.cluster, m) {
 			return m, true
 		}
 	}
@@ -55,9 +55,9 @@ func (l *lookState) memberToIdentify(ans answer) (joiner.Member, bool) {
 }
 
 // identifiesAs reports whether a client port identified itself as this member.
-func (l *lookState) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
-	for _, ans := range l.answers {
-		if ans.port == clientPort && l.isFrom(ans, cluster, m) {
+func (f *findings) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
+	for _, ans := range f.answers {
+		if ans.port == clientPort && f.targets.isFrom(ans, cluster, m) {
 			return true
 		}
 	}
@@ -70,8 +70,8 @@ func (l *lookState) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
 //
 // The request names the member as both sender and receiver, so no etcd actually opens the stream. The
 // member itself has no peer with that ID, and any other member rejects the receiver.
-func (a *API) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Member) joiner.ID {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (p *prober) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Member) joiner.ID {
+	ctx, cancel := p.conns.withProbeTimeout(ctx)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, ans.url+"/raft/stream/message/"+m.ID.String(), nil)
 	if err != nil || ans.serverText == "" {
@@ -80,7 +80,7 @@ func (a *API) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Membe
 	req.Header.Set(clusterHeader, ans.cluster.String())
 	req.Header.Set("X-Raft-To", m.ID.String())
 	req.Header.Set("X-Server-Version", ans.serverText) // etcd rejects older versions before it checks the receiver
-	res, err := a.peer.Do(req)
+	res, err := p.conns.peer.Do(req)
 	if err != nil {
 		return 0
 	}
@@ -94,13 +94,13 @@ func (a *API) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Membe
 
 // runsElsewhere checks whether m still runs at one of its listed peer URLs, on a different host than its
 // new peerURLs. It returns that URL, or "". It skips addresses that timed out in the last Look.
-func (a *API) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string) string {
+func (p *prober) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string) string {
 	old := slices.DeleteFunc(parseEndpoints(peerPort, m.PeerURLs), func(c endpoint) bool {
-		return c.sameHost(parseEndpoints(peerPort, peerURLs)) || a.refusesPlain(c) || a.timeoutOf(c) != nil
+		return c.sameHost(parseEndpoints(peerPort, peerURLs)) || p.addrs.refusesPlain(c) || p.cache.timeoutOf(c) != nil
 	})
 	runs := func(ctx context.Context, c endpoint) string {
-		ans := a.ask(ctx, c)
-		if ans.cluster != cluster || a.isLocalAddress(ctx, c) || a.idIfStreamRejected(ctx, ans, m) != 0 {
+		ans := p.ask(ctx, c)
+		if ans.cluster != cluster || p.conns.isLocalAddress(ctx, c) || p.idIfStreamRejected(ctx, ans, m) != 0 {
 			return ""
 		}
 		return c.url
@@ -114,18 +114,18 @@ func (a *API) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.Mem
 }
 
 // A server that denies access is normally taken to be the member that is listed at its address, with a problem that an
-// operator can fix. This file finds the evidence that it is an unrelated server instead: it answers for another
+// operator can fix. strangerAt finds the evidence that it is an unrelated server instead: it answers for another
 // cluster, its CA is unknown, or it does not use TLS as the URL says. An expired certificate from a known CA, a rejected
 // client certificate and a wrong password are no such evidence.
 
 // strangerAt describes the unrelated server at the addresses of a member that has not answered. It returns "" if there
 // is none, or if any server that denies access at those addresses may be the member.
-func (l *lookState) strangerAt(cluster joiner.ID, m joiner.Member) (found string) {
-	answers := slices.DeleteFunc(slices.Concat(l.answers, l.lateAnswers), func(ans answer) bool { return !ans.belongsTo(m) })
+func (rb *resultBuilder) strangerAt(cluster joiner.ID, m joiner.Member) (found string) {
+	answers := slices.DeleteFunc(slices.Concat(rb.findings.answers, rb.findings.lateAnswers), func(ans answer) bool { return !ans.belongsTo(m) })
 	var peerPorts []endpoint // of the unrelated server
 	var unexplained []endpoint
 	for _, ans := range answers {
-		switch why := l.whyUnrelated(cluster, ans); {
+		switch why := rb.whyUnrelated(cluster, ans); {
 		case why == "" && ans.accessDenied():
 			unexplained = append(unexplained, ans.endpoint)
 		case why != "" && ans.port == peerPort:
@@ -143,18 +143,18 @@ func (l *lookState) strangerAt(cluster joiner.ID, m joiner.Member) (found string
 }
 
 // whyUnrelated says why a server is no member of the cluster, or returns "" if it may be one.
-func (l *lookState) whyUnrelated(cluster joiner.ID, ans answer) string {
+func (rb *resultBuilder) whyUnrelated(cluster joiner.ID, ans answer) string {
 	failed, isUnverified := errors.AsType[*tls.CertificateVerificationError](ans.err)
 	switch {
 	case ans.isComplete() && ans.cluster != cluster:
 		return "answers for cluster " + ans.cluster.String()
-	case !ans.accessDenied() || !l.reachesMemberLike(cluster, ans.endpoint):
+	case !ans.accessDenied() || !rb.reachesMemberLike(cluster, ans.endpoint):
 		return ""
 	case errors.Is(ans.err, http.ErrSchemeMismatch), errors.As(ans.err, new(tls.RecordHeaderError)):
 		return "does not use TLS"
 	case errors.Is(ans.err, errExpectsTLS):
 		return "expects TLS"
-	case isUnverified && l.isForeignChain(cluster, ans.port, failed.UnverifiedCertificates):
+	case isUnverified && rb.isForeignChain(cluster, ans.port, failed.UnverifiedCertificates):
 		return "has a certificate from another CA"
 	}
 	return ""
@@ -162,9 +162,9 @@ func (l *lookState) whyUnrelated(cluster joiner.ID, ans answer) string {
 
 // reachesMemberLike reports whether some member of the cluster has answered at the same kind of port, and with the same
 // scheme. Otherwise the settings of this host may be what is wrong.
-func (l *lookState) reachesMemberLike(cluster joiner.ID, c endpoint) bool {
+func (rb *resultBuilder) reachesMemberLike(cluster joiner.ID, c endpoint) bool {
 	usesTLS := func(c endpoint) bool { return strings.HasPrefix(c.url, "https:") }
-	return slices.ContainsFunc(l.answers, func(ans answer) bool {
+	return slices.ContainsFunc(rb.findings.answers, func(ans answer) bool {
 		return ans.cluster == cluster && ans.port == c.port && usesTLS(ans.endpoint) == usesTLS(c)
 	})
 }
@@ -172,11 +172,11 @@ func (l *lookState) reachesMemberLike(cluster joiner.ID, c endpoint) bool {
 // isForeignChain reports whether a certificate comes from a CA that this host does not trust, and that no rotation of
 // the secret connects with the cluster. The chain is verified again, because crypto/tls stops at a wrong name or date
 // before it looks for the CA.
-func (l *lookState) isForeignChain(cluster joiner.ID, p port, chain []*x509.Certificate) bool {
+func (rb *resultBuilder) isForeignChain(cluster joiner.ID, p port, chain []*x509.Certificate) bool {
 	if len(chain) == 0 {
 		return false
 	}
-	options := x509.VerifyOptions{Roots: l.api.roots(p), Intermediates: x509.NewCertPool(), CurrentTime: chain[0].NotBefore, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
+	options := x509.VerifyOptions{Roots: rb.conns.roots(p), Intermediates: x509.NewCertPool(), CurrentTime: chain[0].NotBefore, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 	for _, cert := range chain[1:] {
 		options.Intermediates.AddCert(cert)
 	}
@@ -184,5 +184,5 @@ func (l *lookState) isForeignChain(cluster joiner.ID, p port, chain []*x509.Cert
 	sharesSecret := func(ans answer) bool {
 		return ans.cluster == cluster && slices.ContainsFunc(secretsIn(chain[0]), func(id string) bool { return slices.Contains(ans.secrets, id) })
 	}
-	return errors.As(err, new(x509.UnknownAuthorityError)) && !slices.ContainsFunc(l.answers, sharesSecret)
+	return errors.As(err, new(x509.UnknownAuthorityError)) && !slices.ContainsFunc(rb.findings.answers, sharesSecret)
 }

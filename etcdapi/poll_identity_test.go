@@ -43,7 +43,7 @@ func TestStreamRejected(t *testing.T) {
 			}))
 			defer server.Close()
 			ans := answer{endpoint: endpoint{peerPort, server.URL}, cluster: 0xc, versions: versions{serverText: test.server}}
-			if got := newTestAPI(t, longTimeout).idIfStreamRejected(t.Context(), ans, joiner.Member{ID: 0xb}); got != test.want {
+			if got := newTestAPI(t, longTimeout).prober.idIfStreamRejected(t.Context(), ans, joiner.Member{ID: 0xb}); got != test.want {
 				t.Errorf("got %s, want %s", got, test.want)
 			}
 			// If the sender were another member, etcd would open the stream.
@@ -236,7 +236,7 @@ func TestStrangerAtAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.Close()
-	ask := func(url string) answer { return a.ask(t.Context(), parseEndpoints(peerPort, []string{url})[0]) }
+	ask := func(url string) answer { return a.prober.ask(t.Context(), parseEndpoints(peerPort, []string{url})[0]) }
 
 	for name, c := range map[string]struct{ url, want string }{
 		"another secret":          {serveSigned(t, none, other, here, now), "another CA"},
@@ -249,12 +249,12 @@ func TestStrangerAtAddress(t *testing.T) {
 		"has missed the rotation": {serveSigned(t, none, former, here, now), ""},
 	} {
 		m, ans := joiner.Member{ID: 2, PeerURLs: []string{c.url}}, ask(c.url)
-		l := &lookState{api: a, answers: []answer{ask(healthyURL), ans}}
-		if got := l.strangerAt(cluster, m); !ans.accessDenied() || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		rb := &resultBuilder{conns: a.conns, findings: &findings{answers: []answer{ask(healthyURL), ans}}}
+		if got := rb.strangerAt(cluster, m); !ans.accessDenied() || (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q; the answer: %v", name, got, c.want, ans.err)
 		}
-		l.answers = []answer{ans}
-		if got := l.strangerAt(cluster, m); got != "" {
+		rb.findings.answers = []answer{ans}
+		if got := rb.strangerAt(cluster, m); got != "" {
 			t.Errorf("%s: got %q, although this host reaches no member in that way", name, got)
 		}
 	}

@@ -12,23 +12,34 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-func (l *lookState) clusters() []joiner.Cluster {
+// resultBuilder converts the findings of a finished poll to joiner's types.
+type resultBuilder struct {
+	where      Where
+	addrs      *addressRules
+	cache      *cache
+	conns      *conns
+	authorizer *authorizer
+	targets    *targets
+	findings   *findings
+}
+
+func (rb *resultBuilder) clusters() []joiner.Cluster {
 	var list []joiner.Cluster
-	for _, b := range l.acceptedLists {
-		list = append(list, l.cluster(b))
+	for _, b := range rb.findings.acceptedLists {
+		list = append(list, rb.cluster(b))
 	}
 	slices.SortFunc(list, func(a, b joiner.Cluster) int { return cmp.Compare(a.ID, b.ID) })
 	return list
 }
 
-func (l *lookState) cluster(b acceptedList) joiner.Cluster {
+func (rb *resultBuilder) cluster(b acceptedList) joiner.Cluster {
 	best := b.reporters()[0]
 	c := joiner.Cluster{
 		ID: b.Cluster, From: best.url, API: best.api, Word: b.Word,
-		Leader: b.Leader, Term: b.Term, Version: l.clusterVersion(b),
-		Members: slices.Clone(b.Members), Named: l.api.isNamed(b.Cluster), NamedAt: l.countNamedAddresses(b.Cluster),
+		Leader: b.Leader, Term: b.Term, Version: rb.findings.clusterVersion(b),
+		Members: slices.Clone(b.Members), Named: rb.cache.isNamed(b.Cluster), NamedAt: rb.countNamedAddresses(b.Cluster),
 	}
-	e, _ := l.evidenceOn(c.ID)
+	e, _ := rb.findings.evidenceOn(c.ID)
 	c.Intent, c.PendingJoin, c.Hold, c.NoIntent = e.membershipLock, e.joinRecord, e.restartLock, e.whyNoLocks
 	c.Resized = e.verifiedSize
 	c.Silences, c.LeaderStarted = e.downSince.found, e.downSince.leaderStarted
@@ -39,35 +50,35 @@ func (l *lookState) cluster(b acceptedList) joiner.Cluster {
 		c.Leader, c.Term = e.leader, e.term
 	}
 	for i := range c.Members {
-		l.addFindings(c.ID, &c.Members[i], e)
+		rb.addFindings(c.ID, &c.Members[i], e)
 		c.Members[i].Alarms = e.alarms[c.Members[i].ID]
 	}
-	l.addConnections(&c, e.connections)
+	rb.addConnections(&c, e.connections)
 	c.Alarms = b.nonMemberAlarms(e.alarms)
 	return c
 }
 
-func (l *lookState) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
+func (rb *resultBuilder) addFindings(cluster joiner.ID, m *joiner.Member, e evidence) {
 	if e.err == nil {
 		m.Health.Match, m.Health.Following, m.Health.Receiving = e.match[m.ID], e.caughtUp(m.ID), e.receiving[m.ID]
 	}
-	l.addOwnFindings(cluster, m)
+	rb.addOwnFindings(cluster, m)
 	if e.err == nil && m.Health.Reached == "" {
-		m.Health.Stranger = l.strangerAt(cluster, *m)
+		m.Health.Stranger = rb.strangerAt(cluster, *m)
 	}
 }
 
 // addOwnFindings adds what this host has observed directly about a member, as opposed to what the leader
 // reports.
-func (l *lookState) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
-	if ans := l.answerFrom(cluster, *m); ans != nil {
-		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, l.quorumConfirmed(cluster, *m)
+func (rb *resultBuilder) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
+	if ans := rb.findings.answerFrom(cluster, *m); ans != nil {
+		m.Health.Reached, m.Health.QuorumConfirmed = ans.url, rb.findings.quorumConfirmed(cluster, *m)
 	} else {
-		m.Health.Unclear = l.accessFailure(*m)
-		m.Health.Refused, m.Health.Other = l.refusesAll(cluster, *m)
+		m.Health.Unclear = rb.accessFailure(*m)
+		m.Health.Refused, m.Health.Other = rb.refusesAll(cluster, *m)
 	}
-	for _, ans := range l.answers {
-		if l.isFrom(ans, cluster, *m) && ans.server.Known() {
+	for _, ans := range rb.findings.answers {
+		if rb.targets.isFrom(ans, cluster, *m) && ans.server.Known() {
 			m.Version, m.AddsWhileDown = ans.server, ans.addsWhileDown
 			m.Details = ans.mergeDetails(m.Details)
 		}
@@ -76,9 +87,9 @@ func (l *lookState) addOwnFindings(cluster joiner.ID, m *joiner.Member) {
 
 // refusesAll reports whether all asked addresses of a member refuse connections. If a different member of
 // the cluster answers at one of them, it returns false and that address.
-func (l *lookState) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, other string) {
+func (rb *resultBuilder) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool, other string) {
 	asked := 0
-	for _, ans := range l.answers {
+	for _, ans := range rb.findings.answers {
 		switch {
 		case !ans.belongsTo(m):
 			continue
@@ -94,8 +105,8 @@ func (l *lookState) refusesAll(cluster joiner.ID, m joiner.Member) (refused bool
 
 // accessFailure returns the TLS or authentication error that keeps this host from observing a member, or
 // "".
-func (l *lookState) accessFailure(m joiner.Member) string {
-	for _, ans := range slices.Concat(l.answers, l.lateAnswers) {
+func (rb *resultBuilder) accessFailure(m joiner.Member) string {
+	for _, ans := range slices.Concat(rb.findings.answers, rb.findings.lateAnswers) {
 		if ans.accessDenied() && ans.belongsTo(m) {
 			return ans.err.Error()
 		}
@@ -103,11 +114,11 @@ func (l *lookState) accessFailure(m joiner.Member) string {
 	return ""
 }
 
-func (l *lookState) views() []joiner.View {
+func (rb *resultBuilder) views() []joiner.View {
 	var list []joiner.View
-	for _, ans := range l.answers {
-		if ans.isComplete() && !l.supportsAcceptedList(ans) && len(ans.list) > 0 {
-			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: l.api.isNamed(ans.cluster), Members: l.membersWithFindings(ans), Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && l.api.verifies(ans.endpoint)})
+	for _, ans := range rb.findings.answers {
+		if ans.isComplete() && !rb.findings.supportsAcceptedList(ans) && len(ans.list) > 0 {
+			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: rb.cache.isNamed(ans.cluster), Members: rb.membersWithFindings(ans), Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && rb.addrs.verifies(ans.endpoint)})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b joiner.View) int { return cmp.Compare(a.From, b.From) })
@@ -115,19 +126,19 @@ func (l *lookState) views() []joiner.View {
 }
 
 // membersWithFindings returns the members of one answer, with what this host observed of each.
-func (l *lookState) membersWithFindings(ans answer) []joiner.Member {
+func (rb *resultBuilder) membersWithFindings(ans answer) []joiner.Member {
 	members := slices.Clone(ans.list)
 	for i := range members {
-		l.addOwnFindings(ans.cluster, &members[i])
+		rb.addOwnFindings(ans.cluster, &members[i])
 	}
 	return members
 }
 
-func (l *lookState) failures(clusters []joiner.Cluster) []joiner.Failure {
-	list := append(l.ignoredGuesses(), l.plainHTTPFailures()...)
-	for _, ans := range l.answers {
-		if err := withValidityHint(l.failure(ans, clusters), l.api.dates[ans.port]); err != nil {
-			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: l.reportedDenial(ans, err), Of: l.clustersListing(ans.endpoint), For: l.guessOrigin(ans.endpoint)}
+func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
+	list := append(rb.ignoredGuesses(), rb.targets.plainHTTPFailures()...)
+	for _, ans := range rb.findings.answers {
+		if err := withValidityHint(rb.failure(ans, clusters), rb.conns.dates[ans.port]); err != nil {
+			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: rb.reportedDenial(ans, err), Of: rb.clustersListing(ans.endpoint), For: rb.targets.guessOrigin(ans.endpoint)}
 			noConnection := errors.As(ans.err, new(connectError))
 			f.Hangs, f.Unreached = ans.timedOut && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
 			if failedOnAutoTLS(err) {
@@ -137,8 +148,8 @@ func (l *lookState) failures(clusters []joiner.Cluster) []joiner.Failure {
 				f.Error += fmt.Sprintf(": it has the secret %s, which this host does not have", f.Secret)
 			}
 			f.Dated = f.Denied == joiner.TLSFailed && f.AutoTLS == "" && certfile.OutOfDate(err)
-			f.Rotates = f.Denied == joiner.AuthFailed && l.api.passwordIsRotating(err)
-			f.Named = l.isNamedOrOwn(ans.endpoint) || slices.ContainsFunc(f.Of, l.api.isNamed)
+			f.Rotates = f.Denied == joiner.AuthFailed && rb.authorizer.passwordIsRotating(err)
+			f.Named = rb.targets.isNamedOrOwn(ans.endpoint) || slices.ContainsFunc(f.Of, rb.cache.isNamed)
 			list = append(list, f)
 		}
 	}
@@ -148,16 +159,16 @@ func (l *lookState) failures(clusters []joiner.Cluster) []joiner.Failure {
 
 // reportedDenial returns why a server denies access. It ignores a guessed port of this host,
 // where an unrelated program may run.
-func (l *lookState) reportedDenial(ans answer, err error) joiner.Reason {
-	if l.isGuessedOwnPort(ans.endpoint) {
+func (rb *resultBuilder) reportedDenial(ans answer, err error) joiner.Reason {
+	if rb.targets.isGuessedOwnPort(ans.endpoint) {
 		return ""
 	}
 	return denialReason(err)
 }
 
-func (l *lookState) failure(ans answer, clusters []joiner.Cluster) error {
-	_, isGuessedPeer := l.peerGuessOrigin(ans.endpoint)
-	onlyGuessed := func() bool { return isGuessedPeer || l.isWrongGuess(ans.endpoint) }
+func (rb *resultBuilder) failure(ans answer, clusters []joiner.Cluster) error {
+	_, isGuessedPeer := rb.targets.peerGuessOrigin(ans.endpoint)
+	onlyGuessed := func() bool { return isGuessedPeer || rb.isWrongGuess(ans.endpoint) }
 	switch {
 	case ans.err != nil && onlyGuessed():
 		return nil
@@ -183,36 +194,36 @@ func (l *lookState) failure(ans answer, clusters []joiner.Cluster) error {
 // etcd has a single flag for both directions of a connection. If a member's peer port is blocked, the flag
 // stays off after the inbound direction has failed, although the outbound direction works. So if this host
 // has just connected to a peer, that peer counts as connected, whatever the member on this host reports.
-func (l *lookState) addConnections(c *joiner.Cluster, reported connections) {
-	runsHere := hasMember(c.Members, l.where.Self) && l.where.Running && l.where.Data == c.ID
-	own := reported[l.where.Self]
+func (rb *resultBuilder) addConnections(c *joiner.Cluster, reported connections) {
+	runsHere := hasMember(c.Members, rb.where.Self) && rb.where.Running && rb.where.Data == c.ID
+	own := reported[rb.where.Self]
 	for i := range c.Members {
 		m := &c.Members[i]
 		m.Connections = reported[m.ID]
-		if reported == nil || !runsHere || m.ID == l.where.Self {
+		if reported == nil || !runsHere || m.ID == rb.where.Self {
 			continue
 		}
-		answers := l.peerAnswers(*m)
+		answers := rb.peerAnswers(*m)
 		m.Health.PeerPortClosed = len(answers) > 0 && !slices.ContainsFunc(answers, func(ans answer) bool { return !ans.foundPortClosed() })
-		if own != nil && slices.ContainsFunc(answers, func(ans answer) bool { return l.isFrom(ans, c.ID, *m) }) {
+		if own != nil && slices.ContainsFunc(answers, func(ans answer) bool { return rb.targets.isFrom(ans, c.ID, *m) }) {
 			own[m.ID] = true
 		}
 	}
 }
 
 // peerAnswers returns the results of the requests to the peer URLs of a member.
-func (l *lookState) peerAnswers(m joiner.Member) []answer {
+func (rb *resultBuilder) peerAnswers(m joiner.Member) []answer {
 	ports := parseEndpoints(peerPort, m.PeerURLs)
-	return slices.DeleteFunc(slices.Clone(l.answers), func(ans answer) bool { return !slices.Contains(ports, ans.endpoint) })
+	return slices.DeleteFunc(slices.Clone(rb.findings.answers), func(ans answer) bool { return !slices.Contains(ports, ans.endpoint) })
 }
 
 // countNamedAddresses counts the addresses given by the operator at which a cluster answers,
 // directly or at the guessed client port.
-func (l *lookState) countNamedAddresses(cluster joiner.ID) int {
+func (rb *resultBuilder) countNamedAddresses(cluster joiner.ID) int {
 	n := 0
-	for c := range l.named {
-		if slices.ContainsFunc(l.answers, func(ans answer) bool {
-			reachedThrough := ans.endpoint == c || slices.Contains(l.guesses[ans.endpoint], c)
+	for c := range rb.targets.named {
+		if slices.ContainsFunc(rb.findings.answers, func(ans answer) bool {
+			reachedThrough := ans.endpoint == c || slices.Contains(rb.targets.guesses[ans.endpoint], c)
 			return ans.cluster == cluster && reachedThrough
 		}) {
 			n++
@@ -223,16 +234,16 @@ func (l *lookState) countNamedAddresses(cluster joiner.ID) int {
 
 // clustersListing returns the clusters that have a member at an address. It uses accepted member lists,
 // lists from addresses that the operator gave, lists received over verified TLS, and this host's data.
-func (l *lookState) clustersListing(c endpoint) []joiner.ID {
+func (rb *resultBuilder) clustersListing(c endpoint) []joiner.ID {
 	var ids []joiner.ID
-	for _, ans := range l.answers {
-		credible := l.supportsAcceptedList(ans) || l.isFromNamedAddress(ans) || l.api.verifies(ans.endpoint)
+	for _, ans := range rb.findings.answers {
+		credible := rb.findings.supportsAcceptedList(ans) || rb.targets.isFromNamedAddress(ans) || rb.addrs.verifies(ans.endpoint)
 		if credible && slices.Contains(ans.listedEndpoints(), c) {
 			ids = append(ids, ans.cluster)
 		}
 	}
-	if slices.ContainsFunc(l.where.Known, func(m joiner.Member) bool { return l.leadsTo(c, m) }) {
-		ids = append(ids, l.where.Data)
+	if slices.ContainsFunc(rb.where.Known, func(m joiner.Member) bool { return rb.targets.leadsTo(c, m) }) {
+		ids = append(ids, rb.where.Data)
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
@@ -240,24 +251,24 @@ func (l *lookState) clustersListing(c endpoint) []joiner.ID {
 
 // isWrongGuess reports whether a member list shows that a client port was guessed wrongly: the member from
 // whose peer URL it was guessed does not advertise it.
-func (l *lookState) isWrongGuess(c endpoint) bool {
-	return !l.givenOrListed[c] && slices.ContainsFunc(l.answers, func(other answer) bool {
+func (rb *resultBuilder) isWrongGuess(c endpoint) bool {
+	return !rb.targets.givenOrListed[c] && slices.ContainsFunc(rb.findings.answers, func(other answer) bool {
 		return slices.ContainsFunc(other.list, func(m joiner.Member) bool {
-			return m.Started() && l.leadsTo(c, m) && !c.belongsTo(m)
+			return m.Started() && rb.targets.leadsTo(c, m) && !c.belongsTo(m)
 		})
 	})
 }
 
 // ignoredGuesses returns a failure for each answer of a guessed endpoint that was not used.
-func (l *lookState) ignoredGuesses() []joiner.Failure {
+func (rb *resultBuilder) ignoredGuesses() []joiner.Failure {
 	var list []joiner.Failure
-	for _, ans := range l.unconfirmed {
-		if l.isWrongGuess(ans.endpoint) || len(l.guesses[ans.endpoint]) == 0 {
+	for _, ans := range rb.findings.unconfirmed {
+		if rb.isWrongGuess(ans.endpoint) || len(rb.targets.guesses[ans.endpoint]) == 0 {
 			continue
 		}
 		list = append(list, joiner.Failure{URL: ans.url, Error: fmt.Sprintf(
 			"ignored: an etcd of cluster %s answers, but that cluster has no member at %s (if its client port is not %d, set --client-port)",
-			ans.cluster, l.guesses[ans.endpoint][0].url, l.api.clientPort)})
+			ans.cluster, rb.targets.guesses[ans.endpoint][0].url, rb.addrs.clientPort)})
 	}
 	return list
 }
@@ -266,10 +277,10 @@ func (l *lookState) ignoredGuesses() []joiner.Failure {
 const maxPlainHTTPFailures = 8
 
 // plainHTTPFailures returns the endpoints that were not asked because of plain http.
-func (l *lookState) plainHTTPFailures() []joiner.Failure {
+func (t *targets) plainHTTPFailures() []joiner.Failure {
 	var list []joiner.Failure
-	for c := range l.skippedPlainHTTP {
-		if _, asked := l.depths[c]; !asked {
+	for c := range t.skippedPlainHTTP {
+		if _, asked := t.depths[c]; !asked {
 			list = append(list, joiner.Failure{URL: c.url, Error: "not asked: plain http does not prove who answers, and this host uses TLS (to ask it anyway, add the URL to --endpoints or --initial-cluster)"})
 		}
 	}

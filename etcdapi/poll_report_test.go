@@ -40,7 +40,7 @@ func TestLookDistinguishesHangingFromUnreachable(t *testing.T) {
 					t.Fatal(err)
 				}
 				t.Cleanup(a.Close)
-				a.resolved.open = func(context.Context, joiner.Member, string) (net.Conn, error) { return c.dial(t.Context()) }
+				a.conns.resolved.open = func(context.Context, joiner.Member, string) (net.Conn, error) { return c.dial(t.Context()) }
 				failures := a.Look(t.Context(), Where{Peers: []string{"http://10.0.0.2:2380", "https://10.0.0.3:2380"}}).Failures
 				if len(failures) != 4 {
 					t.Fatalf("got %+v, want both ports of both hosts", failures)

@@ -8,56 +8,86 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// targets has the addresses of one poll, and how each became known. That decides for whom its answer may speak.
+type targets struct {
+	thorough bool
+	addrs    *addressRules
+	resolved *dialedIPs
+
+	explicit         map[endpoint]bool       // URLs that the operator gave with an explicit scheme
+	skippedPlainHTTP map[endpoint]bool       // not asked because of plain http
+	named            map[endpoint]bool       // given by the operator
+	guesses          map[endpoint][]endpoint // guessed client ports, with the peer ports they were guessed from
+	peerGuesses      map[endpoint]endpoint   // guessed peer ports, with the client port they were guessed from
+	givenOrListed    map[endpoint]bool       // given or listed, so not a guess
+	depths           map[endpoint]int        // every asked endpoint, with its distance from a given address
+	requestTimes     map[endpoint]time.Time  // when each endpoint was asked
+}
+
+func newTargets(thorough bool, addrs *addressRules, resolved *dialedIPs) *targets {
+	return &targets{
+		thorough: thorough, addrs: addrs, resolved: resolved,
+		explicit:         map[endpoint]bool{},
+		skippedPlainHTTP: map[endpoint]bool{},
+		named:            map[endpoint]bool{},
+		guesses:          map[endpoint][]endpoint{},
+		peerGuesses:      map[endpoint]endpoint{},
+		givenOrListed:    map[endpoint]bool{},
+		depths:           map[endpoint]int{},
+		requestTimes:     map[endpoint]time.Time{},
+	}
+}
+
 // If only the peer URL of a member is known, a Look guesses its client port: Config.ClientPort on the same
 // host. That port may belong to another etcd, whose answer must not lead this host into the wrong cluster.
 
 // isOnlyGuessed reports whether an endpoint is only a guess. A thorough Look accepts the
 // guessed client port of this host, as etcdctl does.
-func (l *lookState) isOnlyGuessed(c endpoint) bool {
-	acceptedAsOwn := l.api.thorough && l.isGuessedOwnPort(c)
-	return len(l.guesses[c]) > 0 && !l.givenOrListed[c] && !acceptedAsOwn
+func (t *targets) isOnlyGuessed(c endpoint) bool {
+	acceptedAsOwn := t.thorough && t.isGuessedOwnPort(c)
+	return len(t.guesses[c]) > 0 && !t.givenOrListed[c] && !acceptedAsOwn
 }
 
 // isFromNamedAddress reports whether the operator gave the address of an answer. A guessed client port counts too, if
 // the operator gave the peer port from which it was guessed, and the answer lists that peer port.
-func (l *lookState) isFromNamedAddress(ans answer) bool {
-	return l.named[ans.endpoint] || slices.ContainsFunc(l.guesses[ans.endpoint], func(peer endpoint) bool {
-		return l.named[peer] && ans.lists(peer)
+func (t *targets) isFromNamedAddress(ans answer) bool {
+	return t.named[ans.endpoint] || slices.ContainsFunc(t.guesses[ans.endpoint], func(peer endpoint) bool {
+		return t.named[peer] && ans.lists(peer)
 	})
 }
 
 // isNamedOrOwn reports whether an address, or the peer URL from which it was guessed, was given by the operator or
 // belongs to this host.
-func (l *lookState) isNamedOrOwn(c endpoint) bool {
-	return slices.ContainsFunc(slices.Concat(l.guesses[c], []endpoint{c}), func(c endpoint) bool { return l.named[c] || slices.Contains(l.api.ownPeerURLs, c.url) })
+func (t *targets) isNamedOrOwn(c endpoint) bool {
+	return slices.ContainsFunc(slices.Concat(t.guesses[c], []endpoint{c}), func(c endpoint) bool { return t.named[c] || slices.Contains(t.addrs.ownPeerURLs, c.url) })
 }
 
 // guessOrigin returns the peer URL from which a client port was guessed, or "" if it is
 // not a guess.
-func (l *lookState) guessOrigin(c endpoint) string {
-	if !l.isOnlyGuessed(c) {
+func (t *targets) guessOrigin(c endpoint) string {
+	if !t.isOnlyGuessed(c) {
 		return ""
 	}
-	return l.guesses[c][0].url
+	return t.guesses[c][0].url
 }
 
 // leadsTo reports whether an endpoint is one of a member's addresses, or was guessed from one of them.
-func (l *lookState) leadsTo(c endpoint, m joiner.Member) bool {
+func (t *targets) leadsTo(c endpoint, m joiner.Member) bool {
 	known := endpointsOf(m)
-	return slices.Contains(known, c) || slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(known, peer) })
+	return slices.Contains(known, c) || slices.ContainsFunc(t.guesses[c], func(peer endpoint) bool { return slices.Contains(known, peer) })
 }
 
 // isGuessedOwnPort reports whether an endpoint is a client port that is known only because it was guessed from
 // this host's own peer URL.
-func (l *lookState) isGuessedOwnPort(c endpoint) bool {
-	return !l.givenOrListed[c] && slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return slices.Contains(l.api.ownPeerURLs, peer.url) })
+func (t *targets) isGuessedOwnPort(c endpoint) bool {
+	return !t.givenOrListed[c] && slices.ContainsFunc(t.guesses[c], func(peer endpoint) bool { return slices.Contains(t.addrs.ownPeerURLs, peer.url) })
 }
 
 // peerGuessOrigin returns the client port from which a peer port was guessed. It returns false if the peer port
 // was not guessed, or if an answer has listed it too.
-func (l *lookState) peerGuessOrigin(c endpoint) (client endpoint, guessed bool) {
-	client, guessed = l.peerGuesses[c]
-	return client, guessed && !l.givenOrListed[c]
+func (t *targets) peerGuessOrigin(c endpoint) (client endpoint, guessed bool) {
+	client, guessed = t.peerGuesses[c]
+	return client, guessed && !t.givenOrListed[c]
 }
 
 // isFrom reports whether the answer came from member m.
@@ -66,7 +96,7 @@ func (l *lookState) peerGuessOrigin(c endpoint) (client endpoint, guessed bool) 
 // reports its member ID, but any server can forge that. So its address must also belong to the member, be
 // guessed from the member's peer URL, be given by the operator, or be verified by TLS. Guessed addresses
 // are accepted because many members advertise only localhost.
-func (l *lookState) isFrom(ans answer, cluster joiner.ID, m joiner.Member) bool {
+func (t *targets) isFrom(ans answer, cluster joiner.ID, m joiner.Member) bool {
 	switch {
 	case ans.cluster != cluster:
 		return false
@@ -76,25 +106,25 @@ func (l *lookState) isFrom(ans answer, cluster joiner.ID, m joiner.Member) bool 
 	if ans.member != m.ID {
 		return false
 	}
-	return l.leadsTo(ans.endpoint, m) || l.named[ans.endpoint] || l.api.verifies(ans.endpoint)
+	return t.leadsTo(ans.endpoint, m) || t.named[ans.endpoint] || t.addrs.verifies(ans.endpoint)
 }
 
 // isElsewhere reports whether an endpoint is on a host that the member's peer URLs name, and that host is
 // not this one.
-func (l *lookState) isElsewhere(c endpoint, m joiner.Member) bool {
-	isOn := func(u string) bool { return l.api.resolved.host(u) == l.api.resolved.host(c.url) }
-	return slices.ContainsFunc(m.PeerURLs, isOn) && !slices.ContainsFunc(l.api.ownPeerURLs, isOn)
+func (t *targets) isElsewhere(c endpoint, m joiner.Member) bool {
+	isOn := func(u string) bool { return t.resolved.host(u) == t.resolved.host(c.url) }
+	return slices.ContainsFunc(m.PeerURLs, isOn) && !slices.ContainsFunc(t.addrs.ownPeerURLs, isOn)
 }
 
 // isNamedOrGuessedFromNamed reports whether the operator gave this address, or the peer URL from which
 // it was guessed.
-func (l *lookState) isNamedOrGuessedFromNamed(c endpoint) bool {
-	return l.named[c] || slices.ContainsFunc(l.guesses[c], func(peer endpoint) bool { return l.named[peer] })
+func (t *targets) isNamedOrGuessedFromNamed(c endpoint) bool {
+	return t.named[c] || slices.ContainsFunc(t.guesses[c], func(peer endpoint) bool { return t.named[peer] })
 }
 
-func (l *lookState) guessOrigins(c endpoint) []string {
+func (t *targets) guessOrigins(c endpoint) []string {
 	var urls []string
-	for _, peer := range l.guesses[c] {
+	for _, peer := range t.guesses[c] {
 		urls = append(urls, peer.url)
 	}
 	return urls
@@ -102,33 +132,33 @@ func (l *lookState) guessOrigins(c endpoint) []string {
 
 // isAt reports whether an endpoint belongs to a member or its host, or is verified by TLS. Any other
 // address may lead elsewhere, even if the operator gave it, so its answer does not prove who the leader is.
-func (l *lookState) isAt(c endpoint, m joiner.Member) bool {
-	return l.leadsTo(c, m) || c.sameHost(endpointsOf(m)) || l.api.verifies(c)
+func (t *targets) isAt(c endpoint, m joiner.Member) bool {
+	return t.leadsTo(c, m) || c.sameHost(endpointsOf(m)) || t.addrs.verifies(c)
 }
 
 // refusesPlain reports whether an endpoint must be skipped because it uses plain http.
-func (l *lookState) refusesPlain(c endpoint) bool { return l.api.refusesPlain(c) && !l.explicit[c] }
+func (t *targets) refusesPlain(c endpoint) bool { return t.addrs.refusesPlain(c) && !t.explicit[c] }
 
 // mayAskListed reports whether an endpoint that an answer lists may be asked. If only the peers use TLS, a
 // plain http client port may be asked if a verified peer lists it. With --peer-auto-tls no peer can be
 // verified, so any peer with an auto-TLS certificate is enough.
-func (l *lookState) mayAskListed(c endpoint, from answer) bool {
-	plain := c.port == clientPort && strings.HasPrefix(c.url, "http://") && !l.explicit[c]
-	return !plain || l.api.allowPlainHTTP.Load() || !l.api.requiresTLS[peerPort] || l.api.verifies(from.endpoint) || from.autoTLS
+func (t *targets) mayAskListed(c endpoint, from answer) bool {
+	plain := c.port == clientPort && strings.HasPrefix(c.url, "http://") && !t.explicit[c]
+	return !plain || t.addrs.allowPlainHTTP.Load() || !t.addrs.requiresTLS[peerPort] || t.addrs.verifies(from.endpoint) || from.autoTLS
 }
 
-func (l *lookState) witness(ans answer) joiner.Witness {
+func (t *targets) witness(ans answer) joiner.Witness {
 	return joiner.Witness{
-		URL: ans.url, Member: ans.member, Verified: l.api.verifies(ans.endpoint), Named: l.isNamedOrGuessedFromNamed(ans.endpoint), For: l.guessOrigins(ans.endpoint), IP: l.api.resolved.ip(ans.url),
+		URL: ans.url, Member: ans.member, Verified: t.addrs.verifies(ans.endpoint), Named: t.isNamedOrGuessedFromNamed(ans.endpoint), For: t.guessOrigins(ans.endpoint), IP: t.resolved.ip(ans.url),
 	}
 }
 
 // askedAt returns, for each member, the latest time at which one of its addresses was asked.
-func (l *lookState) askedAt(members []joiner.Member) map[joiner.ID]time.Time {
+func (t *targets) askedAt(members []joiner.Member) map[joiner.ID]time.Time {
 	at := map[joiner.ID]time.Time{}
 	for _, m := range members {
 		for _, c := range endpointsOf(m) {
-			if asked := l.requestTimes[c]; asked.After(at[m.ID]) {
+			if asked := t.requestTimes[c]; asked.After(at[m.ID]) {
 				at[m.ID] = asked
 			}
 		}

@@ -38,7 +38,7 @@ func TestGuess(t *testing.T) {
 			f := newFake(t, 1)
 			f.members = []joiner.Member{{ID: 1, PeerURLs: []string{test.member}, ClientURLs: []string{f.url}}}
 			a := newTestAPI(t, longTimeout)
-			a.clientPort = portOf(t, f.url)
+			a.addrs.clientPort = portOf(t, f.url)
 			for range 2 { // remembered addresses must not confirm the guess
 				s := a.Look(t.Context(), test.where)
 				if (len(s.Clusters) == 1) != test.counts || test.counts && s.Clusters[0].Named != test.named {
@@ -61,7 +61,7 @@ func TestGuessVouchedFor(t *testing.T) {
 		peer := httptest.NewServer(say(cluster, `[{"id":1,"peerURLs":["http://127.9.9.1:4"]}]`))
 		defer peer.Close()
 		a := newTestAPI(t, longTimeout)
-		a.clientPort = portOf(t, f.url)
+		a.addrs.clientPort = portOf(t, f.url)
 		if s := a.Look(t.Context(), Where{Peers: []string{peer.URL}}); (len(s.Clusters) == 1) != counts {
 			t.Errorf("%s: %+v", cluster, s)
 		}
@@ -79,7 +79,7 @@ func TestOwnGuess(t *testing.T) {
 		f := newFake(t, 1)
 		f.members = []joiner.Member{{ID: 1, PeerURLs: []string{"http://127.9.9.1:4"}, ClientURLs: []string{f.url}}}
 		a := newTestAPI(t, longTimeout)
-		a.clientPort, a.thorough, a.ownPeerURLs = portOf(t, f.url), test.thorough, []string{test.own}
+		a.addrs.clientPort, a.thorough, a.addrs.ownPeerURLs = portOf(t, f.url), test.thorough, []string{test.own}
 		if s := a.Look(t.Context(), Where{Registered: []string{here}}); (len(s.Clusters) == 1) != test.counts {
 			t.Errorf("%+v: %+v", test, s)
 		}
@@ -99,7 +99,7 @@ func TestOwnGuessDeniesNothing(t *testing.T) {
 		bar       joiner.Reason
 	}{{here, nil, ""}, {elsewhere, nil, joiner.TLSFailed}, {here, []string{at}, joiner.TLSFailed}} {
 		a := newTestAPI(t, longTimeout, test.endpoints...)
-		a.clientPort, a.ownPeerURLs = portOf(t, at), []string{test.own}
+		a.addrs.clientPort, a.addrs.ownPeerURLs = portOf(t, at), []string{test.own}
 		if s := a.Look(t.Context(), Where{Registered: []string{here}}); denialOf(s) != test.bar {
 			t.Errorf("%+v: %+v", test, s.Failures)
 		}
@@ -187,7 +187,7 @@ func TestProgressBesideLeader(t *testing.T) {
 				}
 			}
 			a := newTestAPI(t, 3*time.Second, two.url, three.url) // a busy machine answers late
-			a.clientPort = portOf(t, leader.url)
+			a.addrs.clientPort = portOf(t, leader.url)
 			c, _ := lookAt(t, a)
 			if c.ProgressUnknown != "" || !c.Members[1].Health.Following || c.Members[2].Health.Following {
 				t.Errorf("saw %+v", c)
@@ -227,7 +227,7 @@ func TestGuessPeer(t *testing.T) {
 			defer peer.Close()
 			list = fmt.Sprintf(`[{"id":1,"name":"one","peerURLs":[%q],"clientURLs":[%q]}]`, strings.Replace(c.peer, "PEER", peer.URL, 1), c.client)
 			a := newTestAPI(t, 500*time.Millisecond, silent.URL)
-			a.thorough, a.peerPort = c.thorough, portOf(t, peer.URL)
+			a.thorough, a.addrs.peerPort = c.thorough, portOf(t, peer.URL)
 			s := a.Look(t.Context(), Where{})
 			if seen := len(s.Views) == 1 && s.Views[0].From == peer.URL; seen != c.seen || len(s.Clusters) != 0 {
 				t.Errorf("views %+v, clusters %+v", s.Views, s.Clusters)
@@ -237,7 +237,7 @@ func TestGuessPeer(t *testing.T) {
 	t.Run("nothing", func(t *testing.T) {
 		t.Parallel()
 		a := newTestAPI(t, 500*time.Millisecond, silent.URL)
-		a.thorough, a.peerPort = true, 1
+		a.thorough, a.addrs.peerPort = true, 1
 		if s := a.Look(t.Context(), Where{}); len(s.Failures) != 1 || s.Failures[0].URL != silent.URL {
 			t.Errorf("failures %+v", s.Failures)
 		}

@@ -312,7 +312,7 @@ func TestOwnIsNamed(t *testing.T) {
 	for _, where := range []Where{{}, {Registered: []string{"http://127.9.9.9:1"}}, {Peers: []string{"http://127.9.9.9:1"}}} {
 		f := pair(t, []string{"http://127.9.9.2:1"}, []string{"http://127.9.9.2:2"})
 		a := newTestAPI(t, longTimeout)
-		a.clientPort, a.thorough, a.ownPeerURLs = portOf(t, f.url), true, []string{"http://127.0.0.1:3"}
+		a.addrs.clientPort, a.thorough, a.addrs.ownPeerURLs = portOf(t, f.url), true, []string{"http://127.0.0.1:3"}
 		s := a.Look(t.Context(), where)
 		if want := len(where.Registered)+len(where.Peers) == 0; len(s.Clusters) != 1 || s.Clusters[0].Named != want {
 			t.Errorf("%+v: %+v", where, s)
@@ -347,13 +347,13 @@ func TestAgeOfEvidence(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var ahead atomic.Int64
-			a := &API{wallClock: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }}
-			seen := a.timeLook(func() {
+			wallClock := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+			seen := timePoll(wallClock, func() {
 				<-time.After(c.before)
 				ahead.Store(int64(c.suspended))
 				<-time.After(c.after)
 			})
-			if age := a.wallClock().Sub(seen); age != c.age {
+			if age := wallClock().Sub(seen); age != c.age {
 				t.Errorf("%s: the evidence is %s old, want %s", name, age, c.age)
 			}
 		})

@@ -65,7 +65,7 @@ func (c *farCluster) resuming(t *testing.T, id uint64) (*API, Where) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.resolved.open = c.net.dial
+	a.conns.resolved.open = c.net.dial
 	t.Cleanup(a.Close)
 	where := Where{Data: farID, Self: joiner.ID(id), Resumes: true}
 	for _, m := range c.members {

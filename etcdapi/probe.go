@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"syscall"
 	"time"
 
@@ -17,32 +18,44 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// prober asks a single port which cluster and member it belongs to, and for its member list.
+type prober struct {
+	addrs    *addressRules
+	cache    *cache
+	conns    *conns
+	password *passwordGuard
+
+	lifetime   context.Context // canceled by API.Close
+	cancel     context.CancelFunc
+	background sync.WaitGroup // requests that outlive their poll
+}
+
 // ask asks one endpoint within the probe timeout.
-func (a *API) ask(ctx context.Context, c endpoint) answer { return a.askFor(ctx, c, false) }
+func (p *prober) ask(ctx context.Context, c endpoint) answer { return p.askFor(ctx, c, false) }
 
 // askForList asks only for the member list that a quorum has confirmed, which is all that a membership
 // change needs.
-func (a *API) askForList(ctx context.Context, c endpoint) answer { return a.askFor(ctx, c, true) }
+func (p *prober) askForList(ctx context.Context, c endpoint) answer { return p.askFor(ctx, c, true) }
 
-func (a *API) askFor(ctx context.Context, c endpoint, listOnly bool) (ans answer) {
+func (p *prober) askFor(ctx context.Context, c endpoint, listOnly bool) (ans answer) {
 	begin := time.Now()
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := p.conns.withProbeTimeout(ctx)
 	defer cancel()
 	defer func() {
 		took := time.Since(begin)
-		ans.slow, ans.timedOut = took >= a.probeTimeout/2, took >= a.probeTimeout && !ans.isComplete() && !ans.accessDenied()
+		ans.slow, ans.timedOut = took >= p.conns.probeTimeout/2, took >= p.conns.probeTimeout && !ans.isComplete() && !ans.accessDenied()
 	}()
 	if c.port == peerPort {
-		return a.askPeer(ctx, c)
+		return p.askPeer(ctx, c)
 	}
-	return a.askClient(ctx, c, listOnly)
+	return p.askClient(ctx, c, listOnly)
 }
 
 // askPeer asks a peer port for the member list.
-func (a *API) askPeer(ctx context.Context, c endpoint) answer {
+func (p *prober) askPeer(ctx context.Context, c endpoint) answer {
 	ans := answer{endpoint: c}
 	where := c.url + "/members"
-	r, err := get(ctx, a.peer, where)
+	r, err := get(ctx, p.conns.peer, where)
 	if err != nil {
 		ans.err = err
 		return ans
@@ -54,8 +67,8 @@ func (a *API) askPeer(ctx context.Context, c endpoint) answer {
 	}
 	ans.cluster, ans.list, ans.certificateExpiry, ans.autoTLS = cluster, list, r.expiry, r.autoTLS
 	ans.secrets = r.secrets
-	a.recordLateAnswer(ans) // record it now, because the server may freeze again before the next request
-	if r, err := get(ctx, a.peer, c.url+"/version"); err == nil {
+	p.cache.recordLateAnswer(ans) // record it now, because the server may freeze again before the next request
+	if r, err := get(ctx, p.conns.peer, c.url+"/version"); err == nil {
 		ans.versions, _ = parseVersions(r.body) // the answer is valid even without a version
 	}
 	return ans
@@ -86,32 +99,32 @@ func parsePeerMembers(r reply) (joiner.ID, []joiner.Member, error) {
 
 // askClient asks a client port for a member list that a quorum has confirmed. If there is no quorum, it
 // returns the member's local list.
-func (a *API) askClient(ctx context.Context, c endpoint, listOnly bool) answer {
+func (p *prober) askClient(ctx context.Context, c endpoint, listOnly bool) answer {
 	byGRPC := func() answer {
 		ans := answer{endpoint: c, api: "v3", listOnly: listOnly}
-		ans.err = a.askV3(ctx, &ans)
+		ans.err = p.askV3(ctx, &ans)
 		return ans
 	}
-	if a.speaksGRPC(c) {
+	if p.cache.speaksGRPC(c) {
 		byGRPC = async(byGRPC)
 	} else {
-		a.conns.connect(c.url) // connect during the version request, because most servers speak gRPC
+		p.conns.grpc.connect(c.url) // connect during the version request, because most servers speak gRPC
 	}
-	v, expiry, err := a.versionOf(ctx, c)
+	v, expiry, err := p.versionOf(ctx, c)
 	ans := answer{endpoint: c, api: "v3", err: err}
 	switch {
 	case err == nil && v.server.Major == 2:
-		a.conns.drop(c.url)
+		p.conns.grpc.drop(c.url)
 		ans.api, ans.versions = "v2", v
-		ans.err = a.askV2(ctx, &ans)
+		ans.err = p.askV2(ctx, &ans)
 	case err == nil:
 		ans = byGRPC()
 	case maybeOnlyGRPC(ctx, err):
 		if ans = byGRPC(); ans.err != nil {
 			ans.err = fmt.Errorf("%w; and by gRPC: %w", err, ans.err)
 		}
-	case !a.speaksGRPC(c):
-		a.conns.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next Look would fail
+	case !p.cache.speaksGRPC(c):
+		p.conns.grpc.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next Look would fail
 	}
 	ans.certificateExpiry, ans.clusterVersion = expiry, v.clusterVersion
 	if !ans.server.Known() {
@@ -120,9 +133,9 @@ func (a *API) askClient(ctx context.Context, c endpoint, listOnly bool) answer {
 	return ans
 }
 
-func (a *API) versionOf(ctx context.Context, c endpoint) (versions, time.Time, error) {
+func (p *prober) versionOf(ctx context.Context, c endpoint) (versions, time.Time, error) {
 	where := c.url + "/version"
-	r, err := get(ctx, a.client, where)
+	r, err := get(ctx, p.conns.client, where)
 	if err != nil {
 		return versions{}, time.Time{}, err
 	}
@@ -148,20 +161,20 @@ func maybeOnlyGRPC(ctx context.Context, err error) bool {
 
 // askV3 asks a client port over gRPC. It sends its requests in parallel, and checks that the same server
 // answers all of them.
-func (a *API) askV3(ctx context.Context, ans *answer) error {
-	c, err := a.conns.get(ans.url)
+func (p *prober) askV3(ctx context.Context, ans *answer) error {
+	c, err := p.conns.grpc.get(ans.url)
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}
 	localList := async(func() listResult { return c.listMembers(ctx, clientv3.WithSerializable()) })
 	fresh := async(func() listResult { return c.listMembers(ctx) })
 	alarms := func() alarmResult { return c.readAlarms(ctx) }
-	if a.wasLeader(ans.endpoint) && !ans.listOnly { // it is most likely still the leader
+	if p.cache.wasLeader(ans.endpoint) && !ans.listOnly { // it is most likely still the leader
 		alarms = async(alarms)
 	}
 	status, err := c.Status(ctx, ans.url)
 	if err != nil {
-		a.conns.dropIfBroken(ans.url, err)
+		p.conns.grpc.dropIfBroken(ans.url, err)
 		return fmt.Errorf("status of %s: %w", ans.url, cause(ctx, err))
 	}
 	ans.cluster, ans.member = joiner.ID(status.Header.ClusterId), joiner.ID(status.Header.MemberId)
@@ -236,30 +249,30 @@ func fromV3(raw []*pb.Member) []joiner.Member {
 const v2Probe = "/_elastic-etcd/quorum-probe"
 
 // askV2 asks the client port of an etcd 2.3.
-func (a *API) askV2(ctx context.Context, ans *answer) error {
-	member, leader, err := a.v2Self(ctx, ans.url)
+func (p *prober) askV2(ctx context.Context, ans *answer) error {
+	member, leader, err := p.v2Self(ctx, ans.url)
 	if err != nil {
 		return err
 	}
 	// Read the member's own list first: the quorum check may use up the remaining time.
-	cluster, list, err := a.v2Members(ctx, ans.url)
+	cluster, list, err := p.v2Members(ctx, ans.url)
 	if err != nil {
 		return err
 	}
 	ans.cluster, ans.member, ans.leader, ans.list = cluster, member, leader, list
-	ans.quorumErr = a.confirmListV2(ctx, ans)
+	ans.quorumErr = p.confirmListV2(ctx, ans)
 	ans.quorumConfirmed = ans.quorumErr == nil
 	return nil
 }
 
-func (a *API) confirmListV2(ctx context.Context, ans *answer) error {
+func (p *prober) confirmListV2(ctx context.Context, ans *answer) error {
 	if ans.leader == 0 {
 		return errors.New("it knows no leader")
 	}
-	if err := a.v2Quorum(ctx, ans.url); err != nil {
+	if err := p.v2Quorum(ctx, ans.url); err != nil {
 		return err
 	}
-	cluster, list, err := a.v2Members(ctx, ans.url)
+	cluster, list, err := p.v2Members(ctx, ans.url)
 	if err != nil {
 		return err
 	}
@@ -270,9 +283,9 @@ func (a *API) confirmListV2(ctx context.Context, ans *answer) error {
 	return nil
 }
 
-func (a *API) v2Self(ctx context.Context, base string) (member, leader joiner.ID, err error) {
+func (p *prober) v2Self(ctx context.Context, base string) (member, leader joiner.ID, err error) {
 	where := base + "/v2/stats/self"
-	r, err := get(ctx, a.client, where)
+	r, err := get(ctx, p.conns.client, where)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -289,17 +302,17 @@ func (a *API) v2Self(ctx context.Context, base string) (member, leader joiner.ID
 
 // v2Quorum does a quorum read. Later answers of this server are then at least as new as
 // the start of this read.
-func (a *API) v2Quorum(ctx context.Context, base string) error {
-	c, err := a.v2Client(base)
+func (p *prober) v2Quorum(ctx context.Context, base string) error {
+	c, err := p.conns.v2Client(base)
 	if err != nil {
 		return err
 	}
 	_, err = clientv2.NewKeysAPI(c).Get(ctx, v2Probe, &clientv2.GetOptions{Quorum: true})
 	switch refused := (clientv2.Error{}); {
-	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized && a.credentials.hasUser() && a.checkPasswordAllowed(base) != nil:
-		return a.checkPasswordAllowed(base)
+	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized && p.conns.credentials.hasUser() && p.password.check(base) != nil:
+		return p.password.check(base)
 	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized:
-		return cmp.Or(c.checkRootRole(ctx, a.credentials), error(refused))
+		return cmp.Or(c.checkRootRole(ctx, p.conns.credentials), error(refused))
 	case err != nil && !clientv2.IsKeyNotFound(err):
 		return fmt.Errorf("no quorum: %w", cause(ctx, v2Detail(err)))
 	}
@@ -308,9 +321,9 @@ func (a *API) v2Quorum(ctx context.Context, base string) error {
 
 // v2Members works like MembersAPI.List of client/v2, which does not return the cluster
 // ID.
-func (a *API) v2Members(ctx context.Context, base string) (joiner.ID, []joiner.Member, error) {
+func (p *prober) v2Members(ctx context.Context, base string) (joiner.ID, []joiner.Member, error) {
 	where := base + "/v2/members"
-	r, err := get(ctx, a.client, where)
+	r, err := get(ctx, p.conns.client, where)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -93,17 +93,12 @@ func parseVersions(body []byte) (versions, error) {
 	return versions{server, agreed, addsWhileDown(raw.EtcdServer), displayVersion(raw.EtcdServer)}, nil
 }
 
-func sortMembers(list []joiner.Member) []joiner.Member {
-	slices.SortFunc(list, func(a, b joiner.Member) int { return cmp.Compare(a.ID, b.ID) })
-	return list
-}
-
 // checkMembers rejects lists that no etcd would send. It sorts the list by ID.
 func checkMembers(list []joiner.Member) ([]joiner.Member, error) {
 	if len(list) == 0 || len(list) > maxMembers {
 		return nil, fmt.Errorf("invalid member list: %d members", len(list))
 	}
-	sortMembers(list)
+	slices.SortFunc(list, func(a, b joiner.Member) int { return cmp.Compare(a.ID, b.ID) })
 	for i, m := range list {
 		isDuplicate := i > 0 && m.ID == list[i-1].ID
 		if m.ID == 0 || isDuplicate {
@@ -176,10 +171,10 @@ func (a answer) lists(c endpoint) bool {
 // That is not obvious, because several etcd processes may run on one host. The answer must list a member
 // with that client URL. It is also enough if the member at this peer port advertises no client URL on that
 // host, for example only localhost, because then nothing contradicts the guess.
-func (l *lookState) isSameEtcd(ans answer, client endpoint) bool {
-	return slices.ContainsFunc(ans.list, func(m joiner.Member) bool {
+func (a answer) isSameEtcd(client endpoint) bool {
+	return slices.ContainsFunc(a.list, func(m joiner.Member) bool {
 		clients := parseEndpoints(clientPort, m.ClientURLs)
-		advertisesElsewhere := ans.belongsTo(m) && !client.sameHost(clients)
+		advertisesElsewhere := a.belongsTo(m) && !client.sameHost(clients)
 		return slices.Contains(clients, client) || advertisesElsewhere
 	})
 }

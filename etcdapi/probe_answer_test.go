@@ -52,7 +52,7 @@ func TestAwaited(t *testing.T) {
 	}
 	for thorough, want := range map[bool][]joiner.ID{false: {2, 3}, true: {1, 2, 3}} {
 		var got []joiner.ID
-		for _, m := range (&API{ownPeerURLs: []string{"http://own:2380"}, thorough: thorough}).membersToAwait(list) {
+		for _, m := range (&progressReader{addrs: &addressRules{ownPeerURLs: []string{"http://own:2380"}}, thorough: thorough}).membersToAwait(list) {
 			got = append(got, m.ID)
 		}
 		if !slices.Equal(got, want) {

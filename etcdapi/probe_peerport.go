@@ -74,13 +74,13 @@ func (a *API) Knock(ctx context.Context, as PeerDialer, members []joiner.Member)
 	}
 	mustSkip := func(c endpoint) bool {
 		certificateUnknown := anyHTTPS([]string{c.url}) && as.Cert == "" && !as.AutoTLS && !as.Unsigned
-		return a.refusesPlain(c) || certificateUnknown
+		return a.addrs.refusesPlain(c) || certificateUnknown
 	}
 	members = slices.DeleteFunc(slices.Clone(members), func(m joiner.Member) bool {
 		ports := parseEndpoints(peerPort, m.PeerURLs)
-		return len(ports) == 0 || slices.ContainsFunc(ports, func(c endpoint) bool { return mustSkip(c) || a.isForeignLoopback(c, m) })
+		return len(ports) == 0 || slices.ContainsFunc(ports, func(c endpoint) bool { return mustSkip(c) || a.addrs.isForeignLoopback(c, m) })
 	})
-	ctx, cancel := a.withProbeTimeout(ctx)
+	ctx, cancel := a.conns.withProbeTimeout(ctx)
 	defer cancel()
 	answers = slices.Collect(askAll(ctx, members[:min(len(members), maxRemembered)], k.probeMember))
 	slices.SortFunc(answers, func(x, y joiner.PeerAnswer) int { return cmp.Compare(x.Member, y.Member) })

@@ -22,8 +22,8 @@ import (
 // members. Before a restore or a recovery, joiner.Former uses the answers to check whether the old cluster
 // still runs.
 func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) (seen []joiner.Sighting) {
-	of := a.surveyAddresses(members, where)
-	ask := func(ctx context.Context, c endpoint) *joiner.Sighting { return a.surveyOne(ctx, c, of[c]) }
+	of := a.addrs.surveyAddresses(members, where)
+	ask := func(ctx context.Context, c endpoint) *joiner.Sighting { return a.prober.surveyOne(ctx, c, of[c]) }
 	for s := range askAll(ctx, slices.Collect(maps.Keys(of)), ask) {
 		if s != nil {
 			seen = append(seen, *s)
@@ -36,32 +36,32 @@ func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) 
 // surveyAddresses returns the addresses to ask, each with the peer URLs of the member to which it belongs. It
 // includes plain http URLs even if this host uses TLS, because the worst that a forged answer can do here
 // is to make a command refuse to proceed.
-func (a *API) surveyAddresses(members []joiner.Member, where Where) map[endpoint][]string {
+func (r *addressRules) surveyAddresses(members []joiner.Member, where Where) map[endpoint][]string {
 	of := map[endpoint][]string{}
-	for _, c := range slices.Concat(a.endpoints, parseEndpoints(clientPort, where.Clients), parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))) {
+	for _, c := range slices.Concat(r.endpoints, parseEndpoints(clientPort, where.Clients), parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))) {
 		of[c] = nil
 	}
 	for _, m := range members[:min(len(members), 2*maxMembers)] {
-		for _, c := range a.remoteEndpoints([]joiner.Member{m}) {
+		for _, c := range r.remoteEndpoints([]joiner.Member{m}) {
 			of[c] = m.PeerURLs
 		}
 	}
-	for _, c := range parseEndpoints(peerPort, a.ownPeerURLs) {
+	for _, c := range parseEndpoints(peerPort, r.ownPeerURLs) {
 		delete(of, c)
 	}
 	return of
 }
 
 // surveyOne returns what runs at an address, or nil if no etcd runs there.
-func (a *API) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *joiner.Sighting {
-	awaitDial := async(func() error { return a.dialOnce(ctx, c) })
-	ans, dialErr := a.ask(ctx, c), awaitDial()
+func (p *prober) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *joiner.Sighting {
+	awaitDial := async(func() error { return p.conns.dialOnce(ctx, c) })
+	ans, dialErr := p.ask(ctx, c), awaitDial()
 	s := &joiner.Sighting{URL: c.url, For: peerURLs, Cluster: ans.cluster, Members: ans.list}
 	var status statusError
 	switch {
 	case ans.isComplete():
 		return s
-	case etcdconn.FailedOnLoopback(c.address(), dialErr) && !c.sameHost(parseEndpoints(peerPort, a.ownPeerURLs)): // the refusal came from this host, so it says nothing about the remote one
+	case etcdconn.FailedOnLoopback(c.address(), dialErr) && !c.sameHost(parseEndpoints(peerPort, p.addrs.ownPeerURLs)): // the refusal came from this host, so it says nothing about the remote one
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}
@@ -92,46 +92,46 @@ func (a *API) ServedElsewhere(ctx context.Context, cluster, chosen joiner.ID, me
 func (a *API) Rosters(ctx context.Context, urls []string) (lists []joiner.Testimony, failures []joiner.Failure) {
 	var asked []endpoint
 	for _, raw := range urls {
-		c, err := parseClientURL(raw, a.clientScheme)
-		allowed := !a.refusesPlain(c) || slices.Contains(a.endpoints, c)
+		c, err := parseClientURL(raw, a.addrs.clientScheme)
+		allowed := !a.addrs.refusesPlain(c) || slices.Contains(a.addrs.endpoints, c)
 		if err == nil && allowed && !slices.Contains(asked, c) {
 			asked = append(asked, c)
 		}
 	}
-	a.allowPassword(asked)
-	for ans := range askAll(ctx, sortedFirstN(asked, maxEndpoints), a.askMemberList) {
+	a.password.allow(asked)
+	for ans := range askAll(ctx, sortedFirstN(asked, maxEndpoints), a.prober.askMemberList) {
 		if err := cmp.Or(ans.err, ans.quorumErr); err != nil {
 			failures = append(failures, joiner.Failure{URL: ans.url, Error: err.Error(), Denied: denialReason(err)})
 			continue
 		}
 		lists = append(lists, joiner.Testimony{
 			URL: ans.url, Cluster: ans.cluster, Member: ans.member, Members: ans.list,
-			Verified: a.verifies(ans.endpoint), Named: slices.Contains(a.endpoints, ans.endpoint), IP: a.resolved.ip(ans.url),
+			Verified: a.addrs.verifies(ans.endpoint), Named: slices.Contains(a.addrs.endpoints, ans.endpoint), IP: a.conns.resolved.ip(ans.url),
 		})
 	}
 	slices.SortFunc(failures, func(a, b joiner.Failure) int { return cmp.Compare(a.URL, b.URL) })
 	return lists, failures
 }
 
-func (a *API) askMemberList(ctx context.Context, c endpoint) answer {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (p *prober) askMemberList(ctx context.Context, c endpoint) answer {
+	ctx, cancel := p.conns.withProbeTimeout(ctx)
 	defer cancel()
 	ans := answer{endpoint: c}
-	v, _, err := a.versionOf(ctx, c)
+	v, _, err := p.versionOf(ctx, c)
 	switch {
 	case err != nil && !maybeOnlyGRPC(ctx, err):
 		ans.err = err
 	case v.server.Major == 2:
-		return a.askForList(ctx, c)
+		return p.askForList(ctx, c)
 	default:
 		ans.versions = v
-		ans.err = a.memberListV3(ctx, &ans)
+		ans.err = p.memberListV3(ctx, &ans)
 	}
 	return ans
 }
 
-func (a *API) memberListV3(ctx context.Context, ans *answer) error {
-	c, err := a.conns.get(ans.url)
+func (p *prober) memberListV3(ctx context.Context, ans *answer) error {
+	c, err := p.conns.grpc.get(ans.url)
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", ans.url, err)
 	}

@@ -121,7 +121,7 @@ func TestReachedBesideCopy(t *testing.T) {
 		c := newFarCluster(t, 3)
 		c.startAt(t, 2, here)
 		a := farAPI(t, c)
-		a.endpoints, a.ownPeerURLs = append(a.endpoints, endpoint{clientPort, "http://" + here + ":2379"}), []string{"http://" + here + ":2380"}
+		a.addrs.endpoints, a.addrs.ownPeerURLs = append(a.addrs.endpoints, endpoint{clientPort, "http://" + here + ":2379"}), []string{"http://" + here + ":2380"}
 		look := func() string {
 			return a.Look(t.Context(), Where{Data: farID, Self: 2}).Clusters[0].Members[1].Health.Reached
 		}

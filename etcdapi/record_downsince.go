@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -27,6 +28,14 @@ type Records struct {
 // that record itself.
 var ErrRecordsIgnored = errors.New("down-since records are ignored on this host")
 
+// downSinceStore reads the down-since records, and decides which ones this host trusts.
+type downSinceStore struct {
+	conns   *conns
+	metrics *metricsReader
+	records Records
+	auth    atomic.Pointer[authState]
+}
+
 type downSinceRecords struct {
 	found          []joiner.FoundSilence
 	leaderStarted  int64
@@ -36,14 +45,14 @@ type downSinceRecords struct {
 // readDownSince reads the down-since records. If there are none, it costs one request, in parallel with the
 // others, and no raft entry. A serializable read is enough, because the server has just confirmed that it
 // has a quorum. After an error, it returns no records.
-func (a *API) readDownSince(ctx context.Context, b acceptedList) downSinceRecords {
-	ctx, cancel := a.withProbeTimeout(ctx)
+func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) downSinceRecords {
+	ctx, cancel := d.conns.withProbeTimeout(ctx)
 	defer cancel()
 	at := b.reporters()[0]
 	if at.api != "v3" {
 		return downSinceRecords{}
 	}
-	c, err := a.conns.get(at.url)
+	c, err := d.conns.grpc.get(at.url)
 	if err != nil {
 		return downSinceRecords{}
 	}
@@ -51,8 +60,8 @@ func (a *API) readDownSince(ctx context.Context, b acceptedList) downSinceRecord
 	if err != nil || len(res.Kvs) == 0 {
 		return downSinceRecords{}
 	}
-	started := async(func() int64 { return a.processStart(ctx, b.Members, b.Leader) })
-	trusted := async(func() joiner.SilenceTrust { return a.recordTrust(ctx, b.Cluster, c) })
+	started := async(func() int64 { return d.metrics.processStart(ctx, b.Members, b.Leader) })
+	trusted := async(func() joiner.SilenceTrust { return d.recordTrust(ctx, b.Cluster, c) })
 	stored := c.withLeases(ctx, res.Kvs)
 	r := downSinceRecords{agesMeasuredAt: time.Now()}
 	r.leaderStarted = started()
@@ -87,18 +96,18 @@ type authState struct {
 
 const authStateTTL = 30 * time.Second
 
-func (a *API) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) joiner.SilenceTrust {
-	trust := a.records.SilenceTrust
-	if trust.Unsigned || !a.records.IfAuthIsOff {
+func (d *downSinceStore) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) joiner.SilenceTrust {
+	trust := d.records.SilenceTrust
+	if trust.Unsigned || !d.records.IfAuthIsOff {
 		return trust
 	}
-	known := a.auth.Load()
+	known := d.auth.Load()
 	if known == nil || known.cluster != cluster || time.Since(known.at) > authStateTTL {
 		const mayRun34 = true                             // the unreachable member has an unknown version, and may be 3.4 during an upgrade
 		on, _ := etcdconn.AuthIsOn(ctx, c.auth, mayRun34) // true if it is unknown
 		known = &authState{cluster, !on, time.Now()}
 		if ctx.Err() == nil {
-			a.auth.Store(known)
+			d.auth.Store(known)
 		}
 	}
 	trust.Unsigned = known.off
@@ -107,14 +116,14 @@ func (a *API) recordTrust(ctx context.Context, cluster joiner.ID, c v3Client) jo
 
 // KeepsSilences reports whether this host would trust the down-since records that it writes.
 func (a *API) KeepsSilences(ctx context.Context, cluster joiner.ID) bool {
-	return a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
-		_, err := a.trustForWriting(ctx, cluster, c)
+	return a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
+		_, err := a.downSince.trustForWriting(ctx, cluster, c)
 		return err
 	}) == nil
 }
 
-func (a *API) trustForWriting(ctx context.Context, cluster joiner.ID, c v3Client) (joiner.SilenceTrust, error) {
-	trust := a.recordTrust(ctx, cluster, c)
+func (d *downSinceStore) trustForWriting(ctx context.Context, cluster joiner.ID, c v3Client) (joiner.SilenceTrust, error) {
+	trust := d.recordTrust(ctx, cluster, c)
 	if !trust.Unsigned && len(trust.Keys) == 0 {
 		return trust, ErrRecordsIgnored
 	}
@@ -124,12 +133,12 @@ func (a *API) trustForWriting(ctx context.Context, cluster joiner.ID, c v3Client
 // RecordSilence writes a down-since record with a new lease. It returns false if another host has written
 // the record first.
 func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error) {
-	err = a.withV3(ctx, s.Cluster, func(ctx context.Context, c v3Client) error {
-		trust, err := a.trustForWriting(ctx, s.Cluster, c)
+	err = a.router.withV3(ctx, s.Cluster, func(ctx context.Context, c v3Client) error {
+		trust, err := a.downSince.trustForWriting(ctx, s.Cluster, c)
 		if err != nil {
 			return err
 		}
-		s.LeaderStarted = a.processStart(ctx, a.lastAccepted(s.Cluster).Members, s.Leader)
+		s.LeaderStarted = a.metrics.processStart(ctx, a.cache.lastAccepted(s.Cluster).Members, s.Leader)
 		lease, err := c.leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(joiner.SilenceTime / time.Second)})
 		if err != nil {
 			return err
@@ -154,7 +163,7 @@ func (a *API) RecordSilence(ctx context.Context, s joiner.NewSilence) (written b
 // revoking its lease. For an untrusted record it deletes only the key, because the lease may belong to an
 // application.
 func (a *API) ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error {
-	err := a.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
+	err := a.router.withV3(ctx, cluster, func(ctx context.Context, c v3Client) error {
 		if !f.Trusted {
 			return c.deleteIf(ctx, f.StoredAt, f.Revision)
 		}

@@ -32,8 +32,8 @@ func TestUnsignedRecords(t *testing.T) {
 		"access is denied": {authAnswers{loginErr: rpctypes.ErrGRPCPermissionDenied}, false},
 		"a timeout":        {authAnswers{loginErr: rpctypes.ErrGRPCTimeout}, false},
 	} {
-		a := &API{records: Records{IfAuthIsOff: true}}
-		if got := a.recordTrust(t.Context(), farID, v3Client{auth: c.server}).Unsigned; got != c.count {
+		d := &downSinceStore{records: Records{IfAuthIsOff: true}}
+		if got := d.recordTrust(t.Context(), farID, v3Client{auth: c.server}).Unsigned; got != c.count {
 			t.Errorf("%s: unsigned records are trusted: %t", name, got)
 		}
 	}

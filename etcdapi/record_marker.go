@@ -16,9 +16,9 @@ import (
 
 // Marked returns the recovery marker of a cluster, or nil if it has none. The cluster must have a quorum.
 func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovered, err error) {
-	at, err := a.quorumMember(ctx, cluster)
+	at, err := a.router.quorumMember(ctx, cluster)
 	if err == nil {
-		err = a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) (err error) { r, err = k.readMarker(ctx); return err })
+		err = a.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) (err error) { r, err = k.readMarker(ctx); return err })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
@@ -30,9 +30,9 @@ func (a *API) Marked(ctx context.Context, cluster joiner.ID) (r *joiner.Recovere
 // writes the recovery marker. Members that an earlier recovery left behind stay in the marker. If the
 // cluster has this marker already, its content does not change.
 func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error {
-	at, err := a.quorumMember(ctx, cluster)
+	at, err := a.router.quorumMember(ctx, cluster)
 	if err == nil {
-		err = a.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.writeMarker(ctx, r) })
+		err = a.conns.withMemberClient(ctx, at, func(ctx context.Context, k memberClient) error { return k.writeMarker(ctx, r) })
 	}
 	if err != nil {
 		return fmt.Errorf("write the recovery marker (key %s) in cluster %s: %w", joiner.RecoveredKey, cluster, err)
@@ -43,19 +43,26 @@ func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Rec
 // errMarkerChanged means that another host has written the recovery marker in the meantime.
 var errMarkerChanged = errors.New("another host has changed the key in the meantime")
 
+// markerReader adds the markers of recoveries and restores to an answer. Its methods may be called concurrently.
+type markerReader struct {
+	where Where
+	addrs *addressRules
+	conns *conns
+}
+
 // withMarker adds the recovery marker to an answer, if the marker can affect what this host does. The read
 // does not require a quorum, because the other members of the recovered cluster may be down.
-func (l *lookState) withMarker(ctx context.Context, ans answer) answer {
-	ans = l.withSuccession(ctx, ans)
-	if ans.port == clientPort && len(ans.list) > 0 && l.isFromOtherCluster(ans) {
-		ans.leftBehind, ans.markerErr = l.leftByRestore(ctx, ans)
+func (mr *markerReader) withMarker(ctx context.Context, ans answer) answer {
+	ans = mr.withSuccession(ctx, ans)
+	if ans.port == clientPort && len(ans.list) > 0 && mr.where.isFromOtherCluster(ans) {
+		ans.leftBehind, ans.markerErr = mr.leftByRestore(ctx, ans)
 	}
-	if ans.port != clientPort || len(ans.list) == 0 || !l.needsMarker(ans) {
+	if ans.port != clientPort || len(ans.list) == 0 || !mr.where.needsMarker(ans) {
 		return ans
 	}
-	ctx, cancel := l.api.withProbeTimeout(ctx)
+	ctx, cancel := mr.conns.withProbeTimeout(ctx)
 	defer cancel()
-	server, err := l.api.memberClient(ans)
+	server, err := mr.conns.memberClient(ans)
 	if err == nil {
 		ans.marker, err = server.readMarker(ctx)
 	}
@@ -67,11 +74,11 @@ func (l *lookState) withMarker(ctx context.Context, ans answer) answer {
 // cases. First, this host has data, but the cluster no longer lists its member, so a recovery may have left
 // it behind. Second, this host has no data, and the cluster does not have the ID that follows from this
 // host's list of initial members, and a marker may explain that.
-func (l *lookState) needsMarker(ans answer) bool {
-	if l.where.Self == 0 {
-		return l.where.Discovery.Listed() && !l.where.Discovery.Founded(ans.cluster)
+func (w Where) needsMarker(ans answer) bool {
+	if w.Self == 0 {
+		return w.Discovery.Listed() && !w.Discovery.Founded(ans.cluster)
 	}
-	return !hasMember(ans.list, l.where.Self) && ans.cluster == l.where.Data
+	return !hasMember(ans.list, w.Self) && ans.cluster == w.Data
 }
 
 // leftBehindMembers returns the members that the recovery marker names as left behind.
@@ -164,9 +171,13 @@ func (c v2Client) writeMarker(ctx context.Context, r joiner.Recovered) error {
 
 // RestoreMarks returns the markers of all restores in the history of the cluster at a client URL.
 func (a *API) RestoreMarks(ctx context.Context, url string) (marks []joiner.Recovered, err error) {
-	ctx, cancel := a.withProbeTimeout(ctx)
+	return a.conns.restoreMarkers(ctx, url)
+}
+
+func (c *conns) restoreMarkers(ctx context.Context, url string) (marks []joiner.Recovered, err error) {
+	ctx, cancel := c.withProbeTimeout(ctx)
 	defer cancel()
-	server, err := a.conns.get(url)
+	server, err := c.grpc.get(url)
 	if err != nil {
 		return nil, err
 	}
@@ -185,21 +196,21 @@ func (a *API) RestoreMarks(ctx context.Context, url string) (marks []joiner.Reco
 // cluster it looks like an unrelated cluster, and only its markers show that this data was left behind.
 
 // isFromOtherCluster reports whether an answer comes from a different cluster than the one in this host's data.
-func (l *lookState) isFromOtherCluster(ans answer) bool {
-	return l.where.Self != 0 && ans.cluster != l.where.Data
+func (w Where) isFromOtherCluster(ans answer) bool {
+	return w.Self != 0 && ans.cluster != w.Data
 }
 
 // leftByRestore reports whether a restore has left this host's data behind. That is the case if the
 // answering cluster was restored from a snapshot that contains this host's member, or from a snapshot of
 // this host's cluster. If this host's data was itself restored, it is also the case if both restores have
 // the same origin. It returns an error if the markers cannot be read.
-func (l *lookState) leftByRestore(ctx context.Context, ans answer) (bool, error) {
+func (mr *markerReader) leftByRestore(ctx context.Context, ans answer) (bool, error) {
 	if ans.api != "v3" { // etcd 2 cannot be restored from a snapshot
 		return false, nil
 	}
-	marks, err := l.api.RestoreMarks(ctx, ans.url)
+	marks, err := mr.conns.restoreMarkers(ctx, ans.url)
 	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
-		return mark.LeftByRestore(l.where.Self, l.where.Data) || l.where.restoredFromSameOrigin(ans.cluster, mark)
+		return mark.LeftByRestore(mr.where.Self, mr.where.Data) || mr.where.restoredFromSameOrigin(ans.cluster, mark)
 	}), err
 }
 
@@ -213,13 +224,13 @@ func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.Recovered) 
 // withSuccession adds to an answer whether its cluster is a successor, that is, whether it was restored
 // from the cluster that the discovery token bootstrapped. Only a server that TLS has verified is asked,
 // because any other could copy the ID and the marker of a real successor.
-func (l *lookState) withSuccession(ctx context.Context, ans answer) answer {
-	keys, token := l.where.SuccessionKeys, l.where.Discovery
+func (mr *markerReader) withSuccession(ctx context.Context, ans answer) answer {
+	keys, token := mr.where.SuccessionKeys, mr.where.Discovery
 	isV3Client := ans.port == clientPort && ans.api == "v3" && ans.isComplete()
-	if len(keys) == 0 || !isV3Client || !l.api.verifies(ans.endpoint) || !token.MayBeSuccessor(ans.cluster) {
+	if len(keys) == 0 || !isV3Client || !mr.addrs.verifies(ans.endpoint) || !token.MayBeSuccessor(ans.cluster) {
 		return ans
 	}
-	marks, err := l.api.RestoreMarks(ctx, ans.url)
+	marks, err := mr.conns.restoreMarkers(ctx, ans.url)
 	ans.successionChecked, ans.isSuccessor = err == nil, keys.Succeeds(token, ans.cluster, marks)
 	return ans
 }

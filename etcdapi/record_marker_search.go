@@ -9,50 +9,60 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// markerSearch runs after a poll. It asks further servers whether a recovery or a restore has left this host behind.
+type markerSearch struct {
+	where    Where
+	addrs    *addressRules
+	prober   *prober
+	targets  *targets
+	findings *findings
+	reader   *markerReader
+}
+
 // answersWithKnownMembers returns the answers of the Look. It also asks the members that are known only from the data
 // directory, and appends their answers. It skips that step if this host's member is in an accepted list
 // that no single host could have forged (joiner.Belief.Certain).
-func (l *lookState) answersWithKnownMembers(ctx context.Context) []answer {
-	answers := slices.Clone(l.answers)
-	own := l.acceptedLists[l.where.Data]
-	if !hasMember(own.Members, l.where.Self) || !own.Certain() {
-		answers = l.askMore(ctx, answers, l.unaskedKnownEndpoints())
+func (s *markerSearch) answersWithKnownMembers(ctx context.Context) []answer {
+	answers := slices.Clone(s.findings.answers)
+	own := s.findings.acceptedLists[s.where.Data]
+	if !hasMember(own.Members, s.where.Self) || !own.Certain() {
+		answers = s.askMore(ctx, answers, s.unaskedKnownEndpoints())
 	}
 	return answers
 }
 
 // recoveries returns the recovery markers, each with the member that returned it, followed by an entry for
 // each marker that could not be read.
-func (l *lookState) recoveries(ctx context.Context, answers []answer) []joiner.Recovery {
-	if l.where.Self == 0 || l.acceptedLists[l.where.Data].Certain() {
-		return l.markers(answers)
+func (s *markerSearch) recoveries(ctx context.Context, answers []answer) []joiner.Recovery {
+	if s.where.Self == 0 || s.findings.acceptedLists[s.where.Data].Certain() {
+		return s.markers(answers)
 	}
-	answers, unread := l.unreadableMarkers(ctx, answers)
-	return append(l.markers(answers), unread...)
+	answers, unread := s.unreadableMarkers(ctx, answers)
+	return append(s.markers(answers), unread...)
 }
 
 // askMore asks each of the given endpoints that has not answered yet, and appends their answers.
-func (l *lookState) askMore(ctx context.Context, answers []answer, more []endpoint) []answer {
+func (s *markerSearch) askMore(ctx context.Context, answers []answer, more []endpoint) []answer {
 	var unheard []endpoint
 	for _, c := range more {
 		if !slices.Contains(unheard, c) && !slices.ContainsFunc(answers, func(ans answer) bool { return ans.endpoint == c }) {
 			unheard = append(unheard, c)
 		}
 	}
-	ask := func(ctx context.Context, c endpoint) answer { return l.withMarker(ctx, l.api.ask(ctx, c)) }
+	ask := func(ctx context.Context, c endpoint) answer { return s.reader.withMarker(ctx, s.prober.ask(ctx, c)) }
 	return slices.AppendSeq(answers, askAll(ctx, sortedFirstN(unheard, maxRemembered), ask))
 }
 
 // markers returns the markers of recoveries and restores that client ports have returned.
-func (l *lookState) markers(answers []answer) (list []joiner.Recovery) {
+func (s *markerSearch) markers(answers []answer) (list []joiner.Recovery) {
 	for _, ans := range answers {
-		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.quorumConfirmed, From: l.witness(ans)}
+		r := joiner.Recovery{Lists: idsOf(ans.list), Claims: ans.quorumConfirmed, From: s.targets.witness(ans)}
 		switch {
 		case ans.leftBehind:
-			r.Restored, r.Barred = ans.cluster, []joiner.ID{l.where.Self}
+			r.Restored, r.Barred = ans.cluster, []joiner.ID{s.where.Self}
 		case ans.marker != nil:
 			r.Recovered = *ans.marker
-		case ans.markerErr != nil && !l.isFromOtherCluster(ans):
+		case ans.markerErr != nil && !s.where.isFromOtherCluster(ans):
 			r.Unread = ans.markerErr.Error()
 		default:
 			continue
@@ -67,13 +77,13 @@ func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From
 
 // unaskedKnownEndpoints returns the addresses of the other members in this host's data that the Look has not asked, or
 // whose answer it has ignored because the address was a guess.
-func (l *lookState) unaskedKnownEndpoints() (some []endpoint) {
-	others := slices.DeleteFunc(slices.Clone(l.where.Known), func(m joiner.Member) bool { return m.ID == l.where.Self && !l.where.Restores })
-	for _, c := range l.api.remoteEndpoints(others) {
-		_, asked := l.depths[c]
-		ignored := slices.ContainsFunc(l.unconfirmed, func(ans answer) bool { return ans.endpoint == c })
+func (s *markerSearch) unaskedKnownEndpoints() (some []endpoint) {
+	others := slices.DeleteFunc(slices.Clone(s.where.Known), func(m joiner.Member) bool { return m.ID == s.where.Self && !s.where.Restores })
+	for _, c := range s.addrs.remoteEndpoints(others) {
+		_, asked := s.targets.depths[c]
+		ignored := slices.ContainsFunc(s.findings.unconfirmed, func(ans answer) bool { return ans.endpoint == c })
 		lacksAnswer := !asked || ignored
-		if lacksAnswer && !l.refusesPlain(c) {
+		if lacksAnswer && !s.targets.refusesPlain(c) {
 			some = append(some, c)
 		}
 	}
@@ -83,7 +93,7 @@ func (l *lookState) unaskedKnownEndpoints() (some []endpoint) {
 // Sometimes a host cannot read the recovery marker. If authentication is enabled, the client port of a
 // current etcd 3.5 or later reveals nothing to a host without a valid user, not even the cluster ID. The
 // same is true if TLS fails, if the client port is at another address, or if etcd has started without a
-// quorum. But the peer port returns the member list to anyone who can connect. This file uses that list to
+// quorum. But the peer port returns the member list to anyone who can connect. The search uses that list to
 // detect that a marker may exist.
 
 // unreadableMarkers returns an "unreadable marker" entry for each server that does not list this host's
@@ -92,17 +102,17 @@ func (l *lookState) unaskedKnownEndpoints() (some []endpoint) {
 //
 // There is an exception if a quorum of the voters still lists this host's member. That quorum serves
 // whether or not this host starts, so only a verified server of this host's own cluster gets an entry.
-func (l *lookState) unreadableMarkers(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
-	locked := l.peersOfLockedPorts(answers)
-	all = l.askMore(ctx, answers, slices.Collect(maps.Keys(locked)))
-	suspects := slices.DeleteFunc(slices.Clone(all), func(ans answer) bool { return !l.mayHideMarker(ans, locked) })
-	all = l.askMore(ctx, all, l.clientPortsForMarkers(suspects, all))
-	listed := l.quorumListsOwnMember(all)
+func (s *markerSearch) unreadableMarkers(ctx context.Context, answers []answer) (all []answer, list []joiner.Recovery) {
+	locked := s.peersOfLockedPorts(answers)
+	all = s.askMore(ctx, answers, slices.Collect(maps.Keys(locked)))
+	suspects := slices.DeleteFunc(slices.Clone(all), func(ans answer) bool { return !s.mayHideMarker(ans, locked) })
+	all = s.askMore(ctx, all, s.clientPortsForMarkers(suspects, all))
+	listed := s.quorumListsOwnMember(all)
 	for _, ans := range suspects {
-		verifiedInOwnCluster := !l.isFromOtherCluster(ans) && l.api.verifies(ans.endpoint)
+		verifiedInOwnCluster := !s.where.isFromOtherCluster(ans) && s.addrs.verifies(ans.endpoint)
 		relevant := !listed || verifiedInOwnCluster
-		if relevant && !l.markersKnown(ans, all) {
-			list = append(list, l.unreadableAt(ans, locked[ans.endpoint], all))
+		if relevant && !s.markersKnown(ans, all) {
+			list = append(list, s.unreadableAt(ans, locked[ans.endpoint], all))
 		}
 	}
 	slices.SortFunc(list, byWitness)
@@ -113,24 +123,24 @@ func (l *lookState) unreadableMarkers(ctx context.Context, answers []answer) (al
 // answer. A server that is still replaying its log returns an old member list. Such a list does not include
 // the server itself, and is ignored. A server of another cluster matters only at an address where this host
 // expects its own cluster. The parameter locked is the result of peersOfLockedPorts.
-func (l *lookState) mayHideMarker(ans answer, locked map[endpoint]answer) bool {
+func (s *markerSearch) mayHideMarker(ans answer, locked map[endpoint]answer) bool {
 	client, isLocked := locked[ans.endpoint]
 	switch {
 	case len(ans.list) == 0:
 		return false
-	case !l.isFromOtherCluster(ans):
+	case !s.where.isFromOtherCluster(ans):
 		mayBeCurrent := isLocked || ans.memberAtOwnAddress() != nil
-		return ans.port == peerPort && !l.listsOwnMember(ans) && mayBeCurrent
+		return ans.port == peerPort && !s.where.listsOwnMember(ans) && mayBeCurrent
 	case ans.port == clientPort && ans.markerErr == nil, ans.server.Major == 2: // etcd 2 cannot be restored from a snapshot
 		return false
 	}
-	atExpectedClientPort := isLocked && l.isExpectedAddress(client.endpoint) && l.isSameEtcd(ans, client.endpoint)
-	return l.isExpectedAddress(ans.endpoint) || l.where.Discovery.Founded(ans.cluster) || atExpectedClientPort
+	atExpectedClientPort := isLocked && s.isExpectedAddress(client.endpoint) && ans.isSameEtcd(client.endpoint)
+	return s.isExpectedAddress(ans.endpoint) || s.where.Discovery.Founded(ans.cluster) || atExpectedClientPort
 }
 
 // isExpectedAddress reports whether an address is in this host's data, or was given by the operator.
-func (l *lookState) isExpectedAddress(c endpoint) bool {
-	return l.named[c] || slices.ContainsFunc(l.where.Known, c.belongsTo)
+func (s *markerSearch) isExpectedAddress(c endpoint) bool {
+	return s.targets.named[c] || slices.ContainsFunc(s.where.Known, c.belongsTo)
 }
 
 // memberAtOwnAddress returns the member that an answer lists at the address from which the answer came, or nil.
@@ -142,10 +152,10 @@ func (a answer) memberAtOwnAddress() *joiner.Member {
 }
 
 // clientPortsForMarkers returns further client ports from which the markers of these servers might be read.
-func (l *lookState) clientPortsForMarkers(servers, answers []answer) (clients []endpoint) {
+func (s *markerSearch) clientPortsForMarkers(servers, answers []answer) (clients []endpoint) {
 	for _, ans := range servers {
-		for _, c := range l.api.remoteEndpoints(ans.list) {
-			if c.port == clientPort && !l.markersKnown(ans, answers) && l.mayAskListed(c, ans) && !l.refusesPlain(c) {
+		for _, c := range s.addrs.remoteEndpoints(ans.list) {
+			if c.port == clientPort && !s.markersKnown(ans, answers) && s.targets.mayAskListed(c, ans) && !s.targets.refusesPlain(c) {
 				clients = append(clients, c)
 			}
 		}
@@ -156,28 +166,28 @@ func (l *lookState) clientPortsForMarkers(servers, answers []answer) (clients []
 // markersKnown reports whether a client port has already returned the markers that apply to a server. For a
 // restored cluster, any member will do, because all have the same markers. A recovered cluster has the same
 // ID as the members that it left behind, so in that case the member lists must match too.
-func (l *lookState) markersKnown(server answer, answers []answer) bool {
+func (s *markerSearch) markersKnown(server answer, answers []answer) bool {
 	return slices.ContainsFunc(answers, func(ans answer) bool {
 		if ans.port != clientPort || ans.cluster != server.cluster || len(ans.list) == 0 {
 			return false
 		}
-		if l.isFromOtherCluster(ans) {
+		if s.where.isFromOtherCluster(ans) {
 			return ans.markerErr == nil
 		}
 		return slices.Equal(idsOf(ans.list), idsOf(server.list))
 	})
 }
 
-func (l *lookState) listsOwnMember(ans answer) bool {
-	return hasMember(ans.list, l.where.Self) && ans.cluster == l.where.Data
+func (w Where) listsOwnMember(ans answer) bool {
+	return hasMember(ans.list, w.Self) && ans.cluster == w.Data
 }
 
 // quorumListsOwnMember reports whether a quorum of the voters in this host's data list this host's member
 // at their peer ports.
-func (l *lookState) quorumListsOwnMember(peers []answer) bool {
-	return joiner.QuorumOf(l.where.Known, func(m joiner.Member) bool {
+func (s *markerSearch) quorumListsOwnMember(peers []answer) bool {
+	return joiner.QuorumOf(s.where.Known, func(m joiner.Member) bool {
 		return slices.ContainsFunc(peers, func(ans answer) bool {
-			return ans.port == peerPort && l.leadsTo(ans.endpoint, m) && l.listsOwnMember(ans)
+			return ans.port == peerPort && s.targets.leadsTo(ans.endpoint, m) && s.where.listsOwnMember(ans)
 		})
 	})
 }
@@ -185,14 +195,14 @@ func (l *lookState) quorumListsOwnMember(peers []answer) bool {
 // peersOfLockedPorts returns the answers of the client ports that lock this host out (see locksOut). The
 // key is a peer port that probably belongs to the same server. If this host uses TLS, a plain http peer
 // port is included only if the client port is verified.
-func (l *lookState) peersOfLockedPorts(answers []answer) map[endpoint]answer {
+func (s *markerSearch) peersOfLockedPorts(answers []answer) map[endpoint]answer {
 	locked := map[endpoint]answer{}
 	for _, ans := range answers {
 		if !ans.locksOut() {
 			continue
 		}
-		for _, peer := range l.peerPortsFor(ans.endpoint) {
-			if !l.refusesPlain(peer) || l.api.verifies(ans.endpoint) {
+		for _, peer := range s.peerPortsFor(ans.endpoint) {
+			if !s.targets.refusesPlain(peer) || s.addrs.verifies(ans.endpoint) {
 				locked[peer] = ans
 			}
 		}
@@ -209,17 +219,17 @@ func (a answer) locksOut() bool {
 
 // peerPortsFor returns the peer ports that belong to a client port. If they are unknown, it returns the
 // peer ports that the data directory lists on the same host, and the default peer port.
-func (l *lookState) peerPortsFor(client endpoint) []endpoint {
-	own := l.knownPeers(func(m joiner.Member) bool { return l.leadsTo(client, m) })
-	if own = append(own, l.guesses[client]...); len(own) > 0 {
+func (s *markerSearch) peerPortsFor(client endpoint) []endpoint {
+	own := s.where.knownPeers(func(m joiner.Member) bool { return s.targets.leadsTo(client, m) })
+	if own = append(own, s.targets.guesses[client]...); len(own) > 0 {
 		return own
 	}
-	near := l.knownPeers(func(m joiner.Member) bool { return client.sameHost(endpointsOf(m)) })
-	return append(near, l.api.guessPeer(client))
+	near := s.where.knownPeers(func(m joiner.Member) bool { return client.sameHost(endpointsOf(m)) })
+	return append(near, s.addrs.guessPeer(client))
 }
 
-func (l *lookState) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
-	for _, m := range l.where.Known {
+func (w Where) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
+	for _, m := range w.Known {
 		if of(m) {
 			peers = append(peers, parseEndpoints(peerPort, m.PeerURLs)...)
 		}
@@ -229,13 +239,13 @@ func (l *lookState) knownPeers(of func(joiner.Member) bool) (peers []endpoint) {
 
 // unreadableAt returns the entry for a server whose marker cannot be read. The entry names the address in
 // server as its source, and not the client port, because the member list came from there.
-func (l *lookState) unreadableAt(server, client answer, answers []answer) joiner.Recovery {
-	r := joiner.Recovery{From: l.witness(server), Lists: idsOf(server.list), Unread: whyUnreadable(server, client, answers)}
-	r.From.Peer, r.From.Named = server.port == peerPort, r.From.Named || l.named[client.endpoint]
+func (s *markerSearch) unreadableAt(server, client answer, answers []answer) joiner.Recovery {
+	r := joiner.Recovery{From: s.targets.witness(server), Lists: idsOf(server.list), Unread: whyUnreadable(server, client, answers)}
+	r.From.Peer, r.From.Named = server.port == peerPort, r.From.Named || s.targets.named[client.endpoint]
 	if m := server.memberAtOwnAddress(); m != nil && r.From.Peer {
 		r.From.Member = m.ID
 	}
-	if l.isFromOtherCluster(server) {
+	if s.where.isFromOtherCluster(server) {
 		r.Restored = server.cluster
 	}
 	return r

@@ -30,8 +30,8 @@ func TestLockedOut(t *testing.T) {
 		"TLS fails":                {0xc2, 7, tlsError{errors.New("unknown authority")}, true},
 		"the port is closed":       {0xc2, 7, syscall.ECONNREFUSED, true},
 	} {
-		l := newLookState(t.Context(), newTestAPI(t, longTimeout), Where{Data: c.data, Self: c.self, Known: known})
-		_, got := l.unreadableMarkers(t.Context(), []answer{{endpoint: client, err: c.err}, l.api.ask(t.Context(), endpoint{peerPort, peer})})
+		p := newTestAPI(t, longTimeout).newPoll(t.Context(), Where{Data: c.data, Self: c.self, Known: known})
+		_, got := p.markerSearch().unreadableMarkers(t.Context(), []answer{{endpoint: client, err: c.err}, p.prober.ask(t.Context(), endpoint{peerPort, peer})})
 		if len(got) > 0 != c.unread || c.unread && (got[0].From.URL != peer || got[0].From.Member != 1 || got[0].Unread != c.err.Error() || (got[0].Restored != 0) != (c.data != 0xc1)) {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -65,8 +65,8 @@ func TestLockedOutBesideQuorum(t *testing.T) {
 			known = append(known, joiner.Member{ID: joiner.ID(i + 1), PeerURLs: []string{peerListing(t, id)}, ClientURLs: []string{client.url}})
 			answers = append(answers, answer{endpoint: client, err: errUserRequired})
 		}
-		l := newLookState(t.Context(), newTestAPI(t, longTimeout), Where{Data: 0xc1, Self: 7, Known: known})
-		if _, got := l.unreadableMarkers(t.Context(), answers); len(got) != c.unread {
+		p := newTestAPI(t, longTimeout).newPoll(t.Context(), Where{Data: 0xc1, Self: 7, Known: known})
+		if _, got := p.markerSearch().unreadableMarkers(t.Context(), answers); len(got) != c.unread {
 			t.Errorf("%v: %+v", c.lists, got)
 		}
 	}
@@ -83,8 +83,8 @@ func TestNotLockedOut(t *testing.T) {
 		"nor has another cluster":     {{endpoint: peer, cluster: 0xc2, list: at(peer)}, {endpoint: client, cluster: 0xc2, list: at(peer)}},
 		"only a registration leads":   {{endpoint: other, cluster: 0xc2, list: at(other)}},
 	} {
-		l := newLookState(t.Context(), newTestAPI(t, longTimeout), Where{Data: 0xc1, Self: 7, Known: at(peer)})
-		if _, got := l.unreadableMarkers(t.Context(), answers); len(got) > 0 {
+		p := newTestAPI(t, longTimeout).newPoll(t.Context(), Where{Data: 0xc1, Self: 7, Known: at(peer)})
+		if _, got := p.markerSearch().unreadableMarkers(t.Context(), answers); len(got) > 0 {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -16,7 +16,7 @@ func farAPI(t *testing.T, c *farCluster) *API {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.resolved.open = c.net.dial
+	a.conns.resolved.open = c.net.dial
 	t.Cleanup(a.Close)
 	return a
 }

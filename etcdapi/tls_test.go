@@ -174,7 +174,7 @@ func TestCipherSuites(t *testing.T) {
 	}
 	defer api.Close()
 
-	if res, err := api.peer.Get(server.URL); err != nil {
+	if res, err := api.conns.peer.Get(server.URL); err != nil {
 		t.Errorf("a request of a command: %v", err)
 	} else {
 		res.Body.Close()
