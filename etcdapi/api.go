@@ -4,7 +4,7 @@
 // requests on the peer port.
 //
 // The central method is [API.Look], which polls all known addresses once, in parallel. The comments call
-// one such round "a Look". Most other methods work on a cluster that an earlier Look has found.
+// one such round a poll, or "a Look". Most other methods work on a cluster that an earlier Look has found.
 //
 // Addresses may come from a discovery service that strangers can write to, so any server may lie. An answer
 // is used only if it includes the cluster ID, and joiner.Believe decides which member list is accepted. The

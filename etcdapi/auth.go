@@ -74,7 +74,6 @@ func isWrongPassword(err error) bool {
 	return errors.As(err, &refused) && refused.isWrongPassword
 }
 
-// lacksRole reports whether the request failed because the user lacks a role.
 func lacksRole(err error) bool {
 	var refused authError
 	return errors.As(err, &refused) && refused.isMissingRole

@@ -115,7 +115,7 @@ func (f *findings) listedOnTwoHosts(ans answer) bool {
 	for _, other := range f.answers {
 		listsItself := slices.ContainsFunc(other.list, func(m joiner.Member) bool { return f.targets.leadsTo(other.endpoint, m) })
 		if listsItself && other.cluster == ans.cluster && sameMembers(other.list, ans.list) {
-			hosts[f.resolved.host(other.url)] = true
+			hosts[f.targets.resolved.host(other.url)] = true
 		}
 	}
 	delete(hosts, joiner.SeveralIPs)

@@ -35,9 +35,7 @@ type cache struct {
 	authorized     map[joiner.ID]bool        // the clusters whose membership our user is allowed to change
 
 	memberAt    map[endpoint]joiner.ID // the member found at each client port by the last poll
-	isGRPC      map[endpoint]bool      // whether that member runs etcd 3
-	leaders     map[endpoint]bool      // whether that member is the leader
-	closedPorts map[endpoint]bool      // endpoints that refused the connection in the last poll
+	ports       map[endpoint]portState
 	slow        map[endpoint]bool      // endpoints that took half of the probe timeout or more
 	removed     map[endpoint]time.Time // when the member at this client port was removed
 	timedOut    map[endpoint]error     // why there was no answer
@@ -60,7 +58,7 @@ func newCache() *cache {
 	}
 }
 
-// remember stores the addresses of each cluster, for the next Look and for membership changes. An accepted
+// remember stores the addresses of each cluster, for the next poll and for membership changes. An accepted
 // member list replaces the stored addresses, so that removed members are forgotten.
 func (c *cache) remember(f *findings, seen time.Time) {
 	c.mu.Lock()
@@ -85,7 +83,31 @@ func (c *cache) remember(f *findings, seen time.Time) {
 	c.forgetExcessClusters(f)
 }
 
-// recordSlow stores the endpoints that took half of the probe timeout or more, in this Look
+// portState is what the last poll found at an endpoint.
+type portState struct {
+	closed     bool // it refused the connection
+	speaksGRPC bool // an etcd 3 answered
+	isLeader   bool
+}
+
+func (c *cache) recordMembers(f *findings) {
+	c.memberAt, c.ports = map[endpoint]joiner.ID{}, map[endpoint]portState{}
+	for _, ans := range f.answers {
+		state := portState{closed: errors.Is(ans.err, syscall.ECONNREFUSED)}
+		if ans.port == clientPort && ans.isComplete() {
+			c.memberAt[ans.endpoint], state.speaksGRPC, state.isLeader = ans.member, ans.api == "v3", ans.member == ans.leader
+		}
+		c.ports[ans.endpoint] = state
+	}
+}
+
+func (c *cache) lastState(ep endpoint) portState {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ports[ep]
+}
+
+// recordSlow stores the endpoints that took half of the probe timeout or more, in this poll
 // or an earlier one.
 func (c *cache) recordSlow(f *findings) {
 	slow := map[endpoint]bool{}
@@ -157,7 +179,7 @@ func (c *cache) clientsOf(cluster joiner.ID) (leader joiner.ID, leaderPorts, oth
 	return b.Leader, leaderPorts, others
 }
 
-// clientURLsOf returns the client URLs at which m answered in the last Look, followed by the ones that it
+// clientURLsOf returns the client URLs at which m answered in the last poll, followed by the ones that it
 // advertises.
 func (c *cache) clientURLsOf(m joiner.Member, scheme string) (urls []string) {
 	c.mu.Lock()
@@ -175,7 +197,6 @@ func (c *cache) clientURLsOf(m joiner.Member, scheme string) (urls []string) {
 	return urls
 }
 
-// lastAccepted returns the most recently accepted member list of a cluster.
 func (c *cache) lastAccepted(cluster joiner.ID) acceptedList {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -196,7 +217,7 @@ func (c *cache) splitByMember(list []endpoint, of []joiner.ID) (others, theirs [
 	return others, theirs
 }
 
-// updateLedgers records the results of this Look in the history of each cluster (joiner.Ledger), and adds
+// updateLedgers records the results of this poll in the history of each cluster (joiner.Ledger), and adds
 // to each member how long it has been unreachable or stalled.
 func (c *cache) updateLedgers(f *findings, clusters []joiner.Cluster) {
 	c.mu.Lock()
@@ -211,11 +232,11 @@ func (c *cache) updateLedgers(f *findings, clusters []joiner.Cluster) {
 	}
 }
 
-// closedPortsOf returns the endpoints of a member that refused the connection in the last Look.
+// closedPortsOf returns the endpoints of a member that refused the connection in the last poll.
 func (c *cache) closedPortsOf(m joiner.Member) []endpoint {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.DeleteFunc(endpointsOf(m), func(ep endpoint) bool { return !c.closedPorts[ep] })
+	return slices.DeleteFunc(endpointsOf(m), func(ep endpoint) bool { return !c.ports[ep].closed })
 }
 
 // etcd panics if its status is read while it applies its own removal (etcd-io/etcd#21966), and systemd
@@ -223,33 +244,6 @@ func (c *cache) closedPortsOf(m joiner.Member) []endpoint {
 
 // removedGrace is how long a removed member is not asked. Its etcd normally exits within a second.
 const removedGrace = 15 * time.Second
-
-// recordMembers records which member answers at each client port, whether it speaks gRPC and is the leader,
-// and which ports are closed.
-func (c *cache) recordMembers(f *findings) {
-	c.memberAt, c.isGRPC, c.leaders, c.closedPorts = map[endpoint]joiner.ID{}, map[endpoint]bool{}, map[endpoint]bool{}, map[endpoint]bool{}
-	for _, ans := range f.answers {
-		c.closedPorts[ans.endpoint] = errors.Is(ans.err, syscall.ECONNREFUSED)
-		if ans.port == clientPort && ans.isComplete() {
-			c.memberAt[ans.endpoint], c.isGRPC[ans.endpoint] = ans.member, ans.api == "v3"
-			c.leaders[ans.endpoint] = ans.member == ans.leader
-		}
-	}
-}
-
-// speaksGRPC reports whether an etcd 3 answered at an endpoint in the last Look.
-func (c *cache) speaksGRPC(ep endpoint) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.isGRPC[ep]
-}
-
-// wasLeader reports whether the leader answered at an endpoint in the last Look.
-func (c *cache) wasLeader(ep endpoint) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.leaders[ep]
-}
 
 // markRemoved records that a member is about to be removed.
 func (c *cache) markRemoved(m joiner.Member) {

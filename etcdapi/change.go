@@ -170,7 +170,7 @@ func (ch *changer) execute(ctx context.Context, c change) error {
 // steps can run in parallel: a successful renewal proves that this host has held the lock without
 // interruption, and so also while the list was read.
 //
-// All of this must finish within changeWindow, and the Look on which the change is based must not be older
+// All of this must finish within changeWindow, and the poll on which the change is based must not be older
 // than changeWindow either. The age is measured by the wall clock, because timers do not run while the
 // machine is suspended.
 func (ch *changer) changeUnderLock(ctx context.Context, c change) error {
@@ -190,7 +190,7 @@ func (ch *changer) changeUnderLock(ctx context.Context, c change) error {
 
 // changeAt sends the change to one server. A member that wrongly considers healthy peers disconnected
 // rejects every change (etcd#14523), so after such a rejection the other members are tried. The parameter
-// observedAt is the time of the Look on which the change is based.
+// observedAt is the time of the poll on which the change is based.
 func (ch *changer) changeAt(ctx context.Context, c change, at answer, observedAt time.Time) error {
 	for {
 		if age := ch.cache.wallClock().Sub(observedAt); age < 0 || age > cmp.Or(c.maxEvidenceAge, changeWindow) {

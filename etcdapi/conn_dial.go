@@ -20,10 +20,10 @@ type dialedIPs struct {
 	mu        sync.Mutex           // protects the fields below
 	own       joiner.Member        // the member that runs on this host, if any
 	ipOf      map[string]string    // by host:port: the IP, or joiner.SeveralIPs
-	lastAsked map[string]time.Time // by host:port: when the last Look that asked it ended
+	lastAsked map[string]time.Time // by host:port: when the last poll that asked it ended
 }
 
-// expire marks these URLs as used now, and forgets the host names that no Look has asked for longer than
+// expire marks these URLs as used now, and forgets the host names that no poll has asked for longer than
 // maxAge. It cannot forget them earlier, because an idle connection may still be open, and be reused
 // without a new dial.
 func (d *dialedIPs) expire(urls map[string]bool, now time.Time, maxAge time.Duration) {

@@ -19,7 +19,7 @@ type router struct {
 	prober *prober
 }
 
-// preferredServer returns the leader that the last Look found. If there is none, it returns any member that has a
+// preferredServer returns the leader that the last poll found. If there is none, it returns any member that has a
 // quorum.
 func (r *router) preferredServer(ctx context.Context, cluster joiner.ID) (answer, error) {
 	for _, ans := range r.cache.lastAccepted(cluster).leaderAnswers {

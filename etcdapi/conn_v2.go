@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// v2Client changes the membership through one server.
 type v2Client struct{ clientv2.Client }
 
 func (c *conns) v2Client(base string) (v2Client, error) {

@@ -132,7 +132,7 @@ func (p *grpcPool) dropIfBroken(url string, err error) {
 }
 
 // detach removes a connection from the pool and hands it to the caller, who must close it. This protects a
-// long call: a Look drops the pooled connections to a member that does not answer, which would abort the
+// long call: a poll drops the pooled connections to a member that does not answer, which would abort the
 // call.
 func (p *grpcPool) detach(url string) (connection, bool) {
 	p.mu.Lock()

@@ -12,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// evidence is what a Look learns about a cluster after it has accepted its member list: above all, which
+// evidence is what a poll learns about a cluster after it has accepted its member list: above all, which
 // members have replicated the newest entry. If that is unknown, err has the reason.
 type evidence struct {
 	progress
@@ -70,7 +70,7 @@ func (er *evidenceReader) gather(ctx context.Context, b acceptedList, extraURLs 
 	return e
 }
 
-// etcd passes a request for its alarms through the raft log, as an entry that changes nothing. A Look uses
+// etcd passes a request for its alarms through the raft log, as an entry that changes nothing. A poll uses
 // that entry to see which members replicate the log. It normally asks only one server, and so creates only
 // one entry, because each entry costs every member a disk write.
 
@@ -83,7 +83,6 @@ func (a answer) needsLogEntry() bool {
 	return isLeaderInFullQuery || !hasLinearizableMemberList(a.server)
 }
 
-// alarmResult is a server's response to a request for the alarms of all members.
 type alarmResult struct {
 	*clientv3.AlarmResponse
 	err error
@@ -163,7 +162,6 @@ func (b acceptedList) nonMemberAlarms(alarms map[joiner.ID][]string) []string {
 	return slices.Compact(kinds)
 }
 
-// linearizableReads has the results of the linearizable reads on the members' peer ports.
 type linearizableReads struct {
 	// quorumConfirmed has the members that answered, which proves that they are part of a working quorum.
 	quorumConfirmed map[joiner.ID]bool
@@ -254,7 +252,7 @@ func (er *evidenceReader) downgradeEnabled(ctx context.Context, peer endpoint, c
 // joiner.Member.Connections.
 type connections map[joiner.ID]map[joiner.ID]bool
 
-// readConnections asks each member which peers it is connected to. It does so only in a thorough Look,
+// readConnections asks each member which peers it is connected to. It does so only in a thorough poll,
 // because only the commands that may stop or remove a voter need this, and they all set Config.Thorough.
 func (er *evidenceReader) readConnections(ctx context.Context, members []joiner.Member) connections {
 	if !er.thorough || len(members) < 2 {

@@ -68,7 +68,6 @@ func parseProgress(body []byte) (progress, error) {
 
 func (e evidence) caughtUp(id joiner.ID) bool { return e.match[id] >= e.targetIndex }
 
-// update records a new progress report of the leader.
 func (e *evidence) update(p progress, now time.Time) {
 	matched := map[joiner.ID]time.Time{}
 	for id, match := range p.match {
@@ -99,7 +98,7 @@ func (pr *progressReader) awaitCatchUp(ctx context.Context, b acceptedList, extr
 	}
 	e := evidence{targetIndex: p.commit}
 	e.update(p, time.Now())
-	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the Look waits.
+	// Do not wait for a member that lacks an overdue entry: it is lagging, however long the poll waits.
 	overdue := pr.cache.overdueIndex(b.Cluster, p, e.reportedAt)
 	awaited := slices.DeleteFunc(pr.membersToAwait(b.Members), func(m joiner.Member) bool { return p.match[m.ID] < overdue })
 	catchUpCtx, stop := context.WithTimeout(ctx, catchUpTime)
@@ -116,8 +115,8 @@ func (pr *progressReader) awaitCatchUp(ctx context.Context, b acceptedList, extr
 	return e
 }
 
-// membersToAwait returns the members that a Look waits for until they have caught up. These are all members that
-// have started. Unless the Look is thorough, it leaves out this host's own member: either that member is
+// membersToAwait returns the members that a poll waits for until they have caught up. These are all members that
+// have started. Unless the poll is thorough, it leaves out this host's own member: either that member is
 // not running, as at boot, or it answers this host directly.
 func (pr *progressReader) membersToAwait(list []joiner.Member) []joiner.Member {
 	return slices.DeleteFunc(slices.Clone(list), func(m joiner.Member) bool {
@@ -127,7 +126,7 @@ func (pr *progressReader) membersToAwait(list []joiner.Member) []joiner.Member {
 	})
 }
 
-// commits has the commit indexes that one leader reported in recent Looks.
+// commits has the commit indexes that one leader reported in recent polls.
 type commits struct {
 	leader joiner.ID
 	term   uint64

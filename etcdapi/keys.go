@@ -105,7 +105,6 @@ func (a *API) V2Data(ctx context.Context, cluster joiner.ID) (found joiner.V2Dat
 	return found
 }
 
-// maxV2Keys limits the number of keys that are reported.
 const maxV2Keys = 64
 
 func (c *conns) v2DataAt(ctx context.Context, ans answer) (v joiner.V2Data) {

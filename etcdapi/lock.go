@@ -26,7 +26,6 @@ const (
 // maxLockSize limits the size of a lock's value, because any etcd client can write the key.
 const maxLockSize = 4 << 10 // bytes
 
-// errLockLost means that this host no longer holds the membership lock.
 var errLockLost = errors.New("this host has lost the membership lock (key " + membershipLockKey + "): it expired, or another host took it over")
 
 // errLockUnusable means that our user is not allowed to read or write the key, or that the database is
@@ -112,7 +111,6 @@ func (s *lockStore) withLockClient(ctx context.Context, cluster joiner.ID, what 
 	return nil
 }
 
-// lockFailure records why and when the membership lock could not be written to a cluster.
 type lockFailure struct {
 	why error
 	at  time.Time
@@ -221,7 +219,6 @@ func parseLock(value []byte) *joiner.Intent {
 	return i
 }
 
-// lockValue returns the value that is stored for a lock.
 func lockValue(i joiner.Intent) string {
 	b, _ := json.Marshal(storedFields(i)) // cannot fail: it has only strings, numbers and a time that was valid
 	return string(b)
@@ -263,7 +260,7 @@ func restartedSince(lock joiner.Intent, started int64) bool {
 }
 
 // checkRestartLock sets Restarted if the member that holds the restart lock has restarted. It does so only
-// in a thorough Look, because only the commands that may allow a host to stop need this, and they all set
+// in a thorough poll, because only the commands that may allow a host to stop need this, and they all set
 // Config.Thorough.
 func (er *evidenceReader) checkRestartLock(ctx context.Context, b acceptedList, lock *joiner.Intent) {
 	if lock != nil && lock.Process != 0 && er.thorough {

@@ -48,7 +48,6 @@ func parseRecord(kv *mvccpb.KeyValue) *joiner.Intent {
 	return record
 }
 
-// timeToLive is the result of asking for the remaining TTL of a lease.
 type timeToLive struct {
 	*pb.LeaseTimeToLiveResponse
 	err error
@@ -107,7 +106,6 @@ func nthReadResult(res *pb.TxnResponse, n int) *mvccpb.KeyValue {
 	return kvs[0]
 }
 
-// lockWithTTL parses a membership lock, and adds its remaining TTL.
 func lockWithTTL(ctx context.Context, kv *mvccpb.KeyValue, ask func() timeToLive) (*joiner.Intent, error) {
 	i := parseLock(kv.Value)
 	i.Lease, i.Revision = kv.Lease, kv.ModRevision

@@ -122,7 +122,7 @@ func (a *API) recordOwn(where Where) {
 	a.password.recordOwn(where)
 }
 
-// These bounds limit one Look. Discovery entries and member lists may be forged, and
+// These bounds limit one poll. Discovery entries and member lists may be forged, and
 // must not make this host scan a network.
 const (
 	maxDepth     = 2   // from a given address to the members that it lists, and on to the members that they list
@@ -164,10 +164,7 @@ type evidenceResult struct {
 
 func (a *API) newPoll(ctx context.Context, where Where) *poll {
 	t := newTargets(a.thorough, a.addrs, a.conns.resolved)
-	f := &findings{
-		where: where, addrs: a.addrs, resolved: a.conns.resolved, targets: t,
-		acceptedLists: map[joiner.ID]acceptedList{}, evidence: map[string]evidence{},
-	}
+	f := &findings{where: where, targets: t, acceptedLists: map[joiner.ID]acceptedList{}, evidence: map[string]evidence{}}
 	ctx, cancel := context.WithCancel(ctx)
 	return &poll{
 		thorough: a.thorough, where: where, targets: t, findings: f, ctx: ctx, cancel: cancel,
@@ -253,7 +250,7 @@ func (p *poll) askGuessedClients(peers []endpoint) {
 	}
 }
 
-// ask starts a request to an endpoint, unless this Look has asked it already.
+// ask starts a request to an endpoint, unless this poll has asked it already.
 func (p *poll) ask(c endpoint, depth int) {
 	if p.targets.refusesPlain(c) {
 		p.targets.skippedPlainHTTP[c] = true
@@ -318,7 +315,7 @@ func (p *poll) receive(ans answer) {
 }
 
 // consider adds an answer to the results if it may be used (see mayUse), and otherwise sets it aside in
-// l.unconfirmed. Each added answer may confirm answers that were set aside, so they are checked again.
+// findings.unconfirmed. Each added answer may confirm answers that were set aside, so they are checked again.
 func (p *poll) consider(ans answer) {
 	if !p.findings.mayUse(ans) {
 		p.findings.unconfirmed = append(p.findings.unconfirmed, ans)
@@ -354,7 +351,7 @@ func (p *poll) addAnswer(ans answer) {
 }
 
 // An etcd that starts without a quorum accepts connections on its client port but does
-// not answer there. It answers on its peer port. So a thorough Look also asks the usual
+// not answer there. It answers on its peer port. So a thorough poll also asks the usual
 // peer ports on the hosts of the given client URLs.
 
 // askGuessedPeers asks the likely peer ports of the client endpoints that the operator gave.
@@ -389,7 +386,6 @@ func (p *poll) evaluate() {
 	}
 }
 
-// awaitsLeader reports whether an answer of the leader is pending.
 func (p *poll) awaitsLeader(b joiner.Belief) bool {
 	leader, _ := memberOf(b.Members, b.Leader)
 	for c := range p.pending {
@@ -417,7 +413,7 @@ func (p *poll) moreLeaderURLs(b joiner.Belief) []string {
 	return slices.Compact(urls)
 }
 
-// addTimedOut adds a failed answer for each endpoint that timed out earlier and that this Look did not wait
+// addTimedOut adds a failed answer for each endpoint that timed out earlier and that this poll did not wait
 // for.
 func (p *poll) addTimedOut() {
 	for c := range p.pending {
@@ -427,8 +423,8 @@ func (p *poll) addTimedOut() {
 	}
 }
 
-// retryTimedOut asks the endpoints that timed out in this Look again, so that an answer is also noticed
-// between two Looks.
+// retryTimedOut asks the endpoints that timed out in this poll again, so that an answer is also noticed
+// between two polls.
 func (p *poll) retryTimedOut() {
 	for _, ans := range p.findings.answers {
 		if ans.timedOut && !p.pending[ans.endpoint] {
@@ -437,7 +433,7 @@ func (p *poll) retryTimedOut() {
 	}
 }
 
-// forgetUnasked drops all state for the addresses that this Look did not ask. Otherwise memory would grow
+// forgetUnasked drops all state for the addresses that this poll did not ask. Otherwise memory would grow
 // without limit: a spare host polls for months, and anyone who knows the discovery token can keep
 // registering new addresses.
 func (p *poll) forgetUnasked() {
@@ -451,19 +447,19 @@ func (p *poll) forgetUnasked() {
 }
 
 const (
-	// clockCheckInterval is how often a Look reads the wall clock.
+	// clockCheckInterval is how often a poll reads the wall clock.
 	clockCheckInterval = 250 * time.Millisecond
 	// maxClockGap is the longest normal gap between two readings. A longer one means that this process was not
 	// running.
 	maxClockGap = time.Second
 )
 
-// timePoll calls run, which sends the requests of a Look, and returns the timestamp of the results, by the
+// timePoll calls run, which sends the requests of a poll, and returns the timestamp of the results, by the
 // wall clock.
 //
-// The timestamp is normally the end of the Look, because timeouts limit how old the answers can be. If it
-// were the start of the Look, an untrusted server could answer slowly and thereby make all results too old
-// for a membership change. But timeouts do not help if this host is suspended or frozen during the Look, so
+// The timestamp is normally the end of the poll, because timeouts limit how old the answers can be. If it
+// were the start of the poll, an untrusted server could answer slowly and thereby make all results too old
+// for a membership change. But timeouts do not help if this host is suspended or frozen during the poll, so
 // in that case the timestamp is the start.
 func timePoll(wallClock func() time.Time, run func()) time.Time {
 	start, ended := wallClock(), make(chan struct{})

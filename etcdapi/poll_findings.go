@@ -10,10 +10,8 @@ import (
 // findings has the answers of one poll, and what follows from them. Package joiner decides which member lists are
 // accepted (joiner.Believe).
 type findings struct {
-	where    Where
-	addrs    *addressRules
-	resolved *dialedIPs
-	targets  *targets
+	where   Where
+	targets *targets
 
 	answers       []answer
 	lateAnswers   []answer // late answers since the last poll; they only prove that a member is alive
@@ -46,9 +44,11 @@ func (f *findings) testimonies() []joiner.Testimony {
 	var lists []joiner.Testimony
 	for _, ans := range f.answers {
 		if len(ans.list) > 0 {
+			w := f.targets.witness(ans)
 			lists = append(lists, joiner.Testimony{
-				Bars: ans.leftBehindMembers(), URL: ans.url, Cluster: ans.cluster, Member: ans.member, Leader: ans.leader, Term: ans.term, Members: ans.list, Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
-				Verified: f.addrs.verifies(ans.endpoint), Named: f.targets.isNamedOrGuessedFromNamed(ans.endpoint), For: f.targets.guessOrigins(ans.endpoint), IP: f.resolved.ip(ans.url),
+				URL: w.URL, Member: w.Member, Verified: w.Verified, Named: w.Named, For: w.For, IP: w.IP,
+				Cluster: ans.cluster, Leader: ans.leader, Term: ans.term, Members: ans.list,
+				Bars: ans.leftBehindMembers(), Alone: !ans.quorumConfirmed, Peer: ans.port == peerPort,
 			})
 		}
 	}
@@ -71,7 +71,6 @@ func (f *findings) withAnswers(b joiner.Belief) acceptedList {
 	return found
 }
 
-// supportsAcceptedList reports whether an answer supports an accepted member list.
 func (f *findings) supportsAcceptedList(ans answer) bool {
 	return slices.ContainsFunc(f.acceptedLists[ans.cluster].witnesses, func(w answer) bool { return w.endpoint == ans.endpoint })
 }
@@ -113,7 +112,7 @@ func (f *findings) quorumConfirmed(cluster joiner.ID, m joiner.Member) bool {
 		slices.ContainsFunc(f.answers, func(ans answer) bool { return ans.quorumConfirmed && f.targets.isFrom(ans, cluster, m) })
 }
 
-// answerFrom returns an answer of the member, or nil. That may be a late answer to an earlier Look. If this
+// answerFrom returns an answer of the member, or nil. That may be a late answer to an earlier poll. If this
 // host's member also answers on another host, the answer from the other host takes precedence, because the
 // etcd on this host may be running on a copy of its data, with the same member ID.
 func (f *findings) answerFrom(cluster joiner.ID, m joiner.Member) (first *answer) {

@@ -93,7 +93,7 @@ func (p *prober) idIfStreamRejected(ctx context.Context, ans answer, m joiner.Me
 }
 
 // runsElsewhere checks whether m still runs at one of its listed peer URLs, on a different host than its
-// new peerURLs. It returns that URL, or "". It skips addresses that timed out in the last Look.
+// new peerURLs. It returns that URL, or "". It skips addresses that timed out in the last poll.
 func (p *prober) runsElsewhere(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string) string {
 	old := slices.DeleteFunc(parseEndpoints(peerPort, m.PeerURLs), func(c endpoint) bool {
 		return c.sameHost(parseEndpoints(peerPort, peerURLs)) || p.addrs.refusesPlain(c) || p.cache.timeoutOf(c) != nil
@@ -176,10 +176,7 @@ func (rb *resultBuilder) isForeignChain(cluster joiner.ID, p port, chain []*x509
 	if len(chain) == 0 {
 		return false
 	}
-	options := x509.VerifyOptions{Roots: rb.conns.roots(p), Intermediates: x509.NewCertPool(), CurrentTime: chain[0].NotBefore, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
-	for _, cert := range chain[1:] {
-		options.Intermediates.AddCert(cert)
-	}
+	options := x509.VerifyOptions{Roots: rb.conns.roots(p), Intermediates: intermediatesOf(chain), CurrentTime: chain[0].NotBefore, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
 	_, err := chain[0].Verify(options)
 	sharesSecret := func(ans answer) bool {
 		return ans.cluster == cluster && slices.ContainsFunc(secretsIn(chain[0]), func(id string) bool { return slices.Contains(ans.secrets, id) })

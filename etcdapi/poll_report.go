@@ -211,7 +211,6 @@ func (rb *resultBuilder) addConnections(c *joiner.Cluster, reported connections)
 	}
 }
 
-// peerAnswers returns the results of the requests to the peer URLs of a member.
 func (rb *resultBuilder) peerAnswers(m joiner.Member) []answer {
 	ports := parseEndpoints(peerPort, m.PeerURLs)
 	return slices.DeleteFunc(slices.Clone(rb.findings.answers), func(ans answer) bool { return !slices.Contains(ports, ans.endpoint) })
@@ -276,7 +275,6 @@ func (rb *resultBuilder) ignoredGuesses() []joiner.Failure {
 // maxPlainHTTPFailures bounds the reported endpoints that were not asked.
 const maxPlainHTTPFailures = 8
 
-// plainHTTPFailures returns the endpoints that were not asked because of plain http.
 func (t *targets) plainHTTPFailures() []joiner.Failure {
 	var list []joiner.Failure
 	for c := range t.skippedPlainHTTP {

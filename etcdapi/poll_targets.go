@@ -38,10 +38,10 @@ func newTargets(thorough bool, addrs *addressRules, resolved *dialedIPs) *target
 	}
 }
 
-// If only the peer URL of a member is known, a Look guesses its client port: Config.ClientPort on the same
+// If only the peer URL of a member is known, a poll guesses its client port: Config.ClientPort on the same
 // host. That port may belong to another etcd, whose answer must not lead this host into the wrong cluster.
 
-// isOnlyGuessed reports whether an endpoint is only a guess. A thorough Look accepts the
+// isOnlyGuessed reports whether an endpoint is only a guess. A thorough poll accepts the
 // guessed client port of this host, as etcdctl does.
 func (t *targets) isOnlyGuessed(c endpoint) bool {
 	acceptedAsOwn := t.thorough && t.isGuessedOwnPort(c)
@@ -136,7 +136,6 @@ func (t *targets) isAt(c endpoint, m joiner.Member) bool {
 	return t.leadsTo(c, m) || c.sameHost(endpointsOf(m)) || t.addrs.verifies(c)
 }
 
-// refusesPlain reports whether an endpoint must be skipped because it uses plain http.
 func (t *targets) refusesPlain(c endpoint) bool { return t.addrs.refusesPlain(c) && !t.explicit[c] }
 
 // mayAskListed reports whether an endpoint that an answer lists may be asked. If only the peers use TLS, a

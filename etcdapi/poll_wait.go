@@ -17,14 +17,14 @@ type waitRules struct {
 	resumeTimeoutExpired bool
 }
 
-// mustWaitFor reports whether a Look that is not thorough still needs the answer of an endpoint.
+// mustWaitFor reports whether a poll that is not thorough still needs the answer of an endpoint.
 func (w *waitRules) mustWaitFor(c endpoint) bool {
 	return !w.isRedundant(c) && !w.hasGivenUpOn(c) && !w.waitedEnough(c)
 }
 
-// hasGivenUpOn reports whether this Look need not wait for an endpoint, because an earlier Look has already
+// hasGivenUpOn reports whether this poll need not wait for an endpoint, because an earlier poll has already
 // waited for it. That applies to an endpoint that timed out, and to a slow endpoint that is known only from
-// a discovery registration. The Look still waits if it has no accepted member list, or if a single host
+// a discovery registration. The poll still waits if it has no accepted member list, or if a single host
 // could have forged one.
 func (w *waitRules) hasGivenUpOn(c endpoint) bool {
 	for _, b := range w.findings.acceptedLists {
@@ -79,10 +79,10 @@ func (w *waitRules) isRedundant(c endpoint) bool {
 
 // A host resumes if its data belongs to a member that the cluster still lists. If a quorum is serving,
 // starting that member again cannot create a second cluster, whatever the addresses that have not answered
-// might say. So the Look waits for them only briefly. Without such a quorum it waits for the whole
+// might say. So the poll waits for them only briefly. Without such a quorum it waits for the whole
 // ProbeTimeout, because the data may be outdated, and the real cluster may be behind a slow network.
 
-// resumeTimeout is how long the Look of a resuming host waits for addresses that do not answer.
+// resumeTimeout is how long the poll of a resuming host waits for addresses that do not answer.
 const resumeTimeout = 200 * time.Millisecond
 
 // canResume reports whether an accepted member list has this host's member at its current peer URLs, and at

@@ -105,7 +105,7 @@ func (p *prober) askClient(ctx context.Context, c endpoint, listOnly bool) answe
 		ans.err = p.askV3(ctx, &ans)
 		return ans
 	}
-	if p.cache.speaksGRPC(c) {
+	if p.cache.lastState(c).speaksGRPC {
 		byGRPC = async(byGRPC)
 	} else {
 		p.conns.grpc.connect(c.url) // connect during the version request, because most servers speak gRPC
@@ -123,8 +123,8 @@ func (p *prober) askClient(ctx context.Context, c endpoint, listOnly bool) answe
 		if ans = byGRPC(); ans.err != nil {
 			ans.err = fmt.Errorf("%w; and by gRPC: %w", err, ans.err)
 		}
-	case !p.cache.speaksGRPC(c):
-		p.conns.grpc.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next Look would fail
+	case !p.cache.lastState(c).speaksGRPC:
+		p.conns.grpc.drop(c.url) // otherwise gRPC would back off before it reconnects, and the next poll would fail
 	}
 	ans.certificateExpiry, ans.clusterVersion = expiry, v.clusterVersion
 	if !ans.server.Known() {
@@ -169,7 +169,7 @@ func (p *prober) askV3(ctx context.Context, ans *answer) error {
 	localList := async(func() listResult { return c.listMembers(ctx, clientv3.WithSerializable()) })
 	fresh := async(func() listResult { return c.listMembers(ctx) })
 	alarms := func() alarmResult { return c.readAlarms(ctx) }
-	if p.cache.wasLeader(ans.endpoint) && !ans.listOnly { // it is most likely still the leader
+	if p.cache.lastState(ans.endpoint).isLeader && !ans.listOnly { // it is most likely still the leader
 		alarms = async(alarms)
 	}
 	status, err := c.Status(ctx, ans.url)

@@ -62,7 +62,6 @@ type versions struct {
 // isComplete reports whether the answer identifies a cluster.
 func (a answer) isComplete() bool { return a.cluster != 0 }
 
-// listedEndpoints returns the addresses of all members in the answer's list.
 func (a answer) listedEndpoints() []endpoint {
 	var list []endpoint
 	for _, m := range a.list {

@@ -155,7 +155,6 @@ func (k peerProber) probePort(ctx context.Context, c endpoint) joiner.PeerAnswer
 	return joiner.PeerAnswer{URL: c.url, Rejects: true, Dated: certfile.OutOfDate(err), Certificate: k.Cert, Error: k.likelyCause(ctx, seen, err)}
 }
 
-// connectionFacts is what the probe has learned from one connection.
 type connectionFacts struct {
 	from          net.Addr
 	member        *x509.Certificate           // the member's certificate; nil without TLS

@@ -8,10 +8,10 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// An address has timed out if it gave no answer within a whole ProbeTimeout. Only the first Look waits that
-// long for it. Later Looks ask it again, but do not wait. Their requests continue in the background, up to
+// An address has timed out if it gave no answer within a whole ProbeTimeout. Only the first poll waits that
+// long for it. Later polls ask it again, but do not wait. Their requests continue in the background, up to
 // the ProbeTimeout, so an answer is noticed whenever it arrives. A late answer only proves that the member
-// is alive, because its content may be outdated by the next Look. The next Look therefore asks the address
+// is alive, because its content may be outdated by the next poll. The next poll therefore asks the address
 // again, and waits for it.
 
 // askOrContinueInBackground asks an endpoint. If the endpoint timed out earlier, the request continues in the background
@@ -59,14 +59,14 @@ func (c *cache) recordLateAnswer(ans answer) {
 	}
 }
 
-// isBack reports whether an address of a member that had timed out has answered since the last Look.
+// isBack reports whether an address of a member that had timed out has answered since the last poll.
 func (c *cache) isBack(m joiner.Member) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(c.lateAnswers, func(ans answer) bool { return ans.belongsTo(m) })
 }
 
-// listensAgain reports whether a member that refused connections in the last Look accepts one
+// listensAgain reports whether a member that refused connections in the last poll accepts one
 // now. Its etcd may be starting. This takes one round trip.
 func (p *prober) listensAgain(ctx context.Context, m joiner.Member) bool {
 	if !m.Health.Refused {
@@ -80,7 +80,7 @@ func (p *prober) listensAgain(ctx context.Context, m joiner.Member) bool {
 	return false
 }
 
-// takeLateAnswers returns and clears the late answers that have arrived since the last Look.
+// takeLateAnswers returns and clears the late answers that have arrived since the last poll.
 func (c *cache) takeLateAnswers() []answer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,7 +89,6 @@ func (c *cache) takeLateAnswers() []answer {
 	return heard
 }
 
-// recordTimeouts stores which endpoints have timed out as of this Look.
 func (c *cache) recordTimeouts(f *findings) {
 	maps.DeleteFunc(c.timedOut, func(ep endpoint, _ error) bool { _, asked := f.targets.depths[ep]; return !asked })
 	for _, ans := range slices.Concat(f.answers, f.unconfirmed) {

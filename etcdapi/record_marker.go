@@ -40,7 +40,6 @@ func (a *API) MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Rec
 	return nil
 }
 
-// errMarkerChanged means that another host has written the recovery marker in the meantime.
 var errMarkerChanged = errors.New("another host has changed the key in the meantime")
 
 // markerReader adds the markers of recoveries and restores to an answer. Its methods may be called concurrently.

@@ -19,7 +19,7 @@ type markerSearch struct {
 	reader   *markerReader
 }
 
-// answersWithKnownMembers returns the answers of the Look. It also asks the members that are known only from the data
+// answersWithKnownMembers returns the answers of the poll. It also asks the members that are known only from the data
 // directory, and appends their answers. It skips that step if this host's member is in an accepted list
 // that no single host could have forged (joiner.Belief.Certain).
 func (s *markerSearch) answersWithKnownMembers(ctx context.Context) []answer {
@@ -75,7 +75,7 @@ func (s *markerSearch) markers(answers []answer) (list []joiner.Recovery) {
 
 func byWitness(a, b joiner.Recovery) int { return cmp.Compare(a.From.URL, b.From.URL) }
 
-// unaskedKnownEndpoints returns the addresses of the other members in this host's data that the Look has not asked, or
+// unaskedKnownEndpoints returns the addresses of the other members in this host's data that the poll has not asked, or
 // whose answer it has ignored because the address was a guess.
 func (s *markerSearch) unaskedKnownEndpoints() (some []endpoint) {
 	others := slices.DeleteFunc(slices.Clone(s.where.Known), func(m joiner.Member) bool { return m.ID == s.where.Self && !s.where.Restores })

@@ -77,15 +77,18 @@ func (f TLSFiles) Check() error {
 // verifyServer does the standard verification of crypto/tls, for a client that has disabled it in order to
 // make exceptions. If roots is nil, it uses the system's CAs.
 func verifyServer(chain []*x509.Certificate, host string, roots *x509.CertPool) error {
-	between := x509.NewCertPool()
-	for _, cert := range chain[1:] {
-		between.AddCert(cert)
-	}
-	_, err := chain[0].Verify(x509.VerifyOptions{DNSName: host, Roots: roots, Intermediates: between})
+	_, err := chain[0].Verify(x509.VerifyOptions{DNSName: host, Roots: roots, Intermediates: intermediatesOf(chain)})
 	return err
 }
 
-// cloneOrLoad returns a copy of the given configuration, or reads the files if there is none.
+func intermediatesOf(chain []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, cert := range chain[1:] {
+		pool.AddCert(cert)
+	}
+	return pool
+}
+
 func (f TLSFiles) cloneOrLoad(given *tls.Config) (*tls.Config, *certfile.Dates, error) {
 	if given != nil {
 		return given.Clone(), nil, nil
