@@ -1,6 +1,8 @@
 package etcdapi
 
 import (
+	"net/http"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -41,5 +43,58 @@ process_start_time_seconds 1.79830268866e+09
 	}
 	if got := parseLogins([]byte(strings.Replace(page, "1.2e+06", "NaN", 1)), 0xa1, now); got.Served != 0 {
 		t.Errorf("no number: %+v", got)
+	}
+}
+
+// The samples are the /metrics of real servers, without the gRPC, Go runtime and debugging metrics.
+func TestParseVitals(t *testing.T) {
+	for _, version := range []string{"3.4.34", "3.7.3"} {
+		page, err := os.ReadFile("testdata/vitals-" + version + ".txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		v, member := parseVitals(page)
+		if member == 0 || v.Version != version || !v.HasLeader || v.LeaderChanges != 1 || v.KeepaliveBytes == 0 || v.Started.Year() != 2026 {
+			t.Errorf("%s: member %s has %+v", version, member, v)
+		}
+		for name, h := range map[string]Histogram{"the log": v.WALSyncs, "the database": v.Commits} {
+			if len(h.Buckets) != 14 || h.Buckets[13] != (Bucket{8.192, h.Count}) || h.Sum == 0 {
+				t.Errorf("%s: the syncs of %s are %+v", version, name, h)
+			}
+		}
+		if len(v.Peers) != 1 {
+			t.Errorf("%s: peers %+v", version, v.Peers)
+		}
+		for id, peer := range v.Peers {
+			if id == member || !peer.Connected || peer.RoundTrips.Count == 0 {
+				t.Errorf("%s: peer %s is %+v", version, id, peer)
+			}
+		}
+	}
+}
+
+func TestParseRoundTripBuckets(t *testing.T) {
+	const name = "etcd_network_peer_round_trip_time_seconds"
+	v, _ := parseVitals([]byte(name + `_bucket{To="a",le="0.0004"} 7` + "\n" + name + `_bucket{To="a",le="+Inf"} 9` + "\n"))
+	if got := v.Peers[0xa].RoundTripBuckets; len(got) != 1 || got[0] != (Bucket{0.0004, 7}) {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestParseForgedVitals(t *testing.T) {
+	v, member := parseVitals([]byte("etcd_server_id{server_id=\"x\"} 1\netcd_server_leader_changes_seen_total NaN\n" +
+		"etcd_server_heartbeat_send_failures_total 1e300\netcd_disk_wal_fsync_duration_seconds_sum -1\netcd_\n"))
+	if member != 0 || v.LeaderChanges != 0 || v.LateHeartbeats != 0 || v.WALSyncs.Sum != 0 {
+		t.Errorf("member %s has %+v", member, v)
+	}
+}
+
+func TestClockAhead(t *testing.T) {
+	asked := time.Date(2026, 1, 1, 12, 0, 0, 5e8, time.UTC)
+	for shown, want := range map[time.Duration]time.Duration{0: 0, time.Second: 0, 10 * time.Second: 8500 * time.Millisecond, -10 * time.Second: -9500 * time.Millisecond} {
+		header := http.Header{"Date": {asked.Add(shown).Format(http.TimeFormat)}}
+		if got := clockAhead(header, asked, asked.Add(time.Second)); got != want {
+			t.Errorf("a clock that is %s ahead: %s, want %s", shown, got, want)
+		}
 	}
 }
