@@ -173,6 +173,8 @@ func (r *addressRules) remoteEndpoints(list []joiner.Member) (some []endpoint) {
 	return some
 }
 
+func (r *addressRules) isOwnPeer(c endpoint) bool { return slices.Contains(r.ownPeerURLs, c.url) }
+
 // isForeignLoopback reports whether an address is a loopback address of a member that runs on another host.
 func (r *addressRules) isForeignLoopback(c endpoint, m joiner.Member) bool {
 	onThisHost := slices.ContainsFunc(m.PeerURLs, func(u string) bool { return joiner.Loopback(u) || slices.Contains(r.ownPeerURLs, u) })

@@ -226,7 +226,8 @@ func normalizedText(err error) string {
 // isPermissionDenied reports whether the user lacks a permission, or does not exist. The latter can happen with the
 // user that a client certificate names.
 func isPermissionDenied(err error) bool {
-	return lacksRole(err) || status.Code(err) == codes.PermissionDenied || isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) || isEtcdError(err, rpctypes.ErrGRPCUserNotFound)
+	return lacksRole(err) || status.Code(err) == codes.PermissionDenied ||
+		isEtcdError(err, rpctypes.ErrGRPCPermissionDenied) || isEtcdError(err, rpctypes.ErrGRPCUserNotFound)
 }
 
 // IsDenied reports whether etcd has refused a request for lack of a login or a permission.

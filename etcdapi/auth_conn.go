@@ -89,8 +89,9 @@ func (c *authConn) classify(err error) error {
 	case c.as.hasUser():
 		return authError{reason: joiner.AuthFailed, isMissingRole: true, err: fmt.Errorf("user %q does not have the role root", c.as.User)}
 	}
-	return authError{reason: joiner.AuthRequired, isMissingRole: true,
-		err: fmt.Errorf("the cluster has auth on, no user is given, and the common name %q of the client certificate is not a user with the role root", c.certificateUser)}
+	err = fmt.Errorf("the cluster has auth on, no user is given, "+
+		"and the common name %q of the client certificate is not a user with the role root", c.certificateUser)
+	return authError{reason: joiner.AuthRequired, isMissingRole: true, err: err}
 }
 
 func (c *authConn) current() string {

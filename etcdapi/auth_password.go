@@ -22,11 +22,14 @@ type passwordGuard struct {
 }
 
 var (
-	errPlainHTTP = authError{reason: joiner.AuthFailed, err: errors.New("the password is not sent over plain http, because TLS files are given (to send it anyway, add the URL to --endpoints)")}
+	errPlainHTTP = authError{reason: joiner.AuthFailed, err: errors.New("the password is not sent over plain http, " +
+		"because TLS files are given (to send it anyway, add the URL to --endpoints)")}
 	// errUntrusted does not mean that access was denied: another answer may show that
 	// the server is a member.
-	errUntrusted  = errors.New("it asks for the password, which is sent only to addresses in --endpoints or another source that you gave, to servers that --cacert verifies, and to members that two hosts list")
-	errNotOwnEtcd = errors.New("it asks for the password, which a server on this host gets only while etcd runs on this host's data, or if its URL is in --endpoints")
+	errUntrusted = errors.New("it asks for the password, which is sent only to addresses in --endpoints or another source that you gave, " +
+		"to servers that --cacert verifies, and to members that two hosts list")
+	errNotOwnEtcd = errors.New("it asks for the password, " +
+		"which a server on this host gets only while etcd runs on this host's data, or if its URL is in --endpoints")
 )
 
 // check returns an error if the password must not be sent to a server. It may be sent to:

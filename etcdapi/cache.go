@@ -228,7 +228,10 @@ func (c *cache) updateLedgers(f *findings, clusters []joiner.Cluster) {
 			c.ledgers[cluster.ID] = &joiner.Ledger{}
 		}
 		e, _ := f.evidenceOn(cluster.ID)
-		c.ledgers[cluster.ID].Note(joiner.Times{Now: time.Now(), Asked: f.targets.askedAt(cluster.Members), Matched: e.matchedAt, Read: e.reportedAt, Aged: e.downSince.agesMeasuredAt}, cluster)
+		c.ledgers[cluster.ID].Note(joiner.Times{
+			Now: time.Now(), Asked: f.targets.askedAt(cluster.Members),
+			Matched: e.matchedAt, Read: e.reportedAt, Aged: e.downSince.agesMeasuredAt,
+		}, cluster)
 	}
 }
 

@@ -108,7 +108,8 @@ func (a *API) Update(ctx context.Context, cluster joiner.ID, m joiner.Member, pe
 		},
 		do: func(ctx context.Context, c memberClient) error {
 			if at := elsewhere(); at != "" {
-				return fmt.Errorf("it also runs at %s, so one of the two hosts has a copy of its data: decide which host to keep, and stop etcd on the other: systemctl stop etcd", at)
+				return fmt.Errorf("it also runs at %s, so one of the two hosts has a copy of its data: "+
+					"decide which host to keep, and stop etcd on the other: systemctl stop etcd", at)
 			}
 			return c.update(ctx, m.ID, peerURLs)
 		},

@@ -157,7 +157,9 @@ func (s *lockStore) readLocks(ctx context.Context, reporters []answer) locks {
 }
 
 func (i locks) equal(other locks) bool {
-	return i.whyNoLocks == other.whyNoLocks && i.verifiedSize == other.verifiedSize && sameLock(i.membershipLock, other.membershipLock) && sameLock(i.joinRecord, other.joinRecord) && sameLock(i.restartLock, other.restartLock)
+	return i.whyNoLocks == other.whyNoLocks && i.verifiedSize == other.verifiedSize &&
+		sameLock(i.membershipLock, other.membershipLock) &&
+		sameLock(i.joinRecord, other.joinRecord) && sameLock(i.restartLock, other.restartLock)
 }
 
 // sameLock reports whether two members returned the same lock. It ignores the remaining TTL, which differs

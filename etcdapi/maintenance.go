@@ -145,7 +145,8 @@ func (a *API) EachKey(ctx context.Context, cluster joiner.ID, visit func(key str
 		return err
 	}
 	for from, limit := "\x00", int64(4); ; {
-		page, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte{0}, Limit: limit, Serializable: true}, grpc.MaxCallRecvMsgSize(maxPageBytes))
+		page, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte{0}, Limit: limit, Serializable: true},
+			grpc.MaxCallRecvMsgSize(maxPageBytes))
 		if status.Code(err) == codes.ResourceExhausted && limit > 1 {
 			limit = max(limit/16, 1)
 			continue

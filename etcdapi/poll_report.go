@@ -118,7 +118,10 @@ func (rb *resultBuilder) views() []joiner.View {
 	var list []joiner.View
 	for _, ans := range rb.findings.answers {
 		if ans.isComplete() && !rb.findings.supportsAcceptedList(ans) && len(ans.list) > 0 {
-			list = append(list, joiner.View{From: ans.url, ClusterID: ans.cluster, Named: rb.cache.isNamed(ans.cluster), Members: rb.membersWithFindings(ans), Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && rb.addrs.verifies(ans.endpoint)})
+			list = append(list, joiner.View{
+				From: ans.url, ClusterID: ans.cluster, Named: rb.cache.isNamed(ans.cluster), Members: rb.membersWithFindings(ans),
+				Claims: ans.quorumConfirmed, Verified: ans.port == clientPort && rb.addrs.verifies(ans.endpoint),
+			})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b joiner.View) int { return cmp.Compare(a.From, b.From) })
@@ -138,7 +141,10 @@ func (rb *resultBuilder) failures(clusters []joiner.Cluster) []joiner.Failure {
 	list := append(rb.ignoredGuesses(), rb.targets.plainHTTPFailures()...)
 	for _, ans := range rb.findings.answers {
 		if err := withValidityHint(rb.failure(ans, clusters), rb.conns.dates[ans.port]); err != nil {
-			f := joiner.Failure{URL: ans.url, Error: err.Error(), Denied: rb.reportedDenial(ans, err), Of: rb.clustersListing(ans.endpoint), For: rb.targets.guessOrigin(ans.endpoint)}
+			f := joiner.Failure{
+				URL: ans.url, Error: err.Error(), Denied: rb.reportedDenial(ans, err),
+				Of: rb.clustersListing(ans.endpoint), For: rb.targets.guessOrigin(ans.endpoint),
+			}
 			noConnection := errors.As(ans.err, new(connectError))
 			f.Hangs, f.Unreached = ans.timedOut && !noConnection, noConnection && !errors.Is(ans.err, syscall.ECONNREFUSED)
 			if failedOnAutoTLS(err) {
@@ -276,10 +282,12 @@ func (rb *resultBuilder) ignoredGuesses() []joiner.Failure {
 const maxPlainHTTPFailures = 8
 
 func (t *targets) plainHTTPFailures() []joiner.Failure {
+	const why = "not asked: plain http does not prove who answers, and this host uses TLS " +
+		"(to ask it anyway, add the URL to --endpoints or --initial-cluster)"
 	var list []joiner.Failure
 	for c := range t.skippedPlainHTTP {
 		if _, asked := t.depths[c]; !asked {
-			list = append(list, joiner.Failure{URL: c.url, Error: "not asked: plain http does not prove who answers, and this host uses TLS (to ask it anyway, add the URL to --endpoints or --initial-cluster)"})
+			list = append(list, joiner.Failure{URL: c.url, Error: why})
 		}
 	}
 	slices.SortFunc(list, func(a, b joiner.Failure) int { return strings.Compare(a.URL, b.URL) })

@@ -59,7 +59,7 @@ func (t *targets) isFromNamedAddress(ans answer) bool {
 // isNamedOrOwn reports whether an address, or the peer URL from which it was guessed, was given by the operator or
 // belongs to this host.
 func (t *targets) isNamedOrOwn(c endpoint) bool {
-	return slices.ContainsFunc(slices.Concat(t.guesses[c], []endpoint{c}), func(c endpoint) bool { return t.named[c] || slices.Contains(t.addrs.ownPeerURLs, c.url) })
+	return t.isNamedOrGuessedFromNamed(c) || t.addrs.isOwnPeer(c) || slices.ContainsFunc(t.guesses[c], t.addrs.isOwnPeer)
 }
 
 // guessOrigin returns the peer URL from which a client port was guessed, or "" if it is
@@ -80,7 +80,7 @@ func (t *targets) leadsTo(c endpoint, m joiner.Member) bool {
 // isGuessedOwnPort reports whether an endpoint is a client port that is known only because it was guessed from
 // this host's own peer URL.
 func (t *targets) isGuessedOwnPort(c endpoint) bool {
-	return !t.givenOrListed[c] && slices.ContainsFunc(t.guesses[c], func(peer endpoint) bool { return slices.Contains(t.addrs.ownPeerURLs, peer.url) })
+	return !t.givenOrListed[c] && slices.ContainsFunc(t.guesses[c], t.addrs.isOwnPeer)
 }
 
 // peerGuessOrigin returns the client port from which a peer port was guessed. It returns false if the peer port
@@ -148,7 +148,8 @@ func (t *targets) mayAskListed(c endpoint, from answer) bool {
 
 func (t *targets) witness(ans answer) joiner.Witness {
 	return joiner.Witness{
-		URL: ans.url, Member: ans.member, Verified: t.addrs.verifies(ans.endpoint), Named: t.isNamedOrGuessedFromNamed(ans.endpoint), For: t.guessOrigins(ans.endpoint), IP: t.resolved.ip(ans.url),
+		URL: ans.url, Member: ans.member, Verified: t.addrs.verifies(ans.endpoint),
+		Named: t.isNamedOrGuessedFromNamed(ans.endpoint), For: t.guessOrigins(ans.endpoint), IP: t.resolved.ip(ans.url),
 	}
 }
 

@@ -252,7 +252,8 @@ func (k peerProber) verify(chain []*x509.Certificate, host string) error {
 	case len(k.AllowedCNs) > 0 && !slices.Contains(k.AllowedCNs, leaf.Subject.CommonName):
 		return untrustedPeerError{errors.New("its CN is not in this host's --peer-cert-allowed-cn=" + strings.Join(k.AllowedCNs, ","))}
 	case len(k.AllowedHostnames) > 0 && !slices.ContainsFunc(k.AllowedHostnames, isValidFor):
-		return untrustedPeerError{errors.New("it is valid for none of the names in this host's --peer-cert-allowed-hostname=" + strings.Join(k.AllowedHostnames, ","))}
+		allowed := strings.Join(k.AllowedHostnames, ",")
+		return untrustedPeerError{errors.New("it is valid for none of the names in this host's --peer-cert-allowed-hostname=" + allowed)}
 	}
 	return nil
 }
@@ -264,7 +265,8 @@ func (k peerProber) likelyCause(ctx context.Context, seen connectionFacts, err e
 	own := k.pair.Leaf
 	switch distrusted := errors.As(err, new(untrustedPeerError)); {
 	case distrusted && isAutoTLS(seen.member):
-		return "it presents a self-signed certificate from --peer-auto-tls, which this host's etcd accepts only if it also uses --peer-auto-tls instead of its peer TLS files"
+		return "it presents a self-signed certificate from --peer-auto-tls, " +
+			"which this host's etcd accepts only if it also uses --peer-auto-tls instead of its peer TLS files"
 	case distrusted:
 		return fmt.Sprintf("this host's etcd, with the peer CA %s, would not accept the certificate of that member: %v", k.CA, err)
 	case seen.asked == nil:
@@ -280,12 +282,14 @@ func (k peerProber) likelyCause(ctx context.Context, seen connectionFacts, err e
 	case strings.Contains(err.Error(), "unknown certificate authority"):
 		return fmt.Sprintf("%v: the member's --peer-trusted-ca-file has another CA than the %q that signed this host's certificate", err, own.Issuer)
 	case isAlert(err):
-		return fmt.Sprintf("%v: probably --peer-cert-allowed-cn or --peer-cert-allowed-hostname does not allow this host's %s (the member's own certificate has %s)", err, namesOf(own), namesOf(seen.member))
+		return fmt.Sprintf("%v: probably --peer-cert-allowed-cn or --peer-cert-allowed-hostname does not allow this host's %s "+
+			"(the member's own certificate has %s)", err, namesOf(own), namesOf(seen.member))
 	}
 	if from, _, _ := net.SplitHostPort(seen.from.String()); !coversSource(ctx, own, from) {
 		return fmt.Sprintf("it closes the connection, probably because this host connects from %s, and the certificate has only %s", from, namesOf(own))
 	}
-	return fmt.Sprintf("it closes the connection: probably its --peer-crl-file revokes the serial number %X, or it sees a source address that the certificate does not name, for example because of NAT", own.SerialNumber)
+	return fmt.Sprintf("it closes the connection: probably its --peer-crl-file revokes the serial number %X, "+
+		"or it sees a source address that the certificate does not name, for example because of NAT", own.SerialNumber)
 }
 
 // issuedByOneOf reports whether a certificate in this host's chain was issued by a CA with one of these

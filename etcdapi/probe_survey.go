@@ -38,7 +38,8 @@ func (a *API) Survey(ctx context.Context, members []joiner.Member, where Where) 
 // is to make a command refuse to proceed.
 func (r *addressRules) surveyAddresses(members []joiner.Member, where Where) map[endpoint][]string {
 	of := map[endpoint][]string{}
-	for _, c := range slices.Concat(r.endpoints, parseEndpoints(clientPort, where.Clients), parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))) {
+	peers := parseEndpoints(peerPort, slices.Concat(where.Peers, where.Registered))
+	for _, c := range slices.Concat(r.endpoints, parseEndpoints(clientPort, where.Clients), peers) {
 		of[c] = nil
 	}
 	for _, m := range members[:min(len(members), 2*maxMembers)] {
@@ -61,7 +62,8 @@ func (p *prober) surveyOne(ctx context.Context, c endpoint, peerURLs []string) *
 	switch {
 	case ans.isComplete():
 		return s
-	case etcdconn.FailedOnLoopback(c.address(), dialErr) && !c.sameHost(parseEndpoints(peerPort, p.addrs.ownPeerURLs)): // the refusal came from this host, so it says nothing about the remote one
+	case etcdconn.FailedOnLoopback(c.address(), dialErr) && !c.sameHost(parseEndpoints(peerPort, p.addrs.ownPeerURLs)):
+		// the refusal came from this host, so it says nothing about the remote one
 	case errors.Is(ans.err, syscall.ECONNREFUSED), errors.As(ans.err, &status) && status.code == http.StatusNotFound:
 		return nil
 	}

@@ -56,7 +56,9 @@ func (d *downSinceStore) readDownSince(ctx context.Context, b acceptedList) down
 	if err != nil {
 		return downSinceRecords{}
 	}
-	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(joiner.SilenceKeys), RangeEnd: []byte(joiner.SilenceKeysEnd), Limit: maxMembers, Serializable: true})
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{
+		Key: []byte(joiner.SilenceKeys), RangeEnd: []byte(joiner.SilenceKeysEnd), Limit: maxMembers, Serializable: true,
+	})
 	if err != nil || len(res.Kvs) == 0 {
 		return downSinceRecords{}
 	}
@@ -80,7 +82,10 @@ func (c v3Client) withLeases(ctx context.Context, kvs []*mvccpb.KeyValue) (all [
 	}
 	for i, kv := range kvs {
 		if lease := leases[i](); lease.err == nil {
-			all = append(all, joiner.StoredSilence{Key: string(kv.Key), Value: kv.Value, Revision: kv.ModRevision, Lease: kv.Lease, Granted: lease.GrantedTTL, Left: lease.TTL})
+			all = append(all, joiner.StoredSilence{
+				Key: string(kv.Key), Value: kv.Value, Revision: kv.ModRevision,
+				Lease: kv.Lease, Granted: lease.GrantedTTL, Left: lease.TTL,
+			})
 		}
 	}
 	return all
