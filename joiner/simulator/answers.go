@@ -8,7 +8,7 @@ import (
 
 // This file builds the observation of a cluster that has a Liar. It collects the answers of all ports, and lets
 // joiner.Believe choose among their member lists. The facts other than the member list come from the servers that
-// etcdapi would ask (etcdapi/trust.go).
+// etcdapi would ask (etcdapi/poll_findings.go).
 
 // answer is the answer of one port to a host.
 type answer struct {

@@ -81,7 +81,7 @@ func (l *Liar) forgedLock(c *Cluster, h *Host) *joiner.Intent {
 }
 
 // recoveries returns the forged recovery marker that the liar shows to a host whose member is missing from the liar's
-// list. No other host asks for the marker (etcdapi/recoverymarker.go).
+// list. No other host asks for the marker (etcdapi/record_marker.go).
 func (s hostView) recoveries() (list []joiner.Recovery) {
 	for _, a := range s.answers {
 		lists := func(m joiner.Member) bool { return m.ID == s.h.Disk.MemberID }
