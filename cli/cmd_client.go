@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -335,4 +337,19 @@ func (cmd *clientCmd) adminAccess(ctx context.Context) (none etcdctl.Access, err
 		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, url))
 	}
 	return etcdctl.Access{Endpoint: strings.Join(urls, ","), CA: dir.Path(membercerts.CAFile), Cert: dir.Path(membercerts.AdminFile), Key: dir.Path(membercerts.AdminKeyFile)}, nil
+}
+
+// warnOfPatronisPrefix warns if a client for Patroni has no access to the keys of this host's Patroni.
+// That is a common mistake on Debian, whose configurations do not use Patroni's default namespace.
+func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
+	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
+		return
+	}
+	dirs := patroni.LocalDirs(h.Root)
+	isCovered := func(dir string) bool {
+		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
+	}
+	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
+		h.Reporter.Log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
+	}
 }

@@ -71,3 +71,14 @@ func (cmd *holdCmd) onlyHoldUnitStops(ctx context.Context) bool {
 	defer t.Close()
 	return generator.HoldStopsAlone(ctx, t.Name)
 }
+
+// isLeavingAtPowerOff reports whether this run is a unit's ExecStop= on a host with --group that is powering
+// off. Such a host leaves the cluster, so a restart lock would only delay it and the other hosts that
+// are leaving at the same time.
+func (cmd *holdCmd) isLeavingAtPowerOff(ctx context.Context) bool {
+	if !cmd.options.Fleet.Group || cmd.env.Get("SERVICE_RESULT") == "" {
+		return false
+	}
+	off, _ := generator.PowersOff(ctx)
+	return off
+}

@@ -245,3 +245,9 @@ func readVariables(flags []cli.Flag) error {
 	}
 	return nil
 }
+
+// ignorePatroniFlag returns --ignore-patroni, a flag of every command that restarts members or enables
+// authentication.
+func ignorePatroniFlag(to *bool) cli.Flag {
+	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
+}
