@@ -2,15 +2,14 @@ package cli
 
 import (
 	"context"
-	"errors"
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/internal/command/client"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
 type authCmd struct {
@@ -50,24 +49,8 @@ EXAMPLE:
 }
 
 func (cmd *authCmd) enable(ctx context.Context, _ *cli.Command) error {
-	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) (err error) {
-		var afterwards []string
-		if !cmd.ignorePatroni {
-			if afterwards, err = h.Patroni().GuardAuth(ctx, cluster.Status.Cluster); err != nil {
-				return err
-			}
-		}
-		auth, err := cluster.SettleAuth(ctx, admin.Of(h).Request(etcdauth.Request))
-		if err == nil && !auth.Switched {
-			h.Reporter.Log.Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
-		}
-		admin.Of(h).ReportAuth(cluster, auth)
-		if auth.Switched {
-			for _, step := range afterwards {
-				h.Reporter.Log.Warn(step)
-			}
-		}
-		return err
+	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
+		return client.EnableAuth(ctx, h, cluster, cmd.ignorePatroni)
 	})
 }
 
@@ -80,7 +63,7 @@ func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.H
 	}
 	defer h.Close()
 	if h.Settings.CAs == nil {
-		return errNoSecret()
+		return client.ErrNoSecret()
 	}
 	if err := a.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
 		return err
@@ -91,8 +74,4 @@ func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.H
 	}
 	defer cluster.Close()
 	return work(h, cluster)
-}
-
-func errNoSecret() error {
-	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup, or pass --secret-file and --hosts")).About("secret-file")
 }

@@ -1,31 +1,17 @@
 package cli
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"fmt"
-	"slices"
-	"strings"
-	"text/tabwriter"
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/command/client"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
-	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
-	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
-	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type clientCmd struct {
@@ -98,13 +84,12 @@ func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	client, err := cmd.requestedClient(name)
+	requested, err := cmd.requestedClient(name)
 	if err != nil {
 		return err
 	}
 	return cmd.issue(ctx, name, func(h *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
-		warnOfPatronisPrefix(h, client)
-		return cluster.Add(ctx, etcdauth.Addition{Client: client, Out: out, Replace: cmd.replace, Auth: admin.Of(h).Request(etcdauth.NewClient)})
+		return client.Add(ctx, h, cluster, etcdauth.Addition{Client: requested, Out: out, Replace: cmd.replace})
 	})
 }
 
@@ -117,11 +102,11 @@ func (cmd *clientCmd) requestedClient(name string) (etcdauth.Client, error) {
 	case cmd.metricsOnly:
 		return etcdauth.NewMetricsClient(name)
 	}
-	client, err := etcdauth.NewClientOf(name, cmd.prefixes, cmd.readOnly)
+	requested, err := etcdauth.NewClientOf(name, cmd.prefixes, cmd.readOnly)
 	if cmd.noPassword {
-		client = client.WithoutPassword()
+		requested = requested.WithoutPassword()
 	}
-	return client, err
+	return requested, err
 }
 
 func (cmd *clientCmd) renewCommand() *cli.Command {
@@ -181,34 +166,12 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 			return err
 		}
 		issued.InstalledIn = installedIn
-		admin.Of(h).ReportAuth(cluster, issued.Auth)
-		for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
-			h.Reporter.Log.Warn(warning)
-		}
-		size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
-		if h.Settings.Policy.Group { // a group's cluster size is only an upper limit
-			size, _ = h.Last.Discovery.GroupMinimum()
-		}
-		behindBalancer := cluster.UseBalancer(&issued, balancerNames(ctx, h, cluster.Status.Cluster))
-		if voters := cluster.Status.Voters; voters < size && !behindBalancer {
-			h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
-		}
+		client.Complete(ctx, h, cluster, &issued)
 		if cmd.common.format == "json" {
 			return cmd.writeJSON("", "the client", issued.JSON())
 		}
 		return cmd.deliver("the client", []byte(issued.Text()))
 	})
-}
-
-// balancerNames returns the names that a group's load balancer may have: the one in this command's own settings, and
-// then those that the members' hosts have published.
-func balancerNames(ctx context.Context, h *host.Host, c joiner.Cluster) []string {
-	names := []string{h.Settings.BalancerName}
-	infos, _ := hostinfo.ReadAll(ctx, h.API.Store(c.ID)) // on an error, the settings list the members
-	for _, m := range c.Members {
-		names = append(names, infos[m.ID].BalancerName)
-	}
-	return names
 }
 
 func (cmd *clientCmd) listCommand() *cli.Command {
@@ -239,14 +202,7 @@ func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command, asJSON bool) err
 		if !all.Auth {
 			h.Reporter.Log.Warn(etcdauth.AuthIsOff)
 		}
-		var b bytes.Buffer
-		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-		format.Row(t, "CLIENT", "RIGHTS")
-		for _, client := range all.Clients {
-			format.Row(t, client.Name, client.Describe())
-		}
-		t.Flush()
-		return cmd.show("the clients", b.Bytes())
+		return cmd.show("the clients", client.Table(all))
 	})
 }
 
@@ -275,18 +231,11 @@ func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
-		removal, err := cluster.Remove(ctx, name)
-		if err != nil {
+		removal, err := client.Remove(ctx, h.Reporter.Log, cluster, name)
+		if err != nil || cmd.common.format != "json" {
 			return err
 		}
-		h.Reporter.Log.Infof("client %s was removed, and the keys that it stored were kept. Its certificate stays valid until the secret is rotated, but gives no access to any key while authentication is enabled", name)
-		for _, warning := range append(etcdauth.AfterRemoval(), cluster.Warnings(etcdauth.Auth{On: removal.Auth})...) {
-			h.Reporter.Log.Warn(warning)
-		}
-		if cmd.common.format == "json" {
-			return cmd.writeJSON("", "the removal", removal)
-		}
-		return nil
+		return cmd.writeJSON("", "the removal", removal)
 	})
 }
 
@@ -307,7 +256,11 @@ EXAMPLE:
 }
 
 func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	admin, err := cmd.adminAccess(ctx)
+	s, err := cmd.observerSettings(ctx, cmd.options.WithoutDeadAfter())
+	if err != nil {
+		return err
+	}
+	admin, err := client.AdminAccess(ctx, s)
 	switch {
 	case err != nil:
 		return err
@@ -316,40 +269,4 @@ func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command, asJSON bool)
 	}
 	admin.Program = etcdbin.Etcdctl(etcdbin.Of(cmd.hostRoot, "").Installed())
 	return cmd.show("the variables", []byte(admin.Exports()))
-}
-
-func (cmd *clientCmd) adminAccess(ctx context.Context) (none etcdctl.Access, err error) {
-	s, err := cmd.observerSettings(ctx, cmd.options.WithoutDeadAfter())
-	switch {
-	case err != nil:
-		return none, err
-	case s.CAs == nil:
-		return none, errNoSecret()
-	case s.Certs == nil || len(s.OwnClientURLs) == 0:
-		return none, exit.Usagef("the admin certificate exists only on members: run this on a member, with the flags that it is started with, such as --data-dir")
-	}
-	dir := s.Certs.Dir
-	if _, err := boundedfile.Read(dir.Path(membercerts.AdminKeyFile)); err != nil {
-		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
-	}
-	var urls []string
-	for _, url := range s.OwnClientURLs {
-		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, url))
-	}
-	return etcdctl.Access{Endpoint: strings.Join(urls, ","), CA: dir.Path(membercerts.CAFile), Cert: dir.Path(membercerts.AdminFile), Key: dir.Path(membercerts.AdminKeyFile)}, nil
-}
-
-// warnOfPatronisPrefix warns if a client for Patroni has no access to the keys of this host's Patroni.
-// That is a common mistake on Debian, whose configurations do not use Patroni's default namespace.
-func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
-	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
-		return
-	}
-	dirs := patroni.LocalDirs(h.Root)
-	isCovered := func(dir string) bool {
-		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
-	}
-	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
-		h.Reporter.Log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
-	}
 }

@@ -18,12 +18,13 @@ func TestOnlyGroupsLeaveAtPowerOff(t *testing.T) {
 
 func TestSnapshotAtPowerOffHasTheSettingsOfTheHost(t *testing.T) {
 	a := &app{env: []string{"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a,age1b", "ELASTIC_ETCD_SNAPSHOT_RUN=/usr/bin/upload"}}
-	save, err := a.configuredSnapshot()
+	cmd, err := a.configuredSnapshot()
 	if err != nil {
 		t.Fatal(err)
 	}
-	hasDefaults := save.dir == backup.DefaultDir && save.keep == backup.DefaultKeep
-	if !hasDefaults || save.program != "/usr/bin/upload" || !slices.Equal(save.recipients, []string{"age1a", "age1b"}) {
-		t.Errorf("got dir %q, keep %d, program %q, recipients %q", save.dir, save.keep, save.program, save.recipients)
+	save := cmd.save
+	hasDefaults := save.Dir == backup.DefaultDir && save.Keep == backup.DefaultKeep
+	if !hasDefaults || save.Program != "/usr/bin/upload" || !slices.Equal(save.Recipients, []string{"age1a", "age1b"}) {
+		t.Errorf("got dir %q, keep %d, program %q, recipients %q", save.Dir, save.Keep, save.Program, save.Recipients)
 	}
 }

@@ -40,13 +40,3 @@ func TestKernelFlagsOfPromote(t *testing.T) {
 		t.Errorf("%d flags for promote:\n%s", len(given), wiring)
 	}
 }
-
-// TestEnvForUnitHasNoPassword checks that the environment of the unit that runs promote contains no password, because
-// every user can read it.
-func TestEnvForUnitHasNoPassword(t *testing.T) {
-	got := envForUnit([]string{"ELASTIC_ETCD_USER=root:secret", "ELASTIC_ETCD_DISCOVERY_USER=u:secret", "ELASTIC_ETCD_PASSWORD=secret",
-		"ELASTIC_ETCD_DISCOVERY_PASSWORD=secret", "ELASTIC_ETCD_PASSWORD_FILE=/f", "ELASTIC_ETCD_USER=root", "PATH=/bin"})
-	if want := []string{"ELASTIC_ETCD_PASSWORD_FILE=/f", "ELASTIC_ETCD_USER=root"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"github.com/urfave/cli/v3"
@@ -84,10 +83,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	if asJSON {
 		return cmd.writeJSON("", "the report", report)
 	}
-	if err := report.WriteText(cmd.stdout); err != nil {
-		return exit.Unexpected(fmt.Errorf("write the report: %w", err))
-	}
-	return nil
+	return exit.Printing("the report", report.WriteText(cmd.stdout))
 }
 
 // size returns the cluster size from the command line, or zero for --unset.

@@ -196,7 +196,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	snapshots := mailbox.Snapshots()
-	if snapshots.Keys, err = manifestKeys(h.Settings, c.String("former-secret-file")); err != nil {
+	if snapshots.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}
 	r := disaster.RemoteRestore{Host: h, Mailbox: mailbox, Snapshots: snapshots, Name: c.Args().First(), Identities: identities, Consent: cmd.askForConsent}

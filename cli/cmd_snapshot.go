@@ -1,30 +1,19 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"maps"
 	"os"
-	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/command/snapshotsave"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
-	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -46,10 +35,7 @@ EXAMPLE:
 
 type snapshotSaveCmd struct {
 	*app
-	dir, bucket, program, metricsDir string
-	recipients                       []string
-	keep                             int
-	powersOff                        bool // save a snapshot even without a quorum
+	save snapshotsave.Command
 }
 
 func snapshotSaveCommand(a *app) *cli.Command {
@@ -76,7 +62,7 @@ With --run, a program is run with the path as its only argument, for example to 
 off the host. It is run without a shell, and has a time limit of one hour.
 
 If an upload from a member fails, status and doctor say so until one succeeds. With
---metrics-dir, the time of the last success is written to ` + uploadMetricsFile + ` there.
+--metrics-dir, the time of the last success is written to ` + snapshotsave.MetricsFile + ` there.
 
 EXAMPLE:
    elastic-etcd snapshot save --recipient=recipient.txt --bucket=s3://backups/etcd
@@ -94,12 +80,12 @@ const snapshotBucketUsage = "upload encrypted snapshots to this `URL`, s3://BUCK
 func (cmd *snapshotSaveCmd) flags() []cli.Flag {
 	a := cmd.app
 	return []cli.Flag{
-		&cli.StringFlag{Name: "dir", Destination: &cmd.dir, Value: backup.DefaultDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
-		&cli.IntFlag{Name: "keep", Destination: &cmd.keep, Value: backup.DefaultKeep, Usage: "`number` of this cluster's snapshots to keep", Sources: a.variable("snapshot-keep")},
-		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.recipients, Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several", Sources: a.variable("snapshot-recipient")},
-		&cli.StringFlag{Name: "bucket", Destination: &cmd.bucket, Usage: snapshotBucketUsage, Sources: a.variable("snapshot-bucket")},
-		&cli.StringFlag{Name: "run", Destination: &cmd.program, Usage: "run this executable `file` with the path of the new snapshot as its argument", Sources: a.variable("snapshot-run")},
-		a.metricsDirFlag(&cmd.metricsDir),
+		&cli.StringFlag{Name: "dir", Destination: &cmd.save.Dir, Value: backup.DefaultDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
+		&cli.IntFlag{Name: "keep", Destination: &cmd.save.Keep, Value: backup.DefaultKeep, Usage: "`number` of this cluster's snapshots to keep", Sources: a.variable("snapshot-keep")},
+		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.save.Recipients, Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several", Sources: a.variable("snapshot-recipient")},
+		&cli.StringFlag{Name: "bucket", Destination: &cmd.save.Bucket, Usage: snapshotBucketUsage, Sources: a.variable("snapshot-bucket")},
+		&cli.StringFlag{Name: "run", Destination: &cmd.save.Program, Usage: "run this executable `file` with the path of the new snapshot as its argument", Sources: a.variable("snapshot-run")},
+		a.metricsDirFlag(&cmd.save.MetricsDir),
 	}
 }
 
@@ -108,20 +94,9 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	if err != nil {
 		return err
 	}
-	cmd.initUploadMetric(log)
-	to := backup.Store{Dir: cmd.dir, Keep: cmd.keep, Recipients: cmd.recipients}
-	if to.Keep < 1 {
-		return exit.Usagef("--keep=%d must be at least 1", to.Keep)
-	}
-	if err := to.Recipients.Check(); err != nil {
-		return err
-	}
-	at, err := cmd.destination().Location()
-	if err != nil {
-		return err
-	}
-	program, err := backup.TrustedProgram("--run", cmd.program)
-	if err != nil {
+	save := &cmd.save
+	save.Token, save.Env, save.Stderr, save.Log = cmd.options.Sources.DiscoveryURL, cmd.env, cmd.stderr, log
+	if err := save.Check(); err != nil {
 		return err
 	}
 	h, err := cmd.openReadOnly(ctx, false)
@@ -130,95 +105,12 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	}
 	defer h.Close()
 	// The program of --run may need any access, and a host that powers off may still have to record that it has left.
-	if program == "" && !cmd.powersOff {
-		if err := cmd.confineHost(h, rightsToReadAll().AlsoWriting(to.Dir, cmd.metricsDir)); err != nil {
+	if save.Program == "" && !save.PowersOff {
+		if err := cmd.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {
 			return err
 		}
 	}
-	to.Meter = cmd.progressMeter(h.Reporter.Log)
-	save := snapshots.Save
-	if cmd.powersOff {
-		save = snapshots.SaveLast
-	}
-	saved, err := save(ctx, h, to)
-	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
-		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
-	}
-	if err != nil {
-		return err
-	}
-	if err := cmd.print(saved, asJSON); err != nil {
-		return err
-	}
-	if warning := cmd.destination().Warning(); warning != "" {
-		log.Warn(warning)
-	}
-	uploadErr := errors.Join(uploadToBucket(ctx, h, at, saved, to.Meter), cmd.runProgram(ctx, program, saved.File))
-	if !saved.WithoutQuorum {
-		snapshots.Recorder{Settings: h.Settings, API: h.API, Log: h.Reporter.Log}.Record(ctx, h.Last, at != nil || program != "", uploadErr)
-	}
-	if uploadErr != nil {
-		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))
-	}
-	cmd.recordUpload(log, time.Now())
-	return nil
-}
-
-func (cmd *snapshotSaveCmd) destination() backup.Destination {
-	return backup.Destination{Bucket: cmd.bucket, Token: cmd.options.Sources.DiscoveryURL, Encrypted: len(cmd.recipients) > 0}
-}
-
-// uploadToBucket does nothing if at is nil.
-func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved backup.Snapshot, meter *backup.Meter) error {
-	if at == nil {
-		return nil
-	}
-	keys, keysErr := manifestKeys(h.Settings, "")
-	remote, _, err := backup.OpenRemote(*at, h.Settings.Bucket, keys)
-	var m backup.Manifest
-	if err = cmp.Or(keysErr, err); err == nil {
-		m, err = remote.Upload(ctx, saved, snapshots.OriginOf(h.Last, *saved.Cluster), meter)
-	}
-	if err != nil {
-		return fmt.Errorf("the bucket did not get it: %w", err)
-	}
-	h.Reporter.Log.Infof("uploaded %s (%s) to the bucket %s", m.Name, format.Bytes(m.Size), at.Bucket)
-	return nil
-}
-
-// runProgram does nothing if program is "".
-func (cmd *snapshotSaveCmd) runProgram(ctx context.Context, program, file string) error {
-	if program == "" {
-		return nil
-	}
-	if err := backup.RunProgram(ctx, program, file, cmd.env, cmd.stderr); err != nil {
-		return fmt.Errorf("%s failed: %w", program, err)
-	}
-	return nil
-}
-
-// uploadMetricsFile is the file in --metrics-dir that snapshot save writes.
-const uploadMetricsFile = "elastic-etcd-upload.prom"
-
-// initUploadMetric creates the metric before the first upload, so that an alert fires even if no upload
-// ever succeeds.
-func (cmd *snapshotSaveCmd) initUploadMetric(log *logrus.Logger) {
-	if _, err := os.Stat(filepath.Join(cmd.metricsDir, uploadMetricsFile)); err != nil {
-		cmd.recordUpload(log, time.Time{})
-	}
-}
-
-// recordUpload writes the time of the last successful upload. A failure is only a warning, because the
-// snapshot matters more than its metric.
-func (cmd *snapshotSaveCmd) recordUpload(log *logrus.Logger, succeeded time.Time) {
-	at, invalid := cmd.destination().Location()
-	shouldUpload := cmd.program != "" || at != nil || invalid != nil
-	if !shouldUpload || cmd.metricsDir == "" {
-		return
-	}
-	if err := render.WriteMetricsFile(cmd.metricsDir, uploadMetricsFile, render.UploadMetrics(succeeded)); err != nil {
-		log.Warn(err)
-	}
+	return save.Run(ctx, h, cmd.progressMeter(h.Reporter.Log), func(s backup.Snapshot) error { return cmd.print(s, asJSON) })
 }
 
 // print prints the result of snapshot save. As text, that is only the path of the file, so that scripts
@@ -325,7 +217,7 @@ func (a *app) findInBucket(ctx context.Context, c *cli.Command, url string, log 
 	if err != nil {
 		return none, err
 	}
-	keys, err := manifestKeys(s, c.String("former-secret-file"))
+	keys, err := s.ManifestKeys(c.String("former-secret-file"))
 	if err != nil {
 		return none, err
 	}
@@ -338,21 +230,4 @@ func (a *app) findInBucket(ctx context.Context, c *cli.Command, url string, log 
 		log.Warn(warning)
 	}
 	return source, err
-}
-
-// manifestKeys returns the keys for the manifests of snapshots. A secret that cannot be used is an error, because it
-// would otherwise turn the verification off.
-func manifestKeys(s settings.Settings, formerSecretFile string) (rollout.Keys, error) {
-	if s.Secret && s.CAs == nil {
-		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: to see why, run elastic-etcd check-config as root"))
-	}
-	keys := s.CAs.RolloutKeys()
-	if formerSecretFile != "" {
-		former, err := secret.ReadFile(formerSecretFile)
-		if err != nil {
-			return nil, exit.Usagef("--former-secret-file: %w", err)
-		}
-		maps.Copy(keys, former.RolloutKeys())
-	}
-	return keys, nil
 }

@@ -251,3 +251,13 @@ func readVariables(flags []cli.Flag) error {
 func ignorePatroniFlag(to *bool) cli.Flag {
 	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
 }
+
+// setDefaults gives the flags of a command that is not on the command line their default values.
+func setDefaults(flags []cli.Flag) error {
+	for _, f := range flags {
+		if err := f.PreParse(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

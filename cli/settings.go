@@ -150,10 +150,8 @@ func variablesOfUnit(t *etcdunit.Target, conf *conffile.Config) (env environ.Var
 func configuredSettings(ctx context.Context, conf *conffile.Config, t *etcdunit.Target, env environ.Vars) (settings.Settings, error) {
 	a := &app{hostRoot: conf.Root, env: env}
 	flags := a.root().Flags
-	for _, f := range flags {
-		if err := f.PreParse(); err != nil { // sets the default
-			return settings.Settings{}, err
-		}
+	if err := setDefaults(flags); err != nil {
+		return settings.Settings{}, err
 	}
 	if err := a.useConfig(conf, flags); err != nil {
 		return settings.Settings{}, err

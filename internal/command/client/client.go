@@ -1,0 +1,149 @@
+// Package client implements the commands client and auth enable, which manage the logins of applications. Package
+// etcdauth makes the changes in etcd, and this one adds the advice that depends on the host and its cluster.
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/state/membercerts"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Add creates a client. It fills in the field Auth of the addition.
+func Add(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, a etcdauth.Addition) (etcdauth.Issued, error) {
+	warnOfPatronisPrefix(h, a.Client)
+	a.Auth = admin.Of(h).Request(etcdauth.NewClient)
+	return cluster.Add(ctx, a)
+}
+
+// warnOfPatronisPrefix warns if a client for Patroni has no access to the keys of this host's Patroni.
+// That is a common mistake on Debian, whose configurations do not use Patroni's default namespace.
+func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
+	if !strings.Contains(client.Name, "patroni") || client.MetricsOnly {
+		return
+	}
+	dirs := patroni.LocalDirs(h.Root)
+	isCovered := func(dir string) bool {
+		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
+	}
+	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
+		h.Reporter.Log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
+	}
+}
+
+// Complete logs the warnings about a client that was added or renewed, and chooses the URLs for its settings.
+func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issued *etcdauth.Issued) {
+	admin.Of(h).ReportAuth(cluster, issued.Auth)
+	for _, warning := range append(cluster.Warnings(issued.Auth), issued.Warnings()...) {
+		h.Reporter.Log.Warn(warning)
+	}
+	size := cmp.Or(cluster.Status.Cluster.Size, h.Settings.Policy.Size)
+	if h.Settings.Policy.Group { // a group's cluster size is only an upper limit
+		size, _ = h.Last.Discovery.GroupMinimum()
+	}
+	behindBalancer := cluster.UseBalancer(issued, balancerNames(ctx, h, cluster.Status.Cluster))
+	if voters := cluster.Status.Voters; voters < size && !behindBalancer {
+		h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
+	}
+}
+
+// balancerNames returns the names that a group's load balancer may have: the one in this command's own settings, and
+// then those that the members' hosts have published.
+func balancerNames(ctx context.Context, h *host.Host, c joiner.Cluster) []string {
+	names := []string{h.Settings.BalancerName}
+	infos, _ := hostinfo.ReadAll(ctx, h.API.Store(c.ID)) // on an error, the settings list the members
+	for _, m := range c.Members {
+		names = append(names, infos[m.ID].BalancerName)
+	}
+	return names
+}
+
+// Table returns the output of client list as text.
+func Table(all etcdauth.Listing) []byte {
+	var b bytes.Buffer
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	format.Row(t, "CLIENT", "RIGHTS")
+	for _, client := range all.Clients {
+		format.Row(t, client.Name, client.Describe())
+	}
+	t.Flush()
+	return b.Bytes()
+}
+
+// Remove deletes a client's user and role, and logs what remains of its access.
+func Remove(ctx context.Context, log *logrus.Logger, cluster *etcdauth.Cluster, name string) (etcdauth.Removal, error) {
+	removal, err := cluster.Remove(ctx, name)
+	if err != nil {
+		return removal, err
+	}
+	log.Infof("client %s was removed, and the keys that it stored were kept. Its certificate stays valid until the secret is rotated, but gives no access to any key while authentication is enabled", name)
+	for _, warning := range append(etcdauth.AfterRemoval(), cluster.Warnings(etcdauth.Auth{On: removal.Auth})...) {
+		log.Warn(warning)
+	}
+	return removal, nil
+}
+
+// AdminAccess returns the settings with which etcdctl connects to this host's member as root.
+func AdminAccess(ctx context.Context, s settings.Settings) (none etcdctl.Access, err error) {
+	switch {
+	case s.CAs == nil:
+		return none, ErrNoSecret()
+	case s.Certs == nil || len(s.OwnClientURLs) == 0:
+		return none, exit.Usagef("the admin certificate exists only on members: run this on a member, with the flags that it is started with, such as --data-dir")
+	}
+	dir := s.Certs.Dir
+	if _, err := boundedfile.Read(dir.Path(membercerts.AdminKeyFile)); err != nil {
+		return none, exit.Refused(fmt.Errorf("%w: run this as root, on a member whose etcd has started", err))
+	}
+	var urls []string
+	for _, url := range s.OwnClientURLs {
+		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, url))
+	}
+	return etcdctl.Access{Endpoint: strings.Join(urls, ","), CA: dir.Path(membercerts.CAFile), Cert: dir.Path(membercerts.AdminFile), Key: dir.Path(membercerts.AdminKeyFile)}, nil
+}
+
+// EnableAuth is auth enable.
+func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ignorePatroni bool) (err error) {
+	var afterwards []string
+	if !ignorePatroni {
+		if afterwards, err = h.Patroni().GuardAuth(ctx, cluster.Status.Cluster); err != nil {
+			return err
+		}
+	}
+	auth, err := cluster.SettleAuth(ctx, admin.Of(h).Request(etcdauth.Request))
+	if err == nil && !auth.Switched {
+		h.Reporter.Log.Infof("authentication is already enabled in cluster %s", cluster.Status.Cluster.ID)
+	}
+	admin.Of(h).ReportAuth(cluster, auth)
+	if auth.Switched {
+		for _, step := range afterwards {
+			h.Reporter.Log.Warn(step)
+		}
+	}
+	return err
+}
+
+// ErrNoSecret returns the error for a command that would log in as root, but lacks the secret.
+func ErrNoSecret() error {
+	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup, or pass --secret-file and --hosts")).About("secret-file")
+}

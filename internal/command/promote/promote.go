@@ -1,0 +1,119 @@
+// Package promote implements the command promote, which runs after each start of etcd, usually in a transient unit.
+package promote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Run does the work that follows a start of etcd. It promotes a learner, and enables authentication in a newly
+// bootstrapped cluster.
+func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, error) {
+	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
+	if err == nil && plan.Exit == joiner.ExitDone {
+		if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, false); err != nil {
+			h.Reporter.Log.Warnf("the bucket does not show yet that this member is running: %v", err)
+		}
+		ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, h.Last)
+		restart.RefreshHostInfo(ctx, h, t)
+		upgrade.PublishIfReady(ctx, h)
+		err = admin.Of(h).AwaitAuth(ctx)
+		// etcd may have stopped serving a URL or an API, and the command that restarted it may have exited before
+		// checking that.
+		if lost := h.Serving().Recheck(ctx); lost != nil {
+			h.Reporter.Log.Warn(lost)
+		}
+	}
+	return plan, err
+}
+
+// Retry repeats a promotion until it succeeds or is refused. systemd cannot do the retrying, because
+// in systemd 239 a transient unit cannot distinguish a temporary failure from a final one.
+func Retry(ctx context.Context, try func() error, report func(*exit.Error)) error {
+	for {
+		err := try()
+		if !exit.Retryable(err) {
+			return err
+		}
+		if failure, ok := errors.AsType[*exit.Error](err); ok {
+			report(failure)
+		}
+		sleep.For(ctx, generator.RetryPause)
+		if ctx.Err() == nil {
+			continue
+		}
+		if generator.Stopping() { // any other exit code would mark the unit as failed
+			return nil
+		}
+		return exit.Silently(joiner.ExitNotNow)
+	}
+}
+
+// StartTransientUnit runs the same command line in a transient unit.
+func StartTransientUnit(ctx context.Context, t *etcdunit.Target, args, env []string, log *logrus.Logger) error {
+	err := host.StartPromotion(ctx, t.Manager, t.Name, withRetry(args[1:]), envForUnit(env))
+	if errors.Is(err, generator.ErrDown) {
+		return exit.NotNow(fmt.Errorf("%w: promote needs a running etcd", err))
+	}
+	if err != nil {
+		return exit.Unexpected(err)
+	}
+	log.Infof("promote continues in unit %s", host.PromotionUnit(t.Name))
+	return nil
+}
+
+// withRetry returns the command line with --retry instead of --no-block.
+func withRetry(args []string) []string {
+	return append(slices.DeleteFunc(slices.Clone(args), func(arg string) bool {
+		name, _, _ := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		isReplaced := strings.HasPrefix(arg, "-") && slices.Contains([]string{"no-block", "retry"}, name)
+		return arg == "--" || isReplaced
+	}), "--retry")
+}
+
+// FlagWithPassword returns the flag in args whose value contains a password, or "" if there is none.
+func FlagWithPassword(args []string) string {
+	for i, arg := range args {
+		name, value, given := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		if !given && i+1 < len(args) {
+			value = args[i+1]
+		}
+		isUser := name == "user" || name == "discovery-user"
+		switch {
+		case !strings.HasPrefix(arg, "-"):
+		case name == "discovery-password", isUser && strings.Contains(value, ":"):
+			return "--" + name
+		}
+	}
+	return ""
+}
+
+// envForUnit returns the variables that the transient unit needs. It omits passwords, because every
+// user can read a unit's environment. The unit gets them from the EnvironmentFile= of etcd's unit, or
+// from --password-file.
+func envForUnit(env []string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool {
+		name, value, _ := strings.Cut(kv, "=")
+		userWithPassword := strings.HasSuffix(name, "_USER") && strings.Contains(value, ":")
+		isOurs := strings.HasPrefix(name, environ.Prefix) || environ.IsBucketSetting(name)
+		return !isOurs || strings.HasSuffix(name, "_PASSWORD") || userWithPassword
+	})
+}

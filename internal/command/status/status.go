@@ -1,0 +1,149 @@
+// Package status implements the command status. It adds what is known about a cluster beyond its members, such as
+// pending restarts and the progress of a rotation, and has package render print it.
+package status
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
+	"github.com/sttts/elastic-etcd/internal/ops/clustersize"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
+	"github.com/sttts/elastic-etcd/internal/ops/risk"
+	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
+	"github.com/sttts/elastic-etcd/internal/rules/rotation"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Command is one invocation of status.
+type Command struct {
+	CanStop, Defects, AsJSON bool
+	Out                      io.Writer
+	// OwnRestartReasons are the reasons why this host's etcd needs a restart.
+	OwnRestartReasons []string
+	// IsConfigured means that the host's configuration is in use. Otherwise the advice names SecretFile.
+	IsConfigured bool
+	SecretFile   string
+	// Explain may replace the result with an error that says better why no member answers.
+	Explain func(context.Context, *host.Host, joiner.Observation, error) error
+}
+
+// printer prints a status in one of the formats of -o.
+type printer func(w io.Writer, s joiner.Status, now time.Time) error
+
+func (c Command) printer() printer {
+	switch {
+	case c.AsJSON:
+		return render.StatusJSON
+	case c.Defects:
+		return render.StatusWithDefects
+	}
+	return render.StatusText
+}
+
+// exitFor returns an error with the exit status for a cluster that has a quorum.
+func (c Command) exitFor(s joiner.Status) error {
+	if c.CanStop {
+		return host.ExitUnlessCanStop(s)
+	}
+	return host.ExitIfFragile(s)
+}
+
+// PrintOnce prints the status if a cluster is found, and returns an error with the exit status.
+func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
+		s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
+		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), clustersize.FileSizes(ctx, h.API.Store(s.Cluster.ID), s.Cluster)
+		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)); warning != "" {
+			h.Reporter.Log.Warn(warning)
+		}
+		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
+			ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
+			for _, r := range append(risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API, s)), risk.OfUploads(s, snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s))...) {
+				h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
+			}
+			s.Token = tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
+			s.Restarts = restart.PendingRestartReasons(ctx, h, s, c.OwnRestartReasons)
+		}
+		secrets := c.querySecrets(ctx, h, s)
+		secrets.Rollout = rolloutexec.InProgress(ctx, h, s)
+		if err := c.print(s, c.withSecrets(secrets)); err != nil {
+			return exit.Unexpected(err)
+		}
+	}
+	return h.Reporter.WithHintsInFile(c.Explain(ctx, h, o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, host.StatusExit(h.Settings.Policy, o, s, c.exitFor))))
+}
+
+func (c Command) print(s joiner.Status, show printer) error {
+	var b bytes.Buffer
+	if err := show(&b, s, time.Now()); err != nil {
+		return fmt.Errorf("print the status: %w", err)
+	}
+	if _, err := c.Out.Write(b.Bytes()); err != nil {
+		return fmt.Errorf("write the status: %w", err)
+	}
+	return nil
+}
+
+// Watch refreshes the status until a signal interrupts it.
+func (c Command) Watch(ctx context.Context, h *host.Host, scr *render.Screen) error {
+	p := &h.Settings.Policy
+	return host.Watch(ctx, *p, h.Observe, c.exitFor, func(s joiner.Status, result error) error {
+		if c.AsJSON {
+			return c.print(s, c.printer())
+		}
+		return scr.Draw(render.FrameOf(*p, s, result, time.Now()))
+	})
+}
+
+// querySecrets asks the members which secrets they trust and which one they sign with. If this host has no
+// secret, it sends no requests.
+func (c Command) querySecrets(ctx context.Context, h *host.Host, status joiner.Status) (found render.Secrets) {
+	if h.Settings.CAs == nil {
+		return found
+	}
+	members, dropped := h.Secrets().Ask(ctx, status)
+	h.Secrets().IgnoreDropped(dropped)
+	found.Members = members
+	s := h.Settings
+	if found.Progress = rotation.ProgressOf(s.CAs.IDs(), found.Members); found.Progress == nil {
+		return found
+	}
+	at := rotation.HostSetup{InGroup: s.Policy.Group, Secrets: s.CAs.IDs()}
+	if !c.IsConfigured {
+		at.Flags = " --secret-file=" + format.ShellWord(c.SecretFile)
+	} else if s.Policy.Unit != "" {
+		at.Unit = format.ShellWord(s.Policy.Unit)
+	}
+	for _, file := range s.OwnCAFiles {
+		at.CAFiles = append(at.CAFiles, format.ShellWord(file))
+	}
+	found.Advice = found.Progress.Advise(at)
+	return found
+}
+
+// withSecrets returns a format that prints the state of the secrets along with the status.
+func (c Command) withSecrets(secrets render.Secrets) printer {
+	if c.AsJSON {
+		return secrets.StatusJSON
+	}
+	return func(w io.Writer, s joiner.Status, now time.Time) error {
+		return errors.Join(c.printer()(w, s, now), render.RolloutText(w, secrets.Rollout, s), secrets.WriteText(w))
+	}
+}
