@@ -1,10 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	_ "embed"
 	"io"
+	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ui/timeline"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 //go:embed explain.html
@@ -56,4 +60,63 @@ func newTimelineRun(run []Decision) timelineRun {
 		})
 	}
 	return r
+}
+
+// draw returns the timeline of a run, with a row for each member and a mark for each decision. It returns nil if the
+// times of the run are unknown.
+func draw(run []Decision) *timeline.Picture {
+	from, to := run[0].Run, run[len(run)-1].Time
+	if from.IsZero() || to.Before(from) {
+		return nil
+	}
+	pic := timeline.New(from, to.Local(), time.TimeOnly, 1)
+	for _, m := range membersOf(run) {
+		addRow(pic, run, m)
+	}
+	for _, d := range run {
+		pic.AddMark(d.Time)
+	}
+	return pic
+}
+
+// membersOf returns all members that appear in the decisions of a run.
+func membersOf(run []Decision) []joiner.Member {
+	var list []joiner.Member
+	seen := map[joiner.ID]bool{}
+	for _, d := range run {
+		c, _ := d.Decision().Cluster()
+		for _, m := range c.Members {
+			if !seen[m.ID] {
+				seen[m.ID], list = true, append(list, m)
+			}
+		}
+	}
+	return list
+}
+
+// addRow adds a row that shows when a member was in the member list, when it was unreachable, and when its log made no
+// progress.
+func addRow(pic *timeline.Picture, run []Decision, m joiner.Member) {
+	name, class := m.Name, "up"
+	if !m.Started() {
+		class = "new"
+	}
+	if slices.Equal(m.PeerURLs, run[0].Policy.PeerURLs) {
+		name = run[0].Policy.Name
+	}
+	row, from := pic.AddRow(cmp.Or(name, m.ID.String())), run[0].Run
+	for _, d := range run {
+		c, _ := d.Decision().Cluster()
+		for _, now := range c.Members {
+			if now.ID == m.ID {
+				row.AddBar(class, timeline.Whole, from, d.Time)
+				if !m.Started() {
+					continue
+				}
+				row.AddBar("silent", timeline.Upper, d.Time.Add(-time.Duration(now.Health.Silent)), d.Time)
+				row.AddBar("stalled", timeline.Lower, d.Time.Add(-time.Duration(now.Health.Stalled)), d.Time)
+			}
+		}
+		from = d.Time
+	}
 }

@@ -5,15 +5,19 @@ package serve
 
 import (
 	"context"
+	"crypto/subtle"
 	"net"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/discovery/server"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
 // Run runs the discovery service until ctx is done. It listens before it opens the store, so that a
@@ -58,4 +62,102 @@ const openWarning = "every host that reaches %s can create discovery tokens. To 
 func anyoneCanCreate(o Options, at net.Addr) bool {
 	tcp, isTCP := at.(*net.TCPAddr)
 	return isTCP && !tcp.IP.IsLoopback() && o.NewTokenFile == "" && o.TrustedCAFile == ""
+}
+
+// startWatchdog reads from the store periodically, and notifies systemd's watchdog whenever a read
+// returns, even with an error: a restart helps against a store that hangs, but not against one that
+// fails.
+func startWatchdog(store server.Store) (stop func()) {
+	every, err := daemon.SdWatchdogEnabled(false)
+	if err != nil || every == 0 {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		for {
+			sleep.For(ctx, every/2)
+			if ctx.Err() != nil {
+				break
+			}
+			_, _ = store.Load(ctx, "")
+			logging.Notify(daemon.SdNotifyWatchdog)
+		}
+	}()
+	return cancel
+}
+
+// expiryInterval is the time between two searches for expired tokens.
+const expiryInterval = time.Hour
+
+// startExpiry deletes expired tokens in the background until stop is called. After each search it calls the function
+// count with the number of deleted tokens.
+func startExpiry(ages server.Ages, store server.Store, count func(int), log *logrus.Logger) (stop func()) {
+	if ages == (server.Ages{}) {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		server.ExpireEvery(ctx, store, ages, expiryInterval, func(n int, err error) {
+			count(n)
+			if n > 0 {
+				log.Infof("deleted %d expired discovery tokens", n)
+			}
+			if err != nil {
+				log.Error(err)
+			}
+		})
+	}()
+	return func() { cancel(); <-done }
+}
+
+// newHandler opens the store, and returns the HTTP handler that serves it. The caller closes the
+// store.
+func newHandler(o Options, env environ.Vars, log *logrus.Logger) (*server.Server, server.Store, error) {
+	options := server.Options{BaseURL: o.URL, Rate: o.Rate, NewRate: o.NewRate, Version: o.Version, Ages: o.Ages, Report: func(err error) { log.Error(err) }}
+	options.Served = func(r server.Served) {
+		if level := logLevel(r); log.IsLevelEnabled(level) {
+			log.WithFields(logrus.Fields{"what": r.What, "method": r.Method, "code": r.Code, "token": r.Token, "remote": r.Remote, "took": r.Took}).Log(level, "served")
+		}
+	}
+	var err error
+	if options.MayCreate, err = secretChecker("new-token-file", o.NewTokenFile); err != nil {
+		return nil, nil, err
+	}
+	if options.MayDelete, err = secretChecker("admin-token-file", o.AdminTokenFile); err != nil {
+		return nil, nil, err
+	}
+	if err := options.Check(); err != nil {
+		return nil, nil, exit.Usagef("--url: %w", err)
+	}
+	store, err := openStore(o, env)
+	if err != nil {
+		return nil, nil, err
+	}
+	handler, err := server.New(store, options)
+	return handler, store, err
+}
+
+// secretChecker returns a function that compares a bearer token with the secret in file, or nil if no file is given.
+// The parameter flag is the flag name to use in error messages.
+func secretChecker(flag, file string) (func(sent string) bool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	secret, err := settings.ReadSecret(file)
+	if err != nil {
+		return nil, exit.Usagef("--%s: %w", flag, err)
+	}
+	return func(sent string) bool { return subtle.ConstantTimeCompare([]byte(sent), []byte(secret)) == 1 }, nil
+}
+
+// logLevel returns the level at which a request is logged: info if it changed something, and debug
+// otherwise, so that clients cannot fill the log. Failures of the store are logged separately, and
+// the metrics count rejected requests.
+func logLevel(r server.Served) logrus.Level {
+	if r.Changed() {
+		return logrus.InfoLevel
+	}
+	return logrus.DebugLevel
 }

@@ -5,15 +5,19 @@ package tokens
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -158,4 +162,55 @@ func clientAndSecret(r Request) (*http.Client, string, error) {
 	}
 	secret, err := settings.ReadSecret(r.TokenFile)
 	return client, secret, err
+}
+
+// createInBucket creates a token below the URL r.Server. The result includes the endpoint and the region, so that the hosts
+// need no other setting.
+func createInBucket(ctx context.Context, r Request, env environ.Vars) (string, error) {
+	at, err := bucket.Parse(r.Server)
+	if err != nil {
+		return "", exit.Usagef("--server: %w", err)
+	}
+	parent, err := bucket.Open(at.WithDefaults(env), bucket.Config{Env: env})
+	if err != nil {
+		return "", exit.Usagef("--server: %w", err)
+	}
+	token, err := tokenstore.Create(ctx, parent, r.Size)
+	switch {
+	case errors.Is(err, tokenstore.ErrUnsafeStore):
+		return "", exit.Refused(errors.New(logging.WithHint(err.Error(), "use a store that does (docs/discovery.md lists some), or run elastic-etcd discovery serve")))
+	case bucket.IsFinal(err):
+		return "", exit.Refused(fmt.Errorf("create a token: %w", err))
+	case err != nil:
+		return "", exit.NotNow(fmt.Errorf("create a token: %w", err))
+	}
+	return token.String(), nil
+}
+
+// secretFile is a newly created file of mode 0600 for the admin secret of a token.
+type secretFile struct{ *os.File }
+
+// newSecretFile creates the file, which must not exist. It is called before the token is created,
+// so that a bad path leaves no token behind whose secret is lost.
+func newSecretFile(path string) (secretFile, error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	return secretFile{f}, err
+}
+
+// write writes the secret and closes the file. It removes the file if that fails.
+func (f secretFile) write(secret string) error {
+	_, err := fmt.Fprintln(f, secret)
+	if err = errors.Join(err, f.Sync()); err == nil {
+		err = f.Close()
+	}
+	if err != nil {
+		f.discard()
+	}
+	return err
+}
+
+// discard closes and removes the file.
+func (f secretFile) discard() {
+	f.Close()
+	_ = os.Remove(f.Name())
 }

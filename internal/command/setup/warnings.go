@@ -1,0 +1,150 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/ports"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/sys/address"
+	"github.com/sttts/elastic-etcd/internal/sys/firewall"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// listWarnings returns warnings about a list of hosts that is valid, but probably not what the operator meant. The
+// parameter hosts is the value of --hosts, and the parameter listed holds the peer URLs derived from it.
+func listWarnings(hosts string, listed []string, p joiner.Policy, bootstraps bool) (warnings []string) {
+	if addresses := pastedAddresses(hosts); addresses != nil {
+		return []string{fmt.Sprintf("--hosts looks like lines of ADDRESS NAME, but each word is read as a separate host, which makes %d hosts: run setup again with --hosts %s",
+			len(listed), strings.Join(addresses, ","))}
+	}
+	switch {
+	case p.Size == 2:
+		warnings = append(warnings, "a cluster of 2 members stops if either of them fails, and cannot replace it: use 3 hosts")
+	case p.Size > 0 && p.Size%2 == 0 && !p.Group: // in a group, the size is only a maximum
+		warnings = append(warnings, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d: use %[2]d or %d hosts", p.Size, p.Size-1, p.Size+1))
+	}
+	if bootstraps && len(listed) > 0 && !isListed(listed, p.PeerURLs) {
+		warnings = append(warnings, fmt.Sprintf("this host, at %s, is not in the list, so despite --new it does not bootstrap the cluster, and waits for the others: if it should be an initial member, correct --hosts or --address, and run setup again", strings.Join(p.PeerURLs, ",")))
+	}
+	return warnings
+}
+
+// isListed reports whether the host with these peer URLs is in the list.
+func isListed(listed, own []string) bool {
+	return slices.ContainsFunc(own, func(url string) bool { return slices.Contains(listed, url) })
+}
+
+// pastedAddresses detects a list that was pasted from /etc/hosts, in which each address is followed by a name, and
+// returns only the addresses. It returns nil for any other list.
+func pastedAddresses(list string) (addresses []string) {
+	hosts, err := address.ParseHosts(list)
+	if err != nil || len(hosts) == strings.Count(list, ",")+1 { // only commas separate the entries
+		return nil
+	}
+	afterAddress := false
+	for _, h := range hosts {
+		_, err := netip.ParseAddr(h.Host)
+		isAddress := err == nil
+		twoAddressesInARow := isAddress && afterAddress
+		if h.Name != "" || twoAddressesInARow {
+			return nil
+		}
+		if isAddress {
+			addresses = append(addresses, h.Host)
+		}
+		afterAddress = isAddress
+	}
+	if 2*len(addresses) > len(hosts) {
+		return nil
+	}
+	return addresses
+}
+
+// HealthPath is the URL path that the health check of an auto-scaling group should request. The request fails on a
+// learner. The path excludes the two checks that can fail on all members simultaneously, which would make the group
+// destroy all its hosts.
+const HealthPath = "/readyz?exclude=linearizable_read&exclude=data_corruption"
+
+// checkGroup rejects --new in a group. All hosts of a group run the same command line, so every later host would be
+// allowed to bootstrap a second cluster.
+func (r *run) checkGroup(vars environ.Vars) error {
+	group, _ := strconv.ParseBool(vars.Get(environ.OfFlag("group"))) // the validation of the draft rejects other values
+	if !group || !r.New {
+		return nil
+	}
+	return exit.Usagef("--new cannot be combined with --group, because every later host of the group runs the same command, and could bootstrap a second cluster: " +
+		"instead, create a token with elastic-etcd discovery new, and pass it as --discovery=URL. If this host is not in a group, pass --group=false")
+}
+
+// warnOfHealthCheck tells the operator which health check the group needs. A host cannot see which check its group
+// uses, so every run that is given --group prints this.
+func (r *run) warnOfHealthCheck(s settings.Settings) {
+	if r.Flags["group"] != "true" {
+		return
+	}
+	const why = "the group's health check must not depend on the quorum, as /health does, because an outage would then destroy all hosts and their data"
+	ports := firewall.PortsOf(ports.HealthCheckURLs(s))
+	if len(ports) == 0 {
+		r.warnf("%s: set ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381 in the configuration, and check %s on that port", why, HealthPath)
+		return
+	}
+	r.warnf("%s: make sure that the group checks %s on port %d", why, HealthPath, ports[0])
+}
+
+// tokenTimeout is short because the caller has asked not to wait.
+const tokenTimeout = 3 * time.Second
+
+// TokenWarnings returns a warning if a token in a bucket cannot be used. It is no error, because a permission may arrive
+// late. It uses the keys that etcd's unit gets, and takes from the shell only a ban on the metadata service.
+func TokenWarnings(ctx context.Context, s settings.Settings, shell environ.Vars) []string {
+	if s.Sources.Bootstrap.Bucket == nil {
+		return nil
+	}
+	const noMetadata = "AWS_EC2_METADATA_DISABLED"
+	s.Bucket.Env = append(slices.Clip(s.Bucket.Env), noMetadata+"="+shell.Get(noMetadata))
+	store, err := bucket.Open(s.Sources.Bootstrap.Bucket.Location(), s.Bucket)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	token, err := tokenstore.Open(store)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
+	defer cancel()
+	d := token.Look(ctx)
+	if d.Error == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("a new host waits while %s cannot be used: %s; check the URL, and the keys in %s or the instance's role: "+
+		"etcd's unit does not get the variables of your shell", d.Name(), d.Error, bucket.DefaultCredentialsFile)}
+}
+
+// checkUpload rejects a bucket that cannot get snapshots. It warns if the bucket of the token gets none, or if this host is
+// in a group and its snapshots would stay on its own disk.
+func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
+	to := backup.ConfiguredDestination(vars)
+	at, err := to.Location()
+	program := environ.OfFlag("snapshot-run")
+	switch {
+	case err != nil:
+		return nil, err
+	case to.Warning() != "":
+		return []string{to.Warning()}, nil
+	case !group || at != nil || vars.Get(program) != "":
+		return nil, nil
+	}
+	return []string{"nothing uploads the snapshots, and the disks of a group are deleted with its hosts: pass --snapshot-bucket and --snapshot-recipient, or set " +
+		program + `, as "Back up" in the manual shows`}, nil
+}
