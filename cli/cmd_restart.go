@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
-	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -96,7 +95,7 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 		DryRun:        cmd.restart.DryRun,
 		Yes:           cmd.restart.Yes,
 		IgnorePatroni: cmd.ignorePatroni,
-		OwnHandler:    cmd.rolloutHandlers(h, t)[rollout.Restart],
+		OwnHandler:    rolloutexec.ServingGuard{Handler: rolloutexec.RestartHandler{Host: h, Unit: t}, Host: h, Unit: t},
 	})
 	if err != nil {
 		return err
