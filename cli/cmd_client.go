@@ -43,7 +43,8 @@ func (cmd *clientCmd) outFlag() cli.Flag {
 }
 
 func (cmd *clientCmd) installedInFlag() cli.Flag {
-	return &cli.StringFlag{Name: "installed-in", Destination: &cmd.installedIn, Usage: "`directory` in which the application will find the files, for use in the printed settings (default: the same as --out)"}
+	return &cli.StringFlag{Name: "installed-in", Destination: &cmd.installedIn,
+		Usage: "`directory` in which the application will find the files, for use in the printed settings (default: the same as --out)"}
 }
 
 func (cmd *clientCmd) addCommand() *cli.Command {
@@ -68,10 +69,14 @@ EXAMPLE:
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "give the client access to the keys with this `prefix`; can be repeated"},
 			cmd.outFlag(), cmd.installedInFlag(),
-			&cli.BoolFlag{Name: "no-password", Destination: &cmd.noPassword, Usage: "let the client log in with its certificate, for an application that cannot send a password, such as kube-apiserver; this works only with gRPC, so not with Patroni"},
-			&cli.BoolFlag{Name: "metrics-only", Destination: &cmd.metricsOnly, Usage: "create only a certificate, without a login, with which Prometheus can scrape etcd's /metrics"},
+			&cli.BoolFlag{Name: "no-password", Destination: &cmd.noPassword,
+				Usage: "let the client log in with its certificate, for an application that cannot send a password, " +
+					"such as kube-apiserver; this works only with gRPC, so not with Patroni"},
+			&cli.BoolFlag{Name: "metrics-only", Destination: &cmd.metricsOnly,
+				Usage: "create only a certificate, without a login, with which Prometheus can scrape etcd's /metrics"},
 			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "allow the client to read and watch the keys, but not to write them"},
-			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace, Usage: "replace the permissions of an existing client; it also gets a new password, unless --out contains its current one"},
+			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace,
+				Usage: "replace the permissions of an existing client; it also gets a new password, unless --out contains its current one"},
 			cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag(),
 		},
 		DisableSliceFlagSeparator: true, // a key may contain a comma

@@ -67,14 +67,19 @@ EXIT STATUS:
    78   the server denies access (401, 403 or a TLS error), or cannot create safe tokens`,
 		Flags: append([]cli.Flag{
 			a.formatFlag(),
-			tracked(&cmd.token.ServerGiven, &cli.StringFlag{Name: "server", Destination: &cmd.token.Server, Value: "http://127.0.0.1:8087", Usage: "`URL` of the bucket or the discovery service", Sources: a.variable("discovery-server")}),
+			tracked(&cmd.token.ServerGiven, &cli.StringFlag{Name: "server", Destination: &cmd.token.Server, Value: "http://127.0.0.1:8087",
+				Usage: "`URL` of the bucket or the discovery service", Sources: a.variable("discovery-server")}),
 			&cli.BoolFlag{Name: "v2", Destination: &cmd.token.V2, Usage: "create the token in an etcd that serves the v2 keys API"},
-			&cli.StringFlag{Name: "endpoints", Destination: &cmd.token.Endpoints, Usage: "create the token in the etcd 3 cluster at these comma-separated client `URLs`"},
+			&cli.StringFlag{Name: "endpoints", Destination: &cmd.token.Endpoints,
+				Usage: "create the token in the etcd 3 cluster at these comma-separated client `URLs`"},
 			&cli.StringFlag{Name: "user", Destination: &cmd.token.Login.User, Usage: "user `name` for the etcd cluster at --endpoints"},
-			&cli.StringFlag{Name: "password-file", Destination: &cmd.token.Login.PasswordFile, Usage: "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)"},
+			&cli.StringFlag{Name: "password-file", Destination: &cmd.token.Login.PasswordFile,
+				Usage: "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)"},
 			&cli.IntFlag{Name: "size", Destination: &cmd.token.Size, Value: 3, Usage: "`number` of initial members"},
-			&cli.StringFlag{Name: "secret-file", Destination: &cmd.token.SecretFile, Usage: "write the token's secret, which discovery delete needs, to this new `file` (mode 0600)"},
-			&cli.StringFlag{Name: "token-file", Destination: &cmd.token.TokenFile, Usage: "`file` with the secret that the service requires for creating tokens (see its --new-token-file)"},
+			&cli.StringFlag{Name: "secret-file", Destination: &cmd.token.SecretFile,
+				Usage: "write the token's secret, which discovery delete needs, to this new `file` (mode 0600)"},
+			&cli.StringFlag{Name: "token-file", Destination: &cmd.token.TokenFile,
+				Usage: "`file` with the secret that the service requires for creating tokens (see its --new-token-file)"},
 		}, a.serviceTLSFlags(&cmd.token.TLS)...),
 		Action: a.withEnv(withoutArguments(cmd.run)),
 	})
@@ -182,7 +187,11 @@ EXAMPLE:
 EXIT STATUS:
    75   the cluster has no quorum, or a deletion failed
    78   the token does not exist, or the cluster denies access (credentials or TLS)`,
-		Flags:  []cli.Flag{a.formatFlag(), &cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the registrations that would be deleted"}, a.unitFlag(), a.configFlag()},
+		Flags: []cli.Flag{
+			a.formatFlag(),
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the registrations that would be deleted"},
+			a.unitFlag(), a.configFlag(),
+		},
 		Action: a.withTokenConfig(cmd.run),
 	})
 }
@@ -229,7 +238,8 @@ EXIT STATUS:
    75   the discovery service does not respond
    78   the secret is wrong, or the token does not exist`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")", Sources: a.variable("discovery-secret-file")},
+			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Sources: a.variable("discovery-secret-file"),
+				Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")"},
 		}, a.serviceTLSFlags(&cmd.tls)...),
 		Action: a.withEnv(cmd.run),
 	})
@@ -306,10 +316,14 @@ func (cmd *discoveryServeCmd) run(ctx context.Context, _ *cli.Command) error {
 func (cmd *discoveryServeCmd) serviceFlags() []cli.Flag {
 	o := &cmd.service
 	return help.Group("Service",
-		&cli.StringFlag{Name: "listen", Destination: &o.Listen, Value: "127.0.0.1:8087", Usage: "`address` to listen on, unless systemd passes a socket", Sources: cmd.variable("discovery-listen")},
-		&cli.StringFlag{Name: "url", Destination: &o.URL, Usage: "`URL` at which clients reach the service (default: the URL of their request)", Sources: cmd.variable("discovery-url")},
-		&cli.StringFlag{Name: "new-token-file", Destination: &o.NewTokenFile, Usage: "`file` with a secret that clients must send to create a token (Authorization: Bearer SECRET)", Sources: cmd.variable("discovery-new-token-file")},
-		&cli.StringFlag{Name: "admin-token-file", Destination: &o.AdminTokenFile, Usage: "`file` with a secret that allows a client to delete any token (with discovery delete)", Sources: cmd.variable("discovery-admin-token-file")},
+		&cli.StringFlag{Name: "listen", Destination: &o.Listen, Value: "127.0.0.1:8087", Sources: cmd.variable("discovery-listen"),
+			Usage: "`address` to listen on, unless systemd passes a socket"},
+		&cli.StringFlag{Name: "url", Destination: &o.URL, Sources: cmd.variable("discovery-url"),
+			Usage: "`URL` at which clients reach the service (default: the URL of their request)"},
+		&cli.StringFlag{Name: "new-token-file", Destination: &o.NewTokenFile, Sources: cmd.variable("discovery-new-token-file"),
+			Usage: "`file` with a secret that clients must send to create a token (Authorization: Bearer SECRET)"},
+		&cli.StringFlag{Name: "admin-token-file", Destination: &o.AdminTokenFile, Sources: cmd.variable("discovery-admin-token-file"),
+			Usage: "`file` with a secret that allows a client to delete any token (with discovery delete)"},
 	)
 }
 
@@ -319,26 +333,43 @@ func (cmd *discoveryServeCmd) serviceFlags() []cli.Flag {
 func (cmd *discoveryServeCmd) storeFlags() []cli.Flag {
 	o := &cmd.service
 	return help.Group("Store",
-		tracked(&o.Given.Data, &cli.StringFlag{Name: "data", Destination: &o.Data, Value: "elastic-etcd-discovery.db", Usage: "`file` in which to store the tokens", Sources: cmd.variable("discovery-data")}),
-		tracked(&o.Given.Endpoints, &cli.StringFlag{Name: "endpoints", Destination: &o.Endpoints, Usage: "client `URLs` of an etcd 3 cluster in which to store the tokens instead of --data; any number of instances can share it", Sources: cmd.variable("discovery-store-endpoints")}),
+		tracked(&o.Given.Data, &cli.StringFlag{Name: "data", Destination: &o.Data, Value: "elastic-etcd-discovery.db", Sources: cmd.variable("discovery-data"),
+			Usage: "`file` in which to store the tokens"}),
+		tracked(&o.Given.Endpoints, &cli.StringFlag{Name: "endpoints", Destination: &o.Endpoints, Sources: cmd.variable("discovery-store-endpoints"),
+			Usage: "client `URLs` of an etcd 3 cluster in which to store the tokens instead of --data; " +
+				"any number of instances can share it"}),
 		&cli.StringFlag{Name: "cacert", Destination: &o.StoreTLS.CA, Usage: "CA `file` to verify https --endpoints", Sources: cmd.variable("discovery-store-cacert")},
-		&cli.StringFlag{Name: "cert", Destination: &o.StoreTLS.Cert, Usage: "client certificate `file` for --endpoints", Sources: cmd.variable("discovery-store-cert")},
+		&cli.StringFlag{Name: "cert", Destination: &o.StoreTLS.Cert, Sources: cmd.variable("discovery-store-cert"),
+			Usage: "client certificate `file` for --endpoints"},
 		&cli.StringFlag{Name: "key", Destination: &o.StoreTLS.Key, Usage: "private key `file` for --cert", Sources: cmd.variable("discovery-store-key")},
-		&cli.StringFlag{Name: "user", Destination: &o.Login.User, Usage: "user `name` for the etcd cluster at --endpoints", Sources: cmd.variable("discovery-store-user")},
-		&cli.StringFlag{Name: "password-file", Destination: &o.Login.PasswordFile, Usage: "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)", Sources: cmd.variable("discovery-store-password-file")},
+		&cli.StringFlag{Name: "user", Destination: &o.Login.User, Sources: cmd.variable("discovery-store-user"),
+			Usage: "user `name` for the etcd cluster at --endpoints"},
+		&cli.StringFlag{Name: "password-file", Destination: &o.Login.PasswordFile, Sources: cmd.variable("discovery-store-password-file"),
+			Usage: "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)"},
 	)
 }
 
 func (cmd *discoveryServeCmd) limitFlags() []cli.Flag {
 	o := &cmd.service
 	return help.Group("Limits",
-		&cli.DurationFlag{Name: "expire", Destination: &o.Ages.Open, Value: 30 * 24 * time.Hour, Usage: "delete tokens that are still incomplete after this long (0: never)", Sources: cmd.variable("discovery-expire")},
-		&cli.DurationFlag{Name: "expire-complete", Destination: &o.Ages.Idle, Usage: "delete complete tokens that no host has read for this long (0: never; otherwise at least 720h)", Sources: cmd.variable("discovery-expire-complete")},
-		&cli.IntFlag{Name: "data-limit", Destination: &o.DataLimit, Value: 1024, Usage: "stop creating tokens once the store reaches this many `megabytes`; applies to --data, and to an etcd that reports no quota (0: no limit)", Sources: cmd.variable("discovery-data-limit")},
-		tracked(&o.Given.AddressTokens, &cli.IntFlag{Name: "address-tokens", Destination: &o.AddressTokens, Value: 2000, Usage: "maximum `number` of tokens that one address (for IPv6, one /64) can create (0: no limit)", Sources: cmd.variable("discovery-address-tokens")}),
-		tracked(&o.Given.AddressLimit, &cli.IntFlag{Name: "address-limit", Destination: &o.AddressLimit, Usage: "maximum `megabytes` that the tokens of one address and their registrations can use (default: an eighth of the store's limit; 0: no limit)", HideDefault: true, Sources: cmd.variable("discovery-address-limit")}),
-		&cli.FloatFlag{Name: "rate", Destination: &o.Rate, Value: 2000, Usage: "maximum `number` of requests per second from one address (0: no limit, for use behind a load balancer)", Sources: cmd.variable("discovery-rate")},
-		&cli.FloatFlag{Name: "new-rate", Destination: &o.NewRate, Value: 20, Usage: "maximum `number` of new tokens per second for one address (0: no limit)", Sources: cmd.variable("discovery-new-rate")},
+		&cli.DurationFlag{Name: "expire", Destination: &o.Ages.Open, Value: 30 * 24 * time.Hour, Sources: cmd.variable("discovery-expire"),
+			Usage: "delete tokens that are still incomplete after this long (0: never)"},
+		&cli.DurationFlag{Name: "expire-complete", Destination: &o.Ages.Idle, Sources: cmd.variable("discovery-expire-complete"),
+			Usage: "delete complete tokens that no host has read for this long (0: never; otherwise at least 720h)"},
+		&cli.IntFlag{Name: "data-limit", Destination: &o.DataLimit, Value: 1024, Sources: cmd.variable("discovery-data-limit"),
+			Usage: "stop creating tokens once the store reaches this many `megabytes`; " +
+				"applies to --data, and to an etcd that reports no quota (0: no limit)"},
+		tracked(&o.Given.AddressTokens, &cli.IntFlag{Name: "address-tokens", Destination: &o.AddressTokens, Value: 2000,
+			Sources: cmd.variable("discovery-address-tokens"),
+			Usage:   "maximum `number` of tokens that one address (for IPv6, one /64) can create (0: no limit)"}),
+		tracked(&o.Given.AddressLimit, &cli.IntFlag{Name: "address-limit", Destination: &o.AddressLimit, HideDefault: true,
+			Sources: cmd.variable("discovery-address-limit"),
+			Usage: "maximum `megabytes` that the tokens of one address and their registrations can use (default: " +
+				"an eighth of the store's limit; 0: no limit)"}),
+		&cli.FloatFlag{Name: "rate", Destination: &o.Rate, Value: 2000, Sources: cmd.variable("discovery-rate"),
+			Usage: "maximum `number` of requests per second from one address (0: no limit, for use behind a load balancer)"},
+		&cli.FloatFlag{Name: "new-rate", Destination: &o.NewRate, Value: 20, Sources: cmd.variable("discovery-new-rate"),
+			Usage: "maximum `number` of new tokens per second for one address (0: no limit)"},
 	)
 }
 
@@ -347,7 +378,9 @@ func (cmd *discoveryServeCmd) servingTLSFlags() []cli.Flag {
 	return help.Group("TLS",
 		&cli.StringFlag{Name: "cert-file", Destination: &o.CertFile, Usage: "certificate `file` to serve https with", Sources: cmd.variable("discovery-cert-file")},
 		&cli.StringFlag{Name: "key-file", Destination: &o.KeyFile, Usage: "private key `file` for --cert-file", Sources: cmd.variable("discovery-key-file")},
-		&cli.StringFlag{Name: "trusted-ca-file", Destination: &o.TrustedCAFile, Usage: "require client certificates signed by the CA in this `file`", Sources: cmd.variable("discovery-trusted-ca-file")},
-		&cli.BoolFlag{Name: "client-cert-auth", Destination: &o.ClientCertAuth, Usage: "fail unless --trusted-ca-file is set; accepted because etcd has the same flag", Sources: cmd.variable("discovery-client-cert-auth")},
+		&cli.StringFlag{Name: "trusted-ca-file", Destination: &o.TrustedCAFile, Sources: cmd.variable("discovery-trusted-ca-file"),
+			Usage: "require client certificates signed by the CA in this `file`"},
+		&cli.BoolFlag{Name: "client-cert-auth", Destination: &o.ClientCertAuth, Sources: cmd.variable("discovery-client-cert-auth"),
+			Usage: "fail unless --trusted-ca-file is set; accepted because etcd has the same flag"},
 	)
 }

@@ -54,7 +54,9 @@ EXIT STATUS:
    78   the data directory belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "since", Destination: &cmd.since, Value: "24h", Usage: "begin the report at this `time`: " + timespec.Examples},
-			&cli.StringFlag{Name: "until", Destination: &cmd.until, Usage: "end the report at this `time`; without --since, it covers the 24 hours before; the risks shown are always the current ones"},
+			&cli.StringFlag{Name: "until", Destination: &cmd.until,
+				Usage: "end the report at this `time`; without --since, it covers the 24 hours before; " +
+					"the risks shown are always the current ones"},
 			&cli.StringFlag{Name: "o", Destination: &a.common.format, Value: "text", Usage: "`text|json|html`: output format"},
 			a.unitFlag(), a.configFlag(),
 		},

@@ -53,11 +53,13 @@ EXIT STATUS:
    75   no quorum responds; the file is left unchanged
    78   a different cluster responds, access was denied, or no voter has a usable URL`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "o", Destination: &f.Format.Kind, Value: "text", Usage: "`text|env|json`: output format: a comma-separated list, a variable assignment, or JSON"},
+			&cli.StringFlag{Name: "o", Destination: &f.Format.Kind, Value: "text",
+				Usage: "`text|env|json`: output format: a comma-separated list, a variable assignment, or JSON"},
 			&cli.StringFlag{Name: "variable", Destination: &f.Format.Variable, Value: endpoints.DefaultVariable, Usage: "`name` of the variable for -o env"},
 			&cli.BoolFlag{Name: "no-scheme", Destination: &f.Format.NoScheme, Usage: "write HOST:PORT instead of URLs, as Patroni expects"},
 			&cli.StringFlag{Name: "write", Destination: &f.Path, Usage: "update this `file` instead of printing the list"},
-			&cli.StringFlag{Name: "run", Destination: &f.Program, Usage: "after the file has changed, run this `program` with the file's path as its argument; it is run without a shell"},
+			&cli.StringFlag{Name: "run", Destination: &f.Program,
+				Usage: "after the file has changed, run this `program` with the file's path as its argument; it is run without a shell"},
 			&cli.StringFlag{Name: "accept", Destination: &cmd.accept, Usage: "accept the cluster with this `ID` instead of the one that an earlier run has saved"},
 			a.unitFlag(), a.configFlag(),
 		},

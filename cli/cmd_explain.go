@@ -48,7 +48,8 @@ EXAMPLES:
 }
 
 func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
-	show, known := map[string]func(io.Writer, explain.Query, []explain.Decision) error{"text": explain.WriteText, "json": explain.WriteJSON, "html": explain.WriteHTML}[cmd.format]
+	type writer func(io.Writer, explain.Query, []explain.Decision) error
+	show, known := map[string]writer{"text": explain.WriteText, "json": explain.WriteJSON, "html": explain.WriteHTML}[cmd.format]
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.format)
 	}

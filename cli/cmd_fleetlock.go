@@ -32,7 +32,10 @@ is back. Only root and system users can make requests, not ordinary users who ar
 EXAMPLE, in /etc/zincati/config.d/50-etcd.toml:
    updates.strategy = "fleet_lock"
    updates.fleet_lock.base_url = "http://127.0.0.1:8088/"`,
-		Flags:  []cli.Flag{&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port to listen on", Value: "127.0.0.1:8088"}, a.unitFlag(), a.configFlag()},
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port to listen on", Value: "127.0.0.1:8088"},
+			a.unitFlag(), a.configFlag(),
+		},
 		Action: a.withWholeConfig(withoutArguments(cmd.run)),
 	})
 }

@@ -34,7 +34,10 @@ EXAMPLE:
 EXIT STATUS:
     0   it is safe to stop etcd
    75   the lock could not be taken within --timeout`,
-		Flags:  []cli.Flag{&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "release this host's restart lock"}, a.formatFlag(), a.unitFlag(), a.configFlag()},
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "release this host's restart lock"},
+			a.formatFlag(), a.unitFlag(), a.configFlag(),
+		},
 		Action: a.withWholeConfig(withoutArguments(cmd.run)),
 	})
 }

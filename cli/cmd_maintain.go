@@ -84,11 +84,14 @@ func maintainCommand(a *app) *cli.Command {
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the tasks that are due, and change nothing"},
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "only free up space in a cluster that has reached its quota"},
-			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom, Usage: "with --nospace: assume that the other members' disks have room for a copy of the database"},
+			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom,
+				Usage: "with --nospace: assume that the other members' disks have room for a copy of the database"},
 			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
 			a.stringFlag(&cmd.defrag.When, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
 			a.stringFlag(&cmd.defrag.Hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
-			a.stringFlag(&cmd.defrag.Despite, "defrag-despite", "", "defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, so clients may have to wait), defect (this etcd version can corrupt its data)"),
+			a.stringFlag(&cmd.defrag.Despite, "defrag-despite", "",
+				"defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, "+
+					"so clients may have to wait), defect (this etcd version can corrupt its data)"),
 			a.formatFlag(), a.unitFlag(), a.configFlag(),
 		}, a.endpointsFileFlags(&cmd.file)...),
 		Action: a.withWholeConfig(a.withTextOrJSON(cmd.run)),
@@ -122,7 +125,16 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
 	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
-	run := maintain.Run{Host: h, Endpoints: cmd.file, Defrag: defrag, DryRun: cmd.dryRun, Hashes: cmd.hashes, Open: cmd.openForRollout, Unit: t, Version: version()}
+	run := maintain.Run{
+		Host:      h,
+		Endpoints: cmd.file,
+		Defrag:    defrag,
+		DryRun:    cmd.dryRun,
+		Hashes:    cmd.hashes,
+		Open:      cmd.openForRollout,
+		Unit:      t,
+		Version:   version(),
+	}
 	report, failed := run.RunTasks(ctx)
 	omitEmptyReport := failed != nil || logging.UnderJournal() // the timer must not log a line every minute
 	if len(report.Done) == 0 && !asJSON && omitEmptyReport {

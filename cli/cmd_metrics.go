@@ -51,7 +51,7 @@ EXIT STATUS: 0 even if the cluster has no quorum or does not respond. The metric
 }
 
 func (a *app) metricsDirFlag(to *string) cli.Flag {
-	return &cli.StringFlag{Name: "metrics-dir", Destination: to, Usage: "write metrics to this `directory` (node_exporter's --collector.textfile.directory)", Sources: a.variable("metrics-dir")}
+	return a.stringFlag(to, "metrics-dir", "", "write metrics to this `directory` (node_exporter's --collector.textfile.directory)")
 }
 
 func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {

@@ -39,8 +39,10 @@ EXAMPLE:
 			a.unitFlagWithUsage("plan what apply would do for this `unit`; flags default to its settings"),
 			a.configFlag(),
 			tracked(&cmd.promotesGiven, &cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "plan as for apply --promotes: join as a learner"}),
-			&cli.BoolFlag{Name: "standby", Destination: &cmd.standby, Usage: "plan as for apply --standby: wait for a free slot if the cluster is full", Sources: a.variable("standby")},
-			&cli.StringFlag{Name: "observation", Destination: &cmd.observation, Usage: "instead of contacting the cluster, use the observation in this `file`, which is the JSON output of an earlier plan"},
+			a.boolFlag(&cmd.standby, "standby", false, "plan as for apply --standby: wait for a free slot if the cluster is full"),
+			&cli.StringFlag{Name: "observation", Destination: &cmd.observation,
+				Usage: "instead of contacting the cluster, use the observation in this `file`, " +
+					"which is the JSON output of an earlier plan"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			a.ignoresConfig = cmd.observation != ""

@@ -60,7 +60,8 @@ func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 		return try()
 	}
 	if flag := promote.FlagWithPassword(cmd.args); flag != "" {
-		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: move the password in %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
+		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: "+
+			"move the password in %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
 	if cmd.common.unit == "" {
 		return exit.Usagef("--no-block needs the unit that runs etcd: pass --unit=UNIT")

@@ -97,7 +97,8 @@ func (cmd *recoverCollectCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.writeJSON(cmd.out, "the description of this host's data", s); err != nil {
 		return err
 	}
-	log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d", s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
+	log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
+		s.DataDir, s.Member, s.Name, s.Cluster, s.LastTerm, s.LastIndex)
 	log.Info("what to do: copy the files from all hosts to one host, and run there: elastic-etcd recover plan FILE...")
 	return nil
 }

@@ -68,7 +68,8 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	}
 	defer h.Close()
 	if h.Settings.CAs == nil {
-		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup. If the cluster has no secret, set --cluster-size on all hosts instead")
+		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup. " +
+			"If the cluster has no secret, set --cluster-size on all hosts instead")
 	}
 	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
 		return err

@@ -52,9 +52,11 @@ EXIT STATUS:
         the restart causes an outage and --yes is missing, or Patroni must be paused first`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "all", Destination: &cmd.all, Usage: "restart all members, one at a time"},
-			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged, Usage: "restart only if the binary, the settings or the trusted CAs differ from those of the running etcd"},
+			&cli.BoolFlag{Name: "if-changed", Destination: &cmd.restart.IfChanged,
+				Usage: "restart only if the binary, the settings or the trusted CAs differ from those of the running etcd"},
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.restart.Yes, Usage: "accept the outage that a restart causes in a cluster of one or two voters"},
-			&cli.BoolFlag{Name: "ignore-lost-endpoints", Destination: &cmd.restart.IgnoreLostEndpoints, Usage: "continue even if a member stops serving the JSON gateway, the v2 API or a client URL"},
+			&cli.BoolFlag{Name: "ignore-lost-endpoints", Destination: &cmd.restart.IgnoreLostEndpoints,
+				Usage: "continue even if a member stops serving the JSON gateway, the v2 API or a client URL"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "only print what would be done, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),

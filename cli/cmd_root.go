@@ -21,9 +21,11 @@ type printCmd struct {
 // flags returns the flags of the root command that no other command inherits.
 func (cmd *printCmd) flags() []cli.Flag {
 	return help.Group("Output",
-		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Usage: "`env|dropin|flags|json|yaml`: format of etcd's configuration; yaml prints --config-file with the decision merged in", Local: true},
+		&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "env", Local: true,
+			Usage: "`env|dropin|flags|json|yaml`: format of etcd's configuration; yaml prints --config-file with the decision merged in"},
 		&cli.BoolFlag{Name: "export", Destination: &cmd.export, Usage: "with -o env: begin each line with export", Sources: cmd.variable("export"), Local: true},
-		&cli.StringFlag{Name: "requires", Destination: &cmd.requires, Value: "yes", Usage: "`yes|no`: with -o dropin: make etcd's unit require elastic-etcd.service", Sources: cmd.variable("requires"), Local: true},
+		&cli.StringFlag{Name: "requires", Destination: &cmd.requires, Value: "yes", Sources: cmd.variable("requires"), Local: true,
+			Usage: "`yes|no`: with -o dropin: make etcd's unit require elastic-etcd.service"},
 	)
 }
 

@@ -81,8 +81,10 @@ EXIT STATUS:
    75   a member is down, a host does not respond, or the command was interrupted
    78   the applications need new files, a host cannot perform a step, or no rotation has begun`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "clients-have", Destination: &cmd.rotate.ClientsHave, Usage: "confirm the next step by stating `what` every application now has: both-cas or new-certificates"},
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.rotate.Yes, Usage: "accept the outage that a restart causes in a cluster of one or two voters; this does not replace --clients-have"},
+			&cli.StringFlag{Name: "clients-have", Destination: &cmd.rotate.ClientsHave,
+				Usage: "confirm the next step by stating `what` every application now has: both-cas or new-certificates"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.rotate.Yes,
+				Usage: "accept the outage that a restart causes in a cluster of one or two voters; this does not replace --clients-have"},
 			ignorePatroniFlag(&cmd.rotate.IgnorePatroni),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.rotate.DryRun, Usage: "only print the remaining steps, and change nothing"},
 			a.formatFlag(), a.unitFlag(), a.configFlag(),

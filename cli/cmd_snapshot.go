@@ -80,11 +80,15 @@ const snapshotBucketUsage = "upload encrypted snapshots to this `URL`, s3://BUCK
 func (cmd *snapshotSaveCmd) flags() []cli.Flag {
 	a := cmd.app
 	return []cli.Flag{
-		&cli.StringFlag{Name: "dir", Destination: &cmd.save.Dir, Value: backup.DefaultDir, Usage: "`directory` of the snapshots", Sources: a.variable("snapshot-dir")},
-		&cli.IntFlag{Name: "keep", Destination: &cmd.save.Keep, Value: backup.DefaultKeep, Usage: "`number` of this cluster's snapshots to keep", Sources: a.variable("snapshot-keep")},
-		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.save.Recipients, Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several", Sources: a.variable("snapshot-recipient")},
+		&cli.StringFlag{Name: "dir", Destination: &cmd.save.Dir, Value: backup.DefaultDir, Sources: a.variable("snapshot-dir"),
+			Usage: "`directory` of the snapshots"},
+		&cli.IntFlag{Name: "keep", Destination: &cmd.save.Keep, Value: backup.DefaultKeep, Sources: a.variable("snapshot-keep"),
+			Usage: "`number` of this cluster's snapshots to keep"},
+		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.save.Recipients, Sources: a.variable("snapshot-recipient"),
+			Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several"},
 		&cli.StringFlag{Name: "bucket", Destination: &cmd.save.Bucket, Usage: snapshotBucketUsage, Sources: a.variable("snapshot-bucket")},
-		&cli.StringFlag{Name: "run", Destination: &cmd.save.Program, Usage: "run this executable `file` with the path of the new snapshot as its argument", Sources: a.variable("snapshot-run")},
+		&cli.StringFlag{Name: "run", Destination: &cmd.save.Program, Sources: a.variable("snapshot-run"),
+			Usage: "run this executable `file` with the path of the new snapshot as its argument"},
 		a.metricsDirFlag(&cmd.save.MetricsDir),
 	}
 }
@@ -188,7 +192,8 @@ func identityFlag() cli.Flag {
 }
 
 func formerSecretFlag() cli.Flag {
-	return &cli.StringFlag{Name: "former-secret-file", Usage: "also accept a snapshot in a bucket that was signed with the secret in this `file`, before a rotation"}
+	return &cli.StringFlag{Name: "former-secret-file",
+		Usage: "also accept a snapshot in a bucket that was signed with the secret in this `file`, before a rotation"}
 }
 
 // snapshotSource returns the snapshot that the argument and --identity name.

@@ -52,7 +52,8 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "defects", Destination: &cmd.status.Defects, Usage: "describe the known defects of the etcd versions that the members run"},
 			a.unitFlag(),
 			a.configFlag(),
-			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.status.CanStop, Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
+			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.status.CanStop,
+				Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
 		},
 		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
 	})

@@ -77,7 +77,15 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) err
 		return err
 	}
 	defer disconnect()
-	run := upgrade.Run{Member: cmd.upgradeHandler(h, t), Goal: goal, Yes: cmd.yes, IgnorePatroni: cmd.ignorePatroni, Root: cmd.hostRoot, Snapshots: backup.BeforeUpgrade(cmd.env), Out: cmd.stdout}
+	run := upgrade.Run{
+		Member:        cmd.upgradeHandler(h, t),
+		Goal:          goal,
+		Yes:           cmd.yes,
+		IgnorePatroni: cmd.ignorePatroni,
+		Root:          cmd.hostRoot,
+		Snapshots:     backup.BeforeUpgrade(cmd.env),
+		Out:           cmd.stdout,
+	}
 	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.progressMeter(h.Reporter.Log)
 	if asJSON {
 		run.Out = io.Discard

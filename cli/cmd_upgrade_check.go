@@ -45,7 +45,9 @@ It exits with status 0 if all of the following are true:
 EXAMPLE:
    elastic-etcd upgrade-check --to=3.6.16`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "to", Destination: &cmd.to, Usage: "`version` that you plan to install, or the minor version of an installed package (default: the version of the installed etcd)"},
+			&cli.StringFlag{Name: "to", Destination: &cmd.to,
+				Usage: "`version` that you plan to install, " +
+					"or the minor version of an installed package (default: the version of the installed etcd)"},
 			a.formatFlag(),
 			a.unitFlag(),
 			a.configFlag(),

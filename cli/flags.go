@@ -52,18 +52,31 @@ func (a *app) fleetFlags() []cli.Flag {
 	o := &a.options.Fleet
 	return help.Group("Settings that can be the same on all hosts",
 		a.stringFlag(&o.SecretFile, "secret-file", "", "`file` with the cluster's secret, from which this host derives the CA that signs its certificates"),
-		tracked(&a.options.Given.Source, a.stringFlag(&o.Hosts, "hosts", "", "comma-separated `list` of the cluster's hosts, each as ADDRESS, NAME=ADDRESS or a DNS name; the number of hosts is the default cluster size")),
-		a.stringFlag(&o.Address, "address", "", "this host's `address`, or the subnet or interface to take it from (default: its address in --hosts, otherwise the one on the route to those hosts)"),
-		&cli.BoolFlag{Name: "new", Destination: &o.New, Usage: "allow the listed hosts to bootstrap the cluster if it has never existed; omit it on hosts that join later"},
-		a.boolFlag(&o.Group, "group", false, "the hosts belong to an auto-scaling group: each host leaves the cluster when it powers off, and the cluster grows and shrinks with the group"),
-		a.stringFlag(&a.options.Auth, "auth", "yes", "`yes|no`: enable authentication when a cluster is bootstrapped with a secret; with no, only mutual TLS protects it"),
+		tracked(&a.options.Given.Source, a.stringFlag(&o.Hosts, "hosts", "",
+			"comma-separated `list` of the cluster's hosts, each as ADDRESS, NAME=ADDRESS or a DNS name; "+
+				"the number of hosts is the default cluster size")),
+		a.stringFlag(&o.Address, "address", "",
+			"this host's `address`, or the subnet or interface to take it from (default: its address in --hosts, "+
+				"otherwise the one on the route to those hosts)"),
+		&cli.BoolFlag{Name: "new", Destination: &o.New,
+			Usage: "allow the listed hosts to bootstrap the cluster if it has never existed; omit it on hosts that join later"},
+		a.boolFlag(&o.Group, "group", false,
+			"the hosts belong to an auto-scaling group: "+
+				"each host leaves the cluster when it powers off, and the cluster grows and shrinks with the group"),
+		a.stringFlag(&a.options.Auth, "auth", "yes",
+			"`yes|no`: enable authentication when a cluster is bootstrapped with a secret; with no, only mutual TLS protects it"),
 		a.durationFlag(&o.Compaction, "auto-compaction", 0, "how long etcd keeps old revisions, unless etcd's own settings configure that; setup sets one hour"),
 		a.stringFlag(&a.options.Priority, "priority", "", "`yes|no`: give etcd's unit a higher priority for CPU, I/O and memory; setup sets yes on a new host"),
-		a.stringFlag(&a.options.PreVote, "pre-vote", "", "`yes|no`: enable etcd's pre-vote, unless etcd's own settings configure it; setup sets yes on a new host with etcd 3.4"),
-		a.stringFlag(&o.TLSDir, "tls-dir", "", "`directory` for the certificates that are derived from the secret (default: /var/lib/elastic-etcd/tls if etcd runs in a unit, otherwise DATA-DIR.tls)"),
-		a.stringFlag(&o.CertNames, "cert-names", "", "comma-separated `list` of additional DNS names and addresses for the member's certificate, such as those of a load balancer"),
+		a.stringFlag(&a.options.PreVote, "pre-vote", "",
+			"`yes|no`: enable etcd's pre-vote, unless etcd's own settings configure it; setup sets yes on a new host with etcd 3.4"),
+		a.stringFlag(&o.TLSDir, "tls-dir", "",
+			"`directory` for the certificates that are derived from the secret (default: "+
+				"/var/lib/elastic-etcd/tls if etcd runs in a unit, otherwise DATA-DIR.tls)"),
+		a.stringFlag(&o.CertNames, "cert-names", "",
+			"comma-separated `list` of additional DNS names and addresses for the member's certificate, such as those of a load balancer"),
 		a.boolFlag(&o.CloseHTTP, "close-http", false, "finish a migration from http to https: stop serving http, because no application needs it any more"),
-		a.durationFlag(&o.CertLifetime, "cert-lifetime", 365*24*time.Hour, "how long the certificates that are derived from the secret are valid; they are renewed after half of that time"),
+		a.durationFlag(&o.CertLifetime, "cert-lifetime", 365*24*time.Hour,
+			"how long the certificates that are derived from the secret are valid; they are renewed after half of that time"),
 	)
 }
 
@@ -71,29 +84,51 @@ func (a *app) hostFlags() []cli.Flag {
 	o := &a.options
 	return help.Group("This host",
 		tracked(&o.Given.Name, a.stringFlag(&o.Name, "name", "", "`name` of this host's member, which must be unique in the cluster")),
-		tracked(&o.Given.PeerURLs, a.stringFlag(&o.PeerURLs, "initial-advertise-peer-urls", settings.DefaultPeerURL, "comma-separated peer `URLs` of this host; with --hosts or a secret, they are derived from its address")),
+		tracked(&o.Given.PeerURLs, a.stringFlag(&o.PeerURLs, "initial-advertise-peer-urls", settings.DefaultPeerURL,
+			"comma-separated peer `URLs` of this host; with --hosts or a secret, they are derived from its address")),
 		tracked(&o.Given.DataDir, a.stringFlag(&o.DataDir, "data-dir", "", "etcd's data `directory` (default: the one that etcd's unit sets, otherwise NAME.etcd)")),
 		tracked(&o.Given.WALDir, a.stringFlag(&o.WALDir, "wal-dir", "", "etcd's WAL `directory`, if it is outside the data directory")),
-		a.stringFlag(&a.common.etcdFile, "config-file", "", "etcd's YAML configuration `file`, on a host without systemd; flags default to its settings (default: ETCD_CONFIG_FILE)"),
-		a.stringFlag(&o.DataCheck, "data-check", "refuse", "`refuse|warn`: what to do if etcd's data looks damaged; warn starts etcd as its previous member anyway, and leaves it to etcd to accept or reject the data"),
-		a.stringFlag(&o.EtcdBinary, "etcd-binary", "", "etcd's executable `file`, which is asked for its version and is run instead of a package of etcd (default: the program that the unit runs, or etcd or etcd2 in PATH)"),
-		a.stringFlag(&o.EtcdVersion, "etcd-version", "", "with the packages of etcd, the minor `version` for a new cluster, such as 3.6; otherwise the version of this host's etcd, or \"any\" to join without knowing it"),
-		a.boolFlag(&a.wrapperPassesEnv, "wrapper-passes-env", false, "do not warn if etcd is started by a wrapper that cannot be analyzed; this asserts that the wrapper passes the unit's variables to etcd at every start"),
-		a.stringFlag(&o.PeerProxy, "peer-proxy", "auto", "`auto|yes|no`: whether etcd connects to its peers through HTTP_PROXY and HTTPS_PROXY; auto means yes if etcd's own unit sets these variables and no otherwise, unless only the opposite choice works"),
-		a.stringFlag(&o.Landlock, "landlock", "auto", "`auto|yes|no`: use Landlock to restrict the command to the access that it needs; auto means yes unless a seccomp filter is already active"),
+		a.stringFlag(&a.common.etcdFile, "config-file", "",
+			"etcd's YAML configuration `file`, on a host without systemd; flags default to its settings (default: ETCD_CONFIG_FILE)"),
+		a.stringFlag(&o.DataCheck, "data-check", "refuse",
+			"`refuse|warn`: what to do if etcd's data looks damaged; "+
+				"warn starts etcd as its previous member anyway, and leaves it to etcd to accept or reject the data"),
+		a.stringFlag(&o.EtcdBinary, "etcd-binary", "",
+			"etcd's executable `file`, which is asked for its version and is run instead of a package of etcd (default: "+
+				"the program that the unit runs, or etcd or etcd2 in PATH)"),
+		a.stringFlag(&o.EtcdVersion, "etcd-version", "",
+			"with the packages of etcd, the minor `version` for a new cluster, such as 3.6; "+
+				"otherwise the version of this host's etcd, or \"any\" to join without knowing it"),
+		a.boolFlag(&a.wrapperPassesEnv, "wrapper-passes-env", false,
+			"do not warn if etcd is started by a wrapper that cannot be analyzed; "+
+				"this asserts that the wrapper passes the unit's variables to etcd at every start"),
+		a.stringFlag(&o.PeerProxy, "peer-proxy", "auto",
+			"`auto|yes|no`: whether etcd connects to its peers through HTTP_PROXY and HTTPS_PROXY; "+
+				"auto means yes if etcd's own unit sets these variables and no otherwise, unless only the opposite choice works"),
+		a.stringFlag(&o.Landlock, "landlock", "auto",
+			"`auto|yes|no`: use Landlock to restrict the command to the access that it needs; "+
+				"auto means yes unless a seccomp filter is already active"),
 	)
 }
 
 func (a *app) membershipFlags() []cli.Flag {
 	o := &a.options
 	return help.Group("Membership",
-		a.stringFlag(&o.Strategy, "join-strategy", string(joiner.Replace), "`prepare|add|replace|prune`: which membership changes this host is allowed to make in order to join"),
-		tracked(&o.Given.ClusterSize, a.intFlag(&o.ClusterSize, "cluster-size", joiner.SizeOfDiscovery, "maximum `number` of voters; -1 takes it from --hosts or the discovery token, and 0 means no limit")),
-		a.stringFlag(&o.Learner, "learner", string(joiner.LearnerAuto), "`auto|always|never`: whether to join as a learner first; auto does so if elastic-etcd promote will run afterwards, or if this is the second member"),
+		a.stringFlag(&o.Strategy, "join-strategy", string(joiner.Replace),
+			"`prepare|add|replace|prune`: which membership changes this host is allowed to make in order to join"),
+		tracked(&o.Given.ClusterSize, a.intFlag(&o.ClusterSize, "cluster-size", joiner.SizeOfDiscovery,
+			"maximum `number` of voters; -1 takes it from --hosts or the discovery token, and 0 means no limit")),
+		a.stringFlag(&o.Learner, "learner", string(joiner.LearnerAuto),
+			"`auto|always|never`: whether to join as a learner first; "+
+				"auto does so if elastic-etcd promote will run afterwards, or if this is the second member"),
 		a.stringFlag(&o.StaleData, "stale-data", "archive", "`archive|refuse`: what to do with this host's data if its member has been removed from the cluster"),
-		a.stringFlag(&o.Unrelated, "unrelated", "", "comma-separated `list` of cluster IDs and URLs to ignore, because they are unrelated to this cluster even though they answer at its addresses"),
+		a.stringFlag(&o.Unrelated, "unrelated", "",
+			"comma-separated `list` of cluster IDs and URLs to ignore, "+
+				"because they are unrelated to this cluster even though they answer at its addresses"),
 		a.durationFlag(&o.DeadAfter, "dead-after", time.Minute, "how long a member must be unreachable and make no progress before it is considered dead"),
-		a.boolFlag(&o.TrustUnsigned, "trust-unsigned-records", false, "in a cluster with authentication but no secret, shorten --dead-after by the downtime that is recorded in the cluster, although any user with write access to all keys can forge these records"),
+		a.boolFlag(&o.TrustUnsigned, "trust-unsigned-records", false,
+			"in a cluster with authentication but no secret, shorten --dead-after by the downtime that is recorded in the cluster, "+
+				"although any user with write access to all keys can forge these records"),
 		a.durationFlag(&o.Timeout, "timeout", 5*time.Minute, "maximum total time to wait for other hosts"),
 	)
 }
@@ -108,7 +143,9 @@ func (a *app) accessFlags() []cli.Flag {
 		a.stringFlag(&o.Peer.CA, "peer-trusted-ca-file", "", "CA `file` to verify https peer URLs (default: --cacert)"),
 		a.stringFlag(&o.Peer.Cert, "peer-cert-file", "", "client certificate `file` for https peer URLs (default: --cert)"),
 		a.stringFlag(&o.Peer.Key, "peer-key-file", "", "private key `file` for --peer-cert-file (default: --key)"),
-		a.boolFlag(&o.PeerAutoTLS, "peer-auto-tls", false, "accept the self-signed certificates that etcd's --peer-auto-tls creates for peer URLs; responses from these URLs are treated as unverified"),
+		a.boolFlag(&o.PeerAutoTLS, "peer-auto-tls", false,
+			"accept the self-signed certificates that etcd's --peer-auto-tls creates for peer URLs; "+
+				"responses from these URLs are treated as unverified"),
 		a.stringFlag(&o.Login.User, "user", "", "`name` of the etcd user to log in as, if the cluster has authentication enabled; most commands need the root role"),
 		a.stringFlag(&o.Login.PasswordFile, "password-file", "", "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)"),
 	)
@@ -120,7 +157,8 @@ func (a *app) loggingFlags() []cli.Flag {
 	o := &a.logOptions
 	return help.Group("Logging",
 		&cli.IntFlag{Name: "v", Destination: &o.Verbosity, Usage: "log `level`: 0 logs decisions, 2 also observations, 6 everything"},
-		a.stringFlag(&a.options.HistoryDir, "history-dir", a.hostRoot+statedir.DefaultHistoryDir, "`directory` in which decisions are saved for explain, or \"no\" to save none; the default applies only to root"),
+		a.stringFlag(&a.options.HistoryDir, "history-dir", a.hostRoot+statedir.DefaultHistoryDir,
+			"`directory` in which decisions are saved for explain, or \"no\" to save none; the default applies only to root"),
 		&cli.StringFlag{Name: "log_dir", Destination: &o.Dir, Usage: "also write the log to elastic-etcd.log in this `directory`"},
 		&cli.StringFlag{Name: "stderrthreshold", Destination: &o.StderrThreshold, Value: "INFO", Hidden: true},
 		&cli.BoolFlag{Name: "logtostderr", Destination: &o.ToStderr, Hidden: true},
@@ -137,13 +175,20 @@ func (a *app) sourceFlags() []cli.Flag {
 	return help.Group("Where to find the cluster",
 		tracked(&given.Source, a.stringFlag(&o.DiscoveryURL, "discovery", "", "the cluster's discovery `URL`, as printed by elastic-etcd discovery new")),
 		tracked(&given.Source, a.stringFlag(&o.Endpoints, "endpoints", "", "comma-separated client `URLs` of running members")),
-		tracked(&given.Source, a.stringFlag(&o.InitialCluster, "initial-cluster", "", "the members, as `name=url[,name=url...]`; the cluster is looked for at these URLs, and with --initial-cluster-state=new they are its initial members")),
-		a.stringFlag(&o.InitialClusterState, "initial-cluster-state", joiner.StateExisting, "`new|existing`: new allows the listed members to bootstrap the cluster if it has never existed"),
-		a.stringFlag(&o.InitialClusterToken, "initial-cluster-token", settings.DefaultClusterToken, "cluster `token` for a bootstrap from a list of members; it must be the same on all hosts"),
-		tracked(&given.Source, a.stringFlag(&o.SRVDomain, "discovery-srv", "", "`domain` that has etcd's DNS SRV records (_etcd-server-ssl._tcp, _etcd-server._tcp, and the client records)")),
+		tracked(&given.Source, a.stringFlag(&o.InitialCluster, "initial-cluster", "",
+			"the members, as `name=url[,name=url...]`; "+
+				"the cluster is looked for at these URLs, and with --initial-cluster-state=new they are its initial members")),
+		a.stringFlag(&o.InitialClusterState, "initial-cluster-state", joiner.StateExisting,
+			"`new|existing`: new allows the listed members to bootstrap the cluster if it has never existed"),
+		a.stringFlag(&o.InitialClusterToken, "initial-cluster-token", settings.DefaultClusterToken,
+			"cluster `token` for a bootstrap from a list of members; it must be the same on all hosts"),
+		tracked(&given.Source, a.stringFlag(&o.SRVDomain, "discovery-srv", "",
+			"`domain` that has etcd's DNS SRV records (_etcd-server-ssl._tcp, _etcd-server._tcp, and the client records)")),
 		a.stringFlag(&o.SRVName, "discovery-srv-name", "", "`suffix` of the service names in the SRV records"),
 		a.stringFlag(&o.SRVServer, "discovery-srv-server", "", "`host:port` of the DNS server to query for the SRV records (default: the system's DNS servers)"),
-		tracked(&given.Source, a.stringFlag(&o.Command, "discovery-command", "", "`command` that prints the members' peer addresses, each as an address (with port 2380 implied), host:port or URL; it is run without a shell")),
+		tracked(&given.Source, a.stringFlag(&o.Command, "discovery-command", "",
+			"`command` that prints the members' peer addresses, each as an address (with port 2380 implied), host:port or URL; "+
+				"it is run without a shell")),
 		tracked(&given.ClientPort, a.intFlag(&o.ClientPort, "client-port", 2379, "client `port` to assume for members of which only the peer URL is known")),
 	)
 }
@@ -162,7 +207,8 @@ func (a *app) v3DiscoveryFlags() []cli.Flag {
 		// Hidden, because other users can read a command line. It is accepted because etcd has the
 		// same flag.
 		&cli.StringFlag{Name: "discovery-password", Destination: &o.V3.Password, Sources: a.variable("discovery-password"), Hidden: true},
-		a.boolFlag(&o.V3.InsecureTransport, "discovery-insecure-transport", true, "connect without TLS to discovery endpoints that have no scheme, unless TLS files are given"),
+		a.boolFlag(&o.V3.InsecureTransport, "discovery-insecure-transport", true,
+			"connect without TLS to discovery endpoints that have no scheme, unless TLS files are given"),
 		a.boolFlag(&o.V3.InsecureSkipVerify, "discovery-insecure-skip-tls-verify", false, "do not verify the server certificates of discovery endpoints"),
 		a.durationFlag(&o.V3.DialTimeout, "discovery-dial-timeout", 2*time.Second, "timeout for connecting to a discovery endpoint"),
 		a.durationFlag(&o.V3.RequestTimeout, "discovery-request-timeout", 5*time.Second, "timeout for a request to a discovery endpoint"),
@@ -249,7 +295,8 @@ func readVariables(flags []cli.Flag) error {
 // ignorePatroniFlag returns --ignore-patroni, a flag of every command that restarts members or enables
 // authentication.
 func ignorePatroniFlag(to *bool) cli.Flag {
-	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to, Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
+	return &cli.BoolFlag{Name: "ignore-patroni", Destination: to,
+		Usage: "continue even if an old version of Patroni might demote its primary, or fail at its next start"}
 }
 
 // setDefaults gives the flags of a command that is not on the command line their default values.

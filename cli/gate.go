@@ -60,7 +60,8 @@ func (a *app) refusalPlan(f *exit.Error) joiner.Plan {
 	case f.Code == exit.CodeGate:
 		plan.Exit = joiner.ExitNotNow
 	case a.isGate():
-		plan.Hint = "correct the configuration (elastic-etcd check-config lists the errors), then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
+		plan.Hint = "correct the configuration (elastic-etcd check-config lists the errors), " +
+			"then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
 	}
 	return plan
 }

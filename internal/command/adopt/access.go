@@ -122,7 +122,8 @@ func (a *adoption) checkData(h observer, dataDir string) error {
 	case err != nil:
 		return exit.Refused(err)
 	case !disk.Running:
-		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data directory according to the settings of %s: pass --data-dir=DIRECTORY, with the path as it is on this host", dataDir, a.unit.Name))
+		return exit.Refused(fmt.Errorf("no etcd runs on %q, which is the data directory according to the settings of %s: "+
+			"pass --data-dir=DIRECTORY, with the path as it is on this host", dataDir, a.unit.Name))
 	}
 	return nil
 }

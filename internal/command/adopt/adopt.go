@@ -167,7 +167,8 @@ func (a *adoption) deriveVersion(ctx context.Context, self joiner.Member) {
 		return
 	}
 	for _, p := range etcdProcesses(ctx, a.unit.Manager) {
-		if p.unit == a.unit.Name && p.program != "" && boundedfile.OnlyRoot("/", p.program) == nil { // only root may be able to modify the binary, because root will run it
+		// Only root may be able to modify the binary, because root will run it.
+		if p.unit == a.unit.Name && p.program != "" && boundedfile.OnlyRoot("/", p.program) == nil {
 			a.flags["etcd-binary"], o.EtcdBinary = p.program, p.program
 			return
 		}
@@ -217,13 +218,15 @@ func readableByAll(file string) bool {
 func (a *adoption) warnOfCluster(s joiner.Status, self joiner.Member) {
 	for _, m := range s.Cluster.Members {
 		if m.Health.Reached == "" {
-			a.warnf("member %s at %q does not answer, but counts towards the cluster size: if it is permanently gone, evict it and lower %s", m.ID, m.PeerURLs, environ.OfFlag("cluster-size"))
+			a.warnf("member %s at %q does not answer, but counts towards the cluster size: "+
+				"if it is permanently gone, evict it and lower %s", m.ID, m.PeerURLs, environ.OfFlag("cluster-size"))
 		}
 	}
 	if self.Learner {
 		a.warnf("this member is a learner, and the next start of etcd promotes it to a voter, and so does elastic-etcd maintain")
 	}
 	if s.Voters < 3 {
-		a.warnf("a cluster of %s loses its quorum if a single disk fails, and then no host can join: save snapshots with elastic-etcd snapshot save", format.Count(s.Voters, "voter", "voters"))
+		a.warnf("a cluster of %s loses its quorum if a single disk fails, and then no host can join: "+
+			"save snapshots with elastic-etcd snapshot save", format.Count(s.Voters, "voter", "voters"))
 	}
 }

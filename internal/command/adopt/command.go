@@ -131,10 +131,12 @@ func checkNoBootstrap(f Flags) error {
 func ReportExisting(conf *conffile.Config, given Flags) (Report, error) {
 	text, _ := boundedfile.Read(filepath.Join(conf.Root, confwrite.Path))
 	if !confwrite.WrittenBy(command, string(text), environ.OfFlag("endpoints")+"=", environ.OfFlag("cluster-size")+"=") {
-		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: check it with elastic-etcd check-config, or move it away", sourceOf(conf)))
+		return Report{}, exit.Refused(fmt.Errorf("this host has a configuration already (%s), which adopt does not overwrite: "+
+			"check it with elastic-etcd check-config, or move it away", sourceOf(conf)))
 	}
 	if lines := missingLines(conf.Variables(), given); len(lines) > 0 {
-		return Report{}, exit.Refused(fmt.Errorf("this host was adopted with other settings, which adopt does not overwrite: set %s in %s, and run systemctl daemon-reload", strings.Join(lines, " and "), confwrite.Path))
+		return Report{}, exit.Refused(fmt.Errorf("this host was adopted with other settings, which adopt does not overwrite: "+
+			"set %s in %s, and run systemctl daemon-reload", strings.Join(lines, " and "), confwrite.Path))
 	}
 	return Report{State: Unchanged, Unit: conf.Unit, File: confwrite.Path, Text: string(text), Undo: confwrite.Undo(conf.Unit, string(text))}, nil
 }

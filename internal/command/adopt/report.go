@@ -60,7 +60,8 @@ func (r Report) Write(w io.Writer, asJSON bool) error {
 	}
 	b.WriteString("\n")
 	if r.Generator != nil {
-		fmt.Fprintf(&b, "elastic-etcd's systemd generator is not installed on this host, so the link that the file above mentions makes %s act as the generator.\n", *r.Generator)
+		fmt.Fprintf(&b, "elastic-etcd's systemd generator is not installed on this host, "+
+			"so the link that the file above mentions makes %s act as the generator.\n", *r.Generator)
 	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", format.Printable(warning))

@@ -30,7 +30,8 @@ func RunningUnit(ctx context.Context, name string) (*etcdunit.Target, error) {
 	t, err := etcdunit.Named(ctx, name)
 	if err == nil && !t.Unit.Up {
 		t.Close()
-		return nil, exit.NotNow(fmt.Errorf("%s is not running, and adopt needs a running member to learn about the cluster: run systemctl start %s", name, format.ShellWord(name)))
+		return nil, exit.NotNow(fmt.Errorf("%s is not running, and adopt needs a running member to learn about the cluster: "+
+			"run systemctl start %s", name, format.ShellWord(name)))
 	}
 	return t, err
 }
@@ -54,7 +55,8 @@ func findUnit(ctx context.Context) (string, error) {
 	}
 	switch len(units) {
 	case 0:
-		return "", exit.NotNow(errors.New("no unit of this host runs an etcd, and adopt needs a running member to learn about the cluster: start etcd, or pass --unit=UNIT"))
+		return "", exit.NotNow(errors.New("no unit of this host runs an etcd, " +
+			"and adopt needs a running member to learn about the cluster: start etcd, or pass --unit=UNIT"))
 	case 1:
 		return units[0], nil
 	}

@@ -40,7 +40,8 @@ func ParseOutput(name string, export bool, requires, etcdFile string, env enviro
 	case err != nil:
 		return Output{}, exit.Usagef("-o: %w, %s", err, formatYAML)
 	case etcdFile != "":
-		return Output{}, exit.Usagef("etcd ignores flags and variables when it is started with --config-file: pass -o yaml, and start etcd with the file that this prints")
+		return Output{}, exit.Usagef("etcd ignores flags and variables when it is started with --config-file: " +
+			"pass -o yaml, and start etcd with the file that this prints")
 	case requires != "yes" && requires != "no":
 		return Output{}, exit.Usagef("--requires=%s is not yes or no", requires)
 	}
@@ -115,7 +116,8 @@ func (o Output) noProxyLines(ctx context.Context, h *host.Host, c joiner.EtcdCon
 		if proxied := f.Vars.Proxied(slices.Concat(f.Gateway, f.Peers)); len(proxied) > 0 {
 			effect = fmt.Sprintf("would connect to %s through %s", proxied[0], f.Vars.Describe(proxied[0]))
 		}
-		h.Reporter.Log.Warnf("etcd %s, and %v. Unless the proxy is meant for etcd (--peer-proxy=yes), run this before etcd: export NO_PROXY=%s", effect, err, format.ShellWord(value))
+		h.Reporter.Log.Warnf("etcd %s, and %v. Unless the proxy is meant for etcd (--peer-proxy=yes), run this before etcd: "+
+			"export NO_PROXY=%s", effect, err, format.ShellWord(value))
 	}
 	return lines
 }

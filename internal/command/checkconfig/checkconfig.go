@@ -39,7 +39,8 @@ type Checker struct {
 func (c Checker) Run(ctx context.Context, hostRoot string, out io.Writer, asJSON bool) error {
 	conf, err := conffile.Read(hostRoot)
 	if conf == nil {
-		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
+		return exit.With(joiner.ExitNotConfigured, errors.New("this host has no configuration: run elastic-etcd setup, "+
+			"or write /etc/elastic-etcd/elastic-etcd.conf (there is an example in /usr/share/elastic-etcd/elastic-etcd.conf.example)"))
 	}
 	all := slices.Concat(c.configFindings(ctx, conf, err), maintenanceFindings(conf, c.CheckMaintain), c.firewallFindings(ctx, conf))
 	write := conf.WriteFindings

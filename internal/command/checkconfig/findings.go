@@ -36,13 +36,15 @@ func settingsFindings(s settings.Settings) []conffile.Finding {
 		all = append(all, conffile.Finding{Text: text, Warning: true})
 	}
 	if s.Sources.Bootstrap.Flag == "" && len(s.Sources.Hints) == 0 && len(s.Endpoints) == 0 {
-		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: set ELASTIC_ETCD_HOSTS, or set ELASTIC_ETCD_DISCOVERY to a URL from elastic-etcd discovery new"})
+		all = append(all, conffile.Finding{Text: "no setting says where the cluster is: " +
+			"set ELASTIC_ETCD_HOSTS, or set ELASTIC_ETCD_DISCOVERY to a URL from elastic-etcd discovery new"})
 	}
 	if m := s.LastStart.Moved; m != nil {
 		all = append(all, conffile.Finding{Text: m.Text(s.Policy) + ": correct the setting, or move the data before the next start", Warning: true})
 	}
 	if s.Policy.Defaulted {
-		all = append(all, conffile.Finding{Text: "this host has no peer URL at which other hosts can reach it: set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
+		all = append(all, conffile.Finding{Text: "this host has no peer URL at which other hosts can reach it: " +
+			"set ETCD_INITIAL_ADVERTISE_PEER_URLS=http://ADDRESS:2380", Warning: true})
 	}
 	return all
 }
@@ -84,7 +86,8 @@ func passwordFindings(conf *conffile.Config) []conffile.Finding {
 		file := conf.Variables().Get(environ.OfFlag(flag))
 		password, _ := boundedfile.Line(file)
 		if unseen := boundedfile.Unseen(password); unseen != "" {
-			all = append(all, conffile.Finding{Place: file, Warning: true, Text: "the password " + unseen + ", which is treated as part of the password: remove it unless that is intended"})
+			text := "the password " + unseen + ", which is treated as part of the password: remove it unless that is intended"
+			all = append(all, conffile.Finding{Place: file, Warning: true, Text: text})
 		}
 	}
 	return all
@@ -97,7 +100,8 @@ func sandboxFindings(ctx context.Context, conf *conffile.Config, m etcdunit.Mana
 		Reads:    []string{s.Policy.DataDir, s.Policy.WALDir, s.Client.CA, s.Client.Cert, s.Client.Key, s.Peer.CA, s.Peer.Cert, s.Peer.Key},
 		Defaults: map[string]string{"snapshot-dir": backup.DefaultDir, "history-dir": s.HistoryDir, "data-dir": s.Policy.DataDir, "wal-dir": s.Policy.WALDir},
 	}
-	for _, flag := range []string{"secret-file", "password-file", "discovery-password-file", "discovery-cacert", "discovery-cert", "discovery-key", "discovery-command"} {
+	for _, flag := range []string{"secret-file", "password-file", "discovery-password-file",
+		"discovery-cacert", "discovery-cert", "discovery-key", "discovery-command"} {
 		p.Reads = append(p.Reads, conf.Variables().Get(environ.OfFlag(flag)))
 	}
 	p.Reads = append(p.Reads, conf.Variables().Get("AWS_SHARED_CREDENTIALS_FILE"), conf.Variables().Get("AWS_CA_BUNDLE"))

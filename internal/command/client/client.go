@@ -47,7 +47,8 @@ func warnOfPatronisPrefix(h *host.Host, client etcdauth.Client) {
 		return slices.ContainsFunc(client.Rights, func(r etcdauth.Right) bool { return r.Prefix && strings.HasPrefix(dir, r.Key) })
 	}
 	if len(dirs) > 0 && !slices.ContainsFunc(dirs, isCovered) {
-		h.Reporter.Log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
+		h.Reporter.Log.Warnf("Patroni on this host stores its keys under %q, which %s cannot access; what to do: "+
+			"if the client is meant for this Patroni, run client add again with that --prefix and with --replace", dirs[0], client.Name)
 	}
 }
 
@@ -63,7 +64,8 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 	}
 	behindBalancer := cluster.UseBalancer(issued, balancerNames(ctx, h, cluster.Status.Cluster))
 	if voters := cluster.Status.Voters; voters < size && !behindBalancer {
-		h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
+		h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. "+
+			"Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
 	}
 }
 
@@ -96,7 +98,8 @@ func Remove(ctx context.Context, log *logrus.Logger, cluster *etcdauth.Cluster, 
 	if err != nil {
 		return removal, err
 	}
-	log.Infof("client %s was removed, and the keys that it stored were kept. Its certificate stays valid until the secret is rotated, but gives no access to any key while authentication is enabled", name)
+	log.Infof("client %s was removed, and the keys that it stored were kept. "+
+		"Its certificate stays valid until the secret is rotated, but gives no access to any key while authentication is enabled", name)
 	for _, warning := range append(etcdauth.AfterRemoval(), cluster.Warnings(etcdauth.Auth{On: removal.Auth})...) {
 		log.Warn(warning)
 	}
@@ -119,7 +122,12 @@ func AdminAccess(ctx context.Context, s settings.Settings) (none etcdctl.Access,
 	for _, url := range s.OwnClientURLs {
 		urls = append(urls, etcdconn.Dialer{}.LocalURL(ctx, url))
 	}
-	return etcdctl.Access{Endpoint: strings.Join(urls, ","), CA: dir.Path(membercerts.CAFile), Cert: dir.Path(membercerts.AdminFile), Key: dir.Path(membercerts.AdminKeyFile)}, nil
+	return etcdctl.Access{
+		Endpoint: strings.Join(urls, ","),
+		CA:       dir.Path(membercerts.CAFile),
+		Cert:     dir.Path(membercerts.AdminFile),
+		Key:      dir.Path(membercerts.AdminKeyFile),
+	}, nil
 }
 
 // EnableAuth is auth enable.
@@ -145,5 +153,6 @@ func EnableAuth(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, ig
 
 // ErrNoSecret returns the error for a command that would log in as root, but lacks the secret.
 func ErrNoSecret() error {
-	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup, or pass --secret-file and --hosts")).About("secret-file")
+	return exit.With(exit.CodeUsage, errors.New("this command needs the cluster's secret: "+
+		"run it as root on a host that was set up with elastic-etcd setup, or pass --secret-file and --hosts")).About("secret-file")
 }

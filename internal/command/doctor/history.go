@@ -46,7 +46,8 @@ func historyOf(f Facts) History {
 	gap := func(text string, args ...any) { m.Gaps = append(m.Gaps, fmt.Sprintf(text, args...)) }
 	switch {
 	case !s.Quorum:
-		gap("There is no quorum, so this report shows only the history of this host. The other hosts upload theirs once the quorum is back, so run doctor again a minute or two after that.")
+		gap("There is no quorum, so this report shows only the history of this host. " +
+			"The other hosts upload theirs once the quorum is back, so run doctor again a minute or two after that.")
 	case f.Past.ListErr != nil:
 		gap("This report shows only the history of this host, because the shared history in etcd could not be read: %s.", format.OneLine(f.Past.ListErr))
 	case !m.Shared:
@@ -57,7 +58,8 @@ func historyOf(f Facts) History {
 	historyNeedsRoot := f.Host.IsConfigured && f.Host.needsOwnDir()
 	switch {
 	case !isMember:
-		gap("No member is known on this machine, so it has no local history. A member's history is recorded only while elastic-etcd maintain runs regularly on its host.")
+		gap("No member is known on this machine, so it has no local history. " +
+			"A member's history is recorded only while elastic-etcd maintain runs regularly on its host.")
 	case f.Past.OwnErr != nil:
 		gap("The history of this host could not be read: %s.", format.OneLine(f.Past.OwnErr))
 	case f.Disk.Unread != "" && f.Host.IsRoot:
@@ -99,7 +101,8 @@ func (h Host) remedy() string {
 	case h.HasTimer:
 		return "To record a history, run this on each host: systemctl enable --now " + Timer
 	case h.needsOwnDir():
-		return "To record a history, run this command every minute on each host, and pass the same --history-dir to doctor: " + h.MaintainCommand + " --history-dir ~/.local/state/elastic-etcd"
+		return "To record a history, run this command every minute on each host, " +
+			"and pass the same --history-dir to doctor: " + h.MaintainCommand + " --history-dir ~/.local/state/elastic-etcd"
 	}
 	return "To record a history, run this every minute on each host, for example from cron: " + h.MaintainCommand
 }

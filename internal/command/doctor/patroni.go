@@ -93,7 +93,8 @@ type patroniImpact struct {
 }
 
 func newPatroniImpact(f risk.Facts, all []Failover) patroniImpact {
-	p := patroniImpact{f, patroni.GroupBy(f.Patroni, func(c patroni.Cluster) string { return c.Timeouts.Retry.String() + failsafeText(c) }), map[eventID][]string{}}
+	byTimeouts := func(c patroni.Cluster) string { return c.Timeouts.Retry.String() + failsafeText(c) }
+	p := patroniImpact{f, patroni.GroupBy(f.Patroni, byTimeouts), map[eventID][]string{}}
 	for _, failover := range all {
 		p.promoted[failover.precededBy] = append(p.promoted[failover.precededBy], failover.text(f.Now))
 	}
@@ -141,7 +142,8 @@ func (p patroniImpact) ofIncident(i incident.Incident) (lines []string) {
 		case length < retry:
 			g.Text = fmt.Sprintf("%s was unavailable for about %s, which is less than the retry_timeout of %s", i.Member, length.Round(time.Second), retry)
 		default:
-			g.Text = fmt.Sprintf("this lasted longer than the retry_timeout of %s, but only %s is known to have failed. Patroni switches to another etcd member, unless this is the only one that it knows", retry, i.Member)
+			g.Text = fmt.Sprintf("this lasted longer than the retry_timeout of %s, but only %s is known to have failed. "+
+				"Patroni switches to another etcd member, unless this is the only one that it knows", retry, i.Member)
 		}
 		lines = append(lines, g.String()+p.leaseDefectText(i))
 	}

@@ -25,7 +25,8 @@ func (r Report) summary() []string {
 		lines = append(lines, r.stateText())
 	}
 	if r.SamplesPending {
-		lines = append(lines, "Hosts upload their samples once a minute, and only while there is a quorum. To see the latest events, run doctor again in a minute or two.")
+		lines = append(lines, "Hosts upload their samples once a minute, and only while there is a quorum. "+
+			"To see the latest events, run doctor again in a minute or two.")
 	}
 	return slices.DeleteFunc(slices.Concat(lines, r.History.Gaps, []string{r.History.Remedy}), func(line string) bool { return line == "" })
 }

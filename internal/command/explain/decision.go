@@ -171,7 +171,14 @@ func (d Decision) evidence() []section {
 	for _, other := range d.Otherwise {
 		otherwise = append(otherwise, fmt.Sprintf("%s: %s (%s)", other.If, other.Plan.Step, other.Plan.Reason))
 	}
-	parts := []section{{"result", outcome}, {"then", then}, {"according to", witnesses}, {"cluster", cluster}, {"would differ if", otherwise}, {"replay", []string{d.replayText()}}}
+	parts := []section{
+		{"result", outcome},
+		{"then", then},
+		{"according to", witnesses},
+		{"cluster", cluster},
+		{"would differ if", otherwise},
+		{"replay", []string{d.replayText()}},
+	}
 	return slices.DeleteFunc(parts, func(p section) bool { return len(p.Lines) == 0 })
 }
 

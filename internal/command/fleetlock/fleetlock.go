@@ -39,7 +39,11 @@ func Listen(address string) (net.Listener, error) {
 // Serve answers the clients on this host until ctx is canceled. mayReboot decides on a request for the lock, and
 // isBack decides on a request to release it.
 func Serve(ctx context.Context, l net.Listener, log *logrus.Logger, mayReboot, isBack Question) error {
-	s := &http.Server{Handler: onlyServices(handler(log, mayReboot, isBack)), ReadTimeout: answerTimeout, BaseContext: func(net.Listener) context.Context { return ctx }}
+	s := &http.Server{
+		Handler:     onlyServices(handler(log, mayReboot, isBack)),
+		ReadTimeout: answerTimeout,
+		BaseContext: func(net.Listener) context.Context { return ctx },
+	}
 	context.AfterFunc(ctx, func() { s.Close() })
 	if err := s.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return exit.Unexpected(err)

@@ -46,7 +46,13 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 	cluster := &Cluster{Host: h, File: c.File}
 	cluster.Result = rolloutexec.Result{Command: commandName, DryRun: c.DryRun, Orders: []rolloutexec.Outcome{}}
 	cluster.Begin = func(ctx context.Context, first rollout.Task) (*rolloutexec.Session, error) {
-		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{Title: commandName, DryRun: c.DryRun, Yes: c.Yes, IgnorePatroni: c.IgnorePatroni, OwnHandler: handlers()[first.Verb]})
+		s, err := rolloutexec.Begin(ctx, h, rolloutexec.Options{
+			Title:         commandName,
+			DryRun:        c.DryRun,
+			Yes:           c.Yes,
+			IgnorePatroni: c.IgnorePatroni,
+			OwnHandler:    handlers()[first.Verb],
+		})
 		if err == nil {
 			restart.WarnOfAllDependents(ctx, h, t, s.Status())
 		}

@@ -129,7 +129,8 @@ func (p Handler) withManualSteps(t rollout.Task, err error) error {
 	if t.Verb == rollout.Drop {
 		change = "remove the secret " + t.Secret
 	}
-	return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): on that host run elastic-etcd secret %s %s, or %s in the source from which the file is deployed; then run elastic-etcd secret rotate again", err, t.Verb, t.Secret, change))
+	return exit.Refused(fmt.Errorf("its secret file cannot be changed (%w): on that host run elastic-etcd secret %s %s, "+
+		"or %s in the source from which the file is deployed; then run elastic-etcd secret rotate again", err, t.Verb, t.Secret, change))
 }
 
 // answerTimeout is how long a member may take to answer, for example because it has just restarted.

@@ -54,7 +54,8 @@ func (r *Result) setRoute(route rotation.Route, apps etcdauth.Applications) {
 func (r *Result) finish(apps etcdauth.Applications) {
 	r.Finished, r.Remaining = true, []Stage{}
 	if apps.Exist {
-		text := fmt.Sprintf("finally, remove the CA of %s from the applications, because anyone who knows that secret can impersonate a member to them.\nTo write their new ca.pem, run:", r.Old)
+		text := fmt.Sprintf("finally, remove the CA of %s from the applications, "+
+			"because anyone who knows that secret can impersonate a member to them.\nTo write their new ca.pem, run:", r.Old)
 		r.FinalAdvice = &Question{Text: text, Commands: []string{writeCAs}}
 	}
 }
@@ -74,7 +75,8 @@ func questionOf(needs rotation.Confirmation, route rotation.Route, apps etcdauth
 		q.Commands = []string{fallback}
 		return q
 	}
-	q.Text += "Run the commands below. Then install " + files + " for each application, and reload the application.\nFor an application on this host, --out can be its own directory:"
+	q.Text += "Run the commands below. Then install " + files + " for each application, and reload the application.\n" +
+		"For an application on this host, --out can be its own directory:"
 	for _, name := range apps.Clients {
 		q.Commands = append(q.Commands, renewCommand(name))
 	}
@@ -105,7 +107,8 @@ func (r Result) Text(dryRun bool) string {
 	var b strings.Builder
 	switch {
 	case r.Finished:
-		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\nremove %s from your own copy, and from wherever new hosts get the secret\n", r.New, r.Old)
+		fmt.Fprintf(&b, "the rotation is finished: the members trust only the secret %s\n"+
+			"remove %s from your own copy, and from wherever new hosts get the secret\n", r.New, r.Old)
 		if r.FinalAdvice != nil {
 			b.WriteString(r.FinalAdvice.String())
 		}

@@ -75,7 +75,9 @@ func (w *Rotator) run(ctx context.Context) error {
 		w.result.setRoute(route, w.Applications)
 		next := route.Stages[0]
 		if tries[next.Step] == maxAttempts {
-			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: elastic-etcd status has the details; to retry, run the same command again", route.Title(next.Step), strings.Join(route.Remaining.Names(), ", ")))
+			return exit.NotNow(fmt.Errorf("%s: all hosts have reported success, but the change is not visible on %s: "+
+				"elastic-etcd status has the details; to retry, run the same command again",
+				route.Title(next.Step), strings.Join(route.Remaining.Names(), ", ")))
 		}
 		if w.DryRun {
 			return w.World.RunTask(ctx, taskOf(route))
@@ -96,7 +98,9 @@ func (w *Rotator) refusal(err error, secrets []string) error {
 		return exit.NotNow(err)
 	case errors.Is(err, rotation.ErrNoRotation):
 		file := format.ShellWord(w.File)
-		return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s; what to do: to begin one, add a new secret, copy the file to every host, and run this command again. To add a new secret, run: elastic-etcd secret new >>%s", err, secrets[0], file))
+		return exit.Refused(fmt.Errorf("%w: the members trust only the secret %s; what to do: "+
+			"to begin one, add a new secret, copy the file to every host, and run this command again. "+
+			"To add a new secret, run: elastic-etcd secret new >>%s", err, secrets[0], file))
 	}
 	return exit.Refused(err)
 }
@@ -114,7 +118,8 @@ func (w *Rotator) confirm(ctx context.Context, route rotation.Route) error {
 		w.Confirmed = needs
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("the rotation is paused before %s. Once the applications are ready, run: %s --clients-have=%s", route.Title(route.Stages[0].Step), w.Command, needs))
+	return exit.Refused(fmt.Errorf("the rotation is paused before %s. Once the applications are ready, run: %s --clients-have=%s",
+		route.Title(route.Stages[0].Step), w.Command, needs))
 }
 
 // runStep runs the next step on all hosts.

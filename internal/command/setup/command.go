@@ -171,7 +171,14 @@ func (c *Command) awaitService(ctx context.Context, report *Report, s settings.S
 
 func (c *Command) wait(ctx context.Context, report Report, s settings.Settings) error {
 	_, terminal := render.TerminalSize(c.Stderr)
-	w := Watch{Unit: report.Unit, LacksNew: report.LacksNew, DeadAfter: time.Duration(s.Policy.DeadAfter), Timeout: s.Timeout, Out: c.Stderr, Terminal: terminal && c.Env.Get("TERM") != "dumb"}
+	w := Watch{
+		Unit:      report.Unit,
+		LacksNew:  report.LacksNew,
+		DeadAfter: time.Duration(s.Policy.DeadAfter),
+		Timeout:   s.Timeout,
+		Out:       c.Stderr,
+		Terminal:  terminal && c.Env.Get("TERM") != "dumb",
+	}
 	w.Obstacles = func(ctx context.Context) string { return Obstacles(ctx, c.withoutPlaceholders(ctx, s)) }
 	w.IsVoter = func(ctx context.Context) bool { return IsVoter(ctx, c.withoutPlaceholders(ctx, s)) }
 	return w.Wait(ctx)

@@ -70,7 +70,10 @@ func (r *run) checkReplaceable(d data, p joiner.Policy) error {
 	if r.otherSecret == nil || !d.isMember || d.isUnformed || d.missedRotation {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret (the one in %s), and would lose contact with that cluster if the secret were replaced: give the installed secret to the other hosts, or see "Rotate the secret" in the manual. If the installed secret is the wrong one, and you want to abandon the data of this host, run: %s`,
+	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret (the one in %s), `+
+		`and would lose contact with that cluster if the secret were replaced: `+
+		`give the installed secret to the other hosts, or see "Rotate the secret" in the manual. `+
+		`If the installed secret is the wrong one, and you want to abandon the data of this host, run: %s`,
 		SecretPath, r.abandonCommand(p)))
 }
 
@@ -85,7 +88,8 @@ func (r *run) replaceEarlierSetup(ctx context.Context, d data) error {
 			return exit.Unexpected(err)
 		}
 		if err := checkStillUnformed(d); err != nil && !d.missedRotation {
-			return exit.Refused(fmt.Errorf("the data in %q was left in place, because %w; %s is stopped now. To start it again, run: systemctl start %[3]s", d.dir, err, format.ShellWord(r.unit)))
+			return exit.Refused(fmt.Errorf("the data in %q was left in place, because %w; %s is stopped now. "+
+				"To start it again, run: systemctl start %[3]s", d.dir, err, format.ShellWord(r.unit)))
 		}
 	}
 	if err := r.archiveUnformed(d); err != nil {

@@ -75,7 +75,9 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	d.isMember = inCluster && !d.isOutdated
 	asksForOtherCluster := r.New && differs && !d.isKept && r.listChanged()
 	if d.isMember && asksForOtherCluster {
-		r.warnf("this host is already a member of cluster %s, and stays in it despite --new and the new list of hosts. If that cluster was bootstrapped by mistake, abandon its data with this command, and then run setup again: %s", d.disk.ClusterID, r.abandonCommand(s.Policy))
+		r.warnf("this host is already a member of cluster %s, and stays in it despite --new and the new list of hosts. "+
+			"If that cluster was bootstrapped by mistake, abandon its data with this command, and then run setup again: %s",
+			d.disk.ClusterID, r.abandonCommand(s.Policy))
 	}
 	d.missedRotation = r.missedRotation(ctx, d, s.CAs)
 	return d, r.checkReplaceable(d, s.Policy)
@@ -114,7 +116,8 @@ func (r *run) readData(p joiner.Policy, checkMember func(joiner.Disk) error) (da
 		why = checkMember(disk)
 	}
 	if why != nil {
-		return d, exit.Refused(fmt.Errorf("%q contains etcd data that setup will not touch, because %w: to keep that cluster, run elastic-etcd adopt; to abandon it, run: systemctl stop %s && %s",
+		return d, exit.Refused(fmt.Errorf("%q contains etcd data that setup will not touch, because %w: "+
+			"to keep that cluster, run elastic-etcd adopt; to abandon it, run: systemctl stop %s && %s",
 			d.dir, why, format.ShellWord(r.unit), p.MoveAway("old")))
 	}
 	d.isFromPackage = looksPackaged(disk)

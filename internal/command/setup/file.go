@@ -64,7 +64,8 @@ func (r *run) earlierText() (string, error) {
 	if file == confwrite.Path && confwrite.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
 		return string(text), nil
 	}
-	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: if the cluster is running, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))
+	return "", exit.Refused(fmt.Errorf(`this host has a configuration already (%s), which setup does not overwrite: `+
+		`if the cluster is running, see "Move a running cluster onto a secret" in the manual; otherwise move the file away`, file))
 }
 
 // obsoleteVariables returns the variables to delete from the earlier file, because the flags clear them or make them
@@ -138,7 +139,8 @@ func (r *run) checkSource(vars environ.Vars) error {
 	case !slices.ContainsFunc(sourceFlags, set):
 		return exit.Usagef("setup needs to know where the cluster is: pass --hosts=ADDRESS,ADDRESS,ADDRESS, or a token with --discovery=URL")
 	case r.NoStart && mayBootstrap:
-		return exit.Usagef("--no-start prepares a restore, but with --new or a token this host could bootstrap an empty cluster at its next boot: pass --hosts without --new")
+		return exit.Usagef("--no-start prepares a restore, " +
+			"but with --new or a token this host could bootstrap an empty cluster at its next boot: pass --hosts without --new")
 	case hasToken: // the discovery service knows whether the token's cluster is new
 		r.New = false
 	case r.New && r.initialMembers == "":

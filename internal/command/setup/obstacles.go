@@ -27,7 +27,14 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 	if secretWasReplaced { // s was loaded before this run installed the new secret
 		s.ClientTLS, s.PeerTLS = cas.ClientTLS(secret.Admin()), cas.ClientTLS(secret.Member())
 	}
-	api, err := etcdapi.New(etcdapi.Config{ClientPort: s.ClientPort, Client: s.Client, Peer: s.Peer, ClientTLS: s.ClientTLS, PeerTLS: s.PeerTLS, Own: s.Policy.PeerURLs})
+	api, err := etcdapi.New(etcdapi.Config{
+		ClientPort: s.ClientPort,
+		Client:     s.Client,
+		Peer:       s.Peer,
+		ClientTLS:  s.ClientTLS,
+		PeerTLS:    s.PeerTLS,
+		Own:        s.Policy.PeerURLs,
+	})
 	if err != nil {
 		return ""
 	}
@@ -92,7 +99,8 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 	case dropped:
 		return fmt.Sprintf("nothing answers: check that the address in --hosts is right, that the host is up, and that no firewall blocks port %s", port)
 	case refused && bootstrapping:
-		return fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, because a host that was set up without --new waits for an existing cluster", port)
+		return fmt.Sprintf("nothing listens at port %s yet: run setup with --new on every initial member, "+
+			"because a host that was set up without --new waits for an existing cluster", port)
 	case refused:
 		return fmt.Sprintf("nothing listens at port %s: start etcd there", port)
 	case peer.Denied == joiner.TLSFailed:
@@ -105,7 +113,8 @@ func obstacle(cluster joiner.ID, port string, peer, client *joiner.Sighting, boo
 			urls = append(urls, m.PeerURLs...)
 		}
 		slices.Sort(urls)
-		return fmt.Sprintf("etcd belongs to another cluster, whose members are %s: if the hosts were given different --hosts, run setup again on the host that has the wrong list", strings.Join(urls, ", "))
+		return fmt.Sprintf("etcd belongs to another cluster, whose members are %s: "+
+			"if the hosts were given different --hosts, run setup again on the host that has the wrong list", strings.Join(urls, ", "))
 	}
 	return ""
 }

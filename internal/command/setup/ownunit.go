@@ -91,7 +91,9 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 	case r.unit != generator.DefaultUnit:
 		return "", exit.Refused(fmt.Errorf("there is no unit %s: correct --unit, or omit it to use %s", r.unit, generator.DefaultUnit))
 	case len(installed) == 0:
-		return "", exit.Refused(fmt.Errorf("there is no unit %s, and no etcd in %s: install the package %s or that of another minor version, or the distribution's etcd (apt install etcd-server, or dnf install etcd), or pass --unit=UNIT",
+		return "", exit.Refused(fmt.Errorf("there is no unit %s, and no etcd in %s: "+
+			"install the package %s or that of another minor version, or the distribution's etcd (apt install etcd-server, "+
+			"or dnf install etcd), or pass --unit=UNIT",
 			r.unit, etcdbin.Dir, etcdbin.PackageName(joiner.Version{Major: 3, Minor: 7})))
 	}
 	running, err := r.systemd.RunningEtcds(ctx)
@@ -99,7 +101,8 @@ func (r *run) programForUnit(ctx context.Context) (string, error) {
 		return "", exit.Unexpected(err)
 	}
 	if len(running) > 0 {
-		return "", exit.Refused(fmt.Errorf("there is no unit %s, and setup will not create one while %s runs an etcd: stop that unit, or pass --unit=%s", r.unit, running[0], format.ShellWord(running[0])))
+		return "", exit.Refused(fmt.Errorf("there is no unit %s, and setup will not create one while %s runs an etcd: "+
+			"stop that unit, or pass --unit=%s", r.unit, running[0], format.ShellWord(running[0])))
 	}
 	requested, err := r.requestedMinorVersion()
 	if err != nil {

@@ -39,27 +39,33 @@ const (
 
 // wording holds two messages for each action: one for a real run, and one for a dry run.
 var wording = map[Action][2]string{
-	Unmask:            {"Unmasked %s.", "Would unmask %s."},
-	CreateUser:        {"Created the user %s.", "Would create the user %s."},
-	CreateDir:         {"Created %s for etcd's data.", "Would create %s for etcd's data."},
-	CreateUnit:        {"Created the unit %s.", "Would create the unit %s."},
-	UsePackages:       {"The unit runs etcd from the packages in %s.", "Would let the unit run etcd from the packages in %s."},
-	AllowPackages:     {"If the unit's own etcd is too old for the cluster, it runs etcd from a package in %s.", "Would let the unit run etcd from a package in %s, if its own etcd is too old for the cluster."},
-	ArchiveUnformed:   {"Archived the data of a cluster that never formed as %s.", "Would stop etcd, and archive the data of a cluster that never formed in %s."},
-	ArchiveSecret:     {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
-	KeepData:          {"Kept the data in %s, which belongs to this cluster.", "Would keep the data in %s, which belongs to this cluster."},
-	ChangeOwner:       {"Made etcd's user the owner of %s.", "Would make etcd's user the owner of %s."},
-	Stop:              {"Stopped %s.", "Would stop %s."},
-	InstallSecret:     {"Installed the secret as %s, readable only by root.", "Would install the secret as %s, readable only by root."},
-	Write:             {"Wrote %s:", "Would write %s:"},
-	Archive:           {"Archived the empty cluster that etcd's package had started as %s.", "Would stop the empty cluster that etcd's package has started, and archive it in %s."},
-	AllowBootstrap:    {"This host is allowed to bootstrap the cluster until it is a member (%s).", "Would allow this host to bootstrap the cluster until it is a member (%s)."},
-	ForbidBootstrap:   {"This host is no longer allowed to bootstrap a cluster (removed %s).", "Would prevent this host from bootstrapping a cluster (remove %s)."},
-	OpenFirewall:      {"Opened the firewall with: %s", "Would open the firewall with: %s"},
-	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, readable only by root. Copy them off this host: see \"Back up\" in the manual.", "Would let a timer save a snapshot every day in %s, readable only by root."},
-	Disable:           {"Disabled and stopped %s.", "Would disable and stop %s."},
-	Enable:            {"Enabled %s.", "Would enable %s."},
-	Start:             {"Started %s.", "Would start %s."},
+	Unmask:      {"Unmasked %s.", "Would unmask %s."},
+	CreateUser:  {"Created the user %s.", "Would create the user %s."},
+	CreateDir:   {"Created %s for etcd's data.", "Would create %s for etcd's data."},
+	CreateUnit:  {"Created the unit %s.", "Would create the unit %s."},
+	UsePackages: {"The unit runs etcd from the packages in %s.", "Would let the unit run etcd from the packages in %s."},
+	AllowPackages: {"If the unit's own etcd is too old for the cluster, it runs etcd from a package in %s.",
+		"Would let the unit run etcd from a package in %s, if its own etcd is too old for the cluster."},
+	ArchiveUnformed: {"Archived the data of a cluster that never formed as %s.",
+		"Would stop etcd, and archive the data of a cluster that never formed in %s."},
+	ArchiveSecret: {"Kept the former secret as %s.", "Would stop etcd, and keep the former secret as %s."},
+	KeepData:      {"Kept the data in %s, which belongs to this cluster.", "Would keep the data in %s, which belongs to this cluster."},
+	ChangeOwner:   {"Made etcd's user the owner of %s.", "Would make etcd's user the owner of %s."},
+	Stop:          {"Stopped %s.", "Would stop %s."},
+	InstallSecret: {"Installed the secret as %s, readable only by root.", "Would install the secret as %s, readable only by root."},
+	Write:         {"Wrote %s:", "Would write %s:"},
+	Archive: {"Archived the empty cluster that etcd's package had started as %s.",
+		"Would stop the empty cluster that etcd's package has started, and archive it in %s."},
+	AllowBootstrap: {"This host is allowed to bootstrap the cluster until it is a member (%s).",
+		"Would allow this host to bootstrap the cluster until it is a member (%s)."},
+	ForbidBootstrap: {"This host is no longer allowed to bootstrap a cluster (removed %s).",
+		"Would prevent this host from bootstrapping a cluster (remove %s)."},
+	OpenFirewall: {"Opened the firewall with: %s", "Would open the firewall with: %s"},
+	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, readable only by root. Copy them off this host: see \"Back up\" in the manual.",
+		"Would let a timer save a snapshot every day in %s, readable only by root."},
+	Disable: {"Disabled and stopped %s.", "Would disable and stop %s."},
+	Enable:  {"Enabled %s.", "Would enable %s."},
+	Start:   {"Started %s.", "Would start %s."},
 }
 
 // Change is an action, together with the file or unit that it applies to.
@@ -121,7 +127,8 @@ func (r Report) WriteText(w io.Writer) error {
 		b.WriteString("Nothing was changed.\n")
 	}
 	if r.Stopped && !r.DryRun {
-		fmt.Fprintf(&b, "etcd is enabled, but not started. To restore a snapshot on this host, run:\n    systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s\n", format.ShellWord(r.Unit))
+		fmt.Fprintf(&b, "etcd is enabled, but not started. To restore a snapshot on this host, run:\n"+
+			"    systemctl stop %s && elastic-etcd restore FILE && systemctl start %[1]s\n", format.ShellWord(r.Unit))
 	}
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err

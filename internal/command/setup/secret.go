@@ -58,7 +58,9 @@ func (r *run) checkNoRotation(d data) error {
 	if !r.includesInstalled || d.missedRotation {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("--secret-file contains the secret %s in addition to that of this host, and setup does not rotate secrets: to begin a rotation, copy the file over %s on every host, and run elastic-etcd secret rotate; if the rotation is over, omit --secret-file", r.otherSecret, SecretPath))
+	return exit.Refused(fmt.Errorf("--secret-file contains the secret %s in addition to that of this host, "+
+		"and setup does not rotate secrets: to begin a rotation, copy the file over %s on every host, "+
+		"and run elastic-etcd secret rotate; if the rotation is over, omit --secret-file", r.otherSecret, SecretPath))
 }
 
 // plannedSecret returns the secret that the host will have after this run.
@@ -128,7 +130,9 @@ func (r *run) excludeDropped() error {
 		r.Secret = r.Secret.Except(dropped)
 	}
 	if slices.ContainsFunc(r.Secret, dropped.Has) {
-		return exit.Refused(fmt.Errorf("--secret-file contains only the secret %s, which this host's cluster has dropped: pass the current secret, or omit --secret-file. To use the dropped secret for a new cluster, first remove %s", r.Secret, format.ShellWord(string(dir))))
+		return exit.Refused(fmt.Errorf("--secret-file contains only the secret %s, which this host's cluster has dropped: "+
+			"pass the current secret, or omit --secret-file. To use the dropped secret for a new cluster, first remove %s",
+			r.Secret, format.ShellWord(string(dir))))
 	}
 	return nil
 }

@@ -91,7 +91,8 @@ type run struct {
 // setUp sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged.
 func setUp(ctx context.Context, req Request, check Checker) (Report, error) {
 	if !generator.Booted() {
-		return Report{}, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: instead, run elastic-etcd -o flags with the same flags, and start etcd with the flags that it prints"))
+		return Report{}, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: " +
+			"instead, run elastic-etcd -o flags with the same flags, and start etcd with the flags that it prints"))
 	}
 	m, err := generator.Connect(ctx)
 	if err != nil {

@@ -33,7 +33,8 @@ func (r *run) withUnitUnmasked(ctx context.Context) error {
 	r.recordChange(Unmask, r.unit)
 	if r.DryRun {
 		r.report.Text, err = r.file.Text()
-		r.warnf("systemd does not report the settings of a masked unit, so neither the data nor the configuration was checked, and a real run would make more changes than are shown")
+		r.warnf("systemd does not report the settings of a masked unit, so neither the data nor the configuration was checked, " +
+			"and a real run would make more changes than are shown")
 		return err
 	}
 	runtime := state.File == "masked-runtime"
@@ -87,7 +88,8 @@ func (r *run) start(ctx context.Context, d data) error {
 		return err
 	}
 	if maintain.Load != "loaded" {
-		r.warnf("%s is %s, so the certificates are renewed only when etcd starts: install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.Load)
+		r.warnf("%s is %s, so the certificates are renewed only when etcd starts: "+
+			"install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.Load)
 	} else if maintain.Active != "active" {
 		err = r.restart(ctx, timer)
 	}

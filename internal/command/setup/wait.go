@@ -68,7 +68,8 @@ func (w *Watch) Wait(ctx context.Context) error {
 		state, err := m.State(ctx, w.Unit)
 		switch {
 		case ctx.Err() != nil || time.Now().After(end):
-			return exit.NotNow(fmt.Errorf("etcd is not serving yet, but keeps trying: to see what it is waiting for, run: systemctl status %s", format.ShellWord(w.Unit)))
+			return exit.NotNow(fmt.Errorf("etcd is not serving yet, but keeps trying: "+
+				"to see what it is waiting for, run: systemctl status %s", format.ShellWord(w.Unit)))
 		case err != nil: // systemd drops requests while it reloads
 		case state.Active == "active" && !state.Queued:
 			return w.awaitVoter(ctx, manager{m}, end)
@@ -224,7 +225,8 @@ func (w *Watch) awaitVoter(ctx context.Context, m promoter, end time.Time) error
 				why = err.Error()
 			}
 		case state.Active == "failed":
-			return exit.Refused(fmt.Errorf("etcd is running, but its member is not a voter: %s; for the log, run: journalctl -u %s", cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))
+			return exit.Refused(fmt.Errorf("etcd is running, but its member is not a voter: %s; for the log, run: journalctl -u %s",
+				cmp.Or(state.Status, "the promotion has failed"), format.ShellWord(unit)))
 		case time.Since(began) > time.Second:
 			w.printProgress("promote", "etcd is running, but its member is not a voter yet: "+why)
 		}

@@ -25,17 +25,21 @@ import (
 // parameter hosts is the value of --hosts, and the parameter listed holds the peer URLs derived from it.
 func listWarnings(hosts string, listed []string, p joiner.Policy, bootstraps bool) (warnings []string) {
 	if addresses := pastedAddresses(hosts); addresses != nil {
-		return []string{fmt.Sprintf("--hosts looks like lines of ADDRESS NAME, but each word is read as a separate host, which makes %d hosts: run setup again with --hosts %s",
+		return []string{fmt.Sprintf("--hosts looks like lines of ADDRESS NAME, but each word is read as a separate host, "+
+			"which makes %d hosts: run setup again with --hosts %s",
 			len(listed), strings.Join(addresses, ","))}
 	}
 	switch {
 	case p.Size == 2:
 		warnings = append(warnings, "a cluster of 2 members stops if either of them fails, and cannot replace it: use 3 hosts")
 	case p.Size > 0 && p.Size%2 == 0 && !p.Group: // in a group, the size is only a maximum
-		warnings = append(warnings, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d: use %[2]d or %d hosts", p.Size, p.Size-1, p.Size+1))
+		warnings = append(warnings, fmt.Sprintf("a cluster of %d members survives no more failures than one of %d: use %[2]d or %d hosts",
+			p.Size, p.Size-1, p.Size+1))
 	}
 	if bootstraps && len(listed) > 0 && !isListed(listed, p.PeerURLs) {
-		warnings = append(warnings, fmt.Sprintf("this host, at %s, is not in the list, so despite --new it does not bootstrap the cluster, and waits for the others: if it should be an initial member, correct --hosts or --address, and run setup again", strings.Join(p.PeerURLs, ",")))
+		warnings = append(warnings, fmt.Sprintf("this host, at %s, is not in the list, "+
+			"so despite --new it does not bootstrap the cluster, and waits for the others: "+
+			"if it should be an initial member, correct --hosts or --address, and run setup again", strings.Join(p.PeerURLs, ",")))
 	}
 	return warnings
 }
@@ -83,7 +87,8 @@ func (r *run) checkGroup(vars environ.Vars) error {
 	if !group || !r.New {
 		return nil
 	}
-	return exit.Usagef("--new cannot be combined with --group, because every later host of the group runs the same command, and could bootstrap a second cluster: " +
+	return exit.Usagef("--new cannot be combined with --group, because every later host of the group runs the same command, " +
+		"and could bootstrap a second cluster: " +
 		"instead, create a token with elastic-etcd discovery new, and pass it as --discovery=URL. If this host is not in a group, pass --group=false")
 }
 
@@ -145,6 +150,7 @@ func checkUpload(group bool, vars environ.Vars) (warnings []string, err error) {
 	case !group || at != nil || vars.Get(program) != "":
 		return nil, nil
 	}
-	return []string{"nothing uploads the snapshots, and the disks of a group are deleted with its hosts: pass --snapshot-bucket and --snapshot-recipient, or set " +
+	return []string{"nothing uploads the snapshots, and the disks of a group are deleted with its hosts: " +
+		"pass --snapshot-bucket and --snapshot-recipient, or set " +
 		program + `, as "Back up" in the manual shows`}, nil
 }

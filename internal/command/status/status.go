@@ -75,7 +75,9 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		}
 		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
 			ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
-			for _, r := range append(risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API, s)), risk.OfUploads(s, snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s))...) {
+			gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API, s))
+			uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s))
+			for _, r := range append(gateways, uploads...) {
 				h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
 			}
 			s.Token = tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
@@ -87,7 +89,9 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 			return exit.Unexpected(err)
 		}
 	}
-	return h.Reporter.WithHintsInFile(c.Explain(ctx, h, o, tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, host.StatusExit(h.Settings.Policy, o, s, c.exitFor))))
+	result := host.StatusExit(h.Settings.Policy, o, s, c.exitFor)
+	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, result)
+	return h.Reporter.WithHintsInFile(c.Explain(ctx, h, o, result))
 }
 
 func (c Command) print(s joiner.Status, show printer) error {

@@ -49,7 +49,8 @@ type Options struct {
 // Check rejects values that are out of range, which the service would otherwise silently
 // misinterpret, and flags that contradict each other.
 func (o Options) Check(env environ.Vars) error {
-	if err := cmp.Or(checkRate("rate", o.Rate), checkRate("new-rate", o.NewRate), checkMegabytes("data-limit", o.DataLimit), checkMegabytes("address-limit", o.AddressLimit)); err != nil {
+	rateErr := cmp.Or(checkRate("rate", o.Rate), checkRate("new-rate", o.NewRate))
+	if err := cmp.Or(rateErr, checkMegabytes("data-limit", o.DataLimit), checkMegabytes("address-limit", o.AddressLimit)); err != nil {
 		return err
 	}
 	switch idle := o.Ages.Idle; {

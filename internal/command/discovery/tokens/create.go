@@ -178,7 +178,8 @@ func createInBucket(ctx context.Context, r Request, env environ.Vars) (string, e
 	token, err := tokenstore.Create(ctx, parent, r.Size)
 	switch {
 	case errors.Is(err, tokenstore.ErrUnsafeStore):
-		return "", exit.Refused(errors.New(logging.WithHint(err.Error(), "use a store that does (docs/discovery.md lists some), or run elastic-etcd discovery serve")))
+		return "", exit.Refused(errors.New(logging.WithHint(err.Error(), "use a store that does (docs/discovery.md lists some), "+
+			"or run elastic-etcd discovery serve")))
 	case bucket.IsFinal(err):
 		return "", exit.Refused(fmt.Errorf("create a token: %w", err))
 	case err != nil:

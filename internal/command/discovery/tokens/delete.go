@@ -15,7 +15,8 @@ import (
 // or, if that is empty, from the environment.
 func Delete(ctx context.Context, url, secretFile string, files etcdapi.TLSFiles, env environ.Vars) error {
 	if bucket.IsURL(url) {
-		return exit.Usagef("elastic-etcd deletes nothing in a bucket, because the snapshots are stored with the token: delete the objects below its URL with the tools of the store")
+		return exit.Usagef("elastic-etcd deletes nothing in a bucket, because the snapshots are stored with the token: " +
+			"delete the objects below its URL with the tools of the store")
 	}
 	token, err := discovery.ParseToken(url)
 	if err != nil {

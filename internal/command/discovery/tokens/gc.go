@@ -22,7 +22,8 @@ func CollectGarbage(ctx context.Context, h *host.Host, dryRun bool) (*Deletion, 
 	switch {
 	case err != nil:
 		return nil, err
-	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size: // hosts have registered after the initial members, and only a quorum knows which of them have left
+	// Hosts have registered after the initial members, and only a quorum knows which of them have left.
+	case t.cluster == nil && len(t.discovery.Entries) > t.discovery.Size:
 		return nil, exit.With(t.clusterErr.Code, fmt.Errorf("nothing deleted: %w", t.clusterErr.Err))
 	}
 	return deleteAll(ctx, t.staleRegistrations(), f, dryRun)
