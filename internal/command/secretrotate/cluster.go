@@ -32,12 +32,12 @@ type Cluster struct {
 
 // Applications returns what the cluster knows about the applications that use it.
 func (c *Cluster) Applications(ctx context.Context) (etcdauth.Applications, error) {
-	admin, err := admin.Of(c.Host).Dial(ctx)
+	root, err := admin.Of(c.Host).Dial(ctx)
 	if err != nil {
 		return etcdauth.Applications{}, err
 	}
-	defer admin.Close()
-	return admin.Applications(ctx)
+	defer root.Close()
+	return root.Applications(ctx)
 }
 
 // Observe implements World. It rereads the secret file each time, because the steps change it.

@@ -75,11 +75,11 @@ func WhyUnreachable(ctx context.Context, s settings.Settings) string {
 			causes = append(causes, f.String())
 		}
 	}
-	ports := firewall.PortsOf(ports.PeerListenURLs(s))
-	if len(causes) == 0 && len(disk.Members) > 1 && hasNoPeers(ctx, ports) {
+	numbers := firewall.PortsOf(ports.PeerListenURLs(s))
+	if len(causes) == 0 && len(disk.Members) > 1 && hasNoPeers(ctx, numbers) {
 		return fmt.Sprintf("no other member has connected to it. "+
 			"If the other members are running, a firewall is blocking TCP port %d of this host, and perhaps the client port too: "+
-			"open both ports on this host and in the network. To see this host's rules, run nft list ruleset or iptables-save", ports[0])
+			"open both ports on this host and in the network. To see this host's rules, run nft list ruleset or iptables-save", numbers[0])
 	}
 	return strings.Join(causes, "\nAlso, ")
 }

@@ -99,12 +99,12 @@ func (r *run) warnOfHealthCheck(s settings.Settings) {
 		return
 	}
 	const why = "the group's health check must not depend on the quorum, as /health does, because an outage would then destroy all hosts and their data"
-	ports := firewall.PortsOf(ports.HealthCheckURLs(s))
-	if len(ports) == 0 {
+	numbers := firewall.PortsOf(ports.HealthCheckURLs(s))
+	if len(numbers) == 0 {
 		r.warnf("%s: set ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381 in the configuration, and check %s on that port", why, HealthPath)
 		return
 	}
-	r.warnf("%s: make sure that the group checks %s on port %d", why, HealthPath, ports[0])
+	r.warnf("%s: make sure that the group checks %s on port %d", why, HealthPath, numbers[0])
 }
 
 // tokenTimeout is short because the caller has asked not to wait.
