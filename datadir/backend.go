@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -185,4 +186,43 @@ func (d *backend) markPromotedVoters(state []byte) {
 			d.lostPromotions = append(d.lostPromotions, m.ID)
 		}
 	}
+}
+
+// HighestRevision returns the highest revision in the database of a data directory, and in those of its archives that
+// were made since the given time. It skips a database that it cannot read, and returns 0 if none is left.
+func HighestRevision(dataDir string, since time.Time) (highest int64) {
+	member := filepath.Join(dataDir, "member")
+	for _, dir := range append(archivesSince(member, since), member) {
+		if revision, err := fromDatabase(dir, readRevision); err == nil {
+			highest = max(highest, revision)
+		}
+	}
+	return highest
+}
+
+func readRevision(f *os.File, size int64) (int64, error) {
+	file, err := bolt.OpenCut(f, size, maxBackend)
+	if err != nil {
+		return 0, err
+	}
+	return revisionOf(file)
+}
+
+// Transaction returns the number of the last transaction of the database, 0 if it cannot be read.
+func Transaction(dataDir string) uint64 {
+	p, err := openMemberDirs(dataDir, "")
+	if err != nil {
+		return 0
+	}
+	defer p.close()
+	f, info, err := p.openSnap("db")
+	if err != nil {
+		return 0
+	}
+	defer f.Close()
+	db, err := bolt.Open(f, info.Size())
+	if err != nil {
+		return 0
+	}
+	return db.Tx()
 }

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
 
+	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -244,4 +246,109 @@ func (i *inspection) checkWALContinues() (err error) {
 		return damagef("%v%s", err, i.skipReason)
 	}
 	return nil
+}
+
+// A follower of etcd 3.6 or later applies committed entries while it writes them to its WAL
+// (etcdserver/raft.go). If it is killed between the two, its database is ahead of its WAL. The follower has
+// not acknowledged these entries, so the leader sends them again. etcd then writes them to the WAL, but does
+// not apply them a second time.
+
+// isDatabaseAhead reports whether the database contains entries that the WAL lacks. That is possible even if
+// the WAL has the higher index: the WAL then ends with entries of a former leader, which were about to be
+// replaced. The terms are only compared for a database of etcd 3.6 or later, because etcd 3.4 leaves a stale
+// term in the database.
+func (i *inspection) isDatabaseAhead() bool {
+	end, err := i.log.End(i.loadedSnapshot)
+	if err != nil {
+		return false
+	}
+	hasLaterTerm := i.db.storageVersion.Known() && i.db.term > end.Term
+	return i.db.applied > end.Index || hasLaterTerm
+}
+
+// lastEntry returns the index and term of the last entry in the WAL or, if the database is ahead, in the database.
+func (i *inspection) lastEntry() (raftlog.Mark, error) {
+	end, err := i.log.End(i.loadedSnapshot)
+	if i.isDatabaseAhead() {
+		end = raftlog.Mark{Index: i.db.applied, Term: max(i.db.term, end.Term)}
+	}
+	return end, err
+}
+
+// aheadWarning returns a warning if the database is ahead of the WAL, and "" otherwise. A WAL that has lost
+// acknowledged entries looks the same. Only the leader knows which entries the member has acknowledged, so
+// package joiner checks for that case.
+func (i *inspection) aheadWarning() string {
+	if !i.isDatabaseAhead() {
+		return ""
+	}
+	text := fmt.Sprintf("%q has the data up to entry %d, which the WAL in %q lacks: ", i.db.path, i.db.applied, i.p.walDir)
+	if len(i.membership().members) < 2 {
+		return text + "no other member has the missing entries, so etcd skips as many writes, and may not serve"
+	}
+	return text + "this is normal if etcd was killed while it was catching up, and the leader will send the entries again"
+}
+
+// findTracesWithoutWAL looks for traces of a member when the WAL is missing. If it finds any, the WAL was lost and the
+// data is damaged. A database without members is left over from a failed first start, so the data
+// directory is still reported as fresh.
+func (p *memberDirs) findTracesWithoutWAL(d *joiner.Disk) error {
+	list, err := names(p.snap, ".snap")
+	if p.snap == nil || err != nil {
+		return wrap("data directory", err)
+	}
+	for _, name := range list {
+		if snapName.MatchString(name) {
+			d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q is a snapshot of a member that ran", filepath.Join(p.snapDir(), name))
+		}
+	}
+	if err := p.readDB(d); err != nil || d.State != joiner.DiskDamaged || !p.hasOtherLog() {
+		return err
+	}
+	d.Detail = fmt.Sprintf("its WAL is in %q, not in %q: move it there, or remove the setting of the WAL directory", walDirOf(p.dataDir, ""), p.walDir)
+	return nil
+}
+
+// readDB checks the database of etcd 3.
+func (p *memberDirs) readDB(d *joiner.Disk) error {
+	path := filepath.Join(p.snapDir(), "db")
+	f, info, err := p.openSnap("db")
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case errors.Is(err, errNotRegular):
+		d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("%q is not a regular file", path)
+		return nil
+	case err != nil:
+		return wrap("data directory", err)
+	}
+	defer f.Close()
+	if info.Size() == 0 {
+		return nil // etcd was stopped before its first write
+	}
+	d.Running = dbLocked(f)
+	if d.Running {
+		return nil
+	}
+	switch members, err := hasMembers(f, info.Size()); {
+	case err != nil:
+		d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, and %q cannot be read: %v", path, err)
+	case members:
+		d.State, d.Detail = joiner.DiskDamaged, fmt.Sprintf("the WAL is missing, but %q belongs to a member that ran", path)
+	}
+	return nil
+}
+
+// hasMembers reports whether an etcd database contains members, including removed ones.
+func hasMembers(r io.ReaderAt, size int64) (found bool, err error) {
+	db, err := bolt.Open(r, size)
+	if err != nil {
+		return false, err
+	}
+	for _, bucket := range []string{"members", "members_removed"} {
+		if e := db.Each(bucket, func(_, _ []byte) error { found = true; return nil }); e != nil {
+			return false, e
+		}
+	}
+	return found, nil
 }

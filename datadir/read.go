@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -189,4 +190,48 @@ func (p *memberDirs) readWAL(segments []string) (joiner.Disk, error) {
 		}
 	}
 	return d, nil
+}
+
+// HasData reports whether dataDir contains an etcd database, or walDir a WAL segment. An empty walDir means
+// <dataDir>/member/wal. HasData does not open the files, so it says nothing about their state.
+func HasData(dataDir, walDir string) bool {
+	if walDir == "" && dataDir != "" {
+		walDir = filepath.Join(dataDir, "member", "wal")
+	}
+	return hasMatch(dataDir, "member/snap/db") || hasMatch(walDir, "*-*.wal")
+}
+
+func hasMatch(dir, pattern string) bool {
+	if dir == "" {
+		return false
+	}
+	found, _ := fs.Glob(os.DirFS(dir), pattern) // unreadable files are treated as missing
+	return len(found) > 0
+}
+
+// ReadMembers returns the member that a data directory belongs to, and the other members, as its database
+// lists them. It is much faster than Read, because it checks nothing and skips the end of the log. The
+// results may therefore lack the latest change. They are zero if anything cannot be read.
+func ReadMembers(dataDir, walDir string) (self joiner.Member, others []joiner.Member) {
+	p, err := openMemberDirs(dataDir, walDir)
+	if err != nil {
+		return self, nil
+	}
+	defer p.close()
+	segments, err := p.segments()
+	if err != nil || len(segments) == 0 {
+		return self, nil
+	}
+	d, err := p.readWAL(segments)
+	if err != nil || d.State != joiner.DiskData {
+		return self, nil
+	}
+	for _, m := range p.runningMembership(new(inspectionCache)).list() {
+		if m.ID == d.MemberID {
+			self = m
+		} else {
+			others = append(others, m)
+		}
+	}
+	return self, others
 }

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
@@ -75,4 +77,77 @@ func (p *memberDirs) fingerprintOf(segments, others []string) string {
 		add(p.snap, name)
 	}
 	return string(sum.Sum(nil))
+}
+
+// inspectionCache holds results of earlier inspections, so that a Reader need not read most of the data
+// again after the files have changed.
+type inspectionCache struct {
+	// completeSegments is the number of WAL segments, not counting the last one. fingerprint is their
+	// fingerprint if the data was intact, and "" otherwise.
+	completeSegments int
+	fingerprint      string
+
+	// members caches the members of a running etcd. It is valid as long as the member list in the database,
+	// formatted as a string, equals dbMemberList.
+	dbMemberList string
+	members      membership
+}
+
+// inspect inspects the data. If the data was intact at the last inspection and a WAL segment has been added
+// since, it first tries a shortcut that skips the unchanged segments and the check of the database pages. The
+// shortcut succeeds if the remaining segments record the snapshot that etcd loads, as they do after a
+// recovery.
+func (e *inspectionCache) inspect(p *memberDirs, segments []string) (found inspectionResult, err error) {
+	if n := e.completeSegments; e.fingerprint != "" && n+1 < len(segments) && p.fingerprintOf(segments[:n], nil) == e.fingerprint {
+		known := *p
+		known.pagesChecked = true
+		found, err = known.inspect(segments[n:])
+	}
+	complete := len(segments) - 1
+	files := p.fingerprintOf(segments[:complete], nil)
+	if found.intact == nil {
+		found, err = p.inspect(segments)
+	}
+	e.completeSegments, e.fingerprint = complete, files
+	if found.intact == nil {
+		e.fingerprint = ""
+	}
+	return found, err
+}
+
+// membershipWhileRunning is inspection.membershipWhileRunning with a cache.
+func (e *inspectionCache) membershipWhileRunning(i *inspection) membership {
+	listed := fmt.Sprint(i.db.version, i.db.members, i.db.removed)
+	if listed == e.dbMemberList {
+		return e.members
+	}
+	members, final := i.membershipWhileRunning()
+	if final {
+		e.dbMemberList, e.members = listed, members
+	}
+	return members
+}
+
+// incomingSnapshotBytes returns how many bytes of a raft snapshot a running etcd has received, or 0 if it is not
+// receiving one. etcd writes the incoming database to snap/tmpNUMBER. Interrupted transfers may have left
+// older files with such names.
+func (p *memberDirs) incomingSnapshotBytes() int64 {
+	list, _ := names(p.snap) // only a message depends on this
+	var newest fs.FileInfo
+	for _, name := range list {
+		if !strings.HasPrefix(name, "tmp") {
+			continue
+		}
+		info, err := p.snap.Lstat(name)
+		if err != nil {
+			continue
+		}
+		if newest == nil || info.ModTime().After(newest.ModTime()) {
+			newest = info
+		}
+	}
+	if newest == nil {
+		return 0
+	}
+	return newest.Size()
 }

@@ -5,6 +5,7 @@ package datadir
 import (
 	"io/fs"
 	"math"
+	"os"
 )
 
 // spaceAt works only on Linux. Elsewhere it reports unlimited space.
@@ -15,3 +16,11 @@ func freeAt(string) (free uint64, err error) { return math.MaxUint64, nil }
 func spaceShortage(string) string { return "" }
 
 func allocated(info fs.FileInfo) uint64 { return uint64(info.Size()) }
+
+// readOnly works only on Linux.
+func readOnly(...string) string { return "" }
+
+// checkMovable always returns nil: the rename itself fails if it is impossible.
+func checkMovable(string) error { return nil }
+
+func prefetch(*os.File, int64) {}

@@ -1,7 +1,0 @@
-//go:build !linux
-
-package datadir
-
-import "os"
-
-func prefetch(*os.File, int64) {}
