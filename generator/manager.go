@@ -1,15 +1,19 @@
 package generator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/dbus"
+	"github.com/coreos/go-systemd/v22/unit"
 	godbus "github.com/godbus/dbus/v5"
 
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
@@ -159,4 +163,106 @@ func (m *Manager) Start(ctx context.Context, unit string) error {
 	case <-ctx.Done():
 		return fmt.Errorf("start %s: %w", unit, context.Cause(ctx))
 	}
+}
+
+// DefaultEnvironment returns the variables that systemd gives every service, as systemctl
+// show-environment prints them.
+func (m *Manager) DefaultEnvironment() (map[string]string, error) {
+	text, err := m.conn.GetManagerProperty("Environment")
+	if err != nil {
+		return nil, fmt.Errorf("ask systemd for its environment: %w", err)
+	}
+	value, err := godbus.ParseVariant(text, godbus.SignatureOf([]string{}))
+	if err != nil {
+		return nil, fmt.Errorf("read the environment of systemd: %w", err)
+	}
+	list, _ := value.Value().([]string)
+	env := map[string]string{}
+	for _, kv := range list {
+		name, value, _ := strings.Cut(kv, "=")
+		env[name] = value
+	}
+	return env, nil
+}
+
+// RunningEtcds returns the sorted names of the running services that start an etcd, judging by their name
+// or command.
+func (m *Manager) RunningEtcds(ctx context.Context) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	running, err := m.conn.ListUnitsByPatternsContext(ctx, []string{"running"}, []string{"*.service"})
+	if err != nil {
+		return nil, fmt.Errorf("ask systemd for its services: %w", err)
+	}
+	var found []string
+	for _, service := range running {
+		u, err := m.Unit(ctx, service.Name)
+		if err != nil {
+			return nil, err
+		}
+		if namedLikeEtcd(u.Name) || runsEtcd(strings.Join(u.Command, " ")) {
+			found = append(found, u.Name)
+		}
+	}
+	slices.Sort(found)
+	return found, nil
+}
+
+// Unmounted returns a mount point at or above dir that is configured in systemd but not mounted, or "" if
+// there is none.
+func (m *Manager) Unmounted(ctx context.Context, dir string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, managerTimeout)
+	defer cancel()
+	points := map[string]string{}
+	var names []string
+	for ; filepath.IsAbs(dir) && dir != "/"; dir = filepath.Dir(dir) {
+		if name := unit.UnitNamePathEscape(dir) + ".mount"; len(name) < 256 {
+			points[name], names = dir, append(names, name)
+		}
+	}
+	if len(names) == 0 {
+		return "", nil
+	}
+	mounts, err := m.conn.ListUnitsByNamesContext(ctx, names)
+	if err != nil {
+		return "", fmt.Errorf("ask systemd about mounts: %w", err)
+	}
+	for _, mount := range mounts {
+		if mount.LoadState == "loaded" && mount.ActiveState != "active" && m.isConfigured(ctx, mount.Name) {
+			return points[mount.Name], nil
+		}
+	}
+	return "", nil
+}
+
+// isConfigured reports whether a mount unit has a unit file, such as one generated from /etc/fstab.
+// systemd also creates a unit for each file system that another program mounts, and may keep that unit
+// after the unmount.
+func (m *Manager) isConfigured(ctx context.Context, name string) bool {
+	path, err := m.conn.GetUnitPropertyContext(ctx, name, "FragmentPath")
+	return err != nil || path.Value.Value() != ""
+}
+
+// secretUnit is the template of the unit that changes the secret file.
+const secretUnit = "elastic-etcd-secret@.service"
+
+// EditSecret starts an instance of elastic-etcd-secret@.service, which modifies the secret file, and waits
+// for it to finish. If the unit fails, the error contains the reason that it reported.
+func (m *Manager) EditSecret(ctx context.Context, instance string) error {
+	unit := strings.Replace(secretUnit, "@", "@"+instance, 1)
+	done := make(chan string, 1)
+	if _, err := m.conn.StartUnitContext(ctx, unit, "replace", done); err != nil {
+		return fmt.Errorf("start %s, which the package installs: %w", unit, err)
+	}
+	select {
+	case result := <-done:
+		if result == "done" {
+			return nil
+		}
+	case <-ctx.Done():
+		return fmt.Errorf("wait for %s: %w", unit, context.Cause(ctx))
+	}
+	state, _ := m.State(ctx, unit)
+	_ = m.conn.ResetFailedUnitContext(ctx, unit) // the caller reports the failure, and nothing else would clear the failed state
+	return errors.New(cmp.Or(state.Status, unit+" has failed, and its journal says why"))
 }

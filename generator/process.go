@@ -1,6 +1,11 @@
 package generator
 
-import "slices"
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
 
 // Process is what systemd would start for a unit.
 type Process struct {
@@ -36,3 +41,48 @@ func Split(text string) []string { return split(text) }
 // CheckComments returns an error if versions of systemd read etcd's settings differently from the
 // unit's environment files.
 func (u Unit) CheckComments(ownFile string) error { return u.checkComments(ownFile) }
+
+// Program returns the path of the etcd that the unit starts, or "" if the path is unknown or is a bare
+// name to be looked up in PATH. It recognizes a start through env, and through a shell that runs a single
+// command, such as bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd" in Fedora's unit.
+func (u Unit) Program() string {
+	if len(u.Command) == 0 {
+		return ""
+	}
+	program := u.Command[0]
+	if etcd, found := firstEtcd(u.wrappedCommand()); found {
+		program = etcd
+	}
+	if !filepath.IsAbs(program) {
+		return ""
+	}
+	return program
+}
+
+// wrappedCommand returns the words of the command that ExecStart= runs through a shell or env. It returns
+// nil if there is no such wrapper, or if the shell may run several commands.
+func (u Unit) wrappedCommand() []string {
+	if len(u.Command) == 0 {
+		return nil
+	}
+	switch name := filepath.Base(u.Command[0]); {
+	case name == "env":
+		return u.Command[1:]
+	case slices.Contains([]string{"sh", "bash", "dash"}, name) && len(u.Command) == 3 && u.Command[1] == "-c" && !strings.ContainsAny(u.Command[2], ";|&\n`"):
+		return strings.Fields(u.Command[2])
+	}
+	return nil
+}
+
+// assignment matches a word of the form NAME=value. Commands are split at white space, so the value cannot contain any.
+var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=([^()"']*|\$\([^()"']*\))$`)
+
+func firstEtcd(words []string) (etcd string, found bool) {
+	for _, word := range words {
+		if word == "exec" || assignment.MatchString(word) {
+			continue
+		}
+		return word, slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(word))
+	}
+	return "", false
+}

@@ -2,9 +2,12 @@ package generator
 
 import (
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 )
 
 // DropInName is the name of the drop-in with etcd's settings. It sorts after the drop-ins of distributions
@@ -34,3 +37,13 @@ func CheckUnit(unit string) error {
 func DropInPath(dir, unit, name string) string {
 	return filepath.Join(dir, unit+".d", name)
 }
+
+// Write writes a file atomically: a reader sees either the old or the new content, even after a crash. It
+// does not touch a file that already has this content. It creates missing directories.
+func Write(path string, content []byte, mode fs.FileMode) (changed bool, err error) {
+	return atomicfile.Write(path, content, mode)
+}
+
+// CanWrite checks that Write could write size bytes now. It creates missing
+// directories, but no file.
+func CanWrite(path string, size int) error { return atomicfile.CanWrite(path, size) }
