@@ -1,9 +1,13 @@
 package server
 
 import (
+	"context"
+	"fmt"
 	"net/http"
 	"runtime"
 	"strconv"
+	"sync"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -95,4 +99,88 @@ func (r *recorder) status() int {
 		return http.StatusOK
 	}
 	return r.code
+}
+
+// storeCollector exports the totals of the store. It exports nothing while the store cannot be
+// read.
+type storeCollector struct {
+	totals func() (Totals, error)
+}
+
+// Describe implements prometheus.Collector. It describes no metrics, which makes this an unchecked
+// collector, because its metrics are not present in every scrape.
+func (storeCollector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (c storeCollector) Collect(to chan<- prometheus.Metric) {
+	t, err := c.totals()
+	if err != nil {
+		return // totals has already reported the error
+	}
+	const tokens = "Stored tokens. A token is complete when all its initial members have registered."
+	show := func(name, help string, value float64, state ...string) {
+		labels := []string{"state"}[:len(state)]
+		desc := prometheus.NewDesc("elastic_etcd_discovery_"+name, help, labels, nil)
+		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, state...)
+	}
+	show("tokens", tokens, float64(t.Complete), "complete")
+	show("tokens", tokens, float64(t.Incomplete), "incomplete")
+	show("awaited_founders", "Initial members that have not registered yet, summed over all tokens.", float64(t.Awaited))
+	show("store_bytes", "Bytes in use in the store.", float64(t.Bytes))
+	show("store_limit_bytes", "Size at which the store accepts only the initial members of existing tokens. 0 means no limit.", float64(t.Limit))
+}
+
+// Totals summarize all tokens of a store, for metrics.
+type Totals struct {
+	Complete, Incomplete int // tokens
+
+	Awaited int   // initial members that have not registered yet
+	Bytes   int64 // in use
+	Limit   int64 // the value of Bytes at which only initial members can register; 0 = no limit
+}
+
+// Count adds one token, given its size and its number of registrations.
+func (t *Totals) Count(size, registered int) {
+	if registered >= size {
+		t.Complete++
+		return
+	}
+	t.Incomplete++
+	t.Awaited += size - registered
+}
+
+const (
+	// totalsCacheTime is how long Totals are reused. The store has to read all tokens to compute
+	// them, and requests for metrics are not rate-limited.
+	totalsCacheTime = time.Minute
+
+	// totalsTimeout limits the time for counting. It is below Prometheus's default scrape timeout
+	// of ten seconds.
+	totalsTimeout = 8 * time.Second
+)
+
+// totals caches the last result of Store.Totals.
+type totals struct {
+	mu   sync.Mutex
+	at   time.Time
+	last Totals
+	err  error
+}
+
+// cachedTotals returns Totals that are at most totalsCacheTime old. A failure is cached too, so it
+// is reported only once in that time.
+func (s *Server) cachedTotals() (Totals, error) {
+	s.totals.mu.Lock()
+	defer s.totals.mu.Unlock()
+	if time.Since(s.totals.at) < totalsCacheTime {
+		return s.totals.last, s.totals.err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), totalsTimeout)
+	defer cancel()
+	s.totals.last, s.totals.err = s.store.Totals(ctx)
+	s.totals.at = time.Now()
+	if s.totals.err != nil {
+		s.options.Report(fmt.Errorf("metrics: %w", s.totals.err))
+	}
+	return s.totals.last, s.totals.err
 }
