@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -117,4 +118,109 @@ func (c *Cluster) checkCanCommit() error {
 		return ErrTimeout
 	}
 	return nil
+}
+
+// change is a membership change in the log.
+type change struct {
+	what     byte
+	id       joiner.ID
+	peerURLs []string
+	learner  bool
+}
+
+const (
+	adds     = 'a'
+	removes  = 'r'
+	promotes = 'p'
+	updates  = 'u'
+)
+
+// apply applies a committed change if it is still valid.
+func (c *Cluster) apply(p change) (added joiner.ID, err error) {
+	if err := c.checkApply(p); err != nil {
+		return 0, err
+	}
+	switch p.what {
+	case adds:
+		m := c.newMember("", p.peerURLs)
+		m.Learner = p.learner
+		c.Members = append(c.Members, m)
+		added = m.ID
+	case removes:
+		c.keepLeftover(c.Member(p.id))
+		c.Members = slices.DeleteFunc(c.Members, func(m Member) bool { return m.ID == p.id })
+	case promotes:
+		c.Member(p.id).Learner = false
+	case updates:
+		c.Member(p.id).PeerURLs = p.peerURLs
+	}
+	c.settle()
+	return added, nil
+}
+
+// checkApply is etcd's check when it applies a change (membership/cluster.go,
+// ValidateConfigurationChange).
+func (c *Cluster) checkApply(p change) error {
+	m := c.Member(p.id)
+	switch {
+	case p.what == adds:
+		return c.checkApplyAdd(p)
+	case m == nil && c.wasRemoved(p.id) && c.Version.reportsRemoved():
+		return ErrRemoved
+	case m == nil:
+		return ErrNotFound
+	case p.what == promotes && !m.Learner:
+		return ErrNotLearner
+	case p.what == updates:
+		return c.checkURLsFree(p.peerURLs, p.id)
+	}
+	return nil
+}
+
+func (c *Cluster) checkApplyAdd(p change) error {
+	if err := c.checkURLsFree(p.peerURLs, 0); err != nil || !p.learner {
+		return err
+	}
+	return c.checkRoomForLearner()
+}
+
+// A leader that has lost its quorum accepts proposals until it steps down. The client gets a timeout, but the change is
+// applied later if the quorum returns under the same leader. Raft keeps only one such change.
+
+func (c *Cluster) depose() {
+	if c.Leader != 0 {
+		c.deposed, c.Leader, c.LeaderSince = c.Leader, 0, 0
+	}
+}
+
+// proposer returns the leader that accepts proposals, with or without a quorum.
+func (c *Cluster) proposer() joiner.ID {
+	if c.Leader != 0 {
+		return c.Leader
+	}
+	steppedDown := c.Version.stepsDown() && c.LeaderSince >= electionTimeout
+	if m := c.Member(c.deposed); m != nil && m.votes() && !steppedDown {
+		return c.deposed
+	}
+	return 0
+}
+
+// propose applies a change now, or keeps it as pending.
+func (c *Cluster) propose(p change) (joiner.ID, error) {
+	if c.Leader != 0 {
+		return c.apply(p)
+	}
+	if c.pending == nil && c.proposer() != 0 {
+		c.pending = &p
+	}
+	return 0, ErrTimeout
+}
+
+// applyPending applies the pending change if the leader that accepted it is elected again. Any other leader discards it.
+func (c *Cluster) applyPending() {
+	p := c.pending
+	c.pending = nil
+	if p != nil && c.Leader == c.deposed {
+		_, _ = c.apply(*p)
+	}
 }
