@@ -96,3 +96,9 @@ func CheckPrivate(path string) error {
 	}
 	return nil
 }
+
+// Source is the content of a secret file, and the name of that file in messages.
+type Source struct {
+	Name string
+	CAs  CAs
+}

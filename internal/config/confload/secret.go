@@ -1,6 +1,7 @@
 package confload
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -18,6 +20,8 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdconn"
+	"github.com/sttts/elastic-etcd/internal/etcd/trustprobe"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/membercerts"
 	"github.com/sttts/elastic-etcd/internal/sys/account"
@@ -176,5 +180,56 @@ func (c completed) keyOwner(s settings.Settings) account.Account {
 		} else if dir == filepath.Dir(dir) {
 			return account.Account{}
 		}
+	}
+}
+
+// parseCertNames parses --cert-names. It rejects wildcards, because etcd would then accept a member's certificate from
+// every address whose DNS name matches the wildcard.
+func parseCertNames(list string) (names []string, err error) {
+	for _, item := range settings.SplitList(list) {
+		ip, err := netip.ParseAddr(item)
+		name := strings.TrimSuffix(item, ".")
+		switch {
+		case err == nil && ip.Zone() == "" && !ip.IsUnspecified():
+			names = append(names, ip.Unmap().String())
+		case address.IsDNSName(name):
+			names = append(names, strings.ToLower(name))
+		default:
+			return nil, exit.Usagef("--cert-names contains %q, which is neither a DNS name nor an IP address: give a name such as etcd.example.com, without a scheme, port or wildcard", item).About("cert-names")
+		}
+	}
+	return names, nil
+}
+
+// ignoreDropped stops using secrets that the cluster has dropped at the end of a rotation, as far as this host has
+// recorded them. It returns an error if the secret file contains no other secret.
+func (c completed) ignoreDropped(certs *membercerts.Host) error {
+	dropped := certs.Dir.Dropped()
+	if len(certs.CAs.Except(dropped)) == 0 {
+		return exit.Refused(fmt.Errorf("%s contains only the secret %s, which the cluster has dropped: replace it with the cluster's current secret, which root can read on any healthy member; to bootstrap a new cluster with the dropped secret instead, remove %s",
+			c.secret.Name, certs.CAs, format.ShellWord(string(certs.Dir)))).About("secret-file")
+	}
+	for _, ca := range certs.CAs {
+		if dropped.Has(ca) { // the entry may have only the ID so far
+			dropped = dropped.With(ca.Revocation())
+		}
+	}
+	certs.Ignore(dropped)
+	return nil
+}
+
+// followMissedRotation lets a member start with a secret that it has never used, if the other members have rotated from
+// the member's old secret to that new one. This happens to a machine that was reverted to a snapshot.
+func (c completed) followMissedRotation(certs *membercerts.Host) {
+	if !c.purpose.starts() || certs.CheckSecret() == nil {
+		return
+	}
+	has := certs.Dir.Secrets()
+	isEarlier := slices.Contains(certs.CAs.IDs(), certs.Dir.FormerSecretID())
+	if isEarlier || trustprobe.Members(context.Background(), etcdconn.Dialer{}, certs.CAs, c.past.others).Replacement(certs.CAs.IDs(), has) == "" {
+		return
+	}
+	for _, id := range has {
+		certs.Ignore(secret.Dropped{certs.Dir.Revocation(id)})
 	}
 }

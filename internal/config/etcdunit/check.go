@@ -2,10 +2,15 @@ package etcdunit
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/sys/selinux"
 )
 
@@ -63,4 +68,27 @@ func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
 		return nil
 	}
 	return []conffile.Finding{{Warning: true, Text: fmt.Sprintf("%s starts at boot, too, but without elastic-etcd, which is configured for %s: unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name)}}
+}
+
+// CheckReach returns findings if etcd would not receive the settings that elastic-etcd writes for a bootstrap or a
+// join, or if etcd might not reach its peers.
+func (t *Target) CheckReach(s settings.Settings) []conffile.Finding {
+	return append(t.checkDecision(s), t.checkProxy(s)...)
+}
+
+// checkDecision returns a finding if etcd would not receive the settings for a bootstrap or a join. The finding is only
+// a warning in two cases: the host has data, and so resumes without these settings, or etcd is started by a script that
+// cannot be read.
+func (t *Target) checkDecision(s settings.Settings) []conffile.Finding {
+	if doubt := t.Etcd.DeliveryWarning(s.BootstrapConfig()); doubt != "" {
+		return []conffile.Finding{{Text: doubt, Warning: true}}
+	}
+	err := t.Etcd.CheckDelivery(s.BootstrapConfig())
+	if err == nil {
+		return nil
+	}
+	if _, statErr := os.Stat(filepath.Join(s.Policy.DataDir, "member")); errors.Is(statErr, fs.ErrNotExist) {
+		return []conffile.Finding{{Text: err.Error()}}
+	}
+	return []conffile.Finding{{Text: "this host could not join again if it lost its data: " + err.Error(), Warning: true}}
 }

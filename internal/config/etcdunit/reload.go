@@ -74,3 +74,8 @@ func checkFreeSpace(dir string, need uint64) error {
 	}
 	return fmt.Errorf("%s has %d MB free, but systemd refuses to reload its units with less than %d MB: %w", dir, free>>20, need>>20, syscall.ENOSPC)
 }
+
+// Reload makes systemd run the generator and read all units again. It starts and stops nothing.
+func (t *Target) Reload(ctx context.Context) error {
+	return reloadWithRetry(ctx, t.Manager.Reload, 3*MinReloadTimeout, func(string, ...any) {})
+}

@@ -4,6 +4,7 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -193,4 +194,49 @@ func (t *Target) CheckStart(etcd etcdconf.Config) error {
 // certsDirOf returns the directory for the certificates of a unit, below a root directory.
 func certsDirOf(root, unit string) membercerts.Dir {
 	return membercerts.Dir(statedir.CertsDir(root, unit))
+}
+
+// OfFile returns the target for an etcd without a unit. Its settings come from the configuration file at path. If path is
+// "", it has none.
+func OfFile(path string) *Target {
+	if path == "" {
+		return &Target{}
+	}
+	return &Target{Etcd: etcdconf.OfFile(path)}
+}
+
+// UseFile handles --config-file when a unit is given too. The unit itself determines whether its etcd has a configuration
+// file.
+func (t *Target) UseFile(path string) error {
+	switch {
+	case path == "" || filepath.Clean(path) == filepath.Clean(t.Etcd.File):
+		return nil
+	case t.Manager == nil && t.DropIn == "": // only the configuration of the host is known
+		t.Etcd = etcdconf.OfFile(path)
+		return nil
+	}
+	return exit.Usagef("%s does not start etcd with the file %q: remove --config-file, or set ETCD_CONFIG_FILE for the unit", t.Name, path).About("config-file")
+}
+
+// AtNextStart returns the unit as elastic-etcd will see it at the next start: without the variables that it wrote for
+// the last start, and with the files of conf, which may be nil. The result shares the connection of t.
+func (t *Target) AtNextStart(conf *conffile.Config) *Target {
+	next, u := *t, t.Unit
+	next.EnvFile = cmp.Or(t.EnvFile, "/run/elastic-etcd/"+t.Name+".env")
+	if conf != nil {
+		u = conf.AddTo(u)
+	}
+	next.use(u)
+	return &next
+}
+
+// Reread returns the unit as systemd reports it now. The result shares the connection of t.
+func (t *Target) Reread(ctx context.Context) (*Target, error) {
+	u, err := t.Manager.Unit(ctx, t.Name)
+	if err != nil {
+		return nil, err
+	}
+	now := *t
+	now.use(u)
+	return &now, nil
 }

@@ -2,12 +2,16 @@ package settings
 
 import (
 	"context"
+	"errors"
+	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/discovery"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/sys/account"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -153,4 +157,18 @@ func SplitList(s string) []string {
 		}
 	}
 	return items
+}
+
+// guardFiles prevents a user who can replace one of the files with a link from making root read a file that the user
+// cannot read. Root might otherwise send a line of that file to the members as a password.
+func (o Options) guardFiles() {
+	for _, file := range o.Files() {
+		path, err := filepath.Abs(file)
+		if file == "" || err != nil || strings.HasPrefix(path, "/dev/fd/") { // /dev/fd has files that the caller opened
+			continue
+		}
+		if _, changeable := errors.AsType[*boundedfile.Changeable](boundedfile.OnlyRoot("/", path)); changeable {
+			boundedfile.ReadWith(file, account.Open)
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -145,4 +146,17 @@ func ignoreErrors(err error, known ...error) error {
 
 func (c *Cluster) authIsOn(ctx context.Context) (bool, error) {
 	return etcdconn.AuthIsOn(ctx, pb.NewAuthClient(c.client.ActiveConnection()), len(membersThatMayRun34(c.Status.Cluster)) > 0)
+}
+
+// handshake checks that an https URL serves with a certificate from the secret. It sends no request.
+func (c *Cluster) handshake(ctx context.Context, url string) error {
+	address := strings.TrimPrefix(url, "https://")
+	conn, err := etcdconn.NewDialer(c.Status).Dial(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	config := c.cas.ClientTLS(secret.Admin())
+	config.ServerName, _, _ = net.SplitHostPort(address) // it was dialled, so it has a port
+	return tls.Client(conn, config).HandshakeContext(ctx)
 }

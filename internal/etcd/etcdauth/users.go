@@ -154,3 +154,35 @@ func (c *Cluster) Remove(ctx context.Context, name string) (Removal, error) {
 func errNoClient(name string) error {
 	return exit.Refused(fmt.Errorf("the cluster has no client %q: to see its clients, run elastic-etcd client list", name))
 }
+
+// Applications describes the applications that use a cluster.
+type Applications struct {
+	Exist   bool     // the cluster has a user other than root, or a key that is not elastic-etcd's
+	Clients []string // the names of those users
+}
+
+// Applications finds out whether any application uses the cluster. It changes nothing.
+func (c *Cluster) Applications(ctx context.Context) (found Applications, err error) {
+	all, err := c.List(ctx)
+	if err != nil {
+		return found, err
+	}
+	for _, client := range all.Clients {
+		found.Clients = append(found.Clients, client.Name)
+	}
+	err = retry(ctx, "count the keys", func(ctx context.Context) error {
+		unused, err := c.isUnused(ctx)
+		found.Exist = !unused
+		return err
+	})
+	return found, err
+}
+
+// AfterRemoval describes what etcd still allows a removed client to do, and how to stop that.
+func AfterRemoval() []string {
+	return []string{
+		"its open watches keep receiving new values: to close them, restart etcd on each member, one at a time",
+		"its certificate alone can still grant leases until the database is full (NOSPACE), and before etcd 3.4.42, 3.5.28 and 3.6.9 also compact the history and raise alarms: " +
+			"to prevent that, rotate the secret: run elastic-etcd secret rotate for instructions",
+	}
+}

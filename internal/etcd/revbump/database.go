@@ -3,10 +3,12 @@ package revbump
 import (
 	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"runtime/debug"
+	"strconv"
 
 	"go.etcd.io/bbolt"
 )
@@ -90,4 +92,22 @@ func (d Database) SetApplied(index, term uint64) error {
 		return err
 	}
 	return d.meta.Put([]byte("term"), binary.BigEndian.AppendUint64(nil, term))
+}
+
+// Reinstate undoes the removal of a member (storage/schema/membership.go).
+func (d Database) Reinstate(id uint64, peerURLs []string) error {
+	value, err := json.Marshal(struct {
+		ID       uint64   `json:"id"`
+		PeerURLs []string `json:"peerURLs"`
+	}{id, peerURLs})
+	if err != nil {
+		return err
+	}
+	tx, key := d.meta.Tx(), []byte(strconv.FormatUint(id, 16))
+	members, err1 := tx.CreateBucketIfNotExists([]byte("members"))
+	removed, err2 := tx.CreateBucketIfNotExists([]byte("members_removed"))
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	return errors.Join(removed.Delete(key), members.Put(key, value))
 }

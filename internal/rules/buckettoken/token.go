@@ -9,7 +9,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -244,4 +246,16 @@ func (r Ref) Forget(old *Token, e joiner.Entry) *Token {
 	t := *old
 	t.Entries = slices.Delete(slices.Clone(t.Entries), r.Size+i, r.Size+i+1)
 	return &t
+}
+
+var tokenName = regexp.MustCompile(`^([1-9][0-9]?)-[0-9a-f]{32}$`)
+
+// SizeOf returns the size in the last element of a token's URL, which is SIZE-RANDOM. It returns 0 for any other name.
+func SizeOf(name string) int {
+	parts := tokenName.FindStringSubmatch(name)
+	if parts == nil {
+		return 0
+	}
+	size, _ := strconv.Atoi(parts[1]) // cannot fail: it has one or two digits
+	return size
 }

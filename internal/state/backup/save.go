@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -249,4 +250,13 @@ func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, name snapshot.Name, found
 		return saved, exit.WriteFailed(fmt.Errorf("%s was saved, but older snapshots could not be deleted: %w", path, err))
 	}
 	return saved, nil
+}
+
+// BeforeUpgrade returns the Store for the snapshot before an upgrade. It is configured by the same variables as the
+// command snapshot save. The Store deletes nothing, so that repeated attempts do not evict the snapshot from before the
+// first attempt.
+func BeforeUpgrade(env environ.Vars) Store {
+	s := BeforeRemoval(env, "")
+	s.Dir, s.Keep, s.maxSize, s.freeSpaceFactor = cmp.Or(s.Dir, DefaultDir), math.MaxInt32, 0, 0
+	return s
 }

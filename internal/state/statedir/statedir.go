@@ -19,6 +19,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 )
 
 // Dir is the directory of the state.
@@ -37,3 +38,6 @@ func removeIfExists(path string) error {
 	}
 	return nil
 }
+
+// EtcdRecord returns the path of the file that says which etcd a unit runs, below a root directory.
+func EtcdRecord(root, unit string) string { return filepath.Join("/", root, Dir, unit+".etcd") }
