@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -98,6 +99,15 @@ func writeFile(root *os.Root, name string, data []byte) error {
 		return err
 	}
 	return syncDir(root, path.Dir(name))
+}
+
+// writeJSON is like writeFile, for a record that is stored as one line of JSON.
+func writeJSON[T any](root *os.Root, name string, record T) error {
+	b, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+	return writeFile(root, name, append(b, '\n'))
 }
 
 func remove(root *os.Root, name string) error {

@@ -60,7 +60,7 @@ func WriteRecord(dataDir, walDir string, r joiner.Record) error {
 		if err := writeWALMarker(root, walDir, r); err != nil {
 			return err
 		}
-		return saveRecord(root, &r)
+		return writeJSON(root, recordFile, &r)
 	})
 }
 
@@ -130,7 +130,7 @@ func updateRecord(dataDir, doing string, how func(*joiner.Record)) error {
 		if r == *old {
 			return nil
 		}
-		return saveRecord(root, &r)
+		return writeJSON(root, recordFile, &r)
 	})
 }
 
@@ -149,7 +149,7 @@ func RecordRun(dataDir, token string, member joiner.ID) error {
 		if sameToken && memberMatches {
 			return nil // Archive marks the record as spent
 		}
-		return saveRecord(root, &joiner.Record{Token: token, MemberID: member, Spent: true})
+		return writeJSON(root, recordFile, &joiner.Record{Token: token, MemberID: member, Spent: true})
 	})
 }
 
@@ -263,14 +263,6 @@ func loadRecord(root *os.Root) (*joiner.Record, error) {
 	return &r, nil
 }
 
-func saveRecord(root *os.Root, r *joiner.Record) error {
-	b, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	return writeFile(root, recordFile, append(b, '\n'))
-}
-
 // fallbackSuffix is the suffix of the fallback copy of the bootstrap record. This file is stored next to the
 // data directory, so that it survives the loss of that directory. It records that this host has taken part in
 // a bootstrap from a host list. Unlike a discovery service, a host list cannot remember that.
@@ -299,11 +291,8 @@ func MarkFounder(dataDir string, r joiner.Record) error {
 		return wrap("write fallback copy of the bootstrap record", err)
 	}
 	defer root.Close()
-	b, err := json.Marshal(joiner.Record{Token: r.Token, MemberID: r.MemberID, Spent: true})
-	if err != nil {
-		return wrap("write fallback copy of the bootstrap record", err)
-	}
-	return wrap("write fallback copy of the bootstrap record", writeFile(root, name, append(b, '\n')))
+	spent := joiner.Record{Token: r.Token, MemberID: r.MemberID, Spent: true}
+	return wrap("write fallback copy of the bootstrap record", writeJSON(root, name, spent))
 }
 
 // readFallback returns the fallback copy as a spent record, or nil if it cannot be read.

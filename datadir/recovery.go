@@ -40,11 +40,7 @@ func BeginRecovery(dataDir, walDir string, r joiner.RecoveryRecord) error {
 
 func saveRecovery(root *os.Root, r joiner.RecoveryRecord) error {
 	r.Listed = nil
-	b, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	return writeFile(root, recoveryFile, append(b, '\n'))
+	return writeJSON(root, recoveryFile, r)
 }
 
 // checkNotRunning returns ErrRunning if an etcd is using the data. It reads only the first bytes of each WAL

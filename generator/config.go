@@ -70,7 +70,7 @@ func ReadConfig(root string) (Config, error) {
 // is unsafe because the configuration can name commands that run as root.
 func checkOnlyRootCanModify(root, file string) error {
 	err := boundedfile.OnlyRoot(root, file)
-	if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
+	if c, ok := errors.AsType[*boundedfile.Changeable](err); ok {
 		return fmt.Errorf("%w, but root runs commands from the configuration: %s", c, c.Mend)
 	}
 	return err

@@ -130,13 +130,18 @@ func (m *Manager) StopAndWait(ctx context.Context, unit string) error {
 	if err := m.requestStop(ctx, unit, done); err != nil {
 		return err
 	}
+	return awaitJob(ctx, done, "stop "+unit)
+}
+
+// awaitJob waits for the result of one of systemd's jobs. what describes the job in an error.
+func awaitJob(ctx context.Context, done <-chan string, what string) error {
 	select {
 	case result := <-done:
 		if result != "done" {
-			return fmt.Errorf("stop %s: systemd says %q", unit, result)
+			return fmt.Errorf("%s: systemd says %q", what, result)
 		}
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("stop %s: %w", unit, context.Cause(ctx))
+		return fmt.Errorf("%s: %w", what, context.Cause(ctx))
 	}
 }

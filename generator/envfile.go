@@ -1,6 +1,7 @@
 package generator
 
 import (
+	"cmp"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -173,9 +174,6 @@ func (u Unit) Path(path string) string {
 	if path == "" || filepath.IsAbs(path) {
 		return path
 	}
-	dir := u.WorkingDirectory
-	if dir == "" {
-		dir = "/"
-	}
+	dir := cmp.Or(u.WorkingDirectory, "/")
 	return filepath.Join(strings.TrimPrefix(dir, "-"), path)
 }

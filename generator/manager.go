@@ -154,15 +154,7 @@ func (m *Manager) Start(ctx context.Context, unit string) error {
 	if _, err := m.conn.StartUnitContext(ctx, unit, "replace", done); err != nil {
 		return fmt.Errorf("start %s: %w", unit, err)
 	}
-	select {
-	case result := <-done:
-		if result != "done" {
-			return fmt.Errorf("start %s: systemd says %q", unit, result)
-		}
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("start %s: %w", unit, context.Cause(ctx))
-	}
+	return awaitJob(ctx, done, "start "+unit)
 }
 
 // DefaultEnvironment returns the variables that systemd gives every service, as systemctl

@@ -87,11 +87,7 @@ func isPlainWord(s string) bool {
 
 // names lists members: "n1, n2 and n3".
 func names(list []Member) string {
-	all := make([]string, len(list))
-	for i, m := range list {
-		all[i] = m.displayName()
-	}
-	return joinWithAnd(all)
+	return joinWithAnd(mapToStrings(list, Member.displayName))
 }
 
 func joinWithAnd(all []string) string {

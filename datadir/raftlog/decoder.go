@@ -6,6 +6,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"io"
+	"slices"
 )
 
 // These are the types of WAL records. A record is a protobuf message (walpb.Record)
@@ -181,12 +182,7 @@ func (d *decoder) isTorn(data []byte) bool {
 }
 
 func isAllZeros(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(c byte) bool { return c != 0 })
 }
 
 func parseRecord(b []byte) (record, error) {

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -195,10 +196,6 @@ func (c *committer) newest() (int64, error) {
 // isRefusal reports whether err is one of the errors by which a Store rejects a request, as opposed
 // to a failure of the store.
 func isRefusal(err error) bool {
-	for _, refusal := range []error{ErrUnknownToken, ErrUnknownMember, ErrExists, ErrFull, ErrFounder, ErrClash, ErrNoRoom, ErrQuota} {
-		if errors.Is(err, refusal) {
-			return true
-		}
-	}
-	return false
+	refusals := []error{ErrUnknownToken, ErrUnknownMember, ErrExists, ErrFull, ErrFounder, ErrClash, ErrNoRoom, ErrQuota}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }

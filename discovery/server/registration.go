@@ -133,12 +133,7 @@ func (d Directory) conflicts(value string) bool {
 	if len(d.Entries) >= d.Size {
 		return false // later registrations are only used to find the cluster
 	}
-	for _, e := range d.Entries {
-		if shareNameOrURL(pairs(e.Value), pairs(value)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(d.Entries, func(e Entry) bool { return shareNameOrURL(pairs(e.Value), pairs(value)) })
 }
 
 func shareNameOrURL(a, b []pair) bool {

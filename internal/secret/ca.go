@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // caName is the prefix of a CA's common name. It is followed by the CA's ID.
@@ -116,11 +118,7 @@ func (all CAs) SignerOf(cert *x509.Certificate) *CA {
 
 // String returns the IDs.
 func (all CAs) String() string {
-	var ids []string
-	for _, ca := range all {
-		ids = append(ids, ca.ID)
-	}
-	return strings.Join(ids, " and ")
+	return format.Join(all, " and ", func(ca *CA) string { return ca.ID })
 }
 
 // CertificatePEM encodes a certificate.

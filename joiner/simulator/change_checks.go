@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -90,14 +91,7 @@ func (c *Cluster) checkURLsFree(urls []string, excluded joiner.ID) error {
 }
 
 func overlap(a, b []string) bool {
-	for _, x := range a {
-		for _, y := range b {
-			if x == y {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(a, func(url string) bool { return slices.Contains(b, url) })
 }
 
 func (c *Cluster) checkRoomForLearner() error {

@@ -1,6 +1,10 @@
 package simulator
 
-import "github.com/sttts/elastic-etcd/joiner"
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/joiner"
+)
 
 // Join starts the etcd of a host. With data it resumes. Without data it joins if its
 // initial cluster passes etcd's checks (etcdserver/bootstrap.go,
@@ -59,12 +63,7 @@ func (c *Cluster) equalsMemberList(peers []joiner.Peer) bool {
 }
 
 func (c *Cluster) hasHangingMember() bool {
-	for i := range c.Members {
-		if s := c.Members[i].State; s == Frozen || s == CutOff {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Members, func(m Member) bool { return m.State == Frozen || m.State == CutOff })
 }
 
 // Token is the discovery token with which Founders bootstraps a cluster.

@@ -131,15 +131,7 @@ func (c *Cluster) unreachableFor(h *Host, m *Member) joiner.Duration {
 
 // refuses reports whether the host's connections to the member are refused, because its process is not running.
 func refuses(h *Host, m *Member) bool {
-	if !m.isStopped() {
-		return false
-	}
-	for _, id := range h.Unreached {
-		if id == m.ID {
-			return false
-		}
-	}
-	return true
+	return m.isStopped() && !slices.Contains(h.Unreached, m.ID)
 }
 
 // addProgress adds the member's replication progress, as the leader reports it.

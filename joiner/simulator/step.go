@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -44,11 +45,7 @@ func (s Step) String() string {
 
 // Steps formats steps as in the first column of testdata/verdicts.txt, which lists the steps that lead to a situation.
 func Steps(steps []Step) string {
-	words := make([]string, len(steps))
-	for i, s := range steps {
-		words[i] = s.String()
-	}
-	return strings.Join(words, ", ")
+	return format.Join(steps, ", ", Step.String)
 }
 
 // ParseSteps parses the format of Steps.

@@ -110,7 +110,7 @@ func remedies(unsafeFiles []error) string {
 	var texts []string
 	for _, err := range unsafeFiles {
 		text := err.Error()
-		if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
+		if c, ok := errors.AsType[*boundedfile.Changeable](err); ok {
 			text += ": " + c.Mend
 		}
 		texts = append(texts, text)

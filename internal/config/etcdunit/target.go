@@ -68,9 +68,7 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 		Files:    etcdconf.FilesOf(root, name),
 		reload:   root == "" && !o.NoReload,
 	}
-	if t.EnvFile == "" {
-		t.EnvFile = filepath.Join(root, "/run/elastic-etcd", name+".env")
-	}
+	t.EnvFile = cmp.Or(t.EnvFile, filepath.Join(root, "/run/elastic-etcd", name+".env"))
 	if root != "" {
 		return t, nil
 	}
@@ -163,7 +161,7 @@ func (t *Target) load(ctx context.Context) (err error) {
 func (t *Target) checkOwnedByRoot() error {
 	for _, path := range []string{t.DropIn, t.EnvFile} {
 		err := boundedfile.OnlyRoot("/", path)
-		if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
+		if c, ok := errors.AsType[*boundedfile.Changeable](err); ok {
 			return exit.Refused(fmt.Errorf("write %s: %w: %s", path, c, c.Mend))
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Patroni keeps its keys in NAMESPACE/SCOPE/, and there is no way to know from a prefix whether it includes the scope.
@@ -112,7 +114,7 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 
 	var b strings.Builder
 	if len(found) == 0 {
-		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. It has no keys there yet, so check this guess.\n", quoteAll(prefixes, " or "))
+		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. It has no keys there yet, so check this guess.\n", format.Join(prefixes, " or ", yamlString))
 		b.WriteString("# If the prefix ends with the scope, the namespace is only the part before it.\n")
 	}
 	comment := ""
@@ -123,7 +125,7 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 	for _, namespace := range namespaces {
 		fmt.Fprintf(&b, "%snamespace: %s", comment, yamlString(namespace))
 		if scopes := found[namespace]; len(scopes) > 0 {
-			fmt.Fprintf(&b, "  # has the keys of the scope %s", quoteAll(scopes, " and "))
+			fmt.Fprintf(&b, "  # has the keys of the scope %s", format.Join(scopes, " and ", yamlString))
 		}
 		b.WriteString("\n")
 	}
@@ -134,12 +136,4 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 func isDefaultScope(prefix string) bool {
 	scope, below := strings.CutPrefix(prefix, defaultNamespace)
 	return below && !strings.Contains(strings.TrimSuffix(scope, "/"), "/")
-}
-
-func quoteAll(words []string, separator string) string {
-	var quoted []string
-	for _, word := range words {
-		quoted = append(quoted, yamlString(word))
-	}
-	return strings.Join(quoted, separator)
 }

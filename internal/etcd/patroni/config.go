@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // Config is the relevant part of a node's local configuration. It does not store the password.
@@ -54,8 +56,8 @@ func readConfig(root, name string) (c Config, ok bool) {
 }
 
 // withEnviron applies the environment variables of a process, which override its configuration files.
-func (c Config) withEnviron(environ []string) Config {
-	get := func(name string) string { return variable(environ, "PATRONI_"+name) }
+func (c Config) withEnviron(env environ.Vars) Config {
+	get := func(name string) string { return env.Get("PATRONI_" + name) }
 	c.Name = cmp.Or(get("NAME"), c.Name)
 	c.Namespace = cmp.Or(get("NAMESPACE"), c.Namespace)
 	c.Scope = cmp.Or(get("SCOPE"), c.Scope)
@@ -63,15 +65,6 @@ func (c Config) withEnviron(environ []string) Config {
 	c.HasLogin = c.HasLogin || get("ETCD3_PASSWORD") != ""
 	c.UsesProxies = c.UsesProxies || isTrue(get("ETCD3_USE_PROXIES")) || get("ETCD3_PROXY") != ""
 	return c
-}
-
-func variable(environ []string, name string) string {
-	for _, entry := range environ {
-		if value, found := strings.CutPrefix(entry, name+"="); found {
-			return value
-		}
-	}
-	return ""
 }
 
 func isTrue(text string) bool {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // Local describes the files, units and node of a cluster on this host. A field is empty if it cannot be determined
@@ -101,9 +102,9 @@ func runningInstance(root, pid string) (in instance, ok bool) {
 	if program < 0 || program+1 == len(args) || args[program+1] == "" {
 		return in, false
 	}
-	environ := strings.Split(readText(root, "/proc/"+pid+"/environ"), "\x00")
+	env := environ.Vars(strings.Split(readText(root, "/proc/"+pid+"/environ"), "\x00"))
 	in.unit = systemUnit(readText(root, "/proc/"+pid+"/cgroup"))
-	if in.unit == "" || variable(environ, "INVOCATION_ID") == "" { // a child of cron or sshd is in a service's cgroup too, but lacks INVOCATION_ID
+	if in.unit == "" || env.Get("INVOCATION_ID") == "" { // a child of cron or sshd is in a service's cgroup too, but lacks INVOCATION_ID
 		return in, false
 	}
 	if in.file = args[program+1]; !path.IsAbs(in.file) {
@@ -111,7 +112,7 @@ func runningInstance(root, pid string) (in instance, ok bool) {
 		in.file = path.Join("/", dir, in.file)
 	}
 	stored, ok := readConfig(root, in.file)
-	in.Config, in.isRunning = stored.withEnviron(environ), true
+	in.Config, in.isRunning = stored.withEnviron(env), true
 	if in.Namespace != stored.Namespace { // with this file, patronictl would look in the wrong namespace
 		in.file = ""
 	}

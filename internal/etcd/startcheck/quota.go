@@ -1,6 +1,7 @@
 package startcheck
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -20,8 +21,6 @@ func (e Etcd) Quota() joiner.Quota {
 	if err != nil || bytes < 0 {
 		return joiner.Quota{}
 	}
-	if bytes == 0 {
-		bytes = byDefault
-	}
+	bytes = cmp.Or(bytes, byDefault)
 	return joiner.Quota{Bytes: bytes, Assumed: e.hasUnknownWrapper}
 }

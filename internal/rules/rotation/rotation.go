@@ -8,6 +8,7 @@
 package rotation
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -66,10 +67,7 @@ func (all Members) trusting(ca string) Members {
 // Names returns the members' names for a message, and marks the members that do not answer.
 func (all Members) Names() (names []string) {
 	for _, m := range all {
-		name := m.Name
-		if name == "" {
-			name = m.ID.String()
-		}
+		name := cmp.Or(m.Name, m.ID.String())
 		if !m.Answers {
 			name += " (no answer)"
 		}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,9 +33,7 @@ type Etcdutl struct {
 // FindEtcdutl returns the etcdutl at path, or the one in PATH if path is empty. With bumpsRevision,
 // it refuses one that lacks --bump-revision.
 func FindEtcdutl(ctx context.Context, path string, bumpsRevision bool) (u Etcdutl, err error) {
-	if path == "" {
-		path = "etcdutl"
-	}
+	path = cmp.Or(path, "etcdutl")
 	u.path, err = TrustedProgram("--etcdutl", path)
 	if errors.Is(err, exec.ErrNotFound) {
 		return u, exit.Refused(errors.New("there is no etcdutl in PATH, but it is needed to restore snapshots: install the package elastic-etcd-etcd-3.7 or etcd-client (Debian 13 or later), or give --etcdutl=FILE from an etcd release"))

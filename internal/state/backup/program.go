@@ -37,7 +37,7 @@ func TrustedProgram(flag, program string) (string, error) {
 		return path, nil
 	}
 	err = boundedfile.OnlyRoot("/", path)
-	if c := (*boundedfile.Changeable)(nil); errors.As(err, &c) {
+	if c, ok := errors.AsType[*boundedfile.Changeable](err); ok {
 		return "", exit.Refused(fmt.Errorf("%s: refusing to run %s as root: %w: %s", flag, path, c, c.Mend))
 	}
 	return path, err

@@ -14,7 +14,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
-	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
@@ -166,33 +165,4 @@ func (r Remote) errNoSnapshot() error {
 		return err
 	}
 	return fmt.Errorf("%w: if the token is in this bucket, as for a group, pass the token's whole URL, which discovery new has printed", err)
-}
-
-// Evidence is what the snapshots beside a token say about its cluster.
-type Evidence struct {
-	Used     bool      // the directory has an object, so a cluster has existed
-	Origin   joiner.ID // see Manifest; zero if no manifest names one
-	Verified bool      // Origin is from a verified manifest
-}
-
-// Evidence reads only the first few objects, because all snapshots of a token have the same origin.
-func (r Remote) Evidence(ctx context.Context) (Evidence, error) {
-	const sample = 20
-	objects, err := r.Store.List(ctx, sample)
-	e := Evidence{Used: len(objects) > 0}
-	for _, o := range objects {
-		name, isManifest := strings.CutSuffix(o.Name, manifestSuffix)
-		if !isManifest {
-			continue
-		}
-		m, err := r.Manifest(ctx, name)
-		switch {
-		case err != nil && !errors.Is(err, ErrUnverified):
-			return e, err
-		case err == nil && m.Origin != 0:
-			return Evidence{Used: true, Origin: m.Origin, Verified: true}, nil
-		}
-		e.Origin = cmp.Or(e.Origin, m.Origin)
-	}
-	return e, err
 }

@@ -127,7 +127,7 @@ func TestPlainIsNotUploaded(t *testing.T) {
 	r := RemoteOfToken(fakes3.Start(t).Store(t, "token"), newKeys)
 	plain, s := openSample(t)
 	s.File, s.Encrypted = fileWith(t, plain), false
-	if _, err := r.Upload(t.Context(), s, 0, nil); err == nil || must(r.Evidence(t.Context())).Used {
+	if _, err := r.Upload(t.Context(), s, 0, nil); err == nil || len(must(r.Store.List(t.Context(), 1))) > 0 {
 		t.Errorf("got %v", err)
 	}
 }
@@ -205,24 +205,6 @@ func TestWithoutSecret(t *testing.T) {
 	putObject(t, r, m.Name, bytes.Repeat([]byte("garbage"), 1<<20))
 	_, _, err = checkRemote(t, r, m.Name)
 	wantExit(t, err, joiner.ExitNeedsHuman, "is not a snapshot")
-}
-
-func TestEvidence(t *testing.T) {
-	token := fakes3.Start(t).Store(t, "token")
-	r := RemoteOfToken(token, newKeys)
-	expect := func(want Evidence) {
-		t.Helper()
-		if got := must(r.Evidence(t.Context())); got != want {
-			t.Errorf("got %+v, want %+v", got, want)
-		}
-	}
-	expect(Evidence{})
-	putObject(t, r, "a.json", []byte("garbage"))
-	expect(Evidence{Used: true})
-	uploadSample(t, RemoteOfToken(token, oldKeys), 1, 1, 2)
-	expect(Evidence{Used: true, Origin: testOrigin})
-	uploadSample(t, r, 1, 2, 2)
-	expect(Evidence{Used: true, Origin: testOrigin, Verified: true})
 }
 
 // TestManifestSample: the sample is never rewritten.

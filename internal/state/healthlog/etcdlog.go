@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const (
@@ -187,9 +188,4 @@ func messageAndError(message string) string {
 // maxText is the maximum length of a name or a log line in a span, in bytes.
 const maxText = 160
 
-func shortened(text string) string {
-	if len(text) <= maxText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxText-3], "") + "..."
-}
+func shortened(text string) string { return format.Truncate(text, maxText) }

@@ -5,9 +5,9 @@ package hostinfo
 
 import (
 	"encoding/json"
-	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -108,9 +108,4 @@ func (n Info) truncated() Info {
 	return n
 }
 
-func shortened(text string) string {
-	if len(text) <= maxText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxText-3], "") + "..."
-}
+func shortened(text string) string { return format.Truncate(text, maxText) }

@@ -101,28 +101,16 @@ func (f Finding) remedy(beforeCommands string) string {
 func (f Finding) CommandLine() string {
 	var lines []string
 	for _, command := range f.Commands {
-		var words []string
-		for _, word := range command {
-			words = append(words, format.ShellWord(word))
-		}
-		lines = append(lines, strings.Join(words, " "))
+		lines = append(lines, format.Join(command, " ", format.ShellWord))
 	}
 	return strings.Join(lines, " && ")
 }
 
 func portList(ports []int) string {
 	if len(ports) == 1 {
-		return "TCP port " + joinPorts(ports, "")
+		return "TCP port " + format.Join(ports, "", strconv.Itoa)
 	}
-	return "TCP ports " + joinPorts(ports[:len(ports)-1], ", ") + " and " + strconv.Itoa(ports[len(ports)-1])
-}
-
-func joinPorts(ports []int, separator string) string {
-	texts := make([]string, len(ports))
-	for i, port := range ports {
-		texts[i] = strconv.Itoa(port)
-	}
-	return strings.Join(texts, separator)
+	return "TCP ports " + format.Join(ports[:len(ports)-1], ", ", strconv.Itoa) + " and " + strconv.Itoa(ports[len(ports)-1])
 }
 
 // Runner runs a command, and returns its standard output.

@@ -5,7 +5,10 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 const ufw = "ufw"
@@ -31,7 +34,7 @@ func inspectUFW(ctx context.Context, run Runner, t Traffic) Finding {
 		}
 	}
 	if len(toAdd) > 0 {
-		f.Commands = [][]string{{ufw, "allow", joinPorts(toAdd, ",") + "/tcp"}}
+		f.Commands = [][]string{{ufw, "allow", format.Join(toAdd, ",", strconv.Itoa) + "/tcp"}}
 	}
 	return f
 }

@@ -39,7 +39,7 @@ func UsageError(err error, commands []string) *exit.Error {
 		text = describeBadValue("--"+m[2], m[1], m[3])
 	}
 	command := "elastic-etcd"
-	if m := (*commandError)(nil); errors.As(err, &m) {
+	if m, ok := errors.AsType[*commandError](err); ok {
 		command = m.command
 	}
 	return exit.With(exit.CodeUsage, fmt.Errorf("%s (see %s --help)", text, command))

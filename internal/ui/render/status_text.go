@@ -3,6 +3,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -121,10 +122,7 @@ func roleText(c joiner.Cluster, m joiner.Member) string {
 }
 
 func versionText(m joiner.Member) string {
-	if m.Details.Version != "" {
-		return m.Details.Version
-	}
-	return m.Version.String()
+	return cmp.Or(m.Details.Version, m.Version.String())
 }
 
 // dbSizeText returns the size of the database, and how much of it is in use.
@@ -279,19 +277,9 @@ func describeDefects(s joiner.Status) (lines []string) {
 
 // defectLine describes one defect of the etcd that members run.
 func defectLine(e joiner.Exposure) string {
-	members := make([]string, len(e.Members))
-	for i, m := range e.Members {
-		members[i] = fmt.Sprintf("%q (%s)", m.Name, m.Details.Version)
-	}
-	return fmt.Sprintf("etcd defect %s (%s) on %s, during %s: %s", e.Defect.Name, e.Defect.Numbers(), strings.Join(members, ", "), joinOperations(e.Defect.During), e.Defect.Effect)
-}
-
-func joinOperations(list []joiner.Operation) string {
-	texts := make([]string, len(list))
-	for i, m := range list {
-		texts[i] = string(m)
-	}
-	return strings.Join(texts, ", ")
+	members := format.Join(e.Members, ", ", func(m joiner.Member) string { return fmt.Sprintf("%q (%s)", m.Name, m.Details.Version) })
+	during := format.Join(e.Defect.During, ", ", func(o joiner.Operation) string { return string(o) })
+	return fmt.Sprintf("etcd defect %s (%s) on %s, during %s: %s", e.Defect.Name, e.Defect.Numbers(), members, during, e.Defect.Effect)
 }
 
 // pendingJoinLine reports a join that a host began and never completed, or that the cluster is still smaller than the

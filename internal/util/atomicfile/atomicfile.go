@@ -85,7 +85,7 @@ func CanWrite(path string, size int) error {
 
 // writeError returns the error of Write, without the name of the temporary file.
 func writeError(path string, err error) error {
-	if p := (*fs.PathError)(nil); errors.As(err, &p) {
+	if p, ok := errors.AsType[*fs.PathError](err); ok {
 		err = p.Err
 	}
 	return fmt.Errorf("write %s: %w", path, err)

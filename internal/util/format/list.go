@@ -30,3 +30,12 @@ func OneLineList(list string) string {
 	}
 	return strings.Join(lines, ",")
 }
+
+// Join formats each element of a list, and joins the results with a separator.
+func Join[T any](list []T, separator string, text func(T) string) string {
+	texts := make([]string, len(list))
+	for i, element := range list {
+		texts[i] = text(element)
+	}
+	return strings.Join(texts, separator)
+}

@@ -36,3 +36,11 @@ func PrintableLines(s string) string {
 
 // OneLine returns the message of an error on one line, even if it joins several errors.
 func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
+
+// Truncate returns a text of at most limit bytes. If it has to cut the text, the result ends with three dots.
+func Truncate(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit-3], "") + "..."
+}

@@ -11,12 +11,11 @@ import (
 
 // Container is a container that a command runs or creates.
 type Container struct {
-	Engine   string // docker, podman or nerdctl
-	Verb     string // run or create
-	Image    string
-	At       Place
-	Mounts   []Mount
-	EnvFiles []string
+	Engine string // docker, podman or nerdctl
+	Verb   string // run or create
+	Image  string
+	At     Place
+	Mounts []Mount
 }
 
 // Mount is a directory or file of the host in a container.

@@ -57,7 +57,6 @@ func (r *simulator) container(host state, c *Container, args []string) []state {
 		return host.finish(unknownStatus)
 	}
 	c.Image, c.Mounts = args[0], r.mounts(&host, c.Engine, options)
-	c.EnvFiles = options.values("--env-file")
 	s := host
 	s.container, s.dir, s.user = c, path.Join("/", options.last("-w", "--workdir")), options.last("-u", "--user")
 	r.containerEnv(&s, &host, options)
