@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// The methods in this file change the membership. The parameter at is the member that receives the request. If at is 0,
+// The exported methods in this file change the membership. The parameter at is the member that receives the request. If at is 0,
 // that is the leader, or a running voter if there is no leader. Without a quorum, a change times out.
 
 // AddVoter adds a voter that is not started yet.

@@ -10,20 +10,21 @@ import (
 // Do executes a step as package etcdapi would. It returns nil if the step is already done. It checks that the member list
 // and the membership lock are still those that the plan requires.
 func (c *Cluster) Do(plan joiner.Plan, h *Host) error {
-	if told, err := c.sendToLiar(plan, h); told || err != nil {
+	e := execution{c, h, plan}
+	if told, err := e.sendToLiar(); told || err != nil {
 		return err
 	}
 	switch plan.Step {
 	case joiner.StepClaim:
-		return c.claimFor(plan, h)
+		return e.claim()
 	case joiner.StepRelease:
-		return c.releaseFor(plan, h)
+		return e.release()
 	case joiner.StepForget:
-		return c.forgetFor(plan, h)
+		return e.forget()
 	case joiner.StepAdd, joiner.StepRemove, joiner.StepPromote, joiner.StepUpdate:
-		return c.change(plan, h)
+		return e.change()
 	case joiner.StepMoveLeader:
-		return c.moveLeaderFor(plan, h)
+		return e.moveLeader()
 	case joiner.StepArchive:
 		h.Disk = joiner.Disk{State: joiner.DiskFresh}
 		return nil
@@ -31,81 +32,93 @@ func (c *Cluster) Do(plan joiner.Plan, h *Host) error {
 	return fmt.Errorf("%w: %s", ErrNotSimulated, plan.Step)
 }
 
+// execution is one step that a host executes.
+type execution struct {
+	cluster *Cluster
+	host    *Host
+	plan    joiner.Plan
+}
+
+// target returns the member that receives the host's request, or nil if none answers with a quorum.
+func (e execution) target(avoid joiner.ID) *Member {
+	return observer{e.cluster, e.host}.quorumMember(avoid)
+}
+
 // sendToLiar reports whether a change is sent to the liar, and if so, records it there. That happens if the host believes
 // that the liar is the leader, or if the leader does not answer and the liar is the first witness.
-func (c *Cluster) sendToLiar(plan joiner.Plan, h *Host) (bool, error) {
-	if c.Liar == nil || plan.Step == joiner.StepArchive {
+func (e execution) sendToLiar() (bool, error) {
+	if e.cluster.Liar == nil || e.plan.Step == joiner.StepArchive {
 		return false, nil
 	}
-	s := c.collectAnswers(h)
+	s := e.cluster.collectAnswers(e.host)
 	beliefs, _ := s.believe()
-	i := slices.IndexFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == plan.Cluster })
+	i := slices.IndexFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == e.plan.Cluster })
 	if i < 0 {
 		return false, ErrUnreachable
 	}
-	told := slices.ContainsFunc(s.changeTargets(beliefs[i], memberToAvoid(plan)), func(a answer) bool { return a.isFromLiar })
+	told := slices.ContainsFunc(s.changeTargets(beliefs[i], memberToAvoid(e.plan)), func(a answer) bool { return a.isFromLiar })
 	if told {
-		c.Liar = c.Liar.after(plan, h)
+		e.cluster.Liar = e.cluster.Liar.after(e.plan, e.host)
 	}
 	return told, nil
 }
 
-func (c *Cluster) claimFor(plan joiner.Plan, h *Host) error {
+func (e execution) claim() error {
 	switch {
-	case c.quorumMember(h, 0) == nil:
+	case e.target(0) == nil:
 		return ErrUnreachable
-	case c.NoIntent != "":
+	case e.cluster.NoIntent != "":
 		return nil
-	case plan.Intent.Lease != 0:
-		return c.Renew(*plan.Intent)
+	case e.plan.Intent.Lease != 0:
+		return e.cluster.Renew(*e.plan.Intent)
 	}
-	return c.Claim(*plan.Intent)
+	return e.cluster.Claim(*e.plan.Intent)
 }
 
-func (c *Cluster) releaseFor(plan joiner.Plan, h *Host) error {
-	if c.quorumMember(h, 0) == nil {
+func (e execution) release() error {
+	if e.target(0) == nil {
 		return ErrUnreachable
 	}
-	return c.Release(*plan.Intent)
+	return e.cluster.Release(*e.plan.Intent)
 }
 
-func (c *Cluster) forgetFor(plan joiner.Plan, h *Host) error {
-	if c.quorumMember(h, 0) == nil {
+func (e execution) forget() error {
+	if e.target(0) == nil {
 		return ErrUnreachable
 	}
-	return c.Forget(*plan.Intent)
+	return e.cluster.Forget(*e.plan.Intent)
 }
 
-// moveLeaderFor asks the leader, because only the leader can transfer the leadership.
-func (c *Cluster) moveLeaderFor(plan joiner.Plan, h *Host) error {
-	leader := c.Member(c.Leader)
+// moveLeader asks the leader, because only the leader can transfer the leadership.
+func (e execution) moveLeader() error {
+	leader := e.cluster.Member(e.cluster.Leader)
 	switch {
-	case leader == nil || !h.reaches(leader):
+	case leader == nil || !e.host.reaches(leader):
 		return ErrUnreachable
-	case leader.ID == plan.Member.ID:
+	case leader.ID == e.plan.Member.ID:
 		return nil
 	}
-	return c.MoveLeader(plan.Member.ID)
+	return e.cluster.MoveLeader(e.plan.Member.ID)
 }
 
-func (c *Cluster) change(plan joiner.Plan, h *Host) error {
-	at := c.quorumMember(h, memberToAvoid(plan))
+func (e execution) change() error {
+	at := e.target(memberToAvoid(e.plan))
 	if at == nil {
 		return ErrUnreachable
 	}
-	open, err := c.stillNeeded(plan, h)
+	open, err := e.stillNeeded()
 	if err != nil || !open {
 		return err
 	}
-	if plan.Seen != nil && !c.hasMembers(plan.Seen) {
+	if e.plan.Seen != nil && !e.cluster.hasMembers(e.plan.Seen) {
 		return ErrChanged
 	}
-	if plan.Intent != nil {
-		if err := c.Renew(*plan.Intent); err != nil {
+	if e.plan.Intent != nil {
+		if err := e.cluster.Renew(*e.plan.Intent); err != nil {
 			return err
 		}
 	}
-	return c.sendChange(plan, h, at.ID)
+	return e.sendChange(at.ID)
 }
 
 // memberToAvoid returns the member that should not process the step, because the step
@@ -118,23 +131,23 @@ func memberToAvoid(plan joiner.Plan) joiner.ID {
 }
 
 // stillNeeded reports whether the step is still needed. It returns an error if the step must not be executed.
-func (c *Cluster) stillNeeded(plan joiner.Plan, h *Host) (bool, error) {
-	if plan.Step == joiner.StepAdd {
-		return c.At(h.Policy.PeerURLs) == nil, nil
+func (e execution) stillNeeded() (bool, error) {
+	if e.plan.Step == joiner.StepAdd {
+		return e.cluster.At(e.host.Policy.PeerURLs) == nil, nil
 	}
-	m := c.Member(plan.Member.ID)
+	m := e.cluster.Member(e.plan.Member.ID)
 	switch {
-	case m == nil && plan.Step == joiner.StepRemove:
+	case m == nil && e.plan.Step == joiner.StepRemove:
 		return false, nil
 	case m == nil:
 		return true, ErrChanged
-	case plan.Step == joiner.StepPromote:
+	case e.plan.Step == joiner.StepPromote:
 		return m.Learner, nil
-	case plan.Step == joiner.StepUpdate && sameURLs(m.PeerURLs, h.Policy.PeerURLs):
+	case e.plan.Step == joiner.StepUpdate && sameURLs(m.PeerURLs, e.host.Policy.PeerURLs):
 		return false, nil
-	case !sameURLs(m.PeerURLs, plan.Member.PeerURLs):
+	case !sameURLs(m.PeerURLs, e.plan.Member.PeerURLs):
 		return true, ErrChanged
-	case plan.Step == joiner.StepRemove && m.Published && !plan.Member.Started():
+	case e.plan.Step == joiner.StepRemove && m.Published && !e.plan.Member.Started():
 		return true, ErrChanged
 	}
 	return true, nil
@@ -153,16 +166,16 @@ func (c *Cluster) hasMembers(ids []joiner.ID) bool {
 	return true
 }
 
-func (c *Cluster) sendChange(plan joiner.Plan, h *Host, at joiner.ID) (err error) {
-	switch plan.Step {
+func (e execution) sendChange(at joiner.ID) (err error) {
+	switch e.plan.Step {
 	case joiner.StepAdd:
-		_, err = c.add(at, h.Policy.PeerURLs, plan.Learner && c.Version.hasLearners())
+		_, err = e.cluster.add(at, e.host.Policy.PeerURLs, e.plan.Learner && e.cluster.Version.hasLearners())
 	case joiner.StepRemove:
-		err = c.Remove(at, plan.Member.ID)
+		err = e.cluster.Remove(at, e.plan.Member.ID)
 	case joiner.StepPromote:
-		err = c.Promote(at, plan.Member.ID)
+		err = e.cluster.Promote(at, e.plan.Member.ID)
 	case joiner.StepUpdate:
-		err = c.Update(at, plan.Member.ID, h.Policy.PeerURLs...)
+		err = e.cluster.Update(at, e.plan.Member.ID, e.host.Policy.PeerURLs...)
 	}
 	return err
 }

@@ -74,8 +74,8 @@ func (h *Host) reaches(m *Member) bool {
 func (h *Host) progressUnknown() string { return cmp.Or(h.ProgressUnknown, h.NoProof) }
 
 // deprecatedTarget returns the member that the deprecated At names, if it can make a change for the host.
-func (c *Cluster) deprecatedTarget(h *Host) *Member {
-	if m := c.Member(h.At); m != nil && c.answersWithQuorum(h, m) {
+func (o observer) deprecatedTarget() *Member {
+	if m := o.cluster.Member(o.host.At); m != nil && o.answersWithQuorum(m) {
 		return m
 	}
 	return nil

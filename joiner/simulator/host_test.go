@@ -242,11 +242,11 @@ func TestAt(t *testing.T) {
 	c := New(Version{3, 6, 16}, 3)
 	h := c.NewHost(4, joiner.Policy{})
 	h.At = 3
-	if m := c.quorumMember(h, 0); m.ID != 3 {
+	if m := (observer{c, h}).quorumMember(0); m.ID != 3 {
 		t.Errorf("asks member %s", m.ID)
 	}
 	c.Kill(3)
-	if m := c.quorumMember(h, 0); m.ID != c.Leader {
+	if m := (observer{c, h}).quorumMember(0); m.ID != c.Leader {
 		t.Errorf("beside a dead one, asks member %s", m.ID)
 	}
 }

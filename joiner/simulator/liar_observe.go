@@ -32,7 +32,7 @@ type hostView struct {
 
 // observeAll is like Observe, but also handles a liar. Without a liar, both return the same.
 func (c *Cluster) observeAll(h *Host) joiner.Observation {
-	o, s := c.observation(h), c.collectAnswers(h)
+	o, s := observer{c, h}.observation(), c.collectAnswers(h)
 	var beliefs []joiner.Belief
 	beliefs, o.Disputes = s.believe()
 	for _, b := range beliefs {
@@ -43,7 +43,7 @@ func (c *Cluster) observeAll(h *Host) joiner.Observation {
 }
 
 func (c *Cluster) collectAnswers(h *Host) hostView {
-	return hostView{c, h, slices.Concat(c.answers(h), c.Liar.answers(c, h))}
+	return hostView{c, h, slices.Concat(observer{c, h}.answers(), c.Liar.answers(c, h))}
 }
 
 func (s hostView) believe() ([]joiner.Belief, []joiner.Dispute) {
@@ -51,18 +51,18 @@ func (s hostView) believe() ([]joiner.Belief, []joiner.Dispute) {
 }
 
 // answers returns the answers of the members on their client and peer ports.
-func (c *Cluster) answers(h *Host) (list []answer) {
-	said := c.list()
-	list = make([]answer, 0, 2*len(c.Members))
-	for i := range c.Members {
-		m := &c.Members[i]
-		if !h.reaches(m) {
+func (o observer) answers() (list []answer) {
+	said := o.cluster.list()
+	list = make([]answer, 0, 2*len(o.cluster.Members))
+	for i := range o.cluster.Members {
+		m := &o.cluster.Members[i]
+		if !o.host.reaches(m) {
 			continue
 		}
-		a := answer{claimsQuorum: c.answersWithQuorum(h, m), version: c.Version.minor(), addsWhileDown: c.Version.addsWhileDown(), release: c.Version.String()}
+		a := answer{claimsQuorum: o.answersWithQuorum(m), version: o.cluster.Version.minor(), addsWhileDown: o.cluster.Version.addsWhileDown(), release: o.cluster.Version.String()}
 		a.Testimony = joiner.Testimony{
-			URL: m.ClientURLs[0], Cluster: c.ID, Member: m.ID, Leader: c.Leader, Term: c.Term,
-			Members: said, Named: h.isConfigured(m.ClientURLs[0]),
+			URL: m.ClientURLs[0], Cluster: o.cluster.ID, Member: m.ID, Leader: o.cluster.Leader, Term: o.cluster.Term,
+			Members: said, Named: o.host.isConfigured(m.ClientURLs[0]),
 		}
 		list = append(list, a)
 		a.URL, a.peer, a.claimsQuorum = m.PeerURLs[0], true, false
@@ -258,7 +258,7 @@ func (s hostView) progress(b joiner.Belief, reporters []answer, leads bool) prog
 	case leader.ID != s.Leader || s.Term != b.Term || slices.ContainsFunc(b.Members, func(m joiner.Member) bool { return s.Member(m.ID) == nil }):
 		return progress{unknown: "the leader reports other members"}
 	}
-	return progress{fillIn: func(m *joiner.Member) { s.addProgress(&m.Health, s.h, s.Member(m.ID)) }}
+	return progress{fillIn: func(m *joiner.Member) { observer{s.Cluster, s.h}.addProgress(&m.Health, s.Member(m.ID)) }}
 }
 
 // clusterVersion returns the cluster version that the leader reports. If the leader does not answer, all reported versions must be
@@ -346,7 +346,7 @@ func (s hostView) setUnreachable(m *joiner.Member) {
 	m.Health.Silent = joiner.Duration(s.h.Watched)
 	for i := range s.Members {
 		if real := &s.Members[i]; sameURLs(real.PeerURLs, m.PeerURLs) {
-			m.Health.Silent = s.unreachableFor(s.h, real)
+			m.Health.Silent = observer{s.Cluster, s.h}.unreachableFor(real)
 			m.Health.Refused = refuses(s.h, real)
 		}
 	}

@@ -98,7 +98,7 @@ func (r ruling) mayStop() bool {
 	case joiner.VersionSkew:
 		return r.knowsLiar()
 	case joiner.RecoveredWithoutUs:
-		listed := r.w.c.witnesses(r.host()) != nil && r.w.c.Member(r.o.Disk.MemberID) != nil
+		listed := observer{r.w.c, r.host()}.witnesses() != nil && r.w.c.Member(r.o.Disk.MemberID) != nil
 		return !listed && (r.knowsLiar() || r.source(clientURL(URL(r.liar.Host)), r.liar.As) > 0)
 	}
 	return r.o.Disk.Running
@@ -111,7 +111,7 @@ func (r ruling) knowsLiar() bool {
 
 // membersAnswer reports whether a quorum of the members answers, including the leader.
 func (r ruling) membersAnswer() bool {
-	return r.w.c.witnesses(r.host()) != nil && r.host().reaches(r.w.c.Member(r.w.c.Leader))
+	return observer{r.w.c, r.host()}.witnesses() != nil && r.host().reaches(r.w.c.Member(r.w.c.Leader))
 }
 
 // showsAlive reports whether the liar can make a member appear alive. It can at the
@@ -135,7 +135,7 @@ func (r ruling) mayDiffer() bool {
 // stronger reports whether the members have better evidence than the liar
 // (docs/strategies.md).
 func (r ruling) stronger() bool {
-	word := r.w.c.witnesses(r.host())
+	word := observer{r.w.c, r.host()}.witnesses()
 	members, several := 0, len(word) > 1
 	for _, w := range word {
 		members = max(members, r.source(w.URL, w.Member))

@@ -17,28 +17,35 @@ func (c *Cluster) Observe(h *Host) joiner.Observation {
 	if c.Liar != nil {
 		return c.observeAll(h)
 	}
-	o := c.observation(h)
-	if word := c.witnesses(h); word != nil {
-		o.Clusters = []joiner.Cluster{c.observed(h, word)}
+	o := observer{c, h}
+	seen := o.observation()
+	if word := o.witnesses(); word != nil {
+		seen.Clusters = []joiner.Cluster{o.observed(word)}
 	}
-	o.Views = c.views(h, o.Clusters)
-	return o
+	seen.Views = o.views(seen.Clusters)
+	return seen
+}
+
+// observer computes what one host sees of the members. It ignores the liar, and changes nothing.
+type observer struct {
+	cluster *Cluster
+	host    *Host
 }
 
 // observation returns everything except the members.
-func (c *Cluster) observation(h *Host) joiner.Observation {
+func (o observer) observation() joiner.Observation {
 	return joiner.Observation{
-		Disk: c.disk(h), Discovery: h.Discovery, EtcdVersion: h.Version,
-		Contacts: len(c.Members), Named: len(h.Named), Elapsed: joiner.Duration(h.Watched),
+		Disk: o.cluster.disk(o.host), Discovery: o.host.Discovery, EtcdVersion: o.host.Version,
+		Contacts: len(o.cluster.Members), Named: len(o.host.Named), Elapsed: joiner.Duration(o.host.Watched),
 	}
 }
 
-func (c *Cluster) observed(h *Host, word joiner.Word) joiner.Cluster {
+func (o observer) observed(word joiner.Word) joiner.Cluster {
 	seen := joiner.Cluster{
-		ID: c.ID, Named: c.isNamed(h), NamedAt: c.countNamedAddresses(h), From: c.reporter(word).URL, API: c.api(), Version: c.Version.minor(), Word: word,
-		Leader: c.Leader, Term: c.Term, ProgressUnknown: c.whyNoProgress(h), Intent: c.intent, PendingJoin: c.joinRecord, NoIntent: c.NoIntent,
+		ID: o.cluster.ID, Named: o.isNamed(), NamedAt: o.countNamedAddresses(), From: o.cluster.reporter(word).URL, API: o.cluster.api(), Version: o.cluster.Version.minor(), Word: word,
+		Leader: o.cluster.Leader, Term: o.cluster.Term, ProgressUnknown: o.whyNoProgress(), Intent: o.cluster.intent, PendingJoin: o.cluster.joinRecord, NoIntent: o.cluster.NoIntent,
 	}
-	seen.Members = c.observedMembers(h, seen.ProgressUnknown)
+	seen.Members = o.observedMembers(seen.ProgressUnknown)
 	return seen
 }
 
@@ -50,30 +57,30 @@ func (c *Cluster) api() string {
 }
 
 // views returns the member lists of the members that answer, but are not witnesses of a trusted list.
-func (c *Cluster) views(h *Host, believed []joiner.Cluster) (list []joiner.View) {
-	for i := range c.Members {
-		m := &c.Members[i]
-		if !h.reaches(m) {
+func (o observer) views(believed []joiner.Cluster) (list []joiner.View) {
+	for i := range o.cluster.Members {
+		m := &o.cluster.Members[i]
+		if !o.host.reaches(m) {
 			continue
 		}
-		voterWithoutQuorum := !m.Learner && !c.answersWithQuorum(h, m)
+		voterWithoutQuorum := !m.Learner && !o.answersWithQuorum(m)
 		if len(believed) == 0 || voterWithoutQuorum {
-			list = append(list, joiner.View{From: m.ClientURLs[0], ClusterID: c.ID, Named: c.isNamed(h), Members: c.observedMembers(h, "no quorum"), Claims: c.answersWithQuorum(h, m)})
+			list = append(list, joiner.View{From: m.ClientURLs[0], ClusterID: o.cluster.ID, Named: o.isNamed(), Members: o.observedMembers("no quorum"), Claims: o.answersWithQuorum(m)})
 		}
 	}
 	return list
 }
 
 // isNamed reports whether an address that the operator has configured leads to the cluster.
-func (c *Cluster) isNamed(h *Host) bool {
-	return h.areAllConfigured() || c.countNamedAddresses(h) > 0
+func (o observer) isNamed() bool {
+	return o.host.areAllConfigured() || o.countNamedAddresses() > 0
 }
 
 // countNamedAddresses counts the configured addresses that lead to the cluster.
-func (c *Cluster) countNamedAddresses(h *Host) (n int) {
-	for _, u := range h.Named {
-		for i := range c.Members {
-			if m := &c.Members[i]; h.reaches(m) && m.ClientURLs[0] == u {
+func (o observer) countNamedAddresses() (n int) {
+	for _, u := range o.host.Named {
+		for i := range o.cluster.Members {
+			if m := &o.cluster.Members[i]; o.host.reaches(m) && m.ClientURLs[0] == u {
 				n++
 			}
 		}
@@ -81,35 +88,35 @@ func (c *Cluster) countNamedAddresses(h *Host) (n int) {
 	return n
 }
 
-func (c *Cluster) whyNoProgress(h *Host) string {
-	if h.progressUnknown() == "" && !h.reaches(c.Member(c.Leader)) {
+func (o observer) whyNoProgress() string {
+	if o.host.progressUnknown() == "" && !o.host.reaches(o.cluster.Member(o.cluster.Leader)) {
 		return "the leader does not answer"
 	}
-	return h.progressUnknown()
+	return o.host.progressUnknown()
 }
 
 // observedMembers lists the members by ID, as etcd 3 does.
-func (c *Cluster) observedMembers(h *Host, noProof string) []joiner.Member {
-	list := make([]joiner.Member, len(c.Members))
-	for i := range c.Members {
-		list[i] = c.observedMember(h, &c.Members[i])
+func (o observer) observedMembers(noProof string) []joiner.Member {
+	list := make([]joiner.Member, len(o.cluster.Members))
+	for i := range o.cluster.Members {
+		list[i] = o.observedMember(&o.cluster.Members[i])
 		if noProof == "" {
-			c.addProgress(&list[i].Health, h, &c.Members[i])
+			o.addProgress(&list[i].Health, &o.cluster.Members[i])
 		}
 	}
 	return list
 }
 
-func (c *Cluster) observedMember(h *Host, m *Member) joiner.Member {
+func (o observer) observedMember(m *Member) joiner.Member {
 	seen := m.asListed()
 	switch {
-	case h.reaches(m):
-		seen.Health.Reached, seen.Health.QuorumConfirmed = m.ClientURLs[0], c.servesLinearizableRead(m)
-		seen.Version, seen.AddsWhileDown = c.Version.minor(), c.Version.addsWhileDown()
-		seen.Details.Version = c.Version.String()
+	case o.host.reaches(m):
+		seen.Health.Reached, seen.Health.QuorumConfirmed = m.ClientURLs[0], o.cluster.servesLinearizableRead(m)
+		seen.Version, seen.AddsWhileDown = o.cluster.Version.minor(), o.cluster.Version.addsWhileDown()
+		seen.Details.Version = o.cluster.Version.String()
 	default:
-		seen.Health.Silent = c.unreachableFor(h, m)
-		seen.Health.Refused = refuses(h, m)
+		seen.Health.Silent = o.unreachableFor(m)
+		seen.Health.Refused = refuses(o.host, m)
 	}
 	return seen
 }
@@ -122,11 +129,11 @@ func (c *Cluster) servesLinearizableRead(m *Member) bool {
 }
 
 // unreachableFor returns how long the member has not answered this host during its run.
-func (c *Cluster) unreachableFor(h *Host, m *Member) joiner.Duration {
+func (o observer) unreachableFor(m *Member) joiner.Duration {
 	if m.State == Healthy {
-		return joiner.Duration(h.Watched) // only this host cannot reach it
+		return joiner.Duration(o.host.Watched) // only this host cannot reach it
 	}
-	return joiner.Duration(min(h.Watched, m.Since))
+	return joiner.Duration(min(o.host.Watched, m.Since))
 }
 
 // refuses reports whether the host's connections to the member are refused, because its process is not running.
@@ -135,7 +142,7 @@ func refuses(h *Host, m *Member) bool {
 }
 
 // addProgress adds the member's replication progress, as the leader reports it.
-func (c *Cluster) addProgress(health *joiner.Health, h *Host, m *Member) {
+func (o observer) addProgress(health *joiner.Health, m *Member) {
 	switch {
 	case m.State == Healthy && m.Log == CaughtUp:
 		health.Match, health.Following = Newest, true
@@ -143,7 +150,7 @@ func (c *Cluster) addProgress(health *joiner.Health, h *Host, m *Member) {
 		health.Match = matchOf(m.Log)
 	default:
 		health.Match = matchOf(m.Log)
-		health.Stalled = joiner.Duration(min(h.Watched, m.Since, c.LeaderSince))
+		health.Stalled = joiner.Duration(min(o.host.Watched, m.Since, o.cluster.LeaderSince))
 	}
 }
 
@@ -172,23 +179,23 @@ func (c *Cluster) age(m *Member, d time.Duration) {
 }
 
 // answersWithQuorum reports whether the member answers a host as a voter with a quorum.
-func (c *Cluster) answersWithQuorum(h *Host, m *Member) bool {
-	return m.votes() && h.reaches(m) && c.HasQuorum()
+func (o observer) answersWithQuorum(m *Member) bool {
+	return m.votes() && o.host.reaches(m) && o.cluster.HasQuorum()
 }
 
 // witnesses returns the witnesses on whose answers a host trusts the member list, or nil if there are too few. Without a liar,
 // joiner.Believe has the same result.
-func (c *Cluster) witnesses(h *Host) joiner.Word {
-	if !c.HasQuorum() {
+func (o observer) witnesses() joiner.Word {
+	if !o.cluster.HasQuorum() {
 		return nil
 	}
 	var word joiner.Word
-	for i := range c.Members {
-		if m := &c.Members[i]; m.votes() && h.reaches(m) {
-			word = append(word, joiner.Witness{URL: m.ClientURLs[0], Member: m.ID, Named: h.isConfigured(m.ClientURLs[0])})
+	for i := range o.cluster.Members {
+		if m := &o.cluster.Members[i]; m.votes() && o.host.reaches(m) {
+			word = append(word, joiner.Witness{URL: m.ClientURLs[0], Member: m.ID, Named: o.host.isConfigured(m.ClientURLs[0])})
 		}
 	}
-	if len(word) == 0 || len(word) < quorum(c.countPublished()) {
+	if len(word) == 0 || len(word) < quorum(o.cluster.countPublished()) {
 		return nil
 	}
 	slices.SortFunc(word, func(a, b joiner.Witness) int { return cmp.Compare(a.URL, b.URL) })
@@ -215,17 +222,17 @@ func (c *Cluster) reporter(word joiner.Word) joiner.Witness {
 
 // quorumMember returns the member to which a host sends a change. It prefers the leader, then another voter that answers
 // with a quorum, and last the member to avoid.
-func (c *Cluster) quorumMember(h *Host, avoid joiner.ID) *Member {
-	if m := c.deprecatedTarget(h); m != nil {
+func (o observer) quorumMember(avoid joiner.ID) *Member {
+	if m := o.deprecatedTarget(); m != nil {
 		return m
 	}
-	if m := c.Member(c.Leader); m != nil && c.answersWithQuorum(h, m) && m.ID != avoid {
+	if m := o.cluster.Member(o.cluster.Leader); m != nil && o.answersWithQuorum(m) && m.ID != avoid {
 		return m
 	}
 	var fallback *Member
-	for i := range c.Members {
-		switch m := &c.Members[i]; {
-		case !c.answersWithQuorum(h, m):
+	for i := range o.cluster.Members {
+		switch m := &o.cluster.Members[i]; {
+		case !o.answersWithQuorum(m):
 		case m.ID == avoid:
 			fallback = m
 		default:
