@@ -128,5 +128,7 @@ func BlamesCertificate(err error) bool {
 // clock is corrected. It compares error texts, because most TLS errors have no type.
 func OutOfDate(err error) bool {
 	text := err.Error()
-	return errors.As(err, new(validityError)) || strings.Contains(text, "certificate has expired or is not yet valid") || strings.Contains(text, "tls: expired certificate")
+	return errors.As(err, new(validityError)) ||
+		strings.Contains(text, "certificate has expired or is not yet valid") ||
+		strings.Contains(text, "tls: expired certificate")
 }

@@ -61,7 +61,14 @@ func (p *memberDirs) hasOtherLog() bool {
 // that step.
 func (p *memberDirs) examine(segments []string) (*inspection, error) {
 	i := &inspection{p: p}
-	for _, step := range []func() error{i.openDatabase, func() error { return i.readLog(segments) }, i.chooseSnapshot, i.checkDatabaseCoversSnapshot, i.checkWALContinues} {
+	steps := []func() error{
+		i.openDatabase,
+		func() error { return i.readLog(segments) },
+		i.chooseSnapshot,
+		i.checkDatabaseCoversSnapshot,
+		i.checkWALContinues,
+	}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return i, err
 		}

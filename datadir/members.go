@@ -96,7 +96,9 @@ func storeMembership(s raftlog.Store) membership {
 			PeerURLs  []string `json:"peerURLs"`
 			IsLearner bool     `json:"isLearner"`
 		}
-		if json.Unmarshal([]byte(stored.RaftAttributes), &raft) != nil || stored.ID == 0 || len(raft.PeerURLs) == 0 || len(raft.PeerURLs) > maxURLs || !isPrintable(raft.PeerURLs...) {
+		err := json.Unmarshal([]byte(stored.RaftAttributes), &raft)
+		hasValidURLs := len(raft.PeerURLs) > 0 && len(raft.PeerURLs) <= maxURLs && isPrintable(raft.PeerURLs...)
+		if err != nil || stored.ID == 0 || !hasValidURLs {
 			continue
 		}
 		m := member{Member: joiner.Member{ID: joiner.ID(stored.ID), PeerURLs: raft.PeerURLs, Learner: raft.IsLearner}}

@@ -24,7 +24,8 @@ func (s *Server) wait(w http.ResponseWriter, r *http.Request, t target, q query)
 	if s.closing.Err() != nil {
 		return unavailable("shutting down")
 	}
-	leave, ok := s.waiters.enter(t.token, addressKey(r.RemoteAddr), waiterLimits{s.options.MaxWaiters, s.options.MaxWaitersPerToken, s.options.MaxWaitersPerAddress})
+	limits := waiterLimits{s.options.MaxWaiters, s.options.MaxWaitersPerToken, s.options.MaxWaitersPerAddress}
+	leave, ok := s.waiters.enter(t.token, addressKey(r.RemoteAddr), limits)
 	if !ok {
 		return unavailable("too many long polls")
 	}

@@ -108,7 +108,9 @@ func (c *Cluster) PlanKey(plan joiner.Plan) string {
 		b = appendURLs(append(b, byte('a'+c.position(m.ID)), flag(m.Started())), m.PeerURLs)
 	}
 	if i := plan.Intent; i != nil {
-		b = append(b, '|', flag(i.Lease == 0), flag(c.joinRecord != nil && i.Revision == c.joinRecord.Revision), flag(i.Revision == c.intentRevision()), flag(c.intent != nil && c.intent.Lease == i.Lease))
+		isJoinRecord := c.joinRecord != nil && i.Revision == c.joinRecord.Revision
+		hasLease := c.intent != nil && c.intent.Lease == i.Lease
+		b = append(b, '|', flag(i.Lease == 0), flag(isJoinRecord), flag(i.Revision == c.intentRevision()), flag(hasLease))
 		b = c.appendLockTarget(append(b, i.Purpose...), i)
 	}
 	return string(b)

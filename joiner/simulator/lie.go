@@ -100,7 +100,15 @@ func (l Lie) String() string {
 	for _, w := range []struct {
 		word string
 		said bool
-	}{{"a huge term", l.Later}, {"another cluster", l.Foreign}, {"auth required", l.Locked}, {"at its peer port only", l.PeerOnly}, {"CORRUPT", l.Alarm}, {"recovered", l.Marked}, {"version " + l.Version.String(), l.Version.Known()}} {
+	}{
+		{"a huge term", l.Later},
+		{"another cluster", l.Foreign},
+		{"auth required", l.Locked},
+		{"at its peer port only", l.PeerOnly},
+		{"CORRUPT", l.Alarm},
+		{"recovered", l.Marked},
+		{"version " + l.Version.String(), l.Version.Known()},
+	} {
 		if w.said {
 			words = append(words, w.word)
 		}
@@ -113,10 +121,16 @@ func (l Lie) String() string {
 func Lies() []Lie {
 	all := []Lie{
 		{}, {Leader: LeadsItself}, {Later: true}, {Leader: LeadsItself, Later: true}, {Leader: LeadsNone}, {Locked: true}, {PeerOnly: true},
-		{List: ListAlone}, {List: ListAlone, Leader: LeadsItself}, {List: ListAlone, Later: true}, {List: ListAlone, Leader: LeadsItself, Later: true}, {List: ListAlone, Leader: LeadsNone},
+		{List: ListAlone},
+		{List: ListAlone, Leader: LeadsItself},
+		{List: ListAlone, Later: true},
+		{List: ListAlone, Leader: LeadsItself, Later: true},
+		{List: ListAlone, Leader: LeadsNone},
 		{List: ListAlone, Leader: LeadsItself, Marked: true}, {List: ListPorts, Leader: LeadsItself, Marked: true}, {List: ListWithoutYou, Marked: true},
 		{List: ListPorts}, {List: ListPorts, Leader: LeadsItself}, {List: ListNames, Leader: LeadsItself},
-		{List: ListAlone, Leader: LeadsItself, Foreign: true}, {List: ListPorts, Leader: LeadsItself, Foreign: true}, {List: ListYouMoved, Others: OthersLearners, Leader: LeadsItself, Foreign: true},
+		{List: ListAlone, Leader: LeadsItself, Foreign: true},
+		{List: ListPorts, Leader: LeadsItself, Foreign: true},
+		{List: ListYouMoved, Others: OthersLearners, Leader: LeadsItself, Foreign: true},
 	}
 	for list := range numLists {
 		for others := range numOthers {

@@ -126,7 +126,8 @@ func Store(version string, members map[string][2]string, removed ...string) stri
 	for _, id := range removed {
 		gone = append(gone, fmt.Sprintf(`%q:{}`, id))
 	}
-	return fmt.Sprintf(`{"Root":{"Path":"/","Children":{"0":{"Children":{"version":{"Value":%q},"members":{"Children":{%s}},"removed_members":{"Children":{%s}}}},"1":{"Children":null}}}}`,
+	return fmt.Sprintf(`{"Root":{"Path":"/","Children":{"0":{"Children":{"version":{"Value":%q},`+
+		`"members":{"Children":{%s}},"removed_members":{"Children":{%s}}}},"1":{"Children":null}}}}`,
 		version, strings.Join(list, ","), strings.Join(gone, ","))
 }
 

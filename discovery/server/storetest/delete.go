@@ -38,7 +38,12 @@ func deletes(s *suite) {
 	if err := <-waiting; !errors.Is(err, server.ErrUnknownToken) {
 		s.Errorf("who waited: %v", err)
 	}
-	for what, err := range map[string]error{"load": s.err(s.Load(s.ctx, list[0])), "again": s.Delete(s.ctx, list[0]), "no such": s.Delete(s.ctx, s.unusedToken())} {
+	results := map[string]error{
+		"load":    s.err(s.Load(s.ctx, list[0])),
+		"again":   s.Delete(s.ctx, list[0]),
+		"no such": s.Delete(s.ctx, s.unusedToken()),
+	}
+	for what, err := range results {
 		if !errors.Is(err, server.ErrUnknownToken) {
 			s.Errorf("%s: %v", what, err)
 		}

@@ -113,7 +113,8 @@ func (f facts) withNetwork(ctx context.Context) (_ facts, err error) {
 		f.past.peers = f.lookUp(ctx, peersOf(f.past.others))
 	}
 	if len(f.knownHosts)+len(f.explicitHosts) == 0 {
-		f.sourceHosts = slices.DeleteFunc(f.hostsOf(ctx, o.Sources.Endpoints+","+discoveryServer(o.Sources.DiscoveryURL)+","+o.Sources.V3Endpoints), func(h address.Host) bool {
+		servers := o.Sources.Endpoints + "," + discoveryServer(o.Sources.DiscoveryURL) + "," + o.Sources.V3Endpoints
+		f.sourceHosts = slices.DeleteFunc(f.hostsOf(ctx, servers), func(h address.Host) bool {
 			return len(h.Addrs) > 0 && h.Addrs[0].IsLoopback() // a local service says nothing about the route to the members
 		})
 	}

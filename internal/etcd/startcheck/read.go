@@ -45,7 +45,8 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 }
 
 // replacedFlags matches the settings that elastic-etcd overrides or removes when it decides how etcd starts.
-var replacedFlags = regexp.MustCompile(`^(name|data-dir|wal-dir|config-file|initial-advertise-peer-urls|initial-cluster.*|discovery.*|force-new-cluster|proxy)$`)
+var replacedFlags = regexp.MustCompile(`^(name|data-dir|wal-dir|config-file|initial-advertise-peer-urls|initial-cluster.*|discovery.*|` +
+	`force-new-cluster|proxy)$`)
 
 func settingsOf(conf etcdconf.Config) map[string]setting {
 	// Package etcdconf misreads "--quota-backend-bytes -1" as two boolean flags.

@@ -29,10 +29,14 @@ func (a *analyzer) explainElection(seen Span) {
 		isDisruptive := f.wasNotRunning || f.Election || isFault
 		return isDisruptive && f.Window.Touches(seen.Period)
 	}
-	f := cmp.Or(a.findingOf(formerLeader, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }), cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...))
+	f := cmp.Or(
+		a.findingOf(formerLeader, seen.Period, func(f *finding) bool { return f.Cause != FullDatabase }),
+		cmp.Or(a.findingsIn(seen.Period, canCostQuorum)...),
+	)
 	if f != nil {
 		f.Election = true
-		if l, found := seen.firstLogLine(LoggedElection); found && f.memberID == formerLeader && !f.Cause.IsPlanned() && !f.exited && f.Window.Touches(moment(l.Time)) {
+		isLeaderFault := f.memberID == formerLeader && !f.Cause.IsPlanned() && !f.exited
+		if l, found := seen.firstLogLine(LoggedElection); found && isLeaderFault && f.Window.Touches(moment(l.Time)) {
 			f.setTime(l.Time)
 		}
 		return

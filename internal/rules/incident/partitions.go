@@ -142,7 +142,8 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 		witnesses := e.witnesses(id)
 		isSuspect := len(silent) == 1 || !reported
 		missedByAll := silent[id] > 0 && isSuspect && e.fitsPause(id, silent) && !a.mayHaveBeenLeftAlone(e, id)
-		lostByAll := len(witnesses) > 1 && len(e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) })) > 1 && len(e.membersWhere(0, Span.lostAllPeers)) < 2
+		lostByAll := len(witnesses) > 1 && len(e.membersWhere(id, func(s Span) bool { return s.lostConnectionTo(id) })) > 1 &&
+			len(e.membersWhere(0, Span.lostAllPeers)) < 2
 		hadRestartLock := len(e.membersWhere(id, func(s Span) bool { return s.LockHolder == id && s.lostConnectionTo(id) })) > 0
 		gone := a.isRemoved(id) && len(own.Lost) == 0 && len(witnesses) > 0
 		wasSilent := refused || missedByAll || lostByAll || hadRestartLock || gone
@@ -171,7 +172,8 @@ func (a *analyzer) findUnexplained(e *episode, silent map[joiner.ID]time.Duratio
 	// Ignore minor symptoms. A connection that was reset is back immediately, and a few seconds of missed keepalives
 	// may only mean that the sample was slow.
 	noticed := e.membersWhere(0, func(s Span) bool {
-		return time.Duration(s.MissedKeepalives) > longStall+2*time.Second || s.Leaderless || slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.StillDisconnected })
+		stillDisconnected := slices.ContainsFunc(s.Lost, func(l Disconnect) bool { return l.StillDisconnected })
+		return time.Duration(s.MissedKeepalives) > longStall+2*time.Second || s.Leaderless || stillDisconnected
 	})
 	if len(noticed) > 0 && len(e.absent) == 0 && len(e.members) > 1 {
 		f := a.addFinding(0, e.Period)

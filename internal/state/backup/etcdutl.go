@@ -78,7 +78,9 @@ func (u Etcdutl) CheckVersion(data joiner.Version) error {
 // Restore creates the data directory of a new member from a snapshot, and writes the recovery marker into it under key.
 // The parameter bump is the number of revisions to skip. etcdutl gets open files instead of paths, because the etcd
 // user could replace the parent directories while it runs.
-func (u Etcdutl) Restore(ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64) (done datadir.Finished, err error) {
+func (u Etcdutl) Restore(
+	ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64,
+) (done datadir.Finished, err error) {
 	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
 	if err != nil {
 		return done, err

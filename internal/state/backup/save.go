@@ -127,7 +127,9 @@ func (s Store) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 var errDamaged = errors.New("the snapshot was not saved, because it is damaged")
 
 // saveFrom saves the snapshot of the first member that sends one, and returns that member.
-func (s Store) saveFrom(ctx context.Context, api snapshotSender, dir *snapshot.Dir, to []age.Recipient, cluster joiner.ID, from []joiner.ID) (saved Snapshot, by joiner.ID, err error) {
+func (s Store) saveFrom(
+	ctx context.Context, api snapshotSender, dir *snapshot.Dir, to []age.Recipient, cluster joiner.ID, from []joiner.ID,
+) (saved Snapshot, by joiner.ID, err error) {
 	stream, err := api.Snapshot(ctx, cluster, from)
 	if err != nil {
 		return saved, 0, exit.NotNow(err)

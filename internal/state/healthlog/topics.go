@@ -28,7 +28,8 @@ func topics() []topic {
 		{incident.LoggedStop, false, re(`^received (?:\w+ )?signal[;,] shutting down`)},
 		{incident.LoggedSync, false, re(`^(?:slow fdatasync","took":"([^"]+)"|sync duration of (\S+),)`)},
 		{incident.LoggedHeartbeat, false, re(`^(?:leader )?failed to send out heartbeat on time.*?(?:"exceeded-duration":"([^"]+)"|timeout for (\S+),)`)},
-		{incident.LoggedApply, false, re(`^(?:apply request took too long","took":"([^"]+)","expected-duration":"\w+","prefix":""|request ".* took too long \((\S+)\) to execute$)`)},
+		{incident.LoggedApply, false, re(`^(?:apply request took too long","took":"([^"]+)","expected-duration":"\w+","prefix":""|` +
+			`request ".* took too long \((\S+)\) to execute$)`)},
 		{incident.LoggedElection, false, re(`^raft\.node: \w+ (?:lost|changed) leader`)},
 		{incident.LoggedNoLeader, false, re(`^raft\.node: \w+ lost leader`)},
 		{incident.LoggedLeader, false, re(`^raft\.node: \w+ (?:elected|changed) leader`)},

@@ -33,7 +33,10 @@ func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) 
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
-	for _, line := range append(warnings, sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s), lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s)) {
+	lines := append(warnings,
+		sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s),
+		lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s))
+	for _, line := range lines {
 		if line != "" {
 			fmt.Fprintln(&b, format.Printable(line))
 		}
