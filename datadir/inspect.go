@@ -239,7 +239,8 @@ func (i *inspection) checkDatabaseCoversSnapshot() error {
 	case i.db.applied == 0 && i.isSnapshotFromEtcd23():
 		return unchecked("it was written by etcd 2.3, and etcd 3 has not converted it yet")
 	}
-	return damagef("%q is older than the newest snapshot: it has the data up to entry %d, but etcd loads the snapshot of entry %d", i.db.path, i.db.applied, i.loadedSnapshot.Index)
+	return damagef("%q is older than the newest snapshot: it has the data up to entry %d, but etcd loads the snapshot of entry %d",
+		i.db.path, i.db.applied, i.loadedSnapshot.Index)
 }
 
 // isSnapshotFromEtcd23 reports whether etcd 2.3 made the snapshot. etcd 3.0 migrates such data.

@@ -29,13 +29,33 @@ func (p *memberDirs) inspect(segments []string) (inspectionResult, error) {
 	case errors.Is(err, fs.ErrNotExist): // an etcd started and purges old files
 		return inspectionResult{}, nil
 	case isUnchecked(err):
-		return inspectionResult{members: i.approximateMembership(), storageVersion: i.db.storageVersion, clusterVersion: i.db.clusterVersion, warning: err.Error()}, nil
+		return inspectionResult{
+			members:        i.approximateMembership(),
+			storageVersion: i.db.storageVersion,
+			clusterVersion: i.db.clusterVersion,
+			warning:        err.Error(),
+		}, nil
 	case isDamage(err):
-		return inspectionResult{members: i.approximateMembership(), storageVersion: i.db.storageVersion, clusterVersion: i.db.clusterVersion, damage: err.Error()}, nil
+		return inspectionResult{
+			members:        i.approximateMembership(),
+			storageVersion: i.db.storageVersion,
+			clusterVersion: i.db.clusterVersion,
+			damage:         err.Error(),
+		}, nil
 	case err != nil:
 		return inspectionResult{}, err
 	}
-	return inspectionResult{members: i.membership(), last: i.lastWALIndex(), storageVersion: i.db.storageVersion, clusterVersion: i.db.clusterVersion, downgrading: i.db.downgrading, lostPromotions: i.lostPromotions(), unused: i.isUnused(), warning: i.aheadWarning(), intact: i}, nil
+	return inspectionResult{
+		members:        i.membership(),
+		last:           i.lastWALIndex(),
+		storageVersion: i.db.storageVersion,
+		clusterVersion: i.db.clusterVersion,
+		downgrading:    i.db.downgrading,
+		lostPromotions: i.lostPromotions(),
+		unused:         i.isUnused(),
+		warning:        i.aheadWarning(),
+		intact:         i,
+	}, nil
 }
 
 // damaged is the error for damage that would crash etcd.

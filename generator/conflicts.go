@@ -70,7 +70,8 @@ func (u Unit) CheckShell(c joiner.EtcdConfig) error {
 		usesDropIn := strings.Contains(value, variable) // as in --name="${ETCD_NAME}"
 		overrides := isFlag || value != same
 		if decided && !usesDropIn && overrides {
-			return fmt.Errorf("%s sets %s in a command of ExecStart=, which a drop-in cannot override: remove it there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1", u.Name, name)
+			return fmt.Errorf("%s sets %s in a command of ExecStart=, which a drop-in cannot override: "+
+				"remove it there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1", u.Name, name)
 		}
 	}
 	return nil
@@ -122,7 +123,8 @@ func (u Unit) CheckFile(ownFile string) error {
 	if !found && env["ETCD_CONFIG_FILE"] == "" {
 		return nil
 	}
-	return fmt.Errorf("%s starts etcd with the configuration file %q, and etcd then ignores all variables: write its settings as variables, such as ETCD_NAME=n1, and remove --config-file or ETCD_CONFIG_FILE",
+	return fmt.Errorf("%s starts etcd with the configuration file %q, and etcd then ignores all variables: "+
+		"write its settings as variables, such as ETCD_NAME=n1, and remove --config-file or ETCD_CONFIG_FILE",
 		u.Name, cmp.Or(file, env["ETCD_CONFIG_FILE"]))
 }
 
@@ -241,7 +243,8 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 	if engine == "podman" {
 		add = "--env=ETCD_* before the image, or PodmanArgs=--env=ETCD_* in a quadlet"
 	}
-	return fmt.Errorf("%s starts etcd by %s run without the variables that say how it joins, so it would bootstrap a cluster of its own: add %s", u.Name, engine, add)
+	return fmt.Errorf("%s starts etcd by %s run without the variables that say how it joins, "+
+		"so it would bootstrap a cluster of its own: add %s", u.Name, engine, add)
 }
 
 // container returns the container engine that the unit runs, and the engine's options. It also finds them

@@ -61,7 +61,8 @@ func (m *Manager) StartOnceMounted(ctx context.Context, name string, logf func(f
 			sleep.For(ctx, time.Second)
 		case diskMount:
 			if !logged {
-				logf("%s needs a disk that is not mounted (%s), and starts once it is; elastic-etcd plan says how to go on without it", name, strings.Join(facts.missing, ", "))
+				logf("%s needs a disk that is not mounted (%s), and starts once it is; elastic-etcd plan says how to go on without it",
+					name, strings.Join(facts.missing, ", "))
 			}
 			logged, requested = true, false
 			for _, mount := range facts.missing {

@@ -142,7 +142,8 @@ func (j generatorRun) blockOtherEtcdUnits(err error) error {
 	if len(units) == 0 && err == nil {
 		return nil
 	}
-	why := fmt.Errorf("unit %q not found, or masked: set ELASTIC_ETCD_UNIT=NAME.service in /etc/elastic-etcd/elastic-etcd.conf to the unit that starts etcd, and run systemctl daemon-reload", j.unit)
+	why := fmt.Errorf("unit %q not found, or masked: set ELASTIC_ETCD_UNIT=NAME.service "+
+		"in /etc/elastic-etcd/elastic-etcd.conf to the unit that starts etcd, and run systemctl daemon-reload", j.unit)
 	if err != nil {
 		why = fmt.Errorf("%w (%w)", why, err)
 	}

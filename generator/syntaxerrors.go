@@ -160,7 +160,8 @@ var commonMistakes = sync.OnceValue(func() []mistake {
 	re := regexp.MustCompile
 	return []mistake{
 		{re(`\n`), true, true, "runs on into the next line: close its quote"},
-		{re(`[ \t](#|;|//)`), false, true, "has a comment behind its value, which systemd takes as a part of the value: move the comment to a line of its own" + orQuote},
+		{re(`[ \t](#|;|//)`), false, true, "has a comment behind its value, which systemd takes as a part of the value: " +
+			"move the comment to a line of its own" + orQuote},
 		{re(`^\s*[“”„‘’‚«»]|[“”‘’«»]\s*$`), true, true, "has typographic quotes, which systemd takes as a part of the value: remove them"},
 		{re(`[\x{a0}\x{200b}\x{202f}\x{feff}]`), true, true, "has an invisible character, such as a no-break space: type the line anew"},
 		{re("\\$\\(|`"), true, false, "has a command in its value, which systemd does not run: write its result" + orQuote},
@@ -170,7 +171,8 @@ var commonMistakes = sync.OnceValue(func() []mistake {
 		{re(`\{\{.*\}\}`), true, false, "has a template that was not filled in: write the value itself" + orQuote},
 		{re(`[ \t]\w*ETCD_\w+=`), false, false, "is followed by another variable, which systemd takes as a part of the value: give each a line of its own"},
 		{re(`;\s*$`), false, false, `ends with ";", which systemd takes as a part of the value: remove it` + orQuote},
-		{re(`"|(^|\W)'|'(\W|$)`), false, false, "has a quote that is not at the start of its value, which systemd takes as a part of the value: quote the whole value, or none of it"},
+		{re(`"|(^|\W)'|'(\W|$)`), false, false, "has a quote that is not at the start of its value, " +
+			"which systemd takes as a part of the value: quote the whole value, or none of it"},
 	}
 })
 

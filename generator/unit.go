@@ -189,7 +189,8 @@ func readExecution(props map[string]any) (e Execution) {
 			e.Managed = append(e.Managed, filepath.Join(kind[1], name))
 		}
 	}
-	e.Mounted = slices.Concat(column(props["BindPaths"], 1), column(props["BindReadOnlyPaths"], 1), column(props["MountImages"], 1), column(props["TemporaryFileSystem"], 0))
+	e.Mounted = slices.Concat(column(props["BindPaths"], 1), column(props["BindReadOnlyPaths"], 1),
+		column(props["MountImages"], 1), column(props["TemporaryFileSystem"], 0))
 	if props["PrivateTmp"] == true {
 		e.Mounted = append(e.Mounted, "/tmp", "/var/tmp")
 	}

@@ -80,9 +80,12 @@ func (p Plan) Next(h Host, confirmed string) (Step, error) {
 	case h.Member == 0 && h.Archived:
 		return Done, nil
 	case h.Member == 0:
-		refused = refusef(NoData, "if the data is in another directory, add --data-dir=DIR. A fresh host needs no plan: start its etcd, and it joins", "this host has no data of an etcd member")
+		refused = refusef(NoData, "if the data is in another directory, add --data-dir=DIR. "+
+			"A fresh host needs no plan: start its etcd, and it joins",
+			"this host has no data of an etcd member")
 	case h.Cluster != p.Cluster:
-		refused = refusef(WrongHost, "pass the plan for this cluster, or run this on "+p.Chosen.hostName(), "the data of this host belongs to cluster %s, but the plan is for cluster %s", h.Cluster, p.Cluster)
+		refused = refusef(WrongHost, "pass the plan for this cluster, or run this on "+p.Chosen.hostName(),
+			"the data of this host belongs to cluster %s, but the plan is for cluster %s", h.Cluster, p.Cluster)
 	case h.Member == p.Chosen.Member:
 		step, refused = p.nextOnChosenHost(h)
 	case barred:
@@ -144,9 +147,11 @@ func (p Plan) AsksCluster(h Host) bool {
 func (p Plan) validate() *Refusal {
 	switch {
 	case p.Format != Format:
-		return refusef(UnknownFormat, "use the same version of elastic-etcd for all recover commands", "the plan has format %d, but this elastic-etcd reads format %d", p.Format, Format)
+		return refusef(UnknownFormat, "use the same version of elastic-etcd for all recover commands",
+			"the plan has format %d, but this elastic-etcd reads format %d", p.Format, Format)
 	case !p.Intact():
-		return refusef(FileDamaged, "copy the file again, or run elastic-etcd recover plan again", "the plan was changed or damaged after elastic-etcd recover plan wrote it")
+		return refusef(FileDamaged, "copy the file again, or run elastic-etcd recover plan again",
+			"the plan was changed or damaged after elastic-etcd recover plan wrote it")
 	}
 	return nil
 }
@@ -164,12 +169,16 @@ func (p Plan) refuseUnconfirmed(entered string) *Refusal {
 func (p Plan) nextOnChosenHost(h Host) (Step, *Refusal) {
 	switch {
 	case h.Begun != "" && h.Begun != p.ID:
-		return "", refusef(OtherPlan, "continue with that plan: elastic-etcd recover apply recovery-"+h.Begun+".json; or, if it has not finished, abandon it: stop etcd, move the directory member away, and rename the newest copy member.before-recovery-TIME to member; if the WAL is in a separate directory, do the same there",
+		return "", refusef(OtherPlan, "continue with that plan: "+
+			"elastic-etcd recover apply recovery-"+h.Begun+".json; or, if it has not finished, abandon it: "+
+			"stop etcd, move the directory member away, and rename the newest copy member.before-recovery-TIME to member; "+
+			"if the WAL is in a separate directory, do the same there",
 			"plan %s is in progress on this host", h.Begun)
 	case h.Open && p.excludesAny(h.Quorum): // otherwise a later start of etcd would apply the plan
 		return GiveUp, nil
 	case h.Open && h.Running:
-		return "", refusef(EtcdRuns, fmt.Sprintf("stop it%s; then run this again. On a host without the unit, start etcd with the flags that elastic-etcd -o flags prints", p.Chosen.systemctl(": ", "stop")),
+		return "", refusef(EtcdRuns, fmt.Sprintf("stop it%s; then run this again. On a host without the unit, "+
+			"start etcd with the flags that elastic-etcd -o flags prints", p.Chosen.systemctl(": ", "stop")),
 			"an etcd runs on the data of this host with the old member list: it was started without elastic-etcd, so the plan was not applied")
 	case h.Elsewhere != "" && h.Begun != "":
 		return "", p.refuseServedTwice(h)
@@ -188,7 +197,8 @@ func (p Plan) nextOnChosenHost(h Host) (Step, *Refusal) {
 // refuseOldMemberRunning refuses to begin while an old member is running. That member may have acknowledged writes
 // that this host lacks, and the two together may form a quorum.
 func (p Plan) refuseOldMemberRunning(h Host) *Refusal {
-	return refusef(MemberAnswers, "if more than half of the members can run, start etcd here, and nothing is lost. Otherwise stop etcd on that host, run elastic-etcd recover collect there, and make a new plan that includes its file",
+	return refusef(MemberAnswers, "if more than half of the members can run, start etcd here, and nothing is lost. "+
+		"Otherwise stop etcd on that host, run elastic-etcd recover collect there, and make a new plan that includes its file",
 		"an old member runs at %s: its data may be newer, so nothing was changed", h.Elsewhere)
 }
 
@@ -196,8 +206,11 @@ func (p Plan) refuseOldMemberRunning(h Host) *Refusal {
 // starts serving before it probes the others. So if two recoveries run simultaneously, at least one of them detects
 // the other.
 func (p Plan) refuseServedTwice(h Host) *Refusal {
-	return refusef(ServedTwice, fmt.Sprintf("decide which host keeps the cluster, and stop etcd on the other one%s; then run this command again on the host that keeps it, and on the other host run: elastic-etcd repair --yes", p.Chosen.systemctl(": ", "stop")),
-		"a server at %s serves cluster %s too, probably because it was recovered there at the same time: this host accepts no writes until one of the two is stopped", h.Elsewhere, p.Cluster)
+	return refusef(ServedTwice, fmt.Sprintf("decide which host keeps the cluster, and stop etcd on the other one%s; "+
+		"then run this command again on the host that keeps it, and on the other host run: elastic-etcd repair --yes",
+		p.Chosen.systemctl(": ", "stop")),
+		"a server at %s serves cluster %s too, probably because it was recovered there at the same time: "+
+			"this host accepts no writes until one of the two is stopped", h.Elsewhere, p.Cluster)
 }
 
 // nextWithQuorum returns the next step on the chosen host when its cluster has a quorum. That cluster is the recovered
@@ -223,7 +236,8 @@ func (p Plan) excludesAny(members []joiner.ID) bool {
 }
 
 func (p Plan) refuseNotNeeded() *Refusal {
-	return refusef(QuorumAnswers, "run elastic-etcd status, and start etcd on all hosts that have their data", "cluster %s has a quorum: no recovery is needed", p.Cluster)
+	return refusef(QuorumAnswers, "run elastic-etcd status, and start etcd on all hosts that have their data",
+		"cluster %s has a quorum: no recovery is needed", p.Cluster)
 }
 
 // nextOnExcludedHost returns the next step on a host whose member the plan excludes. Its data is moved aside, so that
@@ -234,7 +248,8 @@ func (p Plan) nextOnExcludedHost(h Host) (Step, *Refusal) {
 	}
 	i := slices.IndexFunc(p.Survivors, func(s Survivor) bool { return s.Member == h.Member })
 	if i < 0 && h.Mark != p.ID {
-		return "", refusef(NotInPlan, "its data may be the newest: run elastic-etcd recover collect here, then recover plan again with this file too; if the plan was applied already, run elastic-etcd repair --yes",
+		return "", refusef(NotInPlan, "its data may be the newest: run elastic-etcd recover collect here, "+
+			"then recover plan again with this file too; if the plan was applied already, run elastic-etcd repair --yes",
 			"the plan says that the data of member %s is lost, but this host has it", h.Member)
 	}
 	if i < 0 {
@@ -249,7 +264,9 @@ func checkUnchanged(h Host, then Survivor) *Refusal {
 	case h.Running:
 		return refusef(EtcdRuns, "stop it, and run this again"+then.systemctl(": ", "stop"), "an etcd runs on the data of this host")
 	case !then.SameData(h.Data):
-		return refusef(DataChanged, "stop etcd on all hosts, then run elastic-etcd recover collect and recover plan again", "the data of this host has changed since the plan was made: its log ended with %s, and now ends with %s", then.lastEntry(), h.Data.lastEntry())
+		return refusef(DataChanged, "stop etcd on all hosts, then run elastic-etcd recover collect and recover plan again",
+			"the data of this host has changed since the plan was made: its log ended with %s, and now ends with %s",
+			then.lastEntry(), h.Data.lastEntry())
 	}
 	return nil
 }
@@ -257,12 +274,15 @@ func checkUnchanged(h Host, then Survivor) *Refusal {
 // Ended returns a message that says what is left to do once the plan is complete on this host.
 func (p Plan) Ended(h Host) string {
 	if h.Member == p.Chosen.Member && p.Chosen.Group {
-		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); now start etcd on the hosts where you stopped it, and resume the group's replacements: all join as new members", p.Cluster, p.ID)
+		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); now start etcd "+
+			"on the hosts where you stopped it, and resume the group's replacements: all join as new members", p.Cluster, p.ID)
 	}
 	if h.Member == p.Chosen.Member {
-		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); now start etcd on the other hosts, without their old data: they join as new members", p.Cluster, p.ID)
+		return fmt.Sprintf("cluster %s serves again, with this host as its only member (plan %s); "+
+			"now start etcd on the other hosts, without their old data: they join as new members", p.Cluster, p.ID)
 	}
-	return fmt.Sprintf("the data of this host has been archived; once the cluster serves again on %s, start etcd here: it joins as a new member", p.Chosen.hostName())
+	return fmt.Sprintf("the data of this host has been archived; "+
+		"once the cluster serves again on %s, start etcd here: it joins as a new member", p.Chosen.hostName())
 }
 
 // Consequences describes what applying the plan does on this host.

@@ -39,6 +39,7 @@ func (p Plan) lostAfterDeparture(gone []Member) string {
 	if !p.Chosen.Left.Time.IsZero() {
 		when = " at " + formatTime(p.Chosen.Left.Time)
 	}
-	return fmt.Sprintf("All acknowledged writes since %s left the cluster%s, at entry %d: %s continued without it. If the last voter saved a snapshot when it powered off, that snapshot may contain them.",
+	return fmt.Sprintf("All acknowledged writes since %s left the cluster%s, at entry %d: %s continued without it. "+
+		"If the last voter saved a snapshot when it powered off, that snapshot may contain them.",
 		p.Chosen.displayName(), when, p.Chosen.LastIndex, names(gone))
 }

@@ -45,7 +45,8 @@ func needOneCluster(g input) *Refusal {
 	first := g.survivors[0]
 	for _, s := range g.survivors {
 		if s.Cluster != first.Cluster {
-			return refusef(SeveralClusters, "pass only the files from one cluster", "the files come from several clusters: %s has data of cluster %s, and %s has data of cluster %s",
+			return refusef(SeveralClusters, "pass only the files from one cluster",
+				"the files come from several clusters: %s has data of cluster %s, and %s has data of cluster %s",
 				first.nameWithHost(), first.Cluster, s.nameWithHost(), s.Cluster)
 		}
 	}
@@ -72,7 +73,8 @@ func refuseSameMember(newer, older Survivor) *Refusal {
 		if older.Taken.After(newer.Taken) {
 			later = older
 		}
-		return refusef(SameMember, fmt.Sprintf("pass only the later file, which was collected at %s", formatTime(later.Taken)), "two files describe member %s on %s", newer.displayName(), newer.hostName())
+		return refusef(SameMember, fmt.Sprintf("pass only the later file, which was collected at %s", formatTime(later.Taken)),
+			"two files describe member %s on %s", newer.displayName(), newer.hostName())
 	}
 	return refusef(SameMember, fmt.Sprintf("pass only the file from %s, whose data is newer, and keep etcd stopped on %s", newer.hostName(), older.hostName()),
 		"%s and %s both have the data of member %s: one is a copy of the other", newer.hostName(), older.hostName(), newer.displayName())
@@ -85,8 +87,11 @@ func needOneHistory(g input) *Refusal {
 	newest := g.survivors[0]
 	for _, s := range g.survivors {
 		if s.Commit > newest.LastIndex {
-			return refusef(TwoHistories, fmt.Sprintf("find out which of the two served last; then leave out the other file, and name its member with --lost=%s or --lost=%s", g.valueForLostFlag(newest.member()), g.valueForLostFlag(s.member())),
-				"%s and %s have conflicting histories: %s knows that entry %d was committed, but the log of %s continues in a later term without it; one of them was probably started alone before",
+			return refusef(TwoHistories, fmt.Sprintf("find out which of the two served last; "+
+				"then leave out the other file, and name its member with --lost=%s or --lost=%s",
+				g.valueForLostFlag(newest.member()), g.valueForLostFlag(s.member())),
+				"%s and %s have conflicting histories: %s knows that entry %d was committed, "+
+					"but the log of %s continues in a later term without it; one of them was probably started alone before",
 				newest.displayName(), s.displayName(), s.displayName(), s.Commit, newest.displayName())
 		}
 	}
@@ -100,7 +105,8 @@ func needMember(g input) *Refusal {
 	}
 	for _, s := range g.survivors {
 		if s.isUsable() {
-			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s then has the newest data", g.valueForLostFlag(newest.member()), s.displayName()),
+			return refusef(MemberRemoved, fmt.Sprintf("leave out its file, and add --lost=%s: %s then has the newest data",
+				g.valueForLostFlag(newest.member()), s.displayName()),
 				"the newest data belongs to %s, which was removed from the cluster, so etcd will not start on it", newest.displayName())
 		}
 	}
@@ -144,7 +150,8 @@ func needKnownNames(g input) *Refusal {
 		case len(found) == 0:
 			return refusef(UnknownMember, "the members are "+names(g.listedMembers()), "--lost names %q, and there is no such member", name)
 		case len(found) > 1:
-			return refusef(UnknownMember, "use one of the IDs "+joinWithAnd(mapToStrings(found, func(m Member) string { return m.ID.String() })), "--lost names %q, and several members have that name", name)
+			ids := joinWithAnd(mapToStrings(found, func(m Member) string { return m.ID.String() }))
+			return refusef(UnknownMember, "use one of the IDs "+ids, "--lost names %q, and several members have that name", name)
 		case g.hasFile(found[0].ID):
 			return refusef(NotLost, fmt.Sprintf("leave out --lost=%s; or leave out its file, if its data must not be used", g.valueForLostFlag(found[0])),
 				"--lost names %s, but a survivor file was given for it", found[0].displayName())
@@ -201,7 +208,8 @@ func needElection(g input) *Refusal {
 	if newest.LastTerm > 1 {
 		return nil
 	}
-	return refusef(NeverLed, "start the initial members that have never run. If too many of them are lost, restore a snapshot, or bootstrap a cluster with a new token",
+	return refusef(NeverLed, "start the initial members that have never run. "+
+		"If too many of them are lost, restore a snapshot, or bootstrap a cluster with a new token",
 		"no survivor has any write: the log of %s ends with %s, before the first election", newest.displayName(), newest.lastEntry())
 }
 
@@ -212,11 +220,15 @@ func needVoter(g input) *Refusal {
 	}
 	for _, s := range g.survivors {
 		if !s.isLearner() && s.isUsable() {
-			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to continue with %s. To continue with %s and lose the newer entries, leave out the file from %s, and add --lost=%s", newest.displayName(), s.displayName(), newest.displayName(), g.valueForLostFlag(newest.member())),
-				"the newest data belongs to %s, which is a learner: its log ends with %s, while the log of the voter %s ends with %s", newest.displayName(), newest.lastEntry(), s.displayName(), s.lastEntry())
+			return refusef(OnlyLearner, fmt.Sprintf("add --from-learner to continue with %s. "+
+				"To continue with %s and lose the newer entries, leave out the file from %s, and add --lost=%s",
+				newest.displayName(), s.displayName(), newest.displayName(), g.valueForLostFlag(newest.member())),
+				"the newest data belongs to %s, which is a learner: its log ends with %s, while the log of the voter %s ends with %s",
+				newest.displayName(), newest.lastEntry(), s.displayName(), s.lastEntry())
 		}
 	}
-	return refusef(OnlyLearner, "look for the disk of a voter; without one, add --from-learner", "only the data of a learner is left: %s never voted, so it may be behind", newest.displayName())
+	return refusef(OnlyLearner, "look for the disk of a voter; without one, add --from-learner",
+		"only the data of a learner is left: %s never voted, so it may be behind", newest.displayName())
 }
 
 // mapToStrings applies a function to each element.

@@ -131,10 +131,13 @@ func (p Plan) lostWrites() (lostWrites []string) {
 		}
 	}
 	if len(longer) > 0 {
-		lostWrites = append(lostWrites, fmt.Sprintf("At most the last writes that %s received while it was partitioned from the others. No client was told that they succeeded.", joinWithAnd(longer)))
+		lostWrites = append(lostWrites, fmt.Sprintf("At most the last writes that %s received "+
+			"while it was partitioned from the others. No client was told that they succeeded.", joinWithAnd(longer)))
 	}
 	if len(left) > 0 {
-		lostWrites = append(lostWrites, fmt.Sprintf("Any writes that %s accepted outside the recovered cluster: an earlier recovery left that data behind. If it served clients more recently, make a new plan from its files only.", joinWithAnd(left)))
+		lostWrites = append(lostWrites, fmt.Sprintf("Any writes that %s accepted outside the recovered cluster: "+
+			"an earlier recovery left that data behind. If it served clients more recently, make a new plan from its files only.",
+			joinWithAnd(left)))
 	}
 	if len(lostWrites) == 0 {
 		return []string{"Nothing that is on these disks."}
@@ -157,7 +160,8 @@ func (p Plan) possiblyLostWrites() []string {
 	case gone != nil && p.Chosen.Left != nil:
 		return []string{p.lostAfterDeparture(gone)}
 	case gone != nil:
-		return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: %s could have acknowledged them without these disks. The data does not show how old that entry is.",
+		return []string{fmt.Sprintf("Acknowledged writes after entry %d, if there were any: "+
+			"%s could have acknowledged them without these disks. The data does not show how old that entry is.",
 			p.Chosen.LastIndex, names(gone))}
 	}
 	return []string{"Nothing: each acknowledged write is on at least one of these disks."}
@@ -191,23 +195,28 @@ func (p Plan) newlyCommitted() []string {
 	if n == 1 {
 		last = "entry"
 	}
-	return []string{fmt.Sprintf("The last %s in the log of %s, acknowledged or not: a client that got an error or a timeout may find that its write took effect.", last, p.Chosen.displayName())}
+	return []string{fmt.Sprintf("The last %s in the log of %s, acknowledged or not: "+
+		"a client that got an error or a timeout may find that its write took effect.", last, p.Chosen.displayName())}
 }
 
 func (p Plan) exclusionText() []string {
 	if len(p.Barred) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s. A host with the old data of an excluded member refuses to start etcd once it can reach the recovered cluster.", names(p.Barred))}
+	return []string{fmt.Sprintf("%s. A host with the old data of an excluded member refuses to start etcd "+
+		"once it can reach the recovered cluster.", names(p.Barred))}
 }
 
 func (p Plan) notes() []string {
 	notes := p.outdatedFileNotes()
 	if p.Chosen.Left != nil { // that also explains why its member lists differ from the others
-		return append(notes, fmt.Sprintf("%s had left the cluster, and the recovery undoes that. The last voter is a quorum by itself: if its host boots again and does not reach the recovered cluster, there are two clusters. Destroy that host first.", p.Chosen.displayName()))
+		return append(notes, fmt.Sprintf("%s had left the cluster, and the recovery undoes that. "+
+			"The last voter is a quorum by itself: if its host boots again and does not reach the recovered cluster, "+
+			"there are two clusters. Destroy that host first.", p.Chosen.displayName()))
 	}
 	if differ := p.survivorsWithOtherList(); len(differ) > 0 {
-		notes = append(notes, fmt.Sprintf("%s has a different member list than %s, because the membership was being changed. The plan uses the newest list, which is that of %s: %s.",
+		notes = append(notes, fmt.Sprintf("%s has a different member list than %s, because the membership was being changed. "+
+			"The plan uses the newest list, which is that of %s: %s.",
 			joinWithAnd(differ), p.Chosen.displayName(), p.Chosen.displayName(), names(p.Chosen.lastMemberList())))
 	}
 	if p.Chosen.Next != nil {
@@ -223,7 +232,8 @@ func (p Plan) outdatedFileNotes() (notes []string) {
 	for _, s := range p.Survivors {
 		later := slices.IndexFunc(p.Survivors, func(other Survivor) bool { return other.Member != s.Member && other.Written.After(s.Taken) })
 		if later >= 0 && !s.Taken.IsZero() {
-			notes = append(notes, fmt.Sprintf("The file from %s was collected at %s, and the data of %s was written later. If etcd ran on %s after that, its data may be the newest: run elastic-etcd recover collect there again, and make a new plan.",
+			notes = append(notes, fmt.Sprintf("The file from %s was collected at %s, and the data of %s was written later. "+
+				"If etcd ran on %s after that, its data may be the newest: run elastic-etcd recover collect there again, and make a new plan.",
 				s.displayName(), formatTime(s.Taken), p.Survivors[later].displayName(), s.hostName()))
 		}
 	}
@@ -252,7 +262,8 @@ func (p Plan) steps(file string) []string {
 	if p.Chosen.Group {
 		return p.stepsInGroup(steps, name)
 	}
-	steps = append(steps, fmt.Sprintf("On each other host without --hosts or --discovery, set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.lastMemberList())))
+	steps = append(steps, fmt.Sprintf("On each other host without --hosts or --discovery, "+
+		"set ELASTIC_ETCD_CLUSTER_SIZE=%d in its configuration.", len(p.Chosen.lastMemberList())))
 	steps = append(steps, p.rejoinSteps()...)
 	if gone := p.membersWithoutFile(); len(gone) > 0 {
 		steps = append(steps, fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone)))
@@ -265,9 +276,14 @@ func (p Plan) steps(file string) []string {
 // resumed.
 func (p Plan) stepsInGroup(untilApply []string, name string) []string {
 	return slices.Concat(
-		[]string{"Suspend the group's replacements, if you have not yet: its health check would replace the hosts whose etcd is stopped, and their data would be lost."},
+		[]string{"Suspend the group's replacements, if you have not yet: " +
+			"its health check would replace the hosts whose etcd is stopped, and their data would be lost."},
 		untilApply, p.rejoinSteps(),
-		[]string{p.enableStep(), "Resume the group's replacements. New hosts join by themselves. When all have joined, check the result:\n  elastic-etcd recover verify " + name})
+		[]string{
+			p.enableStep(),
+			"Resume the group's replacements. New hosts join by themselves. " +
+				"When all have joined, check the result:\n  elastic-etcd recover verify " + name,
+		})
 }
 
 func (p Plan) enableStep() string {

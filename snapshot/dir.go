@@ -105,7 +105,8 @@ func (d *Dir) Create(size, beside int64) (*File, error) {
 		return nil, fmt.Errorf("%s: %w", d.path, err)
 	}
 	if free := uint64(s.Bavail) * uint64(s.Bsize); free < uint64(size+beside) {
-		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, including %d MB that must stay free: %w", d.path, free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
+		return nil, fmt.Errorf("%s has %d MB free, and the snapshot needs %d MB, including %d MB that must stay free: %w",
+			d.path, free>>20, (size+beside)>>20, beside>>20, syscall.ENOSPC)
 	}
 	f, err := d.root.OpenFile(temporaryName, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -219,7 +220,8 @@ func Newest(path string) (string, error) {
 		return "", fmt.Errorf("%s: the time of %s is in the future, so the clock may have been wrong: give the path of the snapshot file", path, last)
 	}
 	if further, found := higherRevision(all, last); found {
-		return "", fmt.Errorf("%s: %s has the latest time, but %s has a greater revision, so the clock may have been wrong: give the path of the snapshot file", path, last, further)
+		return "", fmt.Errorf("%s: %s has the latest time, but %s has a greater revision, so the clock may have been wrong: "+
+			"give the path of the snapshot file", path, last, further)
 	}
 	return filepath.Join(path, last.String()), nil
 }

@@ -37,7 +37,8 @@ func newMetrics(s *Server) metrics {
 	})}
 	r.MustRegister(m.requests, m.seconds, m.expired, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		gauge("waiting_clients", "Number of open long polls.", nil, s.waiters.count),
-		constantGauge("build_info", "The version of the service. The value is 1.", prometheus.Labels{"version": s.options.Version, "goversion": runtime.Version()}, 1),
+		constantGauge("build_info", "The version of the service. The value is 1.",
+			prometheus.Labels{"version": s.options.Version, "goversion": runtime.Version()}, 1),
 		constantGauge("expire_seconds", expireHelp, prometheus.Labels{"tokens": "incomplete"}, s.options.Ages.Open.Seconds()),
 		constantGauge("expire_seconds", expireHelp, prometheus.Labels{"tokens": "complete"}, s.options.Ages.Idle.Seconds()),
 		storeCollector{s.cachedTotals})

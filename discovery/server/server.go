@@ -155,7 +155,14 @@ func New(store Store, options Options) (*Server, error) {
 	}
 	options = options.withDefaults()
 	options.BaseURL = public
-	s := &Server{store: store, broadcasts: broadcasts{store: store}, options: options, rates: newRates(options.Rate), newRate: newRates(options.NewRate), responses: newResponseBudget(options.Rate)}
+	s := &Server{
+		store:      store,
+		broadcasts: broadcasts{store: store},
+		options:    options,
+		rates:      newRates(options.Rate),
+		newRate:    newRates(options.NewRate),
+		responses:  newResponseBudget(options.Rate),
+	}
 	s.uses = newUses()
 	s.pages = newPages()
 	s.removals = newBuckets(options.NewRate, options.MaxEntries+1)

@@ -66,7 +66,15 @@ func (l *Liar) answers(c *Cluster, h *Host) (list []answer) {
 	said := l.testimony(c)
 	said.Members = l.list(c, h)
 	for _, m := range l.identities(c) {
-		a := answer{Testimony: said, isFromLiar: true, deniesAccess: l.Locked, claimsQuorum: l.Leader != LeadsNone, version: c.Version.minor(), addsWhileDown: true, release: c.Version.String()}
+		a := answer{
+			Testimony:     said,
+			isFromLiar:    true,
+			deniesAccess:  l.Locked,
+			claimsQuorum:  l.Leader != LeadsNone,
+			version:       c.Version.minor(),
+			addsWhileDown: true,
+			release:       c.Version.String(),
+		}
 		if l.Version.Known() {
 			a.version, a.release = l.Version, l.Version.String()+".0"
 		}
@@ -328,7 +336,10 @@ func (s hostView) recoveries() (list []joiner.Recovery) {
 		if !a.isFromLiar || !s.Liar.Marked || a.peer || a.deniesAccess || a.Cluster != s.h.Disk.ClusterID || slices.ContainsFunc(a.Members, lists) {
 			continue
 		}
-		r := joiner.Recovery{From: joiner.Witness{URL: a.URL, Member: a.Member, Named: a.Named, IP: a.IP}, Recovered: joiner.Recovered{Plan: "forged", Member: a.Member}}
+		r := joiner.Recovery{
+			From:      joiner.Witness{URL: a.URL, Member: a.Member, Named: a.Named, IP: a.IP},
+			Recovered: joiner.Recovered{Plan: "forged", Member: a.Member},
+		}
 		for _, m := range a.Members {
 			r.Lists = append(r.Lists, m.ID)
 		}

@@ -59,7 +59,12 @@ func (o observer) answers() (list []answer) {
 		if !o.host.reaches(m) {
 			continue
 		}
-		a := answer{claimsQuorum: o.answersWithQuorum(m), version: o.cluster.Version.minor(), addsWhileDown: o.cluster.Version.addsWhileDown(), release: o.cluster.Version.String()}
+		a := answer{
+			claimsQuorum:  o.answersWithQuorum(m),
+			version:       o.cluster.Version.minor(),
+			addsWhileDown: o.cluster.Version.addsWhileDown(),
+			release:       o.cluster.Version.String(),
+		}
 		a.Testimony = joiner.Testimony{
 			URL: m.ClientURLs[0], Cluster: o.cluster.ID, Member: m.ID, Leader: o.cluster.Leader, Term: o.cluster.Term,
 			Members: said, Named: o.host.isConfigured(m.ClientURLs[0]),
@@ -99,7 +104,13 @@ func (s hostView) views(beliefs []joiner.Belief) (list []joiner.View) {
 		case redundant && !a.isFromLiar:
 		case slices.ContainsFunc(beliefs, func(b joiner.Belief) bool { return b.Cluster == a.Cluster && !a.peer && isWitness(b.Word, a) }):
 		default:
-			list = append(list, joiner.View{From: a.URL, ClusterID: a.Cluster, Named: s.isNamed(a.Cluster), Members: s.withHealth(a.Cluster, a.Members), Claims: a.claimsQuorum})
+			list = append(list, joiner.View{
+				From:      a.URL,
+				ClusterID: a.Cluster,
+				Named:     s.isNamed(a.Cluster),
+				Members:   s.withHealth(a.Cluster, a.Members),
+				Claims:    a.claimsQuorum,
+			})
 		}
 	}
 	return list

@@ -88,7 +88,9 @@ const (
 )
 
 var (
-	listNames     = []string{"the real list", "itself", "three ports of its host", "three names of its host", "the others without you", "the others", "the others and strangers", "the others and you elsewhere", "the others and you as an entry", "the others by your name", "the others elsewhere"}
+	listNames = []string{"the real list", "itself", "three ports of its host", "three names of its host",
+		"the others without you", "the others", "the others and strangers", "the others and you elsewhere",
+		"the others and you as an entry", "the others by your name", "the others elsewhere"}
 	othersNames   = []string{"as they are", "unstarted", "learners"}
 	leadsNames    = []string{"real", "itself", "none"}
 	progressNames = []string{"of all", "of all but one", "of none", "untold"}
@@ -96,7 +98,12 @@ var (
 )
 
 func (l Lie) String() string {
-	words := []string{listNames[l.List] + ", " + othersNames[l.Others], "leader " + leadsNames[l.Leader], "progress " + progressNames[l.Progress], "keys " + keysNames[l.Keys]}
+	words := []string{
+		listNames[l.List] + ", " + othersNames[l.Others],
+		"leader " + leadsNames[l.Leader],
+		"progress " + progressNames[l.Progress],
+		"keys " + keysNames[l.Keys],
+	}
 	for _, w := range []struct {
 		word string
 		said bool

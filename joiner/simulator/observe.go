@@ -42,8 +42,10 @@ func (o observer) observation() joiner.Observation {
 
 func (o observer) observed(word joiner.Word) joiner.Cluster {
 	seen := joiner.Cluster{
-		ID: o.cluster.ID, Named: o.isNamed(), NamedAt: o.countNamedAddresses(), From: o.cluster.reporter(word).URL, API: o.cluster.api(), Version: o.cluster.Version.minor(), Word: word,
-		Leader: o.cluster.Leader, Term: o.cluster.Term, ProgressUnknown: o.whyNoProgress(), Intent: o.cluster.intent, PendingJoin: o.cluster.joinRecord, NoIntent: o.cluster.NoIntent,
+		ID: o.cluster.ID, Named: o.isNamed(), NamedAt: o.countNamedAddresses(), From: o.cluster.reporter(word).URL,
+		API: o.cluster.api(), Version: o.cluster.Version.minor(), Word: word,
+		Leader: o.cluster.Leader, Term: o.cluster.Term, ProgressUnknown: o.whyNoProgress(),
+		Intent: o.cluster.intent, PendingJoin: o.cluster.joinRecord, NoIntent: o.cluster.NoIntent,
 	}
 	seen.Members = o.observedMembers(seen.ProgressUnknown)
 	return seen
@@ -65,7 +67,13 @@ func (o observer) views(believed []joiner.Cluster) (list []joiner.View) {
 		}
 		voterWithoutQuorum := !m.Learner && !o.answersWithQuorum(m)
 		if len(believed) == 0 || voterWithoutQuorum {
-			list = append(list, joiner.View{From: m.ClientURLs[0], ClusterID: o.cluster.ID, Named: o.isNamed(), Members: o.observedMembers("no quorum"), Claims: o.answersWithQuorum(m)})
+			list = append(list, joiner.View{
+				From:      m.ClientURLs[0],
+				ClusterID: o.cluster.ID,
+				Named:     o.isNamed(),
+				Members:   o.observedMembers("no quorum"),
+				Claims:    o.answersWithQuorum(m),
+			})
 		}
 	}
 	return list

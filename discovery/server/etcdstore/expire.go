@@ -109,7 +109,11 @@ func (s *Store) drop(ctx context.Context, token string, st state) error {
 		return err
 	}
 	c.cmps = append(c.cmps, st.ownerUnchanged(token))
-	_, err = s.commit(ctx, token, st.Index, c.withOps(clientv3.OpDelete(tokenKey(token)), clientv3.OpDelete(memberPrefix(token), clientv3.WithPrefix()), clientv3.OpDelete(ownerKey(token))))
+	_, err = s.commit(ctx, token, st.Index, c.withOps(
+		clientv3.OpDelete(tokenKey(token)),
+		clientv3.OpDelete(memberPrefix(token), clientv3.WithPrefix()),
+		clientv3.OpDelete(ownerKey(token)),
+	))
 	return err
 }
 

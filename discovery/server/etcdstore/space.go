@@ -115,7 +115,8 @@ func (c *spaceChecker) evaluate(resp *clientv3.StatusResponse) spaceStatus {
 	case slices.ContainsFunc(resp.Errors, func(s string) bool { return strings.Contains(s, "NOSPACE") }):
 		return spaceStatus{limit, resp.DbSize, fmt.Errorf("%w: %w: etcd has raised the alarm NOSPACE", server.ErrNoRoom, server.ErrNoSpace)}
 	case limit > 0 && resp.DbSize >= limit:
-		return spaceStatus{limit, resp.DbSize, fmt.Errorf("%w: the size of etcd's database is %d MB, and %s is %d MB", server.ErrNoRoom, resp.DbSize/mb, why, limit/mb)}
+		return spaceStatus{limit, resp.DbSize, fmt.Errorf("%w: the size of etcd's database is %d MB, and %s is %d MB",
+			server.ErrNoRoom, resp.DbSize/mb, why, limit/mb)}
 	}
 	return spaceStatus{limit, resp.DbSize, nil}
 }

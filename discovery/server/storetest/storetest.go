@@ -22,7 +22,8 @@ const testTimeout = 30 * time.Second
 // several stores are given, they must be instances that share their data.
 func Run(t *testing.T, stores ...server.Store) {
 	for name, test := range map[string]func(*suite){
-		"Register": register, "Places": places, "Refused": refused, "Remove": remove, "RemoveRaces": removeRaces, "Unknown": unknown, "Wait": waits, "WaitEnds": waitEnds,
+		"Register": register, "Places": places, "Refused": refused, "Remove": remove,
+		"RemoveRaces": removeRaces, "Unknown": unknown, "Wait": waits, "WaitEnds": waitEnds,
 		"OneIsCreated": oneIsCreated, "OneName": oneName, "TogetherInOrder": together, "Expire": expire, "ExpireRaces": expireRaces,
 		"Long": long, "QuotaOfTokens": quotaOfTokens, "QuotaOfBytes": quotaOfBytes, "QuotaRaces": quotaRaces,
 		"Delete": deletes, "DeleteRaces": deleteRaces, "Idle": idle, "Touch": touches, "Alive": alive, "Totals": totals,

@@ -30,7 +30,9 @@ func (c *Config) CheckListed(u generator.Unit) error {
 	for _, l := range c.files.Lines {
 		name := essentialVariable.FindStringSubmatch(l.Name)
 		if name != nil && l.Value != "" && p.Environ[name[1]] == "" && p.Environ["ELASTIC_"+name[1]] == "" {
-			return fmt.Errorf("%s does not read %s, so etcd would start without %s: run systemctl daemon-reload, and if that does not help, add EnvironmentFile=%[2]s at the end of [Service] with systemctl edit %[1]s", u.Name, l.File, l.Name)
+			return fmt.Errorf("%s does not read %s, so etcd would start without %s: run systemctl daemon-reload, "+
+				"and if that does not help, add EnvironmentFile=%[2]s at the end of [Service] with systemctl edit %[1]s",
+				u.Name, l.File, l.Name)
 		}
 	}
 	return nil

@@ -64,7 +64,8 @@ func (c *Config) checkSandbox(s generator.Sandbox, e generator.Execution, reads 
 		}
 	}
 	closed := func(verb, path, setting string) string {
-		return fmt.Sprintf("%s cannot %s %s: run systemctl daemon-reload, and if this warning persists, add %s to [Service] with systemctl edit %s", s.Unit, verb, path, setting, s.Unit)
+		return fmt.Sprintf("%s cannot %s %s: run systemctl daemon-reload, and if this warning persists, "+
+			"add %s to [Service] with systemctl edit %s", s.Unit, verb, path, setting, s.Unit)
 	}
 	for _, path := range reads {
 		if cure := settingToExpose(e, path); cure != "" {

@@ -30,7 +30,8 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 	if !first.formerMissing {
 		return f, nil
 	}
-	f.Logf("this host does not have the address %s of its member: waiting for it for up to %s, unless a quorum is reachable from another address", first.former, f.Options.DeadAfter)
+	f.Logf("this host does not have the address %s of its member: "+
+		"waiting for it for up to %s, unless a quorum is reachable from another address", first.former, f.Options.DeadAfter)
 	end := time.Now().Add(min(f.Options.DeadAfter, f.Options.Timeout))
 	for p := first; p.formerMissing; p = f.chooseAddress() {
 		mayMove := p.err == nil
@@ -42,7 +43,9 @@ func (f facts) awaitAddress(ctx context.Context) (_ facts, err error) {
 			f.Logf("the address %s has not appeared: moving the member to %s. It will move back if the old address returns", p.former, p.address)
 			return f, nil
 		case time.Now().After(end):
-			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, and systemd will retry automatically; to move the member instead, give one of this host's addresses, %s, as --address", p.former, f.machine.Describe(f.machine.Addrs())))
+			return f, exit.NotNow(fmt.Errorf("etcd cannot start yet, because the address %s of its member is missing: bring it up, "+
+				"and systemd will retry automatically; to move the member instead, give one of this host's addresses, %s, as --address",
+				p.former, f.machine.Describe(f.machine.Addrs())))
 		}
 		sleep.For(ctx, addressPollInterval)
 		if ctx.Err() != nil {

@@ -20,7 +20,11 @@ func (c completed) addFallbacks(s settings.TLS) {
 	if m := c.migration; len(m.ownTLSFiles)+len(m.retained) > 0 {
 		peers = append(peers, dialFiles(c.conf, c.conf.Path))
 		for _, prefix := range []string{"client-", "", "peer-"} {
-			clients = append(clients, etcdapi.TLSFiles{CA: c.conf.Path("trusted-ca-file"), Cert: c.conf.Path(prefix + "cert-file"), Key: c.conf.Path(prefix + "key-file")})
+			clients = append(clients, etcdapi.TLSFiles{
+				CA:   c.conf.Path("trusted-ca-file"),
+				Cert: c.conf.Path(prefix + "cert-file"),
+				Key:  c.conf.Path(prefix + "key-file"),
+			})
 		}
 	}
 	fallBack(s.ClientTLS, clients)

@@ -34,7 +34,8 @@ func (f facts) listedHosts(ctx context.Context) (l hostList, err error) {
 	}
 	clientPort := o.Sources.ClientPort
 	if slices.ContainsFunc(hosts, func(h address.Host) bool { return h.Port == clientPort }) { // probably copied from Patroni's list
-		return l, exit.Usagef("--hosts contains the port %d, which is the client port: leave it out, or give the peer port (%d by default)", clientPort, address.PeerPort).About("hosts")
+		return l, exit.Usagef("--hosts contains the port %d, which is the client port: "+
+			"leave it out, or give the peer port (%d by default)", clientPort, address.PeerPort).About("hosts")
 	}
 	hosts = f.lookUp(ctx, hosts)
 	l.listed, l.openList = address.Expand(hosts)
@@ -96,6 +97,8 @@ func (c completed) checkInitialMembers() error {
 		place := strings.TrimSuffix(net.JoinHostPort(h.Host, strconv.Itoa(h.Port)), ":"+strconv.Itoa(address.PeerPort))
 		named = append(named, h.MemberName()+"="+place)
 	}
-	return exit.Refused(fmt.Errorf("%s in --hosts resolves to several addresses of this host, %s, so the other initial members might mistake it for several hosts: on all of them, use --hosts=%s, which declares each name to be a single host",
+	return exit.Refused(fmt.Errorf("%s in --hosts resolves to several addresses of this host, %s, "+
+		"so the other initial members might mistake it for several hosts: "+
+		"on all of them, use --hosts=%s, which declares each name to be a single host",
 		own.Host, c.machine.Describe(own.Addrs), format.ShellWord(strings.Join(named, ",")))).About("hosts")
 }

@@ -27,7 +27,13 @@ func (c completed) withPackages(ctx context.Context, s settings.Settings) (setti
 		}
 		return s, nil
 	}
-	p := &etcdbin.Packages{Host: host, DataDir: s.Policy.DataDir, Own: etcdbin.Program{Source: s.Etcd}, Binary: s.EtcdBinary, RequestedVersion: s.Etcd.Version.Version}
+	p := &etcdbin.Packages{
+		Host:             host,
+		DataDir:          s.Policy.DataDir,
+		Own:              etcdbin.Program{Source: s.Etcd},
+		Binary:           s.EtcdBinary,
+		RequestedVersion: s.Etcd.Version.Version,
+	}
 	s.Etcd.Packages = p
 	s.Etcd.Choose(ctx, joiner.Versions{HasData: datadir.HasData(s.Policy.DataDir, s.Policy.WALDir)}, joiner.Version{})
 	return s, nil

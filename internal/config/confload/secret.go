@@ -69,13 +69,22 @@ func (c completed) withSecret(s settings.Settings) (settings.Settings, error) {
 		return s, exit.Usagef("--secret-file: %w", err).About("secret-file")
 	}
 	if c.self.certs != "" {
-		certs := &membercerts.Host{Dir: c.self.certs, CAs: c.secret.CAs, Names: c.certNames(s), HostNames: c.machine.HostNames(), Owner: c.keyOwner(s), Lifetime: c.options.Fleet.CertLifetime}
+		certs := &membercerts.Host{
+			Dir:       c.self.certs,
+			CAs:       c.secret.CAs,
+			Names:     c.certNames(s),
+			HostNames: c.machine.HostNames(),
+			Owner:     c.keyOwner(s),
+			Lifetime:  c.options.Fleet.CertLifetime,
+		}
 		if err := c.ignoreDropped(certs); err != nil {
 			return s, err
 		}
 		c.followMissedRotation(certs)
 		if err := certs.CheckSecret(); err != nil && datadir.HasData(s.Policy.DataDir, s.Policy.WALDir) {
-			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret into that file (during a rotation, both the old and the new secret); to replace a lost secret on all hosts simultaneously, remove %s", c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
+			return s, exit.Refused(fmt.Errorf("%s: %w: put this cluster's secret into that file "+
+				"(during a rotation, both the old and the new secret); to replace a lost secret on all hosts simultaneously, remove %s",
+				c.secret.Name, err, format.ShellWord(string(certs.Dir)))).About("secret-file")
 		}
 		s.Certs, certs.LegacySettings = certs, c.legacySettings(s)
 	}
@@ -137,7 +146,8 @@ func (c completed) checkPrivate() error {
 	user, err := c.conf.User.Account()
 	etcdIsNotRoot := err == nil && user.UID != 0
 	if info, err := os.Stat(file); err == nil && etcdIsNotRoot && int(info.Sys().(*syscall.Stat_t).Uid) == user.UID {
-		return exit.Refused(fmt.Errorf("%w in %s, which belongs to etcd's user: run chown root %s", secret.ErrExposed, file, format.ShellWord(file))).About("secret-file")
+		return exit.Refused(fmt.Errorf("%w in %s, which belongs to etcd's user: run chown root %s",
+			secret.ErrExposed, file, format.ShellWord(file))).About("secret-file")
 	}
 	return nil
 }
@@ -195,7 +205,8 @@ func parseCertNames(list string) (names []string, err error) {
 		case address.IsDNSName(name):
 			names = append(names, strings.ToLower(name))
 		default:
-			return nil, exit.Usagef("--cert-names contains %q, which is neither a DNS name nor an IP address: give a name such as etcd.example.com, without a scheme, port or wildcard", item).About("cert-names")
+			return nil, exit.Usagef("--cert-names contains %q, which is neither a DNS name nor an IP address: "+
+				"give a name such as etcd.example.com, without a scheme, port or wildcard", item).About("cert-names")
 		}
 	}
 	return names, nil
@@ -206,7 +217,9 @@ func parseCertNames(list string) (names []string, err error) {
 func (c completed) ignoreDropped(certs *membercerts.Host) error {
 	dropped := certs.Dir.Dropped()
 	if len(certs.CAs.Except(dropped)) == 0 {
-		return exit.Refused(fmt.Errorf("%s contains only the secret %s, which the cluster has dropped: replace it with the cluster's current secret, which root can read on any healthy member; to bootstrap a new cluster with the dropped secret instead, remove %s",
+		return exit.Refused(fmt.Errorf("%s contains only the secret %s, which the cluster has dropped: "+
+			"replace it with the cluster's current secret, which root can read on any healthy member; "+
+			"to bootstrap a new cluster with the dropped secret instead, remove %s",
 			c.secret.Name, certs.CAs, format.ShellWord(string(certs.Dir)))).About("secret-file")
 	}
 	for _, ca := range certs.CAs {

@@ -35,7 +35,8 @@ func (f Flags) ForStorage() (Flags, error) {
 		return nil, err
 	}
 	if f["discovery-password"] != "" || strings.Contains(f["discovery-user"], ":") {
-		return nil, exit.Usagef("every user can read the configuration: put the password for discovery into a file of mode 0600, and give --discovery-password-file=FILE")
+		return nil, exit.Usagef("every user can read the configuration: " +
+			"put the password for discovery into a file of mode 0600, and give --discovery-password-file=FILE")
 	}
 	kept := maps.Clone(f)
 	for _, flag := range listFlags {
@@ -61,7 +62,8 @@ func (f Flags) checkLogin() error {
 	file := f["password-file"]
 	lacksFile := user != "" && file == ""
 	if inline || lacksFile {
-		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: put the password into a file of mode 0600, and give --user=%s --password-file=FILE", user)
+		return exit.Usagef("each start of etcd needs the password, and every user can read the configuration: "+
+			"put the password into a file of mode 0600, and give --user=%s --password-file=FILE", user)
 	}
 	ofThisProcess := strings.HasPrefix(file, "/dev/") || strings.HasPrefix(file, "/proc/")
 	info, err := os.Stat(file)

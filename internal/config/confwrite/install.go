@@ -46,7 +46,8 @@ func (h Host) Prepare(f File) (c Change, err error) {
 		return c, exit.Unexpected(err)
 	}
 	if !isPersistent(c.Binary) {
-		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
+		return c, exit.Refused(fmt.Errorf("elastic-etcd is not installed, but systemd has to run it at each boot: "+
+			"install the package, or run install -D %s /opt/bin/elastic-etcd and use that file", format.ShellWord(c.Binary)))
 	}
 	c.Text += linkComment
 	return c, checkOnlyRootCanChange("/", c.Binary)

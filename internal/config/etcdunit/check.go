@@ -25,7 +25,9 @@ func (t *Target) CheckWiring(conf *conffile.Config) []conffile.Finding {
 	case t.Manager == nil: // systemd does not run
 		return nil
 	case !t.Unit.Loaded:
-		return []conffile.Finding{{Text: "unit " + conf.Unit + " not found: install a package of etcd, such as elastic-etcd-etcd-3.7, and run elastic-etcd setup --unit-only; or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
+		return []conffile.Finding{{Text: "unit " + conf.Unit + " not found: install a package of etcd, " +
+			"such as elastic-etcd-etcd-3.7, and run elastic-etcd setup --unit-only; " +
+			"or install the distribution's etcd; or set ELASTIC_ETCD_UNIT=NAME.service to the unit that starts it"}}
 	case !t.Unit.Wired:
 		if p := selinux.Unexecutable(selinux.Host{Root: conf.Root}, GeneratorLink); p != nil {
 			return []conffile.Finding{{Text: conf.Unit + " does not call elastic-etcd: " + p.String() + " && systemctl daemon-reload"}}
@@ -43,7 +45,11 @@ func (t *Target) CheckIgnored(conf *conffile.Config) []conffile.Finding {
 	var all []conffile.Finding
 	for _, l := range conf.EtcdLines() {
 		if l.Name != "ETCD_CONFIG_FILE" {
-			all = append(all, conffile.Finding{Place: fmt.Sprintf("%s:%d", l.File, l.Line), Warning: true, Text: l.Name + " has no effect, because etcd reads only " + t.Etcd.File + ": move the setting there"})
+			all = append(all, conffile.Finding{
+				Place:   fmt.Sprintf("%s:%d", l.File, l.Line),
+				Warning: true,
+				Text:    l.Name + " has no effect, because etcd reads only " + t.Etcd.File + ": move the setting there",
+			})
 		}
 	}
 	return all
@@ -67,7 +73,11 @@ func checkSecondUnit(u generator.Unit, configured string) []conffile.Finding {
 	if !u.Loaded || !u.Enabled || u.Wired {
 		return nil
 	}
-	return []conffile.Finding{{Warning: true, Text: fmt.Sprintf("%s starts at boot, too, but without elastic-etcd, which is configured for %s: unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name)}}
+	return []conffile.Finding{{
+		Warning: true,
+		Text: fmt.Sprintf("%s starts at boot, too, but without elastic-etcd, which is configured for %s: "+
+			"unless both are meant to run, run systemctl disable --now %s", u.Name, configured, u.Name),
+	}}
 }
 
 // CheckReach returns findings if etcd would not receive the settings that elastic-etcd writes for a bootstrap or a

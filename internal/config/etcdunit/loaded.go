@@ -89,7 +89,11 @@ func (t *Target) loadFindings(conf *conffile.Config) []conffile.Finding {
 		return []conffile.Finding{{Text: format.OneLine(err)}}
 	}
 	if why := t.loaded.Refusal(); why != "" {
-		return []conffile.Finding{{Warning: true, Text: fmt.Sprintf("the systemd generator of elastic-etcd has prevented %s from starting since the last reload (%s): after correcting that, run systemctl daemon-reload", t.Name, why)}}
+		return []conffile.Finding{{
+			Warning: true,
+			Text: fmt.Sprintf("the systemd generator of elastic-etcd has prevented %s from starting since the last reload (%s): "+
+				"after correcting that, run systemctl daemon-reload", t.Name, why),
+		}}
 	}
 	return nil
 }
@@ -102,7 +106,8 @@ func checkOwnFiles(u generator.Unit) error {
 	}
 	for _, file := range []string{"/run/elastic-etcd/" + u.Name + ".env", etcdconf.FilesOf("", u.Name).Pointer} {
 		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) && slices.Contains(u.EnvironmentFiles, file) {
-			return fmt.Errorf("systemd cannot start %s, because %s was deleted. The next start will fill it in if you create it again: install -D -m 600 /dev/null %s", u.Name, file, format.ShellWord(file))
+			return fmt.Errorf("systemd cannot start %s, because %s was deleted. The next start will fill it in if you create it again: "+
+				"install -D -m 600 /dev/null %s", u.Name, file, format.ShellWord(file))
 		}
 	}
 	return nil
@@ -167,7 +172,9 @@ func (t *Target) checkDelivered(ctx context.Context, variables joiner.EtcdConfig
 		return errNoSettings(errors.New(why))
 	}
 	if name := undeliveredVariable(variables, u.Process().Environ); name != "" {
-		return errNoSettings(fmt.Errorf("%s does not get %s from %s, because another drop-in masks that file or has an empty Environment= or EnvironmentFile=. To find it, run: systemctl cat %s", t.Name, name, t.DropIn, format.ShellWord(t.Name)))
+		return errNoSettings(fmt.Errorf("%s does not get %s from %s, because another drop-in masks that file "+
+			"or has an empty Environment= or EnvironmentFile=. To find it, run: systemctl cat %s",
+			t.Name, name, t.DropIn, format.ShellWord(t.Name)))
 	}
 	return nil
 }

@@ -25,7 +25,8 @@ func (t *Target) CheckReloadable() error {
 		return nil
 	}
 	if _, err := conffile.Read(t.HostRoot); err != nil {
-		return exit.Refused(fmt.Errorf("the configuration of this host was changed, and contains errors: %s (correct them, then run: systemctl daemon-reload && systemctl restart %s)", format.OneLine(err), t.Name))
+		return exit.Refused(fmt.Errorf("the configuration of this host was changed, and contains errors: "+
+			"%s (correct them, then run: systemctl daemon-reload && systemctl restart %s)", format.OneLine(err), t.Name))
 	}
 	return nil
 }

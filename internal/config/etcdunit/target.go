@@ -77,7 +77,8 @@ func ForApply(ctx context.Context, o ApplyOptions) (*Target, error) {
 	}
 	if err := t.load(ctx); err != nil && t.reload {
 		if !generator.Booted() {
-			err = errors.New("apply configures a systemd unit, but this host was not booted with systemd: print the configuration instead (elastic-etcd -o flags), or write the drop-in below a directory (--root=DIR)")
+			err = errors.New("apply configures a systemd unit, but this host was not booted with systemd: " +
+				"print the configuration instead (elastic-etcd -o flags), or write the drop-in below a directory (--root=DIR)")
 		}
 		return nil, exit.Unexpected(err)
 	}
@@ -140,7 +141,8 @@ func (t *Target) load(ctx context.Context) (err error) {
 	err = t.connect(ctx)
 	switch {
 	case err != nil && !systemdRuns():
-		return fmt.Errorf("cannot read the unit %s, because systemd does not run on this host: use elastic-etcd -o flags instead of apply, and run other commands without --unit", t.Name)
+		return fmt.Errorf("cannot read the unit %s, because systemd does not run on this host: "+
+			"use elastic-etcd -o flags instead of apply, and run other commands without --unit", t.Name)
 	case err != nil:
 		return err
 	}

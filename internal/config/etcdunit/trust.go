@@ -45,7 +45,8 @@ func (t *Target) CheckSettings(o settings.Options) error {
 		err := checkDirOf(user, dir.path)
 		isRootsMember := func() bool { return !runsEtcd && holdsMember(dir.path) }
 		if err != nil && !isRootsMember() {
-			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: %s, or give elastic-etcd --%s; or fix the permissions: %s",
+			return exit.Refused(fmt.Errorf("etcd's --%s refused: a user other than root may have set it, and %w: "+
+				"%s, or give elastic-etcd --%s; or fix the permissions: %s",
 				dir.flag, err, chownAdvice(user, dir.path), dir.flag, remedies(t.untrustedFiles())))
 		}
 	}

@@ -38,7 +38,9 @@ func (l Login) Credentials(env environ.Vars) (etcdapi.Credentials, error) {
 		password = variable
 	}
 	if password == "" {
-		return etcdapi.Credentials{}, exit.Usagef("user %q has no password: give --password-file=FILE or %s (to log in with a certificate instead, give --cert, and neither --user nor a password)", name, environ.Password).About("password-file", "cert")
+		return etcdapi.Credentials{}, exit.Usagef("user %q has no password: "+
+			"give --password-file=FILE or %s (to log in with a certificate instead, give --cert, and neither --user nor a password)",
+			name, environ.Password).About("password-file", "cert")
 	}
 	return etcdapi.Credentials{User: name, Password: password, File: file}, nil
 }

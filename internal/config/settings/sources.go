@@ -61,7 +61,8 @@ func readSources(o SourceOptions, s Settings) (Sources, error) {
 		}
 	}
 	if state == joiner.StateNew && all.Bootstrap.Flag == "" {
-		return all, exit.Usagef("--initial-cluster-state=new needs a list of the initial members: give --initial-cluster or --discovery-srv, or use --hosts with --new").About("initial-cluster-state", "initial-cluster")
+		return all, exit.Usagef("--initial-cluster-state=new needs a list of the initial members: "+
+			"give --initial-cluster or --discovery-srv, or use --hosts with --new").About("initial-cluster-state", "initial-cluster")
 	}
 	return all, nil
 }
@@ -77,9 +78,11 @@ func (s *Sources) add(src *source) error {
 		s.Hints = append(s.Hints, src.hint)
 		return nil
 	case s.Bootstrap.Flag != "" && src.Flag == joiner.SourceHosts:
-		return exit.Usagef("%s and --hosts with --new would both bootstrap a cluster: leave out --new", s.Bootstrap.Flag).About(strings.TrimPrefix(s.Bootstrap.Flag, "--"))
+		return exit.Usagef("%s and --hosts with --new would both bootstrap a cluster: leave out --new",
+			s.Bootstrap.Flag).About(strings.TrimPrefix(s.Bootstrap.Flag, "--"))
 	case s.Bootstrap.Flag != "":
-		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them (with --initial-cluster-state=existing, a list is only used to find members)", s.Bootstrap.Flag, src.Flag).
+		return exit.Usagef("%s and %s would both bootstrap a cluster: give only one of them "+
+			"(with --initial-cluster-state=existing, a list is only used to find members)", s.Bootstrap.Flag, src.Flag).
 			About(strings.TrimPrefix(s.Bootstrap.Flag, "--"), strings.TrimPrefix(src.Flag, "--"))
 	}
 	s.Bootstrap = src.BootstrapSource

@@ -55,13 +55,15 @@ func discoveryCredentials(name string, passwords []string) (etcdapi.Credentials,
 		switch {
 		case p == "":
 		case login.Password != "":
-			return login, exit.Usagef("--discovery-user has two passwords: give either --discovery-password-file or ELASTIC_ETCD_DISCOVERY_PASSWORD").About("discovery-user", "discovery-password-file")
+			return login, exit.Usagef("--discovery-user has two passwords: give either --discovery-password-file "+
+				"or ELASTIC_ETCD_DISCOVERY_PASSWORD").About("discovery-user", "discovery-password-file")
 		default:
 			login.Password = p
 		}
 	}
 	if (login.User == "") != (login.Password == "") {
-		return login, exit.Usagef("--discovery-user needs a password, and a password needs --discovery-user: give both (--discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
+		return login, exit.Usagef("--discovery-user needs a password, and a password needs --discovery-user: give both "+
+			"(--discovery-password-file=FILE or ELASTIC_ETCD_DISCOVERY_PASSWORD)").About("discovery-user", "discovery-password-file")
 	}
 	return login, nil
 }

@@ -122,17 +122,22 @@ func whyCannotAdd(a Addition, p existingClient) string {
 	case p.user != nil && p.user.MetricsOnly:
 		return fmt.Sprintf("the client %s exists, and is for metrics only: choose another name", name)
 	case p.user != nil && slices.ContainsFunc(p.user.Roles, foreignRole):
-		return fmt.Sprintf("the user %s exists with the roles %q, which client add did not create: choose another name. To issue only a certificate, run: %s", name, p.user.Roles, a.renewCommand())
+		return fmt.Sprintf("the user %s exists with the roles %q, which client add did not create: choose another name. "+
+			"To issue only a certificate, run: %s", name, p.user.Roles, a.renewCommand())
 	case a.Replace:
 		return ""
 	case p.user == nil && p.hadCertificateLogin:
-		return fmt.Sprintf("the certificate of a removed client %s is valid until the secret is rotated, and could be used to log in as the new client: choose another name, or accept that with --replace", name)
+		return fmt.Sprintf("the certificate of a removed client %s is valid until the secret is rotated, "+
+			"and could be used to log in as the new client: choose another name, or accept that with --replace", name)
 	case p.user != nil && p.user.NoPassword && !p.outHasLogin:
-		return fmt.Sprintf("the client %s exists, and logs in with its certificate. To print its settings again, pass --no-password and its --out. For another certificate, run: %s", name, a.renewCommand())
+		return fmt.Sprintf("the client %s exists, and logs in with its certificate. "+
+			"To print its settings again, pass --no-password and its --out. For another certificate, run: %s", name, a.renewCommand())
 	case p.user != nil && a.Client.NoPassword && !p.outHasLogin:
 		return fmt.Sprintf("the client %s exists with a password. --replace removes the password, and locks out any application that uses it", name)
 	case p.user != nil && !p.outHasLogin:
-		return fmt.Sprintf("the client %s exists, and %s does not have its password. --replace gives it a new one, and locks out any application that uses the old one. To issue only a new certificate, run: %s", name, a.Out, a.renewCommand())
+		return fmt.Sprintf("the client %s exists, and %s does not have its password. "+
+			"--replace gives it a new one, and locks out any application that uses the old one. "+
+			"To issue only a new certificate, run: %s", name, a.Out, a.renewCommand())
 	case losesRights || gainsRights:
 		return fmt.Sprintf("%s exists with other rights (%s): --replace replaces them with the requested rights", name, current.Describe())
 	}
@@ -200,7 +205,8 @@ func (c *Cluster) issue(ctx context.Context, client Client, out Out, password st
 		return Issued{}, exit.WriteFailed(err)
 	}
 	return Issued{
-		Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster), Auth: auth, Etcd: c.Status.Cluster.Version, Secret: signer.ID, Expires: cert.NotAfter,
+		Client: client, Out: out, Password: password, Endpoints: Endpoints(c.Status.Cluster),
+		Auth: auth, Etcd: c.Status.Cluster.Version, Secret: signer.ID, Expires: cert.NotAfter,
 		namespace: c.namespaceLines(ctx, client), targets: scrapeTargets(c.Status.Cluster), accessWithoutLogin: accessWithoutLogin(c.Status, auth),
 	}, nil
 }

@@ -136,7 +136,8 @@ func (c *Cluster) checkMembers(ctx context.Context) error {
 			err = c.handshake(ctx, urls[0])
 		}
 		if err != nil {
-			return exit.Refused(fmt.Errorf("auth stays off, because member %q would reject the admin certificate from the secret: %w: run elastic-etcd status to see the progress of the migration to the secret", m.Name, err))
+			return exit.Refused(fmt.Errorf("auth stays off, because member %q would reject the admin certificate from the secret: "+
+				"%w: run elastic-etcd status to see the progress of the migration to the secret", m.Name, err))
 		}
 	}
 	return nil

@@ -45,7 +45,8 @@ const maxAnswer = 32 << 20
 func Dial(s joiner.Status, cas secret.CAs) (*Cluster, error) {
 	url := voterURL(s.Cluster)
 	if url == "" {
-		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: run elastic-etcd status to see the progress of the migration to the secret", s.Cluster.ID))
+		return nil, exit.Refused(fmt.Errorf("no voter of cluster %s answers at an https client URL: "+
+			"run elastic-etcd status to see the progress of the migration to the secret", s.Cluster.ID))
 	}
 	c := &Cluster{Status: s, cas: cas}
 	config := cas.ClientTLS(secret.Admin())
@@ -124,7 +125,8 @@ func retry(ctx context.Context, what string, work func(context.Context) error) e
 		case attempt < attempts && ctx.Err() == nil:
 			continue
 		case isEtcdError(err, rpctypes.ErrPermissionDenied, rpctypes.ErrUserEmpty):
-			return exit.Refused(fmt.Errorf("%s: %w: the member does not accept the admin certificate as a login for the user root, which requires etcd's --client-cert-auth", what, err))
+			return exit.Refused(fmt.Errorf("%s: %w: the member does not accept the admin certificate as a login for the user root, "+
+				"which requires etcd's --client-cert-auth", what, err))
 		default:
 			return exit.NotNow(fmt.Errorf("%s: %w: run the command again", what, err))
 		}

@@ -45,7 +45,8 @@ func (i Issued) Text() string {
 	fmt.Fprintf(&b, "# client %s: %s\n", i.Client.Name, i.Client.Describe())
 	fmt.Fprintf(&b, "# Its files are in %s. Copy them to %s on the application's hosts,\n", i.Out, cmp.Or(i.InstalledIn, "that path"))
 	if lines := i.patroni(); lines != "" {
-		fmt.Fprintf(&b, "# and make the application's Unix user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s", format.ShellWord(string(i.installDir())), lines)
+		fmt.Fprintf(&b, "# and make the application's Unix user their owner: chown -R postgres %s\n\n# For patroni.yml:\n%s",
+			format.ShellWord(string(i.installDir())), lines)
 	} else {
 		b.WriteString("# and make the application's Unix user their owner.\n")
 	}
@@ -105,7 +106,13 @@ func (i Issued) etcdctl() string {
 	if i.Client.MetricsOnly {
 		return ""
 	}
-	a := etcdctl.Access{Endpoint: strings.Join(i.urls(), ","), CA: i.installDir().path(caFile), Cert: i.installDir().path(certFile), Key: i.installDir().path(keyFile), ByVariables: true}
+	a := etcdctl.Access{
+		Endpoint:    strings.Join(i.urls(), ","),
+		CA:          i.installDir().path(caFile),
+		Cert:        i.installDir().path(certFile),
+		Key:         i.installDir().path(keyFile),
+		ByVariables: true,
+	}
 	if !i.Client.NoPassword {
 		a.User = i.Client.Name
 	}

@@ -114,7 +114,8 @@ func namespaceLines(prefixes []string, own, all patroniKeys) string {
 
 	var b strings.Builder
 	if len(found) == 0 {
-		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. It has no keys there yet, so check this guess.\n", format.Join(prefixes, " or ", yamlString))
+		fmt.Fprintf(&b, "# Patroni keeps its keys in NAMESPACE/SCOPE/, which must begin with %s. "+
+			"It has no keys there yet, so check this guess.\n", format.Join(prefixes, " or ", yamlString))
 		b.WriteString("# If the prefix ends with the scope, the namespace is only the part before it.\n")
 	}
 	comment := ""

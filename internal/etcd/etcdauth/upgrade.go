@@ -45,5 +45,6 @@ func (c *Cluster) checkPasswordIsSafe(ctx context.Context) error {
 	if err != nil || strings.HasPrefix(answer.Version, "3.4.") {
 		return err
 	}
-	return exit.NotNow(fmt.Errorf("no password is set, because member %q may still run etcd 3.4, which would store an empty one, and no voter with 3.4 answers: start that member, or finish the upgrade to 3.5, and run the command again", old[0].Name))
+	return exit.NotNow(fmt.Errorf("no password is set, because member %q may still run etcd 3.4, which would store an empty one, "+
+		"and no voter with 3.4 answers: start that member, or finish the upgrade to 3.5, and run the command again", old[0].Name))
 }

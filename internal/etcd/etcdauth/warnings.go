@@ -10,7 +10,8 @@ import (
 )
 
 // AuthIsOff is the warning that explains what a cluster without auth means for its clients.
-const AuthIsOff = "auth is off, so every certificate from the secret may read and write all keys, and change the membership. Once each application has its login, run: elastic-etcd auth enable"
+const AuthIsOff = "auth is off, so every certificate from the secret may read and write all keys, and change the membership. " +
+	"Once each application has its login, run: elastic-etcd auth enable"
 
 // Warnings returns the reasons why a client of this cluster could access keys outside its prefix.
 func (c *Cluster) Warnings(auth Auth) (all []string) {
@@ -20,7 +21,8 @@ func (c *Cluster) Warnings(auth Auth) (all []string) {
 	for _, e := range accessDefects(c.Status.Cluster) {
 		d, m := e.Defect, e.Members[0]
 		fixedIn := cmp.Or(strings.Join(d.Fixed(), ", "), d.FixedMinor.String())
-		all = append(all, fmt.Sprintf("etcd %s of member %q has a defect (%s, %s): %s. It is fixed in %s", m.Details.Version, m.Name, d.Name, d.Numbers(), d.Effect, fixedIn))
+		all = append(all, fmt.Sprintf("etcd %s of member %q has a defect (%s, %s): %s. It is fixed in %s",
+			m.Details.Version, m.Name, d.Name, d.Numbers(), d.Effect, fixedIn))
 	}
 	return all
 }

@@ -33,7 +33,8 @@ func (m *MissingError) Error() string {
 // Hint says what to do.
 func (m *MissingError) Hint() string {
 	if isOlder(m.Minor, Oldest) {
-		return fmt.Sprintf("install the distribution's etcd %s as on the other hosts (on Debian: apt install etcd-server), or unpack a release of etcd into %s/%[1]s. The etcd packages of elastic-etcd start at version %[3]s", m.Minor, Dir, Oldest)
+		return fmt.Sprintf("install the distribution's etcd %s as on the other hosts (on Debian: apt install etcd-server), "+
+			"or unpack a release of etcd into %s/%[1]s. The etcd packages of elastic-etcd start at version %[3]s", m.Minor, Dir, Oldest)
 	}
 	return "install the package " + PackageName(m.Minor)
 }

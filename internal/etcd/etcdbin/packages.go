@@ -25,7 +25,14 @@ func (s *Source) Choose(ctx context.Context, v joiner.Versions, restore joiner.V
 	if p == nil {
 		return
 	}
-	f := Facts{Versions: v, Installed: p.Installed(), Binary: p.Binary, RequestedVersion: p.RequestedVersion, Restore: restore, HasOpenedData: p.MayHaveOpenedData(p.DataDir)}
+	f := Facts{
+		Versions:         v,
+		Installed:        p.Installed(),
+		Binary:           p.Binary,
+		RequestedVersion: p.RequestedVersion,
+		Restore:          restore,
+		HasOpenedData:    p.MayHaveOpenedData(p.DataDir),
+	}
 	if f.Record, _ = p.Read(); !f.Record.InUse {
 		own, _ := p.Own.Release(ctx) // if its version is unknown, the unit keeps its own program
 		f.OwnVersion = own.Version

@@ -29,7 +29,8 @@ func (c Config) commandWithBinary() (line string, err error) {
 		line, err = c.lineWithBinary(own)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s cannot run the etcd packages, because elastic-etcd cannot replace the program in its ExecStart=: %w: make that line start etcd directly, as in ExecStart=/usr/bin/etcd", c.unit.Name, err)
+		return "", fmt.Errorf("%s cannot run the etcd packages, because elastic-etcd cannot replace the program in its ExecStart=: "+
+			"%w: make that line start etcd directly, as in ExecStart=/usr/bin/etcd", c.unit.Name, err)
 	}
 	return line, nil
 }

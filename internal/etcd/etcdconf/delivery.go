@@ -129,7 +129,8 @@ func (c Config) checkCommand() error {
 		return nil
 	}
 	if _, err := c.command(""); err != nil {
-		return fmt.Errorf("%s sets --%s in ExecStart=, and elastic-etcd cannot replace that command, because %w: remove the flags there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1 or ETCD_CONFIG_FILE=FILE",
+		return fmt.Errorf("%s sets --%s in ExecStart=, and elastic-etcd cannot replace that command, because %w: "+
+			"remove the flags there, and write the settings that etcd needs as variables, such as ETCD_NAME=n1 or ETCD_CONFIG_FILE=FILE",
 			c.unit.Name, strings.Join(flags, " --"), err)
 	}
 	return nil
@@ -141,9 +142,11 @@ func (c Config) Check() error {
 	case c.ReadErr != nil:
 		return c.ReadErr
 	case forced && value != "false" && c.File == "":
-		return fmt.Errorf("%s sets --force-new-cluster in %s, so its etcd would leave the other members behind: remove it there (elastic-etcd recover repairs a cluster that has lost its quorum)", c.unit.Name, c.start.At)
+		return fmt.Errorf("%s sets --force-new-cluster in %s, so its etcd would leave the other members behind: "+
+			"remove it there (elastic-etcd recover repairs a cluster that has lost its quorum)", c.unit.Name, c.start.At)
 	case c.Get("force-new-cluster") == "true" && c.File != "":
-		return fmt.Errorf("%s sets force-new-cluster, so etcd would leave the other members behind: remove it there (elastic-etcd recover repairs a cluster that has lost its quorum)", c.File)
+		return fmt.Errorf("%s sets force-new-cluster, so etcd would leave the other members behind: "+
+			"remove it there (elastic-etcd recover repairs a cluster that has lost its quorum)", c.File)
 	}
 	return nil
 }

@@ -28,7 +28,8 @@ func (c Config) DeliveryWarning(d joiner.EtcdConfig) string {
 		return ""
 	}
 	return "it is unknown whether the etcd of " + c.unit.Name + " gets the settings that say how it joins, because " + cause +
-		". Without them, it bootstraps a separate cluster: make sure that every start passes the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
+		". Without them, it bootstraps a separate cluster: " +
+		"make sure that every start passes the unit's ETCD_ variables to etcd, and then set ELASTIC_ETCD_WRAPPER_PASSES_ENV=true"
 }
 
 // trace simulates the unit's command twice, for an initial member and for a joining host, and compares the
@@ -74,7 +75,8 @@ func (c Config) traceFile(d joiner.EtcdConfig) (uncertainty string, err error) {
 		switch got := c.settingsOf(s)["config-file"]; {
 		case got.Text == merged, got.From == Flag && !c.Launch.isIndirect():
 		case got.From == Flag:
-			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to /etc/elastic-etcd/elastic-etcd.conf", c.placeOfFlag(s, "config-file"), variable, c.File), "")
+			found.add(fmt.Sprintf("remove --config-file from %s, and add %s=%s to /etc/elastic-etcd/elastic-etcd.conf",
+				c.placeOfFlag(s, "config-file"), variable, c.File), "")
 			if s.Container != nil && !s.Env[variable].Inherited {
 				found.addMissingVariable(s, variable)
 			}

@@ -181,7 +181,8 @@ func checkType(flag string, raw json.RawMessage) error {
 	text := strings.Trim(string(raw), `"`)
 	switch {
 	case slices.Contains(stringKeys, flag) && json.Unmarshal(raw, new(string)) != nil:
-		return errors.New("etcd expects a single string here, and fails to start with a number, a boolean or a list: put the value in quotes, with commas between its parts")
+		return errors.New("etcd expects a single string here, and fails to start with a number, a boolean or a list: " +
+			"put the value in quotes, with commas between its parts")
 	case slices.Contains(numberKeys, flag) && json.Unmarshal(raw, new(int64)) != nil && json.Unmarshal(raw, new(uint64)) != nil:
 		if _, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return fmt.Errorf("etcd expects a whole number here: write %s without quotes", text)

@@ -58,13 +58,16 @@ func (a Access) Alarm(kind string, compact int64) string {
 	disarm := a.Command("alarm disarm")
 	switch kind {
 	case "CORRUPT":
-		return "the alarm CORRUPT remains, so etcd accepts no writes: the former members had different data, and this copy may be the wrong one; if you trust it, run this while etcd is running: " + disarm
+		return "the alarm CORRUPT remains, so etcd accepts no writes: the former members had different data, " +
+			"and this copy may be the wrong one; if you trust it, run this while etcd is running: " + disarm
 	case "NOSPACE":
 		free := a.Command("--command-timeout=10m defrag")
 		if compact != 0 {
 			free = fmt.Sprintf("%s && %s", a.Command(fmt.Sprintf("--command-timeout=10m compact --physical %d", compact)), free)
 		}
-		return "the alarm NOSPACE remains, so etcd accepts no writes; elastic-etcd maintain --nospace, with the same options as status, frees the space of old revisions and clears the alarm; to do that with etcdctl instead, run this while etcd is running: " + free + " && " + disarm
+		return "the alarm NOSPACE remains, so etcd accepts no writes; elastic-etcd maintain --nospace, " +
+			"with the same options as status, frees the space of old revisions and clears the alarm; " +
+			"to do that with etcdctl instead, run this while etcd is running: " + free + " && " + disarm
 	}
 	return ""
 }

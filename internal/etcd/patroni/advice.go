@@ -32,7 +32,8 @@ func (v Verdict) Refusal(resume []Cluster) string {
 	if len(harms) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%s; what to do: %s; then run this command again, or take the risk with %s", strings.Join(harms, "; "), strings.Join(remedies, "; "), Override)
+	text := fmt.Sprintf("%s; what to do: %s; then run this command again, or take the risk with %s",
+		strings.Join(harms, "; "), strings.Join(remedies, "; "), Override)
 	if len(v.Exposed) > 0 {
 		text += ". Afterwards, " + v.Change.howToResume(resume)
 	}
@@ -57,7 +58,8 @@ func (v Verdict) AllWarnings() (warnings []string) {
 		warnings = append(warnings, o.Harm()+"; what to do: "+o.Remedy())
 	}
 	if len(v.Exposed) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s; what to do: before a member restarts, %s. Afterwards, %s", v.harm(), howToPause(v.Exposed), v.Change.howToResume(v.Exposed)))
+		warnings = append(warnings, fmt.Sprintf("%s; what to do: before a member restarts, %s. Afterwards, %s",
+			v.harm(), howToPause(v.Exposed), v.Change.howToResume(v.Exposed)))
 	}
 	return warnings
 }
@@ -89,9 +91,11 @@ func (v Verdict) harm() string {
 		names = append(names, fmt.Sprintf("%d more", left))
 	}
 	if v.Change.EnablesAuth {
-		return fmt.Sprintf("enabling authentication may demote the primary of %s: %s is not logged in while authentication is disabled, and does not log in to renew its leader key", strings.Join(names, " and "), Old)
+		return fmt.Sprintf("enabling authentication may demote the primary of %s: %s is not logged in "+
+			"while authentication is disabled, and does not log in to renew its leader key", strings.Join(names, " and "), Old)
 	}
-	return fmt.Sprintf("a restart of etcd may demote and restart the primary of %s: a member forgets all logins when it restarts, and %s does not log in again to renew its leader key",
+	return fmt.Sprintf("a restart of etcd may demote and restart the primary of %s: "+
+		"a member forgets all logins when it restarts, and %s does not log in again to renew its leader key",
 		strings.Join(names, " and "), Old)
 }
 
@@ -106,7 +110,8 @@ func (o Obstacle) Harm() string {
 		condition = "because it has"
 	}
 	version, _ := o.Cluster.Lacks(LoginFix)
-	return fmt.Sprintf("Patroni %s of %q will fail at its next start %s %s in its etcd3 section: with that configuration, %s does not start on %s", version, o.Cluster.Dir, condition, setting, Old, etcd)
+	return fmt.Sprintf("Patroni %s of %q will fail at its next start %s %s in its etcd3 section: "+
+		"with that configuration, %s does not start on %s", version, o.Cluster.Dir, condition, setting, Old, etcd)
 }
 
 // Remedy says how to remove the obstacle. Patroni need not be restarted, because these settings matter only at its
@@ -116,7 +121,8 @@ func (o Obstacle) Remedy() string {
 	if o.Login {
 		edit = "remove username and password from"
 	}
-	return fmt.Sprintf("on each of its nodes, %s the etcd3 section of %s, or %s", edit, format.Printable(cmp.Or(o.Cluster.Local.File, "its configuration")), o.Cluster.HowToUpgrade())
+	return fmt.Sprintf("on each of its nodes, %s the etcd3 section of %s, or %s",
+		edit, format.Printable(cmp.Or(o.Cluster.Local.File, "its configuration")), o.Cluster.HowToUpgrade())
 }
 
 // HowToUpgrade returns the advice to upgrade to the nearest release of Patroni that has LoginFix.
@@ -149,7 +155,8 @@ func (ch Change) howToResume(clusters []Cluster) string {
 	if ch.EnablesAuth {
 		first = "make sure that Patroni's etcd3 section has its username, its password and use_proxies: true, and let it log in"
 	}
-	return fmt.Sprintf("%s. While it is paused, that leaves PostgreSQL running, provided that its unit has KillMode=process. On each of its nodes, run: %s; and once %s shows the leader, run: %s",
+	return fmt.Sprintf("%s. While it is paused, that leaves PostgreSQL running, provided that its unit has KillMode=process. "+
+		"On each of its nodes, run: %s; and once %s shows the leader, run: %s",
 		first, strings.Join(restartCommands(clusters), "; "), strings.Join(patronictl("list", clusters), " and "), strings.Join(Resume(clusters), "; "))
 }
 

@@ -46,7 +46,11 @@ func (c *check) findUser() {
 		}
 	}
 	if err != nil {
-		c.problems = append(c.problems, Problem{Text: "etcd cannot run as the unit's user, because " + err.Error() + ": create it, or correct the unit", Transient: true, Uncertain: c.process.runsUnknownCommands()})
+		c.problems = append(c.problems, Problem{
+			Text:      "etcd cannot run as the unit's user, because " + err.Error() + ": create it, or correct the unit",
+			Transient: true,
+			Uncertain: c.process.runsUnknownCommands(),
+		})
 		return
 	}
 	c.user = &a

@@ -119,5 +119,9 @@ func (c *check) neededBySystemd(directive, path string) {
 	}
 	// Another unit may write a file below /run before each start.
 	uncertain := isBelow(path, "/run") || isBelowAny(path, hiddenFromTimer)
-	c.problems = append(c.problems, Problem{Text: directive + path + " of the unit does not exist: create it, or correct the unit", Transient: true, Uncertain: uncertain})
+	c.problems = append(c.problems, Problem{
+		Text:      directive + path + " of the unit does not exist: create it, or correct the unit",
+		Transient: true,
+		Uncertain: uncertain,
+	})
 }

@@ -19,7 +19,13 @@ func Of(u generator.Unit, conf etcdconf.Config) Etcd {
 	if conf.Launch == etcdconf.NoUnit {
 		return e
 	}
-	e.process = process{Execution: u.Execution, dir: conf.Dir(), command: u.Command, program: conf.ExecutedProgram(), files: append([]string{u.File}, u.DropIns...)}
+	e.process = process{
+		Execution: u.Execution,
+		dir:       conf.Dir(),
+		command:   u.Command,
+		program:   conf.ExecutedProgram(),
+		files:     append([]string{u.File}, u.DropIns...),
+	}
 	e.process.etcd, e.process.startPre, e.process.switchesUser = conf.Program(), u.Execution.Before, conf.User.Name != u.User
 	program := filepath.Base(u.Command[0])
 	e.hasUnknownWrapper = !conf.IsFullyAnalyzed()

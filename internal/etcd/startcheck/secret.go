@@ -20,7 +20,8 @@ func (c *check) secretCompatibility() {
 	c.suitesForSecret()
 	c.namesForSecret()
 	if c.isOff("client-cert-auth") {
-		c.warnf("client-cert-auth", "is off, so etcd does not accept the admin certificate as the user root, and elastic-etcd cannot log in to this member once authentication is enabled: remove it")
+		c.warnf("client-cert-auth", "is off, so etcd does not accept the admin certificate as the user root, "+
+			"and elastic-etcd cannot log in to this member once authentication is enabled: remove it")
 	}
 	if c.isOff("enable-grpc-gateway") {
 		c.warnf("enable-grpc-gateway", "is off, so Patroni and other clients of the JSON gateway cannot use this member")
@@ -87,7 +88,8 @@ func (c *check) warnIgnoredNames() {
 	}
 	for _, flag := range []string{peerCN, peerHost, clientHost} {
 		if c.text(flag) != "" {
-			c.warnf(flag, "is ignored by etcd %s in a configuration file, so the port accepts every certificate that its CA has signed: remove it, or install etcd 3.5.15 or later", c.release)
+			c.warnf(flag, "is ignored by etcd %s in a configuration file, "+
+				"so the port accepts every certificate that its CA has signed: remove it, or install etcd 3.5.15 or later", c.release)
 		}
 	}
 }
@@ -101,12 +103,15 @@ func (c *check) namesForSecret() {
 	isSetForSecret := c.settings[peerCN].From == etcdconf.Derived
 	switch names := c.list(peerCN); {
 	case isSetForSecret && c.fromFile && !c.release.Known():
-		c.warnf(peerCN, "is ignored by etcd 3.5.14, whose peer port then accepts the certificates of applications, and the version of this etcd is unknown: pass --etcd-binary or --etcd-version")
+		c.warnf(peerCN, "is ignored by etcd 3.5.14, whose peer port then accepts the certificates of applications, "+
+			"and the version of this etcd is unknown: pass --etcd-binary or --etcd-version")
 	case len(names) > 0 && !allowsMembers(names, etcdconf.Before35(c.release, 15)):
-		c.conflictf(etcdHonorsNames && c.usesSecretFile("peer-cert-file", membercerts.MemberFile), peerCN, "does not allow %s, the name in the members' certificates from the secret: remove it", secret.MemberName)
+		c.conflictf(etcdHonorsNames && c.usesSecretFile("peer-cert-file", membercerts.MemberFile), peerCN,
+			"does not allow %s, the name in the members' certificates from the secret: remove it", secret.MemberName)
 	}
 	if c.text(peerHost) != "" {
-		c.conflictf(etcdHonorsNames && isSetForSecret, peerHost, "conflicts with the peer-cert-allowed-cn that is set for the secret, and etcd fails to start if both are set: remove it")
+		c.conflictf(etcdHonorsNames && isSetForSecret, peerHost,
+			"conflicts with the peer-cert-allowed-cn that is set for the secret, and etcd fails to start if both are set: remove it")
 	}
 	if c.text(clientHost) != "" {
 		inEffect := etcdHonorsNames && c.usesSecretFile("trusted-ca-file", membercerts.CAFile) && c.servesTLS("listen-client-urls")

@@ -59,7 +59,8 @@ func (c *check) lostSince(present *check) []Problem {
 		case !c.ignores(flag):
 			lost.conflictWithSuccessor(r)
 		case s.From == etcdconf.Flag:
-			lost.report(flag, Problem{Text: fmt.Sprintf("is not a flag of etcd %s, which would fail to start because of it: %s", c.version, lost.remedy(r, flag, present))})
+			lost.report(flag, Problem{Text: fmt.Sprintf("is not a flag of etcd %s, which would fail to start because of it: %s",
+				c.version, lost.remedy(r, flag, present))})
 		case !wasSupported:
 		case hasNoEffect || lost.hasSuccessor(r):
 			lost.report(flag, Problem{Text: fmt.Sprintf("will be ignored by etcd %s, which changes nothing: remove it afterwards", c.version), Advisory: true})
@@ -100,7 +101,8 @@ func (c *check) remedy(r Retired, flag string, present *check) string {
 	case present.version.Minor >= r.Since:
 		return "replace it with " + successor
 	case r.Since == r.RemovedIn && c.settings[flag].From == etcdconf.Flag:
-		return fmt.Sprintf("replace it with the variables %s=%s and %s=%[2]s, so that each version of etcd reads the one that it knows", unitfile.Variable(flag), c.text(flag), unitfile.Variable(r.Successor))
+		return fmt.Sprintf("replace it with the variables %s=%s and %s=%[2]s, so that each version of etcd reads the one that it knows",
+			unitfile.Variable(flag), c.text(flag), unitfile.Variable(r.Successor))
 	case r.Since == r.RemovedIn:
 		return "set " + successor + " as well"
 	}

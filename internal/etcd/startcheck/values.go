@@ -53,7 +53,8 @@ func (c *check) timing() {
 		if !c.isSet(flag) {
 			flag = "heartbeat-interval"
 		}
-		c.failf(flag, "is out of range: the election-timeout (%d ms) must be at least %d times the heartbeat-interval (%d ms)", election, heartbeatsPerElection, heartbeat)
+		c.failf(flag, "is out of range: the election-timeout (%d ms) must be at least %d times the heartbeat-interval (%d ms)",
+			election, heartbeatsPerElection, heartbeat)
 	}
 }
 

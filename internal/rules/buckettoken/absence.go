@@ -44,7 +44,8 @@ func (s State) ExplainAbsence() (text, hint string) {
 			"wait a minute; if most of them were destroyed before the cluster formed, replace all hosts with ones that have a new token: elastic-etcd discovery new"
 	case Running:
 		return fmt.Sprintf("the cluster was running %s ago, according to its heartbeat in the bucket, but is unreachable from here", age),
-			fmt.Sprintf("check the network path and the firewall between this machine and the members; if they have just stopped, the heartbeat expires within %s", HeartbeatTTL-age)
+			fmt.Sprintf("check the network path and the firewall between this machine and the members; "+
+				"if they have just stopped, the heartbeat expires within %s", HeartbeatTTL-age)
 	case Down:
 		text = "the cluster has run, but its members are down or cannot reach the bucket"
 		if s.Heartbeat.Exists {

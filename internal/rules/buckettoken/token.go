@@ -171,11 +171,13 @@ func (t *Token) startRound() {
 
 func (r Ref) checkSlotIsFree(t Token, e joiner.Entry) error {
 	if i := slices.IndexFunc(t.Entries, conflictsWith(e)); i >= 0 {
-		return fmt.Errorf("%.200q is registered with the name or a peer URL of this host: this host takes its slot if that host is gone, and otherwise needs a unique name and address",
+		return fmt.Errorf("%.200q is registered with the name or a peer URL of this host: "+
+			"this host takes its slot if that host is gone, and otherwise needs a unique name and address",
 			t.Entries[i].Value)
 	}
 	if len(t.Entries) >= r.Size {
-		return fmt.Errorf("all %d slots are taken: this host gets one unless %s confirm within %s that they still exist", r.Size, names(t.registrations(false)), RoundTime)
+		return fmt.Errorf("all %d slots are taken: this host gets one unless %s confirm within %s that they still exist",
+			r.Size, names(t.registrations(false)), RoundTime)
 	}
 	return nil
 }

@@ -52,7 +52,8 @@ func (a *analyzer) withCommand(i Incident) Incident {
 	}
 	const layout = "'2006-01-02 15:04:05 UTC'"
 	p = p.widened(30*time.Second, 30*time.Second)
-	i.Remedy += fmt.Sprintf(" On %s, run: journalctl%s --since=%s --until=%s", join(slices.Compact(hosts)), unit, p.From.UTC().Format(layout), p.To.UTC().Format(layout))
+	i.Remedy += fmt.Sprintf(" On %s, run: journalctl%s --since=%s --until=%s",
+		join(slices.Compact(hosts)), unit, p.From.UTC().Format(layout), p.To.UTC().Format(layout))
 	return i
 }
 

@@ -155,5 +155,6 @@ func (s Syncs) String() string {
 	if s.Count == 1 {
 		return fmt.Sprintf("an fsync or write took %s", roundDuration(time.Duration(s.Longest)))
 	}
-	return fmt.Sprintf("%d slow fsyncs or writes took %s together, the longest %s", s.Count, roundDuration(time.Duration(s.Total)), roundDuration(time.Duration(s.Longest)))
+	return fmt.Sprintf("%d slow fsyncs or writes took %s together, the longest %s",
+		s.Count, roundDuration(time.Duration(s.Total)), roundDuration(time.Duration(s.Longest)))
 }

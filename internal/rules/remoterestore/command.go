@@ -53,7 +53,10 @@ func DecideCommand(v CommandView) CommandPlan {
 	case !v.Life.IsUsed():
 		return CommandPlan{Step: CommandFailed, Text: "the token has neither a heartbeat nor a snapshot, so there is nothing to restore"}
 	case MayHaveData(r, v.Life):
-		return CommandPlan{Step: CommandUnknown, Text: fmt.Sprintf("%s cannot be verified, so a host may be restoring a snapshot already: %s", RequestName, r.Invalid)}
+		return CommandPlan{
+			Step: CommandUnknown,
+			Text: fmt.Sprintf("%s cannot be verified, so a host may be restoring a snapshot already: %s", RequestName, r.Invalid),
+		}
 	}
 	if i := slices.IndexFunc(v.Offers, func(o Offer) bool { return o.After == r.Digest }); i >= 0 {
 		return CommandPlan{Step: CommandRequest, Offer: v.Offers[i]}
@@ -85,7 +88,10 @@ func (v CommandView) result() CommandPlan {
 		if !v.Life.Heartbeat.Alive() {
 			return CommandPlan{Step: CommandFailed, Text: fmt.Sprintf("an earlier request has restored cluster %s, which has stopped since", r.Cluster)}
 		}
-		return CommandPlan{Step: CommandDone, Text: fmt.Sprintf("the snapshot %q is restored on host %q, and cluster %s serves", r.Snapshot.Name, r.Host.Name, r.Cluster)}
+		return CommandPlan{
+			Step: CommandDone,
+			Text: fmt.Sprintf("the snapshot %q is restored on host %q, and cluster %s serves", r.Snapshot.Name, r.Host.Name, r.Cluster),
+		}
 	case Failed:
 		return CommandPlan{Step: CommandFailed, Text: fmt.Sprintf("the restore on host %q has failed: %s", r.Host.Name, r.Reason)}
 	case Withdrawn:

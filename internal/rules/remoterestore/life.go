@@ -37,7 +37,8 @@ func (l Life) Sign() string {
 	case l.Answers != "":
 		return "a member of the cluster answers at " + l.Answers
 	case h.Alive():
-		return fmt.Sprintf("a member wrote a heartbeat to the bucket within the last %s, so the cluster may be running although it does not answer", buckettoken.HeartbeatTTL)
+		return fmt.Sprintf("a member wrote a heartbeat to the bucket within the last %s, "+
+			"so the cluster may be running although it does not answer", buckettoken.HeartbeatTTL)
 	case h.Exists && h.Age < stoppedGrace:
 		return fmt.Sprintf("a member powered off within the last %s, and others that may still be running get that long to write a heartbeat", stoppedGrace)
 	}

@@ -144,7 +144,8 @@ func refused(text, hint string) *Stop { return &Stop{joiner.ExitNeedsHuman, text
 // reported that it is ready or finished, no other host is acting, and no host has the restart lock.
 func (c Coordinator) Next() Step {
 	if failed := c.membersInState(Failed); len(failed) > 0 {
-		return Step{Stop: refused(c.describeEach(failed, func(t memberState) string { return "has failed: " + t.report.Why }), "fix that host and start its etcd, "+thenRetry)}
+		text := c.describeEach(failed, func(t memberState) string { return "has failed: " + t.report.Why })
+		return Step{Stop: refused(text, "fix that host and start its etcd, "+thenRetry)}
 	}
 	if c.noQuorumFor > 0 || !c.status.Quorum {
 		return c.withoutQuorum()
@@ -180,7 +181,8 @@ func (c Coordinator) betweenPermits() Step {
 	case lock != nil:
 		return Step{}
 	case ready[0].permits >= maxPermits:
-		return Step{Stop: notNow(fmt.Sprintf("%s was asked to proceed %d times and never did, because it and this command did not hear from each other in time", Name(ready[0].Member), maxPermits),
+		return Step{Stop: notNow(fmt.Sprintf("%s was asked to proceed %d times and never did, "+
+			"because it and this command did not hear from each other in time", Name(ready[0].Member), maxPermits),
 			"elastic-etcd doctor shows whether a disk or the network is slow; correct that, "+thenRetry)}
 	}
 	return Step{Permit: Permit{ready[0].ID, ready[0].report.Nonce}}
@@ -199,7 +201,8 @@ func (c Coordinator) withoutQuorum() Step {
 	}
 	text := fmt.Sprintf("cluster %s has had no quorum for %s", c.Order.Cluster, c.Timeout)
 	if m, isActive := c.ActiveMember(); isActive {
-		return Step{Stop: notNow(text+", which began when "+Name(m)+" was asked to proceed", "journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, "+thenRetry)}
+		return Step{Stop: notNow(text+", which began when "+Name(m)+" was asked to proceed",
+			"journalctl -u elastic-etcd-maintain on that host shows why; start its etcd, "+thenRetry)}
 	}
 	return Step{Stop: notNow(text, "start the members that elastic-etcd status shows as down, "+thenRetry)}
 }
@@ -225,7 +228,8 @@ func (c Coordinator) duringStep(t memberState) Step {
 		return Step{Stop: notNow(fmt.Sprintf("%s was ready, but did not begin within %s of being asked to proceed", Name(t.Member), timeout),
 			"check that the host is up, and that elastic-etcd-maintain.timer runs there; "+thenRetry)}
 	}
-	return Step{Stop: notNow(fmt.Sprintf("%s began its step, and then sent no report for %s: it may have lost power or its network connection", Name(t.Member), timeout),
+	return Step{Stop: notNow(fmt.Sprintf("%s began its step, and then sent no report for %s: "+
+		"it may have lost power or its network connection", Name(t.Member), timeout),
 		"bring that host and its etcd up, "+thenRetry)}
 }
 
@@ -234,7 +238,8 @@ func (c Coordinator) duringStep(t memberState) Step {
 func (c Coordinator) checkNoMemberRemoved() *Stop {
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
 		if !hasMember(c.status.Cluster, id) {
-			return notNow(Name(c.members[id].Member)+" left the cluster during this rolling operation", "wait until the cluster has the members that it should have, "+thenRetry)
+			return notNow(Name(c.members[id].Member)+" left the cluster during this rolling operation",
+				"wait until the cluster has the members that it should have, "+thenRetry)
 		}
 	}
 	return nil
@@ -248,7 +253,8 @@ func CheckCluster(s joiner.Status, acceptOutage bool) *Stop {
 		return refused("the cluster has the alarm NOSPACE, so it cannot store the state of a rolling operation",
 			"run elastic-etcd maintain --nospace; or raise the quota, and run elastic-etcd restart on one host after the other")
 	case len(alarms) > 0:
-		return refused(fmt.Sprintf("the cluster has the alarm %s, so it cannot store the state of a rolling operation", alarms[0]), "elastic-etcd status shows what to do")
+		return refused(fmt.Sprintf("the cluster has the alarm %s, so it cannot store the state of a rolling operation", alarms[0]),
+			"elastic-etcd status shows what to do")
 	case s.Voters < 3 && !acceptOutage:
 		return refused(fmt.Sprintf("a cluster of %d has no quorum while a voter restarts", s.Voters), "to accept that outage, pass --yes")
 	}
@@ -316,9 +322,11 @@ func (c Coordinator) notReady(unable, missing []memberState) *Stop {
 		case tooEarly:
 			return "has not answered yet"
 		case c.HasHostInfo[t.ID]:
-			return fmt.Sprintf("has not answered within %s: either its maintenance timer is stopped, maintain fails or is still busy there, or its elastic-etcd was downgraded to a version without rolling operations", c.reportTimeout())
+			return fmt.Sprintf("has not answered within %s: either its maintenance timer is stopped, maintain fails or is still busy there, "+
+				"or its elastic-etcd was downgraded to a version without rolling operations", c.reportTimeout())
 		}
-		return fmt.Sprintf("has not answered within %s: its maintenance timer has not run yet, or its elastic-etcd is too old for rolling operations", c.reportTimeout())
+		return fmt.Sprintf("has not answered within %s: "+
+			"its maintenance timer has not run yet, or its elastic-etcd is too old for rolling operations", c.reportTimeout())
 	})
 	switch {
 	case len(unable) > 0:

@@ -80,10 +80,16 @@ func (h Host) Next(keys Keys, stored []byte) Decision {
 	case err != nil:
 		decision.Action, decision.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because %v", CurrentKey, err)
 		if claimsThisCluster && o.Serial != "" && len(o.Serial) <= maxSerial {
-			decision.Report = Report{Member: h.Member, Serial: o.Serial, State: Unable, Why: fmt.Sprintf("that host ignores the request, because %v: %s", err, sameSecrets)}
+			decision.Report = Report{
+				Member: h.Member,
+				Serial: o.Serial,
+				State:  Unable,
+				Why:    fmt.Sprintf("that host ignores the request, because %v: %s", err, sameSecrets),
+			}
 		}
 	case o.Cluster != h.Cluster:
-		decision.Action, decision.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
+		decision.Action, decision.Why = Reject, fmt.Sprintf("the rolling operation in the key %s is ignored, "+
+			"because it is for cluster %s, which happens after a restore from a snapshot", CurrentKey, o.Cluster)
 	case h.UnchangedFor > OrderTTL || h.RunningFor > maxRunTime:
 		decision.Action = Leave
 	case o.Serial == "":

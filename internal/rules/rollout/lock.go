@@ -17,7 +17,8 @@ func CheckLock(s joiner.Status, t Task) *Stop {
 	text := Name(holder) + " has the restart lock, and no member restarts until the lock is released"
 	hint := "if the etcd of that host is not about to stop, run there: elastic-etcd hold --release"
 	if pid := s.Cluster.Hold.PID; pid != 0 {
-		hint = fmt.Sprintf("wait for the restart on that host (process %d). If that process was killed, the next run of maintain releases the lock. To release it now, run there: elastic-etcd hold --release", pid)
+		hint = fmt.Sprintf("wait for the restart on that host (process %d). If that process was killed, "+
+			"the next run of maintain releases the lock. To release it now, run there: elastic-etcd hold --release", pid)
 	}
 	return notNow(text, hint)
 }

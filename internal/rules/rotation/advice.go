@@ -36,7 +36,8 @@ func (p Progress) Advise(at HostSetup) Advice {
 		case at.InGroup:
 			a = p.groupAdvice(at)
 		case at.Unit != "":
-			a.Text = slices.Insert(a.Text, 0, "to continue, add the new secret to the secret file of every host, and then run on one member: elastic-etcd secret rotate", "", "or by hand:")
+			a.Text = slices.Insert(a.Text, 0, "to continue, add the new secret to the secret file of every host, "+
+				"and then run on one member: elastic-etcd secret rotate", "", "or by hand:")
 		}
 		a.Title = fmt.Sprintf("rotation from the secret %s to %s", p.Old, p.New)
 	case p.Procedure == FromHTTP:
@@ -75,9 +76,11 @@ func (p Progress) rollingAdvice(setup HostSetup, text []string, commands ...stri
 func (p Progress) rotationAdvice(at HostSetup) Advice {
 	switch p.Next {
 	case Restore:
-		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, because members sign with it: %s", p.Old, joinNames(p.Remaining))}}
+		return Advice{Text: []string{fmt.Sprintf("next: put the secret %s back into this host's secret file, "+
+			"because members sign with it: %s", p.Old, joinNames(p.Remaining))}}
 	case Trust:
-		return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 1 of 3, trust both secrets: on every host, install the secret file that contains both %s and %s", p.Old, p.New)})
+		return p.rollingAdvice(at, []string{fmt.Sprintf("next, step 1 of 3, trust both secrets: "+
+			"on every host, install the secret file that contains both %s and %s", p.Old, p.New)})
 	case Sign:
 		a := Advice{Text: []string{
 			fmt.Sprintf("next, step 2 of 3, sign with %s: first give every application both CAs, which this prints: elastic-etcd secret ca%s", p.New, at.Flags),
@@ -95,7 +98,8 @@ func (p Progress) rotationAdvice(at HostSetup) Advice {
 }
 
 func (p Progress) dropText() string {
-	return fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate (elastic-etcd client renew NAME --out DIR), because its current certificate will stop working", p.Old)
+	return fmt.Sprintf("next, step 3 of 3, drop %s: first give every application a new certificate "+
+		"(elastic-etcd client renew NAME --out DIR), because its current certificate will stop working", p.Old)
 }
 
 // groupAdvice returns the advice for a step of a rotation in an auto-scaling group. It has no commands, because nobody
@@ -123,7 +127,8 @@ func (p Progress) groupAdvice(at HostSetup) (a Advice) {
 		a.Text = append(a.Text, "your secret file has only "+at.Secrets[0]+": add the other secret, because the applications' files are made from it")
 	case !p.Members.anySwitched(p.New, p.Old):
 		// A rotation that has completed its first step looks the same as one that was cancelled.
-		a.Text = slices.Insert(a.Text, 0, fmt.Sprintf("if %s is the new secret, add it to your secret file, and run this command again; to cancel that rotation instead:", p.Old))
+		a.Text = slices.Insert(a.Text, 0, fmt.Sprintf("if %s is the new secret, "+
+			"add it to your secret file, and run this command again; to cancel that rotation instead:", p.Old))
 	}
 	return a
 }
@@ -155,7 +160,8 @@ func (p Progress) fromOwnCAAdvice(at HostSetup) Advice {
 	case Trust:
 		text := []string{"next, step 1 of 3, trust both CAs: " + installSecret}
 		if len(p.Remaining.trusting(p.New)) > 0 {
-			text = append(text, "a member with the secret's CA still rejects certificates from that CA: add the CA to both of the member's CA files, and remove peer-cert-allowed-cn and peer-cert-allowed-hostname from etcd's settings")
+			text = append(text, "a member with the secret's CA still rejects certificates from that CA: add the CA "+
+				"to both of the member's CA files, and remove peer-cert-allowed-cn and peer-cert-allowed-hostname from etcd's settings")
 		}
 		var commands []string
 		for _, file := range at.CAFiles {
@@ -168,11 +174,13 @@ func (p Progress) fromOwnCAAdvice(at HostSetup) Advice {
 	case Sign:
 		return p.rollingAdvice(at, []string{
 			"next, step 2 of 3, sign with the secret: first add its CA to the CA file of every application; this prints it: elastic-etcd secret ca" + at.Flags,
-			"remove cert-file, key-file, peer-cert-file and peer-key-file from etcd's settings, and --cert, --key and --peer-cert-file, --peer-key-file from those of elastic-etcd",
+			"remove cert-file, key-file, peer-cert-file and peer-key-file from etcd's settings, " +
+				"and --cert, --key and --peer-cert-file, --peer-key-file from those of elastic-etcd",
 		})
 	}
 	return p.rollingAdvice(at, []string{
-		"next, step 3 of 3, drop the cluster's own CA: first give every application a new certificate (elastic-etcd client add), because its current certificate will stop working",
+		"next, step 3 of 3, drop the cluster's own CA: first give every application a new certificate (elastic-etcd client add), " +
+			"because its current certificate will stop working",
 		"remove trusted-ca-file and peer-trusted-ca-file from etcd's settings, and --cacert and --peer-trusted-ca-file from those of elastic-etcd",
 	})
 }

@@ -64,7 +64,8 @@ func Choose(h Host, members Members) Choice {
 		}
 	}
 	if first := h.Secrets[0]; c.Signs != first {
-		c.WaitReason = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s", c.Signs, first, joinNames(members.rejecting(first)))
+		c.WaitReason = fmt.Sprintf("this host signs with the secret %s until every member accepts %s; still missing: %s",
+			c.Signs, first, joinNames(members.rejecting(first)))
 	}
 	if len(c.StillTrusted) > 0 {
 		c.TooEarlyWarning = droppedEarlyWarning(c, members)
@@ -124,9 +125,11 @@ func oneIf(b bool) int {
 func droppedEarlyWarning(c Choice, members Members) string {
 	old := c.StillTrusted[0]
 	if old == c.Signs {
-		return fmt.Sprintf("the secret %s was removed from the secret file too early: this host keeps its current certificate, but cannot renew it; put that line back, and run: elastic-etcd status", old)
+		return fmt.Sprintf("the secret %s was removed from the secret file too early: "+
+			"this host keeps its current certificate, but cannot renew it; put that line back, and run: elastic-etcd status", old)
 	}
-	return fmt.Sprintf("the secret %s is not in the secret file, but stays trusted while members may sign with it: %s; for the next step, run: elastic-etcd status", old, joinNames(members.possiblyNeeding(old)))
+	return fmt.Sprintf("the secret %s is not in the secret file, but stays trusted while members may sign with it: %s; "+
+		"for the next step, run: elastic-etcd status", old, joinNames(members.possiblyNeeding(old)))
 }
 
 func joinNames(members Members) string {

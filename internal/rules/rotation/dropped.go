@@ -157,10 +157,14 @@ func usingDropped(secrets []string, members Members) *Progress {
 func (p Progress) replaceAdvice(at HostSetup) Advice {
 	how := "put the secret " + p.New + " into the secret file in place of the old one, and restart etcd through elastic-etcd"
 	if at.InGroup {
-		return Advice{Text: []string{p.cutOffText(), "next, check that the secret file in the group's user data is " + p.New + ", and let the group replace these hosts"}}
+		return Advice{Text: []string{
+			p.cutOffText(),
+			"next, check that the secret file in the group's user data is " + p.New + ", and let the group replace these hosts",
+		}}
 	}
 	if at.Unit != "" {
-		how = "run elastic-etcd setup with --secret-file and a file that has the secret " + p.New + ", or put that file in place of the old one and run: systemctl restart " + at.Unit
+		how = "run elastic-etcd setup with --secret-file and a file that has the secret " + p.New +
+			", or put that file in place of the old one and run: systemctl restart " + at.Unit
 	}
 	return Advice{Text: []string{p.cutOffText(), "next, on each of these hosts, " + how}}
 }
@@ -176,6 +180,7 @@ func IgnoredLine(file string, inFile secret.CAs, dropped secret.Dropped) string 
 	if i < 0 || len(inFile.Except(dropped)) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the secret %s is ignored, because the cluster has dropped it: remove the %s secret from %s, and from the source from which that file is deployed",
+	return fmt.Sprintf("the secret %s is ignored, because the cluster has dropped it: "+
+		"remove the %s secret from %s, and from the source from which that file is deployed",
 		inFile[i].ID, [...]string{"first", "second"}[i], file)
 }

@@ -15,8 +15,11 @@ type Settings map[string]string
 var (
 	PeerURLs     = []string{"initial-advertise-peer-urls", "listen-peer-urls"}
 	ClientURLs   = []string{"advertise-client-urls", "listen-client-urls"}
-	Certificates = []string{"cert-file", "key-file", "auto-tls", "peer-cert-file", "peer-key-file", "peer-client-cert-file", "peer-client-key-file", "peer-auto-tls"}
-	CAs          = []string{"trusted-ca-file", "peer-trusted-ca-file"}
+	Certificates = []string{
+		"cert-file", "key-file", "auto-tls",
+		"peer-cert-file", "peer-key-file", "peer-client-cert-file", "peer-client-key-file", "peer-auto-tls",
+	}
+	CAs = []string{"trusted-ca-file", "peer-trusted-ca-file"}
 )
 
 // Migration describes the start of a member during a migration to a secret, after the operator has removed some or all of
@@ -84,5 +87,6 @@ func RetainedSettings(m Migration, others Members) (retained Settings, why strin
 	default:
 		return retained, ""
 	}
-	return retained, fmt.Sprintf("etcd keeps %s as they were before the secret was introduced, because %s; for the next step, run: elastic-etcd status", strings.Join(slices.Sorted(maps.Keys(retained)), ", "), why)
+	return retained, fmt.Sprintf("etcd keeps %s as they were before the secret was introduced, because %s; "+
+		"for the next step, run: elastic-etcd status", strings.Join(slices.Sorted(maps.Keys(retained)), ", "), why)
 }

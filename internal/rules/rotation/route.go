@@ -53,7 +53,8 @@ func RouteOf(secrets []string, members Members, hasApplications bool) (Route, er
 	case !slices.Contains(secrets, p.New):
 		return Route{}, fmt.Errorf("this host's secret file lacks the new secret %s, which members trust: give it the file with both secrets", p.New)
 	case !slices.Contains(secrets, p.Old) && p.Next != Drop:
-		return Route{}, fmt.Errorf("this host's secret file lacks the secret %s, with which members sign (%s): give it the file with both secrets", p.Old, joinNames(p.Remaining))
+		return Route{}, fmt.Errorf("this host's secret file lacks the secret %s, with which members sign (%s): "+
+			"give it the file with both secrets", p.Old, joinNames(p.Remaining))
 	}
 	stages := []Stage{{Step: Trust}, {Step: Sign}, {Step: Drop}}
 	trust, sign, drop := &stages[0], &stages[1], &stages[2]

@@ -36,7 +36,8 @@ func FindEtcdutl(ctx context.Context, path string, bumpsRevision bool) (u Etcdut
 	path = cmp.Or(path, "etcdutl")
 	u.path, err = TrustedProgram("--etcdutl", path)
 	if errors.Is(err, exec.ErrNotFound) {
-		return u, exit.Refused(errors.New("there is no etcdutl in PATH, but it is needed to restore snapshots: install the package elastic-etcd-etcd-3.7 or etcd-client (Debian 13 or later), or give --etcdutl=FILE from an etcd release"))
+		return u, exit.Refused(errors.New("there is no etcdutl in PATH, but it is needed to restore snapshots: " +
+			"install the package elastic-etcd-etcd-3.7 or etcd-client (Debian 13 or later), or give --etcdutl=FILE from an etcd release"))
 	}
 	if err != nil {
 		return u, err
@@ -61,7 +62,8 @@ func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
 	case err != nil:
 		return fmt.Errorf("%s snapshot restore --help: %w", u.path, err)
 	case bumpsRevision && !canBump:
-		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: give --etcdutl=FILE from a newer etcd, or accept that risk with --bump-revision=0", u.path)
+		return fmt.Errorf("%s is too old: it has no --bump-revision, so clients could see older data: "+
+			"give --etcdutl=FILE from a newer etcd, or accept that risk with --bump-revision=0", u.path)
 	}
 	return nil
 }

@@ -126,7 +126,8 @@ func warningsAbout(all []listedSnapshot, chosen int, firstErr error) (warnings [
 	}
 	last := slices.MaxFunc(all[chosen:], func(a, b listedSnapshot) int { return a.At.Compare(b.At) })
 	if last.Cluster != s.Cluster {
-		warnings = append(warnings, fmt.Sprintf("%s claims to be more recent, but is ignored, because it is of another cluster and has no higher revision", last.object))
+		warnings = append(warnings, fmt.Sprintf("%s claims to be more recent, but is ignored, "+
+			"because it is of another cluster and has no higher revision", last.object))
 	}
 	return warnings
 }

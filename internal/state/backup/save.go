@@ -136,7 +136,8 @@ func (s Store) saveFrom(
 	}
 	defer stream.Close()
 	if s.maxSize > 0 && stream.Size > s.maxSize {
-		return saved, stream.Member, fmt.Errorf("the size of the database is %s, which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
+		return saved, stream.Member, fmt.Errorf("the size of the database is %s, "+
+			"which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
 	}
 	f, err := dir.Create(stream.Size, s.roomForEtcd(stream.Size))
 	if err != nil {

@@ -108,7 +108,8 @@ func statedBinarySize(head []byte, ids []age.Identity) (int64, error) {
 func (in *input) spool(r io.Reader, least, most int64) error {
 	dir := cmp.Or(in.TempDir, "/var/tmp")
 	room := roomIn(dir)
-	noRoom := exit.NotNow(fmt.Errorf("a copy of %s needs more than the %s that %s can spare (set TMPDIR to use another directory)", displayName(in.Path), format.Bytes(room), dir))
+	noRoom := exit.NotNow(fmt.Errorf("a copy of %s needs more than the %s that %s can spare (set TMPDIR to use another directory)",
+		displayName(in.Path), format.Bytes(room), dir))
 	if least > room {
 		return noRoom
 	}

@@ -67,7 +67,8 @@ func readJournal(ctx context.Context, unit string, p incident.Period, limit time
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	at := func(t time.Time) string { return fmt.Sprintf("@%d.%06d", t.Unix(), t.Nanosecond()/1e3) }
-	cmd := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=json", "--output-fields=MESSAGE,_PID", "--unit="+unit, "--since="+at(p.From), "--until="+at(p.To))
+	cmd := exec.CommandContext(ctx, "journalctl", "--quiet", "--output=json", "--output-fields=MESSAGE,_PID",
+		"--unit="+unit, "--since="+at(p.From), "--until="+at(p.To))
 	out, err := cmd.StdoutPipe()
 	if err != nil || cmd.Start() != nil {
 		return nil

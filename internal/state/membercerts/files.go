@@ -103,7 +103,9 @@ func (d openDir) check() error {
 	owner := int(info.Sys().(*syscall.Stat_t).Uid)
 	othersCanChange := owner != os.Geteuid() || info.Mode()&0o022 != 0
 	if othersCanChange || !os.SameFile(info, same) {
-		return fmt.Errorf("%s contains the key of etcd's admin user, so it must be owned by and writable only for user %d, but it belongs to user %d with mode %04o: run this command as that user, or move the directory away", d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
+		return fmt.Errorf("%s contains the key of etcd's admin user, so it must be owned by and writable only for user %d, "+
+			"but it belongs to user %d with mode %04o: run this command as that user, or move the directory away",
+			d.root.Name(), os.Geteuid(), owner, info.Mode().Perm())
 	}
 	return nil
 }

@@ -39,7 +39,10 @@ func ReadLastStart(dir, unit string, p joiner.Policy) LastStart {
 	if dir == "" || p.DataDir == "" {
 		return LastStart{}
 	}
-	m := LastStart{file: filepath.Join(dir, startsDir, startKey(unit, p.PeerURLs)+".json"), now: startRecord{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)}}
+	m := LastStart{
+		file: filepath.Join(dir, startsDir, startKey(unit, p.PeerURLs)+".json"),
+		now:  startRecord{DataDir: absolute(p.DataDir), WALDir: absolute(p.WALDir)},
+	}
 	var last startRecord
 	if b, err := boundedfile.Read(m.file); err != nil || json.Unmarshal(b, &last) != nil || last.DataDir == "" {
 		return m

@@ -32,7 +32,8 @@ func Open(store *bucket.Store) (*Source, error) {
 	at := store.Location()
 	size := buckettoken.SizeOf(path.Base(at.Prefix))
 	if size == 0 {
-		return nil, errors.New("this is not the whole URL of a token, which ends in SIZE-RANDOM: to create one, run elastic-etcd discovery new --server s3://BUCKET/PREFIX")
+		return nil, errors.New("this is not the whole URL of a token, which ends in SIZE-RANDOM: " +
+			"to create one, run elastic-etcd discovery new --server s3://BUCKET/PREFIX")
 	}
 	return &Source{Keys: func() rollout.Keys { return nil }, store: store, ref: buckettoken.Ref{URL: at.Path(), Size: size}}, nil
 }

@@ -37,9 +37,11 @@ func (m Machine) ChooseAddress(selector string, hosts []Host, before netip.Addr)
 		case slices.Contains(found, before):
 			return before, nil
 		case len(found) > 1 && len(hosts) > 0 && len(sources) == 0: // DNS or the route may still come
-			return netip.Addr{}, fmt.Errorf("%w that is known to reach the others, so its address is ambiguous: it could be %s: give one of them as --address", ErrNone, m.Describe(found))
+			return netip.Addr{}, fmt.Errorf("%w that is known to reach the others, so its address is ambiguous: "+
+				"it could be %s: give one of them as --address", ErrNone, m.Describe(found))
 		case len(found) > 1:
-			return netip.Addr{}, fmt.Errorf("the address of this host is ambiguous: it could be %s: give one of them, its subnet or its interface as --address", m.Describe(found))
+			return netip.Addr{}, fmt.Errorf("the address of this host is ambiguous: it could be %s: "+
+				"give one of them, its subnet or its interface as --address", m.Describe(found))
 		}
 	}
 	if outer := slices.DeleteFunc(allowed, netip.Addr.IsLoopback); len(outer) > 0 {

@@ -31,7 +31,8 @@ func Refusal(root fs.FS, d generator.Dependents) error {
 	if d.SurviveRestart() {
 		return nil
 	}
-	return exit.Refused(fmt.Errorf("etcd was not restarted, because systemd would stop %s with it (%s). That cannot be avoided, because starting etcd requires %s. %s",
+	return exit.Refused(fmt.Errorf("etcd was not restarted, because systemd would stop %s with it (%s). "+
+		"That cannot be avoided, because starting etcd requires %s. %s",
 		strings.Join(d.Running, ", "), causes(d), strings.Join(d.Prerequisites, ", "), remedy(root, d)))
 }
 

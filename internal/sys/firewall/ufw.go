@@ -62,7 +62,12 @@ func parseUFW(status string) (rules []ufwRule) {
 		if found == nil {
 			continue
 		}
-		r := ufwRule{text: strings.Join(strings.Fields(found[0]), " "), allows: found[2] == "ALLOW" || found[2] == "LIMIT", to: parseUFWSide(found[1]), from: parseUFWSide(found[3])}
+		r := ufwRule{
+			text:   strings.Join(strings.Fields(found[0]), " "),
+			allows: found[2] == "ALLOW" || found[2] == "LIMIT",
+			to:     parseUFWSide(found[1]),
+			from:   parseUFWSide(found[3]),
+		}
 		r.ipv6 = strings.Contains(found[0], "(v6)") || strings.Contains(r.to.network+r.from.network, ":")
 		rules = append(rules, r)
 	}

@@ -93,8 +93,9 @@ func UnfitForService(k Kernel, program string) *Problem {
 		return nil
 	}
 	return &Problem{
-		Text: fmt.Sprintf("%s has the SELinux label %s, so systemd runs it in the domain %s, which restricts its connections and files", program, label.Type(), systemd.Type()),
-		Fix:  relabel(program, "bin_t", programDirs),
+		Text: fmt.Sprintf("%s has the SELinux label %s, so systemd runs it in the domain %s, "+
+			"which restricts its connections and files", program, label.Type(), systemd.Type()),
+		Fix: relabel(program, "bin_t", programDirs),
 	}
 }
 

@@ -37,4 +37,5 @@ func LoginsText(l joiner.KeptLogins) string {
 }
 
 // LoginsRemedy is the advice for LoginsText. It completes a sentence that begins with "let".
-const LoginsRemedy = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"
+const LoginsRemedy = "applications reuse their login, or set a shorter --auth-token-ttl for etcd, " +
+	"such as ETCD_AUTH_TOKEN_TTL=3600, and run elastic-etcd restart on each host"

@@ -35,7 +35,9 @@ func DecisionMetrics(plan joiner.Plan, exit int, now time.Time) []prometheus.Col
 // out.
 func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collector {
 	all := []prometheus.Collector{
-		hostGauge("status_exit_code", "Exit code of elastic-etcd status. 0: the cluster tolerates the failure of a voter, 3: it does not, 75: no quorum.", float64(exit)),
+		hostGauge("status_exit_code",
+			"Exit code of elastic-etcd status. 0: the cluster tolerates the failure of a voter, 3: it does not, 75: no quorum.",
+			float64(exit)),
 		hostGauge("status_timestamp_seconds", "Time at which the cluster was last observed.", seconds(now)),
 	}
 	if !s.CertificateEnds.IsZero() {
@@ -105,6 +107,8 @@ func WriteMetricsFile(dir, name string, all []prometheus.Collector) error {
 // UploadMetrics returns the metrics of the uploads of snapshots. lastSuccess is zero if none has succeeded.
 func UploadMetrics(lastSuccess time.Time) []prometheus.Collector {
 	return []prometheus.Collector{
-		hostGauge("snapshot_upload_timestamp_seconds", "Time at which snapshot save last uploaded a snapshot, to a bucket or with --run. 0 if it never has.", max(0, seconds(lastSuccess))),
+		hostGauge("snapshot_upload_timestamp_seconds",
+			"Time at which snapshot save last uploaded a snapshot, to a bucket or with --run. 0 if it never has.",
+			max(0, seconds(lastSuccess))),
 	}
 }

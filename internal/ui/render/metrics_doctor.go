@@ -30,7 +30,8 @@ func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastSampl
 		all = append(all, hostGauge("reading_timestamp_seconds", "Time at which maintain last read the counters of this host's member.", seconds(lastSample)))
 	}
 	if !lastSample.IsZero() || len(incidents) > 0 {
-		all = append(all, gauge("incidents", "Incidents of the last 24 hours that were not planned, or that caused an outage.", prometheus.Labels{"cluster_id": cluster.String()}, float64(len(incidents))))
+		all = append(all, gauge("incidents", "Incidents of the last 24 hours that were not planned, or that caused an outage.",
+			prometheus.Labels{"cluster_id": cluster.String()}, float64(len(incidents))))
 	}
 	type series struct {
 		member joiner.ID
@@ -44,13 +45,19 @@ func IncidentMetrics(cluster joiner.ID, incidents []incident.Incident, lastSampl
 		}
 		written[s] = true
 		name := []rune(i.Member.Name) // as valid UTF-8
-		labels := prometheus.Labels{"cluster_id": cluster.String(), "member": "", "name": format.Printable(string(name[:min(len(name), maxNameLabel)])), "cause": string(i.Cause)}
+		labels := prometheus.Labels{
+			"cluster_id": cluster.String(),
+			"member":     "",
+			"name":       format.Printable(string(name[:min(len(name), maxNameLabel)])),
+			"cause":      string(i.Cause),
+		}
 		if i.Member.ID != 0 {
 			labels["member"] = i.Member.ID.String()
 		}
 		all = append(all, gauge("incident_timestamp_seconds", "Time at which the last incident of a member with this cause began.", labels, seconds(i.Time)))
 		if i.Lasted > 0 {
-			all = append(all, gauge("incident_duration_seconds", "Approximate time for which the member was out of service in that incident.", labels, i.Lasted.Seconds()))
+			all = append(all, gauge("incident_duration_seconds",
+				"Approximate time for which the member was out of service in that incident.", labels, i.Lasted.Seconds()))
 		}
 	}
 	return all

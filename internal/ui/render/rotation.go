@@ -95,7 +95,8 @@ func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, _ time.Time) erro
 		}
 	}
 	if p := s.Progress; p != nil {
-		doc.Rotation = &rotationJSON{p.Procedure, p.Next, p.New, format.OrNull(p.Old), []joiner.ID{}, strings.Join(s.Advice.Text, "\n"), format.NotNull(s.Advice.Commands)}
+		doc.Rotation = &rotationJSON{p.Procedure, p.Next, p.New, format.OrNull(p.Old),
+			[]joiner.ID{}, strings.Join(s.Advice.Text, "\n"), format.NotNull(s.Advice.Commands)}
 		for _, m := range p.Remaining {
 			doc.Rotation.Left = append(doc.Rotation.Left, m.ID)
 		}

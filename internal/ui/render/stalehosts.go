@@ -41,7 +41,8 @@ func staleHostsLines(s joiner.Status) []string {
 
 // StaleHostsText describes s.StaleHosts, which must not be nil.
 func StaleHostsText(s joiner.Status) string {
-	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one of those is running", s.StaleHosts.Members, len(s.Cluster.Members))
+	return fmt.Sprintf("--hosts names %d of the %d members, and a new host finds the cluster only while one of those is running",
+		s.StaleHosts.Members, len(s.Cluster.Members))
 }
 
 // NewHostLine returns the setup command for a new host. That command needs a secret, so for a cluster without a secret

@@ -271,7 +271,8 @@ func describeDefects(s joiner.Status) (lines []string) {
 		return []string{"no member is known to have a defect that a patch release of its etcd fixes"}
 	}
 	minor := joiner.Version{Major: 3, Minor: max(s.Cluster.Version.Minor, etcdbin.Oldest.Minor)}
-	lines = []string{fmt.Sprintf("to fix these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s", etcdbin.PackageName(minor), minor)}
+	lines = []string{fmt.Sprintf("to fix these defects, install the package %s on all hosts, and run: elastic-etcd upgrade --to=%s",
+		etcdbin.PackageName(minor), minor)}
 	for _, e := range s.Exposures() {
 		lines = append(lines, defectLine(e), "  what to do: "+e.Defect.Workaround)
 	}
@@ -326,7 +327,8 @@ func lockLine(c joiner.Cluster) string {
 }
 
 func restartLockLine(holder joiner.Member, lock joiner.Intent) string {
-	line := fmt.Sprintf("%q holds the restart lock: no other host may stop until its etcd has started again, or until you run elastic-etcd hold --release there", holder.Name)
+	line := fmt.Sprintf("%q holds the restart lock: "+
+		"no other host may stop until its etcd has started again, or until you run elastic-etcd hold --release there", holder.Name)
 	if lock.PID != 0 {
 		line += fmt.Sprintf("; if its restart (process %d) was killed, its next run of maintain releases the lock", lock.PID)
 	}

@@ -95,7 +95,17 @@ func (s *state) start(program string, args []string) Start {
 	for name, v := range s.environ() {
 		env[name] = Value{Text: v.Str, At: v.at, Inherited: v.inherited}
 	}
-	return Start{Program: program, Args: args, At: s.at, Env: env, Dir: s.dir, User: s.user, Container: s.container, Barrier: s.barrier, Uncertainty: s.uncertainty}
+	return Start{
+		Program:     program,
+		Args:        args,
+		At:          s.at,
+		Env:         env,
+		Dir:         s.dir,
+		User:        s.user,
+		Container:   s.container,
+		Barrier:     s.barrier,
+		Uncertainty: s.uncertainty,
+	}
 }
 
 // systemPath is the PATH of a service.
