@@ -27,7 +27,7 @@ var preservedFlags = []string{"name", "data-dir", "wal-dir", "initial-advertise-
 // 3.4, etcd refuses to start if both are set. Here and in the other methods of Unit, ownFile is the environment file
 // that elastic-etcd itself writes for the unit, which is ignored.
 func (u Unit) Check(c joiner.EtcdConfig, ownFile string) error {
-	if err := u.checkComments(ownFile); err != nil {
+	if err := u.CheckComments(ownFile); err != nil {
 		return err
 	}
 	env := u.environment(ownFile)
@@ -128,9 +128,9 @@ func (u Unit) CheckFile(ownFile string) error {
 		u.Name, cmp.Or(file, env["ETCD_CONFIG_FILE"]))
 }
 
-// checkComments returns an error if different versions of systemd would read different etcd settings from
+// CheckComments returns an error if different versions of systemd would read different etcd settings from
 // the environment files. An upgrade of systemd could otherwise change the data directory.
-func (u Unit) checkComments(ownFile string) error {
+func (u Unit) CheckComments(ownFile string) error {
 	old := u
 	old.joinsComments = true
 	ours, theirs := u.environment(ownFile), old.environment(ownFile)

@@ -73,7 +73,7 @@ func (u Unit) words(env map[string]string) []string {
 	}
 	for _, word := range u.Command {
 		if name, is := strings.CutPrefix(word, "$"); is && isEnvName(name) {
-			words = append(words, split(value(name))...)
+			words = append(words, Split(value(name))...)
 			continue
 		}
 		words = append(words, expansionPattern.ReplaceAllStringFunc(word, func(found string) string {
@@ -89,9 +89,9 @@ func (u Unit) words(env map[string]string) []string {
 // expansionPattern matches what systemd replaces inside a word.
 var expansionPattern = regexp.MustCompile(`\$\$|\$\{\w+\}`)
 
-// split splits the value of a variable into words. Quotes protect white space, and a backslash protects
+// Split splits the value of a variable into words. Quotes protect white space, and a backslash protects
 // the next character.
-func split(text string) []string {
+func Split(text string) []string {
 	var words []string
 	var word []byte // nil = between words
 	quote := byte(0)
@@ -158,7 +158,7 @@ func flag(arguments []string, name string) (value string, found bool) {
 // Setting returns the value that the unit gives an etcd flag, on the command line or in the environment,
 // or "" if it gives none. It ignores ownFile, and files that a user other than root can modify.
 func (u Unit) Setting(name, ownFile string) string {
-	return u.withTrustedFiles().setting(name, ownFile)
+	return u.OnlyRoots().setting(name, ownFile)
 }
 
 func (u Unit) setting(name, ownFile string) string {

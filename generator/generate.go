@@ -162,7 +162,6 @@ func (j generatorRun) blockUnits(units []string, why error) error {
 	return errors.Join(errs...)
 }
 
-// oneLine returns the text of an error as one line.
 func oneLine(err error) string {
 	return printable(strings.ReplaceAll(err.Error(), "\n", "; "))
 }

@@ -28,19 +28,8 @@ func (u Unit) Process(ownFiles ...string) Process {
 	return p
 }
 
-// OnlyRoots returns a copy of the unit with only the trusted environment files: those that no user other than root can
-// modify.
-func (u Unit) OnlyRoots() Unit { return u.withTrustedFiles() }
-
 // Expand returns the words to which systemd expands one word of a command.
 func (p Process) Expand(word string) []string { return Unit{Command: []string{word}}.words(p.Environ) }
-
-// Split splits a text into words. Quotes protect white space, and a backslash protects the next character.
-func Split(text string) []string { return split(text) }
-
-// CheckComments returns an error if versions of systemd read etcd's settings differently from the
-// unit's environment files.
-func (u Unit) CheckComments(ownFile string) error { return u.checkComments(ownFile) }
 
 // Program returns the path of the etcd that the unit starts, or "" if the path is unknown or is a bare
 // name to be looked up in PATH. It recognizes a start through env, and through a shell that runs a single

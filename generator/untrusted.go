@@ -50,8 +50,9 @@ func pathIfNoWildcards(pattern string) []string {
 	return []string{pattern}
 }
 
-// withTrustedFiles returns the unit without the files that other users can change.
-func (u Unit) withTrustedFiles() Unit {
+// OnlyRoots returns a copy of the unit with only the trusted environment files: those that no user other than root can
+// modify.
+func (u Unit) OnlyRoots() Unit {
 	var files []string
 	for _, pattern := range u.EnvironmentFiles {
 		if checkTrusted(pattern) == nil {
@@ -63,13 +64,13 @@ func (u Unit) withTrustedFiles() Unit {
 }
 
 // Trusted returns the variables of the unit's process that only root can set.
-func (u Unit) Trusted() map[string]string { return u.withTrustedFiles().environment("") }
+func (u Unit) Trusted() map[string]string { return u.OnlyRoots().environment("") }
 
 // Distrusted filters a list of etcd flags. It returns the flags whose value a user other than root may have set.
 // Unit.Setting ignores such values.
 func (u Unit) Distrusted(names []string, ownFile string) []string {
 	var set []string
-	trusted := u.withTrustedFiles()
+	trusted := u.OnlyRoots()
 	for _, name := range names {
 		if u.setting(name, ownFile) != trusted.setting(name, ownFile) {
 			set = append(set, name)

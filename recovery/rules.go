@@ -163,7 +163,6 @@ func needKnownNames(g input) *Refusal {
 // listedMembers returns the members that must either have a survivor file or be declared lost.
 func (g input) listedMembers() []Member { return g.survivors[0].allMembers() }
 
-// hasNameOrID reports whether name is the name or the ID of the member.
 func (m Member) hasNameOrID(name string) bool {
 	matches := m.Name == name || m.ID.String() == name
 	return name != "" && matches

@@ -112,7 +112,6 @@ func attributes(b []byte) (Change, bool) {
 	return attributesV3(nestedMessage(b, attrSet))
 }
 
-// nestedMessage returns a message nested in another.
 func nestedMessage(b []byte, number uint64) (found []byte) {
 	_ = fields(b, func(f field) {
 		if f.number == number {

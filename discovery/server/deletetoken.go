@@ -81,7 +81,6 @@ func (d Directory) Opens(secret string) bool {
 	return len(d.Secret) == sha256.Size && subtle.ConstantTimeCompare(d.Secret, hashSecret(secret)) == 1
 }
 
-// bearer returns the bearer token of a request.
 func bearer(r *http.Request) (string, bool) {
 	scheme, sent, found := strings.Cut(r.Header.Get("Authorization"), " ")
 	return sent, found && strings.EqualFold(scheme, "Bearer")

@@ -54,7 +54,7 @@ func (c *Cluster) checkRemove(at *Member, id joiner.ID) error {
 	if named < quorum(voters) {
 		return ErrFewStarted
 	}
-	if !c.Version.countsLinks() || m == nil || !c.isActive(at, m) {
+	if !c.Version.countsLinks() || m == nil || !c.Active(at, m) {
 		return nil
 	}
 	if all, _ := c.countStarted(0); c.countConnected(at)-1 < quorum(all-1) {

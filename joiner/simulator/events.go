@@ -37,7 +37,7 @@ func (c *Cluster) Thaw(id joiner.ID) {
 	if leader == nil {
 		leader = m
 	}
-	if !c.isActive(leader, m) {
+	if !c.Active(leader, m) {
 		m.Up = 0
 	}
 	m.State, m.Since = Healthy, 0

@@ -71,8 +71,8 @@ func (c *Cluster) Elect(id joiner.ID) {
 	}
 }
 
-// isActive reports whether the member `at` considers m connected (rafthttp, ActiveSince).
-func (c *Cluster) isActive(at, m *Member) bool {
+// Active reports whether the member `at` considers m connected (rafthttp, ActiveSince).
+func (c *Cluster) Active(at, m *Member) bool {
 	switch m.State {
 	case Healthy:
 		return true
@@ -94,9 +94,6 @@ func (c *Cluster) partitionUnnoticed(at, m *Member) bool {
 	return true
 }
 
-// Active reports whether the member `at` considers m connected.
-func (c *Cluster) Active(at, m *Member) bool { return c.isActive(at, m) }
-
 // countConnected counts the voters to which the member `at` has been connected for long enough, including that member
 // itself (util.go, numConnectedSince).
 func (c *Cluster) countConnected(at *Member) int {
@@ -106,7 +103,7 @@ func (c *Cluster) countConnected(at *Member) int {
 		case m.Learner:
 		case m.ID == at.ID:
 			n++
-		case c.isActive(at, m) && at.Up >= HealthInterval && m.Up >= HealthInterval:
+		case c.Active(at, m) && at.Up >= HealthInterval && m.Up >= HealthInterval:
 			n++
 		}
 	}

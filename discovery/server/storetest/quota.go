@@ -22,7 +22,6 @@ func Quota() server.Quota {
 
 var addresses atomic.Uint64
 
-// unusedAddress returns an unused address.
 func (s *suite) unusedAddress() string {
 	return fmt.Sprintf("2001:db8:%x:%x::/64", uint16(time.Now().UnixNano()), addresses.Add(1))
 }

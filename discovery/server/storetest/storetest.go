@@ -45,7 +45,6 @@ type suite struct {
 
 var tokens atomic.Uint64
 
-// createToken creates a new token.
 func (s *suite) createToken(size int) string {
 	s.Helper()
 	token := s.unusedToken()

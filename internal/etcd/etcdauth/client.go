@@ -132,7 +132,6 @@ func checkPrefix(p string) error {
 	return nil
 }
 
-// rightsNotIn returns the elements of rights that are not in others.
 func rightsNotIn(rights, others []Right) []Right {
 	return slices.DeleteFunc(slices.Clone(rights), func(r Right) bool { return slices.Contains(others, r) })
 }

@@ -144,7 +144,6 @@ func (a *analyzer) addFinding(id joiner.ID, onset Period) *finding {
 	return f
 }
 
-// extendScope adds a period to the scope of a finding.
 func (a *analyzer) extendScope(f *finding, p Period) {
 	f.scope = f.scope.union(p)
 	for hour := range f.scope.hours() {
