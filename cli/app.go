@@ -1,6 +1,6 @@
 // Package cli implements the command line. It defines the commands, their flags and their help, calls
 // the packages that do the work (mainly those in internal/command and internal/ops), and turns the
-// results into output and an exit status. Each command is in the files named cmd_NAME*.go.
+// results into output and an exit status. Each command is in a file named cmd_NAME.go.
 package cli
 
 import (

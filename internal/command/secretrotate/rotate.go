@@ -1,6 +1,8 @@
 // Package secretrotate implements the command secret rotate, which replaces the cluster's secret in three rolling
 // operations. Rotator runs on the coordinating host, and Handler on every host. Package rotation decides which step
 // comes next, and package rolloutexec runs it on the hosts.
+//
+// The package also implements the commands that read or edit the secret file.
 package secretrotate
 
 import (
