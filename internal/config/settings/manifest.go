@@ -13,7 +13,8 @@ import (
 // would otherwise turn the verification off.
 func (s Settings) ManifestKeys(formerSecretFile string) (rollout.Keys, error) {
 	if s.Secret && s.CAs == nil {
-		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: to see why, run elastic-etcd check-config as root"))
+		return nil, exit.Refused(errors.New("snapshots in a bucket are signed with the secret, which cannot be used: " +
+			"to see why, run elastic-etcd check-config as root"))
 	}
 	keys := s.CAs.RolloutKeys()
 	if formerSecretFile != "" {
