@@ -129,7 +129,7 @@ func versionLine(out []byte) (joiner.Release, error) {
 // withoutEtcdVariables removes the variables that etcd reads, because etcd exits on an invalid value even with
 // --version. It also removes elastic-etcd's variables, which may include a password.
 func withoutEtcdVariables(env []string) []string {
-	var kept []string
+	kept := []string{} // if cmd.Env is nil, the program inherits all variables
 	for _, kv := range env {
 		if !strings.HasPrefix(kv, "ETCD_") && !strings.HasPrefix(kv, "ELASTIC_ETCD_") {
 			kept = append(kept, kv)

@@ -174,3 +174,22 @@ func TestReplaceableEtcdIsNotRoot(t *testing.T) {
 		}
 	}
 }
+
+// TestLocalVersionWithOnlyOurVariables: the program does not get the password even if no other variable is set, as in
+// a container.
+func TestLocalVersionWithOnlyOurVariables(t *testing.T) {
+	binary := filepath.Join(t.TempDir(), "etcd")
+	script := "#!/bin/sh\n" + `[ -z "$ELASTIC_ETCD_PASSWORD" ] && echo "etcd Version: 3.6.16"`
+	if err := os.WriteFile(binary, []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		t.Setenv(name, "") // restores the variable after the test
+	}
+	os.Clearenv()
+	t.Setenv("ELASTIC_ETCD_PASSWORD", "secret")
+	if _, err := LocalVersion(t.Context(), binary); err != nil {
+		t.Error(err)
+	}
+}
