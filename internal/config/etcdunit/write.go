@@ -21,7 +21,7 @@ import (
 )
 
 // Write writes the drop-ins that pass c to etcd, and reloads systemd unless it has read them
-// already.
+// already. Up to systemd 252, a needless reload would reset the start limit of the unit.
 func (t *Target) Write(ctx context.Context, c joiner.EtcdConfig, logf func(string, ...any)) error {
 	d, err := t.Etcd.Deliver(c, t.Files)
 	if err != nil {
