@@ -64,12 +64,13 @@ func (s searching) checkDiscovery() *Plan {
 			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
-			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) and their number (%s): a new token would bootstrap a second cluster; otherwise create a token and pass the same one to all hosts: elastic-etcd discovery new", flagEndpoints, flagClusterSize))
+			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) and their number (%s): a new token would bootstrap a second cluster; otherwise "+createTokenHint, flagEndpoints, flagClusterSize))
 	}
 	return nil
 }
 
-// invalidHint returns the hint for invalid registrations.
+const createTokenHint = "create a token and pass the same one to all hosts: elastic-etcd discovery new"
+
 func (d Discovery) invalidHint(registered bool) string {
 	switch {
 	case d.Kind == KindSRV:
@@ -77,12 +78,12 @@ func (d Discovery) invalidHint(registered bool) string {
 	case d.Listed():
 		return "correct the list, on all hosts"
 	case d.Invalid != "":
-		return "create a token and pass the same one to all hosts: elastic-etcd discovery new"
+		return createTokenHint
 	}
 	if !registered {
-		return "an invalid registration permanently occupies a slot of the token, and this host has not registered yet: create a token and pass the same one to all hosts: elastic-etcd discovery new"
+		return "an invalid registration permanently occupies a slot of the token, and this host has not registered yet: " + createTokenHint
 	}
-	return "an invalid registration permanently occupies a slot of the token: create a token and pass the same one to all hosts: elastic-etcd discovery new"
+	return "an invalid registration permanently occupies a slot of the token: " + createTokenHint
 }
 
 // bootstrapping holds the input of a host whose discovery source has valid registrations.
@@ -160,7 +161,7 @@ func (f bootstrapping) checkNotRenamed() *Plan {
 	}
 	was := f.list.peers[i]
 	return f.refuseName(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q", f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
-		advise("set the former name and peer URLs again (%s, %s), or create a token and pass the same one to all hosts: elastic-etcd discovery new", flagName, flagPeerURLs))
+		advise("set the former name and peer URLs again (%s, %s), or "+createTokenHint, flagName, flagPeerURLs))
 }
 
 // refuseName refuses the name of this host, unless the host may still get another name.

@@ -80,7 +80,6 @@ func (w warner) staticListWarning() (text string, warn bool) {
 	return fmt.Sprintf("%s can bootstrap a cluster, because %s. Otherwise %s", w.o.Discovery.Name(), mend, risk), true
 }
 
-// waitAsUnlistedHost handles a host that is missing in a static list.
 func (f bootstrapping) waitAsUnlistedHost() *Plan {
 	if f.o.seesStartedMember() {
 		return waitForQuorum(f.o)

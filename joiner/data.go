@@ -203,7 +203,6 @@ func (r resuming) knownMemberAnswers() bool {
 	})
 }
 
-// clusterAnswers reports whether a member of the cluster answers.
 func (o Observation) clusterAnswers(id ID) bool {
 	return slices.ContainsFunc(o.Views, func(v View) bool { return v.ClusterID == id })
 }
@@ -220,7 +219,7 @@ func (r resuming) hasEvidenceOf(id ID) bool {
 func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	text := fmt.Sprintf("cluster %s has removed member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir)
 	if p.keepsData() {
-		return refuse(DataStale, text, "to archive the data and join as a new member, run: elastic-etcd repair")
+		return refuse(DataStale, text, hintRepair)
 	}
 	if o.Disk.NoArchive != "" {
 		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, o.Disk.NoArchive),
@@ -272,7 +271,7 @@ func (r resuming) handleMovedMember() *Plan {
 		if plan := r.c.ensureLock(r.p, Intent{Purpose: ToRepair}); plan != nil {
 			return plan
 		}
-		return &Plan{Step: StepUpdate, Reason: DataMoved, Cluster: r.c.ID, Seen: r.c.ids(), Intent: r.c.ownLock(r.p), Member: &m, Text: text + ": updating its peer URLs"}
+		return r.c.changeStep(r.p, StepUpdate, DataMoved, m, text+": updating its peer URLs")
 	case unknowable:
 		return waitForEvidence(r.c, m)
 	}
@@ -282,11 +281,10 @@ func (r resuming) handleMovedMember() *Plan {
 // checkNewURLsFree refuses a data directory that was moved to the host of another member. etcd does
 // not accept the same peer URL for two members.
 func checkNewURLsFree(p Policy, c Cluster, m Member, text string) *Plan {
-	i := slices.IndexFunc(c.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, p.PeerURLs) })
-	if i < 0 {
+	other, found := find(c.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, p.PeerURLs) })
+	if !found {
 		return nil
 	}
-	other := c.Members[i]
 	hint := fmt.Sprintf("use the data directory of member %s, or give this host other peer URLs", other.ID)
 	switch verdictOn(p, c, other) {
 	case alive, starting:

@@ -91,7 +91,6 @@ func (r repairing) alreadyArchived() *Plan {
 	return plan
 }
 
-// describeData describes the data to archive.
 func (r repairing) describeData() string {
 	text := fmt.Sprintf("the data directory %q", r.p.DataDir)
 	if r.o.Disk.ClusterID != 0 {

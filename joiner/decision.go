@@ -314,7 +314,6 @@ func (r Rules) predict(p Policy, o Observation) []Plan {
 	return plans
 }
 
-// predictAfter returns the predicted observation after a step.
 func (o Observation) predictAfter(p Policy, plan Plan) Observation {
 	switch plan.Step {
 	case StepRecord:

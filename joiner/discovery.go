@@ -52,7 +52,6 @@ func (d Discovery) Name() string {
 	return fmt.Sprintf("discovery %q", ShownToken(d.Token))
 }
 
-// failureText explains why the source returned nothing.
 func (d Discovery) failureText() string {
 	if d.Missing {
 		return d.Name() + ": there is no such token"
@@ -261,7 +260,6 @@ func Registration(name string, peerURLs []string, token string) Entry {
 	}
 }
 
-// entry returns the registration with this key.
 func (d Discovery) entry(key string) (Entry, bool) {
 	return find(d.Entries, func(e Entry) bool { return e.Key == key })
 }

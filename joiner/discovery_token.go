@@ -58,7 +58,6 @@ func (d Discovery) freeSlots() int {
 	return max(d.Size-len(d.Entries), 0)
 }
 
-// missingPlaceholders returns the placeholders that fill the free slots.
 func (d Discovery) missingPlaceholders(cluster ID) (missing []Entry) {
 	for n := 1; len(missing) < d.freeSlots(); n++ {
 		if e := placeholder(cluster, fmt.Sprint(n)); !slices.Contains(d.Entries, e) {
@@ -105,7 +104,6 @@ func (o Observation) RunningMember() (RunningMember, bool) {
 	return m, runs
 }
 
-// bucketHint is the hint for a token in a bucket that cannot be used.
 const bucketHint = "check the URL, and this host's keys and permissions for the bucket; if the token is missing or damaged, running members repair it within a minute; " +
 	"only if no cluster has ever run with this token, create another one: elastic-etcd discovery new"
 

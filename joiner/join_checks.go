@@ -200,11 +200,10 @@ func (m Member) likelyPeerURL() string {
 // middle of a rotation, when the other members still accept this host. The two members could never talk to each other.
 func (a admission) checkMembersSecrets() *Plan {
 	for _, m := range a.c.Members {
-		i := slices.IndexFunc(a.o.Failures, func(f Failure) bool {
+		f, lacksSecret := find(a.o.Failures, func(f Failure) bool {
 			return f.Secret != "" && slices.Contains(slices.Concat(m.PeerURLs, m.ClientURLs), f.URL)
 		})
-		if i >= 0 && !m.Health.IsDisplaced() && verdictOn(a.p, a.c, m) == alive {
-			f := a.o.Failures[i]
+		if lacksSecret && !m.Health.IsDisplaced() && verdictOn(a.p, a.c, m) == alive {
 			return refuseForNow(PeerCertificate, fmt.Sprintf("member %s signs with the secret %s, which this host does not have", describe(m), f.Secret), missingSecretHint(f.Secret))
 		}
 	}

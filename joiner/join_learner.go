@@ -118,7 +118,6 @@ func (j joining) deadVoter() (Member, bool) {
 	return j.firstToRemove(j.c.onlyVoters(), dead)
 }
 
-// removeVoterReplacedBy removes the dead voter that a learner replaces.
 func (j joining) removeVoterReplacedBy(learner Member) *Plan {
 	m, found := j.deadVoter()
 	if !found || !j.p.mayRemoveMembers() || !j.c.safeToRemove(m) {
@@ -139,7 +138,7 @@ func (j joining) promotionStep(m Member, r Reason, why string) *Plan {
 	if caution := j.promotionDefectText(); caution != "" {
 		text += "; " + caution
 	}
-	return &Plan{Step: StepPromote, Reason: r, Cluster: j.c.ID, Seen: j.c.ids(), Intent: j.c.ownLock(j.p), Member: &m, Text: text}
+	return j.c.changeStep(j.p, StepPromote, r, m, text)
 }
 
 // addBesideDeadVoter adds this host as a learner while the dead member is still listed, so that nothing is lost if that
@@ -185,16 +184,14 @@ func (j joining) promotionDefect() (d Defect, whose string, found bool) {
 	return Defect{}, "", false
 }
 
-// promotionDefectText returns a warning about promotions, or "".
 func (j joining) promotionDefectText() string {
 	d, whose, found := j.promotionDefect()
 	if !found {
 		return ""
 	}
-	return fmt.Sprintf("%s has a defect (%s, %s): %s; %s", whose, d.Name, d.Numbers(), d.Effect, d.Workaround)
+	return fmt.Sprintf("%s has a defect (%s): %s; %s", whose, d.reference(), d.Effect, d.Workaround)
 }
 
-// expectsPromotion reports whether a promotion will follow.
 func (j joining) expectsPromotion() bool {
 	for _, m := range j.c.Members {
 		if m.Learner {

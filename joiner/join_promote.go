@@ -32,7 +32,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 		return plan
 	}
 	if o.Disk.State == DiskDamaged { // etcd may also be creating its files right now
-		return wait(PromoteNotStarted, fmt.Sprintf("the data directory %q is damaged: %s", p.DataDir, o.Disk.Detail), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
+		return wait(PromoteNotStarted, o.Disk.damageText(p), advise("check the log of this host's etcd; if it uses --wal-dir, pass the same %s here", flagWALDir))
 	}
 	if o.Disk.State != DiskData {
 		return wait(PromoteNotStarted, fmt.Sprintf("no etcd has started on the data directory %q yet", p.DataDir), "start etcd")
@@ -45,7 +45,7 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	s := afterStart{inCluster{p, o, c}, m}
 	switch {
 	case !listed && !o.Disk.Trusts(c):
-		return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), "check the log of this host's etcd: it reports if its member was removed")
+		return wait(ClusterNoQuorum, o.Disk.unconfirmedRemovalText(p, c), "check the log of this host's etcd: it reports if its member was removed")
 	case !listed:
 		return refuse(PromoteNotMember, fmt.Sprintf("cluster %s does not list member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir),
 			"stop etcd; the next run of elastic-etcd archives the data and joins as a new member")
@@ -117,8 +117,8 @@ func (s afterStart) updateMoved() *Plan {
 	if !s.m.Learner && s.c.voterCount() == 1 {
 		who = "its only voter"
 	}
-	return &Plan{Step: StepUpdate, Reason: PromoteMoved, Cluster: s.c.ID, Seen: s.c.ids(), Intent: s.c.ownLock(s.p), Member: &s.m,
-		Text: fmt.Sprintf("cluster %s lists %s, this host, at %q: updating this to %q", s.c.ID, who, s.m.PeerURLs, s.p.PeerURLs)}
+	return s.c.changeStep(s.p, StepUpdate, PromoteMoved, s.m,
+		fmt.Sprintf("cluster %s lists %s, this host, at %q: updating this to %q", s.c.ID, who, s.m.PeerURLs, s.p.PeerURLs))
 }
 
 // finishPromotion cleans up after this host has become a voter: it deletes the join record, releases the membership
@@ -188,7 +188,7 @@ func (j promoting) takeLock() *Plan { return j.c.ensureLock(j.p, Intent{Purpose:
 func (j promoting) awaitCatchUp() *Plan {
 	if j.c.ProgressUnknown != "" && !j.m.Health.QuorumConfirmed {
 		return wait(NoEvidence, fmt.Sprintf("cannot tell whether learner %s has caught up: only the leader knows: %s", describe(j.m), j.c.ProgressUnknown),
-			advise("let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints))
+			advise("let this host %s", reachLeaderHint))
 	}
 	if j.isCaughtUp() {
 		return nil

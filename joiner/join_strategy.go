@@ -132,13 +132,13 @@ func (j joining) explainFullCluster(why string) *Plan {
 		return j.c.waitForLock()
 	}
 	if m, found := j.catchingUpLearner(); found {
-		return wait(LearnerInFlight, fmt.Sprintf("cluster %s has %s, %s, and its learner %s has not caught up yet", j.c.ID, j.c.memberCount(), j.limitText(), describe(m)),
+		return wait(LearnerInFlight, fmt.Sprintf("cluster %s has %s, and its learner %s has not caught up yet", j.c.ID, j.limitText(), describe(m)),
 			"check the etcd log of that learner")
 	}
 	if m, found := j.memberWithUnknownState(); found {
-		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, %s, and only the leader knows the state of member %s: %s", j.c.ID, j.c.memberCount(), j.limitText(), describe(m), j.c.ProgressUnknown), leaderHint)
+		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, and only the leader knows the state of member %s: %s", j.c.ID, j.limitText(), describe(m), j.c.ProgressUnknown), leaderHint)
 	}
-	text := fmt.Sprintf("cluster %s is full: it has %s, %s, and %s", j.c.ID, j.c.memberCount(), j.limitText(), why)
+	text := fmt.Sprintf("cluster %s is full: it has %s, and %s", j.c.ID, j.limitText(), why)
 	hint := j.growHint()
 	if j.p.Standby {
 		return wait(ClusterFull, text, hint)
@@ -146,7 +146,7 @@ func (j joining) explainFullCluster(why string) *Plan {
 	return refuseForNow(ClusterFull, text, hint)
 }
 
-// limitText describes the size limit of the cluster and where it comes from.
+// limitText describes the number of members, the size limit of the cluster and where that comes from.
 func (j joining) limitText() string {
 	by := "its join record"
 	switch d := j.o.Discovery; {
@@ -163,7 +163,7 @@ func (j joining) limitText() string {
 	case j.p.Settled:
 		by = "its size when this host first saw it"
 	}
-	return fmt.Sprintf("the limit is %d (%s)", j.size(), by)
+	return fmt.Sprintf("%s, the limit is %d (%s)", countText(len(j.c.Members), "member", "members"), j.size(), by)
 }
 
 // hasConfiguredSize reports whether the administrator set a size.
@@ -275,14 +275,6 @@ func (j joining) remove(m Member, r Reason, why string) *Plan {
 	return j.removalStep(m, r, why)
 }
 
-// memberCount returns the number of members as text.
-func (c Cluster) memberCount() string {
-	if len(c.Members) == 1 {
-		return "1 member"
-	}
-	return fmt.Sprintf("%d members", len(c.Members))
-}
-
 // hasRoomWithout reports whether there would be a free slot after removing members with these verdicts: all learners
 // and unstarted entries, but at most one voter.
 func (j joining) hasRoomWithout(verdicts ...verdict) bool {
@@ -302,10 +294,8 @@ func (j joining) hasRoomWithout(verdicts ...verdict) bool {
 // entriesToAdd returns the number of members that this join still adds: 1, or 0 if this host already has an entry
 // other than m.
 func (j joining) entriesToAdd(m Member) int {
-	for _, other := range j.c.Members {
-		if other.ID != m.ID && sameURLs(other.PeerURLs, j.p.PeerURLs) {
-			return 0
-		}
+	if slices.ContainsFunc(j.c.Members, func(other Member) bool { return other.ID != m.ID && sameURLs(other.PeerURLs, j.p.PeerURLs) }) {
+		return 0
 	}
 	return 1
 }
@@ -377,13 +367,12 @@ func (j joining) sizeText() string {
 	return fmt.Sprintf("size %d", j.size())
 }
 
-// removalStep returns the step that removes a dead member.
 func (in inCluster) removalStep(m Member, r Reason, why string) *Plan {
 	if plan := in.snapshotFirst(m); plan != nil {
 		return plan
 	}
-	return &Plan{Step: StepRemove, Reason: r, Cluster: in.c.ID, Seen: in.c.ids(), Intent: in.c.ownLock(in.p), Member: &m,
-		Text: fmt.Sprintf("%s: removing %s (%s)", why, m.shortName(), evidenceText(in.c, m))}
+	return in.c.changeStep(in.p, StepRemove, r, m,
+		fmt.Sprintf("%s: removing %s (%s)", why, m.shortName(), evidenceText(in.c, m)))
 }
 
 // snapshotFirst returns the step that saves a snapshot before m is removed, or nil. A snapshot is needed if one more
@@ -465,7 +454,7 @@ func (j joining) handleBlockingVoters() *Plan {
 	}
 	d := addsRefused()
 	by, _ := d.confirmedMember(j.c)
-	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s, %s)", describe(some[0]), by.release(), describe(by), d.Name, d.Numbers()),
+	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s)", describe(some[0]), by.release(), describe(by), d.reference()),
 		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
 }
 

@@ -45,7 +45,7 @@ func leavingOf(p Policy, o Observation) (leaving, *Plan) {
 	m, listed := o.Disk.ownMember(p, c)
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
-		return leaving{}, wait(ClusterNoQuorum, fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, o.Disk.MemberID, c.Word, p.DataDir), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
+		return leaving{}, wait(ClusterNoQuorum, o.Disk.unconfirmedRemovalText(p, c), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
 		return leaving{}, finishLeave(p, c)
 	}
@@ -107,8 +107,8 @@ func (c Cluster) leaderTransferStep(next Member) *Plan {
 }
 
 func (l leaving) ownRemovalStep() *Plan {
-	return &Plan{Step: StepRemove, Reason: LeaveMember, Cluster: l.c.ID, Seen: l.c.ids(), Intent: l.c.ownLock(l.p), Member: &l.m,
-		Text: fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(l.m), l.c.ID, l.c.network().warningWithout(l.m))}
+	return l.c.changeStep(l.p, StepRemove, LeaveMember, l.m,
+		fmt.Sprintf("removing this host, member %s, from cluster %s%s", describe(l.m), l.c.ID, l.c.network().warningWithout(l.m)))
 }
 
 // SettleLeave is like Settle, but for a host that leaves. It also stores the name and the peer URLs of this host's
@@ -184,7 +184,6 @@ func (c Cluster) cleanUpAfterRemoval(p Policy) *Plan {
 	return c.releaseStep(*i)
 }
 
-// firstWithLeaderTransfer is the first version that can transfer the leadership.
 var firstWithLeaderTransfer = Version{3, 3}
 
 // canTransferLeadership reports whether the cluster can transfer the leadership. It checks the versions of the

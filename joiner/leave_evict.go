@@ -133,7 +133,6 @@ func (e evicting) refuseEviction(m Member) *Plan {
 		"to remove a running member, run on its host: elastic-etcd leave")
 }
 
-// signOfLife describes the evidence that a member is alive.
 func signOfLife(m Member) string {
 	if m.Health.Reached != "" {
 		return "answers at " + m.Health.Reached

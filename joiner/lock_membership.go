@@ -258,7 +258,6 @@ func (c Cluster) waitForLock() *Plan {
 		i.Name, i.PeerURLs, does, i.Left.Round()), c.lockWaitHint())
 }
 
-// lockWaitHint explains what will release the lock of another host.
 func (c Cluster) lockWaitHint() string {
 	i := c.Intent
 	switch {
@@ -281,6 +280,11 @@ func (c Cluster) ownLock(p Policy) *Intent {
 	}
 	i := *c.Intent
 	return &i
+}
+
+// changeStep returns the step that changes the member m, under the membership lock of this host if it has one.
+func (c Cluster) changeStep(p Policy, step Step, r Reason, m Member, text string) *Plan {
+	return &Plan{Step: step, Reason: r, Cluster: c.ID, Seen: c.ids(), Intent: c.ownLock(p), Member: &m, Text: text}
 }
 
 // cleanupStep returns the step that releases this host's lock or deletes its join record at the end of a run, or nil.

@@ -199,7 +199,6 @@ func (c Cluster) releaseRestartLock(p Policy, self ID) *Plan {
 		Text: fmt.Sprintf("releasing the restart lock of this host in cluster %s: other hosts may stop again", c.ID)}
 }
 
-// decideRelease decides for a host that releases its restart lock.
 func (s Status) decideRelease(p Policy) *Plan {
 	c := s.Cluster
 	switch {

@@ -427,12 +427,7 @@ func (d Duration) Round() Duration {
 
 // cluster returns the accepted cluster with this ID.
 func (o Observation) cluster(id ID) (Cluster, bool) {
-	for _, c := range o.Clusters {
-		if c.ID == id {
-			return c, true
-		}
-	}
-	return Cluster{}, false
+	return find(o.Clusters, func(c Cluster) bool { return c.ID == id })
 }
 
 // IsMember reports whether the cluster of this host's data lists this host's member.

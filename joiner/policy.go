@@ -185,7 +185,6 @@ func shellQuote(path string) string {
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
-// mayRemoveMembers reports whether the strategy ever removes a member.
 func (p Policy) mayRemoveMembers() bool { return p.Strategy == Replace || p.Strategy == Prune }
 
 // keepsData reports whether archiving the data of a removed member is left to an operator.

@@ -13,9 +13,7 @@ func quorum(voters int) int { return voters/2 + 1 }
 // QuorumOf reports whether the voters for which the function counts returns true are a quorum of all voters among
 // members. Learners are not counted.
 func QuorumOf(members []Member, counts func(Member) bool) bool {
-	c := Cluster{Members: members}
-	counted := slices.DeleteFunc(c.onlyVoters(), func(m Member) bool { return !counts(m) })
-	return len(counted) >= quorum(c.voterCount())
+	return count(members, func(m Member) bool { return !m.Learner && counts(m) }) >= quorum(Cluster{Members: members}.voterCount())
 }
 
 // keepsQuorum is the quorum rule, which is checked before every membership change: the voters that are healthy now
@@ -70,7 +68,7 @@ func (c Cluster) waitQuorumAtRisk(change, format string, args ...any) *Plan {
 		if c.mayBeForged() {
 			text += "; one of them is not counted, because without TLS another host could answer at the address of a dead member"
 		}
-		hint = advise("let this host reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s), or %s", flagEndpoints, hint)
+		hint = advise("let this host %s, or %s", reachLeaderHint, hint)
 	}
 	return wait(QuorumAtRisk, text, hint)
 }

@@ -63,7 +63,10 @@ func waitForEvidence(c Cluster, m Member) *Plan {
 		leaderHint)
 }
 
-var leaderHint = advise("check the network between this host and the leader: this host must reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints)
+var (
+	reachLeaderHint = advise("reach /debug/vars on the leader's client URL (or pass the leader's --listen-client-http-urls in %s)", flagEndpoints)
+	leaderHint      = advise("check the network between this host and the leader: this host must %s", reachLeaderHint)
+)
 
 func describe(m Member) string {
 	if m.Name == "" {
@@ -125,7 +128,6 @@ func (c Cluster) hasReusedAddressesOf(other Cluster) bool {
 	return other.isCertain() && other.NamedAt > c.NamedAt && len(reusing) >= max(c.NamedAt, 1)
 }
 
-// withReusedURLs adds the peer URLs of the displaced members to a list.
 func (c Cluster) withReusedURLs(urls []string) []string {
 	for _, m := range c.Members {
 		if m.Health.IsDisplaced() && !overlap(m.PeerURLs, urls) {
@@ -337,11 +339,10 @@ func (c Cluster) contradictsRecord(f FoundSilence) bool {
 
 // downRecordOf returns the valid down-since record of a member.
 func (c Cluster) downRecordOf(id ID) (FoundSilence, bool) {
-	i := slices.IndexFunc(c.Silences, func(f FoundSilence) bool { return f.Member == id && f.Trusted && !c.contradictsRecord(f) })
-	if i < 0 || c.ProgressUnknown != "" {
+	if c.ProgressUnknown != "" {
 		return FoundSilence{}, false
 	}
-	return c.Silences[i], true
+	return find(c.Silences, func(f FoundSilence) bool { return f.Member == id && f.Trusted && !c.contradictsRecord(f) })
 }
 
 // SilenceUpkeep holds the changes that bring the down-since records of a cluster up to date. None of them is a step

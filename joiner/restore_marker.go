@@ -157,9 +157,7 @@ func (r Recovery) sharesPast(d Disk) bool {
 // omitsQuorumOf reports whether the member list of the reporting server omits so many of the voters in the data that
 // the omitted voters could form a quorum on their own.
 func (r Recovery) omitsQuorumOf(d Disk) bool {
-	voters := except(d.Members, func(m Member) bool { return m.Learner })
-	without := except(voters, func(m Member) bool { return slices.Contains(r.Lists, m.ID) })
-	return len(without) >= quorum(len(voters))
+	return QuorumOf(d.Members, func(m Member) bool { return !slices.Contains(r.Lists, m.ID) })
 }
 
 // RecoveryRecord records a recovery that an operator has confirmed on this host, whose member becomes the only
@@ -284,11 +282,10 @@ func (d Discovery) isUncheckedSuccessor(p Policy, cluster ID) bool {
 // token answer. A member without a quorum is enough, because its peers may come back.
 func (s searching) checkSuccessorHasNoRival() *Plan {
 	all := s.o.answeringClusters()
-	i := slices.IndexFunc(all, func(v View) bool { return slices.Contains(s.o.Discovery.Successors, v.ClusterID) })
-	if i < 0 {
+	successor, found := find(all, func(v View) bool { return slices.Contains(s.o.Discovery.Successors, v.ClusterID) })
+	if !found {
 		return nil
 	}
-	successor := all[i]
 	text := fmt.Sprintf("cluster %s at %s was restored as the successor of the cluster of %s", successor.ClusterID, successor.From, s.o.Discovery.Name())
 	for _, v := range all {
 		switch {

@@ -184,7 +184,11 @@ func loop(ctx context.Context, p *Policy, w World, r Rules, done func(Plan) bool
 			return planAtTimeout(plan, cause), o, nil // an interrupted observation is no evidence
 		}
 		if err != nil {
-			return refusalOf("cannot observe this host", err), o, unlessRefusal(err)
+			plan = refusalOf("cannot observe this host", err)
+			if isRefusal(err) {
+				err = nil
+			}
+			return plan, o, err
 		}
 		o, *p = seen, past.settle(r, *p, seen)
 		o.Elapsed = Duration(time.Since(start))
@@ -260,17 +264,12 @@ func planAtTimeoutBeforeObservation(o Observation) Plan {
 	return *watch(text).withHint(advise("allow more time (%s), or check why the sources of members do not answer", flagTimeout))
 }
 
-// sourceErrors quotes the errors of the sources that failed.
 func (o Observation) sourceErrors() []string {
 	var why []string
 	if d := o.Discovery.failureText(); d != "" {
 		why = append(why, d)
 	}
-	for _, h := range o.Hints {
-		if h.Error != "" {
-			why = append(why, SourceName(h.Source)+": "+h.Error)
-		}
-	}
+	why = append(why, o.hintErrors()...)
 	if o.EtcdLate != "" {
 		why = append(why, o.EtcdLate)
 	}
@@ -288,18 +287,9 @@ func refusalOf(doing string, err error) Plan {
 	return *plan
 }
 
-// isRefusal reports whether err is a *Refusal.
 func isRefusal(err error) bool {
 	r := (*Refusal)(nil)
 	return errors.As(err, &r)
-}
-
-// unlessRefusal returns err, or nil if it is a *Refusal.
-func unlessRefusal(err error) error {
-	if isRefusal(err) {
-		return nil
-	}
-	return err
 }
 
 func causeOf(plan Plan, err error) *Cause {

@@ -143,11 +143,10 @@ func (o Observation) clusterToShow(p Policy) (c Cluster, proven, ok bool) {
 // clusterAtOwnURLs returns the cluster that has a member at this host's peer URLs. It identifies the cluster if this
 // user is not permitted to read the data directory, because the sources may name only hosts that were replaced.
 func (o Observation) clusterAtOwnURLs(p Policy) (Cluster, bool) {
-	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.lists(p.PeerURLs) })
-	if i < 0 || o.Disk.Unread == "" || !p.Announces {
+	if o.Disk.Unread == "" || !p.Announces {
 		return Cluster{}, false
 	}
-	return o.Clusters[i], true
+	return find(o.Clusters, func(c Cluster) bool { return c.lists(p.PeerURLs) })
 }
 
 // clusterOfViews returns the ID of the cluster that answers at the most trustworthy addresses (see source), or zero if
@@ -166,7 +165,6 @@ func (o Observation) clusterOfViews() ID {
 	return id
 }
 
-// sourceOfView returns the source of a view's address.
 func (o Observation) sourceOfView(v View) source {
 	switch {
 	case slices.ContainsFunc(o.Disk.Members, func(m Member) bool { return o.Disk.listsAt(m.ID, v.From) }):

@@ -59,11 +59,12 @@ func (o Observation) startedView() (View, bool) {
 	return find(o.Views, func(v View) bool { return slices.ContainsFunc(v.Members, Member.Started) })
 }
 
-func addressCountText(n int) string {
+// countText returns a number with its noun, such as "1 member" or "3 members".
+func countText(n int, singular, plural string) string {
 	if n == 1 {
-		return "1 address"
+		return "1 " + singular
 	}
-	return fmt.Sprintf("%d addresses", n)
+	return fmt.Sprintf("%d %s", n, plural)
 }
 
 func waitForQuorum(o Observation) *Plan {
@@ -72,7 +73,7 @@ func waitForQuorum(o Observation) *Plan {
 		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
 	if !lives {
-		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", addressCountText(o.Contacts), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
+		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", countText(o.Contacts, "address", "addresses"), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
 			o.withStaleHostsHint("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
 	}
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
@@ -98,15 +99,13 @@ func (o Observation) failureRemark() string {
 	return fmt.Sprintf(" (%s: %s)", o.Failures[i].URL, o.Failures[i].Error)
 }
 
-// failedSourcesRemark quotes the errors of the sources that failed.
 func (o Observation) failedSourcesRemark() string {
-	var b strings.Builder
-	for _, h := range o.Hints {
-		if h.Error != "" {
-			fmt.Fprintf(&b, "; %s: %s", SourceName(h.Source), h.Error)
-		}
-	}
-	return b.String()
+	return strings.Join(append([]string{""}, o.hintErrors()...), "; ")
+}
+
+func (o Observation) hintErrors() []string {
+	failed := except(o.Hints, func(h Hint) bool { return h.Error == "" })
+	return mapped(failed, func(h Hint) string { return SourceName(h.Source) + ": " + h.Error })
 }
 
 // The etcd of an initial member runs before its cluster has a quorum. If that member was given a different list than
@@ -127,12 +126,10 @@ func (o Observation) unformedView(id ID) (View, bool) {
 // clusterFormedInstead returns the cluster that has a quorum at the configured addresses, if the cluster of this host's
 // data has never formed.
 func (o Observation) clusterFormedInstead() (Cluster, bool) {
-	_, unformed := o.unformedView(o.Disk.ClusterID)
-	i := slices.IndexFunc(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.LeadsTo(c.ID) })
-	if !unformed || i < 0 {
+	if _, unformed := o.unformedView(o.Disk.ClusterID); !unformed {
 		return Cluster{}, false
 	}
-	return o.Clusters[i], true
+	return find(o.Clusters, func(c Cluster) bool { return c.Named || o.Discovery.LeadsTo(c.ID) })
 }
 
 // ForeignData explains that this host's data does not belong to c, the cluster that a status shows.

@@ -462,6 +462,10 @@ func (d Disk) Trusts(c Cluster) bool {
 	return c.isVerified() || d.countKnownWitnesses(c) >= d.witnessesToBlock()
 }
 
+func (d Disk) unconfirmedRemovalText(p Policy, c Cluster) string {
+	return fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, d.MemberID, c.Word, p.DataDir)
+}
+
 // witnessesToBlock returns how many members it takes to keep this host's etcd from starting. Refusing a start moves no
 // data, so one member is enough if the data lists only one other.
 func (d Disk) witnessesToBlock() int {
@@ -486,7 +490,6 @@ func (d Disk) countKnownWitnesses(c Cluster) int {
 	return min(len(ids), len(hosts))
 }
 
-// has reports whether a witness is one of these.
 func (w Word) has(one Witness) bool {
 	return slices.ContainsFunc(w, func(w Witness) bool { return w.URL == one.URL })
 }

@@ -45,7 +45,6 @@ func (o Observation) explainHiddenMembers(p Policy) *Plan {
 	return f.plan(p, f.text())
 }
 
-// text describes the failure.
 func (f Failure) text() string {
 	switch f.AutoTLS {
 	case "":
@@ -56,7 +55,6 @@ func (f Failure) text() string {
 	return fmt.Sprintf("%s presents a self-signed certificate, of the kind that etcd creates with --auto-tls: %s", f.URL, f.Error)
 }
 
-// hint says what to do about a denial.
 func (f Failure) hint() advice {
 	if f.Secret != "" {
 		return advise("either that host, with the secret %s, or this host has the wrong secret: on the host with the wrong one, run elastic-etcd setup again with the right file, or correct %s, and then try again here; if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
@@ -76,10 +74,9 @@ func (s searching) explainDenial(plan *Plan) *Plan {
 	if !slices.Contains([]Reason{ClusterUnreachable, ClusterNoQuorum, FounderLostDisk, FounderWatch, DiscoveryDown}, plan.Reason) {
 		return plan
 	}
-	if i := slices.IndexFunc(s.o.Failures, func(f Failure) bool { return f.Secret != "" }); i >= 0 && s.p.Group {
+	if f, found := find(s.o.Failures, func(f Failure) bool { return f.Secret != "" }); found && s.p.Group {
 		// The addresses of a group are reused, so the server may belong to another cluster, and the host keeps waiting.
 		// But it is more likely a member, and then the advice to restore or recover the cluster would do harm.
-		f := s.o.Failures[i]
 		plan = plan.withHint(advise("if %s is a member, %s; if it belongs to another cluster, check why no member answers (docs/group.md)", f.URL, missingSecretHint(f.Secret)))
 	}
 	return cmp.Or(s.o.explainHiddenMembers(s.p), plan)
@@ -183,7 +180,6 @@ func (r resuming) credentialsRejected() bool {
 	return found && f.Denied != TLSFailed
 }
 
-// answeredWithoutQuorum reports whether a member answered without a quorum.
 func (o Observation) answeredWithoutQuorum() bool {
 	return slices.ContainsFunc(o.Failures, func(f Failure) bool {
 		return slices.ContainsFunc(o.Views, func(v View) bool { return v.From == f.URL })

@@ -223,7 +223,6 @@ func onSomeHost(urls, others []string) bool {
 	return slices.ContainsFunc(urls, func(u string) bool { return onHosts(u, others) })
 }
 
-// quoteFirstURLs quotes the first URLs and counts the rest.
 func quoteFirstURLs(urls []string) string {
 	const most = 3
 	text := fmt.Sprintf("%q", urls[:min(len(urls), most)])

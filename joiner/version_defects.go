@@ -85,6 +85,8 @@ func (d Defect) Numbers() string {
 	return cmp.Or(d.Advisory, strings.Join(list, ", "))
 }
 
+func (d Defect) reference() string { return d.Name + ", " + d.Numbers() }
+
 // Defects returns all known defects. Those that a rule looks up have a function of their own.
 func Defects() []Defect {
 	return []Defect{
@@ -308,7 +310,6 @@ func (s Status) Exposures() []Exposure {
 	return list
 }
 
-// affectedMembers returns the members that have the defect.
 func (d Defect) affectedMembers(members []Member) []Member {
 	return except(members, func(m Member) bool { return !d.Affects(m.release()) })
 }
@@ -318,12 +319,8 @@ func (d Defect) affectedMembers(members []Member) []Member {
 // member may be forged, two such members must have the defect.
 func (d Defect) confirmedMember(c Cluster) (Member, bool) {
 	affected := func(m Member) bool { return d.Affects(m.release()) && c.participates(m) }
-	i := slices.IndexFunc(c.Members, affected)
-	if i < 0 {
+	if c.mayBeForged() && count(c.Members, affected) < 2 {
 		return Member{}, false
 	}
-	if c.mayBeForged() && !slices.ContainsFunc(c.Members[i+1:], affected) {
-		return Member{}, false
-	}
-	return c.Members[i], true
+	return find(c.Members, affected)
 }

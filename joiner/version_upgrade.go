@@ -96,7 +96,6 @@ func (c Cluster) refuseUnpreparedDowngrade(older Version) *Plan {
 		fmt.Sprintf("install etcd %[1]s again, start it, and wait until the following command reports that etcd %[2]s may run: elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
 }
 
-// firstDowngradable is the first etcd that supports a downgrade.
 var firstDowngradable = Version{3, 6}
 
 // refuseOlderEtcd refuses an etcd that is older than the cluster. etcd lowers the cluster version only while all
@@ -141,7 +140,7 @@ func (u upgrading) checkUpgradeDefects() *Plan {
 		older := slices.DeleteFunc(d.affectedMembers(u.c.Members), func(m Member) bool { return m.Version.atLeast(u.o.EtcdVersion) })
 		if len(older) > 0 && slices.Contains(d.During, DuringUpgrade) {
 			m := older[0]
-			return refuse(EtcdDefect, fmt.Sprintf("member %s runs etcd %s, which must not be upgraded to %s: %s (%s, %s)", describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.Name, d.Numbers()), d.Workaround)
+			return refuse(EtcdDefect, fmt.Sprintf("member %s runs etcd %s, which must not be upgraded to %s: %s (%s)", describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.reference()), d.Workaround)
 		}
 	}
 	return u.o.checkLostPromotions(u.p)
@@ -305,8 +304,7 @@ func (c Cluster) UnmetConditions(to Version) (warnings []string) {
 		if condition.text != "" {
 			warnings = append(warnings, condition.text)
 		}
-		if i := slices.IndexFunc(older, func(m Member) bool { return m.release().Patch < condition.minPatch }); i >= 0 {
-			m := older[i]
+		if m, found := find(older, func(m Member) bool { return m.release().Patch < condition.minPatch }); found {
 			warnings = append(warnings, fmt.Sprintf("etcd's maintainers ask for %s or later on all members before %s, and member %s runs %s",
 				Release{m.Version, condition.minPatch}, to, describe(m), m.release()))
 		}

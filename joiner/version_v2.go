@@ -27,10 +27,8 @@ type V2Data struct {
 // hasContent reports whether there are keys, users or roles now.
 func (v V2Data) hasContent() bool { return len(v.Keys) > 0 || v.Auth }
 
-// maxKeysNamed is the maximum number of keys that a message names.
 const maxKeysNamed = 5
 
-// description describes the v2 data, for messages.
 func (v V2Data) description() string {
 	switch {
 	case len(v.Keys) > maxKeysNamed:
