@@ -257,7 +257,7 @@ func (f bootstrapping) checkViewMatchesList(v View) *Plan {
 	if !f.list.isServedBy(v) {
 		text := fmt.Sprintf("%s serves cluster %s, not cluster %s of the %d initial members", v.From, v.ClusterID, f.list.clusterID(), f.list.size)
 		if _, unformed := f.o.unformedView(v.ClusterID); unformed && f.list.isStatic {
-			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of initial members, and waits for %q", text, peerURLsOf(v.Members)),
+			return wait(FoundersDiffer, fmt.Sprintf("%s: it was started with another list of initial members, and waits for %q", text, shownPeerURLs(v.Members)),
 				"give all initial members the same list: on the host that has the wrong list, run elastic-etcd setup again, or correct its settings and move its data away")
 		}
 		return wait(FoundersDiffer, text, "check whether another cluster uses the address of an initial member")

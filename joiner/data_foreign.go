@@ -50,13 +50,7 @@ func (o Observation) tokenViewListingHost(p Policy) (View, bool) {
 
 // peerURLsInData returns the peer URLs of the other members as stored in the data.
 func (d Disk) peerURLsInData() []string {
-	var urls []string
-	for _, m := range d.Members {
-		if m.ID != d.MemberID {
-			urls = append(urls, m.PeerURLs...)
-		}
-	}
-	return urls
+	return peerURLsOf(except(d.Members, func(m Member) bool { return m.ID == d.MemberID }))
 }
 
 // Some packages start etcd during their installation. This leaves the data of a single-member cluster at etcd's

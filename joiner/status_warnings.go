@@ -61,9 +61,7 @@ type warner struct {
 func (w warner) isOnOneMachine() bool {
 	others := registeredURLs(w.o.Discovery.Entries)
 	for _, c := range w.o.Clusters {
-		for _, m := range c.Members {
-			others = append(others, m.PeerURLs...)
-		}
+		others = append(others, peerURLsOf(c.Members)...)
 	}
 	others = slices.DeleteFunc(others, func(u string) bool { return overlap([]string{u}, w.p.PeerURLs) })
 	_, far := findURL(others, isRemoteURL)

@@ -140,7 +140,7 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; elastic-etcd plan shows what a start of etcd does with this data")
 	}
 	return *refuse(DataForeign,
-		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, peerURLsOf(v.Members)),
+		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, shownPeerURLs(v.Members)),
 		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.MoveAway("unformed")))
 }
 
@@ -198,12 +198,17 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 }
 
 func unformedText(v View) string {
-	return fmt.Sprintf("cluster %s has not formed yet, according to %s, which is waiting for a majority of the initial members %q", v.ClusterID, v.From, peerURLsOf(v.Members))
+	return fmt.Sprintf("cluster %s has not formed yet, according to %s, which is waiting for a majority of the initial members %q", v.ClusterID, v.From, shownPeerURLs(v.Members))
 }
 
 func peerURLsOf(members []Member) (urls []string) {
-	for _, m := range members[:min(len(members), MaxDiscoverySize)] {
+	for _, m := range members {
 		urls = append(urls, m.PeerURLs...)
 	}
-	return sorted(urls)
+	return urls
+}
+
+// shownPeerURLs returns the peer URLs of a member list for a message. The list may be forged, so its length is limited.
+func shownPeerURLs(members []Member) []string {
+	return sorted(peerURLsOf(members[:min(len(members), MaxDiscoverySize)]))
 }
