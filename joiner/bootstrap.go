@@ -43,7 +43,8 @@ func (s searching) decideWithoutDiscovery() *Plan {
 		}
 		plan := Plan{Step: StepRefuse, Reason: NotConfigured, Exit: ExitNotConfigured,
 			Text: "no source of members is configured, and " + data}
-		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
+		return plan.withHint(advise("%s; or pass %s=URL, another source of members (elastic-etcd help options lists them), "+
+			"or %s=URL[,URL]", bySetup, flagDiscovery, flagEndpoints))
 	}
 	return waitForQuorum(s.o)
 }
@@ -60,11 +61,13 @@ func (s searching) checkDiscovery() *Plan {
 	case d.Error != "":
 		return s.o.Discovery.waitForDiscovery()
 	case d.Missing && hasOtherSources: // they may lead to the cluster later
-		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), s.o.failureRemark()),
+		return wait(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s, "+
+			"and no quorum answers at the other configured addresses%s", strings.TrimPrefix(d.Name(), "discovery "), s.o.failureRemark()),
 			advise("start the members at the configured addresses (%s, or another source of members); a new token would create a second cluster", flagEndpoints))
 	case d.Missing:
 		return refuse(DiscoveryMissing, fmt.Sprintf("the discovery service does not know %s", strings.TrimPrefix(d.Name(), "discovery ")),
-			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) and their number (%s): a new token would bootstrap a second cluster; otherwise "+createTokenHint, flagEndpoints, flagClusterSize))
+			advise("check the token for a typing mistake; if the service has lost it and the cluster exists, name its members (%s) "+
+				"and their number (%s): a new token would bootstrap a second cluster; otherwise "+createTokenHint, flagEndpoints, flagClusterSize))
 	}
 	return nil
 }
@@ -118,7 +121,8 @@ func (f bootstrapping) awaitStartedCluster() *Plan {
 func (f bootstrapping) checkMayRegister() *Plan {
 	// In a bucket, the registration waits instead, until the other host has proved to be gone.
 	if err := f.list.checkConflict(f.ownEntry); err != nil && f.o.Discovery.Kind != KindBucket {
-		return f.refuseName(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): it has not registered, so the token remains usable", flagName, flagPeerURLs))
+		return f.refuseName(err.Error(), advise("set a unique name and unique peer URLs for this host (%s, %s): "+
+			"it has not registered, so the token remains usable", flagName, flagPeerURLs))
 	}
 	if _, registered := f.o.Discovery.entry(f.ownEntry.Key); registered {
 		return nil
@@ -160,7 +164,8 @@ func (f bootstrapping) checkNotRenamed() *Plan {
 		return nil
 	}
 	was := f.list.peers[i]
-	return f.refuseName(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q", f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
+	return f.refuseName(fmt.Sprintf("%s: this host registered as %q at %q, but is now configured as %q at %q",
+		f.list.source, was.Name, was.URLs, f.p.Name, f.p.PeerURLs),
 		advise("set the former name and peer URLs again (%s, %s), or "+createTokenHint, flagName, flagPeerURLs))
 }
 
@@ -174,7 +179,8 @@ func (f bootstrapping) sizeNote() string {
 	if !f.p.hasConfiguredSize() || f.p.Size == f.list.size {
 		return ""
 	}
-	return fmt.Sprintf("; --cluster-size=%d does not change the number of initial members, which is set by %s: it applies only to hosts that join later", f.p.Size, f.list.source)
+	return fmt.Sprintf("; --cluster-size=%d does not change the number of initial members, which is set by %s: "+
+		"it applies only to hosts that join later", f.p.Size, f.list.source)
 }
 
 // hasRecord reports whether the bootstrap record proves that this host's etcd never ran under this token.
@@ -272,7 +278,8 @@ func (f bootstrapping) checkViewMatchesList(v View) *Plan {
 
 func (f bootstrapping) emitBootstrap() *Plan {
 	return &Plan{Step: StepEmit, Reason: Found,
-		Text:   fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s", f.list.size, f.list.pluralVerb(), f.list.names(), f.list.clusterID(), f.sizeNote()),
+		Text: fmt.Sprintf("all %d initial members %s (%s): bootstrapping cluster %s%s",
+			f.list.size, f.list.pluralVerb(), f.list.names(), f.list.clusterID(), f.sizeNote()),
 		Config: f.p.etcdConfig(StateNew, f.list.peers, f.list.token)}
 }
 
@@ -303,8 +310,11 @@ func (f bootstrapping) waitAfterLostDisk() *Plan {
 // waitWithFallbackRecord handles an initial member whose data directory has no bootstrap record, while the fallback copy
 // next to it exists.
 func (f bootstrapping) waitWithFallbackRecord(path string) *Plan {
-	return wait(FounderLostDisk, fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, and its data directory %q is empty", f.list.source, path, f.p.DataDir),
-		fmt.Sprintf("start the other initial members: once they have a quorum, this host joins as a new member; if the cluster never ran, or the data of all initial members is lost, run: rm %q", path))
+	return wait(FounderLostDisk,
+		fmt.Sprintf("%s: this host is an initial member, the file %q shows that it has taken part in a bootstrap before, "+
+			"and its data directory %q is empty", f.list.source, path, f.p.DataDir),
+		fmt.Sprintf("start the other initial members: once they have a quorum, this host joins as a new member; "+
+			"if the cluster never ran, or the data of all initial members is lost, run: rm %q", path))
 }
 
 // A discovery service that was restored from an older copy has lost registrations. If other hosts took the freed
@@ -335,8 +345,10 @@ func (f bootstrapping) checkRegistrationKept() *Plan {
 	if f.o.Forgotten < registrationLostAfter {
 		return watch(text + ": waiting, because a replica of the service may be lagging")
 	}
-	return refuse(RegistrationLost, text+": the service was restored from an older copy, or the token was deleted and created again. Initial members that registered earlier may be running",
-		advise("if one of them is running, pass its client URL: %s=URL; if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new", flagEndpoints))
+	return refuse(RegistrationLost, text+": the service was restored from an older copy, "+
+		"or the token was deleted and created again. Initial members that registered earlier may be running",
+		advise("if one of them is running, pass its client URL: %s=URL; "+
+			"if none has ever run, create a new token and pass it to all hosts: elastic-etcd discovery new", flagEndpoints))
 }
 
 // awaitUserOfToken handles a host without data whose token has a placeholder, while no quorum answers.
@@ -352,7 +364,8 @@ func (s searching) awaitUserOfToken() *Plan {
 	if s.o.Discovery.Kind == KindBucket && len(s.o.Discovery.peerURLs()) == 0 {
 		hint = "the token has lost its addresses, and running members register again within a minute; if none is running, " + hint
 	}
-	return wait(ClusterUnreachable, fmt.Sprintf("%s is used by cluster %s: this host waits for that cluster%s", s.o.Discovery.Name(), cluster, s.o.failureRemark()), hint)
+	return wait(ClusterUnreachable,
+		fmt.Sprintf("%s is used by cluster %s: this host waits for that cluster%s", s.o.Discovery.Name(), cluster, s.o.failureRemark()), hint)
 }
 
 // checkTokenIsUnused keeps a host from taking a free slot if there is a sign that the token has had a cluster, so that
@@ -367,7 +380,8 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 	}
 	if server, found := f.registeredServer(); found {
 		return wait(ClusterUnreachable,
-			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, and may be a member of a cluster that exists already: this host does not bootstrap another one (%s)",
+			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, "+
+				"and may be a member of a cluster that exists already: this host does not bootstrap another one (%s)",
 				f.list.source, server.URL, server.Error),
 			advise(hint+"; if that server has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellQuote(server.URL)))
 	}
@@ -457,7 +471,8 @@ func (f bootstrapping) checkNoHangingServer() *Plan {
 		return nil
 	}
 	return wait(ClusterUnreachable,
-		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: this host does not bootstrap another one", f.list.source, hung[0].URL),
+		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: "+
+			"this host does not bootstrap another one", f.list.source, hung[0].URL),
 		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellQuote(hung[0].URL)))
 }
 
@@ -521,5 +536,7 @@ func (w warner) unreachedHostsWarning() (text string, warn bool) {
 			urls = append(urls, f.URL)
 		}
 	}
-	return fmt.Sprintf("no connection can be made to %q: these hosts are assumed to be powered off, but they could also be behind a firewall; if members are running there, this host bootstraps a second cluster", urls), len(urls) > 0
+	text = fmt.Sprintf("no connection can be made to %q: these hosts are assumed to be powered off, "+
+		"but they could also be behind a firewall; if members are running there, this host bootstraps a second cluster", urls)
+	return text, len(urls) > 0
 }

@@ -34,7 +34,8 @@ func (f bootstrapping) checkNoEarlierAnswer() *Plan {
 	if !f.o.Heard {
 		return nil
 	}
-	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
+	return wait(ClusterUnreachable, fmt.Sprintf("%s: %s, but members of a cluster answered earlier in this run: "+
+		"this host waits for them%s", f.list.source, f.list.roleText(), f.o.failureRemark()),
 		advise("start the other members, and %s; if that was another etcd, and this cluster is new, try again", f.o.Discovery.howToDisableBootstrap("pass ")))
 }
 
@@ -52,8 +53,10 @@ func (f bootstrapping) watchForMembers() *Plan {
 		seen = "; " + text
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s", f.list.source, f.list.roleText(), f.p.DeadAfter, seen)}
-	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
+		Text: fmt.Sprintf("%s: %s, and no record proves that its etcd never ran: watching for other members for %s%s",
+			f.list.source, f.list.roleText(), f.p.DeadAfter, seen)}
+	return plan.withHint(advise("if the cluster has run before, start the other members first, and %s; "+
+		"if it is new, try again, or allow more time (%s)", f.o.Discovery.howToDisableBootstrap("pass "), flagTimeout))
 }
 
 // mayHaveOthers reports whether the cluster of a static list may have other members. A cluster that was
@@ -134,8 +137,10 @@ func (f bootstrapping) awaitStableDNS() *Plan {
 		return nil
 	}
 	plan := Plan{Step: StepWatch, Reason: FounderWatch, Exit: ExitNotNow,
-		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s", f.list.source, f.list.roleText(), f.p.DeadAfter)}
-	return plan.withHint(advise("try again, or allow more time (%s); if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
+		Text: fmt.Sprintf("%s: %s, but DNS may not list all hosts yet: waiting until its answer has stayed the same for %s",
+			f.list.source, f.list.roleText(), f.p.DeadAfter)}
+	return plan.withHint(advise("try again, or allow more time (%s); "+
+		"if the answer keeps changing, use a discovery token: elastic-etcd discovery new", flagTimeout))
 }
 
 // dnsWarning warns a host that is about to bootstrap a cluster from a list in DNS.

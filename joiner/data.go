@@ -108,7 +108,9 @@ func (r resuming) handleUnconfirmedClaim(says, so string) *Plan {
 	if r.mayConfirm() {
 		return watch(text + ": waiting for another member listed in this host's data to confirm it")
 	}
-	return r.resume(ResumeUnconfirmed, fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s", text, r.p.DataDir, so))
+	return r.resume(ResumeUnconfirmed,
+		fmt.Sprintf("%s; fewer than two members listed in the data directory %q confirm this from their known addresses, so %s",
+			text, r.p.DataDir, so))
 }
 
 // listedElsewhereText explains what happens to a member that is listed at other peer URLs. If its host has merely
@@ -144,7 +146,8 @@ func (r resuming) resumeIfListsDiffer() *Plan {
 	if !found || d.Cluster != r.o.Disk.ClusterID {
 		return nil
 	}
-	return r.resume(ResumeUnconfirmed, fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
+	return r.resume(ResumeUnconfirmed,
+		fmt.Sprintf("this host has data of cluster %s, but %s and %s report different member lists of it", d.Cluster, d.One, d.Other))
 }
 
 // checkNotForeign refuses if another cluster is certainly this host's, and nothing shows that the data's cluster exists.
@@ -166,7 +169,9 @@ func (r resuming) resumeUnconfirmed() *Plan {
 func refuseForeignData(p Policy, o Observation, c Cluster) *Plan {
 	return refuse(DataForeign,
 		fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s", p.DataDir, o.Disk.ClusterID, c.From, c.ID),
-		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s", c.ID, o.Disk.ClusterID, p.MoveAway(o.Disk.ClusterID.String())))
+		fmt.Sprintf("pass the data directory of cluster %s, or the addresses of the members of cluster %s; "+
+			"if this host leaves cluster %[2]s for good, stop etcd and move the data away: %[3]s",
+			c.ID, o.Disk.ClusterID, p.MoveAway(o.Disk.ClusterID.String())))
 }
 
 // whyNoQuorum explains why no quorum confirms the cluster of this host's data.
@@ -260,7 +265,8 @@ func (r resuming) handleMovedMember() *Plan {
 				"run: "+r.p.updateCommand(m))
 		}
 		if r.c.Denied != nil { // etcd would also start without elastic-etcd
-			return r.resume(ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, because this host is not permitted to update them (%s): %s", text, r.c.Denied.Reason, r.c.Denied.Text))
+			return r.resume(ResumeUnconfirmed, fmt.Sprintf("%s, and the listed peer URLs are left unchanged, "+
+				"because this host is not permitted to update them (%s): %s", text, r.c.Denied.Reason, r.c.Denied.Text))
 		}
 		if plan := (admission{r.inCluster}).checkBeforeURLUpdate(); plan != nil {
 			return plan
@@ -328,7 +334,8 @@ func (r resuming) bootstrapAgain() *Plan {
 		return nil
 	}
 	plan := list.recordStep(mine)
-	plan.Text = fmt.Sprintf("%s: %s, and its etcd failed before it wrote anything to its WAL: setting the empty WAL aside, so that etcd bootstraps again", list.source, list.roleText())
+	plan.Text = fmt.Sprintf("%s: %s, and its etcd failed before it wrote anything to its WAL: "+
+		"setting the empty WAL aside, so that etcd bootstraps again", list.source, list.roleText())
 	return plan
 }
 
@@ -358,7 +365,8 @@ func (r resuming) forbidChangesIfDamaged(plan *Plan) *Plan {
 	if r.o.Disk.Detail == "" || !plan.Step.Changes() {
 		return plan
 	}
-	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), which is never performed on damaged data", r.o.Disk.damageText(r.p), plan.Step, plan.Reason), hintRepair)
+	return refuse(DataDamaged, fmt.Sprintf("%s; starting etcd requires the step %q first (%s), "+
+		"which is never performed on damaged data", r.o.Disk.damageText(r.p), plan.Step, plan.Reason), hintRepair)
 }
 
 // unlessLenient returns a refusal of the data check, or nil if the operator has turned those refusals into
@@ -383,7 +391,8 @@ func (d Disk) checkNotRolledBack(p Policy, c Cluster, m Member) *Plan {
 		return nil
 	}
 	return refuse(DataDamaged,
-		fmt.Sprintf("the data directory %q was rolled back: its log ends with entry %d, but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, d.Last, m.ID, held, c.ID),
+		fmt.Sprintf("the data directory %q was rolled back: its log ends with entry %d, "+
+			"but member %s acknowledged entry %d to the leader of cluster %s", p.DataDir, d.Last, m.ID, held, c.ID),
 		"use the newest data of this member; if it is lost, to archive this copy and join as a new member, run: elastic-etcd repair")
 }
 
@@ -451,7 +460,8 @@ func (m Moved) Text(p Policy) string {
 // member.
 func (m Moved) refusal(p Policy) *Plan {
 	return refuse(DataElsewhere, m.Text(p),
-		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; to continue without that data, run: rm %s", flagDataDir, flagWALDir, shellQuote(m.File)))
+		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; "+
+			"to continue without that data, run: rm %s", flagDataDir, flagWALDir, shellQuote(m.File)))
 }
 
 func dirs(dataDir, walDir string) string {

@@ -16,7 +16,8 @@ import (
 // resumes.
 func (r resuming) checkDataMatchesToken() *Plan {
 	v, found := r.o.tokenViewListingHost(r.p)
-	text := fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s, which is the cluster of %s and lists this host", r.p.DataDir, r.o.Disk.ClusterID, v.From, v.ClusterID, r.o.Discovery.Name())
+	text := fmt.Sprintf("the data directory %q belongs to cluster %s, but %s answers as cluster %s, "+
+		"which is the cluster of %s and lists this host", r.p.DataDir, r.o.Disk.ClusterID, v.From, v.ClusterID, r.o.Discovery.Name())
 	switch {
 	case !found:
 		return nil
@@ -71,8 +72,12 @@ func (r resuming) checkNotPackageData() *Plan {
 		own, host = r.p.PeerURLs[0], fmt.Sprintf("this host at %q", r.p.PeerURLs)
 	}
 	return refuse(DataPackaged,
-		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, as created by the first start of an etcd package, but %s is configured for a larger cluster", r.p.DataDir, at, host),
-		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; then pass %s with this host's client URL on the other hosts, which must not have such data", r.p.MoveAway("package"), r.o.Disk.MemberID, own, flagEndpoints))
+		fmt.Sprintf("the data directory %q holds a single-member cluster at %s, "+
+			"as created by the first start of an etcd package, but %s is configured for a larger cluster", r.p.DataDir, at, host),
+		advise("to join the larger cluster, stop etcd and move the data away: %s; to grow a cluster from this data instead, "+
+			"start etcd here without elastic-etcd, and run: etcdctl member update %s --peer-urls=%s; "+
+			"then pass %s with this host's client URL on the other hosts, which must not have such data",
+			r.p.MoveAway("package"), r.o.Disk.MemberID, own, flagEndpoints))
 }
 
 // aloneAtLoopback returns the peer URL of the only member in the data, if it is a
@@ -152,7 +157,8 @@ func CopiedData(p Policy, o Observation) *Plan {
 		hint = advise("give this host its own name and address (%s, %s); then, %s", flagName, flagPeerURLs, hint)
 	}
 	return refuse(DataElsewhere,
-		fmt.Sprintf("this host is not a member: the data directory %q is a copy of the data of member %s, which answers at %s", p.DataDir, describe(m), m.Health.Reached), hint)
+		fmt.Sprintf("this host is not a member: the data directory %q is a copy of the data of member %s, which answers at %s",
+			p.DataDir, describe(m), m.Health.Reached), hint)
 }
 
 // restartLockOfCopy lets a host with copied data reboot at any time. It must neither take nor release the restart

@@ -48,16 +48,21 @@ func (r resuming) refuseRestoredElsewhere(mark Recovery) *Plan {
 		return r.refuseRestoredTwice(mark)
 	}
 	return refuse(RecoveredWithoutUs,
-		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, this host could form a second cluster", r.o.Disk.ClusterID, mark.Restored, mark.From, r.p.DataDir),
-		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, stop etcd at %s, move its data away there, and start etcd here", r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
+		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, "+
+			"this host could form a second cluster", r.o.Disk.ClusterID, mark.Restored, mark.From, r.p.DataDir),
+		fmt.Sprintf("to join the restored cluster as a new member, move the old data away: %s; then %s; to keep the old data instead, "+
+			"stop etcd at %s, move its data away there, and start etcd here", r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // refuseRestoredTwice refuses to choose between two restores, such as those of two operators who acted simultaneously.
 // Clients would reach both clusters.
 func (r resuming) refuseRestoredTwice(mark Recovery) *Plan {
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: both clusters would accept writes", r.o.Disk.ClusterID, r.p.DataDir, mark.Restored, mark.From),
-		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here", r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot, and so was cluster %s, according to %s: "+
+			"both clusters would accept writes", r.o.Disk.ClusterID, r.p.DataDir, mark.Restored, mark.From),
+		fmt.Sprintf("decide which of the two to keep; to join the other cluster as a new member, move this data away: %s; then %s; "+
+			"to keep this data, stop etcd on the hosts of the other cluster, such as %s, move their data away, and start etcd here",
+			r.p.MoveAway("old"), r.howToJoinRestored(mark), mark.From.URL))
 }
 
 // checkFormerHasNoQuorum refuses restored data while the former cluster has a quorum again. Either the hosts of the
@@ -73,8 +78,11 @@ func (r resuming) checkFormerHasNoQuorum() *Plan {
 		return nil
 	}
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, but the original cluster has a quorum again (%s): both clusters would accept writes", r.o.Disk.ClusterID, r.p.DataDir, c.ID, c.Word),
-		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, r.p.MoveAway("restored")))
+		fmt.Sprintf("cluster %s, whose data is in %q, was restored from a snapshot of cluster %s, "+
+			"but the original cluster has a quorum again (%s): both clusters would accept writes",
+			r.o.Disk.ClusterID, r.p.DataDir, c.ID, c.Word),
+		fmt.Sprintf("decide which of the two to keep; to keep cluster %s, move this data away: %s; then start etcd; to keep this data, "+
+			"stop etcd on the hosts of cluster %[1]s, move their data away, and start etcd here", c.ID, r.p.MoveAway("restored")))
 }
 
 // removedMemberListedBy returns a member of the cluster that this host's data records as removed. A removal is
@@ -87,8 +95,10 @@ func (d Disk) removedMemberListedBy(c Cluster) (Member, bool) {
 // clients rely on.
 func (r resuming) refuseRecoveredTwice(other Member) *Plan {
 	return refuse(RecoveredTwice,
-		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, but that member still runs the cluster without this host, according to %s", r.c.ID, r.p.DataDir, describe(other), r.c.Word),
-		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
+		fmt.Sprintf("cluster %s exists twice: the data in %q records the removal of member %s, "+
+			"but that member still runs the cluster without this host, according to %s", r.c.ID, r.p.DataDir, describe(other), r.c.Word),
+		"decide which of the two to keep; to archive the data of this host and join the other cluster, run: elastic-etcd repair --yes; "+
+			"to keep this data, stop etcd on the hosts of the other cluster, start it here, then run elastic-etcd repair --yes there")
 }
 
 // blockingMarker returns the recovery marker that keeps this host's etcd from starting.
@@ -174,7 +184,8 @@ func (o Observation) countAskedMembers(cluster ID) int {
 	return len(members)
 }
 
-var readHint = advise("pass a user that can read these keys (%s), and the CA of the cluster (%s) or the client URL of that member (%s)", flagUser, flagCACert, flagEndpoints)
+var readHint = advise("pass a user that can read these keys (%s), "+
+	"and the CA of the cluster (%s) or the client URL of that member (%s)", flagUser, flagCACert, flagEndpoints)
 
 // awaitMarker waits until the marker can be read, or until an operator decides.
 func (r resuming) awaitMarker(mark Recovery) *Plan {
@@ -184,14 +195,17 @@ func (r resuming) awaitMarker(mark Recovery) *Plan {
 			advise("%s; to join it as a new member, move this data away: %s; then %s", hint, r.p.MoveAway("old"), r.howToJoinRestored(mark)))
 	}
 	return wait(RecoveryUnclear,
-		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveredKey, mark.Unread),
-		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellQuote(mark.From.URL)))
+		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, "+
+			"but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveredKey, mark.Unread),
+		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; "+
+			"if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellQuote(mark.From.URL)))
 }
 
 // unreadableWarning returns the message about another cluster whose markers cannot be read, and a hint on how to
 // resolve that.
 func (r Recovery) unreadableWarning() (text string, hint advice) {
-	return fmt.Sprintf("%s serves cluster %s, which may hold the same data since a restore, and its keys below _elastic-etcd/ cannot be read: %s", r.From, r.Restored, r.Unread),
+	return fmt.Sprintf("%s serves cluster %s, which may hold the same data since a restore, "+
+			"and its keys below _elastic-etcd/ cannot be read: %s", r.From, r.Restored, r.Unread),
 		advise("%s; if that cluster has nothing to do with this one, pass %s=%s", readHint, flagUnrelated, r.Restored)
 }
 
@@ -228,21 +242,27 @@ func (r resuming) handleRecovery() *Plan {
 	switch {
 	case found && !r.o.Disk.Trusts(c):
 		return refuseForNow(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but %s reports that the cluster has a quorum without this host", record.Plan, record.Cluster, c.Word),
-			advise("if that server is a member, the cluster is still running: to join it as a new member, run: elastic-etcd repair --yes; if it is not a member, stop that server, or pass the CA of the cluster (%s)", flagCACert))
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
+				"but %s reports that the cluster has a quorum without this host", record.Plan, record.Cluster, c.Word),
+			advise("if that server is a member, the cluster is still running: to join it as a new member, run: elastic-etcd repair --yes; "+
+				"if it is not a member, stop that server, or pass the CA of the cluster (%s)", flagCACert))
 	case found:
 		return refuse(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Word),
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, "+
+				"but that cluster has a quorum without this host (%s)", record.Plan, record.Cluster, c.Word),
 			"to abandon the recovery, archive this host's data and join as a new member, run: elastic-etcd repair --yes")
 	}
 	switch {
 	case r.knownMemberAnswers() && r.o.watchedFor() < resumeGrace:
-		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: an election may be in progress, so recovery plan %s waits", record.Cluster, record.Plan))
+		return watch(fmt.Sprintf("members of cluster %s answer without a quorum: "+
+			"an election may be in progress, so recovery plan %s waits", record.Cluster, record.Plan))
 	case r.knownMemberAnswers():
 		return refuseForNow(RecoveryNotLost,
-			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but another old member runs: its data may be newer", record.Plan, record.Cluster),
+			fmt.Sprintf("recovery plan %s makes this host the only member of cluster %s, but another old member runs: "+
+				"its data may be newer", record.Plan, record.Cluster),
 			"stop etcd on all other old members (elastic-etcd plan shows their addresses), then start etcd here again")
 	}
 	return &Plan{Step: StepRecover, Reason: RecoveryForced, Cluster: record.Cluster,
-		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, in the data directory %q", record.Plan, record.Member, record.Cluster, r.p.DataDir)}
+		Text: fmt.Sprintf("recovery plan %s: making member %s the only member of cluster %s, with its whole log, "+
+			"in the data directory %q", record.Plan, record.Member, record.Cluster, r.p.DataDir)}
 }

@@ -78,7 +78,8 @@ func (r repairing) archiveForRepair(c Cluster) *Plan {
 	if !r.p.Consents {
 		return refuse(RepairUnasked, text+": nothing is changed without --yes", "to archive the data and join as a new member, run: elastic-etcd repair --yes")
 	}
-	return &Plan{Step: StepArchive, Reason: Repair, Cluster: c.ID, RecordRun: true, Text: text + ": archiving the data; the next start of etcd joins as a new member"}
+	return &Plan{Step: StepArchive, Reason: Repair, Cluster: c.ID, RecordRun: true,
+		Text: text + ": archiving the data; the next start of etcd joins as a new member"}
 }
 
 // alreadyArchived completes a repair whose data is already archived, possibly by an interrupted run.
@@ -133,7 +134,8 @@ func (r repairing) keepDataWithoutCluster() *Plan {
 	}
 	hint := advise("start the other members, then run elastic-etcd repair again")
 	if v, lives := r.o.startedView(); lives && (Cluster{Members: v.Members}).voterCount() == 2 {
-		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; when the cluster is running again, run elastic-etcd repair here", v.From)
+		hint = advise("recover the cluster from the other member (%s): stop etcd there, and run: elastic-etcd recover collect; "+
+			"when the cluster is running again, run elastic-etcd repair here", v.From)
 	}
 	return r.explainDataKept("a repair needs a quorum of the other members: ", plan.withHint(hint))
 }

@@ -104,7 +104,8 @@ func (o Observation) RunningMember() (RunningMember, bool) {
 	return m, runs
 }
 
-const bucketHint = "check the URL, and this host's keys and permissions for the bucket; if the token is missing or damaged, running members repair it within a minute; " +
+const bucketHint = "check the URL, and this host's keys and permissions for the bucket; " +
+	"if the token is missing or damaged, running members repair it within a minute; " +
 	"only if no cluster has ever run with this token, create another one: elastic-etcd discovery new"
 
 // TokenUpdate holds the changes that make a token lead to the current members.
@@ -223,7 +224,8 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 	}
 	const repair = "run on a member: elastic-etcd maintain"
 	if d.Error == "" && o.mayRepairToken() {
-		return &TokenProblem{TokenOutdated, d.Name() + " has free slots, as after a restore from an old backup, so new hosts could bootstrap a second cluster", repair}
+		return &TokenProblem{TokenOutdated,
+			d.Name() + " has free slots, as after a restore from an old backup, so new hosts could bootstrap a second cluster", repair}
 	}
 	c, _ := o.cluster(o.Disk.ClusterID)
 	hasOtherSources := p.Endpoints || len(o.Hints) > 0

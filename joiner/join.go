@@ -125,7 +125,8 @@ func (j joining) awaitProofUnused(m Member) *Plan {
 	if !j.onlyLooksUnused(m) || j.o.Untold >= maxProgressMisses {
 		return nil
 	}
-	return wait(NoEvidence, fmt.Sprintf("cluster %s lists this host as %s, and only the leader knows whether that member has run: %s", j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
+	return wait(NoEvidence, fmt.Sprintf("cluster %s lists this host as %s, "+
+		"and only the leader knows whether that member has run: %s", j.c.ID, m.label(), j.c.ProgressUnknown), leaderHint)
 }
 
 // emitJoin emits the configuration of a member that has never run.
@@ -150,7 +151,8 @@ func (j joining) handleFormerSelf(m Member) *Plan {
 	return j.resolveURLConflict(m, urlConflict{
 		text: text, reasonIfRemoved: FormerSelf,
 		reasonIfAlive: OwnURLsInUse, hintIfAlive: advise("pass the data directory of the running etcd (%s), or give this host another peer URL", flagDataDir),
-		reasonIfKept: FormerSelfKept, hintIfKept: fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAddArguments(j.p)+j.learnerOption(m)),
+		reasonIfKept: FormerSelfKept,
+		hintIfKept:   fmt.Sprintf("run: etcdctl member remove %s && etcdctl member add %s", m.ID, memberAddArguments(j.p)+j.learnerOption(m)),
 	})
 }
 
@@ -242,7 +244,8 @@ func watchMember(c Cluster, m Member, why string) *Plan {
 	}
 	if m.Health.mayHaveAnswered() {
 		plan.Text += "; it answers, but the answer is not understood: " + m.Health.Unclear
-		return plan.withHint(advise("correct the certificates, the clock or the user; if another server has the address of that member now, docs/troubleshooting.md explains what to do (watch-members)"))
+		return plan.withHint(advise("correct the certificates, the clock or the user; " +
+			"if another server has the address of that member now, docs/troubleshooting.md explains what to do (watch-members)"))
 	}
 	return plan
 }
@@ -286,7 +289,8 @@ func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
 		return plan
 	}
 	if f, silent := s.unreachableOutside(j.c); silent {
-		return plan.withHint(advise("%s lists this host as the second voter of that cluster, but a newer list may be at %s: start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL))
+		return plan.withHint(advise("%s lists this host as the second voter of that cluster, but a newer list may be at %s: "+
+			"start the etcd there, or remove that address from the settings of this host", one.Health.Reached, f.URL))
 	}
 	if one.Name == s.p.Name {
 		return j.handleNameConflict(one)
@@ -299,10 +303,12 @@ func (s searching) joinAsSecondVoter(plan *Plan) *Plan {
 	}
 	ran := s.o.Disk.Record != nil && s.o.Disk.Record.Spent
 	if behind, known := one.Details.Unapplied(); ran || !known || behind > 0 { // known only from the client port
-		return plan.withHint(advise("this host is the second voter of that cluster; if its etcd has never run as %s, start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
+		return plan.withHint(advise("this host is the second voter of that cluster; if its etcd has never run as %s, "+
+			"start it once by hand, as the user of etcd: %s; when the cluster serves, stop it, and start the unit",
 			mine.label(), etcdCommand(*j.emitJoin(mine, "").Config)))
 	}
-	return j.emitJoin(mine, fmt.Sprintf("cluster %s lists this host as %s, which has never run, and has no quorum without it: joining as its second voter", j.c.ID, mine.label()))
+	return j.emitJoin(mine, fmt.Sprintf("cluster %s lists this host as %s, which has never run, and has no quorum without it: "+
+		"joining as its second voter", j.c.ID, mine.label()))
 }
 
 // etcdCommand returns the command that starts etcd by hand with this configuration.

@@ -88,7 +88,8 @@ func (a admission) checkCertificateForJoin() *Plan {
 // and a new member could copy wrong data.
 func (c Cluster) checkAlarms() *Plan {
 	if slices.Contains(c.Alarms, AlarmRecovery) {
-		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: the cluster accepts no writes yet", c.ID),
+		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: "+
+			"the cluster accepts no writes yet", c.ID),
 			"run the same elastic-etcd recover apply on that host again")
 	}
 	who := ""
@@ -123,7 +124,8 @@ func (c Cluster) spaceWarning() string {
 	if !raised {
 		return ""
 	}
-	return fmt.Sprintf("the NOSPACE alarm is raised in cluster %s, which accepts no writes: to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
+	return fmt.Sprintf("the NOSPACE alarm is raised in cluster %s, which accepts no writes: "+
+		"to free space and clear it, run: elastic-etcd maintain --nospace", c.ID)
 }
 
 // A member that advertises a loopback address works only for members on its own
@@ -174,7 +176,8 @@ func areAllUndialable(urls, own []string) bool {
 func (a admission) refuseUndialable(m Member) *Plan {
 	return refuse(MemberUndialable,
 		fmt.Sprintf("member %s is listed at %q: other hosts cannot reach this address, so this host's etcd could not start", describe(m), m.PeerURLs),
-		fmt.Sprintf("let the etcd of that member listen at a reachable address (--listen-peer-urls), and update its entry: etcdctl member update %s --peer-urls=%s", m.ID, m.likelyPeerURL()))
+		fmt.Sprintf("let the etcd of that member listen at a reachable address (--listen-peer-urls), "+
+			"and update its entry: etcdctl member update %s --peer-urls=%s", m.ID, m.likelyPeerURL()))
 }
 
 // likelyPeerURL guesses the peer URL of a member from its client URLs.
@@ -200,7 +203,8 @@ func (a admission) checkMembersSecrets() *Plan {
 			return f.Secret != "" && slices.Contains(slices.Concat(m.PeerURLs, m.ClientURLs), f.URL)
 		})
 		if lacksSecret && !m.Health.IsDisplaced() && verdictOn(a.p, a.c, m) == alive {
-			return refuseForNow(PeerCertificate, fmt.Sprintf("member %s signs with the secret %s, which this host does not have", describe(m), f.Secret), missingSecretHint(f.Secret))
+			return refuseForNow(PeerCertificate,
+				fmt.Sprintf("member %s signs with the secret %s, which this host does not have", describe(m), f.Secret), missingSecretHint(f.Secret))
 		}
 	}
 	return nil
@@ -280,7 +284,8 @@ func (a admission) checkPeerPorts() *Plan {
 		case answer.Dated:
 			return refuseForNow(PeerCertificate, text, "renew the certificate, or correct the clock of this host or of that member")
 		default:
-			return refuse(PeerCertificate, text, `give etcd a peer certificate like those of the members; the log of that member has the exact cause, after "rejected connection"`)
+			return refuse(PeerCertificate, text,
+				`give etcd a peer certificate like those of the members; the log of that member has the exact cause, after "rejected connection"`)
 		}
 	}
 	if len(silent) == 0 || len(silent) < len(peers) {
@@ -320,5 +325,6 @@ func (a admission) checkQuota() *Plan {
 	if theirs != 0 {
 		hint += fmt.Sprintf(", for example with ETCD_QUOTA_BACKEND_BYTES=%d", theirs)
 	}
-	return refuse(DataNoSpace, fmt.Sprintf("the database of member %s has %d bytes, and %s: as a member, it would stop the writes of cluster %s", describe(m), m.Details.DBSize, own, a.c.ID), hint)
+	return refuse(DataNoSpace, fmt.Sprintf("the database of member %s has %d bytes, and %s: "+
+		"as a member, it would stop the writes of cluster %s", describe(m), m.Details.DBSize, own, a.c.ID), hint)
 }

@@ -37,7 +37,8 @@ func (j joining) chooseRole() (learner bool, refused *Plan) {
 		return false, wait(VersionUndecided, fmt.Sprintf("the version of cluster %s is unknown: this host cannot tell whether it supports learners", j.c.ID),
 			"let this host reach /version on the client or peer URLs of the members")
 	case second:
-		return false, refuse(OneToTwo, fmt.Sprintf("cluster %s has one voter: if a second voter were added, the cluster would have no quorum until that voter has started", j.c.ID),
+		return false, refuse(OneToTwo, fmt.Sprintf("cluster %s has one voter: "+
+			"if a second voter were added, the cluster would have no quorum until that voter has started", j.c.ID),
 			advise("bootstrap the cluster with three members; or, with etcd 3.4 or later, let this host join as a learner first (%s=auto)", flagLearner))
 	case j.p.Learner == LearnerAlways:
 		return false, refuse(NoLearners, fmt.Sprintf("cluster %s has version %s, which does not support learners", j.c.ID, j.c.Version),
@@ -126,7 +127,8 @@ func (j joining) removeVoterReplacedBy(learner Member) *Plan {
 	if plan := first(j.checkPermission, j.c.checkAlarms, func() *Plan { return j.ensureLock(0) }); plan != nil {
 		return plan
 	}
-	return j.removalStep(m, PromoteReplaced, fmt.Sprintf("member %s is dead, and learner %s has caught up to replace it, but its host does not promote it", describe(m), describe(learner)))
+	return j.removalStep(m, PromoteReplaced, fmt.Sprintf("member %s is dead, "+
+		"and learner %s has caught up to replace it, but its host does not promote it", describe(m), describe(learner)))
 }
 
 // safeToPromote reports whether one more voter leaves the quorum safe. The learner has
@@ -159,7 +161,8 @@ func (j joining) addBesideDeadVoter() *Plan {
 	if plan := j.ensureLock(m.ID); plan != nil {
 		return plan
 	}
-	return j.additionStep(true, RoomToReplace, fmt.Sprintf("member %s is dead, and will be removed when this host has caught up (%s)", describe(m), evidenceText(j.c, m)))
+	return j.additionStep(true, RoomToReplace,
+		fmt.Sprintf("member %s is dead, and will be removed when this host has caught up (%s)", describe(m), evidenceText(j.c, m)))
 }
 
 // etcdAdmitsWhileVoterDown predicts etcd's check of an add while a voter is down: a quorum of the

@@ -39,7 +39,9 @@ func decidePromotion(p Policy, o Observation) *Plan {
 	}
 	c, found := o.cluster(o.Disk.ClusterID)
 	if !found {
-		return searching{p, o}.explainDenial(wait(ClusterNoQuorum, fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failureRemark()), "check etcd on this host and on the other members"))
+		return searching{p, o}.explainDenial(wait(ClusterNoQuorum,
+			fmt.Sprintf("no quorum of cluster %s answers%s", o.Disk.ClusterID, o.failureRemark()),
+			"check etcd on this host and on the other members"))
 	}
 	m, listed := c.member(o.Disk.MemberID)
 	s := afterStart{inCluster{p, o, c}, m}
@@ -50,7 +52,9 @@ func decidePromotion(p Policy, o Observation) *Plan {
 		return refuse(PromoteNotMember, fmt.Sprintf("cluster %s does not list member %s, whose data is in %q", c.ID, o.Disk.MemberID, p.DataDir),
 			"stop etcd; the next run of elastic-etcd archives the data and joins as a new member")
 	case !m.Learner && c.voterCount() == 1 && s.hasMovedHere() && !o.Disk.Running:
-		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, and no etcd runs on the data directory %q yet", c.ID, m.PeerURLs, p.DataDir), "start etcd here, or stop it there")
+		return wait(PromoteNotStarted, fmt.Sprintf("the only voter of cluster %s is listed at %q, "+
+			"and no etcd runs on the data directory %q yet", c.ID, m.PeerURLs, p.DataDir),
+			"start etcd here, or stop it there")
 	case s.hasMovedHere() && !(m.Learner && m.Health.Following): // a learner that receives the log is promoted first
 		return s.updateMoved()
 	case !m.Learner && m.Health.Reached == "" && s.mayUpdatePeerURLs():

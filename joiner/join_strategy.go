@@ -136,7 +136,8 @@ func (j joining) explainFullCluster(why string) *Plan {
 			"check the etcd log of that learner")
 	}
 	if m, found := j.memberWithUnknownState(); found {
-		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, and only the leader knows the state of member %s: %s", j.c.ID, j.limitText(), describe(m), j.c.ProgressUnknown), leaderHint)
+		return wait(NoEvidence, fmt.Sprintf("cluster %s has %s, and only the leader knows the state of member %s: %s",
+			j.c.ID, j.limitText(), describe(m), j.c.ProgressUnknown), leaderHint)
 	}
 	text := fmt.Sprintf("cluster %s is full: it has %s, and %s", j.c.ID, j.limitText(), why)
 	hint := j.growHint()
@@ -454,7 +455,8 @@ func (j joining) handleBlockingVoters() *Plan {
 	}
 	d := addsRefused()
 	by, _ := d.confirmedMember(j.c)
-	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s)", describe(some[0]), by.release(), describe(by), d.reference()),
+	return wait(AddBlocked, fmt.Sprintf("voter %s is down, and etcd %s of member %s admits no new member until it is back (%s)",
+		describe(some[0]), by.release(), describe(by), d.reference()),
 		advise("start that voter; or, if it is dead, let this host remove it: %s=prune", flagJoinStrategy))
 }
 

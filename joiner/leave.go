@@ -45,7 +45,8 @@ func leavingOf(p Policy, o Observation) (leaving, *Plan) {
 	m, listed := o.Disk.ownMember(p, c)
 	switch {
 	case !listed && o.Disk.State == DiskData && !o.Disk.Trusts(c):
-		return leaving{}, wait(ClusterNoQuorum, o.Disk.unconfirmedRemovalText(p, c), advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
+		return leaving{}, wait(ClusterNoQuorum, o.Disk.unconfirmedRemovalText(p, c),
+			advise("start the other members, or pass the CA of the cluster (%s)", flagCACert))
 	case !listed:
 		return leaving{}, finishLeave(p, c)
 	}
@@ -78,16 +79,21 @@ func (l leaving) checkLeaverIdentity() *Plan {
 	case copied != nil:
 		return refuse(LeaveUnclear, copied.Text, advise("to remove that member, run elastic-etcd leave on its host; %s", copied.advice()))
 	case !l.isSelf():
-		return refuse(LeaveUnclear, fmt.Sprintf("member %s has the peer URLs %q, which do not match all settings of this host (data directory %q, name %q, peer URLs %q)", describe(l.m), l.m.PeerURLs, l.p.DataDir, l.p.Name, l.p.PeerURLs),
+		return refuse(LeaveUnclear, fmt.Sprintf("member %s has the peer URLs %q, which do not match all settings of this host "+
+			"(data directory %q, name %q, peer URLs %q)", describe(l.m), l.m.PeerURLs, l.p.DataDir, l.p.Name, l.p.PeerURLs),
 			advise("pass the data directory of this host's etcd (%s), and this host's %s and %s", flagDataDir, flagName, flagPeerURLs))
 	case l.o.Disk.runsCopy(l.p, l.m):
-		return refuse(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, but that member answers at %s: one of the two hosts has a copy of the data, and the removal would stop etcd on both", describe(l.m), l.m.Health.Reached),
-			"if the copy is here, stop etcd, and run: elastic-etcd repair; if this host is moving to a new address, restart etcd first: systemctl restart "+l.p.unitName())
+		return refuse(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, but that member answers at %s: "+
+			"one of the two hosts has a copy of the data, and the removal would stop etcd on both", describe(l.m), l.m.Health.Reached),
+			"if the copy is here, stop etcd, and run: elastic-etcd repair; "+
+				"if this host is moving to a new address, restart etcd first: systemctl restart "+l.p.unitName())
 	case l.mayRunCopy():
-		return wait(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, which is alive, is listed at %q, and does not answer this host: it may run there, and this host may have a copy of its data", describe(l.m), l.m.PeerURLs),
+		return wait(LeaveUnclear, fmt.Sprintf("an etcd runs here on the data of member %s, which is alive, is listed at %q, "+
+			"and does not answer this host: it may run there, and this host may have a copy of its data", describe(l.m), l.m.PeerURLs),
 			"let this host reach that member: elastic-etcd status shows why it does not")
 	case l.o.Disk.State == DiskData && !l.o.Disk.Running && isAlive:
-		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data directory %q, but its member %s %s: this host has a copy of the data of another host", l.p.DataDir, describe(l.m), signOfLife(l.m)),
+		return refuse(LeaveUnclear, fmt.Sprintf("no etcd runs on the data directory %q, but its member %s %s: "+
+			"this host has a copy of the data of another host", l.p.DataDir, describe(l.m), signOfLife(l.m)),
 			"to archive the copy, run: elastic-etcd repair; to remove the member, run elastic-etcd leave on its host")
 	}
 	return nil

@@ -116,7 +116,8 @@ func (j poweringOff) decide() *Plan {
 
 func (j poweringOff) awaitSafeRemoval() *Plan {
 	if !j.safeToLeave() {
-		return j.c.waitQuorumAtRisk("the removal of this host", "start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
+		return j.c.waitQuorumAtRisk("the removal of this host",
+			"start the other members; if this host powers off before that, it stays a member, and restores the quorum when it boots")
 	}
 	return nil
 }
@@ -154,10 +155,12 @@ func (j poweringOff) stayAsLastVoter() *Plan {
 	}
 	i := slices.IndexFunc(j.c.Members, func(m Member) bool { return m.Learner && j.c.participates(m) })
 	if i >= 0 && j.o.Elapsed < powerOffPatience {
-		return wait(LearnerInFlight, fmt.Sprintf("this host is the last voter of cluster %s, and can leave only if learner %s is promoted", j.c.ID, describe(j.c.Members[i])),
+		return wait(LearnerInFlight, fmt.Sprintf("this host is the last voter of cluster %s, "+
+			"and can leave only if learner %s is promoted", j.c.ID, describe(j.c.Members[i])),
 			"check the etcd log of that learner")
 	}
-	return finish(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s, and stays: the cluster is down until this host boots again", describe(j.m), j.c.ID))
+	return finish(LeaveLast, fmt.Sprintf("member %s is the last voter of cluster %s, and stays: "+
+		"the cluster is down until this host boots again", describe(j.m), j.c.ID))
 }
 
 // Departure is the record that a host of a group writes after the cluster has confirmed the removal
@@ -217,9 +220,10 @@ func (d departed) decide() *Plan {
 	// The last voter may have moved, and this host may have been given its old address. That voter updates its
 	// entry once it runs.
 	isInTheWay := func(m Member) bool { return overlap(m.PeerURLs, d.p.PeerURLs) && m.Health.Reached != "" }
-	if i := slices.IndexFunc(c.Members, isInTheWay); i >= 0 {
-		return watch(fmt.Sprintf("cluster %s lists member %s, which answers at %s, with a peer URL of this host: waiting until that member has updated its address",
-			c.ID, describe(c.Members[i]), c.Members[i].Health.Reached)).withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
+	if m, found := find(c.Members, isInTheWay); found {
+		plan := watch(fmt.Sprintf("cluster %s lists member %s, which answers at %s, with a peer URL of this host: "+
+			"waiting until that member has updated its address", c.ID, describe(m), m.Health.Reached))
+		return plan.withHint(advise("if that member has not moved, give this host other peer URLs (%s)", flagPeerURLs))
 	}
 	if d.o.Disk.NoArchive != "" && !d.p.keepsData() {
 		return wait(DataUnarchivable, fmt.Sprintf("%s, and its data in %q cannot be archived: %s", d.o.Disk.departureText(), d.p.DataDir, d.o.Disk.NoArchive),
@@ -256,7 +260,8 @@ func (d departed) awaitLastVoter() *Plan {
 	if d.o.clusterAnswers(d.o.Disk.ClusterID) {
 		reason = ClusterNoQuorum
 	}
-	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s", d.o.Disk.departureText(), whom, strings.Join(voters, ", "), d.o.failureRemark())
+	text := fmt.Sprintf("%s, and no quorum of that cluster answers: waiting for %s%s%s",
+		d.o.Disk.departureText(), whom, strings.Join(voters, ", "), d.o.failureRemark())
 	return wait(reason, strings.Join(append([]string{text}, d.o.sourceErrors()...), "; "),
 		boot+"; if the last voter is lost for good, suspend the group's replacements, and run on each host that has data: elastic-etcd recover collect")
 }

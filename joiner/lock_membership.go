@@ -243,7 +243,9 @@ func (i *Intent) covers(purpose Purpose) bool {
 func (c Cluster) waitForLock() *Plan {
 	i := c.Intent
 	if i.Unclear != "" {
-		return wait(JoinInFlight, fmt.Sprintf("cannot determine whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear), "let this host reach the client URLs of the members")
+		return wait(JoinInFlight,
+			fmt.Sprintf("cannot determine whether another host is changing the membership of cluster %s: %s", c.ID, i.Unclear),
+			"let this host reach the client URLs of the members")
 	}
 	does := fmt.Sprintf("is changing the membership of cluster %s (%s)", c.ID, i.Purpose)
 	switch i.Purpose {

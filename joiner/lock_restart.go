@@ -211,7 +211,8 @@ func (s Status) decideRelease(p Policy) *Plan {
 	case c.Intent != nil && c.Intent.Unclear != "":
 		return c.waitForLock()
 	case !slices.Contains(c.ids(), s.Self):
-		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to belong to this host", c.ID), "run this on the host that holds the restart lock: elastic-etcd status shows which one")
+		return refuse(HoldRefused, fmt.Sprintf("no member of cluster %s is known to belong to this host", c.ID),
+			"run this on the host that holds the restart lock: elastic-etcd status shows which one")
 	}
 	if plan := c.releaseRestartLock(p, s.Self); plan != nil {
 		return plan

@@ -125,9 +125,11 @@ func (d defragmenting) checkPossible() *Plan {
 	case d.own.Learner:
 		return refuseForNow(HoldRefused, not+"it is a learner", "promote it first: elastic-etcd promote")
 	case slices.Equal(d.s.Alarms(), []string{"NOSPACE"}):
-		return refuseForNow(HoldRefused, not+"the NOSPACE alarm is raised, so the cluster cannot store the defragmentation lock", "run: elastic-etcd maintain --nospace")
+		return refuseForNow(HoldRefused, not+"the NOSPACE alarm is raised, so the cluster cannot store the defragmentation lock",
+			"run: elastic-etcd maintain --nospace")
 	case len(d.s.Alarms()) > 0:
-		return refuseForNow(HoldRefused, not+"the cluster has the alarm "+strings.Join(d.s.Alarms(), ", "), "remove its cause first: elastic-etcd status names the member")
+		return refuseForNow(HoldRefused, not+"the cluster has the alarm "+strings.Join(d.s.Alarms(), ", "),
+			"remove its cause first: elastic-etcd status names the member")
 	case d.c.deniesLock():
 		return d.c.explainDenialTo(d.p, "record a defragmentation")
 	case d.c.NoIntent != "":
@@ -193,7 +195,8 @@ func (d defragmenting) awaitOtherLocks() *Plan {
 func (d defragmenting) awaitAllVoters() *Plan {
 	for _, m := range d.c.onlyVoters() {
 		if !d.s.Takes(m) || !m.Health.QuorumConfirmed {
-			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not caught up with the leader, or does not answer this host: the defragmentation waits", describe(m)), statusHint)
+			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not caught up with the leader, or does not answer this host: "+
+				"the defragmentation waits", describe(m)), statusHint)
 		}
 	}
 	if may, why := d.s.MayStop(); !may && d.s.Voters >= 3 {

@@ -170,7 +170,8 @@ func RefusedAfterStop(p Policy, o Observation) (plan Plan, refused bool) {
 	s, _ := StatusOf(p, o)
 	own := s.Own()
 	if o.Disk.State == DiskFresh && o.Disk.Moved == nil && o.Disk.Unmounted == nil {
-		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data directory %q has none of its data: the start would mistake this for a lost disk", describe(own), p.DataDir),
+		return *refuse(DataElsewhere, fmt.Sprintf("member %s runs on this host, but the data directory %q has none of its data: "+
+			"the start would mistake this for a lost disk", describe(own), p.DataDir),
 			"correct the data directory in the settings"), own.Health.Reached != ""
 	}
 	o.Disk.Running, o.Disk.Last = false, 0 // the last index of a growing log says nothing about a rollback

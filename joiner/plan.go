@@ -36,7 +36,8 @@ const (
 // Changes reports whether the step changes anything.
 func (s Step) Changes() bool {
 	switch s {
-	case StepRecord, StepRegister, StepClaim, StepSnapshot, StepRemove, StepAdd, StepPromote, StepMoveLeader, StepRelease, StepForget, StepUpdate, StepArchive, StepRecover:
+	case StepRecord, StepRegister, StepClaim, StepSnapshot, StepRemove, StepAdd, StepPromote,
+		StepMoveLeader, StepRelease, StepForget, StepUpdate, StepArchive, StepRecover:
 		return true
 	}
 	return false
@@ -149,7 +150,8 @@ func wait[H hintText](r Reason, text string, hint H) *Plan {
 // watch returns a plan to keep observing until there is enough evidence.
 func watch(text string) *Plan {
 	plan := Plan{Step: StepWatch, Reason: WatchMembers, Text: text, Exit: ExitNotNow}
-	return plan.withHint(advise("a member counts as dead only after it has been watched for the whole of %s without a change of leader: try again, or allow more time (%s)", flagDeadAfter, flagTimeout))
+	return plan.withHint(advise("a member counts as dead only after it has been watched for the whole of %s without a change of leader: "+
+		"try again, or allow more time (%s)", flagDeadAfter, flagTimeout))
 }
 
 func finish(r Reason, text string) *Plan {

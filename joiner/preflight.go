@@ -113,7 +113,8 @@ func checkAddressReachable(p Policy, others []string) *Plan {
 // a host without a secret, whose peer URL is configured by hand.
 func (p Policy) addressHint(others, remark string) advice {
 	if p.HasSecret {
-		return advise("run elastic-etcd setup again with the address at which the other %s reach this host, in --hosts or as --address; without setup, pass %s=https://ADDRESS:2380", others, flagPeerURLs)
+		return advise("run elastic-etcd setup again with the address at which the other %s reach this host, "+
+			"in --hosts or as --address; without setup, pass %s=https://ADDRESS:2380", others, flagPeerURLs)
 	}
 	return advise("pass the address at which the other %s reach this host: %s=http://ADDRESS:2380%s", others, flagPeerURLs, remark)
 }
@@ -143,7 +144,8 @@ func (p Policy) schemeHint(scheme string) advice {
 	case !p.HasSecret:
 		return byHand
 	case scheme == "http":
-		return advise("a host configured by elastic-etcd setup uses https: adopt the members and migrate them to the secret (docs/adopt.md), then start etcd here again; without setup, leave out the secret, %s", byHand)
+		return advise("a host configured by elastic-etcd setup uses https: adopt the members and migrate them to the secret "+
+			"(docs/adopt.md), then start etcd here again; without setup, leave out the secret, %s", byHand)
 	}
 	return advise("remove the peer URL with http from the settings of this host, and run elastic-etcd setup again; without setup, %s", byHand)
 }
@@ -226,5 +228,6 @@ func (q Quota) Warning(database string, size int64) string {
 	if !q.ReachedBy(size) {
 		return ""
 	}
-	return fmt.Sprintf("%s has %d bytes, and %s: the cluster will accept no writes; raise etcd's quota-backend-bytes on all hosts, or free space with elastic-etcd maintain --nospace", database, size, q)
+	return fmt.Sprintf("%s has %d bytes, and %s: the cluster will accept no writes; "+
+		"raise etcd's quota-backend-bytes on all hosts, or free space with elastic-etcd maintain --nospace", database, size, q)
 }

@@ -73,7 +73,8 @@ func (r restoring) checkFormerStopped() *Plan {
 	for _, c := range r.o.Clusters {
 		if former(c.ID, c.Named) {
 			return refuse(RestoreRunning, fmt.Sprintf("cluster %s has a quorum (%s): a restored cluster would be a second one", c.ID, c.Word),
-				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, and stop etcd on all hosts first%s", r.p.systemctlHint("start"), r.unrelatedClusterHint(c.ID)))
+				advise("start etcd on the hosts that are down%s; restore only if the data of that cluster is wrong, "+
+					"and stop etcd on all hosts first%s", r.p.systemctlHint("start"), r.unrelatedClusterHint(c.ID)))
 		}
 	}
 	if r.o.Disk.Running {
@@ -88,7 +89,8 @@ func (r restoring) checkFormerStopped() *Plan {
 }
 
 func (r restoring) refuseRunningMember(cluster ID, at string) *Plan {
-	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: together with other old members it could regain a quorum, and run alongside the restored cluster", cluster, at),
+	return refuse(RestoreRunning, fmt.Sprintf("a member of cluster %s is running at %s: "+
+		"together with other old members it could regain a quorum, and run alongside the restored cluster", cluster, at),
 		advise("%s%s", r.stopAllHint(), r.unrelatedClusterHint(cluster)))
 }
 
@@ -157,8 +159,10 @@ func (r restoring) checkNoOtherRestore() *Plan {
 			text, hint := mark.unreadableWarning()
 			return refuseForNow(RestoreRunning, "a restored cluster could be a second one: "+text, hint)
 		default:
-			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, according to %s: restoring here would create a second cluster", mark.Restored, mark.From),
-				fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; to restore this snapshot instead, stop etcd at %s first", mark.From.URL))
+			return refuse(RestoreRunning, fmt.Sprintf("another host has restored a snapshot of the same cluster as cluster %s, "+
+				"according to %s: restoring here would create a second cluster", mark.Restored, mark.From),
+				fmt.Sprintf("to join that cluster as a new member, do what elastic-etcd restore printed on that host; "+
+					"to restore this snapshot instead, stop etcd at %s first", mark.From.URL))
 		}
 	}
 	return nil
@@ -209,7 +213,8 @@ func (r restoring) archiveForRestore() *Plan {
 			"move older archives (*.removed-*) or other files elsewhere, then restore again")
 	case !r.p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
-			"to lose fewer writes, recover from this data: elastic-etcd recover collect; to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+shellQuote(r.p.Restore.File))
+			"to lose fewer writes, recover from this data: elastic-etcd recover collect; "+
+				"to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+shellQuote(r.p.Restore.File))
 	}
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !r.o.Discovery.isOnlyInitialMember(r.p), Text: text + ": archiving it, to restore the snapshot"}
 }
@@ -346,7 +351,8 @@ func (s Sighting) Doubt() (text, hint string) {
 }
 
 func (s Sighting) unidentifiedWarning() (text string, hint advice) {
-	does, hint := "does not answer", advise("if that is an old member, stop it, even if it hangs; if it is not a member, pass %s=%s", flagUnrelated, shellQuote(s.URL))
+	does, hint := "does not answer", advise("if that is an old member, stop it, even if it hangs; "+
+		"if it is not a member, pass %s=%s", flagUnrelated, shellQuote(s.URL))
 	if s.Denied != "" {
 		does, hint = "denies access to this host", advise("%s, or let this host query it: %s", hint, deniedHint(s.Denied))
 	}
@@ -364,7 +370,8 @@ func Unreached(seen []Sighting) string {
 	if len(urls) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("no connection can be made to %q: these members are assumed to be powered off; if they are only partitioned or paused, prevent them from coming back, or two clusters will accept writes", urls)
+	return fmt.Sprintf("no connection can be made to %q: these members are assumed to be powered off; "+
+		"if they are only partitioned or paused, prevent them from coming back, or two clusters will accept writes", urls)
 }
 
 // CheckUnrelated returns an error unless a value of Policy.Unrelated is a cluster ID or a URL.
@@ -399,7 +406,8 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 	case o.Discovery.Founded(restored.Cluster):
 		steps = stepsInGroup(p)
 	case o.Discovery.hasRegistrations():
-		text += ", which the hosts of the group will not join through their token, because " + cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
+		text += ", which the hosts of the group will not join through their token, because " +
+			cmp.Or(p.whyNoSuccession(), "the discovery service does not know its initial members")
 		fallthrough
 	default:
 		steps = p.suspendFirstHint() + steps + "; finally resume the group's replacements"

@@ -331,7 +331,8 @@ func (r restoring) checkBeforeSuccession() *Plan {
 	}
 	for _, v := range r.o.answeringClusters() {
 		if r.o.Discovery.isUncheckedSuccessor(r.p, v.ClusterID) {
-			return refuseForNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, r.o.Discovery.Name()), uncheckedHint(v))
+			return refuseForNow(RestoreRunning, fmt.Sprintf("cluster %s answers at %s, and its keys cannot be read: "+
+				"it may be an earlier successor of the cluster of %s", v.ClusterID, v.From, r.o.Discovery.Name()), uncheckedHint(v))
 		}
 	}
 	return nil
@@ -365,6 +366,7 @@ func (p Policy) suspendFirstHint() string {
 // stepsInGroup returns the instructions after a restore, for a group whose other hosts find the restored cluster
 // through their token.
 func stepsInGroup(p Policy) string {
-	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, or move that away (with the same data directory as here: %s) and start etcd there; finally resume the group's replacements",
+	return fmt.Sprintf("%sstart etcd here%s; hosts without data join by themselves; terminate each host that has old data, "+
+		"or move that away (with the same data directory as here: %s) and start etcd there; finally resume the group's replacements",
 		p.suspendFirstHint(), p.systemctlHint("start"), p.MoveAway("old"))
 }

@@ -304,7 +304,8 @@ func (s Status) mayStopIfConfirmed() (may bool, why advice) {
 		return false, advise("the data directory belongs to another cluster")
 	}
 	if may, why = s.mayStop(); may && !s.Backed {
-		return false, advise("%s, but the members listed in this host's data do not confirm this (without TLS, other hosts could answer for them: pass the CA of the cluster, %s, or check the status on their hosts)", why, flagCACert)
+		return false, advise("%s, but the members listed in this host's data do not confirm this "+
+			"(without TLS, other hosts could answer for them: pass the CA of the cluster, %s, or check the status on their hosts)", why, flagCACert)
 	}
 	return may, why
 }

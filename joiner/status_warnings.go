@@ -122,7 +122,8 @@ func (w warner) otherURLsWarning() (text string, warn bool) {
 	if !listed || !w.o.Disk.Running || !w.p.Announces || sameURLs(m.PeerURLs, w.p.PeerURLs) || !onHosts(m.Health.Reached, m.PeerURLs) {
 		return "", false
 	}
-	return fmt.Sprintf("cluster %s lists this host's member at %s, where it runs, but this host is configured with %s: the next start of etcd updates the list or is refused, so if the member list is right, correct the settings before you restart etcd",
+	return fmt.Sprintf("cluster %s lists this host's member at %s, where it runs, but this host is configured with %s: "+
+		"the next start of etcd updates the list or is refused, so if the member list is right, correct the settings before you restart etcd",
 		c.ID, quoteFirstURLs(m.PeerURLs), quoteFirstURLs(w.p.PeerURLs)), true
 }
 
@@ -130,19 +131,23 @@ func (w warner) otherURLsWarning() (text string, warn bool) {
 // single-member cluster is updated automatically (promote-moved).
 func (w warner) changedAddressWarning() (text string, warn bool) {
 	m, known := memberIn(w.o.Disk.Members, w.o.Disk.MemberID)
-	if !w.isStoppedWithoutQuorum() || len(w.o.Disk.Members) < 2 || !known || w.p.Defaulted || sameURLs(m.PeerURLs, w.p.PeerURLs) || areAllUndialable(w.p.PeerURLs, m.PeerURLs) {
+	hasChanged := known && !w.p.Defaulted && !sameURLs(m.PeerURLs, w.p.PeerURLs)
+	if !w.isStoppedWithoutQuorum() || len(w.o.Disk.Members) < 2 || !hasChanged || areAllUndialable(w.p.PeerURLs, m.PeerURLs) {
 		return "", false
 	}
 	if i := slices.IndexFunc(w.o.Disk.Members, func(other Member) bool { return other.ID != m.ID && overlap(other.PeerURLs, w.p.PeerURLs) }); i >= 0 {
 		return exchangedDisksText(w.p, m, w.o.Disk.Members[i]), true
 	}
-	return fmt.Sprintf("the data directory %q lists this host's member %s at %s, but this host is configured with %s. %s", w.p.DataDir, m.ID, quoteFirstURLs(m.PeerURLs), quoteFirstURLs(w.p.PeerURLs), w.howToRestoreOldAddresses()), true
+	return fmt.Sprintf("the data directory %q lists this host's member %s at %s, but this host is configured with %s. %s",
+		w.p.DataDir, m.ID, quoteFirstURLs(m.PeerURLs), quoteFirstURLs(w.p.PeerURLs), w.howToRestoreOldAddresses()), true
 }
 
 // exchangedDisksText explains that this host has the address of another member. The old address of this host's member
 // may be in use, so the text must not advise adding that address to this host.
 func exchangedDisksText(p Policy, m, other Member) string {
-	return fmt.Sprintf("the data directory %q has the data of member %s, which is listed at %s, but this host is configured with the peer URLs of member %s, %s. Two hosts may have exchanged their disks or addresses, and the members do not find each other. Stop etcd on both, then put the disks back, or give each host the address of its data",
+	return fmt.Sprintf("the data directory %q has the data of member %s, which is listed at %s, "+
+		"but this host is configured with the peer URLs of member %s, %s. Two hosts may have exchanged their disks or addresses, "+
+		"and the members do not find each other. Stop etcd on both, then put the disks back, or give each host the address of its data",
 		p.DataDir, describe(m), quoteFirstURLs(m.PeerURLs), describe(other), quoteFirstURLs(other.PeerURLs))
 }
 
@@ -150,10 +155,12 @@ func exchangedDisksText(p Policy, m, other Member) string {
 // compared, because etcd resolves them again.
 func (w warner) movedAwayWarning() (text string, warn bool) {
 	known, given := w.o.Disk.peerURLsInData(), w.configuredPeerURLs()
-	if !w.isStoppedWithoutQuorum() || len(w.o.Disk.Members) < 2 || len(known) == 0 || len(given) == 0 || !areAllIPAddresses(known, given) || onSomeHost(known, given) {
+	areComparable := len(known) > 0 && len(given) > 0 && areAllIPAddresses(known, given)
+	if !w.isStoppedWithoutQuorum() || len(w.o.Disk.Members) < 2 || !areComparable || onSomeHost(known, given) {
 		return "", false
 	}
-	text = fmt.Sprintf("the data directory %q lists the other members at %s, but this host is configured with %s", w.p.DataDir, quoteFirstURLs(known), quoteFirstURLs(given))
+	text = fmt.Sprintf("the data directory %q lists the other members at %s, but this host is configured with %s",
+		w.p.DataDir, quoteFirstURLs(known), quoteFirstURLs(given))
 	if _, explained := w.changedAddressWarning(); explained {
 		return text, true
 	}
@@ -163,7 +170,10 @@ func (w warner) movedAwayWarning() (text string, warn bool) {
 // howToRestoreOldAddresses explains how to recover a cluster after all hosts have moved.
 func (w warner) howToRestoreOldAddresses() string {
 	n := quorum(len(w.o.Disk.Members))
-	return fmt.Sprintf("While no quorum of cluster %s answers, its members contact each other at the old addresses, and no command can change that. If they have moved, restore the old addresses on %d of the %d hosts, in addition to the new ones (ip address add OLD/PREFIX dev INTERFACE), and start etcd there. Once they have a quorum, update the address of each member: etcdctl member update ID --peer-urls=NEW (for this host: %s --peer-urls=%s)",
+	return fmt.Sprintf("While no quorum of cluster %s answers, its members contact each other at the old addresses, "+
+		"and no command can change that. If they have moved, restore the old addresses on %d of the %d hosts, "+
+		"in addition to the new ones (ip address add OLD/PREFIX dev INTERFACE), and start etcd there. Once they have a quorum, "+
+		"update the address of each member: etcdctl member update ID --peer-urls=NEW (for this host: %s --peer-urls=%s)",
 		w.o.Disk.ClusterID, n, len(w.o.Disk.Members), w.o.Disk.MemberID, strings.Join(w.p.PeerURLs, ","))
 }
 
@@ -195,7 +205,8 @@ func (w warner) quotaWarning() (text string, warn bool) {
 	if slices.ContainsFunc(others, func(m Member) bool { return m.Details.DBQuota > 0 && m.Details.DBQuota <= own.Bytes }) {
 		return "", false
 	}
-	return fmt.Sprintf("%s, less than the other members, and cluster %s accepts no writes above the smallest quota: set etcd's quota-backend-bytes to %d, as on member %s",
+	return fmt.Sprintf("%s, less than the other members, and cluster %s accepts no writes above the smallest quota: "+
+		"set etcd's quota-backend-bytes to %d, as on member %s",
 		own, c.ID, others[0].Details.DBQuota, describe(others[0])), true
 }
 

@@ -31,7 +31,8 @@ func whyNot(p Policy, o Observation) *Plan {
 		return s.explainDenial(o.Discovery.waitForDiscovery())
 	}
 	if o.Discovery.Missing && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(), advise("check the URL of the token, or pass %s", flagEndpoints))
+		return wait(ClusterUnreachable, "no address of a member is known: "+o.Discovery.failureText(),
+			advise("check the URL of the token, or pass %s", flagEndpoints))
 	}
 	return s.explainDenial(s.waitForOwnQuorum())
 }
@@ -70,23 +71,29 @@ func countText(n int, singular, plural string) string {
 func waitForQuorum(o Observation) *Plan {
 	v, lives := o.startedView()
 	if !lives && o.Contacts == 0 {
-		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(), advise("check why the sources of members return none, or pass %s", flagEndpoints))
+		return wait(ClusterUnreachable, "no address of a member is known"+o.failedSourcesRemark(),
+			advise("check why the sources of members return none, or pass %s", flagEndpoints))
 	}
 	if !lives {
-		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s", countText(o.Contacts, "address", "addresses"), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
+		return wait(ClusterUnreachable, fmt.Sprintf("no member answers at %s%s%s%s",
+			countText(o.Contacts, "address", "addresses"), o.otherClusterRemark(), o.failureRemark(), o.failedSourcesRemark()),
 			o.withStaleHostsHint("start the members, or check the addresses; a running member without a quorum may answer at its peer URLs only"))
 	}
 	if i := slices.IndexFunc(o.Views, func(v View) bool { return v.Claims }); i >= 0 {
 		return waitForConfirmedQuorum(o, o.Views[i])
 	}
-	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s", v.ClusterID, v.From, o.failureRemark()),
+	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s",
+		v.ClusterID, v.From, o.failureRemark()),
 		"start its other members; if most of them are lost for good, run on each host that has its data: elastic-etcd recover collect")
 }
 
 // waitForConfirmedQuorum handles a member that claims to have a quorum, which too few other members confirm.
 func waitForConfirmedQuorum(o Observation, v View) *Plan {
-	return wait(ClusterNoQuorum, fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: nothing is changed without a quorum%s", v.From, v.ClusterID, o.failureRemark()),
-		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
+	return wait(ClusterNoQuorum,
+		fmt.Sprintf("%s lists the members of cluster %s, but this host cannot get a quorum of them to confirm the list: "+
+			"nothing is changed without a quorum%s", v.From, v.ClusterID, o.failureRemark()),
+		advise("let this host reach the client URLs of the members (if they are not listed, pass %s), "+
+			"or pass the CA of the cluster (%s)", flagClientPort, flagCACert))
 }
 
 // failureRemark quotes the error of one failed address. It prefers an address that denies access, because a server is
@@ -137,11 +144,14 @@ func ForeignData(p Policy, o Observation, c Cluster) Plan {
 	v, unformed := o.unformedView(o.Disk.ClusterID)
 	if !unformed {
 		return *refuse(DataForeign, fmt.Sprintf("the data directory belongs to cluster %s, of which no member was found, not to cluster %s", o.Disk.ClusterID, c.ID),
-			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; elastic-etcd plan shows what a start of etcd does with this data")
+			"if this host was set up with a wrong list of hosts, run elastic-etcd setup again with the right one; "+
+				"elastic-etcd plan shows what a start of etcd does with this data")
 	}
 	return *refuse(DataForeign,
-		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, shownPeerURLs(v.Members)),
-		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.MoveAway("unformed")))
+		fmt.Sprintf("cluster %s has a quorum, but the data directory belongs to another cluster, %s, which has not formed: "+
+			"this host tried to bootstrap it with the initial members %q", c.ID, v.ClusterID, shownPeerURLs(v.Members)),
+		fmt.Sprintf("run elastic-etcd setup again with the same --hosts as on the others; "+
+			"without setup, correct the list, stop etcd, move the data away, and start etcd again: %s", p.MoveAway("unformed")))
 }
 
 // waitForOwnQuorum is like waitForQuorum, but for a command that inspects this host's cluster. It ignores the members of
@@ -165,7 +175,8 @@ func (s searching) explainNewGroup(plan *Plan) *Plan {
 	switch {
 	case !mayBeNew || len(s.o.Views) > 0 || s.o.Disk.State == DiskData:
 	case d.freeSlots() > 0:
-		return wait(ClusterUnreachable, fmt.Sprintf("according to %s, the cluster has not been bootstrapped: %d of %d initial members are registered", d.Name(), len(d.Entries), d.Size),
+		return wait(ClusterUnreachable, fmt.Sprintf("according to %s, "+
+			"the cluster has not been bootstrapped: %d of %d initial members are registered", d.Name(), len(d.Entries), d.Size),
 			"launch the other initial members; "+newTokenHint)
 	case len(d.Entries) == d.Size:
 		plan.Text += "; if the initial members were destroyed before their cluster formed, the group needs a new token"
@@ -173,7 +184,8 @@ func (s searching) explainNewGroup(plan *Plan) *Plan {
 	return plan
 }
 
-const newTokenHint = "if the registered hosts were destroyed, and no cluster has ever run with this token, replace all hosts with ones that have a new token: elastic-etcd discovery new"
+const newTokenHint = "if the registered hosts were destroyed, and no cluster has ever run with this token, " +
+	"replace all hosts with ones that have a new token: elastic-etcd discovery new"
 
 // explainUnformed replaces the message "no member answers" if an initial member does answer and is waiting for the
 // others.
@@ -191,14 +203,16 @@ func (s searching) explainUnformed(plan *Plan) *Plan {
 	}
 	text := unformedText(s.o.Views[i])
 	if s.o.Disk.State == DiskData {
-		return wait(ClusterUnreachable, text, "start the other initial members with the same list (if they have never run, with --new), and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
+		return wait(ClusterUnreachable, text, "start the other initial members with the same list (if they have never run, with --new), "+
+			"and open their peer ports; if this list is wrong, run elastic-etcd setup again with the right one")
 	}
 	return wait(ClusterUnreachable, text+"; this host is one of them, but was started without --new",
 		"if the cluster has run before, start its other members; if it is new, each initial member needs --new")
 }
 
 func unformedText(v View) string {
-	return fmt.Sprintf("cluster %s has not formed yet, according to %s, which is waiting for a majority of the initial members %q", v.ClusterID, v.From, shownPeerURLs(v.Members))
+	return fmt.Sprintf("cluster %s has not formed yet, according to %s, which is waiting for a majority of the initial members %q",
+		v.ClusterID, v.From, shownPeerURLs(v.Members))
 }
 
 func peerURLsOf(members []Member) (urls []string) {

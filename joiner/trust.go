@@ -382,7 +382,9 @@ func (s strength) beats(o strength) bool {
 	if s.verified != o.verified {
 		return s.verified
 	}
-	few, twice, more := compareBool(s.onSeveralHosts, o.onSeveralHosts), compareBool(s.sourceNamesSeveralHosts, o.sourceNamesSeveralHosts), cmp.Compare(s.source, o.source)
+	few := compareBool(s.onSeveralHosts, o.onSeveralHosts)
+	twice := compareBool(s.sourceNamesSeveralHosts, o.sourceNamesSeveralHosts)
+	more := cmp.Compare(s.source, o.source)
 	sourceCounts := s.onSeveralHosts || s.source > fromInitialMembers
 	hasBetterSource := more > 0 && sourceCounts
 	isNeverWeaker := few >= 0 && twice >= 0 && more >= 0
@@ -463,7 +465,8 @@ func (d Disk) Trusts(c Cluster) bool {
 }
 
 func (d Disk) unconfirmedRemovalText(p Policy, c Cluster) string {
-	return fmt.Sprintf("cluster %s does not list member %s, according to %s, but fewer than two members listed in the data directory %q confirm this", c.ID, d.MemberID, c.Word, p.DataDir)
+	return fmt.Sprintf("cluster %s does not list member %s, according to %s, "+
+		"but fewer than two members listed in the data directory %q confirm this", c.ID, d.MemberID, c.Word, p.DataDir)
 }
 
 // witnessesToBlock returns how many members it takes to keep this host's etcd from starting. Refusing a start moves no
@@ -520,7 +523,8 @@ func (o Observation) awaitAgreement() *Plan {
 	}
 	return wait(ListsDiffer,
 		fmt.Sprintf("%s and %s report different member lists of cluster %s, and no evidence shows which one is correct", d.One, d.Other, d.Cluster),
-		advise("find out which of the two is a member of your cluster, and stop the other one; or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))
+		advise("find out which of the two is a member of your cluster, and stop the other one; "+
+			"or pass the client URLs of the members (%s) or the CA of the cluster (%s)", flagEndpoints, flagCACert))
 }
 
 // withWitnesses adds the witnesses to a plan that depends on a member list.

@@ -73,11 +73,14 @@ func (s searching) handleForeignCluster() *Plan {
 		return nil
 	}
 	if s.o.Discovery.Kind == KindBucket && s.o.Discovery.Origin() == 0 {
-		return wait(ClusterForeign, fmt.Sprintf("cluster %s answers at %s, but %s does not name a cluster, as after a loss of objects in the bucket: this host waits for the repair of the token",
+		return wait(ClusterForeign, fmt.Sprintf("cluster %s answers at %s, but %s does not name a cluster, "+
+			"as after a loss of objects in the bucket: this host waits for the repair of the token",
 			c.ID, c.From, s.o.Discovery.Name()), "the members repair it within a minute, or at once with: elastic-etcd maintain")
 	}
-	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: this host does not join it", s.o.Discovery.Name(), c.ID, c.From),
-		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), pass its members with %s, and %s", flagEndpoints, s.o.Discovery.howToDisableBootstrap("with a list also ")))
+	return wait(ClusterForeign, fmt.Sprintf("%s leads to cluster %s (%s), which its initial members did not bootstrap: "+
+		"this host does not join it", s.o.Discovery.Name(), c.ID, c.From),
+		advise("start the initial members; or, if this host belongs to that cluster (a cluster restored from a backup has a new ID), "+
+			"pass its members with %s, and %s", flagEndpoints, s.o.Discovery.howToDisableBootstrap("with a list also ")))
 }
 
 // checkOwnURLsFree refuses if an etcd outside the cluster to join already uses a peer URL of this

@@ -31,7 +31,8 @@ func (f Failure) plan(p Policy, text string) *Plan {
 	case p.Group && f.Secret != "":
 		return refuse(f.Denied, text, missingSecretHint(f.Secret))
 	case p.HasSecret && f.Denied == TLSFailed && f.Secret == "":
-		return refuse(f.Denied, text, advise("this host has a secret: check that the addresses are those of its cluster, and that the members have the same secret; if they do not use the secret yet: %s", f.hint()))
+		return refuse(f.Denied, text, advise("this host has a secret: check that the addresses are those of its cluster, "+
+			"and that the members have the same secret; if they do not use the secret yet: %s", f.hint()))
 	}
 	return refuse(f.Denied, text, f.hint())
 }
@@ -57,7 +58,9 @@ func (f Failure) text() string {
 
 func (f Failure) hint() advice {
 	if f.Secret != "" {
-		return advise("either that host, with the secret %s, or this host has the wrong secret: on the host with the wrong one, run elastic-etcd setup again with the right file, or correct %s, and then try again here; if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
+		return advise("either that host, with the secret %s, or this host has the wrong secret: "+
+			"on the host with the wrong one, run elastic-etcd setup again with the right file, or correct %s, and then try again here; "+
+			"if that host belongs to another cluster, correct the addresses", f.Secret, flagSecretFile)
 	}
 	switch f.AutoTLS {
 	case "":
@@ -65,7 +68,9 @@ func (f Failure) hint() advice {
 	case "peer":
 		return advise("pass %s, as you do to etcd: answers from peer ports are then trusted no more than answers over plain http", flagPeerAutoTLS)
 	}
-	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, and pass %s=FILE; add the certificate of each member that joins later, or give the members certificates signed by a CA (docs/tls-and-auth.md)", flagCACert)
+	return advise("there is no CA, so copy the file fixtures/client/cert.pem from the data directory of every member into one file, "+
+		"and pass %s=FILE; add the certificate of each member that joins later, "+
+		"or give the members certificates signed by a CA (docs/tls-and-auth.md)", flagCACert)
 }
 
 // explainDenial replaces a plan that waits for servers with the denial, if those servers are running and deny access
@@ -77,7 +82,8 @@ func (s searching) explainDenial(plan *Plan) *Plan {
 	if f, found := find(s.o.Failures, func(f Failure) bool { return f.Secret != "" }); found && s.p.Group {
 		// The addresses of a group are reused, so the server may belong to another cluster, and the host keeps waiting.
 		// But it is more likely a member, and then the advice to restore or recover the cluster would do harm.
-		plan = plan.withHint(advise("if %s is a member, %s; if it belongs to another cluster, check why no member answers (docs/group.md)", f.URL, missingSecretHint(f.Secret)))
+		plan = plan.withHint(advise("if %s is a member, %s; "+
+			"if it belongs to another cluster, check why no member answers (docs/group.md)", f.URL, missingSecretHint(f.Secret)))
 	}
 	return cmp.Or(s.o.explainHiddenMembers(s.p), plan)
 }
@@ -85,7 +91,8 @@ func (s searching) explainDenial(plan *Plan) *Plan {
 // missingSecretHint is the hint for a host of a group that lacks the secret with which a member signs. Typically its
 // user data is from an earlier or a later step of a rotation.
 func missingSecretHint(id string) string {
-	return fmt.Sprintf("add the secret %s to the secret file; for a host of the group, do that in the user data, and replace the host; during a rotation, elastic-etcd status with both secrets names the next step", id)
+	return fmt.Sprintf("add the secret %s to the secret file; for a host of the group, do that in the user data, "+
+		"and replace the host; during a rotation, elastic-etcd status with both secrets names the next step", id)
 }
 
 // explainDenialTo returns the plan of a host that the cluster does not permit to do something, or nil.
@@ -136,7 +143,10 @@ func planIfAny(plan *Plan) (Plan, bool) {
 // accessDenial returns the failure with which a running server denies access. A TLS failure is ignored if some member
 // has answered without a quorum, because the missing quorum is then the better explanation.
 func (o Observation) accessDenial() (Failure, bool) {
-	for _, kind := range []Failure{{Denied: AuthFailed, Rotates: true}, {Denied: AuthFailed}, {Denied: AuthRequired}, {Denied: TLSFailed}, {Denied: TLSFailed, Dated: true}} {
+	for _, kind := range []Failure{
+		{Denied: AuthFailed, Rotates: true}, {Denied: AuthFailed}, {Denied: AuthRequired},
+		{Denied: TLSFailed}, {Denied: TLSFailed, Dated: true},
+	} {
 		i := slices.IndexFunc(o.Failures, func(f Failure) bool { return f.isSameKind(kind) && o.isOurAddress(f) })
 		counts := kind.Denied != TLSFailed || !o.answeredWithoutQuorum()
 		if i >= 0 && counts {
@@ -189,11 +199,13 @@ func (o Observation) answeredWithoutQuorum() bool {
 func deniedHint(r Reason) advice {
 	switch r {
 	case AuthRequired:
-		return advise("pass a user with the role root: %s=NAME and %s=FILE (or ELASTIC_ETCD_PASSWORD), or a certificate with that common name (%s, %s)", flagUser, flagPasswordFile, flagCert, flagKey)
+		return advise("pass a user with the role root: %s=NAME and %s=FILE (or ELASTIC_ETCD_PASSWORD), "+
+			"or a certificate with that common name (%s, %s)", flagUser, flagPasswordFile, flagCert, flagKey)
 	case AuthFailed:
 		return advise("check %s, its password and its role root: etcdctl user get NAME, etcdctl user grant-role NAME root", flagUser)
 	}
-	return advise("check %s, %s and %s for client URLs, %s, %s and %s for peer URLs, and the clock of this host", flagCACert, flagCert, flagKey, flagPeerTrustedCAFile, flagPeerCertFile, flagPeerKeyFile)
+	return advise("check %s, %s and %s for client URLs, %s, %s and %s for peer URLs, and the clock of this host",
+		flagCACert, flagCert, flagKey, flagPeerTrustedCAFile, flagPeerCertFile, flagPeerKeyFile)
 }
 
 // checkPermission refuses before the first change if the cluster would not permit this host to

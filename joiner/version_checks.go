@@ -52,7 +52,8 @@ func (r resuming) checkVersionForResume() *Plan {
 	if r.o.EtcdVersion.Known() && r.c.hasAgreedVersion() && r.c.Downgrading && !r.o.EtcdVersion.atLeast(r.c.Version) {
 		return r.c.refuseUnpreparedDowngrade(r.o.EtcdVersion)
 	}
-	if plan := r.o.etcd().refuseCrashingMembers(r.c.ID, r.o.Disk.credibleMembers(r.c.participatingMembers(), r.c.isVerified())); plan != nil && !r.c.hasAgreedVersion() {
+	credible := r.o.Disk.credibleMembers(r.c.participatingMembers(), r.c.isVerified())
+	if plan := r.o.etcd().refuseCrashingMembers(r.c.ID, credible); plan != nil && !r.c.hasAgreedVersion() {
 		return plan
 	}
 	return r.o.etcd().refuseMembersReturn(r.c)
@@ -65,11 +66,15 @@ func (w warner) versionWarning() (text string, warn bool) {
 	switch {
 	case w.o.Disk.State != DiskData || w.o.Disk.Running || w.p.AnyVersion:
 	case !mine.Known():
-		return "the version of this host's etcd is unknown: an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
+		return "the version of this host's etcd is unknown: " +
+			"an etcd more than one minor version newer than the cluster would crash its members (pass --etcd-binary or --etcd-version)", true
 	case found && c.hasAgreedVersion() && !c.Downgrading && !mine.atLeast(c.Version):
-		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
+		return fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: "+
+			"etcd does not start if it is older than its cluster (install etcd %[3]s, or correct --etcd-version)", mine, c.ID, c.Version), true
 	case mine.atLeast(firstDowngradable) && !mine.atLeast(w.o.Disk.StorageVersion): // 3.5 does not check the format
-		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data (install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)", mine, w.o.Disk.StorageVersion), true
+		return fmt.Sprintf("this host's etcd has version %s, and its data has the format of etcd %s: etcd does not start on such data "+
+			"(install etcd %[2]s again, start it, and follow the steps of a downgrade; or correct --etcd-version)",
+			mine, w.o.Disk.StorageVersion), true
 	}
 	return "", false
 }
@@ -84,8 +89,11 @@ func (e ownEtcd) refuseCrashingMembers(cluster ID, members []Member) *Plan {
 }
 
 func (e ownEtcd) refuseTooNew(what string) *Plan {
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: an etcd that is more than one minor version newer would crash its members", e.version, what),
-		advise("nothing was changed: install the previous etcd version or the next minor version, and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)", flagEtcdBinary, flagEtcdVersion))
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and %s: "+
+		"an etcd that is more than one minor version newer would crash its members", e.version, what),
+		advise("nothing was changed: install the previous etcd version or the next minor version, "+
+			"and upgrade all members one minor version at a time (if another etcd binary is used than was checked, pass %s or %s)",
+			flagEtcdBinary, flagEtcdVersion))
 }
 
 func (a admission) checkVersion() *Plan {
@@ -96,23 +104,28 @@ func (a admission) checkVersion() *Plan {
 	case !mine.Known() && a.o.EtcdMissing:
 		return wait(VersionUnknown, "this host's etcd is missing: its version was known earlier in this run", "finish the installation of etcd")
 	case !mine.Known() && a.o.EtcdLate != "":
-		return wait(VersionUnknown, "this host's etcd does not report its version: "+a.o.EtcdLate, advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
+		return wait(VersionUnknown, "this host's etcd does not report its version: "+a.o.EtcdLate,
+			advise("check why this machine is slow, or pass %s=X.Y.Z", flagEtcdVersion))
 	case !mine.Known():
 		return refuse(VersionUnknown, "the version of this host's etcd is unknown, and a wrong version can destroy the cluster",
 			advise("pass %s=PATH or %s=X.Y.Z (to skip the check at your own risk: %s=any)", flagEtcdBinary, flagEtcdVersion, flagEtcdVersion))
 	case a.c.Downgrading:
-		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: no host can join until that is finished", a.c.ID, theirs),
+		return wait(VersionDowngrade, fmt.Sprintf("cluster %s has version %s, and its downgrade is in progress: "+
+			"no host can join until that is finished", a.c.ID, theirs),
 			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
 	case theirs.Known() && mine.mayJoin(theirs), theirs == undecidedVersion && a.c.fitsServers(mine):
 		return a.o.etcd().refuseMembersReturn(a.c)
 	case !theirs.Known(), theirs == undecidedVersion && a.c.everyServer(mine.mayJoin):
 		// No known version is too old for this etcd, so it may fit once the members have agreed on a version.
-		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", a.c.ID), "start all its members, or install their etcd version on this host")
+		return wait(VersionUndecided, fmt.Sprintf("cluster %s has not agreed on a version yet", a.c.ID),
+			"start all its members, or install their etcd version on this host")
 	case theirs == undecidedVersion:
-		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: only the same or the next minor version can join safely", mine, a.c.ID, a.c.serverVersionsText()),
+		return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and members of cluster %s have version %s: "+
+			"only the same or the next minor version can join safely", mine, a.c.ID, a.c.serverVersionsText()),
 			"install the etcd version of the members on this host")
 	}
-	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: only the same or the next minor version can join safely", mine, a.c.ID, theirs),
+	return refuse(VersionSkew, fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: "+
+		"only the same or the next minor version can join safely", mine, a.c.ID, theirs),
 		fmt.Sprintf("install etcd %s or %s on this host, or upgrade the cluster first", theirs, theirs.Next()))
 }
 
@@ -149,7 +162,8 @@ func (e ownEtcd) refuseMembersReturnAmong(id ID, met []Member) *Plan {
 
 func (e ownEtcd) membersReturnRefusal(m Member, id ID) *Plan {
 	d := removedMembersReturn()
-	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s)", e, describe(m), id, m.PeerURLs, m.release(), d.Effect, d.reference()),
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and member %s of cluster %s at %q is %s: %s (%s)",
+		e, describe(m), id, m.PeerURLs, m.release(), d.Effect, d.reference()),
 		d.Workaround+"; until then, do not run etcd 3.6 on this host either: elastic-etcd status shows the versions")
 }
 
@@ -161,7 +175,8 @@ func (o Observation) checkLostPromotions(p Policy) *Plan {
 		return nil
 	}
 	d := promotionLost()
-	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners (%d): %s (%s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.reference()),
+	return refuse(EtcdDefect, fmt.Sprintf("this host's etcd is %s, and the data directory %q still lists voters as learners "+
+		"(%d): %s (%s)", o.etcd(), p.DataDir, o.Disk.LostPromotions, d.Effect, d.reference()),
 		"install etcd 3.5.26 or a later 3.5 on this host, start it once, and then upgrade to 3.6")
 }
 
@@ -172,7 +187,9 @@ func (c Cluster) checkLearnerUpdate(m Member) *Plan {
 	if !found || !m.Learner {
 		return nil
 	}
-	return refuse(EtcdDefect, fmt.Sprintf("learner %s of cluster %s is listed at %q, but this host, which has its data, has another address; its peer URLs are not updated, because etcd %s of member %s has a defect: %s (%s)", describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.reference()),
+	return refuse(EtcdDefect, fmt.Sprintf("learner %s of cluster %s is listed at %q, but this host, which has its data, "+
+		"has another address; its peer URLs are not updated, because etcd %s of member %s has a defect: %s (%s)",
+		describe(m), c.ID, m.PeerURLs, by.release(), describe(by), d.Effect, d.reference()),
 		fmt.Sprintf("remove the learner, and this host joins as a new member: etcdctl member remove %s", m.ID))
 }
 

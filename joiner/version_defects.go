@@ -105,8 +105,9 @@ func Defects() []Defect {
 		addsRefused(),
 		{
 			Name: "peer-stays-lost", During: []Operation{DuringAdd, DuringRemove},
-			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}, {Version{3, 7}, 0, notFixed}},
-			Effect:     "after a network failure, a member can believe that a healthy peer is lost until one of the two restarts, and refuse membership changes (unhealthy cluster)",
+			Affected: []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}, {Version{3, 7}, 0, notFixed}},
+			Effect: "after a network failure, a member can believe that a healthy peer is lost until one of the two restarts, " +
+				"and refuse membership changes (unhealthy cluster)",
 			Upstream:   []int{14523},
 			Workaround: "send the change to another member (etcdctl --endpoints), or restart the one that refuses it",
 			Handling:   "sends the change to another member",
@@ -122,8 +123,9 @@ func Defects() []Defect {
 		},
 		{
 			Name: "nested-txn-unchecked", During: []Operation{DuringAccess},
-			Affected:   []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
-			Effect:     "etcd checks no permission inside a nested transaction, so every client that can connect to the port can read and write all keys, even without a login",
+			Affected: []Releases{{Version{3, 4}, 0, 42}, {Version{3, 5}, 0, 28}, {Version{3, 6}, 0, 9}},
+			Effect: "etcd checks no permission inside a nested transaction, " +
+				"so every client that can connect to the port can read and write all keys, even without a login",
 			Upstream:   []int{},
 			Advisory:   "CVE-2026-33343",
 			Workaround: "upgrade etcd, or give certificates only to applications that may see all keys",
@@ -143,7 +145,8 @@ func Defects() []Defect {
 			Name: "nospace-skips-auth", During: []Operation{DuringAccess},
 			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}},
 			FixedMinor: Version{3, 6},
-			Effect:     "while the NOSPACE alarm is raised, every client that can connect to the port can delete keys and switch auth off, even with a certificate that has no login. Such a client can also fill the database with leases",
+			Effect: "while the NOSPACE alarm is raised, every client that can connect to the port can delete keys and switch auth off, " +
+				"even with a certificate that has no login. Such a client can also fill the database with leases",
 			Upstream:   []int{22386},
 			Workaround: "upgrade etcd to 3.6, or give certificates only to applications that may change all keys",
 			Handling:   "client add and client remove warn",
@@ -152,7 +155,8 @@ func Defects() []Defect {
 			Name: "txn-diverges", During: []Operation{DuringUse},
 			Affected:   []Releases{{Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, notFixed}, {Version{3, 6}, 0, notFixed}},
 			FixedMinor: Version{3, 7},
-			Effect:     "a transaction that writes, and reads a compacted or future revision, fails on the member that receives it and succeeds on the others, so their data diverges permanently",
+			Effect: "a transaction that writes, and reads a compacted or future revision, " +
+				"fails on the member that receives it and succeeds on the others, so their data diverges permanently",
 			Upstream:   []int{18667, 21432},
 			Workaround: "do not specify a revision in a transaction that writes, especially not a revision from before a restore or a recovery",
 			Handling:   "maintain finds the member that differs when it compares the hashes",
@@ -185,7 +189,8 @@ func promotionLost() Defect {
 		Effect:     "the promotion of a learner is missing in the database: after a direct upgrade to 3.6, no member starts (too many learner members in cluster)",
 		Upstream:   []int{19557, 20793},
 		Workaround: "run etcd 3.5.26 or later on every member before the upgrade to 3.6",
-		Handling:   "adds this host as a voter if there is more than one voter and --learner=always is not set; otherwise warns. Refuses to start etcd 3.6 on data with which it would crash",
+		Handling: "adds this host as a voter if there is more than one voter and --learner=always is not set; " +
+			"otherwise warns. Refuses to start etcd 3.6 on data with which it would crash",
 	}
 }
 
@@ -225,7 +230,10 @@ func updateForgetsLearner() Defect {
 func addsRefused() Defect {
 	return Defect{
 		Name: "adds-refused", During: []Operation{DuringAdd},
-		Affected:   []Releases{{Version{3, 1}, 0, notFixed}, {Version{3, 2}, 0, notFixed}, {Version{3, 3}, 0, notFixed}, {Version{3, 4}, 0, notFixed}, {Version{3, 5}, 0, 30}, {Version{3, 6}, 0, 11}},
+		Affected: []Releases{
+			{Version{3, 1}, 0, notFixed}, {Version{3, 2}, 0, notFixed}, {Version{3, 3}, 0, notFixed}, {Version{3, 4}, 0, notFixed},
+			{Version{3, 5}, 0, 30}, {Version{3, 6}, 0, 11},
+		},
 		Effect:     "etcd refuses to add a member while any voter is down, even with a quorum (unhealthy cluster)",
 		Upstream:   []int{21640},
 		Workaround: "start the voter, or remove it first: --join-strategy=prune",

@@ -79,21 +79,26 @@ func (u upgrading) checkOneMinorVersion() *Plan {
 	case !to.atLeast(of):
 		return u.c.refuseOlderEtcd(to)
 	case u.c.Downgrading:
-		return wait(VersionDowngrade, fmt.Sprintf("a downgrade of cluster %s to %s is in progress", u.c.ID, of), "finish the downgrade, or cancel it: etcdctl downgrade cancel")
+		return wait(VersionDowngrade, fmt.Sprintf("a downgrade of cluster %s to %s is in progress", u.c.ID, of),
+			"finish the downgrade, or cancel it: etcdctl downgrade cancel")
 	case to == of.Next():
 		return nil
 	case u.c.everyServer(func(v Version) bool { return v != of && to.mayJoin(v) }):
-		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of), "start all its members, and wait a few seconds")
+		return wait(VersionUndecided, fmt.Sprintf("all members that answer are newer than cluster %s, which still has version %s", u.c.ID, of),
+			"start all its members, and wait a few seconds")
 	}
-	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: it would crash the other members", u.o.etcd(), u.c.ID, of),
+	return refuse(VersionSkew, fmt.Sprintf("etcd %s is more than one minor version newer than cluster %s, which has version %s: "+
+		"it would crash the other members", u.o.etcd(), u.c.ID, of),
 		fmt.Sprintf("upgrade all members to %s first", of.Next()))
 }
 
 // refuseUnpreparedDowngrade refuses to start an older etcd before the cluster has prepared the downgrade. etcd prepares
 // it only while all members run the newer version.
 func (c Cluster) refuseUnpreparedDowngrade(older Version) *Plan {
-	return refuse(VersionDowngrade, fmt.Sprintf("this host's etcd has version %s, but the downgrade of cluster %s from %s is not prepared: starting this etcd would prevent the preparation", older, c.ID, c.Version),
-		fmt.Sprintf("install etcd %[1]s again, start it, and wait until the following command reports that etcd %[2]s may run: elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
+	return refuse(VersionDowngrade, fmt.Sprintf("this host's etcd has version %s, but the downgrade of cluster %s from %s is not prepared: "+
+		"starting this etcd would prevent the preparation", older, c.ID, c.Version),
+		fmt.Sprintf("install etcd %[1]s again, start it, and wait until the following command reports that etcd %[2]s may run: "+
+			"elastic-etcd upgrade-check --to=%[2]s.PATCH", c.Version, older))
 }
 
 var firstDowngradable = Version{3, 6}
@@ -104,13 +109,15 @@ func (c Cluster) refuseOlderEtcd(to Version) *Plan {
 	text := fmt.Sprintf("etcd %s is older than cluster %s, which has version %s", to, c.ID, c.Version)
 	switch {
 	case !c.Version.atLeast(firstDowngradable):
-		return refuse(VersionSkew, text, fmt.Sprintf("etcd %s does not support downgrades: restore a snapshot from before the upgrade (elastic-etcd restore)", c.Version))
+		return refuse(VersionSkew, text, fmt.Sprintf("etcd %s does not support downgrades: "+
+			"restore a snapshot from before the upgrade (elastic-etcd restore)", c.Version))
 	case to.Next() != c.Version:
 		return refuse(VersionSkew, text, "downgrade by one minor version at a time")
 	case c.Downgrading:
 		return wait(VersionDowngrade, text+" until its downgrade is prepared", "keep all members running, and wait a few seconds")
 	}
-	return refuse(VersionSkew, text, fmt.Sprintf("save a snapshot (elastic-etcd snapshot save), then run: etcdctl downgrade validate %[1]s && etcdctl downgrade enable %[1]s", to))
+	return refuse(VersionSkew, text, fmt.Sprintf("save a snapshot (elastic-etcd snapshot save), "+
+		"then run: etcdctl downgrade validate %[1]s && etcdctl downgrade enable %[1]s", to))
 }
 
 // awaitOwnVersion waits until this host's etcd has reported its release and the version of its data, unless it is
@@ -120,7 +127,8 @@ func (u upgrading) awaitOwnVersion() *Plan {
 	if u.own.ID == 0 || sameMinor || u.own.release().Known() || u.o.Disk.isStopped(u.p, u.own) {
 		return nil
 	}
-	return wait(VersionUnknown, fmt.Sprintf("this host's member %s did not report its version, so it is not known whether etcd %s can replace it", describe(u.own), u.o.EtcdVersion),
+	return wait(VersionUnknown, fmt.Sprintf("this host's member %s did not report its version, "+
+		"so it is not known whether etcd %s can replace it", describe(u.own), u.o.EtcdVersion),
 		"let this host reach the client URL of its own member: elastic-etcd status shows why it does not")
 }
 
@@ -140,7 +148,8 @@ func (u upgrading) checkUpgradeDefects() *Plan {
 		older := slices.DeleteFunc(d.affectedMembers(u.c.Members), func(m Member) bool { return m.Version.atLeast(u.o.EtcdVersion) })
 		if len(older) > 0 && slices.Contains(d.During, DuringUpgrade) {
 			m := older[0]
-			return refuse(EtcdDefect, fmt.Sprintf("member %s runs etcd %s, which must not be upgraded to %s: %s (%s)", describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.reference()), d.Workaround)
+			return refuse(EtcdDefect, fmt.Sprintf("member %s runs etcd %s, which must not be upgraded to %s: %s (%s)",
+				describe(m), m.release(), u.o.EtcdVersion, d.Effect, d.reference()), d.Workaround)
 		}
 	}
 	return u.o.checkLostPromotions(u.p)
@@ -168,7 +177,8 @@ func (u upgrading) awaitOtherHosts() *Plan {
 func (u upgrading) awaitOthersHealthy() *Plan {
 	for _, m := range u.c.Members {
 		if m.ID != u.s.Self && !u.s.Takes(m) {
-			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not healthy, and an upgrade requires all other members to be healthy", describe(m)), "start it, or remove it if it is dead: elastic-etcd evict "+m.ID.String())
+			return wait(QuorumAtRisk, fmt.Sprintf("member %s is not healthy, and an upgrade requires all other members to be healthy", describe(m)),
+				"start it, or remove it if it is dead: elastic-etcd evict "+m.ID.String())
 		}
 	}
 	return nil
@@ -183,7 +193,9 @@ func (u upgrading) awaitOtherVersions() *Plan {
 	}
 	for _, m := range u.c.Members {
 		if m.ID != u.s.Self && !m.release().Known() {
-			return wait(VersionUnknown, fmt.Sprintf("member %s did not report its version to this host, and some versions have a defect that harms an upgrade", describe(m)), "let this host reach the client URL of that member")
+			return wait(VersionUnknown, fmt.Sprintf("member %s did not report its version to this host, "+
+				"and some versions have a defect that harms an upgrade", describe(m)),
+				"let this host reach the client URL of that member")
 		}
 	}
 	return nil
@@ -278,7 +290,10 @@ type upgradeCondition struct {
 }
 
 var upgradeConditions = []upgradeCondition{
-	{to: Version{3, 5}, text: "etcd does not support this rolling upgrade while auth is on: until all members run 3.5, do not add users or change passwords with etcdctl (password-emptied, etcd#11943), and do not run etcdctl auth status, which crashes older 3.4 releases; meanwhile, a client with a password and several endpoints can stall for seconds, because 3.4 and 3.5 reject each other's auth tokens"},
+	{to: Version{3, 5}, text: "etcd does not support this rolling upgrade while auth is on: " +
+		"until all members run 3.5, do not add users or change passwords with etcdctl (password-emptied, etcd#11943), " +
+		"and do not run etcdctl auth status, which crashes older 3.4 releases; meanwhile, " +
+		"a client with a password and several endpoints can stall for seconds, because 3.4 and 3.5 reject each other's auth tokens"},
 	{to: Version{3, 6}, minPatch: 32},
 	{to: Version{3, 7}, minPatch: 11},
 }
@@ -349,7 +364,8 @@ func (u imageUpgrade) checkImageVersion() *Plan {
 	case mine == theirs:
 		return nil
 	case mine != theirs.Next():
-		return waitForImage(fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: an upgrade cannot skip a minor version", mine, u.c.ID, theirs),
+		return waitForImage(fmt.Sprintf("this host's etcd has version %s, and cluster %s has version %s: "+
+			"an upgrade cannot skip a minor version", mine, u.c.ID, theirs),
 			fmt.Sprintf("replace all hosts with an image that has etcd %s first", theirs.Next()))
 	case listed && u.o.Added: // the conditions held a moment ago, and the cluster waits for this member
 		return nil
@@ -358,7 +374,8 @@ func (u imageUpgrade) checkImageVersion() *Plan {
 }
 
 func (u imageUpgrade) waitForNewerImage(because string, needed Version) *Plan {
-	return waitForImage(fmt.Sprintf("this host's etcd has version %s, and %s: no old member is left, so an older image cannot undo the upgrade", u.o.EtcdVersion, because),
+	return waitForImage(fmt.Sprintf("this host's etcd has version %s, and %s: "+
+		"no old member is left, so an older image cannot undo the upgrade", u.o.EtcdVersion, because),
 		fmt.Sprintf("launch hosts from an image that has etcd %s; a downgrade requires logging in to the members (docs/restart.md)", needed))
 }
 
@@ -392,7 +409,8 @@ func (u imageUpgrade) upgradeObstacle() *Plan {
 		return u.waitForUpgradeCondition(u.c.UpgradeObstacle, "fix the problem described above")
 	}
 	if v2 := u.c.V2; v2.At != "" && u.c.Version.Next() == firstWithoutV2 {
-		return u.waitForUpgradeCondition(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd", "move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
+		return u.waitForUpgradeCondition(v2.At+" serves the v2 API, and a single write through that API would crash the new etcd",
+			"move the clients to the v3 API, and remove --enable-v2 from all members (docs/restart.md)")
 	}
 	for _, m := range old {
 		if plan := u.memberObstacle(m); plan != nil {
@@ -427,7 +445,8 @@ func (u imageUpgrade) memberObstacle(m Member) *Plan {
 			"its host tries every hour to make etcd save a raft snapshot; to see why that fails, run there: journalctl -u elastic-etcd-maintain.service")
 	}
 	return u.waitForUpgradeCondition("the host of "+who+" has not published whether its data is ready",
-		"wait a minute; if the problem persists, check that the host was set up with --group and the same secret, that its clock is right, and that elastic-etcd-maintain.timer runs there")
+		"wait a minute; if the problem persists, check that the host was set up with --group and the same secret, "+
+			"that its clock is right, and that elastic-etcd-maintain.timer runs there")
 }
 
 func (u imageUpgrade) waitForUpgradeCondition(why, hint string) *Plan {

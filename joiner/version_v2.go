@@ -82,7 +82,8 @@ func (w warner) oldEntriesWarning() (text string, warn bool) {
 	if !w.o.Disk.V2.OldEntries || !w.o.EtcdVersion.CrashesOnOldEntries() {
 		return "", false
 	}
-	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 or older after its last raft snapshot", w.o.etcd(), w.p.DataDir), true
+	return fmt.Sprintf("etcd %s would crash at startup, because the write-ahead log in %q has entries of etcd 3.5 "+
+		"or older after its last raft snapshot", w.o.etcd(), w.p.DataDir), true
 }
 
 // checkOldEntries refuses to start an etcd that would crash on this host's log.
@@ -92,7 +93,8 @@ func (r resuming) checkOldEntries() *Plan {
 	case !crashes:
 		return nil
 	case r.o.clusterToRunIn().Version.CrashesOnOldEntries():
-		return refuse(VersionSkew, text, "an older etcd cannot run in this cluster, so archive this data and get a copy from the other members: elastic-etcd repair --yes")
+		return refuse(VersionSkew, text, "an older etcd cannot run in this cluster, "+
+			"so archive this data and get a copy from the other members: elastic-etcd repair --yes")
 	}
 	return refuse(VersionSkew, text, "nothing is lost: go back to the etcd that this host ran before, and use elastic-etcd upgrade; "+
 		"for an upgrade by hand, wait until all members run 3.6, and then restart this one once with ETCD_SNAPSHOT_COUNT=1, and once more without it")
@@ -139,7 +141,8 @@ func (w warner) v2Warning() (text string, warn bool) {
 	if c == nil || w.o.Disk.State != DiskFresh || !w.o.LeavesV2(*c) || !c.everyServer(Version.HasV2) {
 		return "", false
 	}
-	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: to find out, run there: elastic-etcd upgrade-check --to=%[1]s", w.o.etcd(), c.ID), true
+	return fmt.Sprintf("etcd %s crashes if clients of the v2 API have used cluster %s, and only the data of a member shows that: "+
+		"to find out, run there: elastic-etcd upgrade-check --to=%[1]s", w.o.etcd(), c.ID), true
 }
 
 // checkV2DataRemoved refuses an upgrade after which etcd would crash on v2 data.
@@ -159,9 +162,11 @@ func (u upgrading) v2Caveat() string {
 	case own.V2.hasContent():
 		return fmt.Sprintf("; the new etcd drops the %s", own.V2.description())
 	case own.State != DiskData || own.V2.Unread != "":
-		return "; it is not known whether the data has keys of the v2 API, on which the new etcd would crash: " + cmp.Or(own.V2.Unread, own.Unread, "pass the data directory of this host's etcd (--data-dir)")
+		return "; it is not known whether the data has keys of the v2 API, on which the new etcd would crash: " +
+			cmp.Or(own.V2.Unread, own.Unread, "pass the data directory of this host's etcd (--data-dir)")
 	case u.c.V2.At != "":
-		return fmt.Sprintf("; %s serves the v2 API, and a single write or quorum read through that API would crash the new etcd: first remove --enable-v2 from all members", u.c.V2.At)
+		return fmt.Sprintf("; %s serves the v2 API, and a single write or quorum read through that API would crash the new etcd: "+
+			"first remove --enable-v2 from all members", u.c.V2.At)
 	}
 	return ""
 }
