@@ -50,8 +50,12 @@
 //   - Silent, [Silence]: unreachable from this host, and the down-since record of such a member.
 //   - [Foresee], [Rehearse]: a dry run.
 //
-// Most rules are functions that return a *Plan. A rule whose name starts with "check" returns nil if it has no
-// objection, and otherwise the refusal or the wait. "This host" is the host that makes the decision.
+// # Rules
+//
+// A situation is a type that holds its input, such as resuming, joining or leaving. Its rules are methods that return a
+// *Plan, or nil if they do not apply. They are listed in the order of evaluation, in a call of first or in a switch, and
+// explain then passes the plan through a list of explanations. A rule whose name starts with "check" returns nil if it
+// has no objection, and otherwise the refusal or the wait. "This host" is the host that makes the decision.
 //
 // # Files
 //
@@ -73,5 +77,5 @@
 //	trust        which answers to accept, which cluster is this host's, and denied access
 //
 // The other files hold the input of a decision (policy, observation, preflight), its result (plan, hint, reasons),
-// the loop that executes it (run), and its replay (decision).
+// the loop that executes it (run), its replay (decision), and helpers (list, url).
 package joiner
