@@ -67,10 +67,13 @@ func (a admission) checkOwnScheme() *Plan {
 }
 
 // otherPeerURLs returns the peer URLs of the started members other than this host.
-func (a admission) otherPeerURLs() []string {
-	return peerURLsOf(except(a.c.Members, func(m Member) bool {
-		return !m.Started() || m.ID == a.o.Disk.MemberID || overlap(m.PeerURLs, a.p.PeerURLs)
-	}))
+func (a admission) otherPeerURLs() (urls []string) {
+	for _, m := range a.c.Members {
+		if m.Started() && m.ID != a.o.Disk.MemberID && !overlap(m.PeerURLs, a.p.PeerURLs) {
+			urls = append(urls, m.PeerURLs...)
+		}
+	}
+	return urls
 }
 
 // checkCertificateForJoin checks the peer certificate before a join. If the members might accept the certificate
