@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -31,71 +30,84 @@ import (
 // each run.
 const MessageID = logging.MessageID
 
-// app holds the state of one invocation.
+// app is one invocation. It consists of the parts that all commands share, and each command's type embeds it.
 type app struct {
-	args   []string
-	env    environ.Vars
-	stdout io.Writer
-	stderr io.Writer
+	in       *input
+	term     *terminal
+	flags    flagBuilder
+	loader   *configLoader
+	resolver resolver
+	sandbox  *confiner
+	hosts    connector
+}
 
-	hostRoot string // prefix of the paths of the host's configuration; empty except in tests
-
-	// restrict irrevocably limits the process to the given rights. If nil, there is no sandbox.
-	restrict func(sandbox.Rights) error
-
-	helpErr error // the error from printing a help page, if any
-
-	// The values of the flags that several commands share. A flag of a single command is stored in
-	// that command's own type.
-	options    settings.Options
-	logOptions logging.Options
-	common     commonOptions
+// input is what an invocation was given: its command line, its environment, and the values of the flags that several
+// commands share. A flag of a single command is stored in that command's own type.
+type input struct {
+	args []string
+	env  environ.Vars
 	// inheritedEnv is the environment that this process started with. Unlike env, it never has variables
 	// added or dropped.
 	inheritedEnv environ.Vars
+	hostRoot     string // prefix of the paths of the host's configuration; empty except in tests
+
+	options settings.Options
 	// wrapperPassesEnv is not in options, because it describes etcd's unit and not the cluster. See
 	// etcdconf.Config.WrapperPassesEnv.
 	wrapperPassesEnv bool
+	etcdFile         string // --config-file
 
-	// hostConfig is the host's configuration. It is nil until useConfig has applied it to env and the flags.
-	hostConfig *conffile.Config
-	// ignoresConfig is set by a command that gets all its settings from elsewhere, and so must not
-	// read the host's configuration.
-	ignoresConfig bool
+	// Many commands define these flags. Only one command runs, so they can share the storage.
+	unit, config string
+	unitGiven    bool
 }
+
+func newApp(in input, stdout, stderr io.Writer) *app {
+	a := &app{in: &in, term: &terminal{stdout: stdout, stderr: stderr}, sandbox: &confiner{options: &in.options}}
+	a.flags = flagBuilder{in: a.in, term: a.term}
+	a.loader = &configLoader{in: a.in, term: a.term}
+	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}
+	a.hosts = connector{in: a.in, term: a.term, resolver: a.resolver, sandbox: a.sandbox}
+	return a
+}
+
+// blankApp returns an app that never runs, for looking at its commands and flags.
+func blankApp() *app { return newApp(input{}, nil, nil) }
 
 // Main runs the command line of this process, and returns the exit code.
 func Main(ctx context.Context) int {
-	return (&app{args: os.Args, env: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, restrict: sandbox.Restrict}).run(ctx)
+	a := newApp(input{args: os.Args, env: os.Environ()}, os.Stdout, os.Stderr)
+	a.sandbox.restrict = sandbox.Restrict
+	return a.run(ctx)
 }
 
 // Run runs one command line, including the program name, and returns the exit code. Variables are
 // read from env only. Standard output gets the complete result or nothing. Unlike Main, it never
 // sandboxes the process.
 func Run(ctx context.Context, args, env []string, stdout, stderr io.Writer) int {
-	return (&app{args: args, env: env, stdout: stdout, stderr: stderr}).run(ctx)
+	return newApp(input{args: args, env: env}, stdout, stderr).run(ctx)
 }
 
 func (a *app) run(ctx context.Context) int {
-	a.inheritedEnv = a.env
-	a.env = conffile.CompleteEnv(ctx, a.hostRoot, a.env)
-	err := a.root().Run(ctx, multiCall(a.args))
-	if a.helpErr != nil {
-		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.helpErr))
+	a.in.inheritedEnv = a.in.env
+	a.in.env = conffile.CompleteEnv(ctx, a.in.hostRoot, a.in.env)
+	err := a.root().Run(ctx, multiCall(a.in.args))
+	if a.term.helpErr != nil {
+		err = exit.Unexpected(fmt.Errorf("write the help: %w", a.term.helpErr))
 	}
 	if err == nil {
 		return 0
 	}
 	var failed *exit.Error
 	if !errors.As(err, &failed) {
-		failed = help.UsageError(err, help.CommandNames(new(app).root())) // the flag library returns usage errors only
+		failed = help.UsageError(err, help.CommandNames(blankApp().root())) // the flag library returns usage errors only
 	}
 	a.reportFailure(failed)
 	if ctx.Err() != nil && failed.Code == exit.CodeUnexpected {
 		return joiner.ExitNotNow // systemd must not treat an interruption by a signal as a failure
 	}
-	if a.isGate() && ctx.Err() == nil {
-		return apply.FailUnit(ctx, failed.Code, a.stderr)
+	if a.in.isGate() && ctx.Err() == nil {
+		return apply.FailUnit(ctx, failed.Code, a.term.stderr)
 	}
 	return failed.Code
 }
@@ -117,13 +129,13 @@ var mainFlags = []string{"secret-file", "hosts", "address", "new", "name", "etcd
 
 func (a *app) root() *cli.Command {
 	decide := &printCmd{app: a}
-	root := a.command(&cli.Command{
+	root := &cli.Command{
 		Name:        "elastic-etcd",
 		Usage:       "set up, operate and recover etcd clusters",
 		UsageText:   "elastic-etcd " + help.GlobalOptions + " [COMMAND [options]]",
 		Description: description,
-		Flags:       slices.Concat(a.decisionFlags(), decide.flags(), a.loggingFlags()),
-		Action:      a.withEnv(withoutArguments(decide.run)),
+		Flags:       slices.Concat(a.flags.decision(), decide.outputFlags(), a.flags.logging()),
+		Action:      a.loader.withEnv(withoutArguments(decide.run)),
 		Commands: slices.Concat(
 			help.GroupCommands("Set up", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
 			help.GroupCommands("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a),
@@ -135,18 +147,10 @@ func (a *app) root() *cli.Command {
 		),
 		HideVersion: true, // -v is the log level
 		Suggest:     false,
-	})
+	}
+	a.term.attach(root)
 	help.InstallAll(root, mainFlags)
 	return root
-}
-
-// command applies the settings that all commands share. It sets the output streams, and keeps the flag
-// library from printing the help page after an error.
-func (a *app) command(c *cli.Command) *cli.Command {
-	c.Writer, c.ErrWriter = helpWriter{a.stdout, &a.helpErr}, a.stderr
-	c.ExitErrHandler = func(context.Context, *cli.Command, error) {}
-	c.OnUsageError = help.OnUsageError
-	return c
 }
 
 const description = `Create a secret, and run setup on each host. From then on, elastic-etcd runs before every start
@@ -166,13 +170,3 @@ If etcd must not start, it prints nothing there. The log goes to standard error.
 
 EXIT STATUS: 0 success, 1 unexpected error, 2 invalid usage, 3 no failure tolerated (status),
 4 problems found (doctor), 6 not configured, 75 try again later, 78 refused: needs an operator.`
-
-func (a *app) logger() (*logrus.Logger, error) { return logging.New(a.logOptions, a.stderr) }
-
-// warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
-// warning is dropped, and app.open reports the invalid flag later.
-func (a *app) warnf(format string, args ...any) {
-	if log, err := a.logger(); err == nil {
-		log.Warnf(format, args...)
-	}
-}

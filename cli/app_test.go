@@ -52,7 +52,7 @@ func elasticOnce(t *testing.T, env []string, args ...string) (code int, stdout, 
 // machine may listen at 2379.
 func runIsolated(ctx context.Context, t *testing.T, args, env []string, stdout, stderr io.Writer) int {
 	env = append(slices.Clone(env), closedClientPort)
-	return (&app{args: args, env: env, stdout: stdout, stderr: stderr, hostRoot: t.TempDir()}).run(ctx)
+	return newApp(input{args: args, env: env, hostRoot: t.TempDir()}, stdout, stderr).run(ctx)
 }
 
 const closedClientPort = "ELASTIC_ETCD_CLIENT_PORT=1"
@@ -258,7 +258,7 @@ func TestHelp(t *testing.T) {
 		}
 	}
 	_, topic, _ := elastic(t, nil, "help", "options")
-	for _, f := range new(app).root().Flags {
+	for _, f := range blankApp().root().Flags {
 		name := f.Names()[0]
 		shows := regexp.MustCompile(`(?m)^   --?` + name + `\s`).MatchString
 		if shows(topic) != f.(cli.VisibleFlag).IsVisible() || shows(stdout) != slices.Contains(mainFlags, name) {
@@ -284,7 +284,7 @@ func describes(page, flag string) bool {
 // TestHelpPages: each page has an example, describes the flags that its examples use, and has lines
 // that fit.
 func TestHelpPages(t *testing.T) {
-	root := new(app).root()
+	root := blankApp().root()
 	checkHelp(t, root.Name, root)
 	for _, c := range help.DocumentedCommands(root) {
 		checkHelp(t, c.Name, c)
@@ -384,7 +384,7 @@ func TestTimeoutWithoutVerdict(t *testing.T) {
 // parsed returns the app after it has read a command line and its variables.
 func parsed(t *testing.T, args ...string) *app {
 	t.Helper()
-	a := &app{stdout: io.Discard, stderr: io.Discard, hostRoot: t.TempDir()}
+	a := newApp(input{hostRoot: t.TempDir()}, io.Discard, io.Discard)
 	root := a.root()
 	idle(root)
 	if err := root.Run(t.Context(), append([]string{"elastic-etcd"}, args...)); err != nil {

@@ -20,18 +20,6 @@ func withoutArguments(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// withTextOrJSON wraps a command that takes no positional arguments, and that has formatFlag. It
-// rejects an unknown format before the command does anything.
-func (a *app) withTextOrJSON(action func(ctx context.Context, c *cli.Command, asJSON bool) error) cli.ActionFunc {
-	return withoutArguments(func(ctx context.Context, c *cli.Command) error {
-		asJSON, err := a.wantsJSON()
-		if err != nil {
-			return err
-		}
-		return action(ctx, c, asJSON)
-	})
-}
-
 // noArguments returns a usage error if a command has positional arguments.
 func noArguments(c *cli.Command) error {
 	names := help.CommandNames(c)

@@ -20,7 +20,7 @@ type adoptCmd struct {
 
 func adoptCommand(a *app) *cli.Command {
 	cmd := &adoptCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "adopt",
 		Usage:     "let elastic-etcd manage an etcd that is already running on this host",
 		UsageText: "elastic-etcd adopt [--yes] [--unit UNIT] [-o text|json] " + help.GlobalOptions,
@@ -41,27 +41,27 @@ EXIT STATUS:
    78   the host already has another configuration, access was denied, or etcd would not start`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "write the configuration, instead of only showing it"},
-			a.unitFlagWithUsage("systemd `unit` that runs etcd (default: detected from the running etcd)"),
-			a.formatFlag(),
+			a.flags.unitWithUsage("systemd `unit` that runs etcd (default: detected from the running etcd)"),
+			a.flags.format(),
 		},
-		Action: a.withEnv(a.withTextOrJSON(cmd.run)),
-	})
+		Action: a.loader.withEnv(a.term.withTextOrJSON(cmd.run)),
+	}
 }
 
 func (cmd *adoptCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
 	run := adopt.Command{
 		Yes:              cmd.yes,
-		Unit:             cmd.common.unit,
-		WrapperPassesEnv: cmd.wrapperPassesEnv,
-		Options:          cmd.options,
-		Env:              cmd.env,
+		Unit:             cmd.in.unit,
+		WrapperPassesEnv: cmd.in.wrapperPassesEnv,
+		Options:          cmd.in.options,
+		Env:              cmd.in.env,
 		Checker:          configChecker(),
 	}
 	report, err := run.Run(ctx, givenFlags(c))
 	if err != nil {
 		return err
 	}
-	return exit.Printing("the report", report.Write(cmd.stdout, asJSON))
+	return exit.Printing("the report", report.Write(cmd.term.stdout, asJSON))
 }
 
 // givenFlags returns the flags that were set on the command line or by a variable, and that can be

@@ -22,7 +22,7 @@ type applyCmd struct {
 
 func applyCommand(a *app) *cli.Command {
 	cmd := &applyCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "apply",
 		Usage:     "decide how etcd starts, and configure its systemd unit accordingly",
 		UsageText: "elastic-etcd apply [--unit UNIT] [--standby] " + help.GlobalOptions,
@@ -36,15 +36,15 @@ the unit sets.
 EXAMPLE, in etcd's unit:
    ExecCondition=+/usr/bin/elastic-etcd apply --gate --unit=etcd.service`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "unit", Destination: &cmd.apply.Unit.Unit, Value: "etcd.service", Usage: "systemd `unit` that runs etcd", Sources: a.variable("unit")},
-			a.stringFlag(&cmd.apply.Unit.RuntimeDir, "runtime-dir", generator.RuntimeDir,
+			a.flags.string(&cmd.apply.Unit.Unit, "unit", "etcd.service", "systemd `unit` that runs etcd"),
+			a.flags.string(&cmd.apply.Unit.RuntimeDir, "runtime-dir", generator.RuntimeDir,
 				"systemd unit `directory` in which to write the drop-in"),
 			&cli.StringFlag{Name: "root", Destination: &cmd.apply.Unit.Root, Usage: "write below this `directory` instead of /, and do not contact systemd"},
 			&cli.BoolFlag{Name: "no-reload", Destination: &cmd.apply.Unit.NoReload, Usage: "write the drop-in, but do not reload systemd"},
-			a.stringFlag(&cmd.apply.Unit.EnvFile, "env-file", "",
+			a.flags.string(&cmd.apply.Unit.EnvFile, "env-file", "",
 				"write etcd's variables to this `file`, "+
 					"and refer to it in the drop-in (default: use a file only if an EnvironmentFile= of the unit sets the same variables)"),
-			a.boolFlag(&cmd.standby, "standby", false,
+			a.flags.bool(&cmd.standby, "standby", false,
 				"if the cluster is full, wait for a free slot without a time limit; "+
 					"if no cluster size is set, the number of members at the start of the wait is used"),
 			&cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "join as a learner, because elastic-etcd promote will run once etcd has started"},
@@ -52,46 +52,46 @@ EXAMPLE, in etcd's unit:
 				Usage: "retry every 5 s until etcd can start or is refused; for a oneshot unit that etcd's unit requires"},
 			&cli.BoolFlag{Name: "await-mounts", Destination: &cmd.awaitMounts,
 				Usage: "for OnFailure=: make no decision, but start the unit again once the file systems that it requires are mounted"},
-			a.metricsDirFlag(&cmd.apply.MetricsDir),
+			a.flags.metricsDir(&cmd.apply.MetricsDir),
 			&cli.BoolFlag{Name: "gate", Usage: "for ExecCondition=: make the unit fail if etcd must not start, and let systemd retry unless the refusal is final"},
 		},
 		Action: cmd.run,
-	})
+	}
 }
 
 func (cmd *applyCmd) run(ctx context.Context, c *cli.Command) error {
 	run := &cmd.apply
 	if cmd.awaitMounts {
-		return apply.StartOnceMounted(ctx, run.Unit.Unit, cmd.warnf)
+		return apply.StartOnceMounted(ctx, run.Unit.Unit, cmd.term.warnf)
 	}
-	conf, _ := conffile.Read(cmd.hostRoot)
+	conf, _ := conffile.Read(cmd.in.hostRoot)
 	if conf != nil {
-		cmd.showMistakes(conf)
+		cmd.loader.showMistakes(conf)
 	}
-	cmd.showTypos(conf)
-	run.IsGate, run.EtcdFile, run.HostRoot = cmd.isGate(), cmd.common.etcdFile, cmd.hostRoot
-	run.InheritedEnv, run.Stderr, run.Open = cmd.inheritedEnv, cmd.stderr, cmd.openToApply
+	cmd.loader.showTypos(conf)
+	run.IsGate, run.EtcdFile, run.HostRoot = cmd.in.isGate(), cmd.in.etcdFile, cmd.in.hostRoot
+	run.InheritedEnv, run.Stderr, run.Open = cmd.in.inheritedEnv, cmd.term.stderr, cmd.openToApply
 	run.CheckInput = func(ctx context.Context) error {
 		if err := noArguments(c); err != nil {
 			return err
 		}
-		return cmd.dropUntrustedEnv(ctx)
+		return cmd.loader.dropUntrustedEnv(ctx)
 	}
 	return run.Run(ctx)
 }
 
 func (cmd *applyCmd) openToApply(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-	s, err := cmd.settingsWithBootstrapPermit(ctx, t, confload.Start)
+	s, err := cmd.resolver.settingsWithBootstrapPermit(ctx, t, confload.Start)
 	if err != nil {
 		return nil, err
 	}
-	cmd.revokeBootstrapPermit(s)
+	cmd.hosts.revokeBootstrapPermit(s)
 	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
-	h, err := cmd.openToStart(s, t)
+	h, err := cmd.hosts.openToStart(s, t)
 	if err != nil || cmd.apply.Retry { // a sandbox is permanent, and the next attempt may use another data directory
 		return h, err
 	}
-	if err := cmd.confineHost(h, rightsToApply(s, t, cmd.apply.MetricsDir)); err != nil {
+	if err := cmd.sandbox.confineHost(h, rightsToApply(s, t, cmd.apply.MetricsDir)); err != nil {
 		h.Close()
 		return nil, err
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/client"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
-	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 )
@@ -19,7 +18,7 @@ type authCmd struct {
 
 func authCommand(a *app) *cli.Command {
 	cmd := &authCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "auth",
 		Usage:     "enable authentication in a cluster that was bootstrapped without a secret",
 		UsageText: "elastic-etcd auth COMMAND [options]",
@@ -28,7 +27,7 @@ command for a cluster that was given its secret later.
 
 EXAMPLE:
    elastic-etcd auth enable`,
-		Commands: []*cli.Command{a.command(&cli.Command{
+		Commands: []*cli.Command{{
 			Name:      "enable",
 			Usage:     "enable authentication, with the admin certificate as the login of root",
 			UsageText: "elastic-etcd auth enable [--unit UNIT] " + help.GlobalOptions,
@@ -41,37 +40,15 @@ password.
 
 EXAMPLE:
    elastic-etcd auth enable`,
-			Flags:  []cli.Flag{ignorePatroniFlag(&cmd.ignorePatroni), a.unitFlag(), a.configFlag()},
-			Action: a.withWholeConfig(withoutArguments(cmd.enable)),
-		})},
+			Flags:  []cli.Flag{ignorePatroniFlag(&cmd.ignorePatroni), a.flags.unit(), a.flags.config()},
+			Action: a.loader.withWholeConfig(withoutArguments(cmd.enable)),
+		}},
 		Action: needsCommand,
-	})
+	}
 }
 
 func (cmd *authCmd) enable(ctx context.Context, _ *cli.Command) error {
-	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
+	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		return client.EnableAuth(ctx, h, cluster, cmd.ignorePatroni)
 	})
-}
-
-// asAdmin connects to the cluster as etcd's user root, and calls the function work. That is possible on
-// any host that has the secret. The sandbox then allows writes only below writableDir.
-func (a *app) asAdmin(ctx context.Context, writableDir string, work func(*host.Host, *etcdauth.Cluster) error) error {
-	h, err := a.openReadOnly(ctx, false)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
-	if h.Settings.CAs == nil {
-		return client.ErrNoSecret()
-	}
-	if err := a.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
-		return err
-	}
-	cluster, err := admin.Of(h).Dial(ctx)
-	if err != nil {
-		return err
-	}
-	defer cluster.Close()
-	return work(h, cluster)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func checkConfigCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "check-config",
 		Usage:     "check this host's configuration for errors",
 		UsageText: "elastic-etcd check-config [-o text|json]",
@@ -28,13 +28,11 @@ EXIT STATUS:
     0   there are no errors, but there may be warnings
     6   this host has no configuration
    78   the configuration has errors`,
-		Flags:  []cli.Flag{a.formatFlag()},
-		Action: a.withTextOrJSON(a.checkConfig),
-	})
-}
-
-func (a *app) checkConfig(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	return configChecker().Run(ctx, a.hostRoot, a.stdout, asJSON)
+		Flags: []cli.Flag{a.flags.format()},
+		Action: a.term.withTextOrJSON(func(ctx context.Context, _ *cli.Command, asJSON bool) error {
+			return configChecker().Run(ctx, a.in.hostRoot, a.term.stdout, asJSON)
+		}),
+	}
 }
 
 func configChecker() checkconfig.Checker {

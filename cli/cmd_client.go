@@ -24,7 +24,7 @@ type clientCmd struct {
 
 func clientCommand(a *app) *cli.Command {
 	cmd := &clientCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "client",
 		Usage:     "manage the logins and certificates of applications",
 		UsageText: "elastic-etcd client COMMAND [options]",
@@ -35,7 +35,7 @@ EXAMPLE:
    elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
 		Commands: []*cli.Command{cmd.addCommand(), cmd.renewCommand(), cmd.listCommand(), cmd.removeCommand(), cmd.envCommand()},
 		Action:   needsCommand,
-	})
+	}
 }
 
 func (cmd *clientCmd) outFlag() cli.Flag {
@@ -48,7 +48,7 @@ func (cmd *clientCmd) installedInFlag() cli.Flag {
 }
 
 func (cmd *clientCmd) addCommand() *cli.Command {
-	return cmd.command(&cli.Command{
+	return &cli.Command{
 		Name:      "add",
 		Usage:     "create a login and a certificate, and print how to use them",
 		UsageText: "elastic-etcd client add NAME --prefix PREFIX --out DIR [options] " + help.GlobalOptions,
@@ -77,11 +77,11 @@ EXAMPLE:
 			&cli.BoolFlag{Name: "read-only", Destination: &cmd.readOnly, Usage: "allow the client to read and watch the keys, but not to write them"},
 			&cli.BoolFlag{Name: "replace", Destination: &cmd.replace,
 				Usage: "replace the permissions of an existing client; it also gets a new password, unless --out contains its current one"},
-			cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag(),
+			cmd.flags.format(), cmd.flags.unit(), cmd.flags.config(),
 		},
 		DisableSliceFlagSeparator: true, // a key may contain a comma
-		Action:                    cmd.withWholeConfig(cmd.add),
-	})
+		Action:                    cmd.loader.withWholeConfig(cmd.add),
+	}
 }
 
 func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
@@ -115,7 +115,7 @@ func (cmd *clientCmd) requestedClient(name string) (etcdauth.Client, error) {
 }
 
 func (cmd *clientCmd) renewCommand() *cli.Command {
-	return cmd.command(&cli.Command{
+	return &cli.Command{
 		Name:      "renew",
 		Usage:     "reissue a client's CA file and certificate, and keep its password",
 		UsageText: "elastic-etcd client renew NAME --out DIR [options] " + help.GlobalOptions,
@@ -127,9 +127,9 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 
 EXAMPLE:
    elastic-etcd client renew patroni --out /etc/patroni/etcd`,
-		Flags:  []cli.Flag{cmd.outFlag(), cmd.installedInFlag(), cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
-		Action: cmd.withWholeConfig(cmd.renew),
-	})
+		Flags:  []cli.Flag{cmd.outFlag(), cmd.installedInFlag(), cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
+		Action: cmd.loader.withWholeConfig(cmd.renew),
+	}
 }
 
 func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
@@ -146,7 +146,7 @@ func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
 func (cmd *clientCmd) nameArgument(c *cli.Command) (string, error) {
 	name, err := argument(c, "NAME")
 	if err == nil {
-		_, err = cmd.wantsJSON()
+		_, err = cmd.term.wantsJSON()
 	}
 	if err != nil {
 		return "", err
@@ -164,7 +164,7 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 	if err != nil {
 		return err
 	}
-	return cmd.asAdmin(ctx, string(out), func(h *host.Host, cluster *etcdauth.Cluster) error {
+	return cmd.hosts.asAdmin(ctx, string(out), func(h *host.Host, cluster *etcdauth.Cluster) error {
 		cluster.PeerNames = settings.SplitList(h.Settings.EtcdConf.Get("peer-cert-allowed-cn"))
 		issued, err := write(h, cluster, out)
 		if err != nil {
@@ -172,15 +172,15 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 		}
 		issued.InstalledIn = installedIn
 		client.Complete(ctx, h, cluster, &issued)
-		if cmd.common.format == "json" {
-			return cmd.writeJSON("", "the client", issued.JSON())
+		if cmd.term.format == "json" {
+			return cmd.term.writeJSON("", "the client", issued.JSON())
 		}
-		return cmd.deliver("the client", []byte(issued.Text()))
+		return cmd.term.deliver("the client", []byte(issued.Text()))
 	})
 }
 
 func (cmd *clientCmd) listCommand() *cli.Command {
-	return cmd.command(&cli.Command{
+	return &cli.Command{
 		Name:      "list",
 		Usage:     "list the clients and their permissions",
 		UsageText: "elastic-etcd client list [options] " + help.GlobalOptions,
@@ -190,29 +190,29 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 
 EXAMPLE:
    elastic-etcd client list`,
-		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
-		Action: cmd.withReadableConfig(cmd.withTextOrJSON(cmd.list)),
-	})
+		Flags:  []cli.Flag{cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
+		Action: cmd.loader.withReadableConfig(cmd.term.withTextOrJSON(cmd.list)),
+	}
 }
 
 func (cmd *clientCmd) list(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
+	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		all, err := cluster.List(ctx)
 		if err != nil {
 			return err
 		}
 		if asJSON {
-			return cmd.writeJSON("", "the clients", all)
+			return cmd.term.writeJSON("", "the clients", all)
 		}
 		if !all.Auth {
 			h.Reporter.Log.Warn(etcdauth.AuthIsOff)
 		}
-		return cmd.show("the clients", client.Table(all))
+		return cmd.term.show("the clients", client.Table(all))
 	})
 }
 
 func (cmd *clientCmd) removeCommand() *cli.Command {
-	return cmd.command(&cli.Command{
+	return &cli.Command{
 		Name:      "remove",
 		Usage:     "delete a client's user and role",
 		UsageText: "elastic-etcd client remove NAME [options] " + help.GlobalOptions,
@@ -225,9 +225,9 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 
 EXAMPLE:
    elastic-etcd client remove patroni`,
-		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
-		Action: cmd.withWholeConfig(cmd.remove),
-	})
+		Flags:  []cli.Flag{cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
+		Action: cmd.loader.withWholeConfig(cmd.remove),
+	}
 }
 
 func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
@@ -235,17 +235,17 @@ func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
+	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		removal, err := client.Remove(ctx, h.Reporter.Log, cluster, name)
-		if err != nil || cmd.common.format != "json" {
+		if err != nil || cmd.term.format != "json" {
 			return err
 		}
-		return cmd.writeJSON("", "the removal", removal)
+		return cmd.term.writeJSON("", "the removal", removal)
 	})
 }
 
 func (cmd *clientCmd) envCommand() *cli.Command {
-	return cmd.command(&cli.Command{
+	return &cli.Command{
 		Name:      "env",
 		Usage:     "print the variables that connect etcdctl to this host's member as root",
 		UsageText: "elastic-etcd client env [options] " + help.GlobalOptions,
@@ -255,13 +255,13 @@ newer commands. No member is contacted.
 
 EXAMPLE:
    eval "$(elastic-etcd client env)"; etcdctl get --prefix /`,
-		Flags:  []cli.Flag{cmd.formatFlag(), cmd.unitFlag(), cmd.configFlag()},
-		Action: cmd.withReadableConfig(cmd.withTextOrJSON(cmd.printEnv)),
-	})
+		Flags:  []cli.Flag{cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
+		Action: cmd.loader.withReadableConfig(cmd.term.withTextOrJSON(cmd.printEnv)),
+	}
 }
 
 func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	s, err := cmd.observerSettings(ctx, cmd.options.WithoutDeadAfter())
+	s, err := cmd.resolver.observerSettings(ctx, cmd.in.options.WithoutDeadAfter())
 	if err != nil {
 		return err
 	}
@@ -270,8 +270,8 @@ func (cmd *clientCmd) printEnv(ctx context.Context, _ *cli.Command, asJSON bool)
 	case err != nil:
 		return err
 	case asJSON:
-		return cmd.writeJSON("", "the variables", admin.Variables())
+		return cmd.term.writeJSON("", "the variables", admin.Variables())
 	}
-	admin.Program = etcdbin.Etcdctl(etcdbin.Of(cmd.hostRoot, "").Installed())
-	return cmd.show("the variables", []byte(admin.Exports()))
+	admin.Program = etcdbin.Etcdctl(etcdbin.Of(cmd.in.hostRoot, "").Installed())
+	return cmd.term.show("the variables", []byte(admin.Exports()))
 }

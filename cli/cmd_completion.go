@@ -11,7 +11,7 @@ import (
 )
 
 func completionCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "completion",
 		Usage:     "print a completion script for bash, zsh, fish or pwsh",
 		UsageText: "elastic-etcd completion bash|zsh|fish|pwsh",
@@ -28,21 +28,21 @@ EXAMPLES, for ~/.bashrc, ~/.zshrc (below compinit), ~/.config/fish/config.fish a
 			if err != nil || c.Args().Len() != 1 {
 				return exit.Usagef("elastic-etcd completion takes one shell: bash, zsh, fish or pwsh")
 			}
-			return a.show("the script", script)
+			return a.term.show("the script", script)
 		},
-	})
+	}
 }
 
 // completeCommand is the hidden command that the completion scripts call. Its arguments are the words
 // up to the cursor. It prints each possible completion, followed by a tab and a description.
 func completeCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:            "complete",
 		Hidden:          true,
 		HideHelp:        true,
 		SkipFlagParsing: true,
 		Action: func(_ context.Context, c *cli.Command) error {
-			return a.show("the words", []byte(strings.Join(help.Complete(a.root(), c.Args().Slice()), "")))
+			return a.term.show("the words", []byte(strings.Join(help.Complete(a.root(), c.Args().Slice()), "")))
 		},
-	})
+	}
 }

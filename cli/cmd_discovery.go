@@ -21,7 +21,7 @@ import (
 )
 
 func discoveryCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "discovery",
 		Usage:     "run the discovery service, and manage its tokens",
 		UsageText: "elastic-etcd discovery COMMAND [options]",
@@ -34,7 +34,7 @@ EXAMPLES:
    elastic-etcd discovery new --server=http://10.0.0.100:8087 --size=3`,
 		Commands: []*cli.Command{discoveryServeCommand(a), discoveryNewCommand(a), discoveryShowCommand(a), discoveryGCCommand(a), discoveryDeleteCommand(a)},
 		Action:   needsCommand,
-	})
+	}
 }
 
 type discoveryNewCmd struct {
@@ -44,7 +44,7 @@ type discoveryNewCmd struct {
 
 func discoveryNewCommand(a *app) *cli.Command {
 	cmd := &discoveryNewCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "new",
 		Usage:     "create a token for a new cluster, and print it",
 		UsageText: "elastic-etcd discovery new [--size N] [--server URL | --endpoints URLS] [options]",
@@ -66,9 +66,9 @@ EXIT STATUS:
    75   the server does not respond, or responds with HTTP status 5xx or 429
    78   the server denies access (401, 403 or a TLS error), or cannot create safe tokens`,
 		Flags: append([]cli.Flag{
-			a.formatFlag(),
+			a.flags.format(),
 			tracked(&cmd.token.ServerGiven, &cli.StringFlag{Name: "server", Destination: &cmd.token.Server, Value: "http://127.0.0.1:8087",
-				Usage: "`URL` of the bucket or the discovery service", Sources: a.variable("discovery-server")}),
+				Usage: "`URL` of the bucket or the discovery service", Sources: a.flags.variable("discovery-server")}),
 			&cli.BoolFlag{Name: "v2", Destination: &cmd.token.V2, Usage: "create the token in an etcd that serves the v2 keys API"},
 			&cli.StringFlag{Name: "endpoints", Destination: &cmd.token.Endpoints,
 				Usage: "create the token in the etcd 3 cluster at these comma-separated client `URLs`"},
@@ -80,17 +80,17 @@ EXIT STATUS:
 				Usage: "write the token's secret, which discovery delete needs, to this new `file` (mode 0600)"},
 			&cli.StringFlag{Name: "token-file", Destination: &cmd.token.TokenFile,
 				Usage: "`file` with the secret that the service requires for creating tokens (see its --new-token-file)"},
-		}, a.serviceTLSFlags(&cmd.token.TLS)...),
-		Action: a.withEnv(withoutArguments(cmd.run)),
-	})
+		}, a.flags.serviceTLS(&cmd.token.TLS)...),
+		Action: a.loader.withEnv(withoutArguments(cmd.run)),
+	}
 }
 
-// serviceTLSFlags are the TLS flags of commands that call a discovery service.
-func (a *app) serviceTLSFlags(files *etcdapi.TLSFiles) []cli.Flag {
+// serviceTLS returns the TLS flags of commands that call a discovery service.
+func (b flagBuilder) serviceTLS(files *etcdapi.TLSFiles) []cli.Flag {
 	return []cli.Flag{
-		a.stringFlag(&files.CA, "cacert", "", "CA `file` to verify an https server"),
-		a.stringFlag(&files.Cert, "cert", "", "client certificate `file`"),
-		a.stringFlag(&files.Key, "key", "", "private key `file` for --cert"),
+		b.string(&files.CA, "cacert", "", "CA `file` to verify an https server"),
+		b.string(&files.Cert, "cert", "", "client certificate `file`"),
+		b.string(&files.Key, "key", "", "private key `file` for --cert"),
 	}
 }
 
@@ -98,21 +98,21 @@ func (cmd *discoveryNewCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err := cmd.token.Check(); err != nil {
 		return err
 	}
-	asJSON, err := cmd.wantsJSON()
+	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
 	}
-	if err := checkReader(cmd.stdout); err != nil {
+	if err := checkReader(cmd.term.stdout); err != nil {
 		return exit.WriteFailed(err)
 	}
-	token, err := cmd.token.Create(ctx, cmd.env)
+	token, err := cmd.token.Create(ctx, cmd.in.env)
 	if err != nil {
 		return err
 	}
 	if asJSON {
-		return cmd.writeJSON("", "the token", shownNewToken{token, cmd.token.Size})
+		return cmd.term.writeJSON("", "the token", shownNewToken{token, cmd.token.Size})
 	}
-	return cmd.deliver("the token", []byte(token+"\n"))
+	return cmd.term.deliver("the token", []byte(token+"\n"))
 }
 
 // shownNewToken is the output of -o json.
@@ -125,8 +125,15 @@ const tokenUsage = `As root on a member, the token and the cluster's secret come
 Elsewhere, pass the token as a URL, or with --discovery-token and --discovery-endpoints, and pass
 --secret-file or the global options for TLS and authentication.`
 
+// tokenCmd implements discovery show and discovery gc.
+type tokenCmd struct {
+	*app
+	dryRun bool
+}
+
 func discoveryShowCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	cmd := &tokenCmd{app: a}
+	return &cli.Command{
 		Name:      "show",
 		Usage:     "show which hosts registered with a token, and which are members now",
 		UsageText: "elastic-etcd discovery show [-o text|json] " + help.GlobalOptions + " [URL]",
@@ -139,13 +146,13 @@ EXIT STATUS:
     0   the token was read, even if its cluster does not respond
    75   the discovery service does not respond
    78   the token does not exist`,
-		Flags:  []cli.Flag{a.formatFlag(), a.unitFlag(), a.configFlag()},
-		Action: a.withTokenConfig(a.showToken),
-	})
+		Flags:  []cli.Flag{a.flags.format(), a.flags.unit(), a.flags.config()},
+		Action: cmd.withTokenConfig(cmd.showToken),
+	}
 }
 
-func (a *app) showToken(ctx context.Context, c *cli.Command) error {
-	asJSON, err := a.wantsJSON()
+func (cmd *tokenCmd) showToken(ctx context.Context, c *cli.Command) error {
+	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
 	}
@@ -153,7 +160,7 @@ func (a *app) showToken(ctx context.Context, c *cli.Command) error {
 	if asJSON {
 		write = tokens.WriteJSON
 	}
-	h, err := a.openToken(ctx, c)
+	h, err := cmd.openToken(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -162,17 +169,12 @@ func (a *app) showToken(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return a.showWhole("the token", func(w io.Writer) error { return write(w, r) })
-}
-
-type discoveryGCCmd struct {
-	*app
-	dryRun bool
+	return cmd.term.showWhole("the token", func(w io.Writer) error { return write(w, r) })
 }
 
 func discoveryGCCommand(a *app) *cli.Command {
-	cmd := &discoveryGCCmd{app: a}
-	return a.command(&cli.Command{
+	cmd := &tokenCmd{app: a}
+	return &cli.Command{
 		Name:      "gc",
 		Usage:     "delete the registrations of former members",
 		UsageText: "elastic-etcd discovery gc [--dry-run] [-o text|json] " + help.GlobalOptions + " [URL]",
@@ -188,16 +190,16 @@ EXIT STATUS:
    75   the cluster has no quorum, or a deletion failed
    78   the token does not exist, or the cluster denies access (credentials or TLS)`,
 		Flags: []cli.Flag{
-			a.formatFlag(),
+			a.flags.format(),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the registrations that would be deleted"},
-			a.unitFlag(), a.configFlag(),
+			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withTokenConfig(cmd.run),
-	})
+		Action: cmd.withTokenConfig(cmd.collectGarbage),
+	}
 }
 
-func (cmd *discoveryGCCmd) run(ctx context.Context, c *cli.Command) error {
-	asJSON, err := cmd.wantsJSON()
+func (cmd *tokenCmd) collectGarbage(ctx context.Context, c *cli.Command) error {
+	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
 	}
@@ -208,7 +210,7 @@ func (cmd *discoveryGCCmd) run(ctx context.Context, c *cli.Command) error {
 	defer h.Close()
 	gone, err := tokens.CollectGarbage(ctx, h, cmd.dryRun)
 	if gone != nil {
-		if err := gone.Write(cmd.stdout, asJSON); err != nil {
+		if err := gone.Write(cmd.term.stdout, asJSON); err != nil {
 			return exit.Unexpected(err)
 		}
 	}
@@ -223,7 +225,7 @@ type discoveryDeleteCmd struct {
 
 func discoveryDeleteCommand(a *app) *cli.Command {
 	cmd := &discoveryDeleteCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "delete",
 		Usage:     "delete a token and its registrations",
 		UsageText: "elastic-etcd discovery delete --secret-file FILE URL",
@@ -238,38 +240,38 @@ EXIT STATUS:
    75   the discovery service does not respond
    78   the secret is wrong, or the token does not exist`,
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Sources: a.variable("discovery-secret-file"),
+			&cli.StringFlag{Name: "secret-file", Destination: &cmd.secretFile, Sources: a.flags.variable("discovery-secret-file"),
 				Usage: "`file` with the admin secret of the token (or set " + environ.DiscoverySecret + ")"},
-		}, a.serviceTLSFlags(&cmd.tls)...),
-		Action: a.withEnv(cmd.run),
-	})
+		}, a.flags.serviceTLS(&cmd.tls)...),
+		Action: a.loader.withEnv(cmd.run),
+	}
 }
 
 func (cmd *discoveryDeleteCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() != 1 {
 		return exit.Usagef("%q: pass the URL of exactly one token", c.Args().Slice())
 	}
-	return tokens.Delete(ctx, c.Args().First(), cmd.secretFile, cmd.tls, cmd.env)
+	return tokens.Delete(ctx, c.Args().First(), cmd.secretFile, cmd.tls, cmd.in.env)
 }
 
 // withTokenConfig wraps a command that inspects a token. If the command line names a token, the host's configuration
 // applies only if it has the same token, so that this host's credentials are not sent to another cluster. It also takes
 // root then, because other users cannot read the secret, but can still list the registrations.
-func (a *app) withTokenConfig(action cli.ActionFunc) cli.ActionFunc {
+func (cmd *tokenCmd) withTokenConfig(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
-		if named := cmp.Or(c.Args().First(), a.options.Sources.DiscoveryURL, a.options.Sources.V3.Token); named != "" {
-			a.options.Given.Source = os.Geteuid() != 0 || !tokens.IsConfigured(a.hostRoot, named)
+		if named := cmp.Or(c.Args().First(), cmd.in.options.Sources.DiscoveryURL, cmd.in.options.Sources.V3.Token); named != "" {
+			cmd.in.options.Given.Source = os.Geteuid() != 0 || !tokens.IsConfigured(cmd.in.hostRoot, named)
 		}
-		return a.withReadableConfig(action)(ctx, c)
+		return cmd.loader.withReadableConfig(action)(ctx, c)
 	}
 }
 
 // openToken connects to the discovery token of the command line or of this host, and to the token's cluster.
-func (a *app) openToken(ctx context.Context, c *cli.Command) (*host.Host, error) {
+func (cmd *tokenCmd) openToken(ctx context.Context, c *cli.Command) (*host.Host, error) {
 	if c.Args().Len() > 1 {
 		return nil, exit.Usagef("%q: pass only one token at a time", c.Args().Slice())
 	}
-	s, err := a.observerSettings(ctx, a.options.ForToken(c.Args().First()))
+	s, err := cmd.resolver.observerSettings(ctx, cmd.in.options.ForToken(c.Args().First()))
 	if err != nil {
 		return nil, err
 	}
@@ -277,7 +279,7 @@ func (a *app) openToken(ctx context.Context, c *cli.Command) (*host.Host, error)
 		return nil, exit.Usagef("no token was given: pass its URL, or --discovery-token and --discovery-endpoints")
 	}
 	s.Policy.PeerURLs = nil // an etcd on this host does not matter
-	return a.open(s)
+	return cmd.hosts.open(s)
 }
 
 type discoveryServeCmd struct {
@@ -287,7 +289,7 @@ type discoveryServeCmd struct {
 
 func discoveryServeCommand(a *app) *cli.Command {
 	cmd := &discoveryServeCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "serve",
 		Usage:     "serve etcd's discovery protocol",
 		UsageText: "elastic-etcd discovery serve [--listen ADDRESS] [--data FILE | --endpoints URLS] [options]",
@@ -297,33 +299,30 @@ cluster instead.
 EXAMPLE:
    elastic-etcd discovery serve --listen=10.0.0.100:8087 --data=/var/lib/elastic-etcd-discovery.db`,
 		Flags:  slices.Concat(cmd.serviceFlags(), cmd.storeFlags(), cmd.limitFlags(), cmd.servingTLSFlags()),
-		Action: a.withEnv(withoutArguments(cmd.run)),
-	})
+		Action: a.loader.withEnv(withoutArguments(cmd.run)),
+	}
 }
 
 func (cmd *discoveryServeCmd) run(ctx context.Context, _ *cli.Command) error {
-	if err := cmd.service.Check(cmd.env); err != nil {
+	if err := cmd.service.Check(cmd.in.env); err != nil {
 		return err
 	}
-	log, err := logging.NewForService(cmd.logOptions, cmd.stderr)
+	log, err := logging.NewForService(cmd.term.logOptions, cmd.term.stderr)
 	if err != nil {
 		return err
 	}
 	cmd.service.Version = version()
-	return serve.Run(ctx, cmd.service, cmd.env, log, func() error { return cmd.confine(log, rightsToServe(cmd.service)) })
+	return serve.Run(ctx, cmd.service, cmd.in.env, log, func() error { return cmd.sandbox.confine(log, rightsToServe(cmd.service)) })
 }
 
 func (cmd *discoveryServeCmd) serviceFlags() []cli.Flag {
-	o := &cmd.service
+	o, b := &cmd.service, cmd.flags.withPrefix("discovery-")
 	return help.Group("Service",
-		&cli.StringFlag{Name: "listen", Destination: &o.Listen, Value: "127.0.0.1:8087", Sources: cmd.variable("discovery-listen"),
-			Usage: "`address` to listen on, unless systemd passes a socket"},
-		&cli.StringFlag{Name: "url", Destination: &o.URL, Sources: cmd.variable("discovery-url"),
-			Usage: "`URL` at which clients reach the service (default: the URL of their request)"},
-		&cli.StringFlag{Name: "new-token-file", Destination: &o.NewTokenFile, Sources: cmd.variable("discovery-new-token-file"),
-			Usage: "`file` with a secret that clients must send to create a token (Authorization: Bearer SECRET)"},
-		&cli.StringFlag{Name: "admin-token-file", Destination: &o.AdminTokenFile, Sources: cmd.variable("discovery-admin-token-file"),
-			Usage: "`file` with a secret that allows a client to delete any token (with discovery delete)"},
+		b.string(&o.Listen, "listen", "127.0.0.1:8087", "`address` to listen on, unless systemd passes a socket"),
+		b.string(&o.URL, "url", "", "`URL` at which clients reach the service (default: the URL of their request)"),
+		b.string(&o.NewTokenFile, "new-token-file", "",
+			"`file` with a secret that clients must send to create a token (Authorization: Bearer SECRET)"),
+		b.string(&o.AdminTokenFile, "admin-token-file", "", "`file` with a secret that allows a client to delete any token (with discovery delete)"),
 	)
 }
 
@@ -331,56 +330,49 @@ func (cmd *discoveryServeCmd) serviceFlags() []cli.Flag {
 // such as ELASTIC_ETCD_DISCOVERY_STORE_ENDPOINTS for --endpoints, so that they do not collide with the
 // variables of the global flags.
 func (cmd *discoveryServeCmd) storeFlags() []cli.Flag {
-	o := &cmd.service
+	o, b := &cmd.service, cmd.flags.withPrefix("discovery-store-")
 	return help.Group("Store",
-		tracked(&o.Given.Data, &cli.StringFlag{Name: "data", Destination: &o.Data, Value: "elastic-etcd-discovery.db", Sources: cmd.variable("discovery-data"),
+		tracked(&o.Given.Data, &cli.StringFlag{Name: "data", Destination: &o.Data, Value: "elastic-etcd-discovery.db", Sources: cmd.flags.variable("discovery-data"),
 			Usage: "`file` in which to store the tokens"}),
-		tracked(&o.Given.Endpoints, &cli.StringFlag{Name: "endpoints", Destination: &o.Endpoints, Sources: cmd.variable("discovery-store-endpoints"),
-			Usage: "client `URLs` of an etcd 3 cluster in which to store the tokens instead of --data; " +
-				"any number of instances can share it"}),
-		&cli.StringFlag{Name: "cacert", Destination: &o.StoreTLS.CA, Usage: "CA `file` to verify https --endpoints", Sources: cmd.variable("discovery-store-cacert")},
-		&cli.StringFlag{Name: "cert", Destination: &o.StoreTLS.Cert, Sources: cmd.variable("discovery-store-cert"),
-			Usage: "client certificate `file` for --endpoints"},
-		&cli.StringFlag{Name: "key", Destination: &o.StoreTLS.Key, Usage: "private key `file` for --cert", Sources: cmd.variable("discovery-store-key")},
-		&cli.StringFlag{Name: "user", Destination: &o.Login.User, Sources: cmd.variable("discovery-store-user"),
-			Usage: "user `name` for the etcd cluster at --endpoints"},
-		&cli.StringFlag{Name: "password-file", Destination: &o.Login.PasswordFile, Sources: cmd.variable("discovery-store-password-file"),
-			Usage: "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)"},
+		tracked(&o.Given.Endpoints, b.string(&o.Endpoints, "endpoints", "",
+			"client `URLs` of an etcd 3 cluster in which to store the tokens instead of --data; "+
+				"any number of instances can share it")),
+		b.string(&o.StoreTLS.CA, "cacert", "", "CA `file` to verify https --endpoints"),
+		b.string(&o.StoreTLS.Cert, "cert", "", "client certificate `file` for --endpoints"),
+		b.string(&o.StoreTLS.Key, "key", "", "private key `file` for --cert"),
+		b.string(&o.Login.User, "user", "", "user `name` for the etcd cluster at --endpoints"),
+		b.string(&o.Login.PasswordFile, "password-file", "", "`file` with the password of --user (or set ELASTIC_ETCD_PASSWORD)"),
 	)
 }
 
 func (cmd *discoveryServeCmd) limitFlags() []cli.Flag {
-	o := &cmd.service
+	o, b := &cmd.service, cmd.flags.withPrefix("discovery-")
 	return help.Group("Limits",
-		&cli.DurationFlag{Name: "expire", Destination: &o.Ages.Open, Value: 30 * 24 * time.Hour, Sources: cmd.variable("discovery-expire"),
-			Usage: "delete tokens that are still incomplete after this long (0: never)"},
-		&cli.DurationFlag{Name: "expire-complete", Destination: &o.Ages.Idle, Sources: cmd.variable("discovery-expire-complete"),
-			Usage: "delete complete tokens that no host has read for this long (0: never; otherwise at least 720h)"},
-		&cli.IntFlag{Name: "data-limit", Destination: &o.DataLimit, Value: 1024, Sources: cmd.variable("discovery-data-limit"),
-			Usage: "stop creating tokens once the store reaches this many `megabytes`; " +
-				"applies to --data, and to an etcd that reports no quota (0: no limit)"},
-		tracked(&o.Given.AddressTokens, &cli.IntFlag{Name: "address-tokens", Destination: &o.AddressTokens, Value: 2000,
-			Sources: cmd.variable("discovery-address-tokens"),
-			Usage:   "maximum `number` of tokens that one address (for IPv6, one /64) can create (0: no limit)"}),
+		b.duration(&o.Ages.Open, "expire", 30*24*time.Hour, "delete tokens that are still incomplete after this long (0: never)"),
+		b.duration(&o.Ages.Idle, "expire-complete", 0,
+			"delete complete tokens that no host has read for this long (0: never; otherwise at least 720h)"),
+		b.int(&o.DataLimit, "data-limit", 1024,
+			"stop creating tokens once the store reaches this many `megabytes`; "+
+				"applies to --data, and to an etcd that reports no quota (0: no limit)"),
+		tracked(&o.Given.AddressTokens, b.int(&o.AddressTokens, "address-tokens", 2000,
+			"maximum `number` of tokens that one address (for IPv6, one /64) can create (0: no limit)")),
 		tracked(&o.Given.AddressLimit, &cli.IntFlag{Name: "address-limit", Destination: &o.AddressLimit, HideDefault: true,
-			Sources: cmd.variable("discovery-address-limit"),
+			Sources: b.variable("address-limit"),
 			Usage: "maximum `megabytes` that the tokens of one address and their registrations can use (default: " +
 				"an eighth of the store's limit; 0: no limit)"}),
-		&cli.FloatFlag{Name: "rate", Destination: &o.Rate, Value: 2000, Sources: cmd.variable("discovery-rate"),
+		&cli.FloatFlag{Name: "rate", Destination: &o.Rate, Value: 2000, Sources: b.variable("rate"),
 			Usage: "maximum `number` of requests per second from one address (0: no limit, for use behind a load balancer)"},
-		&cli.FloatFlag{Name: "new-rate", Destination: &o.NewRate, Value: 20, Sources: cmd.variable("discovery-new-rate"),
+		&cli.FloatFlag{Name: "new-rate", Destination: &o.NewRate, Value: 20, Sources: b.variable("new-rate"),
 			Usage: "maximum `number` of new tokens per second for one address (0: no limit)"},
 	)
 }
 
 func (cmd *discoveryServeCmd) servingTLSFlags() []cli.Flag {
-	o := &cmd.service
+	o, b := &cmd.service, cmd.flags.withPrefix("discovery-")
 	return help.Group("TLS",
-		&cli.StringFlag{Name: "cert-file", Destination: &o.CertFile, Usage: "certificate `file` to serve https with", Sources: cmd.variable("discovery-cert-file")},
-		&cli.StringFlag{Name: "key-file", Destination: &o.KeyFile, Usage: "private key `file` for --cert-file", Sources: cmd.variable("discovery-key-file")},
-		&cli.StringFlag{Name: "trusted-ca-file", Destination: &o.TrustedCAFile, Sources: cmd.variable("discovery-trusted-ca-file"),
-			Usage: "require client certificates signed by the CA in this `file`"},
-		&cli.BoolFlag{Name: "client-cert-auth", Destination: &o.ClientCertAuth, Sources: cmd.variable("discovery-client-cert-auth"),
-			Usage: "fail unless --trusted-ca-file is set; accepted because etcd has the same flag"},
+		b.string(&o.CertFile, "cert-file", "", "certificate `file` to serve https with"),
+		b.string(&o.KeyFile, "key-file", "", "private key `file` for --cert-file"),
+		b.string(&o.TrustedCAFile, "trusted-ca-file", "", "require client certificates signed by the CA in this `file`"),
+		b.bool(&o.ClientCertAuth, "client-cert-auth", false, "fail unless --trusted-ca-file is set; accepted because etcd has the same flag"),
 	)
 }

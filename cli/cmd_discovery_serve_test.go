@@ -220,7 +220,7 @@ func TestQuotaFlags(t *testing.T) {
 		{nil, "--rate=0 --address-tokens=5", server.Quota{Tokens: 5}},
 		{[]string{"ELASTIC_ETCD_DISCOVERY_ADDRESS_LIMIT=7"}, "--rate=0", server.Quota{Bytes: 7 << 20}},
 	} {
-		cmd := &discoveryServeCmd{app: &app{env: c.env}}
+		cmd := &discoveryServeCmd{app: newApp(input{env: c.env}, nil, nil)}
 		limits := &cli.Command{Flags: cmd.limitFlags(), Action: func(context.Context, *cli.Command) error { return nil }}
 		err := limits.Run(t.Context(), append([]string{"serve"}, strings.Fields(c.args)...))
 		if got := cmd.service.Quota(); err != nil || got != c.want {

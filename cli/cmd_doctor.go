@@ -27,7 +27,7 @@ type doctorCmd struct {
 
 func doctorCommand(a *app) *cli.Command {
 	cmd := &doctorCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "doctor",
 		Usage:     "diagnose past outages and current risks",
 		UsageText: "elastic-etcd doctor [--since TIME] [--until TIME] [-o text|json|html] [options] " + help.GlobalOptions,
@@ -57,40 +57,41 @@ EXIT STATUS:
 			&cli.StringFlag{Name: "until", Destination: &cmd.until,
 				Usage: "end the report at this `time`; without --since, it covers the 24 hours before; " +
 					"the risks shown are always the current ones"},
-			&cli.StringFlag{Name: "o", Destination: &a.common.format, Value: "text", Usage: "`text|json|html`: output format"},
-			a.unitFlag(), a.configFlag(),
+			&cli.StringFlag{Name: "o", Destination: &a.term.format, Value: "text", Usage: "`text|json|html`: output format"},
+			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withReadableConfig(withoutArguments(cmd.run)),
-	})
+		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
+	}
 }
 
 func (cmd *doctorCmd) run(ctx context.Context, c *cli.Command) error {
-	show, known := map[string]func(io.Writer, doctor.Report) error{"text": doctor.WriteText, "json": doctor.WriteJSON, "html": doctor.WriteHTML}[cmd.common.format]
+	show, known := map[string]func(io.Writer, doctor.Report) error{"text": doctor.WriteText, "json": doctor.WriteJSON, "html": doctor.WriteHTML}[cmd.term.format]
 	if !known {
-		return exit.Usagef("-o=%s is not text, json or html", cmd.common.format)
+		return exit.Usagef("-o=%s is not text, json or html", cmd.term.format)
 	}
 	since, until, err := doctor.ParsePeriod(cmd.since, cmd.until, c.IsSet("since"), time.Now())
 	if err != nil {
 		return err
 	}
-	h, t, disconnect, err := cmd.connect(ctx, cmd.asObserver(false))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
 	run := doctor.Command{Since: since, Until: until, Host: cmd.describeHost(ctx, c, t), Proxy: risk.ReadProxy(h.Settings, t)}
-	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
+	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
 	return run.Run(ctx, h, t, func(r doctor.Report) error {
-		return cmd.showWhole("the report", func(w io.Writer) error { return show(w, r) })
+		return cmd.term.showWhole("the report", func(w io.Writer) error { return show(w, r) })
 	})
 }
 
 // describeHost collects what the report needs in order to explain how to record a history on this
 // host.
 func (cmd *doctorCmd) describeHost(ctx context.Context, c *cli.Command, t *etcdunit.Target) doctor.Host {
-	h := doctor.Host{HistoryDir: cmd.options.HistoryDir, IsRoot: os.Geteuid() == 0, IsConfigured: cmd.hostConfig != nil, MaintainCommand: cmd.maintainLine(c)}
+	h := doctor.Host{HistoryDir: cmd.in.options.HistoryDir, IsRoot: os.Geteuid() == 0, IsConfigured: cmd.loader.hostConfig != nil}
+	h.MaintainCommand = cmd.maintainLine(c)
 	if h.IsConfigured && t.Manager != nil {
 		ctx, cancel := context.WithTimeout(ctx, time.Second/2)
 		defer cancel()
@@ -106,7 +107,7 @@ func (cmd *doctorCmd) maintainLine(c *cli.Command) string {
 	line := "elastic-etcd maintain"
 	for _, f := range slices.Concat(c.Root().Flags, c.Flags) {
 		name := f.Names()[0]
-		notFromFile := cmd.hostConfig == nil || slices.Contains(cmd.hostConfig.Overridden, name)
+		notFromFile := cmd.loader.hostConfig == nil || slices.Contains(cmd.loader.hostConfig.Overridden, name)
 		given := f.IsSet() && notFromFile
 		if given && !strings.HasPrefix(name, "discovery") && !slices.Contains([]string{"o", "v", "since", "until"}, name) {
 			line += " --" + name + "=" + format.ShellWord(fmt.Sprint(c.Value(name)))

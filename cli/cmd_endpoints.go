@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"path/filepath"
 	"strings"
 
 	"github.com/urfave/cli/v3"
@@ -11,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -29,7 +27,7 @@ type endpointsCmd struct {
 func endpointsCommand(a *app) *cli.Command {
 	cmd := &endpointsCmd{app: a}
 	f := &cmd.file
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "endpoints",
 		Usage:     "print the voters' client URLs, or keep them up to date in a file",
 		UsageText: "elastic-etcd endpoints [-o text|env|json] [--write FILE [--run PROGRAM]] " + help.GlobalOptions,
@@ -61,33 +59,21 @@ EXIT STATUS:
 			&cli.StringFlag{Name: "run", Destination: &f.Program,
 				Usage: "after the file has changed, run this `program` with the file's path as its argument; it is run without a shell"},
 			&cli.StringFlag{Name: "accept", Destination: &cmd.accept, Usage: "accept the cluster with this `ID` instead of the one that an earlier run has saved"},
-			a.unitFlag(), a.configFlag(),
+			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withReadableConfig(cmd.run),
-	})
+		Action: a.loader.withReadableConfig(cmd.run),
+	}
 }
 
-// endpointsFileFlags are the flags with which maintain keeps an endpoints file up to date.
-func (a *app) endpointsFileFlags(f *endpoints.File) []cli.Flag {
+// endpointsFile returns the flags with which maintain keeps an endpoints file up to date.
+func (b flagBuilder) endpointsFile(f *endpoints.File) []cli.Flag {
 	return []cli.Flag{
-		a.stringFlag(&f.Path, "endpoints-file", "", "keep the voters' client URLs up to date in this `file`"),
-		a.stringFlag(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of --endpoints-file"),
-		a.stringFlag(&f.Format.Variable, "endpoints-variable", endpoints.DefaultVariable, "`name` of the variable, for --endpoints-format=env"),
-		a.boolFlag(&f.Format.NoScheme, "endpoints-no-scheme", false, "write HOST:PORT instead of URLs to --endpoints-file"),
-		a.stringFlag(&f.Program, "endpoints-run", "", "run this `program` after --endpoints-file has changed"),
+		b.string(&f.Path, "endpoints-file", "", "keep the voters' client URLs up to date in this `file`"),
+		b.string(&f.Format.Kind, "endpoints-format", "text", "`text|env|json`: format of --endpoints-file"),
+		b.string(&f.Format.Variable, "endpoints-variable", endpoints.DefaultVariable, "`name` of the variable, for --endpoints-format=env"),
+		b.bool(&f.Format.NoScheme, "endpoints-no-scheme", false, "write HOST:PORT instead of URLs to --endpoints-file"),
+		b.string(&f.Program, "endpoints-run", "", "run this `program` after --endpoints-file has changed"),
 	}
-}
-
-// confineWithFile is like confineHost, for a command that may also write an endpoints file. It sets up
-// no sandbox if a program is run after the write, because that program may need other access.
-func (a *app) confineWithFile(h *host.Host, r sandbox.Rights, f endpoints.File) error {
-	switch {
-	case f.Path == "":
-		return a.confineHost(h, r)
-	case f.Program != "":
-		return nil
-	}
-	return a.confineHost(h, r.AlsoWriting(filepath.Dir(f.Path)))
 }
 
 func (cmd *endpointsCmd) check(c *cli.Command) (accept joiner.ID, err error) {
@@ -107,7 +93,7 @@ func (cmd *endpointsCmd) check(c *cli.Command) (accept joiner.ID, err error) {
 			return 0, exit.Usagef("--accept=%s is not a cluster ID in hexadecimal", cmd.accept)
 		}
 	}
-	f.Env, f.Log = cmd.env, cmd.stderr
+	f.Env, f.Log = cmd.in.env, cmd.term.stderr
 	f.Program, err = backup.TrustedProgram("--run", f.Program)
 	return accept, err
 }
@@ -123,12 +109,12 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 			return err
 		}
 	}
-	h, err := cmd.openReadOnly(ctx, false)
+	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
-	if err := cmd.confineWithFile(h, rightsToReadAll(), cmd.file); err != nil {
+	if err := cmd.sandbox.confineWithFile(h, rightsToReadAll(), cmd.file); err != nil {
 		return err
 	}
 	observe := func(ctx context.Context) (joiner.Status, joiner.Observation, error) {
@@ -139,7 +125,7 @@ func (cmd *endpointsCmd) run(ctx context.Context, c *cli.Command) error {
 	case findErr != nil:
 	case cmd.file.Path == "":
 		warnOfOmitted(h, list)
-		return cmd.show("the endpoints", cmd.file.Format.Render(list))
+		return cmd.term.show("the endpoints", cmd.file.Format.Render(list))
 	default:
 		changed, err := cmd.file.Write(list, &last)
 		if err != nil {

@@ -22,7 +22,7 @@ type evictCmd struct {
 
 func evictCommand(a *app) *cli.Command {
 	cmd := &evictCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "evict",
 		Usage:     "remove a dead member without replacing it",
 		UsageText: "elastic-etcd evict [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " --dead|MEMBER",
@@ -44,12 +44,10 @@ EXAMPLES:
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "dead", Destination: &cmd.dead, Usage: "remove all dead members, one at a time"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the steps, and change nothing"},
-			a.formatFlag(),
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(cmd.run),
-	})
+		Action: a.loader.withWholeConfig(cmd.run),
+	}
 }
 
 func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
@@ -57,7 +55,7 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if c.Args().Len() > 1 || (member != "") == cmd.dead {
 		return exit.Usagef("pass the name or ID of one member, as in elastic-etcd evict NAME, or --dead to remove all dead members")
 	}
-	show, err := cmd.stepsFormat()
+	show, err := cmd.term.stepsFormat()
 	if err != nil {
 		return err
 	}
@@ -71,7 +69,7 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 		if err != nil {
 			return err
 		}
-		return cmd.reportResult(h, plan)
+		return cmd.term.reportResult(h, plan)
 	}
 	ctx, cancel := context.WithTimeout(ctx, h.Settings.Timeout)
 	defer cancel()
@@ -79,7 +77,7 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	if err := show(cmd.stdout, plans); err != nil {
+	if err := show(cmd.term.stdout, plans); err != nil {
 		return exit.Unexpected(err)
 	}
 	if last := plans[len(plans)-1]; last.Exit != joiner.ExitDone {
@@ -90,7 +88,7 @@ func (cmd *evictCmd) run(ctx context.Context, c *cli.Command) error {
 
 // openToEvict connects to the cluster of this host, or to the one that the flags name.
 func (cmd *evictCmd) openToEvict(ctx context.Context, member string) (*host.Host, error) {
-	s, err := cmd.observerSettings(ctx, cmd.options)
+	s, err := cmd.resolver.observerSettings(ctx, cmd.in.options)
 	if err != nil {
 		return nil, err
 	}
@@ -100,5 +98,5 @@ func (cmd *evictCmd) openToEvict(ctx context.Context, member string) (*host.Host
 	// This run needs its own identity for the membership lock. This host's member may be holding that
 	// lock in order to join or to be promoted, and two runs must never share it.
 	s.Policy.Own, s.Policy.OwnName = []string{"evict-" + rand.Text()}, s.Policy.Name
-	return cmd.open(s)
+	return cmd.hosts.open(s)
 }

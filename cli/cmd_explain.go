@@ -20,7 +20,7 @@ type explainCmd struct {
 
 func explainCommand(a *app) *cli.Command {
 	cmd := &explainCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "explain",
 		Usage:     "show this host's past decisions, and the reasons for them",
 		UsageText: "elastic-etcd explain [--member NAME|ID] [--since TIME] [options] " + help.GlobalOptions + " [FILE...]",
@@ -41,10 +41,10 @@ EXAMPLES:
 			&cli.StringFlag{Name: "member", Destination: &cmd.member, Usage: "show only decisions about the member `NAME|ID`, or made by its host"},
 			&cli.StringFlag{Name: "since", Destination: &cmd.since, Usage: "show only decisions since this `time`: " + timespec.Examples},
 			&cli.StringFlag{Name: "o", Destination: &cmd.format, Value: "text", Usage: "`text|json|html`: output format"},
-			a.configFlag(),
+			a.flags.config(),
 		},
-		Action: a.withReadableConfig(cmd.run),
-	})
+		Action: a.loader.withReadableConfig(cmd.run),
+	}
 }
 
 func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
@@ -53,20 +53,20 @@ func (cmd *explainCmd) run(ctx context.Context, c *cli.Command) error {
 	if !known {
 		return exit.Usagef("-o=%s is not text, json or html", cmd.format)
 	}
-	q := explain.Query{Member: cmd.member, Files: c.Args().Slice(), Dir: cmd.options.HistoryDir}
+	q := explain.Query{Member: cmd.member, Files: c.Args().Slice(), Dir: cmd.in.options.HistoryDir}
 	var err error
 	if q.Since, err = timespec.Parse(cmd.since, time.Now()); err != nil {
 		return exit.Usagef("--since=%q: %v", cmd.since, err)
 	}
 	found, err := exit.RunInterruptibly(ctx, func() ([]explain.Decision, error) {
-		found, err := q.Find(func(err error) { cmd.printMessage("skipped: " + err.Error()) })
+		found, err := q.Find(func(err error) { cmd.term.printMessage("skipped: " + err.Error()) })
 		for i := range found {
-			found[i].RunReplay(cmd.options.Sources.ClusterToken(), version())
+			found[i].RunReplay(cmd.in.options.Sources.ClusterToken(), version())
 		}
 		return found, err
 	})
 	if err != nil {
 		return err
 	}
-	return cmd.showWhole("the explanation", func(w io.Writer) error { return show(w, q, found) })
+	return cmd.term.showWhole("the explanation", func(w io.Writer) error { return show(w, q, found) })
 }

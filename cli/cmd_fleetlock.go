@@ -21,7 +21,7 @@ type fleetLockCmd struct {
 
 func fleetLockCommand(a *app) *cli.Command {
 	cmd := &fleetLockCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "fleetlock",
 		Usage:     "tell Zincati when it is safe to reboot this host (FleetLock)",
 		UsageText: "elastic-etcd fleetlock [--listen ADDRESS] [--unit UNIT] " + help.GlobalOptions,
@@ -34,14 +34,14 @@ EXAMPLE, in /etc/zincati/config.d/50-etcd.toml:
    updates.fleet_lock.base_url = "http://127.0.0.1:8088/"`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "listen", Destination: &cmd.listen, Usage: "loopback `address` and port to listen on", Value: "127.0.0.1:8088"},
-			a.unitFlag(), a.configFlag(),
+			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(withoutArguments(cmd.run)),
-	})
+		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
+	}
 }
 
 func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
-	log, err := logging.NewForService(cmd.logOptions, cmd.stderr)
+	log, err := logging.NewForService(cmd.term.logOptions, cmd.term.stderr)
 	if err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.confine(log, rightsToReadAll().AlsoWriting(statedir.HistoryDir(cmd.options.HistoryDir))); err != nil {
+	if err := cmd.sandbox.confine(log, rightsToReadAll().AlsoWriting(statedir.HistoryDir(cmd.in.options.HistoryDir))); err != nil {
 		return err
 	}
 	log.Infof("answering FleetLock clients at http://%s", l.Addr())
@@ -61,7 +61,7 @@ func (cmd *fleetLockCmd) run(ctx context.Context, _ *cli.Command) error {
 // the settings and the members can change while the service is running.
 func (cmd *fleetLockCmd) withNewConnection(ask func(context.Context, *host.Host) (bool, joiner.Plan, error)) fleetlock.Question {
 	return func(ctx context.Context) (yes bool, plan joiner.Plan, err error) {
-		h, _, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options.WithoutDeadAfter()))
+		h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMember(cmd.in.options.WithoutDeadAfter()))
 		if err != nil {
 			return false, plan, err
 		}

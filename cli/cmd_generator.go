@@ -17,7 +17,7 @@ type generatorCmd struct {
 
 func generatorCommand(a *app) *cli.Command {
 	cmd := &generatorCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "generator",
 		Usage:     "write a drop-in for etcd's unit (systemd runs this at boot and on reload)",
 		UsageText: "elastic-etcd generator [--root DIR] NORMAL [EARLY LATE]",
@@ -33,7 +33,7 @@ EXAMPLE, to see what it writes:
 			&cli.StringFlag{Name: "binary", Destination: &cmd.binary, Usage: "executable `file` of elastic-etcd that the unit runs (default: the running executable)"},
 		},
 		Action: cmd.run,
-	})
+	}
 }
 
 func (cmd *generatorCmd) run(_ context.Context, c *cli.Command) error {
@@ -47,7 +47,7 @@ func (cmd *generatorCmd) run(_ context.Context, c *cli.Command) error {
 			return exit.Unexpected(err)
 		}
 	}
-	err := generator.Generate(generator.Host{Root: cmd.root, Binary: binary, Environ: cmd.env}, c.Args().First(), c.Args().Tail()...)
+	err := generator.Generate(generator.Host{Root: cmd.root, Binary: binary, Environ: cmd.in.env}, c.Args().First(), c.Args().Tail()...)
 	if err != nil {
 		generator.LogToKernel(err)
 		return exit.Unexpected(err)

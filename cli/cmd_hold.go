@@ -17,7 +17,7 @@ type holdCmd struct {
 
 func holdCommand(a *app) *cli.Command {
 	cmd := &holdCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "hold",
 		Usage:     "take the cluster's restart lock, so that this host can reboot safely",
 		UsageText: "elastic-etcd hold [--release] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
@@ -36,15 +36,15 @@ EXIT STATUS:
    75   the lock could not be taken within --timeout`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "release", Destination: &cmd.release, Usage: "release this host's restart lock"},
-			a.formatFlag(), a.unitFlag(), a.configFlag(),
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(withoutArguments(cmd.run)),
-	})
+		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
+	}
 }
 
 func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.release && cmd.onlyHoldUnitStops(ctx) {
-		log, err := cmd.logger()
+		log, err := cmd.term.logger()
 		if err == nil {
 			log.Infof("not taking the restart lock: %s is being stopped, but the host and etcd keep running", generator.HoldUnit)
 		}
@@ -53,7 +53,7 @@ func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.release && cmd.isLeavingAtPowerOff(ctx) {
 		return nil
 	}
-	return cmd.changeOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
+	return cmd.hosts.changeOwnMember(ctx, cmd.in.options.WithoutDeadAfter(), func(ctx context.Context, p joiner.Policy, w joiner.World) (joiner.Plan, error) {
 		p.Releases = cmd.release
 		return joiner.RunHold(ctx, p, w)
 	})
@@ -64,10 +64,10 @@ func (cmd *holdCmd) run(ctx context.Context, _ *cli.Command) error {
 // restart lock at shutdown, and etcd's next start releases the lock. If etcd keeps running, nothing
 // would ever release it. If systemd does not answer, the host is assumed to be shutting down.
 func (cmd *holdCmd) onlyHoldUnitStops(ctx context.Context) bool {
-	if cmd.env.Get("SERVICE_RESULT") == "" { // systemd sets it for the commands that stop a unit
+	if cmd.in.env.Get("SERVICE_RESULT") == "" { // systemd sets it for the commands that stop a unit
 		return false
 	}
-	t, err := cmd.etcdUnit(ctx)
+	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return false
 	}
@@ -79,7 +79,7 @@ func (cmd *holdCmd) onlyHoldUnitStops(ctx context.Context) bool {
 // off. Such a host leaves the cluster, so a restart lock would only delay it and the other hosts that
 // are leaving at the same time.
 func (cmd *holdCmd) isLeavingAtPowerOff(ctx context.Context) bool {
-	if !cmd.options.Fleet.Group || cmd.env.Get("SERVICE_RESULT") == "" {
+	if !cmd.in.options.Fleet.Group || cmd.in.env.Get("SERVICE_RESULT") == "" {
 		return false
 	}
 	off, _ := generator.PowersOff(ctx)

@@ -13,8 +13,14 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+type leaveCmd struct {
+	*app
+	atPowerOff bool
+}
+
 func leaveCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	cmd := &leaveCmd{app: a}
+	return &cli.Command{
 		Name:      "leave",
 		Usage:     "remove this host from its cluster permanently",
 		UsageText: "elastic-etcd leave [--at-poweroff] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
@@ -34,46 +40,44 @@ from a power-off, and always leaves.
 EXAMPLE:
    elastic-etcd leave && systemctl disable --now etcd`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "at-poweroff", Usage: "leave only if this host has --group and is powering off"},
-			a.formatFlag(),
-			a.unitFlag(),
-			a.configFlag(),
+			&cli.BoolFlag{Name: "at-poweroff", Destination: &cmd.atPowerOff, Usage: "leave only if this host has --group and is powering off"},
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(withoutArguments(a.leave)),
-	})
+		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
+	}
 }
 
-func (a *app) leave(ctx context.Context, c *cli.Command) error {
-	if c.Bool("at-poweroff") {
-		return a.leaveAtPowerOff(ctx, c)
+func (cmd *leaveCmd) run(ctx context.Context, c *cli.Command) error {
+	if cmd.atPowerOff {
+		return cmd.leaveAtPowerOff(ctx, c)
 	}
-	return a.changeOwnMember(ctx, a.options, joiner.RunLeave)
+	return cmd.hosts.changeOwnMember(ctx, cmd.in.options, joiner.RunLeave)
 }
 
 // leaveAtPowerOff is the ExecStop= of elastic-etcd-leave.service.
-func (a *app) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
-	log, err := a.logger()
+func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error {
+	log, err := cmd.term.logger()
 	if err != nil {
 		return err
 	}
-	if due, err := leave.IsDue(ctx, a.options.Fleet.Group, log); !due {
+	if due, err := leave.IsDue(ctx, cmd.in.options.Fleet.Group, log); !due {
 		return err
 	}
-	run := leave.AtPowerOff{Log: log, Report: a.reportResult, SaveSnapshot: func() error { return nil }}
-	if save, err := a.configuredSnapshot(); err != nil {
+	run := leave.AtPowerOff{Log: log, Report: cmd.term.reportResult, SaveSnapshot: func() error { return nil }}
+	if save, err := cmd.configuredSnapshot(); err != nil {
 		log.Warnf("cannot save a snapshot: %v", err)
 	} else {
-		run.SaveSnapshot = func() error { return a.withTextOrJSON(save.run)(ctx, c) }
+		run.SaveSnapshot = func() error { return cmd.term.withTextOrJSON(save.run)(ctx, c) }
 	}
 	return run.Run(ctx, func(work func(*host.Host, *etcdunit.Target) error) error {
-		return a.withOwnMember(ctx, a.options, work)
+		return cmd.hosts.withOwnMember(ctx, cmd.in.options, work)
 	})
 }
 
 // configuredSnapshot returns the command snapshot save with the settings of this host.
-func (a *app) configuredSnapshot() (*snapshotSaveCmd, error) {
-	save := &snapshotSaveCmd{app: a, save: snapshotsave.Command{PowersOff: true}}
-	flags := save.flags()
+func (cmd *leaveCmd) configuredSnapshot() (*snapshotSaveCmd, error) {
+	save := &snapshotSaveCmd{app: cmd.app, save: snapshotsave.Command{PowersOff: true}}
+	flags := save.saveFlags()
 	if err := setDefaults(flags); err != nil {
 		return nil, err
 	}

@@ -17,8 +17,8 @@ func TestOnlyGroupsLeaveAtPowerOff(t *testing.T) {
 }
 
 func TestSnapshotAtPowerOffHasTheSettingsOfTheHost(t *testing.T) {
-	a := &app{env: []string{"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a,age1b", "ELASTIC_ETCD_SNAPSHOT_RUN=/usr/bin/upload"}}
-	cmd, err := a.configuredSnapshot()
+	a := newApp(input{env: []string{"ELASTIC_ETCD_SNAPSHOT_RECIPIENT=age1a,age1b", "ELASTIC_ETCD_SNAPSHOT_RUN=/usr/bin/upload"}}, nil, nil)
+	cmd, err := (&leaveCmd{app: a}).configuredSnapshot()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -76,7 +76,7 @@ EXIT STATUS:
 
 func maintainCommand(a *app) *cli.Command {
 	cmd := &maintainCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:        "maintain",
 		Usage:       "run the maintenance tasks that are due on this host",
 		UsageText:   "elastic-etcd maintain [--nospace] [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
@@ -86,16 +86,16 @@ func maintainCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "nospace", Destination: &cmd.noSpace, Usage: "only free up space in a cluster that has reached its quota"},
 			&cli.BoolFlag{Name: "assume-room", Destination: &cmd.assumeRoom,
 				Usage: "with --nospace: assume that the other members' disks have room for a copy of the database"},
-			a.stringFlag(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
-			a.stringFlag(&cmd.defrag.When, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
-			a.stringFlag(&cmd.defrag.Hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
-			a.stringFlag(&cmd.defrag.Despite, "defrag-despite", "",
+			a.flags.string(&cmd.hashes, "hashes", maintain.HashesDaily, "`when` to compare the members' data hashes: daily, now or no"),
+			a.flags.string(&cmd.defrag.When, "defrag", "auto", "`when` to defragment this host's member: auto, now or no"),
+			a.flags.string(&cmd.defrag.Hours, "defrag-hours", "", "defragment only during this daily time `window`, such as 22:30-04:00"),
+			a.flags.string(&cmd.defrag.Despite, "defrag-despite", "",
 				"defragment despite these comma-separated `risks`: few-members (the other voters are not a quorum, "+
 					"so clients may have to wait), defect (this etcd version can corrupt its data)"),
-			a.formatFlag(), a.unitFlag(), a.configFlag(),
-		}, a.endpointsFileFlags(&cmd.file)...),
-		Action: a.withWholeConfig(a.withTextOrJSON(cmd.run)),
-	})
+			a.flags.format(), a.flags.unit(), a.flags.config(),
+		}, a.flags.endpointsFile(&cmd.file)...),
+		Action: a.loader.withWholeConfig(a.term.withTextOrJSON(cmd.run)),
+	}
 }
 
 func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
@@ -105,33 +105,33 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	if cmd.assumeRoom {
 		return exit.Usagef("--assume-room needs --nospace")
 	}
-	defrag, err := cmd.defrag.Parse(cmd.env)
+	defrag, err := cmd.defrag.Parse(cmd.in.env)
 	if err = cmp.Or(maintain.CheckHashes(cmd.hashes), err); err != nil {
 		cmd.renewAnyway(ctx)
 		return err
 	}
-	h, t, disconnect, err := cmd.connect(ctx, cmd.asMember(cmd.options))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMember(cmd.in.options))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data
-		cmd.revokeBootstrapPermit(h.Settings)
+		cmd.hosts.revokeBootstrapPermit(h.Settings)
 	}
-	if err := cmd.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {
+	if err := cmd.sandbox.confineWithFile(h, rightsToMaintain(h.Settings), cmd.file); err != nil {
 		return err
 	}
 	if defrag != nil {
 		defrag.Quota = maintain.QuotaOf(h.Settings.EtcdConf)
 	}
-	cmd.file.Env, cmd.file.Log = cmd.env, cmd.stderr
+	cmd.file.Env, cmd.file.Log = cmd.in.env, cmd.term.stderr
 	run := maintain.Run{
 		Host:      h,
 		Endpoints: cmd.file,
 		Defrag:    defrag,
 		DryRun:    cmd.dryRun,
 		Hashes:    cmd.hashes,
-		Open:      cmd.openForRollout,
+		Open:      cmd.hosts.openForRollout,
 		Unit:      t,
 		Version:   version(),
 	}
@@ -140,19 +140,19 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	if len(report.Done) == 0 && !asJSON && omitEmptyReport {
 		return failed
 	}
-	return cmp.Or(exit.Printing("the report", report.Write(cmd.stdout, asJSON)), failed)
+	return cmp.Or(exit.Printing("the report", report.Write(cmd.term.stdout, asJSON)), failed)
 }
 
 // renewAnyway renews the certificates in a run that fails because another task has an invalid setting.
 // A typo in such a setting must not let the certificates expire. Errors are ignored here, because the
 // next run with valid settings reports them.
 func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
-	t, err := cmd.etcdUnit(ctx)
+	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return
 	}
 	defer t.Close()
-	if s, err := confload.Resolve(ctx, cmd.settingsInput(t, cmd.options), confload.Member); err == nil && s.Certs != nil && !cmd.dryRun {
+	if s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(t, cmd.in.options), confload.Member); err == nil && s.Certs != nil && !cmd.dryRun {
 		_, _ = s.Certs.Renew(time.Now())
 	}
 }
@@ -160,12 +160,12 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 // freeSpace implements maintain --nospace. Unlike the other maintenance tasks, it runs on any host
 // that reaches the cluster.
 func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
-	h, err := cmd.openReadOnly(ctx, false)
+	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
-	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
+	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
 	run := maintain.Run{Host: h, DryRun: cmd.dryRun}
@@ -173,5 +173,5 @@ func (cmd *maintainCmd) freeSpace(ctx context.Context, asJSON bool) error {
 	if len(report.Done) == 0 && !asJSON && failed != nil {
 		return failed
 	}
-	return cmp.Or(exit.Printing("the report", report.Write(cmd.stdout, asJSON)), failed)
+	return cmp.Or(exit.Printing("the report", report.Write(cmd.term.stdout, asJSON)), failed)
 }

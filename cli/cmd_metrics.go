@@ -26,7 +26,7 @@ type metricsCmd struct {
 
 func metricsCommand(a *app) *cli.Command {
 	cmd := &metricsCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "metrics",
 		Usage:     "print Prometheus metrics for this host and its cluster",
 		UsageText: "elastic-etcd metrics [--metrics-dir DIRECTORY] [--unit UNIT] " + help.GlobalOptions,
@@ -42,28 +42,27 @@ EXAMPLE:
 
 EXIT STATUS: 0 even if the cluster has no quorum or does not respond. The metrics report that.`,
 		Flags: []cli.Flag{
-			a.metricsDirFlag(&cmd.dir),
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.metricsDir(&cmd.dir),
+			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withReadableConfig(withoutArguments(cmd.run)),
-	})
+		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
+	}
 }
 
-func (a *app) metricsDirFlag(to *string) cli.Flag {
-	return a.stringFlag(to, "metrics-dir", "", "write metrics to this `directory` (node_exporter's --collector.textfile.directory)")
+func (b flagBuilder) metricsDir(to *string) cli.Flag {
+	return b.string(to, "metrics-dir", "", "write metrics to this `directory` (node_exporter's --collector.textfile.directory)")
 }
 
 func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
-	h, t, disconnect, err := cmd.connect(ctx, cmd.asObserver(false))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	needs, historyDir := rightsForMetrics(cmd.options, h.Settings, cmd.env, cmd.dir), h.Settings.HistoryDir
+	needs, historyDir := rightsForMetrics(cmd.in.options, h.Settings, cmd.in.env, cmd.dir), h.Settings.HistoryDir
 	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir))
 	needs.Reads = sandbox.Distinct(append(needs.Reads, "/sys")...) // a health sample reads etcd's cgroup and disk
-	if err := cmd.confineHost(h, needs); err != nil {
+	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}
 	all, err := doctor.Metrics(ctx, h, t, func(o joiner.Observation, cluster joiner.ID) []prometheus.Collector {
@@ -80,5 +79,5 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	return cmd.deliver("the metrics", text)
+	return cmd.term.deliver("the metrics", text)
 }

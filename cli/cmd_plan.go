@@ -24,7 +24,7 @@ type planCmd struct {
 
 func planCommand(a *app) *cli.Command {
 	cmd := &planCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "plan",
 		Usage:     "show what the next start of etcd would do and why, without doing it",
 		UsageText: "elastic-etcd plan [-o text|json] [--unit UNIT] [options] " + help.GlobalOptions,
@@ -35,36 +35,36 @@ of the last step in the plan.
 EXAMPLE:
    elastic-etcd plan`,
 		Flags: []cli.Flag{
-			a.formatFlag(),
-			a.unitFlagWithUsage("plan what apply would do for this `unit`; flags default to its settings"),
-			a.configFlag(),
+			a.flags.format(),
+			a.flags.unitWithUsage("plan what apply would do for this `unit`; flags default to its settings"),
+			a.flags.config(),
 			tracked(&cmd.promotesGiven, &cli.BoolFlag{Name: "promotes", Destination: &cmd.promotes, Usage: "plan as for apply --promotes: join as a learner"}),
-			a.boolFlag(&cmd.standby, "standby", false, "plan as for apply --standby: wait for a free slot if the cluster is full"),
+			a.flags.bool(&cmd.standby, "standby", false, "plan as for apply --standby: wait for a free slot if the cluster is full"),
 			&cli.StringFlag{Name: "observation", Destination: &cmd.observation,
 				Usage: "instead of contacting the cluster, use the observation in this `file`, " +
 					"which is the JSON output of an earlier plan"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
-			a.ignoresConfig = cmd.observation != ""
-			return a.withReadableConfig(withoutArguments(cmd.run))(ctx, c)
+			a.loader.ignoresConfig = cmd.observation != ""
+			return a.loader.withReadableConfig(withoutArguments(cmd.run))(ctx, c)
 		},
-	})
+	}
 }
 
 func (cmd *planCmd) run(ctx context.Context, _ *cli.Command) error {
-	show, known := map[string]func(io.Writer, decisionlog.Report) error{"text": render.PlanText, "json": writeReportJSON}[cmd.common.format]
+	show, known := map[string]func(io.Writer, decisionlog.Report) error{"text": render.PlanText, "json": writeReportJSON}[cmd.term.format]
 	if !known {
-		return exit.Usagef("-o=%s is not text or json", cmd.common.format)
+		return exit.Usagef("-o=%s is not text or json", cmd.term.format)
 	}
 	r, err := cmd.report(ctx)
 	if err != nil {
 		return err
 	}
 	last := &r.Plans[len(r.Plans)-1]
-	if cmd.hostConfig != nil && cmd.common.format == "text" {
+	if cmd.loader.hostConfig != nil && cmd.term.format == "text" {
 		last.Hint = environ.InFile(last.Hint, last.HintFlags())
 	}
-	if err := cmd.showWhole("the plan", func(w io.Writer) error { return show(w, r) }); err != nil {
+	if err := cmd.term.showWhole("the plan", func(w io.Writer) error { return show(w, r) }); err != nil {
 		return err
 	}
 	if last.Exit != joiner.ExitDone {
@@ -77,7 +77,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.observation != "" {
 		return exit.RunInterruptibly(ctx, func() (decisionlog.Report, error) { return replay(cmd.observation) })
 	}
-	t, err := cmd.etcdUnit(ctx)
+	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
@@ -85,7 +85,7 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if err := t.CheckEnvironment(); err != nil {
 		return decisionlog.Report{}, err
 	}
-	s, err := cmd.settingsWithBootstrapPermit(ctx, t, confload.DryRun)
+	s, err := cmd.resolver.settingsWithBootstrapPermit(ctx, t, confload.DryRun)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
@@ -93,12 +93,12 @@ func (cmd *planCmd) report(ctx context.Context) (decisionlog.Report, error) {
 	if cmd.promotesGiven {
 		s.Policy.Promotes = cmd.promotes
 	}
-	h, err := cmd.openToStart(s, t)
+	h, err := cmd.hosts.openToStart(s, t)
 	if err != nil {
 		return decisionlog.Report{}, err
 	}
 	defer h.Close()
-	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
+	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return decisionlog.Report{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)

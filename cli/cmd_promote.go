@@ -19,7 +19,7 @@ type promoteCmd struct {
 
 func promoteCommand(a *app) *cli.Command {
 	cmd := &promoteCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "promote",
 		Usage:     "promote this host's learner to a voter once it has caught up",
 		UsageText: "elastic-etcd promote [-o text|json] [--retry] [--unit UNIT [--no-block]] " + help.GlobalOptions,
@@ -36,56 +36,54 @@ a large snapshot affects the start of etcd.
 EXAMPLE, in etcd's unit:
    ExecStartPost=-+/usr/bin/elastic-etcd promote --no-block --unit=etcd.service`,
 		Flags: []cli.Flag{
-			a.formatFlag(),
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.noBlock, Usage: "continue in the background, in a separate unit"},
 			&cli.BoolFlag{Name: "retry", Destination: &cmd.retry, Usage: "after --timeout, retry every 5 s until the promotion succeeds or is refused"},
 		},
 		Action: func(ctx context.Context, c *cli.Command) error {
-			a.ignoresConfig = cmd.noBlock // --no-block runs in etcd's unit, which passes the configuration as variables
-			return a.withWholeConfig(withoutArguments(cmd.run))(ctx, c)
+			a.loader.ignoresConfig = cmd.noBlock // --no-block runs in etcd's unit, which passes the configuration as variables
+			return a.loader.withWholeConfig(withoutArguments(cmd.run))(ctx, c)
 		},
-	})
+	}
 }
 
 func (cmd *promoteCmd) run(ctx context.Context, _ *cli.Command) error {
 	if !cmd.noBlock {
 		try := func() error {
-			return cmd.withOwnMember(ctx, cmd.options, func(h *host.Host, t *etcdunit.Target) error { return cmd.promote(ctx, h, t) })
+			return cmd.hosts.withOwnMember(ctx, cmd.in.options, func(h *host.Host, t *etcdunit.Target) error { return cmd.promote(ctx, h, t) })
 		}
 		if cmd.retry {
 			return promote.Retry(ctx, try, cmd.reportFailure)
 		}
 		return try()
 	}
-	if flag := promote.FlagWithPassword(cmd.args); flag != "" {
+	if flag := promote.FlagWithPassword(cmd.in.args); flag != "" {
 		return exit.Usagef("--no-block starts a unit with this command line, which every user can read: "+
 			"move the password in %s to a file (--password-file), or to a variable in an EnvironmentFile= of the unit", flag)
 	}
-	if cmd.common.unit == "" {
+	if cmd.in.unit == "" {
 		return exit.Usagef("--no-block needs the unit that runs etcd: pass --unit=UNIT")
 	}
-	t, err := cmd.etcdUnit(ctx)
+	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
-	log, err := cmd.logger()
+	log, err := cmd.term.logger()
 	if err != nil {
 		return err
 	}
-	return promote.StartTransientUnit(ctx, t, cmd.args, cmd.env, log)
+	return promote.StartTransientUnit(ctx, t, cmd.in.args, cmd.in.env, log)
 }
 
 func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Target) error {
-	if err := cmd.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
+	if err := cmd.sandbox.confineHost(h, rightsToMaintain(h.Settings)); err != nil {
 		return err
 	}
-	cmd.restrict = nil // do not sandbox again on a retry: the kernel stacks at most 16 Landlock rulesets
+	cmd.sandbox.restrict = nil // do not sandbox again on a retry: the kernel stacks at most 16 Landlock rulesets
 	plan, err := promote.Run(ctx, h, t)
 	if err != nil {
 		return err
 	}
-	return cmd.reportResult(h, plan)
+	return cmd.term.reportResult(h, plan)
 }

@@ -14,7 +14,7 @@ import (
 // TestKernelFlagsOfPromote puts every flag of apply on the kernel command line. The generated drop-in must pass to
 // promote only the flags that promote supports.
 func TestKernelFlagsOfPromote(t *testing.T) {
-	a, cmdline := &app{}, ""
+	a, cmdline := blankApp(), ""
 	for _, name := range help.FlagNames(applyCommand(a).Flags) {
 		if name != "unit" {
 			cmdline += "elastic_etcd." + name + "=x "
@@ -29,7 +29,7 @@ func TestKernelFlagsOfPromote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known := help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), promoteCommand(a).Flags))
+	known := help.FlagNames(slices.Concat(a.flags.decision(), a.flags.logging(), promoteCommand(a).Flags))
 	given := regexp.MustCompile(`"--([a-z-]+)`).FindAllSubmatch(regexp.MustCompile(`(?m)^ExecStartPost=.*`).Find(wiring), -1)
 	for _, flag := range given {
 		if !slices.Contains(known, string(flag[1])) {

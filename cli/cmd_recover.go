@@ -20,8 +20,15 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
+type recoverCmd struct {
+	*app
+	out, lost, confirm string
+	fromLearner        bool
+}
+
 func recoverCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	cmd := &recoverCmd{app: a}
+	return &cli.Command{
 		Name:      "recover",
 		Usage:     "most members are lost: rebuild the cluster from a surviving member's data",
 		UsageText: "elastic-etcd recover COMMAND [options]",
@@ -35,15 +42,15 @@ There, run recover plan, which tells you what is lost and what to do next.
 EXAMPLE, if n2 and n3 are permanently lost:
    elastic-etcd recover collect --out=n1.json
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
-		Commands: []*cli.Command{recoverCollectCommand(a), recoverPlanCommand(a), recoverApplyCommand(a), recoverVerifyCommand(a)},
+		Commands: []*cli.Command{cmd.collectCommand(), cmd.planCommand(), cmd.applyCommand(), cmd.verifyCommand()},
 		Action:   needsCommand,
-	})
+	}
 }
 
 // refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
 // status for a refusal.
-func (a *app) refuseRecovery(r recovery.Refusal) error {
-	log, err := a.logger()
+func (cmd *recoverCmd) refuseRecovery(r recovery.Refusal) error {
+	log, err := cmd.term.logger()
 	if err != nil {
 		return err
 	}
@@ -51,14 +58,8 @@ func (a *app) refuseRecovery(r recovery.Refusal) error {
 	return exit.Silently(joiner.ExitNeedsHuman)
 }
 
-type recoverCollectCmd struct {
-	*app
-	out string
-}
-
-func recoverCollectCommand(a *app) *cli.Command {
-	cmd := &recoverCollectCmd{app: a}
-	return a.command(&cli.Command{
+func (cmd *recoverCmd) collectCommand() *cli.Command {
+	return &cli.Command{
 		Name:      "collect",
 		Usage:     "describe this host's etcd data, as input for recover plan",
 		UsageText: "elastic-etcd recover collect [--out FILE] [--unit UNIT] " + help.GlobalOptions,
@@ -70,31 +71,30 @@ EXAMPLES:
    elastic-etcd recover collect --data-dir=/mnt/old-disk/etcd --out=n3.json`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write to this `file` instead of standard output"},
-			a.unitFlag(),
-			a.configFlag(),
+			cmd.flags.unit(), cmd.flags.config(),
 		},
-		Action: a.withReadableConfig(withoutArguments(cmd.run)),
-	})
+		Action: cmd.loader.withReadableConfig(withoutArguments(cmd.collect)),
+	}
 }
 
-func (cmd *recoverCollectCmd) run(ctx context.Context, _ *cli.Command) error {
-	log, err := cmd.logger()
+func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
+	log, err := cmd.term.logger()
 	if err != nil {
 		return err
 	}
-	t, err := cmd.etcdUnit(ctx)
+	t, err := cmd.resolver.etcdUnit(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.Close()
-	s, err := disaster.Collect(ctx, cmd.options, t, log)
+	s, err := disaster.Collect(ctx, cmd.in.options, t, log)
 	if failed := (*exit.Error)(nil); errors.As(err, &failed) {
 		return failed
 	}
 	if err != nil {
 		return cmd.refuseRecovery(disaster.WhyNoSurvivor(err, t.Name))
 	}
-	if err := cmd.writeJSON(cmd.out, "the description of this host's data", s); err != nil {
+	if err := cmd.term.writeJSON(cmd.out, "the description of this host's data", s); err != nil {
 		return err
 	}
 	log.Infof("%q contains the data of member %s (%q) of cluster %s: its log ends at term %d, entry %d",
@@ -103,15 +103,8 @@ func (cmd *recoverCollectCmd) run(ctx context.Context, _ *cli.Command) error {
 	return nil
 }
 
-type recoverPlanCmd struct {
-	*app
-	lost, out   string
-	fromLearner bool
-}
-
-func recoverPlanCommand(a *app) *cli.Command {
-	cmd := &recoverPlanCmd{app: a}
-	return a.command(&cli.Command{
+func (cmd *recoverCmd) planCommand() *cli.Command {
+	return &cli.Command{
 		Name:      "plan",
 		Usage:     "find the newest data, and show what is lost and what to do next",
 		UsageText: "elastic-etcd recover plan [--lost NAMES] [--out FILE] [-o text|json] FILE...",
@@ -125,17 +118,17 @@ newer data, so the plan needs its file.
 EXAMPLE:
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
 		Flags: []cli.Flag{
-			a.formatFlag(),
+			cmd.flags.format(),
 			&cli.StringFlag{Name: "lost", Destination: &cmd.lost, Usage: "comma-separated `names` or IDs of the members whose data is permanently lost"},
 			&cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Usage: "allow recovery from a learner if it has the newest data"},
 			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write the plan to this `file` (default: recovery-ID.json, or standard output with -o json)"},
 		},
-		Action: cmd.run,
-	})
+		Action: cmd.plan,
+	}
 }
 
-func (cmd *recoverPlanCmd) run(_ context.Context, c *cli.Command) error {
-	asJSON, err := cmd.wantsJSON()
+func (cmd *recoverCmd) plan(_ context.Context, c *cli.Command) error {
+	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
 	}
@@ -151,15 +144,15 @@ func (cmd *recoverPlanCmd) run(_ context.Context, c *cli.Command) error {
 	case err != nil:
 		return exit.Unexpected(err)
 	case asJSON:
-		return cmd.writeJSON(cmd.out, "the plan", plan)
+		return cmd.term.writeJSON(cmd.out, "the plan", plan)
 	}
 	return cmd.showPlan(plan)
 }
 
 // refuse logs a refusal, and with -o json also prints it.
-func (cmd *recoverPlanCmd) refuse(r recovery.Refusal, asJSON bool) error {
+func (cmd *recoverCmd) refuse(r recovery.Refusal, asJSON bool) error {
 	if asJSON {
-		if err := format.WriteJSON(cmd.stdout, r); err != nil {
+		if err := format.WriteJSON(cmd.term.stdout, r); err != nil {
 			return exit.Unexpected(err)
 		}
 	}
@@ -167,7 +160,7 @@ func (cmd *recoverPlanCmd) refuse(r recovery.Refusal, asJSON bool) error {
 }
 
 // showPlan writes the plan to its file, and then prints the text, which refers to that file.
-func (cmd *recoverPlanCmd) showPlan(plan recovery.Plan) error {
+func (cmd *recoverCmd) showPlan(plan recovery.Plan) error {
 	file := cmd.out
 	if file == "" {
 		file = "recovery-" + plan.ID + ".json"
@@ -179,17 +172,11 @@ func (cmd *recoverPlanCmd) showPlan(plan recovery.Plan) error {
 	if _, err := atomicfile.Write(file, b.Bytes(), 0o644); err != nil {
 		return exit.WriteFailed(fmt.Errorf("%w: choose another file with --out", err))
 	}
-	return cmd.deliver("the plan", []byte(format.PrintableLines(plan.Text(file))))
+	return cmd.term.deliver("the plan", []byte(format.PrintableLines(plan.Text(file))))
 }
 
-type recoverApplyCmd struct {
-	*app
-	confirm string
-}
-
-func recoverApplyCommand(a *app) *cli.Command {
-	cmd := &recoverApplyCmd{app: a}
-	return a.command(&cli.Command{
+func (cmd *recoverCmd) applyCommand() *cli.Command {
+	return &cli.Command{
 		Name:      "apply",
 		Usage:     "carry out a recovery plan on this host",
 		UsageText: "elastic-etcd recover apply PLAN [--confirm ID] [--unit UNIT] " + help.GlobalOptions,
@@ -208,14 +195,13 @@ EXAMPLE:
    elastic-etcd recover apply recovery-3f2a91c0.json --confirm 3f2a91c0`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "confirm", Destination: &cmd.confirm, Usage: "confirm the plan by giving its `ID`"},
-			a.unitFlag(),
-			a.configFlag(),
+			cmd.flags.unit(), cmd.flags.config(),
 		},
-		Action: a.withWholeConfig(cmd.run),
-	})
+		Action: cmd.loader.withWholeConfig(cmd.apply),
+	}
 }
 
-func (cmd *recoverApplyCmd) run(ctx context.Context, c *cli.Command) error {
+func (cmd *recoverCmd) apply(ctx context.Context, c *cli.Command) error {
 	r, err := cmd.openRecovery(ctx, c)
 	if err != nil {
 		return err
@@ -227,14 +213,14 @@ func (cmd *recoverApplyCmd) run(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	if refused.Reason == recovery.NotConfirmed {
-		if err := cmd.deliver("the consequences of the plan", []byte(format.PrintableLines(r.Consequences()))); err != nil {
+		if err := cmd.term.deliver("the consequences of the plan", []byte(format.PrintableLines(r.Consequences()))); err != nil {
 			return err
 		}
 	}
 	return cmd.refuseRecovery(*refused)
 }
 
-func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recovery, error) {
+func (cmd *recoverCmd) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recovery, error) {
 	if c.Args().Len() != 1 {
 		return nil, exit.Usagef("pass the plan file that elastic-etcd recover plan has written")
 	}
@@ -242,17 +228,17 @@ func (a *app) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recov
 	if err != nil {
 		return nil, err
 	}
-	h, t, _, err := a.connect(ctx, a.asNextStart(func(s *settings.Settings) {
+	h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
 	}))
 	if err != nil {
 		return nil, err
 	}
-	return disaster.NewRecovery(h, t, a.hostConfig, plan), nil // its Close closes h and t
+	return disaster.NewRecovery(h, t, cmd.loader.hostConfig, plan), nil // its Close closes h and t
 }
 
-func recoverVerifyCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+func (cmd *recoverCmd) verifyCommand() *cli.Command {
+	return &cli.Command{
 		Name:      "verify",
 		Usage:     "check that the recovered cluster is complete",
 		UsageText: "elastic-etcd recover verify PLAN [--unit UNIT] " + help.GlobalOptions,
@@ -265,25 +251,24 @@ EXIT STATUS:
    75   some members are still missing
    78   the cluster was not recovered with this plan, or the members' data differs`,
 		Flags: []cli.Flag{
-			a.unitFlag(),
-			a.configFlag(),
+			cmd.flags.unit(), cmd.flags.config(),
 		},
-		Action: a.withWholeConfig(a.verifyRecovery),
-	})
+		Action: cmd.loader.withWholeConfig(cmd.verify),
+	}
 }
 
-func (a *app) verifyRecovery(ctx context.Context, c *cli.Command) error {
-	r, err := a.openRecovery(ctx, c)
+func (cmd *recoverCmd) verify(ctx context.Context, c *cli.Command) error {
+	r, err := cmd.openRecovery(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	found, err := r.Verify(ctx)
 	if refused, is := errors.AsType[*recovery.Refusal](err); is {
-		return a.refuseRecovery(*refused)
+		return cmd.refuseRecovery(*refused)
 	}
 	if err != nil {
 		return err
 	}
-	return a.deliver("the result", []byte(found+"\n"))
+	return cmd.term.deliver("the result", []byte(found+"\n"))
 }

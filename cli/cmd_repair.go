@@ -18,7 +18,7 @@ type repairCmd struct {
 
 func repairCommand(a *app) *cli.Command {
 	cmd := &repairCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "repair",
 		Usage:     "this host's data is damaged: archive it, and rejoin as a new member",
 		UsageText: "elastic-etcd repair [--yes] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
@@ -35,21 +35,20 @@ Without --yes, it only prints the steps. It refuses to archive the data if:
 EXAMPLE:
    elastic-etcd repair --yes && systemctl start etcd`,
 		Flags: []cli.Flag{
-			a.formatFlag(),
+			a.flags.format(),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive the data, instead of only printing the steps"},
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(withoutArguments(cmd.run)),
-	})
+		Action: a.loader.withWholeConfig(withoutArguments(cmd.run)),
+	}
 }
 
 func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
-	show, err := cmd.stepsFormat()
+	show, err := cmd.term.stepsFormat()
 	if err != nil {
 		return err
 	}
-	h, _, disconnect, err := cmd.connect(ctx, cmd.asNextStart(func(s *settings.Settings) { s.Policy.Consents = cmd.yes }))
+	h, _, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) { s.Policy.Consents = cmd.yes }))
 	if err != nil {
 		return err
 	}
@@ -59,9 +58,9 @@ func (cmd *repairCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	if plan.Reason != joiner.RepairUnasked {
-		return cmd.reportResult(h, plan)
+		return cmd.term.reportResult(h, plan)
 	}
-	if err := show(cmd.stdout, joiner.RepairSteps(h.Settings.Policy, h.Last)); err != nil {
+	if err := show(cmd.term.stdout, joiner.RepairSteps(h.Settings.Policy, h.Last)); err != nil {
 		return exit.Unexpected(err)
 	}
 	return h.Finish(plan)

@@ -23,7 +23,7 @@ type resizeCmd struct {
 
 func resizeCommand(a *app) *cli.Command {
 	cmd := &resizeCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "resize",
 		Usage:     "set the cluster size for all hosts",
 		UsageText: "elastic-etcd resize [--dry-run] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " --unset|SIZE",
@@ -45,12 +45,10 @@ EXIT STATUS:
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "unset", Destination: &cmd.unset, Usage: "remove the stored size, so that each host uses its own configuration again"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the consequences, and change nothing"},
-			a.formatFlag(),
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(cmd.run),
-	})
+		Action: a.loader.withWholeConfig(cmd.run),
+	}
 }
 
 func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
@@ -58,11 +56,11 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	asJSON, err := cmd.wantsJSON()
+	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
 	}
-	h, err := cmd.openReadOnly(ctx, false)
+	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -71,7 +69,7 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 		return exit.Usagef("resize needs the cluster's secret: run it as root on a host that was set up with elastic-etcd setup. " +
 			"If the cluster has no secret, set --cluster-size on all hosts instead")
 	}
-	if err := cmd.confineHost(h, rightsToReadAll()); err != nil {
+	if err := cmd.sandbox.confineHost(h, rightsToReadAll()); err != nil {
 		return err
 	}
 	report, err := cmd.resize(ctx, h, size)
@@ -82,9 +80,9 @@ func (cmd *resizeCmd) run(ctx context.Context, c *cli.Command) error {
 		h.Reporter.Log.Warn(warning)
 	}
 	if asJSON {
-		return cmd.writeJSON("", "the report", report)
+		return cmd.term.writeJSON("", "the report", report)
 	}
-	return exit.Printing("the report", report.WriteText(cmd.stdout))
+	return exit.Printing("the report", report.WriteText(cmd.term.stdout))
 }
 
 // size returns the cluster size from the command line, or zero for --unset.

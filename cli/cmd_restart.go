@@ -23,7 +23,7 @@ type restartCmd struct {
 
 func restartCommand(a *app) *cli.Command {
 	cmd := &restartCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "restart",
 		Usage:     "safely restart this host's etcd, or all members one at a time",
 		UsageText: "elastic-etcd restart [--all] [--if-changed] [--yes] [--dry-run] [options] " + help.GlobalOptions,
@@ -59,14 +59,14 @@ EXIT STATUS:
 				Usage: "continue even if a member stops serving the JSON gateway, the v2 API or a client URL"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.restart.DryRun, Usage: "only print what would be done, and change nothing"},
-			a.formatFlag(), a.unitFlag(), a.configFlag(),
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(a.cancelOnHangup(a.withTextOrJSON(cmd.run))),
-	})
+		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(a.term.withTextOrJSON(cmd.run))),
+	}
 }
 
 func (cmd *restartCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	h, t, disconnect, err := cmd.connect(ctx, cmd.asMemberInUnit(restart.ErrNoUnit))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMemberInUnit(restart.ErrNoUnit))
 	if err != nil {
 		return err
 	}
@@ -83,9 +83,9 @@ func (cmd *restartCmd) restartThisHost(ctx context.Context, h *host.Host, t *etc
 	result, failed := restart.Run(ctx, h, t, cmd.restart)
 	var err error
 	if asJSON {
-		err = format.WriteJSON(cmd.stdout, result)
+		err = format.WriteJSON(cmd.term.stdout, result)
 	} else if failed == nil {
-		err = result.WriteText(cmd.stdout)
+		err = result.WriteText(cmd.term.stdout)
 	}
 	return cmp.Or(failed, exit.Printing("the report", err))
 }
@@ -103,5 +103,5 @@ func (cmd *restartCmd) restartAll(ctx context.Context, h *host.Host, t *etcdunit
 		return err
 	}
 	failed := rolloutexec.RestartAll(ctx, s, h, t, cmd.restart)
-	return cmp.Or(failed, exit.Printing("the report", s.End(ctx, failed).Write(cmd.stdout, asJSON)))
+	return cmp.Or(failed, exit.Printing("the report", s.End(ctx, failed).Write(cmd.term.stdout, asJSON)))
 }

@@ -27,7 +27,7 @@ type restoreCmd struct {
 
 func restoreCommand(a *app) *cli.Command {
 	cmd := &restoreCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:  "restore",
 		Usage: "all members are lost: bootstrap a new cluster from a snapshot",
 		UsageText: "elastic-etcd restore [--yes] [--identity FILE] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
@@ -66,7 +66,7 @@ EXAMPLES:
    elastic-etcd restore --yes /var/backups/etcd && systemctl start etcd
    elastic-etcd restore --remote --identity backup.key --secret-file etcd.secret --discovery URL`,
 		Flags: []cli.Flag{
-			a.formatFlag(),
+			a.flags.format(),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive this host's existing etcd data; with --remote, do not ask for consent"},
 			&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host of the group, through the bucket of its token"},
 			&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
@@ -75,15 +75,14 @@ EXAMPLES:
 			formerSecretFlag(),
 			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
 				Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
-			a.stringFlag(&cmd.etcdutl, "etcdutl", "",
+			a.flags.string(&cmd.etcdutl, "etcdutl", "",
 				"executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)"),
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(cmd.run),
+		Action: a.loader.withWholeConfig(cmd.run),
 
 		DisableSliceFlagSeparator: true, // a path may contain a comma
-	})
+	}
 }
 
 func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
@@ -111,25 +110,25 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return cmd.reportResult(h, plan)
+	return cmd.term.reportResult(h, plan)
 }
 
 // connectToRestore opens this host with the settings of etcd's next start.
 func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h *host.Host, disconnect func(), err error) {
-	h, _, disconnect, err = cmd.connect(ctx, cmd.asNextStart(func(s *settings.Settings) {
+	h, _, disconnect, err = cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
 		s.Policy.Consents = mayArchive
-		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.options.Given.ClientPort)
+		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.in.options.Given.ClientPort)
 	}))
 	return h, disconnect, err
 }
 
 // prepare checks the arguments, etcdutl and the snapshot.
 func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.Restore, err error) {
-	source, err := cmd.snapshotSource(ctx, c)
+	source, err := cmd.resolver.snapshotSource(ctx, c)
 	if err != nil {
 		return r, err
 	}
-	if _, err := cmd.wantsJSON(); err != nil {
+	if _, err := cmd.term.wantsJSON(); err != nil {
 		return r, err
 	}
 	if cmd.bump < 0 {
@@ -142,7 +141,7 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.
 }
 
 func (cmd *restoreCmd) restoreOptions() disaster.RestoreOptions {
-	o := disaster.RestoreOptions{Etcdutl: cmd.etcdutl, HostRoot: cmd.hostRoot}
+	o := disaster.RestoreOptions{Etcdutl: cmd.etcdutl, HostRoot: cmd.in.hostRoot}
 	if cmd.bumpGiven {
 		o.Bump = new(int64(cmd.bump))
 	}
@@ -151,17 +150,17 @@ func (cmd *restoreCmd) restoreOptions() disaster.RestoreOptions {
 
 // runOffer is restore --offer.
 func (cmd *restoreCmd) runOffer(ctx context.Context) error {
-	h, t, disconnect, err := cmd.connect(ctx, cmd.asNextStart(func(*settings.Settings) {}))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(*settings.Settings) {}))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	return (&disaster.Offering{Host: h, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.inheritedEnv)
+	return (&disaster.Offering{Host: h, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.in.inheritedEnv)
 }
 
 // prepareRequested implements disaster.Offering.Prepare. The host never consents to archiving data.
 func (cmd *restoreCmd) prepareRequested(ctx context.Context, source backup.Source) (r disaster.Restore, h *host.Host, done func(), err error) {
-	source.TempDir = cmd.env.Get("TMPDIR")
+	source.TempDir = cmd.in.env.Get("TMPDIR")
 	if r, err = cmd.restoreOptions().OpenSnapshot(ctx, source); err != nil {
 		return r, nil, nil, err
 	}
@@ -178,7 +177,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	switch {
 	case c.Args().Len() > 1:
 		return exit.Usagef("restore --remote takes at most one name of a snapshot")
-	case cmd.bumpGiven || cmd.common.format != "text":
+	case cmd.bumpGiven || cmd.term.format != "text":
 		return exit.Usagef("--bump-revision and -o cannot be used with --remote")
 	case !cmd.withdraw && len(c.StringSlice("identity")) == 0:
 		return exit.Usagef("--remote needs the private key of the snapshots, which stays on this machine: pass --identity=FILE")
@@ -187,8 +186,8 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	cmd.options.Fleet.Group = true // to recognize a cluster that was restored before
-	h, err := cmd.openReadOnly(ctx, false)
+	cmd.in.options.Fleet.Group = true // to recognize a cluster that was restored before
+	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -210,7 +209,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(cmd.stdout, result); err != nil {
+	if _, err := fmt.Fprintln(cmd.term.stdout, result); err != nil {
 		return exit.Unexpected(err)
 	}
 	return nil
@@ -218,13 +217,13 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 
 // askForConsent implements disaster.RemoteRestore.Consent.
 func (cmd *restoreCmd) askForConsent(ctx context.Context, text, question string) error {
-	fmt.Fprintf(cmd.stderr, "\n%s\n", text)
+	fmt.Fprintf(cmd.term.stderr, "\n%s\n", text)
 	switch {
 	case cmd.yes:
 		return nil
-	case !cmd.isOnTerminal():
+	case !cmd.term.isInteractive():
 		return exit.Refused(fmt.Errorf("nothing was changed, because there is no terminal to ask %q: to answer yes, pass --yes", question))
-	case !cmd.askYesNo(ctx, question+" [y/N] "):
+	case !cmd.term.askYesNo(ctx, question+" [y/N] "):
 		return exit.Refused(errors.New("nothing was changed"))
 	}
 	return nil

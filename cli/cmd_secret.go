@@ -21,8 +21,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
+type secretCmd struct {
+	*app
+	rotate secretrotate.Command
+}
+
 func secretCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	cmd := &secretCmd{app: a}
+	return &cli.Command{
 		Name:      "secret",
 		Usage:     "create and rotate a cluster's secret",
 		UsageText: "elastic-etcd secret COMMAND",
@@ -32,7 +38,7 @@ the hosts' credentials are derived from it.
 EXAMPLE:
    elastic-etcd secret new >etcd.secret`,
 		Action: needsCommand,
-		Commands: append([]*cli.Command{a.command(&cli.Command{
+		Commands: append([]*cli.Command{{
 			Name:      "new",
 			Usage:     "print a new secret",
 			UsageText: "elastic-etcd secret new",
@@ -42,24 +48,18 @@ read it.
 
 EXAMPLE:
    elastic-etcd secret new >etcd.secret`,
-			Action: withoutArguments(a.newSecret),
-		})}, rotationCommands(a)...),
-	})
+			Action: withoutArguments(cmd.newSecret),
+		}}, cmd.rotationCommands()...),
+	}
 }
 
-func (a *app) newSecret(_ context.Context, _ *cli.Command) error {
-	separator := secretrotate.PrepareOutput(a.stdout)
-	return a.deliver("the secret", []byte(separator+secret.New().Reveal()+"\n"))
+func (cmd *secretCmd) newSecret(_ context.Context, _ *cli.Command) error {
+	separator := secretrotate.PrepareOutput(cmd.term.stdout)
+	return cmd.term.deliver("the secret", []byte(separator+secret.New().Reveal()+"\n"))
 }
 
-type rotateCmd struct {
-	*app
-	rotate secretrotate.Command
-}
-
-func secretRotateCommand(a *app) *cli.Command {
-	cmd := &rotateCmd{app: a}
-	return a.command(&cli.Command{
+func (cmd *secretCmd) rotateCommand() *cli.Command {
+	return &cli.Command{
 		Name:      "rotate",
 		Usage:     "switch all hosts from the old secret to a new one",
 		UsageText: "elastic-etcd secret rotate [--clients-have WHAT] [--dry-run] [options] " + help.GlobalOptions,
@@ -87,31 +87,31 @@ EXIT STATUS:
 				Usage: "accept the outage that a restart causes in a cluster of one or two voters; this does not replace --clients-have"},
 			ignorePatroniFlag(&cmd.rotate.IgnorePatroni),
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.rotate.DryRun, Usage: "only print the remaining steps, and change nothing"},
-			a.formatFlag(), a.unitFlag(), a.configFlag(),
+			cmd.flags.format(), cmd.flags.unit(), cmd.flags.config(),
 		},
-		Action: a.withWholeConfig(a.cancelOnHangup(withoutArguments(cmd.run))),
-	})
+		Action: cmd.loader.withWholeConfig(cmd.term.cancelOnHangup(withoutArguments(cmd.runRotation))),
+	}
 }
 
-func (cmd *rotateCmd) run(ctx context.Context, _ *cli.Command) error {
+func (cmd *secretCmd) runRotation(ctx context.Context, _ *cli.Command) error {
 	run := &cmd.rotate
-	run.File, run.AsJSON, run.Out = cmd.options.Fleet.SecretFile, cmd.common.format == "json", cmd.stdout
+	run.File, run.AsJSON, run.Out = cmd.in.options.Fleet.SecretFile, cmd.term.format == "json", cmd.term.stdout
 	if err := run.Check(); err != nil {
 		return err
 	}
-	if !run.AsJSON && cmd.isOnTerminal() {
-		run.Ask = cmd.askYesNo
+	if !run.AsJSON && cmd.term.isInteractive() {
+		run.Ask = cmd.term.askYesNo
 	}
-	return cmd.withOwnMember(ctx, cmd.options.WithoutDeadAfter(), func(h *host.Host, t *etcdunit.Target) error {
-		return run.Run(ctx, h, t, func() map[rollout.Verb]rolloutexec.Handler { return cmd.rolloutHandlers(h, t) })
+	return cmd.hosts.withOwnMember(ctx, cmd.in.options.WithoutDeadAfter(), func(h *host.Host, t *etcdunit.Target) error {
+		return run.Run(ctx, h, t, func() map[rollout.Verb]rolloutexec.Handler { return cmd.hosts.rolloutHandlers(h, t) })
 	})
 }
 
 // rotationCommands returns the subcommands of secret that are used in a rotation.
-func rotationCommands(a *app) []*cli.Command {
+func (cmd *secretCmd) rotationCommands() []*cli.Command {
 	return []*cli.Command{
-		secretRotateCommand(a),
-		a.command(&cli.Command{
+		cmd.rotateCommand(),
+		{
 			Name:      "ca",
 			Usage:     "print the CA certificate of each secret in the secret file",
 			UsageText: "elastic-etcd secret ca " + help.GlobalOptions,
@@ -120,10 +120,10 @@ comment line with the ID of its secret.
 
 EXAMPLE:
    elastic-etcd secret ca --secret-file etcd.secret >ca.pem`,
-			Flags:  []cli.Flag{a.configFlag()},
-			Action: a.withReadableConfig(withoutArguments(a.printCAs)),
-		}),
-		a.command(&cli.Command{
+			Flags:  []cli.Flag{cmd.flags.config()},
+			Action: cmd.loader.withReadableConfig(withoutArguments(cmd.printCAs)),
+		},
+		{
 			Name:      "prefer",
 			Usage:     "move a secret to the top of the secret file",
 			UsageText: "elastic-etcd secret prefer ID " + help.GlobalOptions,
@@ -133,10 +133,10 @@ secret. Comments in the file are not preserved.
 
 EXAMPLE:
    elastic-etcd secret prefer c93b41f2`,
-			Flags:  []cli.Flag{a.configFlag()},
-			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Preferring)),
-		}),
-		a.command(&cli.Command{
+			Flags:  []cli.Flag{cmd.flags.config()},
+			Action: cmd.loader.withWholeConfig(cmd.editSecrets(secret.CAs.Preferring)),
+		},
+		{
 			Name:      "drop",
 			Usage:     "remove the second secret from the secret file",
 			UsageText: "elastic-etcd secret drop ID " + help.GlobalOptions,
@@ -146,38 +146,38 @@ Comments in the file are not preserved.
 
 EXAMPLE:
    elastic-etcd secret drop 5e1c07aa`,
-			Flags:  []cli.Flag{a.configFlag()},
-			Action: a.withWholeConfig(a.editSecrets(secret.CAs.Without)),
-		}),
-		secretEditCommand(a),
+			Flags:  []cli.Flag{cmd.flags.config()},
+			Action: cmd.loader.withWholeConfig(cmd.editSecrets(secret.CAs.Without)),
+		},
+		cmd.editCommand(),
 	}
 }
 
 // secretFile returns the file that --secret-file names, with the directory that has this host's record of dropped secrets.
-func (a *app) secretFile() secretrotate.File {
-	dir := a.options.Fleet.TLSDir
+func (cmd *secretCmd) secretFile() secretrotate.File {
+	dir := cmd.in.options.Fleet.TLSDir
 	switch {
 	case dir != "":
-	case a.hostConfig != nil:
-		dir = statedir.CertsDir(a.hostConfig.Root, a.hostConfig.Unit)
-	case a.options.Given.DataDir:
-		dir = filepath.Clean(a.options.DataDir) + ".tls"
+	case cmd.loader.hostConfig != nil:
+		dir = statedir.CertsDir(cmd.loader.hostConfig.Root, cmd.loader.hostConfig.Unit)
+	case cmd.in.options.Given.DataDir:
+		dir = filepath.Clean(cmd.in.options.DataDir) + ".tls"
 	}
-	return secretrotate.File{Path: a.options.Fleet.SecretFile, Certs: membercerts.Dir(dir), Stderr: a.stderr}
+	return secretrotate.File{Path: cmd.in.options.Fleet.SecretFile, Certs: membercerts.Dir(dir), Stderr: cmd.term.stderr}
 }
 
-func (a *app) printCAs(_ context.Context, _ *cli.Command) error {
-	text, err := a.secretFile().Certificates()
+func (cmd *secretCmd) printCAs(_ context.Context, _ *cli.Command) error {
+	text, err := cmd.secretFile().Certificates()
 	if err != nil {
 		return err
 	}
-	return a.deliver("the CAs", text)
+	return cmd.term.deliver("the CAs", text)
 }
 
 // editSecrets returns an action that rewrites the secret file.
-func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, error)) cli.ActionFunc {
+func (cmd *secretCmd) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, error)) cli.ActionFunc {
 	return func(_ context.Context, c *cli.Command) error {
-		id, file := c.Args().First(), a.secretFile()
+		id, file := c.Args().First(), cmd.secretFile()
 		if c.Args().Len() != 1 || !secret.IsID(id) { // do not print the argument: it may be the secret itself
 			return exit.Usagef("pass the ID of a secret: the eight characters that elastic-etcd status and elastic-etcd secret ca show")
 		}
@@ -185,20 +185,20 @@ func (a *app) editSecrets(edit func(all secret.CAs, id string) (secret.CAs, erro
 		if err != nil {
 			return err
 		}
-		return a.deliver("the result", fmt.Appendf(nil, "%s has the secret %s\n", file.Path, after))
+		return cmd.term.deliver("the result", fmt.Appendf(nil, "%s has the secret %s\n", file.Path, after))
 	}
 }
 
-// secretEditCommand is the hidden command that elastic-etcd-secret@.service runs. It reports a failure
+// editCommand is the hidden command that elastic-etcd-secret@.service runs. It reports a failure
 // in the unit's status text, where maintain reads it.
-func secretEditCommand(a *app) *cli.Command {
-	edit := a.withWholeConfig(a.editSecretFile)
-	return a.command(&cli.Command{
+func (cmd *secretCmd) editCommand() *cli.Command {
+	edit := cmd.loader.withWholeConfig(cmd.editSecretFile)
+	return &cli.Command{
 		Name:   "edit",
 		Hidden: true,
 		Description: `EXAMPLE:
    elastic-etcd secret edit check-5e1c07aa`,
-		Flags: []cli.Flag{a.configFlag()},
+		Flags: []cli.Flag{cmd.flags.config()},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			err := edit(ctx, c)
 			if err != nil {
@@ -206,18 +206,18 @@ func secretEditCommand(a *app) *cli.Command {
 			}
 			return err
 		},
-	})
+	}
 }
 
-func (a *app) editSecretFile(_ context.Context, c *cli.Command) error {
+func (cmd *secretCmd) editSecretFile(_ context.Context, c *cli.Command) error {
 	edit, err := secretrotate.ParseEdit(c.Args().First())
 	if err != nil {
 		return exit.Usagef("%w", err)
 	}
-	if a.options.Fleet.SecretFile == "" {
+	if cmd.in.options.Fleet.SecretFile == "" {
 		return exit.Usagef("this host's configuration does not set a secret file")
 	}
-	if err := edit.Apply(a.options.Fleet.SecretFile); err != nil {
+	if err := edit.Apply(cmd.in.options.Fleet.SecretFile); err != nil {
 		return exit.Refused(err)
 	}
 	return nil

@@ -18,7 +18,7 @@ func TestNewSecretIsAppended(t *testing.T) {
 			t.Fatal(err)
 		}
 		var log strings.Builder
-		a := &app{args: []string{"elastic-etcd", "secret", "new"}, stdout: open(t, file, os.O_WRONLY|os.O_APPEND), stderr: &log, hostRoot: t.TempDir()}
+		a := newApp(input{args: []string{"elastic-etcd", "secret", "new"}, hostRoot: t.TempDir()}, open(t, file, os.O_WRONLY|os.O_APPEND), &log)
 		if code := a.run(t.Context()); code != 0 {
 			t.Fatalf("exit status %d: %s", code, &log)
 		}

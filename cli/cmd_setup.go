@@ -69,7 +69,7 @@ EXIT STATUS:
 
 func setupCommand(a *app) *cli.Command {
 	cmd := &setupCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:        "setup",
 		Usage:       "make this host a member of a cluster with mutual TLS and authentication",
 		UsageText:   "elastic-etcd setup --secret-file FILE --hosts LIST [--new] [options] " + help.GlobalOptions,
@@ -84,21 +84,21 @@ func setupCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.setup.UnitOnly,
 				Usage: "only create the user, the data directory and the unit for the packages of etcd; " +
 					"use this if you write the configuration yourself"},
-			&cli.StringFlag{Name: "snapshot-bucket", Usage: snapshotBucketUsage, Sources: a.variable("snapshot-bucket")},
-			&cli.StringFlag{Name: "snapshot-recipient", Sources: a.variable("snapshot-recipient"),
+			&cli.StringFlag{Name: "snapshot-bucket", Usage: snapshotBucketUsage, Sources: a.flags.variable("snapshot-bucket")},
+			&cli.StringFlag{Name: "snapshot-recipient", Sources: a.flags.variable("snapshot-recipient"),
 				Usage: "encrypt snapshots to this age public `key`, or to the keys in this file; use commas for several"},
-			a.unitFlagWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),
-			a.formatFlag(),
+			a.flags.unitWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),
+			a.flags.format(),
 		},
-		Action: a.withEnv(a.withTextOrJSON(cmd.run)),
-	})
+		Action: a.loader.withEnv(a.term.withTextOrJSON(cmd.run)),
+	}
 }
 
 func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error {
 	checker := configChecker()
 	checker.Provisional = true
 	run := &cmd.setup
-	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.options.Fleet.New, cmd.options.Fleet.SecretFile
-	run.AsJSON, run.Env, run.Stdout, run.Stderr = asJSON, cmd.env, cmd.stdout, cmd.stderr
+	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretFile
+	run.AsJSON, run.Env, run.Stdout, run.Stderr = asJSON, cmd.in.env, cmd.term.stdout, cmd.term.stderr
 	return run.Run(ctx, checker)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 func snapshotCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "snapshot",
 		Usage:     "save a backup of the cluster's data, or check one",
 		UsageText: "elastic-etcd snapshot COMMAND [options]",
@@ -30,7 +30,7 @@ EXAMPLE:
    elastic-etcd snapshot save && elastic-etcd snapshot check /var/backups/etcd`,
 		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotCheckCommand(a)},
 		Action:   needsCommand,
-	})
+	}
 }
 
 type snapshotSaveCmd struct {
@@ -40,7 +40,7 @@ type snapshotSaveCmd struct {
 
 func snapshotSaveCommand(a *app) *cli.Command {
 	cmd := &snapshotSaveCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "save",
 		Usage:     "save a snapshot of the cluster, and delete old snapshots",
 		UsageText: "elastic-etcd snapshot save [--dir DIR] [--recipient KEY] [--bucket URL] " + help.GlobalOptions,
@@ -70,64 +70,64 @@ EXAMPLE:
 EXIT STATUS:
    75   no quorum responds, the disk is full, or the upload or the program of --run failed; in
         the last two cases, the snapshot is kept`,
-		Flags:  slices.Concat([]cli.Flag{a.formatFlag()}, cmd.flags(), []cli.Flag{a.unitFlag(), a.configFlag()}),
-		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
-	})
+		Flags:  slices.Concat([]cli.Flag{a.flags.format()}, cmd.saveFlags(), []cli.Flag{a.flags.unit(), a.flags.config()}),
+		Action: a.loader.withReadableConfig(a.term.withTextOrJSON(cmd.run)),
+	}
 }
 
 const snapshotBucketUsage = "upload encrypted snapshots to this `URL`, s3://BUCKET/PREFIX; no turns that off (default: the token, if it is in a bucket)"
 
-func (cmd *snapshotSaveCmd) flags() []cli.Flag {
-	a := cmd.app
+func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
+	b := cmd.flags.withPrefix("snapshot-")
 	return []cli.Flag{
-		&cli.StringFlag{Name: "dir", Destination: &cmd.save.Dir, Value: backup.DefaultDir, Sources: a.variable("snapshot-dir"),
-			Usage: "`directory` of the snapshots"},
-		&cli.IntFlag{Name: "keep", Destination: &cmd.save.Keep, Value: backup.DefaultKeep, Sources: a.variable("snapshot-keep"),
-			Usage: "`number` of this cluster's snapshots to keep"},
-		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.save.Recipients, Sources: a.variable("snapshot-recipient"),
+		b.string(&cmd.save.Dir, "dir", backup.DefaultDir, "`directory` of the snapshots"),
+		b.int(&cmd.save.Keep, "keep", backup.DefaultKeep, "`number` of this cluster's snapshots to keep"),
+		&cli.StringSliceFlag{Name: "recipient", Destination: &cmd.save.Recipients, Sources: b.variable("recipient"),
 			Usage: "encrypt to this age public `key`, or to the keys in this file; repeat the flag or use commas for several"},
-		&cli.StringFlag{Name: "bucket", Destination: &cmd.save.Bucket, Usage: snapshotBucketUsage, Sources: a.variable("snapshot-bucket")},
-		&cli.StringFlag{Name: "run", Destination: &cmd.save.Program, Sources: a.variable("snapshot-run"),
-			Usage: "run this executable `file` with the path of the new snapshot as its argument"},
-		a.metricsDirFlag(&cmd.save.MetricsDir),
+		b.string(&cmd.save.Bucket, "bucket", "", snapshotBucketUsage),
+		b.string(&cmd.save.Program, "run", "", "run this executable `file` with the path of the new snapshot as its argument"),
+		cmd.flags.metricsDir(&cmd.save.MetricsDir),
 	}
 }
 
 func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	log, err := cmd.logger()
+	log, err := cmd.term.logger()
 	if err != nil {
 		return err
 	}
 	save := &cmd.save
-	save.Token, save.Env, save.Stderr, save.Log = cmd.options.Sources.DiscoveryURL, cmd.env, cmd.stderr, log
+	save.Token, save.Env, save.Stderr, save.Log = cmd.in.options.Sources.DiscoveryURL, cmd.in.env, cmd.term.stderr, log
 	if err := save.Check(); err != nil {
 		return err
 	}
-	h, err := cmd.openReadOnly(ctx, false)
+	h, err := cmd.hosts.openReadOnly(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer h.Close()
 	// The program of --run may need any access, and a host that powers off may still have to record that it has left.
 	if save.Program == "" && !save.PowersOff {
-		if err := cmd.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {
+		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {
 			return err
 		}
 	}
-	return save.Run(ctx, h, cmd.progressMeter(h.Reporter.Log), func(s backup.Snapshot) error { return cmd.print(s, asJSON) })
+	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), func(s backup.Snapshot) error { return cmd.print(s, asJSON) })
 }
 
 // print prints the result of snapshot save. As text, that is only the path of the file, so that scripts
 // can use it.
 func (cmd *snapshotSaveCmd) print(s backup.Snapshot, asJSON bool) error {
 	if asJSON {
-		return cmd.showSnapshot(s, true)
+		return cmd.term.showSnapshot(s, true)
 	}
-	return cmd.deliver("the path of the snapshot", []byte(s.File+"\n"))
+	return cmd.term.deliver("the path of the snapshot", []byte(s.File+"\n"))
 }
 
+type snapshotCheckCmd struct{ *app }
+
 func snapshotCheckCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	cmd := &snapshotCheckCmd{a}
+	return &cli.Command{
 		Name:      "check",
 		Usage:     "check that a snapshot is intact, and show what it contains",
 		UsageText: "elastic-etcd snapshot check [--identity FILE] [-o text|json] " + help.GlobalOptions + " FILE|URL",
@@ -148,24 +148,24 @@ EXIT STATUS:
    75   the bucket cannot be read
    78   the file is damaged, is not a snapshot, does not match a signed manifest, or cannot be
         decrypted with any of the identities`,
-		Flags: []cli.Flag{identityFlag(), formerSecretFlag(), a.formatFlag(), a.configFlag()},
+		Flags: []cli.Flag{identityFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()},
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if !bucket.IsURL(c.Args().First()) { // a file can be checked even if the configuration is broken
-				return a.checkSnapshot(ctx, c)
+				return cmd.run(ctx, c)
 			}
-			return a.withReadableConfig(a.checkSnapshot)(ctx, c)
+			return a.loader.withReadableConfig(cmd.run)(ctx, c)
 		},
 
 		DisableSliceFlagSeparator: true, // a path may contain a comma
-	})
+	}
 }
 
-func (a *app) checkSnapshot(ctx context.Context, c *cli.Command) error {
-	source, err := a.snapshotSource(ctx, c)
+func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
+	source, err := cmd.resolver.snapshotSource(ctx, c)
 	if err != nil {
 		return err
 	}
-	asJSON, err := a.wantsJSON()
+	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
 	}
@@ -173,15 +173,15 @@ func (a *app) checkSnapshot(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	return a.showSnapshot(s, asJSON)
+	return cmd.term.showSnapshot(s, asJSON)
 }
 
-func (a *app) showSnapshot(s backup.Snapshot, asJSON bool) error {
+func (term *terminal) showSnapshot(s backup.Snapshot, asJSON bool) error {
 	write := backup.WriteText
 	if asJSON {
 		write = func(w io.Writer, s backup.Snapshot) error { return format.WriteJSON(w, s) }
 	}
-	if err := write(a.stdout, s); err != nil {
+	if err := write(term.stdout, s); err != nil {
 		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
 	}
 	return nil
@@ -197,28 +197,28 @@ func formerSecretFlag() cli.Flag {
 }
 
 // snapshotSource returns the snapshot that the argument and --identity name.
-func (a *app) snapshotSource(ctx context.Context, c *cli.Command) (s backup.Source, err error) {
+func (r resolver) snapshotSource(ctx context.Context, c *cli.Command) (s backup.Source, err error) {
 	if s.Path, err = argument(c, "file, directory or s3:// URL"); err != nil {
 		return s, err
 	}
-	log, err := a.logger()
+	log, err := r.term.logger()
 	if err != nil {
 		return s, err
 	}
 	identities, err := backup.ReadIdentities(c.StringSlice("identity"))
 	if err == nil && bucket.IsURL(s.Path) {
-		s, err = a.findInBucket(ctx, c, s.Path, log)
+		s, err = r.findInBucket(ctx, c, s.Path, log)
 	}
-	s.Identities, s.Stdin, s.TempDir, s.Meter = identities, os.Stdin, a.env.Get("TMPDIR"), a.progressMeter(log)
+	s.Identities, s.Stdin, s.TempDir, s.Meter = identities, os.Stdin, r.in.env.Get("TMPDIR"), r.term.progressMeter(log)
 	return s, err
 }
 
-func (a *app) findInBucket(ctx context.Context, c *cli.Command, url string, log *logrus.Logger) (none backup.Source, err error) {
+func (r resolver) findInBucket(ctx context.Context, c *cli.Command, url string, log *logrus.Logger) (none backup.Source, err error) {
 	at, err := bucket.Parse(url)
 	if err != nil {
 		return none, exit.Usagef("%w", err)
 	}
-	s, err := a.observerSettings(ctx, a.options)
+	s, err := r.observerSettings(ctx, r.in.options)
 	if err != nil {
 		return none, err
 	}

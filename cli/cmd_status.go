@@ -3,12 +3,14 @@ package cli
 import (
 	"context"
 	"io"
+	"os"
 
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/disaster"
 	"github.com/sttts/elastic-etcd/internal/command/status"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -23,7 +25,7 @@ type statusCmd struct {
 
 func statusCommand(a *app) *cli.Command {
 	cmd := &statusCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "status",
 		Usage:     "show the members, their health, and how many failures the cluster tolerates",
 		UsageText: "elastic-etcd status [-o text|json] [--watch | --can-stop] [options] " + help.GlobalOptions,
@@ -47,21 +49,20 @@ EXIT STATUS:
    75   there is no quorum
    78   the data directory belongs to another cluster, or the cluster denies access`,
 		Flags: []cli.Flag{
-			a.formatFlag(),
+			a.flags.format(),
 			&cli.BoolFlag{Name: "watch", Destination: &cmd.watching, Usage: "refresh continuously, and show the progress of a membership change"},
 			&cli.BoolFlag{Name: "defects", Destination: &cmd.status.Defects, Usage: "describe the known defects of the etcd versions that the members run"},
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.unit(), a.flags.config(),
 			&cli.BoolFlag{Name: "can-stop", Destination: &cmd.status.CanStop,
 				Usage: "exit with status 0 only if a healthy quorum would remain without this host's etcd"},
 		},
-		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
-	})
+		Action: a.loader.withReadableConfig(a.term.withTextOrJSON(cmd.run)),
+	}
 }
 
 func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	run := &cmd.status
-	h, err := cmd.openReadOnly(ctx, run.CanStop) // --can-stop asks the members that the data dir lists
+	h, err := cmd.hosts.openReadOnly(ctx, run.CanStop) // --can-stop asks the members that the data dir lists
 	if err != nil {
 		return err
 	}
@@ -69,27 +70,42 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	if !cmd.watching && !run.CanStop {
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 	}
-	needs := rightsToInspect(cmd.options, h.Settings, cmd.env)
+	needs := rightsToInspect(cmd.in.options, h.Settings, cmd.in.env)
 	if host.AuthDueFile(h.Settings).Pending() {
 		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings)))
 	}
 	if cmd.watching {
 		needs = rightsToReadAll()
 	}
-	if err := cmd.confineHost(h, needs); err != nil {
+	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}
-	run.AsJSON, run.Out, run.Explain = asJSON, cmd.stdout, disaster.ExplainRestore
-	run.IsConfigured, run.SecretFile = cmd.hostConfig != nil, cmd.options.Fleet.SecretFile
+	run.AsJSON, run.Out, run.Explain = asJSON, cmd.term.stdout, disaster.ExplainRestore
+	run.IsConfigured, run.SecretFile = cmd.loader.hostConfig != nil, cmd.in.options.Fleet.SecretFile
 	if !cmd.watching {
 		return run.PrintOnce(ctx, h)
 	}
 	p := &h.Settings.Policy
-	if p.DeadAfter = joiner.Duration(cmd.options.DeadAfter); p.DeadAfter <= 0 {
+	if p.DeadAfter = joiner.Duration(cmd.in.options.DeadAfter); p.DeadAfter <= 0 {
 		return exit.Usagef("--dead-after=%s must be longer than zero", p.DeadAfter).About("dead-after")
 	}
-	if _, terminal := render.TerminalSize(cmd.stderr); terminal && cmd.logOptions.Dir == "" {
+	if _, onTerminal := render.TerminalSize(cmd.term.stderr); onTerminal && cmd.term.logOptions.Dir == "" {
 		h.Reporter.Log.SetOutput(io.Discard) // log lines would garble the screen
 	}
-	return run.Watch(ctx, h, render.NewScreen(cmd.stdout, cmd.env))
+	return run.Watch(ctx, h, render.NewScreen(cmd.term.stdout, cmd.in.env))
+}
+
+// restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,
+// because the caller has already closed its connection to systemd. It returns nothing for users other
+// than root, who cannot read the record of the last start.
+func (cmd *statusCmd) restartReasons(ctx context.Context, h *host.Host) []string {
+	if cmd.loader.hostConfig == nil || os.Geteuid() != 0 {
+		return nil
+	}
+	t, err := cmd.resolver.etcdUnit(ctx)
+	if err != nil {
+		return nil
+	}
+	defer t.Close()
+	return restart.Reasons(ctx, h, t)
 }

@@ -7,9 +7,6 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -26,7 +23,7 @@ type upgradeCmd struct {
 
 func upgradeCommand(a *app) *cli.Command {
 	cmd := &upgradeCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "upgrade",
 		Usage:     "upgrade all members to another etcd version, one at a time",
 		UsageText: "elastic-etcd upgrade --to VERSION [--this-host] [--yes] [--dry-run] " + help.GlobalOptions,
@@ -57,10 +54,10 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "accept the outages that the restarts cause in a cluster of one or two voters"},
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the upgrade path and check this host; change nothing"},
 			ignorePatroniFlag(&cmd.ignorePatroni),
-			a.formatFlag(), a.unitFlag(), a.configFlag(),
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withWholeConfig(a.cancelOnHangup(a.withTextOrJSON(cmd.run))),
-	})
+		Action: a.loader.withWholeConfig(a.term.cancelOnHangup(a.term.withTextOrJSON(cmd.run))),
+	}
 }
 
 func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
@@ -72,21 +69,21 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) err
 		return exit.Usagef("--to: %w", err)
 	}
 	errNoUnit := exit.Usagef("no systemd unit is known to run etcd: pass --unit=UNIT, or upgrade manually with the help of elastic-etcd upgrade-check")
-	h, t, disconnect, err := cmd.connect(ctx, cmd.asMemberInUnit(errNoUnit))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMemberInUnit(errNoUnit))
 	if err != nil {
 		return err
 	}
 	defer disconnect()
 	run := upgrade.Run{
-		Member:        cmd.upgradeHandler(h, t),
+		Member:        cmd.hosts.upgradeHandler(h, t),
 		Goal:          goal,
 		Yes:           cmd.yes,
 		IgnorePatroni: cmd.ignorePatroni,
-		Root:          cmd.hostRoot,
-		Snapshots:     backup.BeforeUpgrade(cmd.env),
-		Out:           cmd.stdout,
+		Root:          cmd.in.hostRoot,
+		Snapshots:     backup.BeforeUpgrade(cmd.in.env),
+		Out:           cmd.term.stdout,
 	}
-	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.progressMeter(h.Reporter.Log)
+	run.DryRun, run.Snapshots.Meter = cmd.dryRun, cmd.term.progressMeter(h.Reporter.Log)
 	if asJSON {
 		run.Out = io.Discard
 	}
@@ -96,14 +93,9 @@ func (cmd *upgradeCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) err
 	}
 	result, failed := do(ctx) // without Landlock, because the checks run each etcd
 	if asJSON {
-		err = format.WriteJSON(cmd.stdout, result)
+		err = format.WriteJSON(cmd.term.stdout, result)
 	} else {
-		err = result.WriteText(cmd.stdout)
+		err = result.WriteText(cmd.term.stdout)
 	}
 	return cmp.Or(failed, exit.Printing("the report", err))
-}
-
-// upgradeHandler returns the handler that upgrades this host's member.
-func (a *app) upgradeHandler(h *host.Host, t *etcdunit.Target) upgrade.Member {
-	return upgrade.Member{Host: h, Unit: t, Packages: etcdbin.Of(a.hostRoot, t.Name)}
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -23,7 +23,7 @@ type upgradeCheckCmd struct {
 
 func upgradeCheckCommand(a *app) *cli.Command {
 	cmd := &upgradeCheckCmd{app: a}
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "upgrade-check",
 		Usage:     "check whether this host can switch to another etcd version now",
 		UsageText: "elastic-etcd upgrade-check [--to VERSION] [-o text|json] [--unit UNIT] " + help.GlobalOptions,
@@ -48,25 +48,23 @@ EXAMPLE:
 			&cli.StringFlag{Name: "to", Destination: &cmd.to,
 				Usage: "`version` that you plan to install, " +
 					"or the minor version of an installed package (default: the version of the installed etcd)"},
-			a.formatFlag(),
-			a.unitFlag(),
-			a.configFlag(),
+			a.flags.format(), a.flags.unit(), a.flags.config(),
 		},
-		Action: a.withReadableConfig(a.withTextOrJSON(cmd.run)),
-	})
+		Action: a.loader.withReadableConfig(a.term.withTextOrJSON(cmd.run)),
+	}
 }
 
 func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
-	h, t, disconnect, err := cmd.connect(ctx, cmd.openToCheck)
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.settingsToCheck)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	plan, err := upgrade.CheckByHand(ctx, h, t, cmd.env)
+	plan, err := upgrade.CheckByHand(ctx, h, t, cmd.in.env)
 	if err != nil {
 		return err
 	}
-	if err := render.Upgrade(cmd.stdout, plan, asJSON); err != nil {
+	if err := render.Upgrade(cmd.term.stdout, plan, asJSON); err != nil {
 		return exit.Printing("the result", err)
 	}
 	if plan.Exit != joiner.ExitDone {
@@ -75,17 +73,15 @@ func (cmd *upgradeCheckCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	return nil
 }
 
-// openToCheck connects to this host's cluster. The etcd version to check is that of --to, or by
+// settingsToCheck returns the settings of an observer. The etcd version to check is that of --to, or by
 // default the installed one.
-func (cmd *upgradeCheckCmd) openToCheck(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-	s, err := confload.Resolve(ctx, cmd.settingsInput(t, cmd.options.WithoutDeadAfter()), confload.Observer)
-	if err != nil {
-		return nil, err
+func (cmd *upgradeCheckCmd) settingsToCheck(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(t, cmd.in.options.WithoutDeadAfter()), confload.Observer)
+	if err != nil || cmd.to == "" {
+		return s, err
 	}
-	if cmd.to != "" {
-		if s.Etcd, err = upgrade.EtcdOfVersion(ctx, cmd.to, s.Etcd, etcdbin.Of(cmd.hostRoot, t.Name).Installed()); err != nil {
-			return nil, exit.Usagef("--to: %w", err)
-		}
+	if s.Etcd, err = upgrade.EtcdOfVersion(ctx, cmd.to, s.Etcd, etcdbin.Of(cmd.in.hostRoot, t.Name).Installed()); err != nil {
+		return s, exit.Usagef("--to: %w", err)
 	}
-	return cmd.open(s)
+	return s, nil
 }

@@ -16,17 +16,17 @@ import (
 var stamped string
 
 func versionCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:      "version",
 		Usage:     "print the version of elastic-etcd",
 		UsageText: "elastic-etcd version [-o text|json]",
 		Description: `EXAMPLE:
    elastic-etcd version -o json`,
-		Flags: []cli.Flag{a.formatFlag()},
-		Action: a.withTextOrJSON(func(_ context.Context, _ *cli.Command, asJSON bool) error {
-			return exit.Printing("the version", a.printVersion(asJSON))
+		Flags: []cli.Flag{a.flags.format()},
+		Action: a.term.withTextOrJSON(func(_ context.Context, _ *cli.Command, asJSON bool) error {
+			return exit.Printing("the version", a.term.printVersion(asJSON))
 		}),
-	})
+	}
 }
 
 // shownVersion is the output of -o json.
@@ -37,11 +37,11 @@ type shownVersion struct {
 	Arch    string `json:"arch"`
 }
 
-func (a *app) printVersion(asJSON bool) error {
+func (term *terminal) printVersion(asJSON bool) error {
 	if asJSON {
-		return format.WriteJSON(a.stdout, shownVersion{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
+		return format.WriteJSON(term.stdout, shownVersion{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH})
 	}
-	_, err := fmt.Fprintf(a.stdout, "elastic-etcd %s (%s %s/%s)\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	_, err := fmt.Fprintf(term.stdout, "elastic-etcd %s (%s %s/%s)\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	return err
 }
 

@@ -16,49 +16,60 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
+// configLoader adds the host's configuration to the environment and the flags, before a command's action runs.
+type configLoader struct {
+	in   *input
+	term *terminal
+	// hostConfig is nil until useConfig has applied it.
+	hostConfig *conffile.Config
+	// ignoresConfig is set by a command that gets all its settings from elsewhere, and so must not
+	// read the host's configuration.
+	ignoresConfig bool
+}
+
 // dropUntrustedEnv protects a process that runs as root. It rejects or drops the variables that
 // another user could have set.
-func (a *app) dropUntrustedEnv(ctx context.Context) (err error) {
-	a.env, err = etcdunit.DropUntrustedEnv(ctx, a.env)
+func (l *configLoader) dropUntrustedEnv(ctx context.Context) (err error) {
+	l.in.env, err = etcdunit.DropUntrustedEnv(ctx, l.in.env)
 	return err
 }
 
 // withEnv wraps a command that reads variables, but not the configuration of the host.
-func (a *app) withEnv(action cli.ActionFunc) cli.ActionFunc {
+func (l *configLoader) withEnv(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
-		if err := a.dropUntrustedEnv(ctx); err != nil {
+		if err := l.dropUntrustedEnv(ctx); err != nil {
 			return err
 		}
-		a.showTypos(nil)
+		l.showTypos(nil)
 		return action(ctx, c)
 	}
 }
 
 // withReadableConfig wraps a command that changes neither the membership nor etcd's data. The command
 // runs even if the user cannot read some of the configuration files.
-func (a *app) withReadableConfig(action cli.ActionFunc) cli.ActionFunc {
-	return a.withConfig(action, false)
+func (l *configLoader) withReadableConfig(action cli.ActionFunc) cli.ActionFunc {
+	return l.withConfig(action, false)
 }
 
 // withWholeConfig wraps a command that may change the membership or etcd's data, and therefore must
 // not run with an incomplete configuration.
-func (a *app) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
-	return a.withConfig(action, true)
+func (l *configLoader) withWholeConfig(action cli.ActionFunc) cli.ActionFunc {
+	return l.withConfig(action, true)
 }
 
 // withConfig runs a command with this host's configuration, if the command line refers to this host's
 // etcd. mayChange is set for a command that may change the membership or etcd's data.
-func (a *app) withConfig(action cli.ActionFunc, mayChange bool) cli.ActionFunc {
-	return a.withEnv(func(ctx context.Context, c *cli.Command) error {
-		conf, err := a.readConfig(mayChange)
+func (l *configLoader) withConfig(action cli.ActionFunc, mayChange bool) cli.ActionFunc {
+	return l.withEnv(func(ctx context.Context, c *cli.Command) error {
+		conf, err := l.readConfig(mayChange)
 		switch {
 		case err != nil:
 			return err
 		case conf == nil:
 			return action(ctx, c)
 		}
-		a.showMistakes(conf)
-		if err = a.useConfig(conf, slices.Concat(c.Root().Flags, c.Flags)); err == nil {
+		l.showMistakes(conf)
+		if err = l.useConfig(conf, slices.Concat(c.Root().Flags, c.Flags)); err == nil {
 			err = action(ctx, c)
 		}
 		return conf.Locate(err)
@@ -66,15 +77,15 @@ func (a *app) withConfig(action cli.ActionFunc, mayChange bool) cli.ActionFunc {
 }
 
 // readConfig returns the configuration that applies to this command line, nil if there is none.
-func (a *app) readConfig(mayChange bool) (*conffile.Config, error) {
-	switch use := a.common.config; {
+func (l *configLoader) readConfig(mayChange bool) (*conffile.Config, error) {
+	switch use := l.in.config; {
 	case use != "yes" && use != "no":
 		return nil, exit.Usagef("--config=%s is not yes or no", use)
-	case use == "no" || a.ignoresConfig:
+	case use == "no" || l.ignoresConfig:
 		return nil, nil
 	}
-	conf, err := conffile.Read(a.hostRoot)
-	if conf == nil || !a.isAboutHost(conf) {
+	conf, err := conffile.Read(l.in.hostRoot)
+	if conf == nil || !l.isAboutHost(conf) {
 		return nil, nil
 	}
 	tolerable := err != nil && !mayChange && conffile.OnlyUnreadable(err)
@@ -82,62 +93,64 @@ func (a *app) readConfig(mayChange bool) (*conffile.Config, error) {
 	case err != nil && !tolerable:
 		return nil, exit.Refused(fmt.Errorf("this host's configuration has mistakes, which elastic-etcd check-config lists: %s", format.OneLine(err)))
 	case err != nil:
-		a.printMessage("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
+		l.term.printMessage("part of the configuration was not read: " + format.OneLine(err) + ": run this as root, or pass the settings as flags")
 	}
-	conf.UnitGiven, conf.ForChange = a.common.unitGiven, mayChange
+	conf.UnitGiven, conf.ForChange = l.in.unitGiven, mayChange
 	return conf, nil
 }
 
 // isAboutHost reports whether the command line is about the etcd of this host. The result is false if
 // --unit names another unit, or if the command line has a discovery source but no --unit.
-func (a *app) isAboutHost(conf *conffile.Config) bool {
-	if a.common.unitGiven {
-		return a.common.unit == conf.Unit
+func (l *configLoader) isAboutHost(conf *conffile.Config) bool {
+	if l.in.unitGiven {
+		return l.in.unit == conf.Unit
 	}
-	return !a.options.Given.Source
+	return !l.in.options.Given.Source
 }
 
 // useConfig sets the flags that are still unset from the configuration. It appends the configuration's
 // variables to those of the environment, so the precedence is: flag, environment, kernel command line,
 // files. A discovery source on the command line replaces all the sources in the configuration.
-func (a *app) useConfig(conf *conffile.Config, flags []cli.Flag) error {
+func (l *configLoader) useConfig(conf *conffile.Config, flags []cli.Flag) error {
 	conf.Overridden = help.FlagNames(slices.DeleteFunc(slices.Clone(flags), func(f cli.Flag) bool { return !f.IsSet() }))
 	configured := conf.Variables()
-	if a.options.Given.Source {
-		sources := help.Variables(&cli.Command{Flags: slices.Concat(new(app).sourceFlags(), new(app).v3DiscoveryFlags())})
+	if l.in.options.Given.Source {
+		b := blankApp().flags
+		sources := help.Variables(&cli.Command{Flags: slices.Concat(b.sources(), b.v3Discovery())})
 		sources = append(sources, environ.OfFlag("hosts"))
 		configured = slices.DeleteFunc(configured, func(kv string) bool {
 			name, _, _ := strings.Cut(kv, "=")
 			return slices.Contains(sources, name)
 		})
 	}
-	a.hostConfig, a.env = conf, slices.Concat(a.env, configured)
+	l.hostConfig, l.in.env = conf, slices.Concat(l.in.env, configured)
 	return readVariables(flags)
 }
 
 // showMistakes prints the settings that have no effect. Otherwise a command might only report that
 // a setting is missing, although the user has written it with a typo.
-func (a *app) showMistakes(conf *conffile.Config) {
+func (l *configLoader) showMistakes(conf *conffile.Config) {
 	for _, f := range conf.Mistakes(nil, knownNames()) {
 		if conffile.IsMistakeOrTypo(f) {
-			a.printMessage(f.String())
+			l.term.printMessage(f.String())
 		}
 	}
 }
 
-func (a *app) showTypos(conf *conffile.Config) {
-	for _, message := range conffile.Typos(a.env, conf, knownVariables) {
-		a.printMessage(message)
+func (l *configLoader) showTypos(conf *conffile.Config) {
+	for _, message := range conffile.Typos(l.in.env, conf, knownVariables) {
+		l.term.printMessage(message)
 	}
 }
 
 // knownVariables returns the names of all variables of elastic-etcd.
 func knownVariables() []string {
-	return append([]string{environ.Password, environ.DiscoverySecret}, help.Variables(new(app).root())...)
+	return append([]string{environ.Password, environ.DiscoverySecret}, help.Variables(blankApp().root())...)
 }
 
 // knownNames returns the names that the configuration of a host may use.
 func knownNames() conffile.Names {
-	a := new(app)
-	return conffile.Names{Variables: knownVariables(), KernelFlags: help.FlagNames(slices.Concat(a.decisionFlags(), a.loggingFlags(), applyCommand(a).Flags))}
+	a := blankApp()
+	onKernelLine := slices.Concat(a.flags.decision(), a.flags.logging(), applyCommand(a).Flags)
+	return conffile.Names{Variables: knownVariables(), KernelFlags: help.FlagNames(onKernelLine)}
 }

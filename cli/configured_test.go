@@ -36,7 +36,7 @@ func onHost(t *testing.T, root string, env environ.Vars, line string) (code int,
 	t.Helper()
 	var out, log bytes.Buffer
 	env = append(slices.Clone(env), "ELASTIC_ETCD_HISTORY_DIR=no", closedClientPort) // root would write to the history of this machine
-	a := &app{args: strings.Fields("elastic-etcd " + line), env: env, stdout: &out, stderr: &log, hostRoot: root}
+	a := newApp(input{args: strings.Fields("elastic-etcd " + line), env: env, hostRoot: root}, &out, &log)
 	code = a.run(t.Context())
 	return code, out.String(), log.String()
 }

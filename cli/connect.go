@@ -3,83 +3,46 @@ package cli
 import (
 	"context"
 
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/command/client"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
-	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 )
 
-// An opener resolves a command's settings from its flags and etcd's unit, and opens the host with them.
-type opener func(context.Context, *etcdunit.Target) (*host.Host, error)
+// connector opens this host and its cluster for a command.
+type connector struct {
+	in       *input
+	term     *terminal
+	resolver resolver
+	sandbox  *confiner
+}
 
 // connect opens etcd's unit, and then this host and its cluster. disconnect closes both.
-func (a *app) connect(ctx context.Context, open opener) (h *host.Host, t *etcdunit.Target, disconnect func(), err error) {
-	if t, err = a.etcdUnit(ctx); err != nil {
+func (c connector) connect(ctx context.Context, resolve role) (h *host.Host, t *etcdunit.Target, disconnect func(), err error) {
+	if t, err = c.resolver.etcdUnit(ctx); err != nil {
 		return nil, nil, nil, err
 	}
-	if h, err = open(ctx, t); err != nil {
+	s, err := resolve(ctx, t)
+	if err == nil {
+		h, err = c.open(s)
+	}
+	if err != nil {
 		t.Close()
 		return nil, nil, nil, err
 	}
 	return h, t, func() { h.Close(); t.Close() }, nil
 }
 
-// asObserver returns the opener for a command that can run on any host that reaches the cluster. Unless
-// needsData is set, the command continues if the user is not allowed to read the data directory.
-func (a *app) asObserver(needsData bool) opener {
-	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		s, err := confload.Resolve(ctx, a.settingsInput(t, a.options.WithoutDeadAfter()), confload.Observer)
-		if err != nil {
-			return nil, err
-		}
-		s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
-		s.SkipsDeniedData, s.FindsSuccessor = !needsData, true
-		return a.open(s)
-	}
-}
-
-// asMember returns the opener for a command that acts for this host's member while its etcd is running.
-func (a *app) asMember(o settings.Options) opener {
-	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		s, err := confload.Resolve(ctx, a.settingsInput(t, o), confload.Member)
-		if err != nil {
-			return nil, err
-		}
-		return a.open(s)
-	}
-}
-
-// asMemberInUnit is asMember for a command that restarts etcd. It fails with errNoUnit if etcd does
-// not run in a systemd unit.
-func (a *app) asMemberInUnit(errNoUnit error) opener {
-	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		if t.Manager == nil {
-			return nil, errNoUnit
-		}
-		return a.asMember(a.options.WithoutDeadAfter())(ctx, t)
-	}
-}
-
-// asNextStart returns the opener for a command that prepares the data for the next start of etcd. It
-// resolves the settings of that start, and lets the function adjust change them.
-func (a *app) asNextStart(adjust func(*settings.Settings)) opener {
-	return func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		s, err := a.dryRunSettings(ctx, t)
-		if err != nil {
-			return nil, err
-		}
-		adjust(&s)
-		return a.open(s)
-	}
-}
-
 // openReadOnly connects as an observer, for a command that has no further use for etcd's unit.
-func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, error) {
-	h, t, _, err := a.connect(ctx, a.asObserver(needsData))
+func (c connector) openReadOnly(ctx context.Context, needsData bool) (*host.Host, error) {
+	h, t, _, err := c.connect(ctx, c.resolver.asObserver(needsData))
 	if err != nil {
 		return nil, err
 	}
@@ -89,38 +52,38 @@ func (a *app) openReadOnly(ctx context.Context, needsData bool) (*host.Host, err
 
 // changeOwnMember makes and carries out a decision about this host's member, such as to leave. Unlike
 // a start, it prints no configuration for etcd.
-func (a *app) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
-	return a.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
-		if err := a.confineHost(h, rightsOfMember(h.Settings)); err != nil {
+func (c connector) changeOwnMember(ctx context.Context, o settings.Options, decide host.Decision) error {
+	return c.withOwnMember(ctx, o, func(h *host.Host, t *etcdunit.Target) error {
+		if err := c.sandbox.confineHost(h, rightsOfMember(h.Settings)); err != nil {
 			return err
 		}
 		plan, err := h.RunAsMember(ctx, t, decide)
 		if err != nil {
 			return err
 		}
-		return a.reportResult(h, plan)
+		return c.term.reportResult(h, plan)
 	})
 }
 
 // withOwnMember connects with the settings of this host's member, and calls the function work.
-func (a *app) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
-	h, t, disconnect, err := a.connect(ctx, func(ctx context.Context, t *etcdunit.Target) (*host.Host, error) {
-		if _, err := a.wantsJSON(); err != nil {
-			return nil, err
+func (c connector) withOwnMember(ctx context.Context, o settings.Options, work func(*host.Host, *etcdunit.Target) error) error {
+	h, t, disconnect, err := c.connect(ctx, func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+		if _, err := c.term.wantsJSON(); err != nil {
+			return settings.Settings{}, err
 		}
-		return a.asMember(o)(ctx, t)
+		return c.resolver.asMember(o)(ctx, t)
 	})
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	a.revokeBootstrapPermit(h.Settings) // this covers promote, which runs after each start of etcd
+	c.revokeBootstrapPermit(h.Settings) // this covers promote, which runs after each start of etcd
 	return work(h, t)
 }
 
 // open connects a command to this host and its cluster.
-func (a *app) open(s settings.Settings) (*host.Host, error) {
-	log, err := a.logger()
+func (c connector) open(s settings.Settings) (*host.Host, error) {
+	log, err := c.term.logger()
 	if err != nil {
 		return nil, err
 	}
@@ -132,24 +95,62 @@ func (a *app) open(s settings.Settings) (*host.Host, error) {
 	}
 	r := logging.NewReporter(log)
 	r.History = decisionlog.NewRecorder(s.HistoryDir, version(), log)
-	if conf, _ := conffile.Read(a.hostRoot); conf != nil {
+	if conf, _ := conffile.Read(c.in.hostRoot); conf != nil {
 		r.Configured = true
 	}
 	h, err := host.New(s, r)
 	if err != nil {
 		return nil, err
 	}
-	h.NextStart, h.Root = a.nextStart, a.hostRoot
+	h.NextStart, h.Root = c.resolver.nextStart, c.in.hostRoot
 	return h, nil
 }
 
 // openToStart is like open, for the start of a unit. The command plan uses it too, in order to make the
 // same checks as the real start.
-func (a *app) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
-	h, err := a.open(s)
+func (c connector) openToStart(s settings.Settings, t *etcdunit.Target) (*host.Host, error) {
+	h, err := c.open(s)
 	if err != nil {
 		return nil, err
 	}
 	h.CheckConfigWritable = func() error { return t.CheckDeliverable(s.BootstrapConfig()) }
 	return h, nil
+}
+
+// revokeBootstrapPermit removes the bootstrap permit once this host has the data of a member. The
+// permit is the file in which setup has recorded --new. Without it, the host is no longer allowed to
+// bootstrap a cluster.
+func (c connector) revokeBootstrapPermit(s settings.Settings) {
+	permit := statedir.BootstrapPermitOf(c.in.hostRoot, s.Policy.Unit)
+	if !permit.Exists() {
+		return
+	}
+	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsBootstrapPermit(d) {
+		return
+	}
+	if err := permit.Remove(); err != nil {
+		c.term.printMessage("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
+	}
+}
+
+// asAdmin connects to the cluster as etcd's user root, and calls the function work. That is possible on
+// any host that has the secret. The sandbox then allows writes only below writableDir.
+func (c connector) asAdmin(ctx context.Context, writableDir string, work func(*host.Host, *etcdauth.Cluster) error) error {
+	h, err := c.openReadOnly(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	if h.Settings.CAs == nil {
+		return client.ErrNoSecret()
+	}
+	if err := c.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(writableDir)); err != nil {
+		return err
+	}
+	cluster, err := admin.Of(h).Dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	return work(h, cluster)
 }

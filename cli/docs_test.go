@@ -107,7 +107,7 @@ func words(call string) []string {
 
 // parses runs a command line with actions that do nothing.
 func parses(args []string) error {
-	a := &app{stdout: io.Discard, stderr: io.Discard}
+	a := newApp(input{}, io.Discard, io.Discard)
 	root := a.root()
 	idle(root)
 	return root.Run(context.Background(), append([]string{"elastic-etcd"}, args...))
@@ -144,7 +144,7 @@ func TestDocumentedFlags(t *testing.T) {
 	for _, name := range otherFlags {
 		known[name] = true
 	}
-	addFlags(known, new(app).root())
+	addFlags(known, blankApp().root())
 	for page, text := range docPages(t) {
 		for _, span := range codeSpan.FindAllStringSubmatch(anyBlock.ReplaceAllString(text, ""), -1) {
 			if m := flagSpan.FindStringSubmatch(span[1]); m != nil && !known[m[1]] {

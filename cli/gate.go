@@ -20,9 +20,9 @@ import (
 // inspects the raw arguments, because etcd must also stay down if the flag library rejects the command
 // line. A later --gate=false, for example from the kernel command line, is ignored. If it took effect,
 // systemd would treat a refusal as a skipped unit instead of a failure.
-func (a *app) isGate() bool {
-	isRefuse := len(a.args) > 1 && a.args[1] == "refuse"
-	return isRefuse || slices.ContainsFunc(a.args, setsGate)
+func (in *input) isGate() bool {
+	isRefuse := len(in.args) > 1 && in.args[1] == "refuse"
+	return isRefuse || slices.ContainsFunc(in.args, setsGate)
 }
 
 // setsGate reports whether an argument is --gate in any spelling. Every value other than false enables
@@ -41,14 +41,14 @@ func (a *app) reportFailure(f *exit.Error) {
 	}
 	if logging.UnderJournal() {
 		plan := a.refusalPlan(f)
-		if a.isGate() { // an ExecStartPost= must not change the status of a running etcd
+		if a.in.isGate() { // an ExecStartPost= must not change the status of a running etcd
 			logging.NotifyEnd(plan)
 		}
 		if journaled := logging.JournalDecision(plan, ""); journaled {
 			return
 		}
 	}
-	a.printMessage(strings.TrimSuffix(f.Error(), "\n"))
+	a.term.printMessage(strings.TrimSuffix(f.Error(), "\n"))
 }
 
 // refusalPlan turns an error into a joiner.Plan, which is the form in which results are written to the
@@ -59,7 +59,7 @@ func (a *app) refusalPlan(f *exit.Error) joiner.Plan {
 	switch {
 	case f.Code == exit.CodeGate:
 		plan.Exit = joiner.ExitNotNow
-	case a.isGate():
+	case a.in.isGate():
 		plan.Hint = "correct the configuration (elastic-etcd check-config lists the errors), " +
 			"then run systemctl daemon-reload && systemctl start " + cmp.Or(generator.OwnUnit(), "etcd")
 	}
@@ -69,11 +69,11 @@ func (a *app) refusalPlan(f *exit.Error) joiner.Plan {
 // refuseCommand runs instead of apply if the generator has found the configuration invalid. It prints
 // the reason, and keeps etcd from starting.
 func refuseCommand(a *app) *cli.Command {
-	return a.command(&cli.Command{
+	return &cli.Command{
 		Name:   "refuse",
 		Hidden: true,
 		Action: func(_ context.Context, c *cli.Command) error {
 			return exit.Refused(errors.New("the configuration is invalid: " + c.Args().First()))
 		},
-	})
+	}
 }

@@ -24,7 +24,7 @@ func TestRefusal(t *testing.T) {
 		{"elastic-etcd apply --unit=etcd.service", exit.CodeUsage, exit.CodeUsage, false},
 		{"elastic-etcd", exit.CodeUsage, exit.CodeUsage, false},
 	} {
-		a := &app{args: strings.Fields(c.line)}
+		a := newApp(input{args: strings.Fields(c.line)}, nil, nil)
 		if got := a.refusalPlan(exit.With(c.code, errors.New("no\n"))); got.Exit != c.exit || (got.Hint != "") != c.hint || got.Text != "no" {
 			t.Errorf("%s exits with %d: %+v, want exit code %d and a hint %t", c.line, c.code, got, c.exit, c.hint)
 		}
@@ -39,7 +39,7 @@ func TestGateSpellings(t *testing.T) {
 		"--gate=yes": true, "--no-such-flag --gate=true": true, "--gate --gate=false": true,
 		"": false, "--gate=false": false, "-gate=0": false, "--gateway": false, "--name=gate": false, "--name gate": false,
 	} {
-		if got := (&app{args: strings.Fields("elastic-etcd apply " + flags)}).isGate(); got != want {
+		if got := newApp(input{args: strings.Fields("elastic-etcd apply " + flags)}, nil, nil).in.isGate(); got != want {
 			t.Errorf("apply %s: a gate: %t, want %t", flags, got, want)
 		}
 	}

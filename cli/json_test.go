@@ -56,7 +56,7 @@ func TestJSONEverywhere(t *testing.T) {
 			check(name+" "+sub.Name, sub)
 		}
 	}
-	check("elastic-etcd", new(app).root())
+	check("elastic-etcd", blankApp().root())
 }
 
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.

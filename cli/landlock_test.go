@@ -22,8 +22,8 @@ import (
 // intrude runs a command line of elastic-etcd. Once the command is confined, it does what the
 // command does not need, and prints what the kernel refuses.
 func intrude() int {
-	a := &app{args: os.Args, env: os.Environ(), stdout: io.Discard, stderr: os.Stderr, hostRoot: "/nonexistent"}
-	a.restrict = func(r sandbox.Rights) error {
+	a := newApp(input{args: os.Args, env: os.Environ(), hostRoot: "/nonexistent"}, io.Discard, os.Stderr)
+	a.sandbox.restrict = func(r sandbox.Rights) error {
 		if err := sandbox.Restrict(r); err != nil {
 			fmt.Println(err)
 		}

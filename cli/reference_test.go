@@ -44,7 +44,7 @@ func TestReference(t *testing.T) {
 // reference returns the generated part: a section for each command.
 func reference() string {
 	var b strings.Builder
-	root := new(app).root()
+	root := blankApp().root()
 	writeCommand(&b, root.Name, root)
 	return b.String()
 }
@@ -83,7 +83,7 @@ func writeFlags(b *strings.Builder, c *cli.Command) {
 		}
 		writeFlagTable(b, g.Flags)
 	}
-	if global := slices.Concat(help.MentionedGlobalFlags(c, new(app).root().Flags)); len(global) > 0 {
+	if global := slices.Concat(help.MentionedGlobalFlags(c, blankApp().root().Flags)); len(global) > 0 {
 		b.WriteString("\nRelated global options:\n")
 		writeFlagTable(b, global)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/discovery/serve"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
@@ -95,22 +96,29 @@ func rightsToServe(o serve.Options) sandbox.Rights {
 	return sandbox.Rights{Reads: sandbox.Distinct(reads...)}
 }
 
+// confiner puts the process into a sandbox.
+type confiner struct {
+	options *settings.Options
+	// restrict irrevocably limits the process to the given rights. If nil, there is no sandbox.
+	restrict func(sandbox.Rights) error
+}
+
 // confine uses Landlock to limit the process to the given rights. It does nothing with
 // --discovery-command, whose program may need other rights. If the kernel cannot apply the limits, the
 // command continues without them.
-func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
-	mode := a.options.Landlock
+func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
+	mode := c.options.Landlock
 	if err := settings.CheckLandlock(mode); err != nil {
 		return err
 	}
 	switch {
-	case a.restrict == nil, mode == "no", a.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
+	case c.restrict == nil, mode == "no", c.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
 		return nil
 	case !r.Reachable():
 		log.Debug("running without Landlock, because a file system does not respond")
 		return nil
 	}
-	if err := a.restrict(r); err != nil {
+	if err := c.restrict(r); err != nil {
 		log.Debugf("running without Landlock: %v", err)
 	}
 	return nil
@@ -118,10 +126,22 @@ func (a *app) confine(log *logrus.Logger, r sandbox.Rights) error {
 
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
 // if the etcd program is a script or a launcher, which may need other access.
-func (a *app) confineHost(h *host.Host, r sandbox.Rights) error {
+func (c *confiner) confineHost(h *host.Host, r sandbox.Rights) error {
 	h.LogFile = health.FindLogFile(h.Settings)
 	if !h.Etcd.WorksInSandbox() {
 		return nil
 	}
-	return a.confine(h.Reporter.Log, r)
+	return c.confine(h.Reporter.Log, r)
+}
+
+// confineWithFile is like confineHost, for a command that may also write an endpoints file. It sets up
+// no sandbox if a program is run after the write, because that program may need other access.
+func (c *confiner) confineWithFile(h *host.Host, r sandbox.Rights, f endpoints.File) error {
+	switch {
+	case f.Path == "":
+		return c.confineHost(h, r)
+	case f.Program != "":
+		return nil
+	}
+	return c.confineHost(h, r.AlsoWriting(filepath.Dir(f.Path)))
 }

@@ -39,7 +39,7 @@ func TestRights(t *testing.T) {
 			t.Errorf("%s: %+v, want to write %q", name, c.got, c.writes)
 		}
 	}
-	flags := parsed(t, "-discovery-key=/keys/d.pem").options
+	flags := parsed(t, "-discovery-key=/keys/d.pem").in.options
 	inspect := rightsToInspect(flags, separate, environ.Vars{"SSL_CERT_DIR=/a:/b"})
 	for _, file := range []string{"/srv/etcd/member/snap", "/ssd/wal", "/etc/etcd/own.pem", "/keys/d.pem", "/etc/resolv.conf", "/a", "/b"} {
 		if !slices.Contains(inspect.Reads, file) {
@@ -53,10 +53,10 @@ func TestRights(t *testing.T) {
 
 // TestFileFlags checks that status may read every file that is named by a discovery or connection flag.
 func TestFileFlags(t *testing.T) {
-	a := &app{}
-	for _, f := range slices.Concat(a.sourceFlags(), a.accessFlags(), a.v3DiscoveryFlags()) {
+	a := blankApp()
+	for _, f := range slices.Concat(a.flags.sources(), a.flags.access(), a.flags.v3Discovery()) {
 		s, isText := f.(*urfave.StringFlag)
-		if isText && strings.Contains(s.Usage, "`file`") != slices.Contains(parsed(t, "-"+s.Name+"=/given").options.Files(), "/given") {
+		if isText && strings.Contains(s.Usage, "`file`") != slices.Contains(parsed(t, "-"+s.Name+"=/given").in.options.Files(), "/given") {
 			t.Errorf("-%s: %s", s.Name, s.Usage)
 		}
 	}

@@ -5,18 +5,20 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/command/secretrotate"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
+	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 )
 
 // rolloutHandlers returns this host's handler for each kind of rolling operation.
-func (a *app) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb]rolloutexec.Handler {
+func (c connector) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb]rolloutexec.Handler {
 	handlers := map[rollout.Verb]rolloutexec.Handler{
 		rollout.Restart: rolloutexec.RestartHandler{Host: h, Unit: t},
-		rollout.Prefer:  secretrotate.NewHandler(h, t, a.options.Fleet.SecretFile),
-		rollout.Drop:    secretrotate.NewHandler(h, t, a.options.Fleet.SecretFile),
-		rollout.Upgrade: a.upgradeHandler(h, t),
+		rollout.Prefer:  secretrotate.NewHandler(h, t, c.in.options.Fleet.SecretFile),
+		rollout.Drop:    secretrotate.NewHandler(h, t, c.in.options.Fleet.SecretFile),
+		rollout.Upgrade: c.upgradeHandler(h, t),
 	}
 	for verb, handler := range handlers {
 		handlers[verb] = rolloutexec.ServingGuard{Handler: handler, Host: h, Unit: t}
@@ -25,10 +27,15 @@ func (a *app) rolloutHandlers(h *host.Host, t *etcdunit.Target) map[rollout.Verb
 }
 
 // openForRollout connects afresh for a rolling operation that maintain takes part in.
-func (a *app) openForRollout(ctx context.Context) (rolloutexec.HostState, error) {
-	h, t, disconnect, err := a.connect(ctx, a.asMember(a.options.WithoutDeadAfter()))
+func (c connector) openForRollout(ctx context.Context) (rolloutexec.HostState, error) {
+	h, t, disconnect, err := c.connect(ctx, c.resolver.asMember(c.in.options.WithoutDeadAfter()))
 	if err != nil {
 		return rolloutexec.HostState{}, err
 	}
-	return rolloutexec.HostState{Keys: rolloutexec.KeysOf(h.Settings), Handlers: a.rolloutHandlers(h, t), Reporter: h.Reporter, Close: disconnect}, nil
+	return rolloutexec.HostState{Keys: rolloutexec.KeysOf(h.Settings), Handlers: c.rolloutHandlers(h, t), Reporter: h.Reporter, Close: disconnect}, nil
+}
+
+// upgradeHandler returns the handler that upgrades this host's member.
+func (c connector) upgradeHandler(h *host.Host, t *etcdunit.Target) upgrade.Member {
+	return upgrade.Member{Host: h, Unit: t, Packages: etcdbin.Of(c.in.hostRoot, t.Name)}
 }

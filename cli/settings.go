@@ -4,36 +4,40 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
-	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ops/restart"
-	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
+// resolver derives a command's settings from its flags, the host's configuration and etcd's unit.
+type resolver struct {
+	in     *input
+	term   *terminal
+	loader *configLoader
+}
+
 // etcdUnit returns the unit that runs etcd. It queries systemd only if --unit or the host's
 // configuration names a unit. Without a unit, etcd's settings come from its configuration file.
-func (a *app) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
+func (r resolver) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
 	switch {
-	case a.hostConfig != nil:
-		t, err = etcdunit.Configured(ctx, a.hostConfig)
-	case a.common.unit == "":
-		return a.etcdWithoutUnit(), nil
+	case r.loader.hostConfig != nil:
+		t, err = etcdunit.Configured(ctx, r.loader.hostConfig)
+	case r.in.unit == "":
+		return r.etcdWithoutUnit(), nil
 	default:
-		t, err = etcdunit.Named(ctx, a.common.unit)
+		t, err = etcdunit.Named(ctx, r.in.unit)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := t.UseFile(a.common.etcdFile); err != nil {
+	if err := t.UseFile(r.in.etcdFile); err != nil {
 		t.Close()
 		return nil, err
 	}
@@ -42,41 +46,42 @@ func (a *app) etcdUnit(ctx context.Context) (t *etcdunit.Target, err error) {
 
 // etcdWithoutUnit returns the settings of an etcd that is started by a script. ETCD_CONFIG_FILE may be
 // a path inside a container, so it is ignored if the file cannot be read.
-func (a *app) etcdWithoutUnit() *etcdunit.Target {
-	t := etcdunit.OfFile(cmp.Or(a.common.etcdFile, a.env.Get("ETCD_CONFIG_FILE")))
-	if a.common.etcdFile == "" && t.Etcd.ReadErr != nil {
+func (r resolver) etcdWithoutUnit() *etcdunit.Target {
+	t := etcdunit.OfFile(cmp.Or(r.in.etcdFile, r.in.env.Get("ETCD_CONFIG_FILE")))
+	if r.in.etcdFile == "" && t.Etcd.ReadErr != nil {
 		return etcdunit.OfFile("")
 	}
 	return t
 }
 
 // settingsInput collects the flags, the environment and the unit, from which confload resolves the settings.
-func (a *app) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
-	return confload.Input{Options: o, Env: a.env, Root: a.hostRoot, Unit: t, Logf: a.warnf, Provisional: a.hostConfig != nil && a.hostConfig.Provisional}
+func (r resolver) settingsInput(t *etcdunit.Target, o settings.Options) confload.Input {
+	provisional := r.loader.hostConfig != nil && r.loader.hostConfig.Provisional
+	return confload.Input{Options: o, Env: r.in.env, Root: r.in.hostRoot, Unit: t, Logf: r.term.warnf, Provisional: provisional}
 }
 
 // dryRunSettings returns the settings that the next start of etcd would use, for a command that
 // does not start etcd.
-func (a *app) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	return a.startSettings(ctx, a.settingsInput(t, a.options), confload.DryRun)
+func (r resolver) dryRunSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	return r.startSettings(ctx, r.settingsInput(t, r.in.options), confload.DryRun)
 }
 
 // settingsWithBootstrapPermit returns the settings of a start, including the --new that setup has recorded for it.
-func (a *app) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
-	in := a.settingsInput(t, a.options)
+func (r resolver) settingsWithBootstrapPermit(ctx context.Context, t *etcdunit.Target, purpose confload.Purpose) (settings.Settings, error) {
+	in := r.settingsInput(t, r.in.options)
 	in.UseBootstrapPermit = true
-	return a.startSettings(ctx, in, purpose)
+	return r.startSettings(ctx, in, purpose)
 }
 
 // startSettings resolves the settings, and adds those that apply only to the start of a unit. On a
 // configured host, the generator arranges for elastic-etcd promote to run after that start, so the
 // host can join as a learner.
-func (a *app) startSettings(ctx context.Context, in confload.Input, purpose confload.Purpose) (settings.Settings, error) {
+func (r resolver) startSettings(ctx context.Context, in confload.Input, purpose confload.Purpose) (settings.Settings, error) {
 	t := in.Unit
-	t.Etcd.WrapperPassesEnv = a.wrapperPassesEnv
+	t.Etcd.WrapperPassesEnv = r.in.wrapperPassesEnv
 	s, err := confload.Resolve(ctx, in, purpose)
-	s.Policy.Promotes = a.hostConfig != nil
-	conf, _ := conffile.Read(a.hostRoot)
+	s.Policy.Promotes = r.loader.hostConfig != nil
+	conf, _ := conffile.Read(r.in.hostRoot)
 	s.SyntaxErrors, s.StartWarnings = t.SyntaxErrors(conf)
 	s.StartWarnings = append(s.StartWarnings, s.Ignored...)
 	s.LastStart = t.LastStart(s)
@@ -91,23 +96,23 @@ func (a *app) startSettings(ctx context.Context, in confload.Input, purpose conf
 
 // observerSettings returns the settings of a command that may run on any host that reaches the
 // cluster.
-func (a *app) observerSettings(ctx context.Context, o settings.Options) (settings.Settings, error) {
-	t, err := a.etcdUnit(ctx)
+func (r resolver) observerSettings(ctx context.Context, o settings.Options) (settings.Settings, error) {
+	t, err := r.etcdUnit(ctx)
 	if err != nil {
 		return settings.Settings{}, err
 	}
 	defer t.Close()
-	return confload.Resolve(ctx, a.settingsInput(t, o), confload.Observer)
+	return confload.Resolve(ctx, r.settingsInput(t, o), confload.Observer)
 }
 
 // nextStart implements host.Host.NextStart. It rereads the configuration, which may have changed since
 // this process started. On a host without a configuration, it assumes that the unit uses the same
 // flags as this command.
-func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
-	conf, err := conffile.Read(a.hostRoot)
+func (r resolver) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	conf, err := conffile.Read(r.in.hostRoot)
 	switch {
-	case a.hostConfig == nil || conf == nil:
-		return a.startSettings(ctx, a.settingsInput(t.AtNextStart(nil), a.options.WithoutDeadAfter()), confload.DryRun)
+	case r.loader.hostConfig == nil || conf == nil:
+		return r.startSettings(ctx, r.settingsInput(t.AtNextStart(nil), r.in.options.WithoutDeadAfter()), confload.DryRun)
 	case err != nil:
 		return settings.Settings{}, fmt.Errorf("%w: %s", host.ErrMistakes, format.OneLine(err))
 	}
@@ -117,21 +122,6 @@ func (a *app) nextStart(ctx context.Context, t *etcdunit.Target) (settings.Setti
 	next := t.AtNextStart(conf)
 	s, err := configuredSettings(ctx, conf, next, variablesOfUnit(next, conf))
 	return s, cmp.Or(next.CheckEnvironment(), conf.Locate(err))
-}
-
-// restartReasons returns the reasons why this host's etcd needs a restart. It reads etcd's unit again,
-// because the caller has already closed its connection to systemd. It returns nothing for users other
-// than root, who cannot read the record of the last start.
-func (a *app) restartReasons(ctx context.Context, h *host.Host) []string {
-	if a.hostConfig == nil || os.Geteuid() != 0 {
-		return nil
-	}
-	t, err := a.etcdUnit(ctx)
-	if err != nil {
-		return nil
-	}
-	defer t.Close()
-	return restart.Reasons(ctx, h, t)
 }
 
 // variablesOfUnit returns the ELASTIC_ETCD_ variables that are set in etcd's unit, but not in the
@@ -148,30 +138,58 @@ func variablesOfUnit(t *etcdunit.Target, conf *conffile.Config) (env environ.Var
 
 // configuredSettings returns the settings that follow from the configuration and the variables in env alone.
 func configuredSettings(ctx context.Context, conf *conffile.Config, t *etcdunit.Target, env environ.Vars) (settings.Settings, error) {
-	a := &app{hostRoot: conf.Root, env: env}
+	a := newApp(input{hostRoot: conf.Root, env: env}, nil, nil)
 	flags := a.root().Flags
 	if err := setDefaults(flags); err != nil {
 		return settings.Settings{}, err
 	}
-	if err := a.useConfig(conf, flags); err != nil {
+	if err := a.loader.useConfig(conf, flags); err != nil {
 		return settings.Settings{}, err
 	}
-	a.options.Fleet.Draft = conf.Secret
-	return a.dryRunSettings(ctx, t)
+	a.in.options.Fleet.Draft = conf.Secret
+	return a.resolver.dryRunSettings(ctx, t)
 }
 
-// revokeBootstrapPermit removes the bootstrap permit once this host has the data of a member. The
-// permit is the file in which setup has recorded --new. Without it, the host is no longer allowed to
-// bootstrap a cluster.
-func (a *app) revokeBootstrapPermit(s settings.Settings) {
-	permit := statedir.BootstrapPermitOf(a.hostRoot, s.Policy.Unit)
-	if !permit.Exists() {
-		return
+// A role resolves the settings with which a command acts, for example as a member or as an observer.
+type role func(context.Context, *etcdunit.Target) (settings.Settings, error)
+
+// asObserver returns the role for a command that can run on any host that reaches the cluster. Unless
+// needsData is set, the command continues if the user is not allowed to read the data directory.
+func (r resolver) asObserver(needsData bool) role {
+	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+		s, err := confload.Resolve(ctx, r.settingsInput(t, r.in.options.WithoutDeadAfter()), confload.Observer)
+		s.Etcd = etcdbin.Source{Given: true} // the version of this host's etcd does not matter
+		s.SkipsDeniedData, s.FindsSuccessor = !needsData, true
+		return s, err
 	}
-	if d, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir); err != nil || !statedir.SpendsBootstrapPermit(d) {
-		return
+}
+
+// asMember returns the role for a command that acts for this host's member while its etcd is running.
+func (r resolver) asMember(o settings.Options) role {
+	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+		return confload.Resolve(ctx, r.settingsInput(t, o), confload.Member)
 	}
-	if err := permit.Remove(); err != nil {
-		a.printMessage("cannot revoke --new, so this host could bootstrap a second cluster if it loses its disk: " + err.Error())
+}
+
+// asMemberInUnit is asMember for a command that restarts etcd. It fails with errNoUnit if etcd does
+// not run in a systemd unit.
+func (r resolver) asMemberInUnit(errNoUnit error) role {
+	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+		if t.Manager == nil {
+			return settings.Settings{}, errNoUnit
+		}
+		return r.asMember(r.in.options.WithoutDeadAfter())(ctx, t)
+	}
+}
+
+// asNextStart returns the role for a command that prepares the data for the next start of etcd. It
+// resolves the settings of that start, and lets the function adjust change them.
+func (r resolver) asNextStart(adjust func(*settings.Settings)) role {
+	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+		s, err := r.dryRunSettings(ctx, t)
+		if err == nil {
+			adjust(&s)
+		}
+		return s, err
 	}
 }

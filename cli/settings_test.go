@@ -69,7 +69,7 @@ func TestUnitsEtcd(t *testing.T) {
 func appliedTo(t *testing.T, flags string, command []string) settings.Settings {
 	t.Helper()
 	a := parsed(t, strings.Fields("-name=a -endpoints=http://10.0.0.2:2379 -initial-advertise-peer-urls=http://10.0.0.1:2380 "+flags)...)
-	s, err := a.dryRunSettings(t.Context(), etcdunit.Of(generator.Unit{Name: "etcd.service", Loaded: true, Command: command}))
+	s, err := a.resolver.dryRunSettings(t.Context(), etcdunit.Of(generator.Unit{Name: "etcd.service", Loaded: true, Command: command}))
 	if err != nil {
 		t.Fatal(err)
 	}

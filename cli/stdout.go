@@ -20,6 +20,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
@@ -29,19 +30,59 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+// terminal writes results to standard output, and messages and the log to standard error.
+type terminal struct {
+	stdout, stderr io.Writer
+	format         string // the value of -o
+	logOptions     logging.Options
+	helpErr        error // the error from printing a help page, if any
+}
+
+// attach sets the output streams of a command and its subcommands, and keeps the flag library from printing the help
+// page after an error.
+func (term *terminal) attach(c *cli.Command) {
+	c.Writer, c.ErrWriter = helpWriter{term.stdout, &term.helpErr}, term.stderr
+	c.ExitErrHandler = func(context.Context, *cli.Command, error) {}
+	c.OnUsageError = help.OnUsageError
+	for _, sub := range c.Commands {
+		term.attach(sub)
+	}
+}
+
+// wantsJSON reports whether -o selects JSON, and rejects an unknown format.
+func (term *terminal) wantsJSON() (bool, error) {
+	chosen := term.format
+	if chosen != "text" && chosen != "json" {
+		return false, exit.Usagef("-o=%s is not text or json", chosen)
+	}
+	return chosen == "json", nil
+}
+
+// withTextOrJSON wraps a command that takes no positional arguments, and that has the flag -o. It
+// rejects an unknown format before the command does anything.
+func (term *terminal) withTextOrJSON(action func(ctx context.Context, c *cli.Command, asJSON bool) error) cli.ActionFunc {
+	return withoutArguments(func(ctx context.Context, c *cli.Command) error {
+		asJSON, err := term.wantsJSON()
+		if err != nil {
+			return err
+		}
+		return action(ctx, c, asJSON)
+	})
+}
+
 // show prints the result of a command that has changed nothing.
-func (a *app) show(what string, text []byte) error {
-	_, err := a.stdout.Write(text)
+func (term *terminal) show(what string, text []byte) error {
+	_, err := term.stdout.Write(text)
 	return exit.Printing(what, err)
 }
 
 // showWhole is like show, for a text that the function write produces. It prints nothing if that fails.
-func (a *app) showWhole(what string, write func(io.Writer) error) error {
+func (term *terminal) showWhole(what string, write func(io.Writer) error) error {
 	var b bytes.Buffer
 	if err := write(&b); err != nil {
 		return exit.Unexpected(err)
 	}
-	return a.show(what, b.Bytes())
+	return term.show(what, b.Bytes())
 }
 
 // helpWriter records the first error that occurs while a help page is printed, because the flag
@@ -94,12 +135,12 @@ func wasClosed(f *os.File) bool {
 
 // deliver writes a result to standard output. Unlike show, it fails if nothing reads the output, and if
 // the output is a file, it waits until the data is on disk.
-func (a *app) deliver(what string, b []byte) error {
-	err := checkReader(a.stdout)
+func (term *terminal) deliver(what string, b []byte) error {
+	err := checkReader(term.stdout)
 	if err == nil {
-		_, err = a.stdout.Write(b)
+		_, err = term.stdout.Write(b)
 	}
-	if f, isFile := a.stdout.(*os.File); isFile && err == nil {
+	if f, isFile := term.stdout.(*os.File); isFile && err == nil {
 		if err = f.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOTSUP) || errors.Is(err, syscall.EROFS) {
 			err = nil // pipes, terminals and sockets cannot be synced
 		}
@@ -112,17 +153,17 @@ func (a *app) deliver(what string, b []byte) error {
 
 // reportResult reports the result of a command that takes steps, by calling Host.Finish. With -o json it
 // also prints the steps, the last of which is the result.
-func (a *app) reportResult(h *host.Host, plan joiner.Plan) error {
+func (term *terminal) reportResult(h *host.Host, plan joiner.Plan) error {
 	result := h.Finish(plan)
-	if a.common.format != "json" {
+	if term.format != "json" {
 		return result
 	}
-	return cmp.Or(exit.Printing("the steps", render.StepsJSON(a.stdout, append(h.CompletedSteps, plan))), result)
+	return cmp.Or(exit.Printing("the steps", render.StepsJSON(term.stdout, append(h.CompletedSteps, plan))), result)
 }
 
 // stepsFormat returns the function that prints steps in the format of -o.
-func (a *app) stepsFormat() (func(io.Writer, []joiner.Plan) error, error) {
-	asJSON, err := a.wantsJSON()
+func (term *terminal) stepsFormat() (func(io.Writer, []joiner.Plan) error, error) {
+	asJSON, err := term.wantsJSON()
 	if asJSON {
 		return render.StepsJSON, err
 	}
@@ -130,13 +171,13 @@ func (a *app) stepsFormat() (func(io.Writer, []joiner.Plan) error, error) {
 }
 
 // writeJSON writes a value to a file, or to standard output if no file is given.
-func (a *app) writeJSON(file, what string, v any) error {
+func (term *terminal) writeJSON(file, what string, v any) error {
 	var b bytes.Buffer
 	if err := format.WriteJSON(&b, v); err != nil {
 		return exit.Unexpected(err)
 	}
 	if file == "" {
-		return a.deliver(what, b.Bytes())
+		return term.deliver(what, b.Bytes())
 	}
 	if _, err := atomicfile.Write(file, b.Bytes(), 0o644); err != nil {
 		return exit.WriteFailed(err)
@@ -146,14 +187,14 @@ func (a *app) writeJSON(file, what string, v any) error {
 
 // progressMeter shows the progress of long transfers: in a single line on a terminal, and otherwise in the
 // log.
-func (a *app) progressMeter(log *logrus.Logger) *backup.Meter {
-	if _, terminal := render.TerminalSize(a.stderr); terminal {
-		return backup.OnTerminal(a.stderr)
+func (term *terminal) progressMeter(log *logrus.Logger) *backup.Meter {
+	if _, onTerminal := render.TerminalSize(term.stderr); onTerminal {
+		return backup.OnTerminal(term.stderr)
 	}
 	return backup.InLog(func(line string) { log.Info(line) })
 }
 
-func (a *app) printMessage(message string) { logging.PrintMessage(a.stderr, message) }
+func (term *terminal) printMessage(message string) { logging.PrintMessage(term.stderr, message) }
 
 // hangupPoll is how often a command checks that its output is still open.
 const hangupPoll = 50 * time.Millisecond
@@ -162,12 +203,12 @@ const hangupPoll = 50 * time.Millisecond
 // that it writes to is closed. An ssh session without a terminal sends no SIGHUP, so the closed pipe is
 // the only sign that the connection was lost. The command is not canceled under nohup, nor in a
 // service, where the pipe also closes when journald restarts.
-func (a *app) cancelOnHangup(action cli.ActionFunc) cli.ActionFunc {
+func (term *terminal) cancelOnHangup(action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if signal.Ignored(syscall.SIGHUP) || logging.UnderJournal() {
 			return action(ctx, c)
 		}
-		ctx, cancel := untilHangup(ctx, a.stdout, a.stderr)
+		ctx, cancel := untilHangup(ctx, term.stdout, term.stderr)
 		defer cancel()
 		return action(ctx, c)
 	}
@@ -203,21 +244,33 @@ func hasHungUp(fds []unix.PollFd) bool {
 	return false
 }
 
-// isOnTerminal reports whether somebody can see a question, and answer it.
-func (a *app) isOnTerminal() bool {
+// isInteractive reports whether somebody can see a question, and answer it.
+func (term *terminal) isInteractive() bool {
 	isTerminal := func(f *os.File) bool {
 		_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
 		return err == nil
 	}
-	stderr, isFile := a.stderr.(*os.File)
+	stderr, isFile := term.stderr.(*os.File)
 	return isFile && isTerminal(stderr) && isTerminal(os.Stdin)
 }
 
 // askYesNo asks a yes-or-no question on the terminal. A signal, or any answer other than yes, means
 // no.
-func (a *app) askYesNo(ctx context.Context, question string) bool {
-	fmt.Fprint(a.stderr, question)
+func (term *terminal) askYesNo(ctx context.Context, question string) bool {
+	fmt.Fprint(term.stderr, question)
 	line, _ := exit.RunInterruptibly(ctx, func() (string, error) { return bufio.NewReader(os.Stdin).ReadString('\n') })
 	answer := strings.ToLower(strings.TrimSpace(line))
 	return answer == "y" || answer == "yes"
+}
+
+func (term *terminal) logger() (*logrus.Logger, error) {
+	return logging.New(term.logOptions, term.stderr)
+}
+
+// warnf logs a warning before the command has opened its host. If a logging flag is invalid, the
+// warning is dropped, and connector.open reports the invalid flag later.
+func (term *terminal) warnf(format string, args ...any) {
+	if log, err := term.logger(); err == nil {
+		log.Warnf(format, args...)
+	}
 }

@@ -33,12 +33,12 @@ func TestFullStdout(t *testing.T) {
 	lines := []string{"--help", "help", "help plan", "snapshot help save", "--version", "version -o json", "completion bash", "complete st",
 		"discovery new --size=1 --server=" + service, "discovery show " + token, "discovery show -o json " + token,
 		"plan" + host, "plan -o json" + host, "status --watch" + host, "explain -o json"}
-	for _, c := range help.DocumentedCommands(new(app).root()) {
+	for _, c := range help.DocumentedCommands(blankApp().root()) {
 		lines = append(lines, c.Name+" --help")
 	}
 	for _, line := range lines {
 		var log strings.Builder
-		a := &app{args: strings.Fields("elastic-etcd " + line), env: environ.Vars{"ELASTIC_ETCD_HISTORY_DIR=" + t.TempDir()}, stdout: full, stderr: &log, hostRoot: t.TempDir()}
+		a := newApp(input{args: strings.Fields("elastic-etcd " + line), env: environ.Vars{"ELASTIC_ETCD_HISTORY_DIR=" + t.TempDir()}, hostRoot: t.TempDir()}, full, &log)
 		if code := a.run(t.Context()); code != exit.CodeUnexpected && code != joiner.ExitNotNow || !strings.Contains(log.String(), "no space left") || strings.Contains(log.String(), "--help") {
 			t.Errorf("%s: exit code %d: %s", line, code, &log)
 		}
@@ -105,7 +105,7 @@ func TestStdoutWithoutReader(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		var f *exit.Error
-		if err := (&app{stdout: c.stdout}).deliver("it", []byte("x")); c.good && err != nil || !c.good && (!errors.As(err, &f) || f.Code != joiner.ExitNotNow) {
+		if err := newApp(input{}, c.stdout, nil).term.deliver("it", []byte("x")); c.good && err != nil || !c.good && (!errors.As(err, &f) || f.Code != joiner.ExitNotNow) {
 			t.Errorf("%s, when it is written: %v", name, err)
 		}
 	}
@@ -124,7 +124,7 @@ func TestUndelivered(t *testing.T) {
 	if full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0); err == nil {
 		defer full.Close()
 		var f *exit.Error
-		if err := (&app{stdout: full}).deliver("it", []byte("x")); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
+		if err := newApp(input{}, full, nil).term.deliver("it", []byte("x")); !errors.As(err, &f) || f.Code != joiner.ExitNotNow {
 			t.Errorf("/dev/full: %v", err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 // unitlessPatches let restart --all and maintain work on a host without systemd.
 var unitlessPatches = []struct{ file, old, new string }{
 	{"rollout.go", "rolloutexec.RestartHandler{Host: h, Unit: t}", "orUnitless(rolloutexec.RestartHandler{Host: h, Unit: t})"},
-	{"connect.go", "return nil, errNoUnit", "_ = errNoUnit"},
+	{"settings.go", "return settings.Settings{}, errNoUnit", "_ = errNoUnit"},
 }
 
 // addUnitless adds testdata/unitless.go and its patches to an overlay for go build.
