@@ -93,7 +93,8 @@ type portState struct {
 func (c *cache) recordMembers(f *findings) {
 	c.memberAt, c.ports = map[endpoint]joiner.ID{}, map[endpoint]portState{}
 	for _, ans := range f.answers {
-		state := portState{closed: errors.Is(ans.err, syscall.ECONNREFUSED)}
+		state := c.ports[ans.endpoint]
+		state.closed = errors.Is(ans.err, syscall.ECONNREFUSED)
 		if ans.port == clientPort && ans.isComplete() {
 			c.memberAt[ans.endpoint], state.speaksGRPC, state.isLeader = ans.member, ans.api == "v3", ans.member == ans.leader
 		}

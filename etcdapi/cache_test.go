@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -180,4 +181,17 @@ func TestOnlyOneIsRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	lookAt(t, a)
+}
+
+// If concurrent polls change whether a port may get the password, one of them can have two answers from that port.
+func TestFailureDoesNotHideAnswerOfSamePoll(t *testing.T) {
+	at := endpoint{clientPort, "http://127.0.0.1:1"}
+	c := newCache()
+	c.recordMembers(&findings{answers: []answer{
+		{endpoint: at, api: "v3", cluster: 1, member: 2, leader: 2},
+		{endpoint: at, err: syscall.ECONNREFUSED},
+	}})
+	if got, want := c.lastState(at), (portState{closed: true, speaksGRPC: true, isLeader: true}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
 }
