@@ -120,7 +120,7 @@ type API struct {
 // file or the endpoint. New opens no connection.
 func New(cfg Config) (*API, error) {
 	a := &API{thorough: cfg.Thorough, addrs: newAddressRules(cfg), cache: newCache()}
-	a.password = &passwordGuard{addrs: a.addrs, mu: &a.cache.mu, mayGetPassword: map[endpoint]bool{}}
+	a.password = &passwordGuard{addrs: a.addrs, mayGetPassword: map[endpoint]bool{}}
 	var err error
 	if a.conns, err = newConns(cfg, a.password); err != nil {
 		return nil, err
@@ -128,14 +128,14 @@ func New(cfg Config) (*API, error) {
 	if err := a.addrs.addEndpoints(cfg.Endpoints); err != nil {
 		return nil, err
 	}
-	a.prober = &prober{addrs: a.addrs, cache: a.cache, conns: a.conns, password: a.password}
+	a.prober = &prober{addrs: a.addrs, cache: a.cache, conns: a.conns}
 	a.prober.lifetime, a.prober.cancel = context.WithCancel(context.Background())
 	a.router = &router{addrs: a.addrs, cache: a.cache, conns: a.conns, prober: a.prober}
 	a.changer = &changer{cache: a.cache, conns: a.conns, router: a.router}
 	a.locks = &lockStore{cache: a.cache, conns: a.conns, router: a.router, sizeKeys: cfg.SizeKeys}
 	a.metrics = &metricsReader{addrs: a.addrs, conns: a.conns}
 	a.downSince = &downSinceStore{conns: a.conns, metrics: a.metrics, records: cfg.Records}
-	a.authorizer = &authorizer{cache: a.cache, conns: a.conns, password: a.password}
+	a.authorizer = &authorizer{cache: a.cache, conns: a.conns}
 	a.hasher = &hasher{router: a.router, moveLeader: a.MoveLeader}
 	return a, nil
 }

@@ -81,9 +81,8 @@ func lacksRole(err error) bool {
 
 // authorizer finds out whether our user may change the membership, and explains a denial.
 type authorizer struct {
-	cache    *cache
-	conns    *conns
-	password *passwordGuard
+	cache *cache
+	conns *conns
 }
 
 // passwordIsRotating reports whether etcd rejected a password that was valid earlier and that comes from a
@@ -136,7 +135,7 @@ func (a *authorizer) checkAuthorized(ctx context.Context, reporters []answer) *j
 }
 
 func (a *authorizer) checkRootRoleAt(ctx context.Context, at answer) error {
-	if err := a.password.check(at.url); a.conns.credentials.hasUser() && err != nil {
+	if err := a.conns.password.check(at.url); a.conns.credentials.hasUser() && err != nil {
 		return err
 	}
 	if at.api == "v2" {

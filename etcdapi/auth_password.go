@@ -15,7 +15,7 @@ import (
 type passwordGuard struct {
 	addrs *addressRules
 
-	mu             *sync.Mutex       // that of the cache; protects the fields below
+	mu             sync.Mutex        // protects the fields below
 	mayGetPassword map[endpoint]bool // client ports to which the password may be sent
 	ownPorts       []endpoint        // client ports of this host's own etcd
 	ownRuns        bool              // whether that etcd runs
@@ -79,7 +79,6 @@ func (g *passwordGuard) recordOwn(where Where) {
 	g.ownPorts, g.ownRuns = ports, where.Running
 }
 
-// allow records client ports to which the password may be sent.
 func (g *passwordGuard) allow(ports []endpoint) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -88,7 +87,7 @@ func (g *passwordGuard) allow(ports []endpoint) {
 	}
 }
 
-// keepOnly withdraws the permission of allow from all URLs but these.
+// keepOnly undoes allow for all URLs but these.
 func (g *passwordGuard) keepOnly(urls map[string]bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -109,7 +108,7 @@ func (p *poll) recordTrusted(last answer) {
 			ports = append(ports, c)
 		}
 	}
-	p.password.allow(ports)
+	p.conns.password.allow(ports)
 }
 
 // listedOnTwoHosts reports whether members on two hosts return the same list.
@@ -128,7 +127,7 @@ func (f *findings) listedOnTwoHosts(ans answer) bool {
 // retryWithPassword repeats the requests that failed because the server asked for the password, as soon as the
 // password may be sent to that server.
 func (p *poll) retryWithPassword() {
-	again := func(ans answer) bool { return ans.passwordWasWithheld() && p.password.check(ans.url) == nil }
+	again := func(ans answer) bool { return ans.passwordWasWithheld() && p.conns.password.check(ans.url) == nil }
 	for _, ans := range slices.Concat(p.findings.answers, p.findings.unconfirmed) {
 		if again(ans) {
 			p.start(ans.endpoint)

@@ -260,7 +260,7 @@ func TestPasswordAllowed(t *testing.T) {
 		{TLSFiles{CA: "ca"}, "https://10.0.0.1:2379", true},
 		{TLSFiles{CA: "ca"}, "http://10.0.0.9:2379", true}, // given by the operator
 	} {
-		g := &passwordGuard{addrs: newAddressRules(Config{Client: c.client}), mu: &sync.Mutex{},
+		g := &passwordGuard{addrs: newAddressRules(Config{Client: c.client}),
 			mayGetPassword: map[endpoint]bool{{clientPort, "http://10.0.0.2:2379"}: true, {clientPort, "https://10.0.0.2:2379"}: true}}
 		g.addrs.endpoints = []endpoint{{clientPort, "http://10.0.0.9:2379"}}
 		if got := g.check(c.url) == nil; got != c.want {

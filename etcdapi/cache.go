@@ -23,7 +23,7 @@ const (
 type cache struct {
 	wallClock func() time.Time // the wall clock, which also advances while the machine is suspended
 
-	mu sync.Mutex // protects the fields below, and those of passwordGuard
+	mu sync.Mutex // protects the fields below
 
 	accepted       map[joiner.ID]acceptedList // the most recently accepted member list of each cluster
 	knownEndpoints map[joiner.ID][]endpoint

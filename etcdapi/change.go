@@ -213,7 +213,6 @@ func (ch *changer) changeAt(ctx context.Context, c change, at answer, observedAt
 	}
 }
 
-// renewLock renews the membership lock of a change, if it has one.
 func (ch *changer) renewLock(ctx context.Context, c change) error {
 	if c.under.Intent == nil {
 		return nil

@@ -72,7 +72,7 @@ func (c *conns) snapshotFrom(ctx context.Context, ans answer, serializable bool)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.awaitRead(ctx, server, ans.cluster, serializable); err != nil {
+	if err := server.awaitRead(ctx, ans.cluster, serializable); err != nil {
 		return nil, err
 	}
 	if err := c.logInAsRoot(ctx, server); err != nil {
@@ -93,10 +93,10 @@ func (c *conns) snapshotFrom(ctx context.Context, ans answer, serializable bool)
 
 // awaitRead checks the cluster of a member. Unless the read is serializable, it returns only after the member has applied
 // every write that the cluster has acknowledged.
-func (c *conns) awaitRead(ctx context.Context, server v3Client, cluster joiner.ID, serializable bool) error {
+func (c v3Client) awaitRead(ctx context.Context, cluster joiner.ID, serializable bool) error {
 	ctx, stop := withTimeout(ctx, changeTimeout)
 	defer stop()
-	res, err := server.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), KeysOnly: true, Serializable: serializable})
+	res, err := c.keys.Range(ctx, &pb.RangeRequest{Key: []byte(membershipLockKey), KeysOnly: true, Serializable: serializable})
 	switch {
 	case err != nil:
 		return cause(ctx, err)

@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// metricsReader reads the /metrics of members.
 type metricsReader struct {
 	addrs *addressRules
 	conns *conns

@@ -138,7 +138,6 @@ type poll struct {
 	addrs    *addressRules
 	cache    *cache
 	conns    *conns
-	password *passwordGuard
 	prober   *prober
 	markers  *markerReader
 	evidence *evidenceReader
@@ -168,7 +167,7 @@ func (a *API) newPoll(ctx context.Context, where Where) *poll {
 	ctx, cancel := context.WithCancel(ctx)
 	return &poll{
 		thorough: a.thorough, where: where, targets: t, findings: f, ctx: ctx, cancel: cancel,
-		addrs: a.addrs, cache: a.cache, conns: a.conns, password: a.password, prober: a.prober,
+		addrs: a.addrs, cache: a.cache, conns: a.conns, prober: a.prober,
 		markers: &markerReader{where: where, addrs: a.addrs, conns: a.conns},
 		wait:    &waitRules{where: where, addrs: a.addrs, cache: a.cache, targets: t, findings: f},
 		evidence: &evidenceReader{
@@ -237,7 +236,6 @@ func (p *poll) askNamed(list []endpoint) {
 	}
 }
 
-// askGuessedClients asks the likely client ports of these peers.
 func (p *poll) askGuessedClients(peers []endpoint) {
 	for _, peer := range peers {
 		guess := p.addrs.guessClient(peer)
@@ -443,7 +441,7 @@ func (p *poll) forgetUnasked() {
 	}
 	p.conns.grpc.closeAllExcept(urls)
 	p.conns.resolved.expire(urls, time.Now(), idleTimeout+p.conns.probeTimeout)
-	p.password.keepOnly(urls)
+	p.conns.password.keepOnly(urls)
 }
 
 const (

@@ -56,12 +56,7 @@ func (f *findings) memberToIdentify(ans answer) (joiner.Member, bool) {
 
 // identifiesAs reports whether a client port identified itself as this member.
 func (f *findings) identifiesAs(cluster joiner.ID, m joiner.Member) bool {
-	for _, ans := range f.answers {
-		if ans.port == clientPort && f.targets.isFrom(ans, cluster, m) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(f.answers, func(ans answer) bool { return ans.port == clientPort && f.targets.isFrom(ans, cluster, m) })
 }
 
 // idIfStreamRejected returns the member's ID if the peer port rejects raft streams that are addressed to

@@ -17,7 +17,6 @@ type waitRules struct {
 	resumeTimeoutExpired bool
 }
 
-// mustWaitFor reports whether a poll that is not thorough still needs the answer of an endpoint.
 func (w *waitRules) mustWaitFor(c endpoint) bool {
 	return !w.isRedundant(c) && !w.hasGivenUpOn(c) && !w.waitedEnough(c)
 }

@@ -20,10 +20,9 @@ import (
 
 // prober asks a single port which cluster and member it belongs to, and for its member list.
 type prober struct {
-	addrs    *addressRules
-	cache    *cache
-	conns    *conns
-	password *passwordGuard
+	addrs *addressRules
+	cache *cache
+	conns *conns
 
 	lifetime   context.Context // canceled by API.Close
 	cancel     context.CancelFunc
@@ -309,9 +308,10 @@ func (p *prober) v2Quorum(ctx context.Context, base string) error {
 	}
 	_, err = clientv2.NewKeysAPI(c).Get(ctx, v2Probe, &clientv2.GetOptions{Quorum: true})
 	switch refused := (clientv2.Error{}); {
-	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized && p.conns.credentials.hasUser() && p.password.check(base) != nil:
-		return p.password.check(base)
 	case errors.As(err, &refused) && refused.Code == clientv2.ErrorCodeUnauthorized:
+		if withheld := p.conns.password.check(base); withheld != nil && p.conns.credentials.hasUser() {
+			return withheld
+		}
 		return cmp.Or(c.checkRootRole(ctx, p.conns.credentials), error(refused))
 	case err != nil && !clientv2.IsKeyNotFound(err):
 		return fmt.Errorf("no quorum: %w", cause(ctx, v2Detail(err)))
