@@ -109,11 +109,11 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 	if err := host.StatusExit(p, o, s, func(joiner.Status) error { return nil }); err != nil {
 		return render.Resize{}, err
 	}
-	hostInfos, err := hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID))
+	hostInfos, err := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 	if err != nil {
 		h.Reporter.Log.Warn(err)
 	}
 	report := render.NewResize(s, hostInfos, size, p.Unit)
 	report.DryRun = cmd.dryRun
-	return report, clustersize.Resize(ctx, h.API.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
+	return report, clustersize.Resize(ctx, h.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
 }

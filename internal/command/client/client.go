@@ -73,7 +73,7 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 // then those that the members' hosts have published.
 func balancerNames(ctx context.Context, h *host.Host, c joiner.Cluster) []string {
 	names := []string{h.Settings.BalancerName}
-	infos, _ := hostinfo.ReadAll(ctx, h.API.Store(c.ID)) // on an error, the settings list the members
+	infos, _ := hostinfo.ReadAll(ctx, h.Store(c.ID)) // on an error, the settings list the members
 	for _, m := range c.Members {
 		names = append(names, infos[m.ID].BalancerName)
 	}

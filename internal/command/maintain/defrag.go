@@ -67,7 +67,7 @@ func (r *Run) defragPolicy(ctx context.Context, o joiner.Observation) joiner.Pol
 	p, d := r.Host.Settings.Policy, *r.Defrag
 	d.Run, d.Began = rand.Text(), joiner.TimeOfDay(time.Now())
 	if own := ownMember(p, o); d.NeedsQuota(own.Details) {
-		d.Quota = r.Host.API.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
+		d.Quota = r.Host.Client.WithQuotas(ctx, []joiner.Member{own})[0].Details.DBQuota
 	}
 	p.Defrag = &d
 	return p

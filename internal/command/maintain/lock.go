@@ -29,7 +29,7 @@ func releaseStaleLock(ctx context.Context, r *Run) error {
 	}
 	if !r.DryRun {
 		// This deletes only the observed revision of the key, so it cannot delete a lock that was taken since.
-		if err := r.Host.API.Release(ctx, s.Cluster.ID, lock); err != nil {
+		if err := r.Host.Locks.Release(ctx, s.Cluster.ID, lock); err != nil {
 			return exit.NotNow(err)
 		}
 	}

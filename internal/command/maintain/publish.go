@@ -37,7 +37,7 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 		info.Host = risk.CollectHostInfo(ctx, h, r.Unit, s, before.Host)
 		return info
 	}
-	if err := hostinfo.Publish(ctx, h.API.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
+	if err := hostinfo.Publish(ctx, h.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
 	return nil

@@ -40,7 +40,7 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	mustRetry := h.Settings.Policy.Group && len(snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s)) > 0
+	mustRetry := h.Settings.Policy.Group && len(snapshots.FailedUploads(ctx, h.Store(s.Cluster.ID), s)) > 0
 	if !mustRetry && !snapshotIsDue(time.Now(), last, h.Settings.Policy.Group) {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (r *Run) lastSnapshot(ctx context.Context, cluster joiner.ID) (time.Time, e
 		last, _ := snapshot.Latest(r.Host.Settings.Snapshots.Dir, cluster)
 		return last.At, nil
 	}
-	key, err := r.Host.API.Store(cluster).Get(ctx, backup.RecordKey)
+	key, err := r.Host.Store(cluster).Get(ctx, backup.RecordKey)
 	if err != nil {
 		return time.Time{}, exit.NotNow(err)
 	}

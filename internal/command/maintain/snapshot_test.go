@@ -59,7 +59,7 @@ func (h snapshotHost) inGroupWithRecord(age time.Duration) {
 
 func (h snapshotHost) recordsUpload(result error) {
 	_, _ = h.run.observation()
-	snapshots.Recorder{Settings: h.Host.Settings, API: h.Host.API, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, true, result)
+	snapshots.Recorder{Settings: h.Host.Settings, Store: h.Host.Store, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, true, result)
 }
 
 // rotatesAfterUpload records a snapshot of a host with some secrets, and then gives the host others.
@@ -112,7 +112,7 @@ func TestStartSnapshot(t *testing.T) {
 		"a group, a failure before a snapshot that was not uploaded": {func(h snapshotHost) {
 			h.inGroupWithRecord(time.Hour)
 			h.recordsUpload(errors.New("HTTP 403"))
-			snapshots.Recorder{Settings: h.Host.Settings, API: h.Host.API, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, false, nil)
+			snapshots.Recorder{Settings: h.Host.Settings, Store: h.Host.Store, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, false, nil)
 		}, true},
 		"a group, another host failed before a success": {func(h snapshotHost) {
 			h.inGroupWithRecord(time.Hour)

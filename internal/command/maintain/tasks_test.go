@@ -112,7 +112,7 @@ func TestTimerLeavesALearnerToPromote(t *testing.T) {
 // neverCompared is a cluster without a record of a comparison.
 type neverCompared struct {
 	hashAPI
-	simulated host.Members
+	simulated host.Locks
 }
 
 func (c neverCompared) Claim(ctx context.Context, id joiner.ID, i *joiner.Intent) error {
@@ -158,7 +158,7 @@ func TestWhenHashesAreCompared(t *testing.T) {
 		simulate(t, name, c.voters, func(s *simulation) {
 			begun := false
 			s.On[hosttest.Lock] = func() error { begun = true; return errInjected }
-			s.run.hashAPI, s.Host.Settings.HistoryDir, s.run.Hashes = neverCompared{simulated: s.Host.API}, s.TempDir(), HashesDaily
+			s.run.hashAPI, s.Host.Settings.HistoryDir, s.run.Hashes = neverCompared{simulated: s.Host.Locks}, s.TempDir(), HashesDaily
 			c.prepare(s)
 			s.want(c.want, compareHashes(s.Context(), s.run))
 			if begun != c.begins {

@@ -79,7 +79,7 @@ func (c *Command) Run(ctx context.Context, h *host.Host, meter *backup.Meter, sh
 	}
 	uploadErr := errors.Join(uploadToBucket(ctx, h, c.at, saved, to.Meter), c.runProgram(ctx, c.trustedProgram, saved.File))
 	if !saved.WithoutQuorum {
-		snapshots.Recorder{Settings: h.Settings, API: h.API, Log: h.Reporter.Log}.Record(ctx, h.Last, c.at != nil || c.trustedProgram != "", uploadErr)
+		snapshots.Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, c.at != nil || c.trustedProgram != "", uploadErr)
 	}
 	if uploadErr != nil {
 		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))

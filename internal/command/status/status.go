@@ -68,15 +68,15 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		return exit.Refused(err)
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
-		s.Cluster.Members = h.API.WithQuotas(ctx, s.Cluster.Members)
-		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), clustersize.FileSizes(ctx, h.API.Store(s.Cluster.ID), s.Cluster)
+		s.Cluster.Members = h.Client.WithQuotas(ctx, s.Cluster.Members)
+		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), clustersize.FileSizes(ctx, h.Store(s.Cluster.ID), s.Cluster)
 		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
 		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
 			ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
-			gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.API, s))
-			uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s))
+			gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s))
+			uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, h.Store(s.Cluster.ID), s))
 			for _, r := range append(gateways, uploads...) {
 				h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
 			}

@@ -27,11 +27,9 @@ import (
 type History struct {
 	Settings *settings.Settings
 	LogFile  string // see FindLogFile
-	API      interface {
-		Store(cluster joiner.ID) etcdapi.Store
-	}
-	Vitals func(context.Context, joiner.Member) (etcdapi.Vitals, error)
-	Log    *logrus.Logger
+	Store    func(cluster joiner.ID) etcdapi.Store
+	Vitals   func(context.Context, joiner.Member) (etcdapi.Vitals, error)
+	Log      *logrus.Logger
 }
 
 // RecordSample takes a health sample of this host's member, and adds it to the history that doctor reads. A failure is
@@ -80,7 +78,7 @@ func (h History) sampleSource(o joiner.Observation) healthlog.Source {
 	}
 	src.Cluster = s.Cluster
 	if s.Quorum && s.Cluster.API == "v3" {
-		src.Store = h.API.Store(s.Cluster.ID)
+		src.Store = h.Store(s.Cluster.ID)
 	}
 	return src
 }

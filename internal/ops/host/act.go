@@ -54,24 +54,24 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepRegister:
 		return h.register(ctx, *plan.Entry)
 	case joiner.StepClaim:
-		return h.API.Claim(ctx, plan.Cluster, plan.Intent)
+		return h.Locks.Claim(ctx, plan.Cluster, plan.Intent)
 	case joiner.StepRelease:
-		return h.API.Release(ctx, plan.Cluster, *plan.Intent)
+		return h.Locks.Release(ctx, plan.Cluster, *plan.Intent)
 	case joiner.StepForget:
-		return h.API.Forget(ctx, plan.Cluster, *plan.Intent)
+		return h.Locks.Forget(ctx, plan.Cluster, *plan.Intent)
 	case joiner.StepSnapshot:
 		h.snapshotBeforeRemoval(ctx, plan.Cluster)
 		return nil
 	case joiner.StepRemove:
 		return h.remove(ctx, plan)
 	case joiner.StepUpdate:
-		return h.API.Update(ctx, plan.Cluster, *plan.Member, p.PeerURLs, conditionsOf(plan))
+		return h.Membership.Update(ctx, plan.Cluster, *plan.Member, p.PeerURLs, conditionsOf(plan))
 	case joiner.StepAdd:
 		return h.add(ctx, plan)
 	case joiner.StepMoveLeader:
 		return h.moveLeader(ctx, plan)
 	case joiner.StepPromote:
-		return h.API.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
+		return h.Membership.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
 	}
 	return fmt.Errorf("step %q cannot be carried out", plan.Step)
 }
@@ -85,7 +85,7 @@ const TransferPause = 1500 * time.Millisecond
 // moveLeader returns after TransferPause, so the next decision is based on a new observation.
 func (h *Host) moveLeader(ctx context.Context, plan joiner.Plan) error {
 	h.Health().Annotate(h.Last, incident.Handover)
-	if err := h.API.MoveLeader(ctx, plan.Cluster, *plan.Member); err != nil {
+	if err := h.Membership.MoveLeader(ctx, plan.Cluster, *plan.Member); err != nil {
 		return err
 	}
 	sleep.For(ctx, TransferPause)
@@ -103,7 +103,7 @@ func (h *Host) add(ctx context.Context, plan joiner.Plan) error {
 	if err := h.prepareToJoin(ctx); err != nil {
 		return err
 	}
-	return h.API.Add(ctx, plan.Cluster, h.Settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
+	return h.Membership.Add(ctx, plan.Cluster, h.Settings.Policy.PeerURLs, plan.Learner, conditionsOf(plan))
 }
 
 // prepareToJoin creates etcd's directories. It returns an error instead if this host's etcd version has changed since the
@@ -122,7 +122,7 @@ func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	if err := h.prepareToJoin(ctx); err != nil {
 		return err
 	}
-	if err := h.API.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {
+	if err := h.Membership.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {
 		return err
 	}
 	f, ok := h.Sources.Founding.(Forgetter)
@@ -187,7 +187,7 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	h.WarnOfV2(ctx, s.Cluster, h.Last.Disk)
 	done := make(chan error, 1)
-	go func() { done <- saveUnlessRecent(ctx, h.API, h.Reporter.Log, h.Settings.Snapshots, s, cluster) }()
+	go func() { done <- saveUnlessRecent(ctx, h.Snapshots, h.Reporter.Log, h.Settings.Snapshots, s, cluster) }()
 	var err error
 	select {
 	case err = <-done:
@@ -200,7 +200,7 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 }
 
 // saveUnlessRecent saves a snapshot of the cluster in s, unless a recent one exists.
-func saveUnlessRecent(ctx context.Context, api Members, log *logrus.Logger, to backup.Store, s joiner.Status, cluster joiner.ID) error {
+func saveUnlessRecent(ctx context.Context, api SnapshotSender, log *logrus.Logger, to backup.Store, s joiner.Status, cluster joiner.ID) error {
 	if n, found := snapshot.Latest(to.Dir, cluster); found && time.Since(n.At).Abs() < recentSnapshot {
 		log.Infof("no new snapshot: %s is less than an hour old", filepath.Join(to.Dir, n.String()))
 		return nil
@@ -237,10 +237,10 @@ func (h *Host) KeepSilences(ctx context.Context, u joiner.SilenceUpkeep) {
 	}
 	var errs []error
 	for _, f := range u.Delete {
-		errs = append(errs, h.API.ForgetSilence(ctx, u.Cluster, f))
+		errs = append(errs, h.Client.ForgetSilence(ctx, u.Cluster, f))
 	}
 	for _, s := range u.Write {
-		written, err := h.API.RecordSilence(ctx, s)
+		written, err := h.Client.RecordSilence(ctx, s)
 		if !written && !errors.Is(err, etcdapi.ErrRecordsIgnored) {
 			h.downSinceFailedAt, errs = time.Now(), append(errs, err)
 		}

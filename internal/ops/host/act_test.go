@@ -27,7 +27,6 @@ import (
 
 // calls records what the members and the discovery service are asked to change.
 type calls struct {
-	Members
 	list []string
 	err  error // the error that the members return
 }
@@ -101,8 +100,9 @@ func actor(t *testing.T) (*Host, *calls, *strings.Builder) {
 	log.Out = text
 	binary := filepath.Join(t.TempDir(), "etcd")
 	fakeEtcd(t, binary, "3.6.16")
-	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}}, API: c,
-		Etcd: etcdbin.Program{Source: etcdbin.Source{Binary: binary}}, Reporter: logging.NewReporter(log), Sources: discovery.Several{Founding: service{c}}}
+	h := &Host{Settings: settings.Settings{Policy: joiner.Policy{DataDir: t.TempDir(), PeerURLs: []string{"http://10.0.0.4:2380"}}},
+		Connections: Connections{Locks: c, Membership: c},
+		Etcd:        etcdbin.Program{Source: etcdbin.Source{Binary: binary}}, Reporter: logging.NewReporter(log), Sources: discovery.Several{Founding: service{c}}}
 	h.Last.Discovery = joiner.Discovery{Kind: joiner.KindV2, Token: "t", Size: 2, Entries: []joiner.Entry{
 		{Key: "1", Value: "n1=http://10.0.0.1:2380"}, {Key: "2", Value: "n2=" + itsURL}, {Key: "3", Value: "n9=" + itsURL}, {Key: "5", Value: "n5=http://10.0.0.5:2380"},
 	}}
@@ -268,7 +268,7 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 	} {
 		h, sent, log := actor(t)
 		m := &mute{calls: sent}
-		h.API, h.Settings.Snapshots = m, backup.Store{Dir: t.TempDir()}
+		h.Snapshots, h.Settings.Snapshots = m, backup.Store{Dir: t.TempDir()}
 		h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
 		h.Last.Discovery = joiner.Discovery{}
 		if err := os.WriteFile(filepath.Join(h.Settings.Snapshots.Dir, c.has.String()), nil, 0o600); err != nil {
@@ -300,7 +300,7 @@ func (stuck) Snapshot(context.Context, joiner.ID, []joiner.ID) (*etcdapi.Stream,
 func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	t.Parallel()
 	h, sent, log := actor(t)
-	h.API, h.Settings.Snapshots = stuck{sent}, backup.Store{Dir: t.TempDir()}
+	h.Snapshots, h.Settings.Snapshots = stuck{sent}, backup.Store{Dir: t.TempDir()}
 	h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
 	h.Last.Discovery = joiner.Discovery{}
 	ctx, stop := context.WithTimeout(t.Context(), 600*time.Millisecond)

@@ -35,8 +35,7 @@ type Host struct {
 	Settings settings.Settings
 	Disk     datadir.Reader
 	Sources  discovery.Several
-	API      Members
-	Client   *etcdapi.API    // the connections of API, for the requests that a Host does not send itself
+	Connections
 	Observer Observer        // nil on a real machine
 	Etcd     etcdbin.Program // the etcd binary that would start here
 	Reporter *logging.Reporter
@@ -71,33 +70,46 @@ type Host struct {
 	nextVersion nextVersion
 }
 
-// Members is the part of etcdapi.API that a Host needs to observe clusters and to execute steps. Tests substitute their
-// own.
-type Members interface {
-	// For observations.
+// Connections are the ways in which a Host reaches the cluster. On a real machine, Client serves all of them. Tests
+// substitute those that they simulate.
+type Connections struct {
+	Client      *etcdapi.API // for all other requests, such as those of a single command
+	Probes      Probes
+	Locks       Locks
+	Membership  Membership
+	Snapshots   SnapshotSender
+	PatroniKeys patroni.Store
+	Store       func(cluster joiner.ID) etcdapi.Store // the keys of elastic-etcd
+}
+
+// Probes are the requests of an observation.
+type Probes interface {
 	Look(ctx context.Context, where etcdapi.Where) etcdapi.Snapshot
 	Survey(ctx context.Context, members []joiner.Member, where etcdapi.Where) []joiner.Sighting
 	Knock(ctx context.Context, as etcdapi.PeerDialer, members []joiner.Member) []joiner.PeerAnswer
 	WithQuotas(ctx context.Context, members []joiner.Member) []joiner.Member
 	V2Data(ctx context.Context, cluster joiner.ID) joiner.V2Data
-	Store(cluster joiner.ID) etcdapi.Store
-	patroni.Store
+}
 
-	// For steps.
+// Locks are the requests of the steps that take and release a lock.
+type Locks interface {
 	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
 	Forget(ctx context.Context, cluster joiner.ID, begun joiner.Intent) error
+}
+
+// Membership has the requests of the steps that change the members or the leader.
+type Membership interface {
 	Add(ctx context.Context, cluster joiner.ID, peerURLs []string, learner bool, under etcdapi.Under) error
 	Remove(ctx context.Context, cluster joiner.ID, m joiner.Member, under etcdapi.Under) error
 	Update(ctx context.Context, cluster joiner.ID, m joiner.Member, peerURLs []string, under etcdapi.Under) error
 	Promote(ctx context.Context, cluster joiner.ID, m joiner.Member, under etcdapi.Under) error
 	MoveLeader(ctx context.Context, cluster joiner.ID, m joiner.Member) error
-	Stir(ctx context.Context, cluster joiner.ID) error
-	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
-	RecordSilence(ctx context.Context, s joiner.NewSilence) (written bool, err error)
-	ForgetSilence(ctx context.Context, cluster joiner.ID, f joiner.FoundSilence) error
+}
 
-	Close()
+// SnapshotSender streams a snapshot from one of the given members.
+type SnapshotSender interface {
+	Snapshot(ctx context.Context, cluster joiner.ID, from []joiner.ID) (*etcdapi.Stream, error)
 }
 
 // New sets up the clients for the discovery sources and the members. It sends no request yet. The
@@ -111,7 +123,7 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if token := h.BucketToken(); token != nil {
 		token.Keys = func() rollout.Keys { return h.Settings.CAs.RolloutKeys() } // a secret may turn out to be dropped
 	}
-	h.Client, err = etcdapi.New(etcdapi.Config{
+	c, err := etcdapi.New(etcdapi.Config{
 		Endpoints:    s.Endpoints,
 		ClientPort:   s.ClientPort,
 		Client:       s.Client,
@@ -129,14 +141,16 @@ func New(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	if err != nil {
 		return nil, exit.Usagef("%w", err)
 	}
-	h.API = h.Client
+	h.Connections = Connections{Client: c, Probes: c, Locks: c, Membership: c, Snapshots: c, PatroniKeys: c, Store: c.Store}
 	return h, nil
 }
 
 // Close closes the connections and the decision history.
 func (h *Host) Close() {
 	h.Sources.Close()
-	h.API.Close()
+	if h.Client != nil { // a simulated host has none
+		h.Client.Close()
+	}
 	h.Reporter.History.Close()
 }
 
@@ -221,21 +235,21 @@ type Observer interface {
 func (h *Host) With(s settings.Settings, r *logging.Reporter) (*Host, error) {
 	other, err := New(s, r)
 	if err == nil && h.Observer != nil {
-		other.API.Close()
-		other.API, other.Client, other.Observer = h.API, h.Client, h.Observer
+		other.Client.Close()
+		other.Connections, other.Observer = h.Connections, h.Observer
 	}
 	return other, err
 }
 
 // Secrets returns the manager of this host's secrets. It may remove dropped secrets from h.Settings.
 func (h *Host) Secrets() secrets.Manager {
-	return secrets.Manager{Settings: &h.Settings, API: h.API, Reporter: h.Reporter, Starting: h.decidesStart}
+	return secrets.Manager{Settings: &h.Settings, Store: h.Store, Reporter: h.Reporter, Starting: h.decidesStart}
 }
 
 // Patroni returns a checker for the Patroni clusters that use this host's etcd cluster.
 func (h *Host) Patroni() patronicheck.Checker {
 	return patronicheck.Checker{
-		API: h.API, Root: h.Root, Policy: h.Settings.Policy, Log: h.Reporter.Log,
+		API: h.PatroniKeys, Root: h.Root, Policy: h.Settings.Policy, Log: h.Reporter.Log,
 		Observe:  h.Observe,
 		NextEtcd: func() joiner.Release { return h.Last.EtcdRelease },
 		WarnOnce: func(text string) { h.warnOnce(text, text) },
@@ -244,7 +258,7 @@ func (h *Host) Patroni() patronicheck.Checker {
 
 // Health returns the health history of this host's member.
 func (h *Host) Health() health.History {
-	return health.History{Settings: &h.Settings, LogFile: h.LogFile, API: h.API, Vitals: h.Client.Vitals, Log: h.Reporter.Log}
+	return health.History{Settings: &h.Settings, LogFile: h.LogFile, Store: h.Store, Vitals: h.Client.Vitals, Log: h.Reporter.Log}
 }
 
 // Serving returns a serving.Guard for this host's member, based on the last observation.
@@ -255,7 +269,7 @@ func (h *Host) Serving() serving.Guard {
 	}
 	g := serving.Guard{Status: s, Prober: h.Prober(), Log: h.Reporter.Log}
 	if s.Quorum {
-		g.Store = h.API.Store(s.Cluster.ID)
+		g.Store = h.Store(s.Cluster.ID)
 	}
 	return g
 }

@@ -97,7 +97,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	if h.Settings.Policy.Group || observesFromOutside {
 		targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 	}
-	probed := h.API.Look(ctx, targets)
+	probed := h.Probes.Look(ctx, targets)
 	o.Discovery.Checked, o.Discovery.Successors = probed.Checked, probed.Successors
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
@@ -122,7 +122,7 @@ func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
 	}
 	resumes := h.decidesStart && o.Disk.State == joiner.DiskData // do not delay the start of a host with data
 	if o.Preflight.Quota.Bytes != 0 && !o.Disk.Running && !resumes {
-		h.quotas.addTo(ctx, h.API, o.Clusters)
+		h.quotas.addTo(ctx, h.Probes, o.Clusters)
 	}
 	h.issueCertificateToJoin(ctx, *o)
 	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
@@ -133,7 +133,7 @@ func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		for i, c := range o.Clusters {
 			if o.LeavesV2(c) { // this host's etcd is too new to support the data of the v2 API
-				o.Clusters[i].V2 = h.API.V2Data(ctx, c.ID)
+				o.Clusters[i].V2 = h.Probes.V2Data(ctx, c.ID)
 			}
 		}
 		h.addUpgradeFacts(ctx, o)
@@ -191,7 +191,7 @@ func (h *Host) startPreflight(ctx context.Context, o joiner.Observation) <-chan 
 // Survey finds out whether members of a lost cluster still run. It probes the addresses of the
 // given members, and those that the sources in o supply.
 func (h *Host) Survey(ctx context.Context, members []joiner.Member, o joiner.Observation) []joiner.Sighting {
-	seen := h.API.Survey(ctx, members, Where(o.Discovery, o.Hints, h.observationCount))
+	seen := h.Probes.Survey(ctx, members, Where(o.Discovery, o.Hints, h.observationCount))
 	if warning := joiner.Unreached(seen); warning != "" {
 		h.warnOnce("unreached members", warning)
 	}
@@ -236,7 +236,7 @@ func onAnotherMachine(ctx context.Context, rawURL string) bool {
 type quotas map[joiner.ID]int64
 
 // addTo fills in the quotas of the members. It asks each member only once.
-func (q quotas) addTo(ctx context.Context, api Members, clusters []joiner.Cluster) {
+func (q quotas) addTo(ctx context.Context, api Probes, clusters []joiner.Cluster) {
 	for _, c := range clusters {
 		unasked := slices.DeleteFunc(slices.Clone(c.Members), func(m joiner.Member) bool {
 			_, asked := q[m.ID]
@@ -278,7 +278,7 @@ func (h *Host) WarnOfV2(ctx context.Context, c joiner.Cluster, d joiner.Disk) {
 	if !c.MayHaveV2() {
 		return
 	}
-	v := h.API.V2Data(ctx, c.ID)
+	v := h.Probes.V2Data(ctx, c.ID)
 	if v.At == "" && d.ClusterID == c.ID {
 		v = ownV2(h.Settings.Policy, d)
 	}

@@ -13,7 +13,7 @@ import (
 
 // starting is a cluster of one whose etcd starts during the first probe.
 type starting struct {
-	Members
+	Probes
 	start  func()
 	probes []etcdapi.Where
 }
@@ -48,7 +48,7 @@ func TestEtcdStartsDuringProbe(t *testing.T) {
 		}
 		startsEtcd(t, dir)
 	}}
-	h.API = cluster
+	h.Probes = cluster
 	o, err := h.Observe(t.Context())
 	if err != nil || !o.Disk.Running || o.Disk.Recovery.Open() {
 		t.Errorf("%v, running: %t, recovery %+v", err, o.Disk.Running, o.Disk.Recovery)

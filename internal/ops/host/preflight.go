@@ -112,7 +112,7 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	anyAnswered := slices.ContainsFunc(last.answers, func(a joiner.PeerAnswer) bool { return a.Error == "" })
 	if !sameMembers || !anyAnswered || time.Since(last.at) > peerProbeInterval {
 		began := time.Now()
-		answers := h.API.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)
+		answers := h.Probes.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)
 		h.peerProbe = peerProbe{began, members, clocks.MarkRejections(ctx, h.Settings.Certs, answers)}
 	}
 	return h.peerProbe.answers

@@ -51,7 +51,7 @@ func (h *Host) forceRaftEntries(ctx context.Context, plan joiner.Plan) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if err := h.API.Stir(ctx, cluster); err != nil {
+	if err := h.Client.Stir(ctx, cluster); err != nil {
 		h.Reporter.Log.Warnf("if etcd hangs with \"too many requests\", write any key in the cluster: %v", err)
 	}
 }

@@ -46,7 +46,7 @@ func (h *Host) querySources(ctx context.Context, d joiner.Disk) (joiner.Discover
 // isConfirmedMember reports whether the cluster recorded in the data lists this host as a
 // member.
 func (h *Host) isConfirmedMember(ctx context.Context, d joiner.Disk) bool {
-	seen := h.API.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.decidesStart})
+	seen := h.Probes.Look(ctx, etcdapi.Where{Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: d.Running, Resumes: h.decidesStart})
 	return joiner.Observation{Disk: d, Clusters: seen.Clusters}.IsMember()
 }
 

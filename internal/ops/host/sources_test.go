@@ -27,7 +27,7 @@ func (hanging) Look(ctx context.Context) joiner.Discovery {
 
 // listing is a cluster that lists some members.
 type listing struct {
-	Members
+	Probes
 	list []joiner.Member
 }
 
@@ -47,7 +47,7 @@ func TestSourcesHang(t *testing.T) {
 		list  []joiner.Member
 		waits bool
 	}{"a member": {list: []joiner.Member{{ID: 7}}}, "not a member": {list: []joiner.Member{{ID: 8}}, waits: true}} {
-		h := &Host{Sources: discovery.Several{Founding: hanging{}}, API: listing{list: c.list}}
+		h := &Host{Sources: discovery.Several{Founding: hanging{}}, Connections: Connections{Probes: listing{list: c.list}}}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*sourcesGrace)
 		if d, _ := h.querySources(ctx, disk); d.Error == "" || (ctx.Err() != nil) != c.waits {
 			t.Errorf("%s: %+v, %v", name, d, ctx.Err())
@@ -58,7 +58,7 @@ func TestSourcesHang(t *testing.T) {
 
 // probeRecorder records the purpose of each probe.
 type probeRecorder struct {
-	Members
+	Probes
 	resumes []bool
 	last    etcdapi.Where
 }
@@ -76,8 +76,8 @@ func newProbeRecorder(t *testing.T, own joiner.Policy) (*Host, *probeRecorder) {
 		t.Fatal(err)
 	}
 	t.Cleanup(h.Close)
-	n := &probeRecorder{Members: h.API}
-	h.API = n
+	n := &probeRecorder{Probes: h.Probes}
+	h.Probes = n
 	return h, n
 }
 

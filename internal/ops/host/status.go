@@ -69,7 +69,7 @@ func (h *Host) ObserveWithV2(ctx context.Context) (joiner.Observation, error) {
 	}
 	for i, c := range o.Clusters {
 		if c.MayHaveV2() {
-			o.Disk.V2, o.Clusters[i].V2 = ownV2(h.Settings.Policy, o.Disk), h.API.V2Data(ctx, c.ID)
+			o.Disk.V2, o.Clusters[i].V2 = ownV2(h.Settings.Policy, o.Disk), h.Probes.V2Data(ctx, c.ID)
 		}
 	}
 	return o, nil

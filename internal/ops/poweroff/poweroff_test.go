@@ -21,7 +21,8 @@ import (
 
 // leftCluster shows no member to a probe, and records where the last one looked.
 type leftCluster struct {
-	host.Members
+	host.Probes
+	host.Membership
 	answer error // to a removal
 	last   etcdapi.Where
 }
@@ -47,7 +48,8 @@ func hostWithData(t *testing.T, c *leftCluster) *host.Host {
 		t.Fatal(err)
 	}
 	t.Cleanup(h.Close)
-	c.Members, h.API = h.API, c
+	c.Probes, c.Membership = h.Probes, h.Membership
+	h.Probes, h.Membership = c, c
 	return h
 }
 

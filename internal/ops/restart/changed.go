@@ -254,7 +254,7 @@ func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	err := hostinfo.Amend(ctx, h.API.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) {
+	err := hostinfo.Amend(ctx, h.Store(s.Cluster.ID), s.Self, func(info *hostinfo.Info) {
 		if isUpToDate := info.Restart != nil && len(info.Restart) == 0; isUpToDate {
 			return
 		}
@@ -274,7 +274,7 @@ func PendingRestartReasons(ctx context.Context, h *host.Host, s joiner.Status, o
 	if s.Quorum {
 		ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 		defer cancel()
-		infos, _ := hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID)) // the etcd user may lack the permission
+		infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // the etcd user may lack the permission
 		for member, info := range infos {
 			all[member] = info.Restart
 		}

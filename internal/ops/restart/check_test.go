@@ -23,7 +23,7 @@ import (
 
 // peerPorts is a cluster in which some members give this answer to the certificate of the next start.
 type peerPorts struct {
-	host.Members
+	host.Probes
 	answer joiner.PeerAnswer
 	from   []joiner.ID
 }
@@ -42,7 +42,7 @@ func (p peerPorts) Knock(_ context.Context, _ etcdapi.PeerDialer, members []join
 
 func peersAnswer(a joiner.PeerAnswer, from ...joiner.ID) func(*hosttest.World) {
 	return func(w *hosttest.World) {
-		w.Next.Dialer, w.Host.API = &etcdapi.PeerDialer{}, peerPorts{w.Host.API, a, from}
+		w.Next.Dialer, w.Host.Probes = &etcdapi.PeerDialer{}, peerPorts{w.Host.Probes, a, from}
 	}
 }
 

@@ -33,7 +33,7 @@ func WarnOfAllDependents(ctx context.Context, h *host.Host, t *etcdunit.Target, 
 	warnOfDependents(ctx, h, t)
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	infos, _ := hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID)) // each host checks its own units in any case
+	infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // each host checks its own units in any case
 	for _, m := range s.Cluster.Members {
 		if units := infos[m.ID].Dependents; units != "" && m.ID != s.Self {
 			h.Reporter.Log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",

@@ -120,7 +120,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	canReadKeys := s.Quorum && s.Cluster.API == "v3"
 	g.readMembers(ctx, h, s)
 	g.readHosts(ctx, h, t, s, canReadKeys)
-	g.reads.Go(func() { g.readPatroni(ctx, h.API, h.Root, s) })
+	g.reads.Go(func() { g.readPatroni(ctx, h.Client, h.Root, s) })
 	g.reads.Go(func() {
 		problem := tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
 		g.add(func(f *Facts) { f.Status.Token = problem })
@@ -149,7 +149,7 @@ func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Stat
 		})
 	}
 	g.reads.Go(func() {
-		members := h.API.WithQuotas(ctx, s.Cluster.Members)
+		members := h.Client.WithQuotas(ctx, s.Cluster.Members)
 		g.add(func(f *Facts) { f.Status.Cluster.Members = members })
 	})
 }
@@ -158,7 +158,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 	g.reads.Go(func() {
 		var infos map[joiner.ID]hostinfo.Info
 		if canReadKeys {
-			infos, _ = hostinfo.ReadAll(ctx, h.API.Store(s.Cluster.ID))
+			infos, _ = hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 			g.add(func(f *Facts) { f.HostInfo = infos })
 		}
 		if s.Data == joiner.OwnMember {
@@ -199,11 +199,11 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		}
 	})
 	g.reads.Go(func() {
-		dead := ports.DeadGateways(ctx, h.Prober(), h.API, s)
+		dead := ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s)
 		g.add(func(f *Facts) { f.DeadGateways = dead })
 	})
 	g.reads.Go(func() {
-		failed := snapshots.FailedUploads(ctx, h.API.Store(s.Cluster.ID), s)
+		failed := snapshots.FailedUploads(ctx, h.Store(s.Cluster.ID), s)
 		g.add(func(f *Facts) { f.FailedUploads = failed })
 	})
 	g.reads.Go(func() { g.readUploads(ctx, h, s) })
@@ -217,7 +217,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 }
 
 func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Status) {
-	last, err := snapshots.LastUpload(ctx, h.API.Store(s.Cluster.ID), s.Cluster.ID)
+	last, err := snapshots.LastUpload(ctx, h.Store(s.Cluster.ID), s.Cluster.ID)
 	if err != nil {
 		return
 	}
@@ -234,7 +234,7 @@ func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster 
 	if h.Settings.CAs != nil {
 		return admin.Of(h).AuthState(ctx, o)
 	}
-	switch on, err := h.API.AuthIsOn(ctx, cluster); {
+	switch on, err := h.Client.AuthIsOn(ctx, cluster); {
 	case err != nil:
 		return ""
 	case on:

@@ -58,7 +58,7 @@ func (f Participant) Run(ctx context.Context, seen joiner.Observation) error {
 	if s.Certs == nil || !seen.IsMember() {
 		return nil
 	}
-	r := participation{Participant: f, store: f.Host.API.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
+	r := participation{Participant: f, store: f.Host.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
 		disk: statedir.LastRolloutIn(string(s.Certs.Dir)), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
 	return r.participate(ctx)
 }

@@ -103,7 +103,7 @@ func InProgress(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Pro
 	if h.Settings.CAs == nil || !s.Quorum {
 		return nil
 	}
-	values, _ := readValues(ctx, h.API.Store(s.Cluster.ID))
+	values, _ := readValues(ctx, h.Store(s.Cluster.ID))
 	progress, err := rollout.ProgressIn(KeysOf(h.Settings).Require, s.Cluster.ID, values)
 	if err != nil {
 		h.Reporter.Log.Warnf("the rolling operation in the key %s is ignored on this host, because %v", rollout.CurrentKey, err)

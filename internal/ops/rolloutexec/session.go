@@ -82,7 +82,7 @@ func Begin(ctx context.Context, h *host.Host, o Options) (*Session, error) {
 		return nil, err
 	}
 	return begin(ctx, o, cluster{
-		status: status, store: h.API.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
+		status: status, store: h.Store(status.Cluster.ID), log: h.Reporter.Log, timeout: h.Settings.Timeout,
 		keys:         func() Keys { return KeysOf(h.Settings) },
 		checkPatroni: h.Patroni().CheckAll,
 		disk:         statedir.LastRolloutIn(string(h.Settings.Certs.Dir)),

@@ -46,12 +46,12 @@ func (sm Manager) ask(ctx context.Context, s joiner.Status, asked []joiner.Membe
 
 // droppedRecord returns the cluster's record of dropped secrets, unverified, or nothing if it cannot be read at the moment.
 func (sm Manager) droppedRecord(ctx context.Context, s joiner.Status) []byte {
-	if !s.Quorum || sm.API == nil {
+	if !s.Quorum || sm.Store == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	key, _ := sm.API.Store(s.Cluster.ID).Get(ctx, rotation.DroppedKey)
+	key, _ := sm.Store(s.Cluster.ID).Get(ctx, rotation.DroppedKey)
 	return key.Value
 }
 
@@ -93,7 +93,7 @@ func (sm Manager) Valid(s joiner.Status) secret.CAs {
 // it writes the cluster's record, or would do so in a dry run, it returns the IDs of the dropped secrets in that record.
 // Between rotations it costs one read request.
 func (sm Manager) ShareDropped(ctx context.Context, s joiner.Status, dryRun bool) (written []string, err error) {
-	certs, store := sm.Settings.Certs, sm.API.Store(s.Cluster.ID)
+	certs, store := sm.Settings.Certs, sm.Store(s.Cluster.ID)
 	key, err := store.Get(ctx, rotation.DroppedKey)
 	if err != nil {
 		return nil, err

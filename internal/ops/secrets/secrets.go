@@ -26,9 +26,7 @@ type Manager struct {
 	Starting bool               // this host's etcd is about to start
 
 	// Choose also works without these two. It then neither reads the cluster's record of dropped secrets nor warns.
-	API interface {
-		Store(cluster joiner.ID) etcdapi.Store
-	}
+	Store    func(cluster joiner.ID) etcdapi.Store
 	Reporter *logging.Reporter
 }
 

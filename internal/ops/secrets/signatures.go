@@ -17,7 +17,7 @@ func (sm Manager) UnsignedSuccession(ctx context.Context, cluster joiner.ID) (et
 	if len(keys) < 2 {
 		return etcdapi.Key{}, nil
 	}
-	marks, err := sm.API.Store(cluster).List(ctx, joiner.RestoredKeys)
+	marks, err := sm.Store(cluster).List(ctx, joiner.RestoredKeys)
 	for _, key := range marks {
 		if mark := joiner.ParseRecovered(key.Value); keys.LacksSignature(mark.Succession, cluster) {
 			mark.Succession = keys.Sign(mark.Succession)
@@ -37,7 +37,7 @@ func (sm Manager) ResignSuccession(ctx context.Context, cluster joiner.ID) error
 		if err != nil || key.Name == "" {
 			return err
 		}
-		if revision, err := sm.API.Store(cluster).PutIf(ctx, key); err != nil || revision != 0 {
+		if revision, err := sm.Store(cluster).PutIf(ctx, key); err != nil || revision != 0 {
 			return err
 		}
 	}
@@ -48,7 +48,7 @@ func (sm Manager) ResignSuccession(ctx context.Context, cluster joiner.ID) error
 // rotation drops one of them. It writes nothing if there is no size, if the size is invalid, or if it already has all
 // the signatures.
 func (sm Manager) ResignSize(ctx context.Context, cluster joiner.ID) error {
-	store, keys := sm.API.Store(cluster), sm.Settings.CAs.RolloutKeys()
+	store, keys := sm.Store(cluster), sm.Settings.CAs.RolloutKeys()
 	const tries = 3 // the other hosts sign it, too
 	for range tries {
 		key, err := store.Get(ctx, joiner.SizeKey)

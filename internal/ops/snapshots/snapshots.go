@@ -31,7 +31,7 @@ func Save(ctx context.Context, h *host.Host, to backup.Store) (none backup.Snaps
 	}
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)
 	to.DataDir = h.Settings.Policy.DataDir
-	return to.Save(ctx, h.API, s, h.Reporter.Log)
+	return to.Save(ctx, h.Snapshots, s, h.Reporter.Log)
 }
 
 // SaveLast is like Save, for a host that is powering off. Without a quorum, it saves the data of this
@@ -66,10 +66,8 @@ func (m ownMember) Snapshot(ctx context.Context, cluster joiner.ID, _ []joiner.I
 // Recorder records the snapshots of this host in the cluster.
 type Recorder struct {
 	Settings settings.Settings
-	API      interface {
-		Store(cluster joiner.ID) etcdapi.Store
-	}
-	Log *logrus.Logger
+	Store    func(cluster joiner.ID) etcdapi.Store
+	Log      *logrus.Logger
 }
 
 // Record records in the cluster that a member's host has saved a snapshot, and whether its upload has failed (see
@@ -79,7 +77,7 @@ func (r Recorder) Record(ctx context.Context, o joiner.Observation, triedUpload 
 	if s.Data != joiner.OwnMember {
 		return
 	}
-	store, now := r.API.Store(s.Cluster.ID), time.Now().UTC().Truncate(time.Second)
+	store, now := r.Store(s.Cluster.ID), time.Now().UTC().Truncate(time.Second)
 	if uploadErr != nil {
 		if err := backup.RecordFailure(ctx, store, s.Self, backup.Failure{Cluster: s.Cluster.ID, Time: now, Reason: uploadErr.Error()}); err != nil {
 			r.Log.Warnf("status and doctor will not show that the upload failed: %v", err)

@@ -65,7 +65,7 @@ const writers, entriesEach = 32, 128
 // forceRaftSnapshot adds entries to the raft log until this host's member has saved a raft snapshot. Each entry
 // deletes a key that does not exist, so no key and no revision changes.
 func (m Member) forceRaftSnapshot(ctx context.Context, from, to joiner.Version) error {
-	p, store := m.Host.Settings.Policy, m.Host.API.Store(m.Host.Last.Disk.ClusterID)
+	p, store := m.Host.Settings.Policy, m.Host.Store(m.Host.Last.Disk.ClusterID)
 	if m.DryRun || to != nextMinor(from) || !crashesOnLog(p, to) {
 		return nil
 	}

@@ -26,7 +26,7 @@ type Readiness struct {
 
 func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.Status.Cluster.Version) }
 
-func (r Readiness) store() etcdapi.Store { return r.Host.API.Store(r.Status.Cluster.ID) }
+func (r Readiness) store() etcdapi.Store { return r.Host.Store(r.Status.Cluster.ID) }
 
 // IsDue reports whether the cluster lacks a recent statement for this member. It makes at most one read request.
 func (r Readiness) IsDue(ctx context.Context) bool {
@@ -87,7 +87,7 @@ func (r Readiness) read(ctx context.Context) (joiner.Readiness, error) {
 		if v2 = datadir.ReadV2(p.DataDir, p.WALDir); v2.Unread != "" {
 			return "", errors.New(v2.Unread)
 		}
-		v2.At = r.Host.API.V2Data(ctx, r.Status.Cluster.ID).At
+		v2.At = r.Host.Probes.V2Data(ctx, r.Status.Cluster.ID).At
 	}
 	return readinessOf(log, v2, r.nextVersion()), nil
 }

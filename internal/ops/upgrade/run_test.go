@@ -16,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
@@ -34,7 +33,7 @@ type upgrading struct {
 }
 
 // noSnapshots is a cluster whose members send no snapshot.
-type noSnapshots struct{ host.Members }
+type noSnapshots struct{}
 
 func (noSnapshots) Snapshot(context.Context, joiner.ID, []joiner.ID) (*etcdapi.Stream, error) {
 	return nil, errors.New("no member sends one")
@@ -45,7 +44,7 @@ func onHost(t *testing.T, name string, voters int, test func(*upgrading)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := hosttest.New(t, voters)
-			w.Host.API = noSnapshots{w.Host.API}
+			w.Host.Snapshots = noSnapshots{}
 			u := &upgrading{t, w, Run{
 				Member: Member{Host: w.Host, Unit: w.Unit, Packages: etcdbin.Of(w.Unit.HostRoot, w.Unit.Name)},
 				Goal:   Goal{Minor: minor(7)}, Snapshots: backup.Store{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot, Out: io.Discard,

@@ -38,9 +38,11 @@ func (w *World) Down(id joiner.ID) { w.Member(id).Health = joiner.Health{Refused
 // Up makes a member healthy.
 func (w *World) Up(id joiner.ID) { w.Member(id).Health = healthy(*w.Member(id)) }
 
-// members implements host.Members and host.Observer.
+// members implements host.Observer, and serves host.Connections.
 type members struct {
-	host.Members
+	host.Probes
+	host.Locks
+	host.Membership
 	*World
 }
 
@@ -97,5 +99,3 @@ func (m members) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool
 func (m members) AuthIsOn(context.Context, joiner.ID) (bool, error) { return false, nil }
 
 func (m members) V2Data(context.Context, joiner.ID) joiner.V2Data { return m.Cluster.V2 }
-
-func (m members) Close() {}

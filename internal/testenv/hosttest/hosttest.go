@@ -1,8 +1,8 @@
 // Package hosttest simulates the environment of a host.Host and an etcdunit.Target: the etcd cluster, and systemd with
 // etcd's unit. Unit tests run the real code, such as restart.Run, against it.
 //
-// It is designed for testing/synctest, in which waits and timeouts take no real time. A method of host.Members or
-// etcdunit.Manager that is not simulated panics when it is called, and so does any use of Host.Client.
+// It is designed for testing/synctest, in which waits and timeouts take no real time. A request of host.Connections
+// or a method of etcdunit.Manager that is not simulated panics when it is called.
 package hosttest
 
 import (
@@ -93,8 +93,9 @@ func New(t *testing.T, voters int) *World {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h.API.Close()
-	h.API, h.Client, h.Observer = members{World: w}, nil, members{World: w}
+	h.Client.Close()
+	m := members{World: w}
+	h.Connections, h.Observer = host.Connections{Probes: m, Locks: m, Membership: m, PatroniKeys: m, Store: m.Store}, m
 	h.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return w.Next, w.read(NextStart) }
 	w.Host, w.Unit = h, etcdunit.Of(w.Loaded)
 	w.Unit.Manager, w.Unit.HostRoot = systemd{World: w}, t.TempDir()

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Patroni is a cluster /service/pg1 of one node, which runs on another host.
 type Patroni struct {
-	host.Members
+	patroni.Store
 	Version         string
 	Paused, AuthOff bool
 	Unreadable      error
@@ -22,8 +22,8 @@ type Patroni struct {
 
 // AddPatroni adds a Patroni that is not paused, and switches auth on.
 func (w *World) AddPatroni(t *testing.T, version string) *Patroni {
-	p := &Patroni{Members: w.Host.API, Version: version}
-	w.Host.API, w.Host.Root = p, t.TempDir()
+	p := &Patroni{Store: w.Host.PatroniKeys, Version: version}
+	w.Host.PatroniKeys, w.Host.Root = p, t.TempDir()
 	return p
 }
 

@@ -54,7 +54,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 		if h.Settings.Policy.Group { // after a restore, only a signed record ties the cluster to the token
 			targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 		}
-		t.setCluster(h.API.Look(ctx, targets))
+		t.setCluster(h.Client.Look(ctx, targets))
 		if t.cluster != nil || t.clusterErr.Code == joiner.ExitNeedsHuman || time.Now().After(end) {
 			break
 		}
