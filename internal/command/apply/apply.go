@@ -161,7 +161,9 @@ func recordStart(h *host.Host, t *etcdunit.Target) {
 	if t.Manager == nil || !starts {
 		return
 	}
-	if err := restart.RecordStart(h, t); err != nil {
+	s := h.Settings
+	s.Etcd = h.Etcd.Source
+	if err := restart.RecordStart(s, t); err != nil {
 		h.Reporter.Log.Warnf("status will not be able to show whether this etcd needs a restart: %v", err)
 	}
 }

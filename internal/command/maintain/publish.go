@@ -34,7 +34,7 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	info := hostinfo.Info{Version: r.Version, RolloutProtocol: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
 	info.BalancerName = h.Settings.BalancerName
 	next := func(before hostinfo.Info) hostinfo.Info {
-		info.Host = risk.CollectHostInfo(ctx, h, r.Unit, s, before.Host)
+		info.Host = risk.CollectHostInfo(ctx, h.Settings, r.Unit, s, before.Host)
 		return info
 	}
 	if err := hostinfo.Publish(ctx, h.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
@@ -52,7 +52,7 @@ func publishReadiness(ctx context.Context, r *Run) error {
 		return nil
 	}
 	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
-	readiness := upgrade.Readiness{Host: r.Host, Status: s}
+	readiness := upgrade.ReadinessOn(r.Host, s)
 	if !readiness.IsDue(ctx) {
 		return nil
 	}

@@ -61,5 +61,6 @@ func joinRollingOperation(ctx context.Context, r *Run) error {
 	if err != nil || r.Open == nil {
 		return nil
 	}
-	return rolloutexec.Participant{Host: r.Host, DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}.Run(ctx, o)
+	participant := rolloutexec.Participant{DryRun: r.DryRun, Open: r.Open, RecordAction: r.RecordAction}
+	return participant.Run(ctx, r.Host.Reporter.Log, r.Host.Store(o.Disk.ClusterID), r.Host.Settings, o)
 }

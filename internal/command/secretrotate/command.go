@@ -54,7 +54,7 @@ func (c Command) Run(ctx context.Context, h *host.Host, t *etcdunit.Target, hand
 			OwnHandler:    handlers()[first.Verb],
 		})
 		if err == nil {
-			restart.WarnOfAllDependents(ctx, h, t, s.Status())
+			restart.WarnOfAllDependents(ctx, h.Reporter.Log, h.Store(s.Status().Cluster.ID), t, s.Status())
 		}
 		return s, err
 	}

@@ -68,23 +68,24 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		return exit.Refused(err)
 	}
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
+		store := h.Store(s.Cluster.ID)
 		s.Cluster.Members = h.Client.WithQuotas(ctx, s.Cluster.Members)
-		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), clustersize.FileSizes(ctx, h.Store(s.Cluster.ID), s.Cluster)
-		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)); warning != "" {
+		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), clustersize.FileSizes(ctx, store, s.Cluster)
+		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
 		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
 			ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
 			gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s))
-			uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, h.Store(s.Cluster.ID), s))
+			uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
 			for _, r := range append(gateways, uploads...) {
 				h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
 			}
 			s.Token = tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
-			s.Restarts = restart.PendingRestartReasons(ctx, h, s, c.OwnRestartReasons)
+			s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
 		}
 		secrets := c.querySecrets(ctx, h, s)
-		secrets.Rollout = rolloutexec.InProgress(ctx, h, s)
+		secrets.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
 		if err := c.print(s, c.withSecrets(secrets)); err != nil {
 			return exit.Unexpected(err)
 		}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdconf"
@@ -145,9 +144,12 @@ func withHTTPS(own settings.Settings, s joiner.Status) joiner.Status {
 	return s
 }
 
+// loginCounter is etcdapi.API.Logins.
+type loginCounter func(context.Context, []joiner.Member) []joiner.LoginCount
+
 // KeptLogins estimates how much memory the members use for the tokens of logins. It assumes that they have the same
 // settings as this host's etcd.
-func KeptLogins(ctx context.Context, api *etcdapi.API, etcd etcdconf.Config, s joiner.Status) joiner.KeptLogins {
+func KeptLogins(ctx context.Context, count loginCounter, etcd etcdconf.Config, s joiner.Status) joiner.KeptLogins {
 	if s.Auth != joiner.AuthOn || strings.HasPrefix(etcd.Get("auth-token"), "jwt") {
 		return joiner.KeptLogins{}
 	}
@@ -155,5 +157,5 @@ func KeptLogins(ctx context.Context, api *etcdapi.API, etcd etcdconf.Config, s j
 	if seconds, err := strconv.ParseUint(etcd.Get("auth-token-ttl"), 10, 32); err == nil {
 		ttl = time.Duration(seconds) * time.Second
 	}
-	return joiner.EstimateLogins(api.Logins(ctx, s.Cluster.Members), ttl)
+	return joiner.EstimateLogins(count(ctx, s.Cluster.Members), ttl)
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
@@ -216,10 +217,9 @@ func recordPath(t *etcdunit.Target) string {
 	return filepath.Join(t.HostRoot, "/run/elastic-etcd", t.Name+".started")
 }
 
-// RecordStart records the inputs with which the unit's etcd is about to start.
-func RecordStart(h *host.Host, t *etcdunit.Target) error {
-	s := h.Settings
-	s.Etcd = h.Etcd.Source // includes the package that this start has chosen
+// RecordStart records the inputs with which the unit's etcd is about to start. s.Etcd must include the package that this
+// start has chosen.
+func RecordStart(s settings.Settings, t *etcdunit.Target) error {
 	in := inputsOf(s)
 	if t.IsExecCondition { // this process runs in etcd's unit, as its ExecCondition=
 		in.Invocation = t.Unit.Invocation
@@ -269,12 +269,12 @@ func RefreshHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target) {
 
 // PendingRestartReasons returns why each member needs a restart, for joiner.Status.Restarts. ownReasons is the result of Reasons.
 // Unless it is nil, it replaces the reasons that this host has published.
-func PendingRestartReasons(ctx context.Context, h *host.Host, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
+func PendingRestartReasons(ctx context.Context, store etcdapi.Store, s joiner.Status, ownReasons []string) map[joiner.ID][]string {
 	all := map[joiner.ID][]string{}
 	if s.Quorum {
 		ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 		defer cancel()
-		infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // the etcd user may lack the permission
+		infos, _ := hostinfo.ReadAll(ctx, store) // the etcd user may lack the permission
 		for member, info := range infos {
 			all[member] = info.Restart
 		}

@@ -125,7 +125,7 @@ func TestDryRunNeedsTheCluster(t *testing.T) {
 // A rolling operation may restart a member that has lost an endpoint only if its settings have changed.
 func TestOnlyAChangeCanRepairALostEndpoint(t *testing.T) {
 	simulated(t, "the gateway", 3, func(t *testing.T, w *hosttest.World) {
-		if err := RecordStart(w.Host, w.Unit); err != nil {
+		if err := RecordStart(w.Host.Settings, w.Unit); err != nil {
 			t.Fatal(err)
 		}
 		startsWithout(w, serving.Gateway)

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/sys/dependents"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -18,25 +20,25 @@ import (
 // warnOfDependents names the units on this host that keep running during the restart, but that systemd would stop if
 // etcd failed to start. If the restart itself would stop them, there is no warning, because Check refuses such a
 // restart.
-func warnOfDependents(ctx context.Context, h *host.Host, t *etcdunit.Target) {
+func warnOfDependents(ctx context.Context, log *logrus.Logger, t *etcdunit.Target) {
 	if t.CheckRestartAlone(ctx) != nil {
 		return
 	}
 	for _, f := range t.CheckDependents(ctx) {
-		h.Reporter.Log.Warn(f.Text)
+		log.Warn(f.Text)
 	}
 }
 
 // WarnOfAllDependents names the units on all hosts that systemd stops together with etcd. It is called before a
 // rolling operation. What it knows about another host dates from the last run of maintain there.
-func WarnOfAllDependents(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status) {
-	warnOfDependents(ctx, h, t)
+func WarnOfAllDependents(ctx context.Context, log *logrus.Logger, store etcdapi.Store, t *etcdunit.Target, s joiner.Status) {
+	warnOfDependents(ctx, log, t)
 	ctx, cancel := context.WithTimeout(ctx, hostInfoTimeout)
 	defer cancel()
-	infos, _ := hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID)) // each host checks its own units in any case
+	infos, _ := hostinfo.ReadAll(ctx, store) // each host checks its own units in any case
 	for _, m := range s.Cluster.Members {
 		if units := infos[m.ID].Dependents; units != "" && m.ID != s.Self {
-			h.Reporter.Log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
+			log.Warnf("on host %q, systemd stops %s if etcd fails to start. To see how to remove that dependency, run there: elastic-etcd check-config",
 				m.Name, format.Printable(units))
 		}
 	}

@@ -52,7 +52,7 @@ func TestNoFailureBeforeTheStopIsDropped(t *testing.T) {
 		for n, reached := 1, true; reached; n++ {
 			reached = false
 			simulated(t, fmt.Sprint(event, " ", n), 3, func(t *testing.T, w *hosttest.World) {
-				if err := RecordStart(w.Host, w.Unit); err != nil {
+				if err := RecordStart(w.Host.Settings, w.Unit); err != nil {
 					t.Fatal(err)
 				}
 				calls, stopped := 0, false

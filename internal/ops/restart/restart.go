@@ -113,7 +113,7 @@ func (r *run) run(ctx context.Context) error {
 		return err
 	}
 	if r.t.Unit.Up {
-		warnOfDependents(ctx, r.h, r.t)
+		warnOfDependents(ctx, r.h.Reporter.Log, r.t)
 	}
 	if r.DryRun {
 		return r.dryRun(ctx)

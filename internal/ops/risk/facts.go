@@ -118,7 +118,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 		g.facts.CertLifetime = certs.Lifetime
 	}
 	canReadKeys := s.Quorum && s.Cluster.API == "v3"
-	g.readMembers(ctx, h, s)
+	g.readMembers(ctx, h.Client, s)
 	g.readHosts(ctx, h, t, s, canReadKeys)
 	g.reads.Go(func() { g.readPatroni(ctx, h.Client, h.Root, s) })
 	g.reads.Go(func() {
@@ -133,23 +133,23 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 
 // readMembers reads the metrics of the members. It skips those that did not answer the observation, to avoid another
 // timeout.
-func (g *gathering) readMembers(ctx context.Context, h *host.Host, s joiner.Status) {
+func (g *gathering) readMembers(ctx context.Context, api *etcdapi.API, s joiner.Status) {
 	for _, m := range s.Cluster.Members[:min(len(s.Cluster.Members), maxMembers)] {
 		if m.Health.Reached == "" {
 			continue
 		}
 		g.reads.Go(func() {
 			asked := time.Now()
-			v, err := h.Client.Vitals(ctx, m)
+			v, err := api.Vitals(ctx, m)
 			if took := time.Since(asked); err == nil {
 				g.add(func(f *Facts) { f.Vitals[m.ID], f.ClockAhead[m.ID], f.AnswerTime[m.ID] = v, v.ClockAhead, took })
-				trip := h.Client.RoundTrip(ctx, m)
+				trip := api.RoundTrip(ctx, m)
 				g.add(func(f *Facts) { f.RoundTrip[m.ID] = trip })
 			}
 		})
 	}
 	g.reads.Go(func() {
-		members := h.Client.WithQuotas(ctx, s.Cluster.Members)
+		members := api.WithQuotas(ctx, s.Cluster.Members)
 		g.add(func(f *Facts) { f.Status.Cluster.Members = members })
 	})
 }
@@ -162,7 +162,7 @@ func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Tar
 			g.add(func(f *Facts) { f.HostInfo = infos })
 		}
 		if s.Data == joiner.OwnMember {
-			own := CollectHostInfo(ctx, h, t, s, infos[s.Self].Host)
+			own := CollectHostInfo(ctx, h.Settings, t, s, infos[s.Self].Host)
 			archives := datadir.ReadLeftArchives(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
 			g.add(func(f *Facts) { f.OwnHostInfo, f.LeftArchives = &own, archives.Paths })
 		}
@@ -194,7 +194,7 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 		s.Auth = authState(ctx, h, o, cluster)
 		g.add(func(f *Facts) { f.Status.Auth = s.Auth })
 		if h.Settings.CAs != nil { // the estimate is only valid for a cluster that uses a secret
-			logins := admin.KeptLogins(ctx, h.Client, h.Settings.EtcdConf, s)
+			logins := admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)
 			g.add(func(f *Facts) { f.Logins = logins })
 		}
 	})

@@ -15,7 +15,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -35,11 +35,11 @@ const (
 
 // CollectHostInfo collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
 // read is copied from previous, which is what the host published last.
-func CollectHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
+func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	read := make(chan hostinfo.Host, 1)
-	go func() { read <- readHost(ctx, h, t, s, previous) }()
+	go func() { read <- readHost(ctx, own, t, s, previous) }()
 	select {
 	case current := <-read:
 		return current
@@ -48,14 +48,14 @@ func CollectHostInfo(ctx context.Context, h *host.Host, t *etcdunit.Target, s jo
 	}
 }
 
-func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
-	p, current := h.Settings.Policy, previous
-	current.DeclinesAuth = h.Settings.DeclinesAuth
-	secretUnread := h.Settings.Secret && h.Settings.CAs == nil
+func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
+	p, current := own.Policy, previous
+	current.DeclinesAuth = own.DeclinesAuth
+	secretUnread := own.Secret && own.CAs == nil
 	if !secretUnread {
-		current.DroppedSecret = h.Settings.IgnoredSecret.ID
+		current.DroppedSecret = own.IgnoredSecret.ID
 	}
-	current.HeartbeatMillis, current.ElectionMillis = readTimeouts(h, t)
+	current.HeartbeatMillis, current.ElectionMillis = readTimeouts(own, t)
 	current.SharesDisk = sharesDisk("/proc", p.DataDir, p.WALDir)
 	if d, err := t.Dependents(ctx); err == nil {
 		current.Dependents = strings.Join(d.Running, ", ")
@@ -65,10 +65,10 @@ func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.St
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
 		current.LeftArchives, current.ArchivesFillDisk = archives.Count, archives.Size > free
 	}
-	dir := cmp.Or(h.Settings.Snapshots.Dir, backup.DefaultDir)
+	dir := cmp.Or(own.Snapshots.Dir, backup.DefaultDir)
 	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && isListable(dir) {
 		last, _ := snapshot.Latest(dir, s.Cluster.ID)
-		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.At, h.Settings.Snapshots.TimerEnabled, member.ModTime())
+		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.At, own.Snapshots.TimerEnabled, member.ModTime())
 	}
 	return current
 }
@@ -76,11 +76,11 @@ func readHost(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.St
 // readTimeouts returns etcd's heartbeat interval and election timeout in milliseconds, or 0 for a value that is
 // unknown. Without a systemd unit, etcd may have settings that this process cannot see, so it must not assume the
 // defaults.
-func readTimeouts(h *host.Host, t *etcdunit.Target) (heartbeat, election uint32) {
-	conf := h.Settings.EtcdConf
+func readTimeouts(own settings.Settings, t *etcdunit.Target) (heartbeat, election uint32) {
+	conf := own.EtcdConf
 	var running []string
 	if t.Manager == nil {
-		running = commandLine("/proc", strconv.Itoa(datadir.Process(h.Settings.Policy.DataDir)))
+		running = commandLine("/proc", strconv.Itoa(datadir.Process(own.Policy.DataDir)))
 	}
 	millis := func(flag string, byDefault time.Duration) uint32 {
 		text := cmp.Or(flagValue(running, "--"+flag), conf.Get(flag))

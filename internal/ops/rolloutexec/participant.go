@@ -11,7 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -43,7 +43,6 @@ type HostState struct {
 
 // Participant is one run of maintain on a member's host, as a participant in rolling operations.
 type Participant struct {
-	Host   *host.Host
 	DryRun bool
 	// Open reloads the settings. It is called before each check and each step.
 	Open func(context.Context) (HostState, error)
@@ -53,12 +52,11 @@ type Participant struct {
 
 // Run takes part in the current rolling operation, and returns when the coordinator's session ends. If there is no
 // operation, it makes one read request. Without a secret or a quorum, it does nothing.
-func (f Participant) Run(ctx context.Context, seen joiner.Observation) error {
-	s := f.Host.Settings
+func (f Participant) Run(ctx context.Context, log *logrus.Logger, store etcdapi.Store, s settings.Settings, seen joiner.Observation) error {
 	if s.Certs == nil || !seen.IsMember() {
 		return nil
 	}
-	r := participation{Participant: f, store: f.Host.Store(seen.Disk.ClusterID), keys: KeysOf(s), log: f.Host.Reporter.Log,
+	r := participation{Participant: f, store: store, keys: KeysOf(s), log: log,
 		disk: statedir.LastRolloutIn(string(s.Certs.Dir)), rule: rollout.Host{Cluster: seen.Disk.ClusterID, Member: seen.Disk.MemberID}}
 	return r.participate(ctx)
 }

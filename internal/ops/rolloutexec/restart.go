@@ -11,7 +11,7 @@ import (
 
 // RestartAll runs the task of restart --all in a session that this host coordinates.
 func RestartAll(ctx context.Context, s *Session, h *host.Host, t *etcdunit.Target, o restart.Options) error {
-	restart.WarnOfAllDependents(ctx, h, t, s.Status())
+	restart.WarnOfAllDependents(ctx, h.Reporter.Log, s.store, t, s.Status())
 	// restart.Run also forgets the lost endpoints, but is not called if this host needs no restart.
 	if o.IgnoreLostEndpoints && !o.DryRun {
 		if err := h.Serving().AcceptLosses(ctx); err != nil {

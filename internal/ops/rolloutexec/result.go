@@ -10,8 +10,10 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/etcdapi"
-	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -99,14 +101,14 @@ func (r Result) Write(w io.Writer, asJSON bool) error {
 }
 
 // InProgress returns the cluster's running operation. It returns nil if there is none, or if this host cannot find out.
-func InProgress(ctx context.Context, h *host.Host, s joiner.Status) *rollout.Progress {
-	if h.Settings.CAs == nil || !s.Quorum {
+func InProgress(ctx context.Context, log *logrus.Logger, store etcdapi.Store, own settings.Settings, s joiner.Status) *rollout.Progress {
+	if own.CAs == nil || !s.Quorum {
 		return nil
 	}
-	values, _ := readValues(ctx, h.Store(s.Cluster.ID))
-	progress, err := rollout.ProgressIn(KeysOf(h.Settings).Require, s.Cluster.ID, values)
+	values, _ := readValues(ctx, store)
+	progress, err := rollout.ProgressIn(KeysOf(own).Require, s.Cluster.ID, values)
 	if err != nil {
-		h.Reporter.Log.Warnf("the rolling operation in the key %s is ignored on this host, because %v", rollout.CurrentKey, err)
+		log.Warnf("the rolling operation in the key %s is ignored on this host, because %v", rollout.CurrentKey, err)
 	}
 	return progress
 }

@@ -20,25 +20,31 @@ const prepareTimeout = 2 * time.Minute
 // called a statement (see rollout.Statement). In a group of hosts that a cloud creates and destroys, a new host reads
 // the statements before it joins with the next version.
 type Readiness struct {
-	Host   *host.Host
-	Status joiner.Status
+	status joiner.Status
+	policy joiner.Policy
+	keys   rollout.Keys
+	store  etcdapi.Store
+	v2Data func(context.Context, joiner.ID) joiner.V2Data
 }
 
-func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.Status.Cluster.Version) }
+// ReadinessOn returns the Readiness of a host's member. It sends no request.
+func ReadinessOn(h *host.Host, s joiner.Status) Readiness {
+	return Readiness{status: s, policy: h.Settings.Policy, keys: h.Settings.CAs.RolloutKeys(), store: h.Store(s.Cluster.ID), v2Data: h.Probes.V2Data}
+}
 
-func (r Readiness) store() etcdapi.Store { return r.Host.Store(r.Status.Cluster.ID) }
+func (r Readiness) nextVersion() joiner.Version { return nextMinor(r.status.Cluster.Version) }
 
 // IsDue reports whether the cluster lacks a recent statement for this member. It makes at most one read request.
 func (r Readiness) IsDue(ctx context.Context) bool {
-	s, own := r.Status, r.Status.Own()
-	isNeeded := r.Host.Settings.Policy.Group && r.nextVersion().NeedsReadiness() && releaseOf(own).Version == s.Cluster.Version
+	s, own := r.status, r.status.Own()
+	isNeeded := r.policy.Group && r.nextVersion().NeedsReadiness() && releaseOf(own).Version == s.Cluster.Version
 	isWritable := s.Quorum && s.Cluster.NoIntent == "" && len(s.Alarms()) == 0
 	if !isNeeded || !isWritable || s.Data != joiner.OwnMember || s.Cluster.Downgrading {
 		return false
 	}
-	key, err := r.store().Get(ctx, rollout.ReadinessKey(own.ID))
+	key, err := r.store.Get(ctx, rollout.ReadinessKey(own.ID))
 	now := time.Now()
-	return err == nil && rollout.VerifyStatement(r.Host.Settings.CAs.RolloutKeys(), s.Cluster.ID, own, key.Value, now).IsDue(now)
+	return err == nil && rollout.VerifyStatement(r.keys, s.Cluster.ID, own, key.Value, now).IsDue(now)
 }
 
 // Publish checks this member's data, and stores the result in the cluster. If the member only lacks a raft snapshot,
@@ -51,7 +57,7 @@ func (r Readiness) Publish(ctx context.Context) (forcedSnapshot bool, err error)
 	if found != joiner.HasOldEntries {
 		return false, r.write(ctx, found)
 	}
-	snapshotErr := addEntries(ctx, r.Host.Settings.Policy, r.store(), prepareTimeout, r.nextVersion())
+	snapshotErr := addEntries(ctx, r.policy, r.store, prepareTimeout, r.nextVersion())
 	if found, err = r.read(ctx); err == nil {
 		err = r.write(ctx, found)
 	}
@@ -63,7 +69,7 @@ func (r Readiness) Publish(ctx context.Context) (forcedSnapshot bool, err error)
 // cases, and reports failures.
 func PublishIfReady(ctx context.Context, h *host.Host) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	r := Readiness{h, s}
+	r := ReadinessOn(h, s)
 	if !r.IsDue(ctx) {
 		return
 	}
@@ -77,17 +83,17 @@ func PublishIfReady(ctx context.Context, h *host.Host) {
 }
 
 func (r Readiness) read(ctx context.Context) (joiner.Readiness, error) {
-	p := r.Host.Settings.Policy
+	p := r.policy
 	log, err := datadir.ReadV2Replay(p.DataDir, p.WALDir)
 	if err != nil {
 		return "", fmt.Errorf("read the write-ahead log: %w", err)
 	}
 	var v2 joiner.V2Data
-	if r.Status.Cluster.MayHaveV2() {
+	if r.status.Cluster.MayHaveV2() {
 		if v2 = datadir.ReadV2(p.DataDir, p.WALDir); v2.Unread != "" {
 			return "", errors.New(v2.Unread)
 		}
-		v2.At = r.Host.Probes.V2Data(ctx, r.Status.Cluster.ID).At
+		v2.At = r.v2Data(ctx, r.status.Cluster.ID).At
 	}
 	return readinessOf(log, v2, r.nextVersion()), nil
 }
@@ -106,12 +112,12 @@ func readinessOf(log datadir.V2Replay, v2 joiner.V2Data, to joiner.Version) join
 
 // write stores the statement under a lease, so that it disappears after its member has left.
 func (r Readiness) write(ctx context.Context, found joiner.Readiness) error {
-	own := r.Status.Own()
-	s := rollout.Statement{Cluster: r.Status.Cluster.ID, Member: own.ID, Etcd: own.Details.Version,
+	own := r.status.Own()
+	s := rollout.Statement{Cluster: r.status.Cluster.ID, Member: own.ID, Etcd: own.Details.Version,
 		Readiness: found, Checked: time.Now().UTC().Truncate(time.Second)}
-	lease, err := r.store().Grant(ctx, rollout.StatementTTL)
+	lease, err := r.store.Grant(ctx, rollout.StatementTTL)
 	if err != nil {
 		return err
 	}
-	return r.store().Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Sign(r.Host.Settings.CAs.RolloutKeys()), Lease: lease})
+	return r.store.Put(ctx, etcdapi.Key{Name: rollout.ReadinessKey(own.ID), Value: s.Sign(r.keys), Lease: lease})
 }

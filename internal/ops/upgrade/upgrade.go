@@ -72,7 +72,7 @@ func (r *Run) wholeCluster(ctx context.Context) error {
 	seemsAtGoal := !r.isDue(ctx, route, first) && allRun(status, route.From) && route.From.Version == r.Goal.Minor
 	if !seemsAtGoal {
 		r.printRoute(f, status.Cluster.Members, first, route)
-		restart.WarnOfAllDependents(ctx, r.Host, r.Unit, status)
+		restart.WarnOfAllDependents(ctx, r.Host.Reporter.Log, r.Host.Store(status.Cluster.ID), r.Unit, status)
 	}
 	session, err := rolloutexec.Begin(ctx, r.Host, rolloutexec.Options{Title: r.result.Command, DryRun: r.DryRun, Yes: r.Yes, IgnorePatroni: r.IgnorePatroni})
 	if err != nil {
