@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/poweroff"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
+	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -67,7 +68,7 @@ func (p AtPowerOff) Run(ctx context.Context, connected func(work func(*host.Host
 	markStopped := func() {}
 	err := connected(func(h *host.Host, _ *etcdunit.Target) (err error) {
 		markStopped = func() { // it needs no connection to etcd
-			if err := tokenstate.WriteLastHeartbeat(ctx, h.BucketToken(), h.Last); err != nil {
+			if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{Stops: true}); err != nil {
 				p.Log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
+	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -47,7 +48,7 @@ func writeHeartbeat(ctx context.Context, r *Run) error {
 	if err != nil { // other tasks report the error
 		return nil
 	}
-	repaired, err := tokenstate.WriteHeartbeat(ctx, r.Host.BucketToken(), o, r.DryRun)
+	repaired, err := tokenstate.WriteHeartbeat(ctx, r.Host.BucketToken(), o, tokenstore.Beat{DryRun: r.DryRun})
 	if err != nil { // members do not need the bucket, and the next run tries again
 		r.Host.Reporter.Log.Warnf("the bucket does not show that this member is running: %v", err)
 		return nil

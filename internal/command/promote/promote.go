@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -29,7 +30,7 @@ import (
 func Run(ctx context.Context, h *host.Host, t *etcdunit.Target) (joiner.Plan, error) {
 	plan, err := h.RunAsMember(ctx, t, joiner.RunPromotion)
 	if err == nil && plan.Exit == joiner.ExitDone {
-		if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, false); err != nil {
+		if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{}); err != nil {
 			h.Reporter.Log.Warnf("the bucket does not show yet that this member is running: %v", err)
 		}
 		ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, h.Last)

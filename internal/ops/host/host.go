@@ -8,6 +8,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
@@ -188,7 +189,9 @@ func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 		if err := makeDirs(h.Settings); err != nil { // for a member that was added by hand
 			h.Reporter.Log.Warn(err)
 		}
-		return plan, recordAuthDue(h.Settings, *plan.Config)
+		if err := AuthDueFile(h.Settings).Record(*plan.Config); err != nil {
+			return plan, exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
+		}
 	}
 	return plan, err
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -76,14 +75,6 @@ func AuthDueFile(s settings.Settings) statedir.AuthDue {
 	return statedir.AuthDueIn(string(s.Certs.Dir))
 }
 
-// recordAuthDue records that auth must be enabled in the cluster that this host's etcd is about to bootstrap.
-func recordAuthDue(s settings.Settings, c joiner.EtcdConfig) error {
-	if err := AuthDueFile(s).Record(c); err != nil {
-		return exit.WriteFailed(fmt.Errorf("record that auth still has to be enabled: %w", err))
-	}
-	return nil
-}
-
 // RecordEtcd records which etcd version the unit runs on the data from now on. A failure is only a warning, because
 // the next start can work out the right version from the data and the cluster. RecordEtcd also logs why a host that has
 // two minor versions joins with the older one.
@@ -128,7 +119,8 @@ func clusterToStartIn(p joiner.Policy, o joiner.Observation, c joiner.EtcdConfig
 }
 
 // RunAsMember runs a decision about this host's member, and then acts on its result: a voter
-// registers with the discovery service, and the unit of a removed member is stopped.
+// registers with the discovery service, and the unit of a removed member is stopped. An etcd with the defect
+// removal-panics exits with a failure, so Restart= would start it again and it would rejoin.
 func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decision) (joiner.Plan, error) {
 	plan, err := h.Run(ctx, decide)
 	if err != nil {
@@ -138,7 +130,11 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 		h.registerMember(ctx, plan)
 	}
 	if plan.Reason == joiner.LeaveDone && t.Name != "" {
-		if err := stopRemoved(ctx, &h.Disk, h.Settings.Policy, t); err != nil {
+		err := awaitRemoval(ctx, &h.Disk, h.Settings.Policy, t)
+		if err == nil {
+			err = t.Manager.Stop(ctx, t.Name)
+		}
+		if err != nil {
 			h.Reporter.Log.Warnf("%s was not stopped: %v: if it restarts, it may join the cluster again. "+
 				"If elastic-etcd status does not list this host, run: systemctl disable --now %[1]s", t.Name, err)
 		}
@@ -150,19 +146,8 @@ func (h *Host) RunAsMember(ctx context.Context, t *etcdunit.Target, decide Decis
 // applied its removal.
 const removalTimeout = 15 * time.Second
 
-// stopRemoved stops the unit of a removed member. An etcd with the defect removal-panics exits with
-// a failure, so Restart= would start it again and it would rejoin.
-//
-// The unit is stopped only if the data on this host confirms the removal, because a wrong --data-dir or a forged
-// member list must not stop the etcd of a current member.
-func stopRemoved(ctx context.Context, reader *datadir.Reader, p joiner.Policy, t *etcdunit.Target) error {
-	if err := awaitRemoval(ctx, reader, p, t); err != nil {
-		return err
-	}
-	return t.Manager.Stop(ctx, t.Name)
-}
-
-// awaitRemoval waits until etcd has written its removal to disk, or has exited.
+// awaitRemoval waits until etcd has written its removal to disk, or has exited. Only then may the unit be stopped,
+// because a wrong --data-dir or a forged member list must not stop the etcd of a current member.
 func awaitRemoval(ctx context.Context, reader *datadir.Reader, p joiner.Policy, t *etcdunit.Target) error {
 	if unitDir := t.Etcd.Path("data-dir"); unitDir != "" && unitDir != p.DataDir {
 		return fmt.Errorf("its data directory is %q, not %q", unitDir, p.DataDir)

@@ -66,14 +66,6 @@ func (pc Checker) RestartWarnings(ctx context.Context) []string {
 	return v.AllWarnings()
 }
 
-// WarnOfRestart logs the RestartWarnings. It is for a restart that was requested by a timer or by a command on another
-// host.
-func (pc Checker) WarnOfRestart(ctx context.Context) {
-	for _, warning := range pc.RestartWarnings(ctx) {
-		pc.WarnOnce(warning)
-	}
-}
-
 // GuardAuth refuses to enable auth if a Patroni cluster could lose its primary as a result. Otherwise it
 // returns the steps that the operator must take after auth is enabled.
 func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards []string, err error) {

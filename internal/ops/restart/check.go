@@ -121,12 +121,14 @@ func faultsOf(ctx context.Context, next *host.Host, unit generator.Execution) (f
 // guardPatroni refuses, or warns of, a restart that would harm an old version of Patroni. Starting an etcd that is
 // down is always allowed.
 func (r *run) guardPatroni(ctx context.Context) (err error) {
-	switch {
+	switch checker := r.h.Patroni(); {
 	case !r.t.Unit.Up:
 	case r.ProtectPatroni:
-		_, err = r.h.Patroni().GuardRestart(ctx, joiner.Version{}, false)
-	default:
-		r.h.Patroni().WarnOfRestart(ctx)
+		_, err = checker.GuardRestart(ctx, joiner.Version{}, false)
+	default: // a timer or a command on another host has requested the restart
+		for _, warning := range checker.RestartWarnings(ctx) {
+			checker.WarnOnce(warning)
+		}
 	}
 	return err
 }

@@ -22,18 +22,10 @@ const beatTimeout = 10 * time.Second
 
 // WriteHeartbeat records in the bucket of the token that this host's member is running, and repairs the token if
 // necessary. It returns the names of the repaired objects. If token is nil or no member runs, it does nothing.
-func WriteHeartbeat(ctx context.Context, token *tokenstore.Source, o joiner.Observation, dryRun bool) (repaired []string, err error) {
-	return beat(ctx, token, o, tokenstore.Beat{DryRun: dryRun})
-}
-
-// WriteLastHeartbeat is like WriteHeartbeat, but records that the member stops, so that a restore need not wait for the
-// heartbeat to expire. The observation must be from a time when the member was running.
-func WriteLastHeartbeat(ctx context.Context, token *tokenstore.Source, o joiner.Observation) error {
-	_, err := beat(ctx, token, o, tokenstore.Beat{Stops: true})
-	return err
-}
-
-func beat(ctx context.Context, token *tokenstore.Source, o joiner.Observation, b tokenstore.Beat) (repaired []string, err error) {
+//
+// With b.Stops it records that the member stops, so that a restore need not wait for the heartbeat to expire. The
+// observation must then be from a time when the member was running.
+func WriteHeartbeat(ctx context.Context, token *tokenstore.Source, o joiner.Observation, b tokenstore.Beat) (repaired []string, err error) {
 	member, runs := o.RunningMember()
 	if token == nil || !runs {
 		return nil, nil

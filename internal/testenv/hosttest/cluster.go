@@ -84,18 +84,4 @@ func (m members) MoveLeader(_ context.Context, _ joiner.ID, to joiner.Member) er
 
 func (m members) Store(joiner.ID) etcdapi.Store { return &m.Keys }
 
-func (m members) KeyNames(context.Context, joiner.ID, string, int) ([]string, bool, error) {
-	return nil, false, nil
-}
-
-func (m members) KeyValues(context.Context, joiner.ID, string, int) (map[string][]byte, bool, error) {
-	return nil, false, nil
-}
-
-func (m members) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool, error) {
-	return nil, false, nil
-}
-
-func (m members) AuthIsOn(context.Context, joiner.ID) (bool, error) { return false, nil }
-
 func (m members) V2Data(context.Context, joiner.ID) joiner.V2Data { return m.Cluster.V2 }

@@ -95,7 +95,8 @@ func New(t *testing.T, voters int) *World {
 	}
 	h.Client.Close()
 	m := members{World: w}
-	h.Connections, h.Observer = host.Connections{Probes: m, Locks: m, Membership: m, PatroniKeys: m, Store: m.Store}, m
+	h.Observer = m
+	h.Connections = host.Connections{Probes: m, Locks: m, Membership: m, PatroniKeys: &Patroni{AuthOff: true}, Store: m.Store}
 	h.NextStart = func(context.Context, *etcdunit.Target) (settings.Settings, error) { return w.Next, w.read(NextStart) }
 	w.Host, w.Unit = h, etcdunit.Of(w.Loaded)
 	w.Unit.Manager, w.Unit.HostRoot = systemd{World: w}, t.TempDir()

@@ -8,13 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Patroni is a cluster /service/pg1 of one node, which runs on another host.
+// Patroni is a cluster /service/pg1 of one node, which runs on another host. Without a Version, it has no keys.
 type Patroni struct {
-	patroni.Store
 	Version         string
 	Paused, AuthOff bool
 	Unreadable      error
@@ -22,7 +20,7 @@ type Patroni struct {
 
 // AddPatroni adds a Patroni that is not paused, and switches auth on.
 func (w *World) AddPatroni(t *testing.T, version string) *Patroni {
-	p := &Patroni{Store: w.Host.PatroniKeys, Version: version}
+	p := &Patroni{Version: version}
 	w.Host.PatroniKeys, w.Host.Root = p, t.TempDir()
 	return p
 }
@@ -33,7 +31,7 @@ func (p *Patroni) KeyValues(_ context.Context, _ joiner.ID, prefix string, _ int
 		"/service/pg1/config":      fmt.Appendf(nil, `{"pause":%t}`, p.Paused),
 		"/service/pg1/members/db1": fmt.Appendf(nil, `{"api_url":"http://db1:8008/patroni","version":%q,"pause":%t}`, p.Version, p.Paused),
 	}
-	maps.DeleteFunc(keys, func(name string, _ []byte) bool { return !strings.HasPrefix(name, prefix) })
+	maps.DeleteFunc(keys, func(name string, _ []byte) bool { return p.Version == "" || !strings.HasPrefix(name, prefix) })
 	return keys, false, p.Unreadable
 }
 
@@ -41,6 +39,11 @@ func (p *Patroni) KeyValues(_ context.Context, _ joiner.ID, prefix string, _ int
 func (p *Patroni) KeyNames(ctx context.Context, id joiner.ID, prefix string, limit int) ([]string, bool, error) {
 	keys, more, err := p.KeyValues(ctx, id, prefix, limit)
 	return slices.Sorted(maps.Keys(keys)), more, err
+}
+
+// LeasedKeyNames implements patroni.Store.
+func (p *Patroni) LeasedKeyNames(context.Context, joiner.ID, int) ([]string, bool, error) {
+	return nil, false, nil
 }
 
 // AuthIsOn implements patroni.Store.
