@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -55,32 +56,32 @@ func sameSet(a, b []string) bool {
 }
 
 // abandonCommand returns a shell command that moves this member's data aside, so that setup treats the host as new.
-func (r *run) abandonCommand(p joiner.Policy) string {
+func abandonCommand(unit string, p joiner.Policy) string {
 	var records []string
 	for _, path := range datadir.FounderFiles(p.DataDir) {
 		records = append(records, format.ShellWord(path))
 	}
-	return fmt.Sprintf("systemctl stop %s && %s && rm -f %s", format.ShellWord(r.unit), p.MoveAway("old-"+stamp()), strings.Join(records, " "))
+	return fmt.Sprintf("systemctl stop %s && %s && rm -f %s", format.ShellWord(unit), p.MoveAway("old-"+stamp()), strings.Join(records, " "))
 }
 
 func stamp() string { return time.Now().UTC().Format("20060102T150405Z") }
 
 // checkReplaceable refuses to replace the secret on a host whose data a cluster may still need.
 func (r *run) checkReplaceable(d data, p joiner.Policy) error {
-	if r.otherSecret == nil || !d.isMember || d.isUnformed || d.missedRotation {
+	if r.secrets.other == nil || !d.isMember || d.isUnformed || d.missedRotation {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf(`this host is a member of a cluster with another secret (the one in %s), `+
 		`and would lose contact with that cluster if the secret were replaced: `+
 		`give the installed secret to the other hosts, or see "Rotate the secret" in the manual. `+
 		`If the installed secret is the wrong one, and you want to abandon the data of this host, run: %s`,
-		SecretPath, r.abandonCommand(p)))
+		SecretPath, abandonCommand(r.unit, p)))
 }
 
 // replaceEarlierSetup stops etcd, and moves aside the data and the secret of an earlier run, if this run replaces them. If the
 // cluster has elected a leader in the meantime, both are left in place.
 func (r *run) replaceEarlierSetup(ctx context.Context, d data) error {
-	if !d.isOutdated && r.otherSecret == nil {
+	if !d.isOutdated && r.secrets.other == nil {
 		return nil
 	}
 	if !r.DryRun && !d.isFromPackage { // an etcd that the distribution's package started is stopped later, by archivePackagedCluster
@@ -95,7 +96,7 @@ func (r *run) replaceEarlierSetup(ctx context.Context, d data) error {
 	if err := r.archiveUnformed(d); err != nil {
 		return err
 	}
-	return r.archiveSecret(d.certs)
+	return r.secrets.archive(d.certs, r.DryRun, &r.report)
 }
 
 func checkStillUnformed(d data) error {
@@ -118,28 +119,28 @@ func (r *run) archiveUnformed(d data) error {
 		}
 	}
 	for _, path := range archives {
-		r.recordChange(ArchiveUnformed, path)
+		r.report.recordChange(ArchiveUnformed, path)
 	}
 	return nil
 }
 
-// archiveSecret moves the installed secret aside so that another can be installed. It deletes the certificates first,
+// archive moves the installed secret aside so that another can be installed. It deletes the certificates first,
 // because a start would reject a secret that did not sign them. etcd's data can stay, because nothing in it depends on
 // the secret.
-func (r *run) archiveSecret(certs membercerts.Dir) error {
-	if r.otherSecret == nil {
+func (s *secrets) archive(certs membercerts.Dir, dryRun bool, report *Report) error {
+	if s.other == nil {
 		return nil
 	}
 	archive := SecretPath + ".replaced-" + stamp()
-	r.Secret = r.otherSecret
-	r.recordChange(ArchiveSecret, archive)
-	if r.DryRun {
+	s.given = s.other
+	report.recordChange(ArchiveSecret, archive)
+	if dryRun {
 		return nil
 	}
 	if err := removeCertificates(certs); err != nil {
 		return exit.WriteFailed(err)
 	}
-	if err := os.Rename(r.path(SecretPath), r.path(archive)); err != nil {
+	if err := os.Rename(filepath.Join(s.root, SecretPath), filepath.Join(s.root, archive)); err != nil {
 		return exit.WriteFailed(err)
 	}
 	return nil

@@ -75,11 +75,11 @@ func (r *run) findData(ctx context.Context, s settings.Settings, t *etcdunit.Tar
 	d.isMember = inCluster && !d.isOutdated
 	asksForOtherCluster := r.New && differs && !d.isKept && r.listChanged()
 	if d.isMember && asksForOtherCluster {
-		r.warnf("this host is already a member of cluster %s, and stays in it despite --new and the new list of hosts. "+
+		r.report.warnf("this host is already a member of cluster %s, and stays in it despite --new and the new list of hosts. "+
 			"If that cluster was bootstrapped by mistake, abandon its data with this command, and then run setup again: %s",
-			d.disk.ClusterID, r.abandonCommand(s.Policy))
+			d.disk.ClusterID, abandonCommand(r.unit, s.Policy))
 	}
-	d.missedRotation = r.missedRotation(ctx, d, s.CAs)
+	d.missedRotation = r.secrets.missedRotation(ctx, d, s.CAs)
 	return d, r.checkReplaceable(d, s.Policy)
 }
 
@@ -146,7 +146,7 @@ func (r *run) archivePackagedCluster(ctx context.Context, d data) error {
 		return nil
 	}
 	if r.DryRun {
-		r.recordChange(Archive, d.dir)
+		r.report.recordChange(Archive, d.dir)
 		return nil
 	}
 	if err := r.systemd.StopAndWait(ctx, r.unit); err != nil {
@@ -157,7 +157,7 @@ func (r *run) archivePackagedCluster(ctx context.Context, d data) error {
 		return exit.Refused(fmt.Errorf("%w; %s is stopped now. To start it again, run: systemctl start %[2]s", err, format.ShellWord(r.unit)))
 	}
 	for _, path := range archives {
-		r.recordChange(Archive, path)
+		r.report.recordChange(Archive, path)
 	}
 	return nil
 }
@@ -171,12 +171,12 @@ func (r *run) updateBootstrapPermit(d data) (err error) {
 	switch {
 	case awaitsInitialMembers:
 	case wanted && !permit.Allows(r.initialMembers):
-		r.recordChange(AllowBootstrap, string(permit))
+		r.report.recordChange(AllowBootstrap, string(permit))
 		if !r.DryRun {
 			err = permit.Set(r.initialMembers)
 		}
 	case !wanted && permit.Exists():
-		r.recordChange(ForbidBootstrap, string(permit))
+		r.report.recordChange(ForbidBootstrap, string(permit))
 		if !r.DryRun {
 			err = permit.Remove()
 		}

@@ -42,25 +42,26 @@ func (r *run) chooseDefaults(ctx context.Context, s settings.Settings, t *etcdun
 
 // scheduleSnapshots enables or disables the snapshot timer. The choice is stored only in the state of the timer, so
 // that the operator can also change it with systemctl.
-func (r *run) scheduleSnapshots(ctx context.Context) error {
-	if r.DailySnapshot == "" {
+func (u units) scheduleSnapshots(ctx context.Context, daily, dir string) error {
+	if daily == "" {
 		return nil
 	}
-	state, err := r.systemd.State(ctx, snapshotTimer)
+	state, err := u.systemd.State(ctx, snapshotTimer)
 	if err != nil {
 		return exit.Unexpected(err)
 	}
-	wanted, enabled, active := r.DailySnapshot == "yes", state.File == "enabled", state.Active == "active"
+	wanted, enabled, active := daily == "yes", state.File == "enabled", state.Active == "active"
 	fullyOn, fullyOff := enabled && active, !enabled && !active
 	switch {
 	case wanted && state.Load != "loaded":
-		r.warnf("%s is %s, so this host saves no snapshots: install the elastic-etcd package, or run elastic-etcd snapshot save every day", snapshotTimer, state.Load)
+		u.report.warnf("%s is %s, so this host saves no snapshots: "+
+			"install the elastic-etcd package, or run elastic-etcd snapshot save every day", snapshotTimer, state.Load)
 	case wanted && !fullyOn:
-		r.recordChange(ScheduleSnapshots, r.snapshotDir)
-		err = r.switchSnapshots(ctx, r.systemd.Enable, r.systemd.Restart)
+		u.report.recordChange(ScheduleSnapshots, dir)
+		err = u.switchSnapshots(ctx, u.systemd.Enable, u.systemd.Restart)
 	case !wanted && !fullyOff:
-		r.recordChange(Disable, snapshotTimer)
-		err = r.switchSnapshots(ctx, r.systemd.Disable, r.systemd.StopAndWait)
+		u.report.recordChange(Disable, snapshotTimer)
+		err = u.switchSnapshots(ctx, u.systemd.Disable, u.systemd.StopAndWait)
 	}
 	if err != nil {
 		return exit.Unexpected(err)
@@ -69,14 +70,14 @@ func (r *run) scheduleSnapshots(ctx context.Context) error {
 }
 
 // switchSnapshots first enables or disables the timer for future boots, and then starts or stops it.
-func (r *run) switchSnapshots(ctx context.Context, atBoot func(context.Context, ...string) error, now func(context.Context, string) error) error {
-	if r.DryRun {
+func (u units) switchSnapshots(ctx context.Context, atBoot func(context.Context, ...string) error, now func(context.Context, string) error) error {
+	if u.dryRun {
 		return nil
 	}
 	if err := atBoot(ctx, snapshotTimer); err != nil {
 		return err
 	}
-	if err := r.systemd.Reload(ctx); err != nil {
+	if err := u.systemd.Reload(ctx); err != nil {
 		return err
 	}
 	return now(ctx, snapshotTimer)

@@ -30,7 +30,7 @@ var sourceFlags = []string{"hosts", "discovery", "discovery-token", "endpoints",
 
 // composeFile builds the configuration file from the flags and from the file that an earlier run wrote.
 func (r *run) composeFile() (err error) {
-	earlier, err := r.earlierText()
+	earlier, err := earlierText(r.root)
 	if err != nil {
 		return err
 	}
@@ -49,18 +49,20 @@ func (r *run) composeFile() (err error) {
 		return err
 	}
 	r.unit = draft.Unit
-	return cmp.Or(r.checkOverridden(draft), r.checkSource(draft.Variables()), r.checkGroup(draft.Variables()), r.checkSecret())
+	overriddenErr := checkOverridden(r.Flags, draft)
+	sourceErr := r.checkSource(draft.Variables()) // it may clear r.New
+	return cmp.Or(overriddenErr, sourceErr, checkGroup(draft.Variables(), r.New), r.secrets.check(r.unit, &r.report))
 }
 
 // earlierText returns the contents of the file that an earlier run wrote, or "" if there is none. It returns an error
 // if the host has a main configuration file that setup did not write.
-func (r *run) earlierText() (string, error) {
-	conf, _ := conffile.Read(r.root) // any errors show up again in the draft, unless the flags fix them
+func earlierText(root string) (string, error) {
+	conf, _ := conffile.Read(root) // any errors show up again in the draft, unless the flags fix them
 	if conf == nil || len(conf.Files()) == 0 || filepath.Base(filepath.Dir(conf.Files()[0])) == generator.ConfigName+".d" {
 		return "", nil
 	}
 	file := conf.Files()[0]
-	text, _ := boundedfile.Read(r.path(file))
+	text, _ := boundedfile.Read(filepath.Join(root, file))
 	if file == confwrite.Path && confwrite.WrittenBy(command, string(text), environ.OfFlag("secret-file")+"="+SecretPath) {
 		return string(text), nil
 	}
@@ -114,10 +116,10 @@ func (r *run) draft(given *secret.Source) (*conffile.Config, error) {
 
 // checkOverridden refuses a flag that would have no effect, because another file or the kernel command line overrides
 // it.
-func (r *run) checkOverridden(draft *conffile.Config) error {
-	for _, flag := range slices.Sorted(maps.Keys(r.Flags)) {
+func checkOverridden(given confwrite.Flags, draft *conffile.Config) error {
+	for _, flag := range slices.Sorted(maps.Keys(given)) {
 		name := environ.OfFlag(flag)
-		if r.Flags[flag] == "" || draft.Variables().Get(name) == r.Flags[flag] {
+		if given[flag] == "" || draft.Variables().Get(name) == given[flag] {
 			continue
 		}
 		place := draft.Place(flag)

@@ -35,7 +35,7 @@ func (localFirewall) HealthCheckWarnings(ctx context.Context, s settings.Setting
 
 // checkFirewall warns about closed ports, or opens them if --open-firewall was given. It never removes a rule.
 func (r *run) checkFirewall(ctx context.Context) error {
-	r.warn(r.firewall.HealthCheckWarnings(ctx, r.settings)...)
+	r.report.warn(r.firewall.HealthCheckWarnings(ctx, r.settings)...)
 	findings := r.firewall.Inspect(ctx, r.settings)
 	if r.OpenFirewall && len(findings) > 0 {
 		if err := r.openFirewall(ctx, findings); err != nil || r.DryRun {
@@ -46,14 +46,14 @@ func (r *run) checkFirewall(ctx context.Context) error {
 	for _, f := range findings {
 		r.report.Firewall = append(r.report.Firewall, f.String())
 	}
-	r.warn(r.report.Firewall...)
+	r.report.warn(r.report.Firewall...)
 	return nil
 }
 
 func (r *run) openFirewall(ctx context.Context, findings []firewall.Finding) error {
 	for _, f := range findings {
 		if len(f.Commands) > 0 {
-			r.recordChange(OpenFirewall, f.CommandLine())
+			r.report.recordChange(OpenFirewall, f.CommandLine())
 		}
 		if r.DryRun {
 			continue

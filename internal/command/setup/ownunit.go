@@ -124,15 +124,15 @@ func (r *run) withOwnUnit(ctx context.Context) error {
 	}
 	lacksUser := !r.systemd.HasUser(ownUser)
 	if lacksUser {
-		r.recordChange(CreateUser, ownUser)
+		r.report.recordChange(CreateUser, ownUser)
 	}
 	_, err = os.Lstat(r.path(ownHome))
 	lacksHome := errors.Is(err, fs.ErrNotExist)
 	if lacksHome {
-		r.recordChange(CreateDir, ownHome)
+		r.report.recordChange(CreateDir, ownHome)
 	}
-	r.recordChange(CreateUnit, ownUnitFile)
-	r.recordChange(UsePackages, etcdbin.Dir)
+	r.report.recordChange(CreateUnit, ownUnitFile)
+	r.report.recordChange(UsePackages, etcdbin.Dir)
 
 	// Creating a user cannot be undone, so do a dry run first.
 	trial := r.dryRunWith(program)
@@ -205,12 +205,12 @@ func (r *run) offerPackages(d data) error {
 	switch {
 	case upToDate || r.plannedUnit != nil:
 	case isOwn || record.InUse:
-		r.recordChange(UsePackages, etcdbin.Dir)
+		r.report.recordChange(UsePackages, etcdbin.Dir)
 		if !r.DryRun {
 			return r.usePackages()
 		}
 	case (!d.isMember || d.isKept) && len(r.packages().Installed()) > 0:
-		r.recordChange(AllowPackages, etcdbin.Dir)
+		r.report.recordChange(AllowPackages, etcdbin.Dir)
 		if r.DryRun {
 			return nil
 		}

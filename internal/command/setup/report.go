@@ -133,3 +133,18 @@ func (r Report) WriteText(w io.Writer) error {
 	_, err := io.WriteString(w, format.PrintableLines(b.String()))
 	return err
 }
+
+// recordChange adds a change to the report. The caller makes the change, unless this is a dry run.
+func (r *Report) recordChange(action Action, what string) {
+	r.Changes = append(r.Changes, Change{action, what})
+}
+
+func (r *Report) warn(warnings ...string) {
+	for _, w := range warnings {
+		if !slices.Contains(r.Warnings, w) {
+			r.Warnings = append(r.Warnings, w)
+		}
+	}
+}
+
+func (r *Report) warnf(format string, args ...any) { r.warn(fmt.Sprintf(format, args...)) }

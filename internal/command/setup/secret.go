@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -26,49 +27,61 @@ import (
 // SecretPath is where a host keeps its copy of the secret.
 const SecretPath = "/etc/elastic-etcd/secret"
 
-// checkSecret compares the given secret with the installed one. During a rotation, the installed file contains two
+// secrets holds what --secret-file means for the secret that is installed on this host.
+type secrets struct {
+	root       string // see run.root
+	probePorts portsFunc
+	given      secret.CAs // the secret to install; nil to keep the installed one
+	// other is the secret from --secret-file, if it is going to replace the installed one. The checks still use
+	// the installed secret.
+	other secret.CAs
+	// includesInstalled reports that --secret-file contains the installed secret as well as other.
+	includesInstalled bool
+}
+
+// check compares the given secret with the installed one. During a rotation, the installed file contains two
 // secrets, and either of them identifies the same cluster. Whether a different secret is allowed to replace the
 // installed file depends on etcd's data, and is decided later by checkReplaceable.
-func (r *run) checkSecret() error {
-	if err := r.excludeDropped(); err != nil {
+func (s *secrets) check(unit string, report *Report) error {
+	if err := s.excludeDropped(unit, report); err != nil {
 		return err
 	}
-	installed, err := secret.ReadFile(r.path(SecretPath))
+	installed, err := secret.ReadFile(filepath.Join(s.root, SecretPath))
 	switch missing := errors.Is(err, fs.ErrNotExist); {
-	case missing && r.Secret == nil:
+	case missing && s.given == nil:
 		return exit.Usagef("setup needs the secret of the cluster: pass --secret-file=FILE. For a new cluster, generate a secret with elastic-etcd secret new")
 	case missing:
 		return nil
 	case err != nil:
 		return exit.Refused(fmt.Errorf("the installed secret cannot be read, and setup does not overwrite it: %w; move %s away", err, SecretPath))
 	}
-	unknown := slices.DeleteFunc(slices.Clone(r.Secret), func(ca *secret.CA) bool {
+	unknown := slices.DeleteFunc(slices.Clone(s.given), func(ca *secret.CA) bool {
 		return slices.ContainsFunc(installed, func(have *secret.CA) bool { return have.ID == ca.ID })
 	})
 	if len(unknown) > 0 {
-		r.otherSecret, r.includesInstalled = unknown, len(unknown) < len(r.Secret)
+		s.other, s.includesInstalled = unknown, len(unknown) < len(s.given)
 	}
-	r.Secret = nil
+	s.given = nil
 	return nil
 }
 
 // checkNoRotation refuses a --secret-file that contains a new secret in addition to the installed one, unless the
 // cluster has already completed that rotation.
-func (r *run) checkNoRotation(d data) error {
-	if !r.includesInstalled || d.missedRotation {
+func (s *secrets) checkNoRotation(d data) error {
+	if !s.includesInstalled || d.missedRotation {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("--secret-file contains the secret %s in addition to that of this host, "+
 		"and setup does not rotate secrets: to begin a rotation, copy the file over %s on every host, "+
-		"and run elastic-etcd secret rotate; if the rotation is over, omit --secret-file", r.otherSecret, SecretPath))
+		"and run elastic-etcd secret rotate; if the rotation is over, omit --secret-file", s.other, SecretPath))
 }
 
-// plannedSecret returns the secret that the host will have after this run.
-func (r *run) plannedSecret() (*secret.Source, error) {
-	if r.Secret != nil {
-		return &secret.Source{Name: "--secret-file", CAs: r.Secret}, nil
+// planned returns the secret that the host will have after this run.
+func (s *secrets) planned() (*secret.Source, error) {
+	if s.given != nil {
+		return &secret.Source{Name: "--secret-file", CAs: s.given}, nil
 	}
-	cas, err := secret.ReadFile(r.path(SecretPath))
+	cas, err := secret.ReadFile(filepath.Join(s.root, SecretPath))
 	if err != nil {
 		return nil, exit.Refused(err)
 	}
@@ -83,23 +96,23 @@ func textOf(cas secret.CAs) []byte {
 	return []byte(b.String())
 }
 
-// installSecret writes the secret to SecretPath, and makes sure that only root can read it. rollBack removes the file
+// install writes the secret to SecretPath, and makes sure that only root can read it. rollBack removes the file
 // if this call created it.
-func (r *run) installSecret() (rollBack func(), err error) {
+func (s *secrets) install(dryRun bool, report *Report) (rollBack func(), err error) {
 	rollBack = func() {}
-	path := r.path(SecretPath)
-	if r.Secret == nil && isPrivate(path) {
+	path := filepath.Join(s.root, SecretPath)
+	if s.given == nil && isPrivate(path) {
 		return rollBack, nil
 	}
-	r.recordChange(InstallSecret, SecretPath)
-	if r.DryRun {
+	report.recordChange(InstallSecret, SecretPath)
+	if dryRun {
 		return rollBack, nil
 	}
-	if r.Secret == nil { // the file is already there, for example from cloud-init user data
+	if s.given == nil { // the file is already there, for example from cloud-init user data
 		err = errors.Join(os.Chown(path, 0, 0), os.Chmod(path, 0o600))
 	} else {
 		rollBack = func() { os.Remove(path) }
-		_, err = atomicfile.Write(path, textOf(r.Secret), 0o600)
+		_, err = atomicfile.Write(path, textOf(s.given), 0o600)
 	}
 	if err != nil {
 		return rollBack, exit.WriteFailed(err)
@@ -120,19 +133,19 @@ func probePorts(ctx context.Context, cas secret.CAs, members []joiner.Member) ro
 	return trustprobe.Members(ctx, etcdconn.Dialer{}, cas, members)
 }
 
-// excludeDropped removes a secret from r.Secret if this host's record says that the cluster has dropped it in a
+// excludeDropped removes a secret from the given ones if this host's record says that the cluster has dropped it in a
 // rotation.
-func (r *run) excludeDropped() error {
-	dir := membercerts.Dir(statedir.CertsDir(r.root, r.unit))
+func (s *secrets) excludeDropped(unit string, report *Report) error {
+	dir := membercerts.Dir(statedir.CertsDir(s.root, unit))
 	dropped := dir.Dropped()
-	if warning := rotation.IgnoredLine("--secret-file", r.Secret, dropped); warning != "" {
-		r.warn(warning)
-		r.Secret = r.Secret.Except(dropped)
+	if warning := rotation.IgnoredLine("--secret-file", s.given, dropped); warning != "" {
+		report.warn(warning)
+		s.given = s.given.Except(dropped)
 	}
-	if slices.ContainsFunc(r.Secret, dropped.Has) {
+	if slices.ContainsFunc(s.given, dropped.Has) {
 		return exit.Refused(fmt.Errorf("--secret-file contains only the secret %s, which this host's cluster has dropped: "+
 			"pass the current secret, or omit --secret-file. To use the dropped secret for a new cluster, first remove %s",
-			r.Secret, format.ShellWord(string(dir))))
+			s.given, format.ShellWord(string(dir))))
 	}
 	return nil
 }
@@ -140,12 +153,12 @@ func (r *run) excludeDropped() error {
 // missedRotation reports whether the other members have rotated from this host's secret to the given one. That
 // happens, for example, if this machine was reverted to a VM snapshot. With its old secret the host cannot read the
 // cluster's record of dropped secrets, so it probes the members' ports instead.
-func (r *run) missedRotation(ctx context.Context, d data, installed secret.CAs) bool {
-	if r.otherSecret == nil || !d.isMember || d.isUnformed || r.otherSecret.ByID(d.certs.FormerSecretID()) != nil {
+func (s *secrets) missedRotation(ctx context.Context, d data, installed secret.CAs) bool {
+	if s.other == nil || !d.isMember || d.isUnformed || s.other.ByID(d.certs.FormerSecretID()) != nil {
 		return false
 	}
 	others := slices.DeleteFunc(slices.Clone(d.disk.Members), func(m joiner.Member) bool { return m.ID == d.disk.MemberID })
-	return r.probePorts(ctx, r.otherSecret, others).Replacement(r.otherSecret.IDs(), installed.IDs()) != ""
+	return s.probePorts(ctx, s.other, others).Replacement(s.other.IDs(), installed.IDs()) != ""
 }
 
 // DroppedSecretWarning returns a warning if the installed secret file contains a secret that the start of etcd found to be

@@ -11,7 +11,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/sttts/elastic-etcd/generator"
@@ -70,13 +69,9 @@ type run struct {
 	root           string // the directory that contains /etc and /var; empty for /
 	unit           string
 	file           confwrite.File
+	secrets        secrets
 	initialMembers string // the list of initial members that --new applies to
 	report         Report
-	// otherSecret is the secret from --secret-file, if it is going to replace the installed one. The checks still use
-	// the installed secret.
-	otherSecret secret.CAs
-	// includesInstalled reports that --secret-file contains the installed secret as well as otherSecret.
-	includesInstalled bool
 	// plannedUnit is the unit that setup would create. It is set only in a dry run on a host that has no unit yet.
 	plannedUnit *generator.Unit
 	// minorVersion is the value of --etcd-version if that selects one of our etcd packages by its minor version. Such a value
@@ -110,6 +105,7 @@ func (r *run) setUp(ctx context.Context) (Report, error) {
 		err := r.withAnyUnit(ctx)
 		return r.report, err
 	}
+	r.secrets = secrets{root: r.root, probePorts: r.probePorts, given: r.Secret}
 	if err := r.composeFile(); err != nil {
 		return Report{}, err
 	}
@@ -152,7 +148,7 @@ func (r *run) runSteps(ctx context.Context) error {
 // validate adds the defaults to the configuration file. It then checks the file and etcd's data as if the file and the
 // secret were already installed. It changes nothing on the host.
 func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err error) {
-	given, err := r.plannedSecret()
+	given, err := r.secrets.planned()
 	if err != nil {
 		return d, err
 	}
@@ -166,11 +162,11 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	}
 	r.addSizeAndCompaction(s, t, draft)
 	d, err = r.findData(ctx, s, t)
-	if err := cmp.Or(r.checkNoRotation(d), err); err != nil {
+	if err := cmp.Or(r.secrets.checkNoRotation(d), err); err != nil {
 		return d, err
 	}
 	if d.isKept && d.isMember {
-		r.recordChange(KeepData, d.dir)
+		r.report.recordChange(KeepData, d.dir)
 	}
 	if r.file.Earlier == "" && (!d.isMember || d.isKept) {
 		r.chooseDefaults(ctx, s, t, draft)
@@ -182,17 +178,17 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 	if err != nil {
 		return d, err
 	}
-	r.warn(noUpload...)
+	r.report.warn(noUpload...)
 	listedInDNS := s.Sources.HostsMayGrow || draft.Variables().Get(environ.OfFlag("discovery-srv")) != ""
 	if listedInDNS && r.New && !d.isMember {
-		r.warn(joiner.DNSBootstrapWarning(s.Policy))
+		r.report.warn(joiner.DNSBootstrapWarning(s.Policy))
 	}
 	if draft, err = r.draft(given); err != nil {
 		return d, err
 	}
 	draft.TakesData = d.isKept
 	warnings, err := r.check.CheckDraft(ctx, draft, t)
-	r.warn(warnings...)
+	r.report.warn(warnings...)
 	return d, err
 }
 
@@ -204,12 +200,12 @@ func (r *run) reportHost(ctx context.Context, s settings.Settings, draft *conffi
 		r.report.LacksNew = !r.New && isListed(listed, s.Policy.PeerURLs)
 		r.report.Member, r.report.PeerURLs = format.OrNull(s.Policy.Name), s.Policy.PeerURLs
 	} else {
-		r.warnf("%s. etcd will not start until that is resolved. If the setting is wrong, correct it and run setup again", s.PlaceholderReason)
+		r.report.warnf("%s. etcd will not start until that is resolved. If the setting is wrong, correct it and run setup again", s.PlaceholderReason)
 	}
 	if u := s.Unmounted; u != nil {
-		r.warnf("%s. etcd will not start until the disk is mounted, and setup could not check the data on it", u.Text())
+		r.report.warnf("%s. etcd will not start until the disk is mounted, and setup could not check the data on it", u.Text())
 	}
-	r.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, isKnown && r.New && !d.isMember)...)
+	r.report.warn(listWarnings(draft.Variables().Get(environ.OfFlag("hosts")), listed, s.Policy, isKnown && r.New && !d.isMember)...)
 }
 
 // configure installs the secret and the configuration file, and archives the empty cluster that the distribution's
@@ -221,20 +217,20 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 		return err
 	}
 	r.report.Text = change.Text
-	rollBack, err := r.installSecret()
+	rollBack, err := r.secrets.install(r.DryRun, &r.report)
 	if err != nil {
 		return err
 	}
 	upToDate := change.Text == r.file.Earlier && host.Target.Unit.Wired
 	if !upToDate {
-		r.recordChange(Write, confwrite.Path)
+		r.report.recordChange(Write, confwrite.Path)
 	}
 	if upToDate || r.DryRun {
 		return r.archivePackagedCluster(ctx, data)
 	}
 	err = change.Install(ctx, func(ctx context.Context) error {
 		warnings, err := r.check.CheckHost(ctx)
-		r.warn(warnings...)
+		r.report.warn(warnings...)
 		if err != nil {
 			return err
 		}
@@ -246,18 +242,3 @@ func (r *run) configure(ctx context.Context, host confwrite.Host, data data) err
 	}
 	return err
 }
-
-// recordChange adds a change to the report. The caller makes the change, unless this is a dry run.
-func (r *run) recordChange(action Action, what string) {
-	r.report.Changes = append(r.report.Changes, Change{action, what})
-}
-
-func (r *run) warn(warnings ...string) {
-	for _, w := range warnings {
-		if !slices.Contains(r.report.Warnings, w) {
-			r.report.Warnings = append(r.report.Warnings, w)
-		}
-	}
-}
-
-func (r *run) warnf(format string, args ...any) { r.warn(fmt.Sprintf(format, args...)) }

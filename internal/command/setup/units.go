@@ -30,10 +30,10 @@ func (r *run) withUnitUnmasked(ctx context.Context) error {
 	case !state.Masked():
 		return r.withAnyUnit(ctx)
 	}
-	r.recordChange(Unmask, r.unit)
+	r.report.recordChange(Unmask, r.unit)
 	if r.DryRun {
 		r.report.Text, err = r.file.Text()
-		r.warnf("systemd does not report the settings of a masked unit, so neither the data nor the configuration was checked, " +
+		r.report.warnf("systemd does not report the settings of a masked unit, so neither the data nor the configuration was checked, " +
 			"and a real run would make more changes than are shown")
 		return err
 	}
@@ -76,7 +76,8 @@ func (r *run) start(ctx context.Context, d data) error {
 	if err := r.checkFirewall(ctx); err != nil {
 		return err
 	}
-	if err := r.scheduleSnapshots(ctx); err != nil {
+	u := units{systemd: r.systemd, etcd: r.unit, dryRun: r.DryRun, report: &r.report}
+	if err := u.scheduleSnapshots(ctx, r.DailySnapshot, r.snapshotDir); err != nil {
 		return err
 	}
 	etcd, err := r.systemd.State(ctx, r.unit)
@@ -84,26 +85,26 @@ func (r *run) start(ctx context.Context, d data) error {
 	if err := errors.Join(err, timerErr); err != nil {
 		return exit.Unexpected(err)
 	}
-	if err := r.enable(ctx, etcd, maintain); err != nil {
+	if err := u.enable(ctx, etcd, maintain); err != nil {
 		return err
 	}
 	if maintain.Load != "loaded" {
-		r.warnf("%s is %s, so the certificates are renewed only when etcd starts: "+
+		r.report.warnf("%s is %s, so the certificates are renewed only when etcd starts: "+
 			"install the elastic-etcd package, or run elastic-etcd maintain every day", timer, maintain.Load)
 	} else if maintain.Active != "active" {
-		err = r.restart(ctx, timer)
+		err = u.restart(ctx, timer)
 	}
 	switch {
 	case d.isMember && etcd.Active == "active":
 		if r.report.hasAction(Write) {
-			r.warnf("etcd was not restarted, and gets the new settings at its next start. To restart it now, run: elastic-etcd restart --if-changed")
+			r.report.warnf("etcd was not restarted, and gets the new settings at its next start. To restart it now, run: elastic-etcd restart --if-changed")
 		}
 	case r.NoStart:
 		r.report.Stopped = !d.isMember
-		err = errors.Join(err, r.stop(ctx, etcd))
+		err = errors.Join(err, u.stop(ctx, etcd))
 	case etcd.Active == "activating" && !changed:
 	default:
-		err = errors.Join(err, r.restart(ctx, r.unit))
+		err = errors.Join(err, u.restart(ctx, r.unit))
 	}
 	if err != nil {
 		return exit.Unexpected(err)
@@ -111,42 +112,50 @@ func (r *run) start(ctx context.Context, d data) error {
 	return nil
 }
 
-func (r *run) restart(ctx context.Context, unit string) error {
-	r.recordChange(Start, unit)
-	if r.DryRun {
+// units enables, starts and stops etcd's unit and the timers, and adds each change to the report.
+type units struct {
+	systemd systemd
+	etcd    string // the name of etcd's unit
+	dryRun  bool
+	report  *Report
+}
+
+func (u units) restart(ctx context.Context, unit string) error {
+	u.report.recordChange(Start, unit)
+	if u.dryRun {
 		return nil
 	}
-	return r.systemd.Restart(ctx, unit)
+	return u.systemd.Restart(ctx, unit)
 }
 
 // stop cancels a start of etcd that is in progress.
-func (r *run) stop(ctx context.Context, etcd generator.State) error {
+func (u units) stop(ctx context.Context, etcd generator.State) error {
 	if etcd.Active != "activating" && !etcd.Queued {
 		return nil
 	}
-	r.recordChange(Stop, r.unit)
-	if r.DryRun {
+	u.report.recordChange(Stop, u.etcd)
+	if u.dryRun {
 		return nil
 	}
-	return r.systemd.StopAndWait(ctx, r.unit)
+	return u.systemd.StopAndWait(ctx, u.etcd)
 }
 
-func (r *run) enable(ctx context.Context, etcd, maintain generator.State) error {
+func (u units) enable(ctx context.Context, etcd, maintain generator.State) error {
 	var units []string
 	for i, state := range []generator.State{etcd, maintain} {
-		unit := []string{r.unit, timer}[i]
+		unit := []string{u.etcd, timer}[i]
 		if state.File == "disabled" || state.File == "enabled-runtime" {
-			r.recordChange(Enable, unit)
+			u.report.recordChange(Enable, unit)
 			units = append(units, unit)
 		}
 	}
-	if len(units) == 0 || r.DryRun {
+	if len(units) == 0 || u.dryRun {
 		return nil
 	}
-	if err := r.systemd.Enable(ctx, units...); err != nil {
+	if err := u.systemd.Enable(ctx, units...); err != nil {
 		return exit.Unexpected(err)
 	}
-	return r.systemd.Reload(ctx)
+	return u.systemd.Reload(ctx)
 }
 
 // systemd is the part of the service manager and its tools that setup uses.

@@ -64,7 +64,7 @@ func (r *run) takeOwnership(d data) error {
 		return exit.WriteFailed(err)
 	}
 	if found {
-		r.recordChange(ChangeOwner, d.dir)
+		r.report.recordChange(ChangeOwner, d.dir)
 	}
 	return nil
 }

@@ -82,9 +82,9 @@ const HealthPath = "/readyz?exclude=linearizable_read&exclude=data_corruption"
 
 // checkGroup rejects --new in a group. All hosts of a group run the same command line, so every later host would be
 // allowed to bootstrap a second cluster.
-func (r *run) checkGroup(vars environ.Vars) error {
+func checkGroup(vars environ.Vars, isNew bool) error {
 	group, _ := strconv.ParseBool(vars.Get(environ.OfFlag("group"))) // the validation of the draft rejects other values
-	if !group || !r.New {
+	if !group || !isNew {
 		return nil
 	}
 	return exit.Usagef("--new cannot be combined with --group, because every later host of the group runs the same command, " +
@@ -101,10 +101,10 @@ func (r *run) warnOfHealthCheck(s settings.Settings) {
 	const why = "the group's health check must not depend on the quorum, as /health does, because an outage would then destroy all hosts and their data"
 	numbers := firewall.PortsOf(ports.HealthCheckURLs(s))
 	if len(numbers) == 0 {
-		r.warnf("%s: set ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381 in the configuration, and check %s on that port", why, HealthPath)
+		r.report.warnf("%s: set ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381 in the configuration, and check %s on that port", why, HealthPath)
 		return
 	}
-	r.warnf("%s: make sure that the group checks %s on port %d", why, HealthPath, numbers[0])
+	r.report.warnf("%s: make sure that the group checks %s on port %d", why, HealthPath, numbers[0])
 }
 
 // tokenTimeout is short because the caller has asked not to wait.
