@@ -30,18 +30,7 @@ type Command struct {
 	Env             environ.Vars
 	Stdout, Stderr  io.Writer
 
-	checker settingsRecorder
-}
-
-// settingsRecorder is a Checker that keeps the settings that it has read last.
-type settingsRecorder struct {
-	Checker
-	last settings.Settings
-}
-
-func (r *settingsRecorder) Settings(ctx context.Context, draft *conffile.Config) (_ settings.Settings, err error) {
-	r.last, err = r.Checker.Settings(ctx, draft)
-	return r.last, err
+	checker Checker
 }
 
 // Run sets up this host, waits for etcd to serve, and prints the report.
@@ -61,21 +50,21 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if os.Geteuid() != 0 {
 		return exit.Refused(errors.New("setup changes this host's configuration: run it as root"))
 	}
-	c.checker.Checker = checker
-	report, err := setUp(ctx, c.Request, &c.checker)
+	c.checker = checker
+	report, s, err := setUp(ctx, c.Request, checker)
 	if err != nil {
 		return err
 	}
 	starts := !c.DryRun && !c.NoStart && !c.UnitOnly
 	if starts && c.NoBlock { // otherwise the wait shows the cause
-		report.Warnings = append(report.Warnings, TokenWarnings(ctx, c.checker.last, c.Env)...)
+		report.Warnings = append(report.Warnings, TokenWarnings(ctx, s, c.Env)...)
 	}
 	var writeErr error
 	if !c.AsJSON {
 		writeErr = report.WriteText(c.Stdout)
 	}
 	if starts && !c.NoBlock {
-		err = c.awaitService(ctx, &report, c.checker.last)
+		err = c.awaitService(ctx, &report, s)
 	}
 	if c.AsJSON {
 		writeErr = report.WriteJSON(c.Stdout)
@@ -191,7 +180,7 @@ func (c *Command) withoutPlaceholders(ctx context.Context, s settings.Settings) 
 		return s
 	}
 	if conf, _ := conffile.Read(""); conf != nil {
-		if current, err := c.checker.Checker.Settings(ctx, conf); err == nil {
+		if current, err := c.checker.Settings(ctx, conf); err == nil {
 			return current
 		}
 	}

@@ -83,19 +83,21 @@ type run struct {
 	snapshotDir string
 }
 
-// setUp sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged.
-func setUp(ctx context.Context, req Request, check Checker) (Report, error) {
+// setUp sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged. It
+// also returns the settings that the new configuration produces.
+func setUp(ctx context.Context, req Request, check Checker) (report Report, s settings.Settings, err error) {
 	if !generator.Booted() {
-		return Report{}, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: " +
+		return report, s, exit.Refused(errors.New("setup configures a systemd unit, but systemd does not run this host: " +
 			"instead, run elastic-etcd -o flags with the same flags, and start etcd with the flags that it prints"))
 	}
 	m, err := generator.Connect(ctx)
 	if err != nil {
-		return Report{}, exit.Unexpected(err)
+		return report, s, exit.Unexpected(err)
 	}
 	defer m.Close()
 	r := &run{Request: req, check: check, systemd: manager{m}, firewall: localFirewall{firewall.Exec}, probePorts: probePorts, observe: observe}
-	return r.setUp(ctx)
+	report, err = r.setUp(ctx)
+	return report, r.settings, err
 }
 
 func (r *run) setUp(ctx context.Context) (Report, error) {
