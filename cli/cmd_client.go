@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/urfave/cli/v3"
@@ -80,15 +81,11 @@ EXAMPLE:
 			cmd.flags.format(), cmd.flags.unit(), cmd.flags.config(),
 		},
 		DisableSliceFlagSeparator: true, // a key may contain a comma
-		Action:                    cmd.loader.withWholeConfig(cmd.add),
+		Action:                    cmd.loader.withWholeConfig(cmd.withName(cmd.add)),
 	}
 }
 
-func (cmd *clientCmd) add(ctx context.Context, c *cli.Command) error {
-	name, err := cmd.nameArgument(c)
-	if err != nil {
-		return err
-	}
+func (cmd *clientCmd) add(ctx context.Context, name string) error {
 	requested, err := cmd.requestedClient(name)
 	if err != nil {
 		return err
@@ -128,30 +125,26 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 EXAMPLE:
    elastic-etcd client renew patroni --out /etc/patroni/etcd`,
 		Flags:  []cli.Flag{cmd.outFlag(), cmd.installedInFlag(), cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
-		Action: cmd.loader.withWholeConfig(cmd.renew),
+		Action: cmd.loader.withWholeConfig(cmd.withName(cmd.renew)),
 	}
 }
 
-func (cmd *clientCmd) renew(ctx context.Context, c *cli.Command) error {
-	name, err := cmd.nameArgument(c)
-	if err != nil {
-		return err
-	}
+func (cmd *clientCmd) renew(ctx context.Context, name string) error {
 	return cmd.issue(ctx, name, func(_ *host.Host, cluster *etcdauth.Cluster, out etcdauth.Out) (etcdauth.Issued, error) {
 		return cluster.Renew(ctx, name, out)
 	})
 }
 
-// nameArgument returns the argument NAME. It also rejects an invalid -o, before anything is changed.
-func (cmd *clientCmd) nameArgument(c *cli.Command) (string, error) {
-	name, err := argument(c, "NAME")
-	if err == nil {
-		_, err = cmd.term.wantsJSON()
+// withName wraps an action that takes the argument NAME. It also rejects an invalid -o, before anything is changed.
+func (cmd *clientCmd) withName(action func(ctx context.Context, name string) error) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
+		name, nameErr := argument(c, "NAME")
+		_, formatErr := cmd.term.wantsJSON()
+		if err := cmp.Or(nameErr, formatErr, etcdauth.CheckReserved(name)); err != nil {
+			return err
+		}
+		return action(ctx, name)
 	}
-	if err != nil {
-		return "", err
-	}
-	return name, etcdauth.CheckReserved(name)
 }
 
 // issue creates the client's files in --out by calling the function write, and prints the result.
@@ -226,15 +219,11 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 EXAMPLE:
    elastic-etcd client remove patroni`,
 		Flags:  []cli.Flag{cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
-		Action: cmd.loader.withWholeConfig(cmd.remove),
+		Action: cmd.loader.withWholeConfig(cmd.withName(cmd.remove)),
 	}
 }
 
-func (cmd *clientCmd) remove(ctx context.Context, c *cli.Command) error {
-	name, err := cmd.nameArgument(c)
-	if err != nil {
-		return err
-	}
+func (cmd *clientCmd) remove(ctx context.Context, name string) error {
 	return cmd.hosts.asAdmin(ctx, "", func(h *host.Host, cluster *etcdauth.Cluster) error {
 		removal, err := client.Remove(ctx, h.Reporter.Log, cluster, name)
 		if err != nil || cmd.term.format != "json" {

@@ -147,24 +147,15 @@ EXIT STATUS:
    75   the discovery service does not respond
    78   the token does not exist`,
 		Flags:  []cli.Flag{a.flags.format(), a.flags.unit(), a.flags.config()},
-		Action: cmd.withTokenConfig(cmd.showToken),
+		Action: cmd.withTokenConfig(cmd.withToken(cmd.showToken)),
 	}
 }
 
-func (cmd *tokenCmd) showToken(ctx context.Context, c *cli.Command) error {
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
+func (cmd *tokenCmd) showToken(ctx context.Context, h *host.Host, asJSON bool) error {
 	write := tokens.WriteText
 	if asJSON {
 		write = tokens.WriteJSON
 	}
-	h, err := cmd.openToken(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
 	r, err := tokens.Inspect(ctx, h)
 	if err != nil {
 		return err
@@ -194,20 +185,11 @@ EXIT STATUS:
 			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only print the registrations that would be deleted"},
 			a.flags.unit(), a.flags.config(),
 		},
-		Action: cmd.withTokenConfig(cmd.collectGarbage),
+		Action: cmd.withTokenConfig(cmd.withToken(cmd.collectGarbage)),
 	}
 }
 
-func (cmd *tokenCmd) collectGarbage(ctx context.Context, c *cli.Command) error {
-	asJSON, err := cmd.term.wantsJSON()
-	if err != nil {
-		return err
-	}
-	h, err := cmd.openToken(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer h.Close()
+func (cmd *tokenCmd) collectGarbage(ctx context.Context, h *host.Host, asJSON bool) error {
 	gone, err := tokens.CollectGarbage(ctx, h, cmd.dryRun)
 	if gone != nil {
 		if err := gone.Write(cmd.term.stdout, asJSON); err != nil {
@@ -266,20 +248,32 @@ func (cmd *tokenCmd) withTokenConfig(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// openToken connects to the discovery token of the command line or of this host, and to the token's cluster.
-func (cmd *tokenCmd) openToken(ctx context.Context, c *cli.Command) (*host.Host, error) {
-	if c.Args().Len() > 1 {
-		return nil, exit.Usagef("%q: pass only one token at a time", c.Args().Slice())
+// withToken wraps an action that needs a connection to the discovery token of the command line or of this host, and to
+// the token's cluster.
+func (cmd *tokenCmd) withToken(action func(ctx context.Context, h *host.Host, asJSON bool) error) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
+		asJSON, err := cmd.term.wantsJSON()
+		if err != nil {
+			return err
+		}
+		if c.Args().Len() > 1 {
+			return exit.Usagef("%q: pass only one token at a time", c.Args().Slice())
+		}
+		s, err := cmd.resolver.observerSettings(ctx, cmd.in.options.ForToken(c.Args().First()))
+		if err != nil {
+			return err
+		}
+		if s.Sources.Bootstrap.Flag == "" {
+			return exit.Usagef("no token was given: pass its URL, or --discovery-token and --discovery-endpoints")
+		}
+		s.Policy.PeerURLs = nil // an etcd on this host does not matter
+		h, err := cmd.hosts.open(s)
+		if err != nil {
+			return err
+		}
+		defer h.Close()
+		return action(ctx, h, asJSON)
 	}
-	s, err := cmd.resolver.observerSettings(ctx, cmd.in.options.ForToken(c.Args().First()))
-	if err != nil {
-		return nil, err
-	}
-	if s.Sources.Bootstrap.Flag == "" {
-		return nil, exit.Usagef("no token was given: pass its URL, or --discovery-token and --discovery-endpoints")
-	}
-	s.Policy.PeerURLs = nil // an etcd on this host does not matter
-	return cmd.hosts.open(s)
 }
 
 type discoveryServeCmd struct {

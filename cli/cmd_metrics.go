@@ -41,10 +41,7 @@ EXAMPLE:
    elastic-etcd metrics --metrics-dir=/var/lib/prometheus/node-exporter
 
 EXIT STATUS: 0 even if the cluster has no quorum or does not respond. The metrics report that.`,
-		Flags: []cli.Flag{
-			a.flags.metricsDir(&cmd.dir),
-			a.flags.unit(), a.flags.config(),
-		},
+		Flags:  []cli.Flag{a.flags.metricsDir(&cmd.dir), a.flags.unit(), a.flags.config()},
 		Action: a.loader.withReadableConfig(withoutArguments(cmd.run)),
 	}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,10 +162,7 @@ func (cmd *recoverCmd) refuse(r recovery.Refusal, asJSON bool) error {
 
 // showPlan writes the plan to its file, and then prints the text, which refers to that file.
 func (cmd *recoverCmd) showPlan(plan recovery.Plan) error {
-	file := cmd.out
-	if file == "" {
-		file = "recovery-" + plan.ID + ".json"
-	}
+	file := cmp.Or(cmd.out, "recovery-"+plan.ID+".json")
 	var b bytes.Buffer
 	if err := format.WriteJSON(&b, plan); err != nil {
 		return exit.Unexpected(err)
@@ -197,44 +195,44 @@ EXAMPLE:
 			&cli.StringFlag{Name: "confirm", Destination: &cmd.confirm, Usage: "confirm the plan by giving its `ID`"},
 			cmd.flags.unit(), cmd.flags.config(),
 		},
-		Action: cmd.loader.withWholeConfig(cmd.apply),
+		Action: cmd.loader.withWholeConfig(cmd.withRecovery(cmd.apply)),
 	}
 }
 
-func (cmd *recoverCmd) apply(ctx context.Context, c *cli.Command) error {
-	r, err := cmd.openRecovery(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
-	err = r.Run(ctx, cmd.confirm)
-	refused := (*recovery.Refusal)(nil)
-	if !errors.As(err, &refused) {
-		return err
-	}
-	if refused.Reason == recovery.NotConfirmed {
+func (cmd *recoverCmd) apply(ctx context.Context, r *disaster.Recovery) error {
+	err := r.Run(ctx, cmd.confirm)
+	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.NotConfirmed {
 		if err := cmd.term.deliver("the consequences of the plan", []byte(format.PrintableLines(r.Consequences()))); err != nil {
 			return err
 		}
 	}
-	return cmd.refuseRecovery(*refused)
+	return err
 }
 
-func (cmd *recoverCmd) openRecovery(ctx context.Context, c *cli.Command) (*disaster.Recovery, error) {
-	if c.Args().Len() != 1 {
-		return nil, exit.Usagef("pass the plan file that elastic-etcd recover plan has written")
+// withRecovery wraps an action that takes a plan file, and reports the action's refusal.
+func (cmd *recoverCmd) withRecovery(action func(context.Context, *disaster.Recovery) error) cli.ActionFunc {
+	return func(ctx context.Context, c *cli.Command) error {
+		if c.Args().Len() != 1 {
+			return exit.Usagef("pass the plan file that elastic-etcd recover plan has written")
+		}
+		plan, err := disaster.ReadPlan(c.Args().First())
+		if err != nil {
+			return err
+		}
+		h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+			s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
+		}))
+		if err != nil {
+			return err
+		}
+		r := disaster.NewRecovery(h, t, cmd.loader.hostConfig, plan)
+		defer r.Close() // closes h and t
+		err = action(ctx, r)
+		if refused, is := errors.AsType[*recovery.Refusal](err); is {
+			return cmd.refuseRecovery(*refused)
+		}
+		return err
 	}
-	plan, err := disaster.ReadPlan(c.Args().First())
-	if err != nil {
-		return nil, err
-	}
-	h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
-		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
-	}))
-	if err != nil {
-		return nil, err
-	}
-	return disaster.NewRecovery(h, t, cmd.loader.hostConfig, plan), nil // its Close closes h and t
 }
 
 func (cmd *recoverCmd) verifyCommand() *cli.Command {
@@ -250,23 +248,13 @@ EXAMPLE:
 EXIT STATUS:
    75   some members are still missing
    78   the cluster was not recovered with this plan, or the members' data differs`,
-		Flags: []cli.Flag{
-			cmd.flags.unit(), cmd.flags.config(),
-		},
-		Action: cmd.loader.withWholeConfig(cmd.verify),
+		Flags:  []cli.Flag{cmd.flags.unit(), cmd.flags.config()},
+		Action: cmd.loader.withWholeConfig(cmd.withRecovery(cmd.verify)),
 	}
 }
 
-func (cmd *recoverCmd) verify(ctx context.Context, c *cli.Command) error {
-	r, err := cmd.openRecovery(ctx, c)
-	if err != nil {
-		return err
-	}
-	defer r.Close()
+func (cmd *recoverCmd) verify(ctx context.Context, r *disaster.Recovery) error {
 	found, err := r.Verify(ctx)
-	if refused, is := errors.AsType[*recovery.Refusal](err); is {
-		return cmd.refuseRecovery(*refused)
-	}
 	if err != nil {
 		return err
 	}

@@ -111,16 +111,12 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 			return err
 		}
 	}
-	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), func(s backup.Snapshot) error { return cmd.print(s, asJSON) })
-}
-
-// print prints the result of snapshot save. As text, that is only the path of the file, so that scripts
-// can use it.
-func (cmd *snapshotSaveCmd) print(s backup.Snapshot, asJSON bool) error {
-	if asJSON {
-		return cmd.term.showSnapshot(s, true)
-	}
-	return cmd.term.deliver("the path of the snapshot", []byte(s.File+"\n"))
+	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), func(s backup.Snapshot) error {
+		if asJSON {
+			return cmd.term.showSnapshot(s, true)
+		}
+		return cmd.term.deliver("the path of the snapshot", []byte(s.File+"\n")) // only the path, so that scripts can use it
+	})
 }
 
 type snapshotCheckCmd struct{ *app }
