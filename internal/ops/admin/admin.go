@@ -36,6 +36,15 @@ func Of(h *host.Host) Access {
 	return Access{settings: &h.Settings, observe: h.Observe, secrets: h.Secrets(), log: h.Reporter.Log}
 }
 
+// Detached returns an Access that removes a dropped secret only from its own copy of the settings.
+func (a Access) Detached() Access {
+	a.secrets.Settings = new(*a.settings)
+	if certs := a.settings.Certs; certs != nil {
+		a.secrets.Settings.Certs = new(*certs)
+	}
+	return a
+}
+
 // Request returns this host's inputs to the decision about auth.
 func (a Access) Request(t etcdauth.Trigger) etcdauth.AuthRequest {
 	return etcdauth.AuthRequest{Trigger: t, Declined: a.settings.DeclinesAuth, AuthDue: host.AuthDueFile(*a.settings)}

@@ -232,7 +232,7 @@ func (g *gathering) readUploads(ctx context.Context, h *host.Host, s joiner.Stat
 // authState is like admin.Access.AuthState, but also works without a secret.
 func authState(ctx context.Context, h *host.Host, o joiner.Observation, cluster joiner.ID) joiner.AuthState {
 	if h.Settings.CAs != nil {
-		return admin.Of(h).AuthState(ctx, o)
+		return admin.Of(h).Detached().AuthState(ctx, o) // the other reads use h.Settings at the same time
 	}
 	switch on, err := h.Client.AuthIsOn(ctx, cluster); {
 	case err != nil:
