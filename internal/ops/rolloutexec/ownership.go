@@ -68,11 +68,6 @@ func (c *ownership) replaceOrder(ctx context.Context, o rollout.Order) {
 	_ = c.publish(ctx)
 }
 
-// sendHeartbeats rewrites the Order regularly, until ctx is canceled.
-func (c *ownership) sendHeartbeats(ctx context.Context) {
-	everyHeartbeat(ctx, func() { _ = c.publish(ctx) }) // the session itself notices if it loses the quorum or the key
-}
-
 // everyHeartbeat calls do after each rollout.HeartbeatInterval, until ctx is canceled.
 func everyHeartbeat(ctx context.Context, do func()) {
 	for {

@@ -118,7 +118,8 @@ func begin(ctx context.Context, o Options, c cluster) (*Session, error) {
 	}
 	heartbeatCtx, stop := context.WithCancel(ctx)
 	s.stopHeartbeats = stop
-	s.heartbeats.Go(func() { s.ownership.sendHeartbeats(heartbeatCtx) })
+	rewriteOrder := func() { _ = s.ownership.publish(heartbeatCtx) } // the session itself notices if it loses the quorum or the key
+	s.heartbeats.Go(func() { everyHeartbeat(heartbeatCtx, rewriteOrder) })
 	return s, nil
 }
 
