@@ -49,6 +49,8 @@
 //     that is accepted.
 //   - Silent, [Silence]: unreachable from this host, and the down-since record of such a member.
 //   - [Foresee], [Rehearse]: a dry run.
+//   - Knock: a probe of the peer port. Stir: force a raft entry, so that the progress of each member shows.
+//   - [Status.Takes]: whether a member is healthy.
 //
 // # Rules
 //
