@@ -231,7 +231,7 @@ func (r restoring) restoreUnderToken() *Plan {
 	if !r.o.Discovery.isOnlyInitialMember(r.p) {
 		return nil
 	}
-	plan := searching{r.p, r.o}.decideWithoutQuorum()
+	plan := searching(r).decideWithoutQuorum()
 	switch {
 	case plan.Reason == Found:
 		return r.emitRestore(r.o.Discovery.Token)

@@ -22,7 +22,8 @@ var (
 	// hiddenPrograms are those that elastic-etcd searches in PATH to learn about its host, or to change it.
 	hiddenPrograms = regexp.MustCompile(`^((elastic-)?etcd.*|patroni.*|systemctl|journalctl|firewall-(offline-)?cmd|ufw)$`)
 	// hiddenVariables configure elastic-etcd, etcd and proxies, or lead to systemd.
-	hiddenVariables = regexp.MustCompile(`^((ELASTIC_)?ETCD(CTL)?_.*|PATRONI.*|(?i:(https?|all|no)_proxy)|NOTIFY_SOCKET|JOURNAL_STREAM|INVOCATION_ID|CREDENTIALS_DIRECTORY)$`)
+	hiddenVariables = regexp.MustCompile(`^((ELASTIC_)?ETCD(CTL)?_.*|PATRONI.*|(?i:(https?|all|no)_proxy)|` +
+		`NOTIFY_SOCKET|JOURNAL_STREAM|INVOCATION_ID|CREDENTIALS_DIRECTORY)$`)
 )
 
 // Run runs the tests of a package, and returns the exit code for its TestMain.
