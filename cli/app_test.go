@@ -401,6 +401,9 @@ func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "elastic-etcd" {
 		os.Exit(Run(context.Background(), os.Args, os.Environ(), os.Stdout, os.Stderr))
 	}
+	if filepath.Base(os.Args[0]) == "confined" {
+		os.Exit(Main(context.Background()))
+	}
 	if filepath.Base(os.Args[0]) == "intruder" {
 		os.Exit(intrude())
 	}

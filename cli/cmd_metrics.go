@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -56,6 +57,10 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer disconnect()
+	if cmd.dir != "" {
+		// Landlock can allow reading only in a directory that exists. If this fails, writing the file reports why.
+		_ = atomicfile.MakeDirs(cmd.dir)
+	}
 	needs, historyDir := rightsForMetrics(cmd.in.options, h.Settings, cmd.in.env, cmd.dir), h.Settings.HistoryDir
 	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir))
 	needs.Reads = sandbox.Distinct(append(needs.Reads, "/sys")...) // a health sample reads etcd's cgroup and disk

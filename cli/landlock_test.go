@@ -123,6 +123,26 @@ func TestConfined(t *testing.T) {
 	}
 }
 
+// TestConfinedMetricsInNewDirectory: the first run writes its file, although the directory did not exist before.
+func TestConfinedMetricsInNewDirectory(t *testing.T) {
+	needsLandlock(t)
+	t.Parallel()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	program, dir := filepath.Join(t.TempDir(), "confined"), filepath.Join(t.TempDir(), "prometheus/node-exporter")
+	if err := os.Symlink(self, program); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), program, "metrics", "--config=no", "--metrics-dir="+dir, "--endpoints=http://127.0.0.1:1")
+	cmd.Env = []string{"ELASTIC_ETCD_LANDLOCK=yes", "ELASTIC_ETCD_HISTORY_DIR=no", "ELASTIC_ETCD_TIMEOUT=300ms", "ELASTIC_ETCD_DEAD_AFTER=200ms"}
+	out, err := cmd.CombinedOutput()
+	if files, _ := os.ReadDir(dir); err != nil || len(files) != 1 || files[0].Name() != statusMetricsFile {
+		t.Errorf("%v, and the directory has %v: %s", err, files, out)
+	}
+}
+
 func needsLandlock(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
