@@ -46,6 +46,7 @@ func (s *stage) play() {
 	fresh := s.replace(hosts[1])
 	s.read(app, fresh)
 	s.status()
+	fmt.Println("\nTo set up a cluster on your own hosts, run: make packages")
 }
 
 func (s *stage) newSecret() (file string) {
