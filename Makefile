@@ -39,7 +39,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover verdicts defects fuzz tour opentofu clean
+.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover verdicts defects fuzz tour opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/verification.md describes the other long runs.
 help:
@@ -62,6 +62,9 @@ demo: ### bootstrap a secure cluster, add a client, replace a lost host (V=1 sho
 	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
 	@$(DOTS) $(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo
 	@echo; bin/demo $(if $(V),-v)
+
+packages: ### build the packages of elastic-etcd and etcd 3.7 in dist/, as deb and rpm (MINORS=3.6 and ARCH=arm64 choose others)
+	@VERSION='$(VERSION)' packaging/packages.sh '$(DIST)'
 
 quick: ### before each commit: gofmt, vet and the tests that need no etcd (under two minutes when warm)
 	@$(GOFMT)

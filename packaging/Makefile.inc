@@ -2,10 +2,7 @@
 
 DIST ?= dist
 
-.PHONY: packages release repository examples install
-
-packages: ### build the packages of elastic-etcd and etcd 3.7 in dist/, as deb and rpm (MINORS=3.6 and ARCH=arm64 choose others)
-	@VERSION='$(VERSION)' packaging/packages.sh '$(DIST)'
+.PHONY: release repository examples install
 
 release: ## build a release in dist/: binaries, tar.gz, deb, rpm, container images, SBOM, packages of etcd, Ignition files, SHA256SUMS (MINISIGN_KEY=FILE signs it; PACK=amd64 and MINORS=3.6 build less)
 	@packaging/changelog.sh '$(VERSION)' >/dev/null
