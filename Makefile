@@ -93,8 +93,9 @@ units:
 	@cd e2e/raftsim && go test -count=1 ./...
 	@cd e2e/raftsim && go test -count=1 $(ETCD_3.5) -run 'TestHistories|TestVerdicts' . && go test -count=1 $(ETCD_3.7) -run 'TestHistories|TestVerdicts' .
 
+# These tests take four minutes alone, but get little processor time once the end-to-end suites run beside them.
 provisioning: build
-	@cd contrib/check && go test -count=1 -timeout 15m ./...
+	@cd contrib/check && go test -count=1 -timeout 45m ./...
 	@cd e2e && go test -count=1 ./suite/browser
 
 endtoend: build etcd units
