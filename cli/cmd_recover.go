@@ -9,7 +9,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/disaster"
+	"github.com/sttts/elastic-etcd/internal/command/recover"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -88,12 +88,12 @@ func (cmd *recoverCmd) collect(ctx context.Context, _ *cli.Command) error {
 		return err
 	}
 	defer t.Close()
-	s, err := disaster.Collect(ctx, cmd.in.options, t, log)
+	s, err := recover.Collect(ctx, cmd.in.options, t, log)
 	if failed := (*exit.Error)(nil); errors.As(err, &failed) {
 		return failed
 	}
 	if err != nil {
-		return cmd.refuseRecovery(disaster.WhyNoSurvivor(err, t.Name))
+		return cmd.refuseRecovery(recover.WhyNoSurvivor(err, t.Name))
 	}
 	if err := cmd.term.writeJSON(cmd.out, "the description of this host's data", s); err != nil {
 		return err
@@ -133,7 +133,7 @@ func (cmd *recoverCmd) plan(_ context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	survivors, err := disaster.ReadSurvivors(c.Args().Slice())
+	survivors, err := recover.ReadSurvivors(c.Args().Slice())
 	if err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ EXAMPLE:
 	}
 }
 
-func (cmd *recoverCmd) apply(ctx context.Context, r *disaster.Recovery) error {
+func (cmd *recoverCmd) apply(ctx context.Context, r *recover.Recovery) error {
 	err := r.Run(ctx, cmd.confirm)
 	if refused, is := errors.AsType[*recovery.Refusal](err); is && refused.Reason == recovery.NotConfirmed {
 		if err := cmd.term.deliver("the consequences of the plan", []byte(format.PrintableLines(r.Consequences()))); err != nil {
@@ -210,12 +210,12 @@ func (cmd *recoverCmd) apply(ctx context.Context, r *disaster.Recovery) error {
 }
 
 // withRecovery wraps an action that takes a plan file, and reports the action's refusal.
-func (cmd *recoverCmd) withRecovery(action func(context.Context, *disaster.Recovery) error) cli.ActionFunc {
+func (cmd *recoverCmd) withRecovery(action func(context.Context, *recover.Recovery) error) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if c.Args().Len() != 1 {
 			return exit.Usagef("pass the plan file that elastic-etcd recover plan has written")
 		}
-		plan, err := disaster.ReadPlan(c.Args().First())
+		plan, err := recover.ReadPlan(c.Args().First())
 		if err != nil {
 			return err
 		}
@@ -225,7 +225,7 @@ func (cmd *recoverCmd) withRecovery(action func(context.Context, *disaster.Recov
 		if err != nil {
 			return err
 		}
-		r := disaster.NewRecovery(h, t, cmd.loader.hostConfig, plan)
+		r := recover.NewRecovery(h, t, cmd.loader.hostConfig, plan)
 		defer r.Close() // closes h and t
 		err = action(ctx, r)
 		if refused, is := errors.AsType[*recovery.Refusal](err); is {
@@ -253,7 +253,7 @@ EXIT STATUS:
 	}
 }
 
-func (cmd *recoverCmd) verify(ctx context.Context, r *disaster.Recovery) error {
+func (cmd *recoverCmd) verify(ctx context.Context, r *recover.Recovery) error {
 	found, err := r.Verify(ctx)
 	if err != nil {
 		return err

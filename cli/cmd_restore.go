@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/disaster"
+	"github.com/sttts/elastic-etcd/internal/command/restore"
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -123,7 +123,7 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 }
 
 // prepare checks the arguments, etcdutl and the snapshot.
-func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.Restore, err error) {
+func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r restore.Restore, err error) {
 	source, err := cmd.resolver.snapshotSource(ctx, c)
 	if err != nil {
 		return r, err
@@ -140,8 +140,8 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r disaster.
 	return r, err
 }
 
-func (cmd *restoreCmd) restoreOptions() disaster.RestoreOptions {
-	o := disaster.RestoreOptions{Etcdutl: cmd.etcdutl, HostRoot: cmd.in.hostRoot}
+func (cmd *restoreCmd) restoreOptions() restore.Options {
+	o := restore.Options{Etcdutl: cmd.etcdutl, HostRoot: cmd.in.hostRoot}
 	if cmd.bumpGiven {
 		o.Bump = new(int64(cmd.bump))
 	}
@@ -155,11 +155,11 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 		return err
 	}
 	defer disconnect()
-	return (&disaster.Offering{Host: h, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.in.inheritedEnv)
+	return (&restore.Offering{Host: h, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.in.inheritedEnv)
 }
 
-// prepareRequested implements disaster.Offering.Prepare. The host never consents to archiving data.
-func (cmd *restoreCmd) prepareRequested(ctx context.Context, source backup.Source) (r disaster.Restore, h *host.Host, done func(), err error) {
+// prepareRequested implements restore.Offering.Prepare. The host never consents to archiving data.
+func (cmd *restoreCmd) prepareRequested(ctx context.Context, source backup.Source) (r restore.Restore, h *host.Host, done func(), err error) {
 	source.TempDir = cmd.in.env.Get("TMPDIR")
 	if r, err = cmd.restoreOptions().OpenSnapshot(ctx, source); err != nil {
 		return r, nil, nil, err
@@ -192,7 +192,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 		return err
 	}
 	defer h.Close()
-	mailbox, err := disaster.OpenMailbox(h.Settings)
+	mailbox, err := restore.OpenMailbox(h.Settings)
 	if err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if snapshots.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}
-	r := disaster.RemoteRestore{Host: h, Mailbox: mailbox, Snapshots: snapshots, Name: c.Args().First(), Identities: identities, Consent: cmd.askForConsent}
+	r := restore.Remote{Host: h, Mailbox: mailbox, Snapshots: snapshots, Name: c.Args().First(), Identities: identities, Consent: cmd.askForConsent}
 	run := r.Run
 	if cmd.withdraw {
 		run = r.Withdraw
@@ -215,7 +215,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	return nil
 }
 
-// askForConsent implements disaster.RemoteRestore.Consent.
+// askForConsent implements restore.Remote.Consent.
 func (cmd *restoreCmd) askForConsent(ctx context.Context, text, question string) error {
 	fmt.Fprintf(cmd.term.stderr, "\n%s\n", text)
 	switch {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/disaster"
+	"github.com/sttts/elastic-etcd/internal/command/restore"
 	"github.com/sttts/elastic-etcd/internal/command/status"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -80,7 +80,7 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) erro
 	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}
-	run.AsJSON, run.Out, run.Explain = asJSON, cmd.term.stdout, disaster.ExplainRestore
+	run.AsJSON, run.Out, run.Explain = asJSON, cmd.term.stdout, restore.ExplainRestore
 	run.IsConfigured, run.SecretFile = cmd.loader.hostConfig != nil, cmd.in.options.Fleet.SecretFile
 	if !cmd.watching {
 		return run.PrintOnce(ctx, h)

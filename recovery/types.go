@@ -2,7 +2,7 @@
 // quorum. A Survivor describes what one host still has on its disk. Choose picks the survivor with the newest data and
 // returns a Plan, Plan.Next returns the next step of that plan on a host, and Plan.Verify checks the result.
 //
-// The package does no I/O: it takes plain data, and returns a plan or a refusal. Package internal/command/disaster
+// The package does no I/O: it takes plain data, and returns a plan or a refusal. Package internal/command/recover
 // reads the disks and executes the steps.
 package recovery
 

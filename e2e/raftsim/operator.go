@@ -8,7 +8,7 @@ import (
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
-// recoveryRun is one run of "elastic-etcd recover apply" on a host (internal/command/disaster).
+// recoveryRun is one run of "elastic-etcd recover apply" on a host (internal/command/recover).
 type recoveryRun struct {
 	*host
 	plan         recovery.Plan

@@ -1,4 +1,4 @@
-package disaster
+package restore
 
 import (
 	"context"
@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
-// RemoteRestore is the operator's side of a restore without a login.
-type RemoteRestore struct {
+// Remote is the operator's side of a restore without a login.
+type Remote struct {
 	Host       *host.Host // an observer
 	Mailbox    *Mailbox
 	Snapshots  backup.Remote // may have more keys than the mailbox
@@ -36,7 +36,7 @@ const withdrawHint = "destroy that host, run this command with --withdraw, and t
 
 // Run requests a restore, or follows the one that is under way, until the restored cluster serves. It returns a text
 // that says so. It gives up if nothing changes for the time of --timeout.
-func (c RemoteRestore) Run(ctx context.Context) (string, error) {
+func (c Remote) Run(ctx context.Context) (string, error) {
 	first, shown, shownAt := "", "", time.Now()
 	isRequested := false
 	for round := 0; ; round++ {
@@ -109,7 +109,7 @@ func timeoutHint(r record) string {
 	return "if the cluster still runs, repair the network instead; otherwise scale the group to zero and back, and run this command again"
 }
 
-func (c RemoteRestore) show(ctx context.Context, plan remoterestore.CommandPlan) {
+func (c Remote) show(ctx context.Context, plan remoterestore.CommandPlan) {
 	switch log := c.Host.Reporter.Log; {
 	case plan.Text == "" || ctx.Err() != nil:
 	case plan.Step == remoterestore.CommandWait:
@@ -120,7 +120,7 @@ func (c RemoteRestore) show(ctx context.Context, plan remoterestore.CommandPlan)
 }
 
 // decide observes and decides once. It sets first to the digest of the first request that it reads.
-func (c RemoteRestore) decide(ctx context.Context, first *string) (plan remoterestore.CommandPlan, r record, err error) {
+func (c Remote) decide(ctx context.Context, first *string) (plan remoterestore.CommandPlan, r record, err error) {
 	r, life, err := c.Mailbox.read(ctx)
 	if err != nil {
 		return plan, r, err
@@ -138,7 +138,7 @@ func (c RemoteRestore) decide(ctx context.Context, first *string) (plan remotere
 }
 
 // request asks for consent, and writes the request. It is no error if another command has written one first.
-func (c RemoteRestore) request(ctx context.Context, old record, offer remoterestore.Offer) error {
+func (c Remote) request(ctx context.Context, old record, offer remoterestore.Offer) error {
 	choice, fileKey, err := c.chooseWithKey(ctx) // only now, because the members upload snapshots until they are off
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (c RemoteRestore) request(ctx context.Context, old record, offer remoterest
 var errWrongIdentity = errors.New("--identity cannot decrypt the snapshot")
 
 // chooseWithKey returns the snapshot to restore, and the key of that one file.
-func (c RemoteRestore) chooseWithKey(ctx context.Context) (choice backup.Choice, fileKey []byte, err error) {
+func (c Remote) chooseWithKey(ctx context.Context) (choice backup.Choice, fileKey []byte, err error) {
 	if choice, err = c.choose(ctx); err != nil {
 		return choice, nil, err
 	}
@@ -174,7 +174,7 @@ func (c RemoteRestore) chooseWithKey(ctx context.Context) (choice backup.Choice,
 	return choice, fileKey, nil
 }
 
-func (c RemoteRestore) choose(ctx context.Context) (backup.Choice, error) {
+func (c Remote) choose(ctx context.Context) (backup.Choice, error) {
 	if c.Name == "" {
 		return c.Snapshots.Latest(ctx)
 	}
@@ -201,7 +201,7 @@ func describeRestore(s backup.Choice, on remoterestore.Host, now time.Time) stri
 }
 
 // Withdraw ends the request that is under way, or replaces one that cannot be verified. It returns a text that says so.
-func (c RemoteRestore) Withdraw(ctx context.Context) (string, error) {
+func (c Remote) Withdraw(ctx context.Context) (string, error) {
 	r, life, err := c.Mailbox.read(ctx)
 	if err != nil {
 		return "", exit.NotNow(err)
@@ -225,7 +225,7 @@ func (c RemoteRestore) Withdraw(ctx context.Context) (string, error) {
 }
 
 // confirmDestroyed returns nil if the operator states that no host with restored data is left.
-func (c RemoteRestore) confirmDestroyed(ctx context.Context, r record) error {
+func (c Remote) confirmDestroyed(ctx context.Context, r record) error {
 	const risk = "If it ever starts etcd again, another restore results in two clusters.\n"
 	if r.Invalid != "" {
 		return c.Consent(ctx, "The request cannot be verified, so any host of the group may have restored data. "+risk,

@@ -1,4 +1,4 @@
-package disaster
+package restore
 
 import (
 	"cmp"

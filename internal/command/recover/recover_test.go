@@ -1,4 +1,4 @@
-package disaster
+package recover
 
 import (
 	"strings"
@@ -7,7 +7,6 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -27,14 +26,5 @@ func TestApplyUnwired(t *testing.T) {
 		if err := r.checkWiring(); err != nil {
 			t.Error(err)
 		}
-	}
-}
-
-// TestSizeWithFormerMembers: a member of an earlier cluster does not make the restored one larger.
-func TestSizeWithFormerMembers(t *testing.T) {
-	at := func(host string) []string { return []string{"http://" + host + ":2380"} }
-	found := backup.Snapshot{Members: []backup.Member{{ID: 1, Name: "n1", PeerURLs: at("n1")}, {ID: 2, Name: "n2", PeerURLs: at("n2")}, {ID: 3, Name: "n2", PeerURLs: at("n2")}}}
-	if got := restorePolicy(found).Members; got != 2 {
-		t.Errorf("%d members", got)
 	}
 }

@@ -1,4 +1,4 @@
-package disaster
+package recover
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package disaster
+package authadvice
 
 import (
 	"strings"
@@ -15,12 +15,12 @@ func TestAuthWarnings(t *testing.T) {
 	}
 	type users = map[string]datadir.User
 	off, other := &datadir.Auth{}, [32]byte{1}
-	own := authAdvice{source: "the snapshot", hasSecret: true}
-	declined := authAdvice{source: "the snapshot", hasSecret: true, declinesAuth: true}
-	plain := authAdvice{source: "the snapshot", etcdctl: etcdctl.Access{Endpoint: "http://a:2379"}}
+	own := Advice{source: "the snapshot", hasSecret: true}
+	declined := Advice{source: "the snapshot", hasSecret: true, declinesAuth: true}
+	plain := Advice{source: "the snapshot", etcdctl: etcdctl.Access{Endpoint: "http://a:2379"}}
 	for _, c := range []struct {
 		name          string
-		advice        authAdvice
+		advice        Advice
 		older, newest *datadir.Auth
 		want          []string // the end of each line
 	}{
@@ -37,7 +37,7 @@ func TestAuthWarnings(t *testing.T) {
 		{"no data", own, on(5, users{"a": {}}), nil, []string{`root: "a"), so any later removal or change is undone; once etcd runs, check them: elastic-etcd client list`}},
 		{"this host was behind", own, on(5, users{"a": {}}), on(4, users{}), []string{"client list"}},
 	} {
-		got := c.advice.warnings(*c.older, c.newest)
+		got := c.advice.Warnings(*c.older, c.newest)
 		right := len(got) == len(c.want)
 		for i := 0; right && i < len(got); i++ {
 			right = strings.HasSuffix(got[i], c.want[i])

@@ -1,4 +1,4 @@
-package disaster
+package restore
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ func must[T any](t *testing.T) func(T, error) T {
 }
 
 // commandWith returns the operator's command for a bucket with a request in this state, or with garbage for "".
-func commandWith(t *testing.T, state remoterestore.State) RemoteRestore {
+func commandWith(t *testing.T, state remoterestore.State) Remote {
 	t.Helper()
 	store := fakes3.Start(t).Store(t, "etcd/3-0123456789abcdef0123456789abcdef")
 	codec := remoterestore.Codec{Keys: rollout.Keys{"0badcafe": []byte("key")}, Token: store.Location().Path()}
@@ -49,14 +49,14 @@ func commandWith(t *testing.T, state remoterestore.State) RemoteRestore {
 	}
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	return RemoteRestore{
+	return Remote{
 		Host:    &host.Host{Settings: settings.Settings{Timeout: time.Minute}, Reporter: logging.NewReporter(log)},
 		Mailbox: &Mailbox{store, must[*tokenstore.Source](t)(tokenstore.Open(store)), codec},
 		Consent: func(context.Context, string, string) error { return errors.New("the operator says no") },
 	}
 }
 
-func wantState(t *testing.T, c RemoteRestore, want remoterestore.State) {
+func wantState(t *testing.T, c Remote, want remoterestore.State) {
 	t.Helper()
 	if r, _, err := c.Mailbox.read(t.Context()); err != nil || r.State != want {
 		t.Errorf("the request is %q, want %q (%v)", r.State, want, err)

@@ -1,9 +1,9 @@
-// Package disaster implements the recover and restore commands, which bring back a cluster that has permanently lost
-// its quorum. recover continues from the data of a surviving member, and restore from a snapshot.
+// Package recover implements the command recover, which restarts a cluster that has permanently lost its quorum from the
+// data of a surviving member.
 //
-// Packages recovery and joiner make the decisions, and do no I/O. This package reads the disk and probes the members
-// for them, and executes the steps that they decide on.
-package disaster
+// Package recovery makes the decisions, and does no I/O. This package reads the disk and probes the members for it, and
+// executes the steps that it decides on.
+package recover
 
 import (
 	"context"

@@ -1,0 +1,48 @@
+package recover
+
+import (
+	"slices"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/authadvice"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// warnOfAuth warns that the lost members may have had newer users and rights. It logs only on the host that the plan
+// recovers from, and only if acknowledged writes may be lost.
+func (r *Recovery) warnOfAuth() {
+	if r.seen.Member != r.plan.Chosen.Member || !r.plan.MayLoseWrites() {
+		return
+	}
+	own, err := datadir.ReadAuth(r.Settings.Policy.DataDir)
+	if err != nil {
+		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
+	}
+	for _, text := range authadvice.New(r.Host, "its data", own.On).Warnings(own, nil) {
+		r.Reporter.Log.Warn("this member may be behind the lost ones: " + text)
+	}
+}
+
+// alarmAdvice returns what to do about each alarm that the cluster had when it was lost.
+func (r *Recovery) alarmAdvice(c joiner.Cluster) (advice []string) {
+	i := slices.IndexFunc(c.Members, func(m joiner.Member) bool { return m.ID == r.plan.Chosen.Member && m.Started() })
+	if i < 0 {
+		return nil
+	}
+	for _, kind := range (joiner.Status{Cluster: c}).Alarms() {
+		if text := authadvice.EtcdctlAccess(r.Settings, c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
+			advice = append(advice, text)
+		}
+	}
+	return advice
+}
+
+// warnOfAlarms logs the advice about alarms that has not been logged yet.
+func (r *Recovery) warnOfAlarms() {
+	for _, text := range r.alarms {
+		if !r.logged[text] {
+			r.Reporter.Log.Warn(text)
+			r.logged[text] = true
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Options are the flags that determine which etcdutl a restore needs.
+type Options struct {
+	Etcdutl  string // empty to search for it
+	Bump     *int64 // see Restore.Bump
+	HostRoot string
+}
+
+// OpenSnapshot checks etcdutl and the snapshot.
+func (o Options) OpenSnapshot(ctx context.Context, source backup.Source) (r Restore, err error) {
+	if _, err = o.findEtcdutl(ctx, joiner.Version{}); err != nil { // fail early, before gigabytes are read
+		return r, err
+	}
+	if r.File, r.Snapshot, err = source.Open(ctx); err != nil {
+		return r, err
+	}
+	if r.Etcdutl, err = o.findEtcdutl(ctx, r.Snapshot.Etcd); err != nil {
+		r.File.Close()
+	}
+	r.Etcdutl.Meter = source.Meter
+	return r, err
+}
+
+// findEtcdutl returns an etcdutl that can restore data of the given etcd version. The version is zero
+// if the snapshot has not been read yet. Without --etcdutl, it falls back to the etcdutl of an
+// installed package if the etcdutl in PATH is missing or too old.
+func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (backup.Etcdutl, error) {
+	find := func(path string) (backup.Etcdutl, error) {
+		u, err := backup.FindEtcdutl(ctx, path, o.Bump == nil || *o.Bump > 0)
+		if err != nil {
+			return u, err
+		}
+		return u, u.CheckVersion(data)
+	}
+	u, err := find(o.Etcdutl)
+	if err == nil || o.Etcdutl != "" {
+		return u, err
+	}
+	installed := etcdbin.Of(o.HostRoot, "").Installed()
+	if packaged := cmp.Or(etcdbin.Etcdutl(installed, data), etcdbin.Etcdutl(installed, joiner.Version{})); packaged != "" {
+		return find(packaged) // if all are too old, the error says so
+	}
+	return u, err
+}

@@ -1,0 +1,130 @@
+// Package restore implements the command restore, which bootstraps a new cluster from a snapshot, on this host or, through
+// the bucket of a group, on one of its waiting hosts.
+package restore
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Restore bootstraps a new cluster on this host from a snapshot that has been verified.
+type Restore struct {
+	Etcdutl  backup.Etcdutl
+	File     *os.File        // the open snapshot file
+	Snapshot backup.Snapshot // what the verification found in it
+	// Identities are the key files that decrypted the snapshot, and FormerSecretFile may have verified it. Commands that are
+	// printed for the operator include them.
+	Identities       []string
+	FormerSecretFile string
+	// Bump is the number of revisions to skip. If it is nil, the restore skips past every revision
+	// that clients can have seen.
+	Bump *int64
+	// Replaces is the cluster that ran last, if that is known. Its members stay down even if the snapshot is older than it.
+	Replaces joiner.ID
+	// Confirm, if set, is called just before the restored data is renamed into place. An error discards the data.
+	Confirm func(joiner.Plan) error
+}
+
+// Run decides whether the restore is safe, and performs it. It returns the last plan.
+func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err error) {
+	p, snap := &h.Settings.Policy, r.Snapshot
+	p.Restore, p.Former = restorePolicy(snap), snap.Listed
+	keys := joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys())
+	p.Restore.Signs = len(keys) > 0
+	for _, file := range r.Identities {
+		p.Restore.Flags += "--identity=" + format.ShellWord(file) + " "
+	}
+	if r.FormerSecretFile != "" {
+		p.Restore.Flags += "--former-secret-file=" + format.ShellWord(r.FormerSecretFile) + " "
+	}
+	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
+		return plan, notRestored(err)
+	}
+	former := formerClusters(h, snap) // this reads the old data, so it must run before that is archived
+	if r.Replaces != 0 && !slices.Contains(former, r.Replaces) {
+		former = append(former, r.Replaces)
+	}
+	bump := r.bump(p.DataDir)
+	warnOfLostV2(h, snap)
+	if text := h.Settings.Next.Quota().Warning("the snapshot", snap.Size); text != "" {
+		h.Reporter.Log.Warn(text)
+	}
+	r.warnOfAuth(h)
+	if text := twoSecretsWarning(h.Settings); text != "" {
+		h.Reporter.Log.Warn(text)
+	}
+	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
+		return plan, err
+	}
+	h.Reporter.Log.Info(plan.Text)
+	warnOfNewerEtcd(h, snap)
+	warnOfLongRevision(h, snap.Revision, bump)
+	r.Etcdutl.Owner = h.Settings.Next.Owner()
+	key, mark := joiner.RestoredFrom(former, snap.MemberIDs(), time.Now()) // a checked snapshot has members
+	if succession, succeeds := joiner.SuccessionOf(*p, h.Last, plan.Cluster); succeeds {
+		mark.Succession = keys.Sign(succession)
+	}
+	if r.Confirm != nil {
+		r.Etcdutl.BeforePlace = func() error { return r.Confirm(plan) }
+	}
+	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, key, mark, bump)
+	if err != nil {
+		return plan, notRestored(err)
+	}
+	h.RecordEtcd()
+	warnOfRestoredAlarms(h, done, bump, snap.Revision)
+	return joiner.Restored(*p, h.Last, plan), nil
+}
+
+// restorePolicy describes the snapshot for the decision, and picks a random token for the new
+// cluster.
+func restorePolicy(snap backup.Snapshot) *joiner.Restoring {
+	r := &joiner.Restoring{File: snap.File, Version: snap.Etcd, Members: snap.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
+	if snap.Cluster != nil {
+		r.Cluster = *snap.Cluster
+	}
+	if len(snap.Members) > 0 {
+		r.Member = snap.Members[0].ID
+	}
+	return r
+}
+
+// formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the
+// latest archive instead, because an earlier, failed restore may have archived the data already.
+func formerClusters(h *host.Host, snap backup.Snapshot) []joiner.ID {
+	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
+	if d.State == joiner.DiskFresh {
+		d = datadir.LastArchive(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, takenAt(snap))
+	}
+	return h.Settings.Policy.Restore.LeavesBehind(d)
+}
+
+// takenAt returns the time of a snapshot, or the zero time if it is unknown. Older archives and snapshots have nothing to
+// do with this disaster.
+func takenAt(snap backup.Snapshot) time.Time {
+	if snap.Time == nil {
+		return time.Time{}
+	}
+	return *snap.Time
+}
+
+// notRestored wraps the error of a failed restore, and attaches an exit code.
+func notRestored(err error) *exit.Error {
+	code := joiner.ExitNeedsHuman
+	if exit.Temporary(err) || datadir.Passing(err) {
+		code = joiner.ExitNotNow
+	}
+	return exit.With(code, fmt.Errorf("the snapshot was not restored: %w", err))
+}

@@ -1,0 +1,31 @@
+package restore
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+)
+
+func TestRestoreWarnsOfTwoSecrets(t *testing.T) {
+	var s settings.Settings
+	s.CAs = secret.CAs{{ID: "5e1c07aa"}}
+	if text := twoSecretsWarning(s); text != "" {
+		t.Errorf("with one secret: %s", text)
+	}
+	s.CAs = append(s.CAs, &secret.CA{ID: "c93b41f2"})
+	if text := twoSecretsWarning(s); !strings.Contains(text, "5e1c07aa and c93b41f2") {
+		t.Errorf("with two secrets: %q", text)
+	}
+}
+
+// TestSizeWithFormerMembers: a member of an earlier cluster does not make the restored one larger.
+func TestSizeWithFormerMembers(t *testing.T) {
+	at := func(host string) []string { return []string{"http://" + host + ":2380"} }
+	found := backup.Snapshot{Members: []backup.Member{{ID: 1, Name: "n1", PeerURLs: at("n1")}, {ID: 2, Name: "n2", PeerURLs: at("n2")}, {ID: 3, Name: "n2", PeerURLs: at("n2")}}}
+	if got := restorePolicy(found).Members; got != 2 {
+		t.Errorf("%d members", got)
+	}
+}
