@@ -9,7 +9,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -94,7 +94,7 @@ func (cmd *endpointsCmd) check(c *cli.Command) (accept joiner.ID, err error) {
 		}
 	}
 	f.Env, f.Log = cmd.in.env, cmd.term.stderr
-	f.Program, err = backup.TrustedProgram("--run", f.Program)
+	f.Program, err = program.Trusted("--run", f.Program)
 	return accept, err
 }
 

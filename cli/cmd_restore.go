@@ -11,7 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -159,7 +159,7 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 }
 
 // prepareRequested implements restore.Offering.Prepare. The host never consents to archiving data.
-func (cmd *restoreCmd) prepareRequested(ctx context.Context, source backup.Source) (r restore.Restore, h *host.Host, done func(), err error) {
+func (cmd *restoreCmd) prepareRequested(ctx context.Context, source snapfile.Source) (r restore.Restore, h *host.Host, done func(), err error) {
 	source.TempDir = cmd.in.env.Get("TMPDIR")
 	if r, err = cmd.restoreOptions().OpenSnapshot(ctx, source); err != nil {
 		return r, nil, nil, err
@@ -182,7 +182,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	case !cmd.withdraw && len(c.StringSlice("identity")) == 0:
 		return exit.Usagef("--remote needs the private key of the snapshots, which stays on this machine: pass --identity=FILE")
 	}
-	identities, err := backup.ReadIdentities(c.StringSlice("identity"))
+	identities, err := snapfile.ReadIdentities(c.StringSlice("identity"))
 	if err != nil {
 		return err
 	}

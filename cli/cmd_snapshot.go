@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/snapshotsave"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -111,7 +112,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 			return err
 		}
 	}
-	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), func(s backup.Snapshot) error {
+	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), func(s snapfile.Snapshot) error {
 		if asJSON {
 			return cmd.term.showSnapshot(s, true)
 		}
@@ -172,10 +173,10 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	return cmd.term.showSnapshot(s, asJSON)
 }
 
-func (term *terminal) showSnapshot(s backup.Snapshot, asJSON bool) error {
-	write := backup.WriteText
+func (term *terminal) showSnapshot(s snapfile.Snapshot, asJSON bool) error {
+	write := snapfile.WriteText
 	if asJSON {
-		write = func(w io.Writer, s backup.Snapshot) error { return format.WriteJSON(w, s) }
+		write = func(w io.Writer, s snapfile.Snapshot) error { return format.WriteJSON(w, s) }
 	}
 	if err := write(term.stdout, s); err != nil {
 		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
@@ -193,7 +194,7 @@ func formerSecretFlag() cli.Flag {
 }
 
 // snapshotSource returns the snapshot that the argument and --identity name.
-func (r resolver) snapshotSource(ctx context.Context, c *cli.Command) (s backup.Source, err error) {
+func (r resolver) snapshotSource(ctx context.Context, c *cli.Command) (s snapfile.Source, err error) {
 	if s.Path, err = argument(c, "file, directory or s3:// URL"); err != nil {
 		return s, err
 	}
@@ -201,7 +202,7 @@ func (r resolver) snapshotSource(ctx context.Context, c *cli.Command) (s backup.
 	if err != nil {
 		return s, err
 	}
-	identities, err := backup.ReadIdentities(c.StringSlice("identity"))
+	identities, err := snapfile.ReadIdentities(c.StringSlice("identity"))
 	if err == nil && bucket.IsURL(s.Path) {
 		s, err = r.findInBucket(ctx, c, s.Path, log)
 	}
@@ -209,7 +210,7 @@ func (r resolver) snapshotSource(ctx context.Context, c *cli.Command) (s backup.
 	return s, err
 }
 
-func (r resolver) findInBucket(ctx context.Context, c *cli.Command, url string, log *logrus.Logger) (none backup.Source, err error) {
+func (r resolver) findInBucket(ctx context.Context, c *cli.Command, url string, log *logrus.Logger) (none snapfile.Source, err error) {
 	at, err := bucket.Parse(url)
 	if err != nil {
 		return none, exit.Usagef("%w", err)

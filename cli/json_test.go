@@ -21,8 +21,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/decisionlog"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -62,7 +62,7 @@ func TestJSONEverywhere(t *testing.T) {
 // TestJSONKeys: docs/json.md has every key of the objects that it describes.
 func TestJSONKeys(t *testing.T) {
 	page := jsonPage(t)
-	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, backup.Snapshot{}, backup.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, conffile.ReportJSON{}, conffile.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, secretrotate.Result{}, secretrotate.Stage{}, secretrotate.Question{}, maintain.Action{}, endpoints.List{}, etcdauth.IssuedJSON{}, etcdauth.Client{}, etcdauth.Right{}, etcdauth.Listing{}, etcdauth.Removal{}} {
+	for _, v := range []any{decisionlog.Report{}, decisionlog.Record{}, explain.Decision{}, joiner.Alternative{}, joiner.Plan{}, render.Steps{}, upgrade.Result{}, render.Resize{}, snapfile.Snapshot{}, snapfile.Member{}, shownNewToken{}, tokens.Deletion{}, shownVersion{}, conffile.ReportJSON{}, conffile.FindingJSON{}, adopt.Report{}, setup.Report{}, setup.Change{}, maintain.Report{}, secretrotate.Result{}, secretrotate.Stage{}, secretrotate.Question{}, maintain.Action{}, endpoints.List{}, etcdauth.IssuedJSON{}, etcdauth.Client{}, etcdauth.Right{}, etcdauth.Listing{}, etcdauth.Removal{}} {
 		of := reflect.TypeOf(v)
 		for i := range of.NumField() {
 			field := of.Field(i)

@@ -19,13 +19,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -187,11 +187,11 @@ func (term *terminal) writeJSON(file, what string, v any) error {
 
 // progressMeter shows the progress of long transfers: in a single line on a terminal, and otherwise in the
 // log.
-func (term *terminal) progressMeter(log *logrus.Logger) *backup.Meter {
+func (term *terminal) progressMeter(log *logrus.Logger) *progress.Meter {
 	if _, onTerminal := render.TerminalSize(term.stderr); onTerminal {
-		return backup.OnTerminal(term.stderr)
+		return progress.OnTerminal(term.stderr)
 	}
-	return backup.InLog(func(line string) { log.Info(line) })
+	return progress.InLog(func(line string) { log.Info(line) })
 }
 
 func (term *terminal) printMessage(message string) { logging.PrintMessage(term.stderr, message) }

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -136,7 +137,7 @@ func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars)
 		}
 	}
 	if keys := value("snapshot-recipient"); keys != "" {
-		if err := (backup.Recipients{keys}).Check(); err != nil {
+		if err := (snapfile.Recipients{keys}).Check(); err != nil {
 			add(exit.Usagef("%w", err).About("snapshot-recipient"))
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/sys/program"
 )
 
 // writeEndpoints keeps the endpoints file up to date, if one is configured. If the program of --endpoints-run failed
@@ -20,7 +20,7 @@ func writeEndpoints(ctx context.Context, r *Run) error {
 	if err != nil {
 		return err
 	}
-	if file.Program, err = backup.TrustedProgram("--endpoints-run", file.Program); err != nil {
+	if file.Program, err = program.Trusted("--endpoints-run", file.Program); err != nil {
 		return err
 	}
 	state, err := file.ReadState()

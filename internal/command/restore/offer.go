@@ -22,10 +22,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -42,7 +44,7 @@ type Offering struct {
 	Mailbox *Mailbox
 	Unit    EtcdUnit
 	// Prepare downloads and checks a snapshot, and opens the host anew for its restore. The caller calls done.
-	Prepare func(context.Context, backup.Source) (r Restore, h *host.Host, done func(), err error)
+	Prepare func(context.Context, snapfile.Source) (r Restore, h *host.Host, done func(), err error)
 
 	offer     remoterestore.Offer
 	identity  age.Identity // for offer.Recipient
@@ -165,7 +167,7 @@ func (o *Offering) restore(ctx context.Context, v remoterestore.HostView) error 
 		return err
 	}
 	source := o.Mailbox.Snapshots().Source(backup.Manifest{Name: snap.Name, Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
-	source.Identities, source.Meter = []age.Identity{fileKey}, backup.InLog(report)
+	source.Identities, source.Meter = []age.Identity{fileKey}, progress.InLog(report)
 	r, h, done, err := o.Prepare(ctx, source)
 	if err != nil {
 		return err

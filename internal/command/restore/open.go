@@ -5,7 +5,8 @@ import (
 	"context"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -17,7 +18,7 @@ type Options struct {
 }
 
 // OpenSnapshot checks etcdutl and the snapshot.
-func (o Options) OpenSnapshot(ctx context.Context, source backup.Source) (r Restore, err error) {
+func (o Options) OpenSnapshot(ctx context.Context, source snapfile.Source) (r Restore, err error) {
 	if _, err = o.findEtcdutl(ctx, joiner.Version{}); err != nil { // fail early, before gigabytes are read
 		return r, err
 	}
@@ -34,9 +35,9 @@ func (o Options) OpenSnapshot(ctx context.Context, source backup.Source) (r Rest
 // findEtcdutl returns an etcdutl that can restore data of the given etcd version. The version is zero
 // if the snapshot has not been read yet. Without --etcdutl, it falls back to the etcdutl of an
 // installed package if the etcdutl in PATH is missing or too old.
-func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (backup.Etcdutl, error) {
-	find := func(path string) (backup.Etcdutl, error) {
-		u, err := backup.FindEtcdutl(ctx, path, o.Bump == nil || *o.Bump > 0)
+func (o Options) findEtcdutl(ctx context.Context, data joiner.Version) (etcdutl.Program, error) {
+	find := func(path string) (etcdutl.Program, error) {
+		u, err := etcdutl.Find(ctx, path, o.Bump == nil || *o.Bump > 0)
 		if err != nil {
 			return u, err
 		}

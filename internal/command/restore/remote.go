@@ -164,7 +164,7 @@ func (c Remote) chooseWithKey(ctx context.Context) (choice backup.Choice, fileKe
 	if choice, err = c.choose(ctx); err != nil {
 		return choice, nil, err
 	}
-	header, err := c.Snapshots.Header(ctx, choice.Manifest)
+	header, err := c.Snapshots.Source(choice.Manifest).Header(ctx)
 	if err != nil {
 		return choice, nil, err
 	}

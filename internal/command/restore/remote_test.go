@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -131,7 +132,7 @@ func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
 	right, wrong := newIdentity(), newIdentity()
 	name := snapshot.Name{At: time.Now(), Cluster: 1, Revision: 7, Encrypted: true}
 	content := must[[]byte](t)(io.ReadAll(must[io.Reader](t)(age.EncryptReader(strings.NewReader("keys"), right.Recipient()))))
-	saved := backup.Snapshot{File: filepath.Join(t.TempDir(), name.String()), Time: &name.At, Cluster: &name.Cluster, Revision: 7, Size: int64(len(content)), Encrypted: true}
+	saved := snapfile.Snapshot{File: filepath.Join(t.TempDir(), name.String()), Time: &name.At, Cluster: &name.Cluster, Revision: 7, Size: int64(len(content)), Encrypted: true}
 	if err := os.WriteFile(saved.File, content, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -12,8 +12,9 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -21,9 +22,9 @@ import (
 
 // Restore bootstraps a new cluster on this host from a snapshot that has been verified.
 type Restore struct {
-	Etcdutl  backup.Etcdutl
-	File     *os.File        // the open snapshot file
-	Snapshot backup.Snapshot // what the verification found in it
+	Etcdutl  etcdutl.Program
+	File     *os.File          // the open snapshot file
+	Snapshot snapfile.Snapshot // what the verification found in it
 	// Identities are the key files that decrypted the snapshot, and FormerSecretFile may have verified it. Commands that are
 	// printed for the operator include them.
 	Identities       []string
@@ -90,7 +91,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 
 // restorePolicy describes the snapshot for the decision, and picks a random token for the new
 // cluster.
-func restorePolicy(snap backup.Snapshot) *joiner.Restoring {
+func restorePolicy(snap snapfile.Snapshot) *joiner.Restoring {
 	r := &joiner.Restoring{File: snap.File, Version: snap.Etcd, Members: snap.Hosts(), Token: "restored-" + strings.ToLower(rand.Text())}
 	if snap.Cluster != nil {
 		r.Cluster = *snap.Cluster
@@ -103,7 +104,7 @@ func restorePolicy(snap backup.Snapshot) *joiner.Restoring {
 
 // formerClusters returns the clusters that this restore leaves behind. If the data directory is empty, it reads the
 // latest archive instead, because an earlier, failed restore may have archived the data already.
-func formerClusters(h *host.Host, snap backup.Snapshot) []joiner.ID {
+func formerClusters(h *host.Host, snap snapfile.Snapshot) []joiner.ID {
 	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	if d.State == joiner.DiskFresh {
 		d = datadir.LastArchive(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, takenAt(snap))
@@ -113,7 +114,7 @@ func formerClusters(h *host.Host, snap backup.Snapshot) []joiner.ID {
 
 // takenAt returns the time of a snapshot, or the zero time if it is unknown. Older archives and snapshots have nothing to
 // do with this disaster.
-func takenAt(snap backup.Snapshot) time.Time {
+func takenAt(snap snapfile.Snapshot) time.Time {
 	if snap.Time == nil {
 		return time.Time{}
 	}

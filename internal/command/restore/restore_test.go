@@ -6,7 +6,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 )
 
 func TestRestoreWarnsOfTwoSecrets(t *testing.T) {
@@ -24,7 +24,7 @@ func TestRestoreWarnsOfTwoSecrets(t *testing.T) {
 // TestSizeWithFormerMembers: a member of an earlier cluster does not make the restored one larger.
 func TestSizeWithFormerMembers(t *testing.T) {
 	at := func(host string) []string { return []string{"http://" + host + ":2380"} }
-	found := backup.Snapshot{Members: []backup.Member{{ID: 1, Name: "n1", PeerURLs: at("n1")}, {ID: 2, Name: "n2", PeerURLs: at("n2")}, {ID: 3, Name: "n2", PeerURLs: at("n2")}}}
+	found := snapfile.Snapshot{Members: []snapfile.Member{{ID: 1, Name: "n1", PeerURLs: at("n1")}, {ID: 2, Name: "n2", PeerURLs: at("n2")}, {ID: 3, Name: "n2", PeerURLs: at("n2")}}}
 	if got := restorePolicy(found).Members; got != 2 {
 		t.Errorf("%d members", got)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/authadvice"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -60,7 +60,7 @@ func warnOfRestoredAlarms(h *host.Host, done datadir.Finished, bump, revision in
 
 // warnOfLostV2 warns that a restore does not bring back v2 data. If this host still has its old data directory, that
 // directory shows whether the cluster had v2 keys.
-func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
+func warnOfLostV2(h *host.Host, snap snapfile.Snapshot) {
 	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
 	if text := d.V2.NotInSnapshot(); text != "" {
 		h.Reporter.Log.Warn(text)
@@ -71,7 +71,7 @@ func warnOfLostV2(h *host.Host, snap backup.Snapshot) {
 
 // warnOfNewerEtcd warns that the restore also upgrades the cluster. An operator who restores in order to
 // undo an upgrade would not expect that.
-func warnOfNewerEtcd(h *host.Host, snap backup.Snapshot) {
+func warnOfNewerEtcd(h *host.Host, snap snapfile.Snapshot) {
 	if etcd := h.Last.EtcdVersion; etcd.Known() && etcd.Minor > snap.Etcd.Minor {
 		h.Reporter.Log.Warnf("the snapshot is from etcd %s, and this host will start it with etcd %s, "+
 			"which upgrades the cluster; to stay with %[1]s, install that etcd and restore again", snap.Etcd, etcd)

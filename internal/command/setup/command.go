@@ -14,7 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -40,7 +40,7 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	}
 	var err error
 	if to := c.Flags["snapshot-recipient"]; to != "" {
-		if c.Flags["snapshot-recipient"], err = (backup.Recipients{to}).ForStorage(); err != nil {
+		if c.Flags["snapshot-recipient"], err = (snapfile.Recipients{to}).ForStorage(); err != nil {
 			return exit.Usagef("%s", strings.Replace(err.Error(), "--recipient", "--snapshot-recipient", 1))
 		}
 	}

@@ -19,10 +19,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
 // Command is one invocation of snapshot save.
@@ -47,18 +50,18 @@ func (c *Command) Check() (err error) {
 	if c.Keep < 1 {
 		return exit.Usagef("--keep=%d must be at least 1", c.Keep)
 	}
-	if err := backup.Recipients(c.Recipients).Check(); err != nil {
+	if err := snapfile.Recipients(c.Recipients).Check(); err != nil {
 		return err
 	}
 	if c.at, err = c.destination().Location(); err != nil {
 		return err
 	}
-	c.trustedProgram, err = backup.TrustedProgram("--run", c.Program)
+	c.trustedProgram, err = program.Trusted("--run", c.Program)
 	return err
 }
 
 // Run saves a snapshot, passes it to the function show, and then uploads it.
-func (c *Command) Run(ctx context.Context, h *host.Host, meter *backup.Meter, show func(backup.Snapshot) error) error {
+func (c *Command) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
 	to := backup.Store{Dir: c.Dir, Keep: c.Keep, Recipients: c.Recipients, Meter: meter}
 	save := snapshots.Save
 	if c.PowersOff {
@@ -93,7 +96,7 @@ func (c *Command) destination() backup.Destination {
 }
 
 // uploadToBucket does nothing if at is nil.
-func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved backup.Snapshot, meter *backup.Meter) error {
+func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved snapfile.Snapshot, meter *progress.Meter) error {
 	if at == nil {
 		return nil
 	}
@@ -110,13 +113,13 @@ func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, save
 	return nil
 }
 
-// runProgram does nothing if program is "".
-func (c *Command) runProgram(ctx context.Context, program, file string) error {
-	if program == "" {
+// runProgram does nothing if path is "".
+func (c *Command) runProgram(ctx context.Context, path, file string) error {
+	if path == "" {
 		return nil
 	}
-	if err := backup.RunProgram(ctx, program, file, c.Env, c.Stderr); err != nil {
-		return fmt.Errorf("%s failed: %w", program, err)
+	if err := program.Run(ctx, path, file, c.Env, c.Stderr); err != nil {
+		return fmt.Errorf("%s failed: %w", path, err)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -96,7 +96,7 @@ func (f File) Notify(ctx context.Context, m State) (ran bool, err error) {
 	}
 	ctx, stop := context.WithTimeoutCause(ctx, programTimeout, fmt.Errorf("it did not finish within %s", programTimeout))
 	defer stop()
-	if err := backup.RunProgram(ctx, f.Program, f.Path, f.Env, f.Log); err != nil {
+	if err := program.Run(ctx, f.Program, f.Path, f.Env, f.Log); err != nil {
 		return false, exit.Unexpected(fmt.Errorf("%s was written, but %s failed, and will be retried in the next run: %w", f.Path, f.Program, err))
 	}
 	m.Pending = false

@@ -12,13 +12,14 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Save saves a snapshot of this host's cluster, and deletes old ones. If the cluster has no
 // quorum, it fails instead of waiting for one.
-func Save(ctx context.Context, h *host.Host, to backup.Store) (none backup.Snapshot, err error) {
+func Save(ctx context.Context, h *host.Host, to backup.Store) (none snapfile.Snapshot, err error) {
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return none, exit.Refused(err)
@@ -36,7 +37,7 @@ func Save(ctx context.Context, h *host.Host, to backup.Store) (none backup.Snaps
 
 // SaveLast is like Save, for a host that is powering off. Without a quorum, it saves the data of this
 // host's member, because the host's disk may be about to be deleted.
-func SaveLast(ctx context.Context, h *host.Host, to backup.Store) (backup.Snapshot, error) {
+func SaveLast(ctx context.Context, h *host.Host, to backup.Store) (snapfile.Snapshot, error) {
 	saved, err := Save(ctx, h, to)
 	disk := h.Last.Disk
 	mayLackQuorum := exit.Code(err) == joiner.ExitNotNow && saved.File == ""

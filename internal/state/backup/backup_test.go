@@ -1,11 +1,15 @@
 package backup
 
 import (
+	"bytes"
+	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -37,20 +41,23 @@ func TestBeforeRemoval(t *testing.T) {
 	}
 }
 
-// TestRunProgram: a program gets the path as one argument, and no passwords.
-func TestRunProgram(t *testing.T) {
-	dir := t.TempDir()
-	program := filepath.Join(dir, "program")
-	if err := os.WriteFile(program, []byte("#!/bin/sh\necho \"$# $1\"\nenv\nexit 3\n"), 0o700); err != nil {
-		t.Fatal(err)
+// The sample was written by snapshot save from etcd 3.6, and is never rewritten. Its key protects nothing else.
+const (
+	sampleDir  = "testdata"
+	sampleFile = sampleDir + "/etcd-20261226T110047Z-cdf818194e3a8c32-r2.db.age"
+	sampleKey  = sampleDir + "/identity.txt"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
 	}
-	var out strings.Builder
-	env := environ.Vars{"ELASTIC_ETCD_PASSWORD=secret", "ETCD_NAME=n1", "KEY=kept"}
-	err := RunProgram(t.Context(), program, "a path; with spaces", env, &out)
-	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.HasPrefix(out.String(), "1 a path; with spaces\n") {
-		t.Errorf("%v: %s", err, out.String())
-	}
-	if strings.Contains(out.String(), "ETCD") || !strings.Contains(out.String(), "KEY=kept") {
-		t.Errorf("the environment is %s", out.String())
-	}
+	return v
+}
+
+// openSample returns the plain content of the sample.
+func openSample(t *testing.T) ([]byte, snapfile.Snapshot) {
+	t.Helper()
+	plain := must(io.ReadAll(must(age.Decrypt(bytes.NewReader(must(os.ReadFile(sampleFile))), sampleIdentities()...))))
+	return plain, must(snapfile.Source{Path: sampleFile, Identities: sampleIdentities()}.Check(t.Context()))
 }

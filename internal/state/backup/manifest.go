@@ -4,13 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 const (
@@ -78,11 +76,4 @@ func verifyManifest(keys rollout.Keys, directory, name string, stored []byte) (m
 // Members that power off together save different files with the same name, which must not overwrite each other.
 func objectName(file, headerSHA256 string) string {
 	return strings.Replace(file, ".db.age", "-"+headerSHA256[:8]+".db.age", 1)
-}
-
-var digestInName = regexp.MustCompile(`-[0-9a-f]{8}\.db\.age$`)
-
-// parseName parses the name of a snapshot's file or object.
-func parseName(name string) (snapshot.Name, bool) {
-	return snapshot.Parse(digestInName.ReplaceAllString(name, ".db.age"))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -148,7 +149,7 @@ func (r Remote) list(ctx context.Context) (all []listedSnapshot, err error) {
 		return nil, exit.Refused(fmt.Errorf("%s has too many objects to find the latest snapshot: name one", r.Store.Location().Path()))
 	}
 	for _, o := range objects {
-		if n, ok := parseName(o.Name); ok && n.Encrypted {
+		if n, ok := snapfile.ParseName(o.Name); ok && n.Encrypted {
 			all = append(all, listedSnapshot{n, o.Name})
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -31,7 +32,7 @@ var (
 
 const testOrigin joiner.ID = 0x0e
 
-func sampleIdentities() []age.Identity { return must(ReadIdentities([]string{sampleKey})) }
+func sampleIdentities() []age.Identity { return must(snapfile.ReadIdentities([]string{sampleKey})) }
 
 // encryptedSample returns the sample, encrypted anew.
 func encryptedSample(t *testing.T) []byte {
@@ -54,15 +55,15 @@ func uploadSample(t *testing.T, r Remote, cluster joiner.ID, day int, revision i
 	if err := os.WriteFile(file, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := Snapshot{File: file, Time: &name.At, Cluster: &cluster, Revision: revision, Size: int64(len(content)), Encrypted: true}
+	s := snapfile.Snapshot{File: file, Time: &name.At, Cluster: &cluster, Revision: revision, Size: int64(len(content)), Encrypted: true}
 	return must(r.Upload(t.Context(), s, testOrigin, nil))
 }
 
-func checkRemote(t *testing.T, r Remote, name string) (Snapshot, []string, error) {
+func checkRemote(t *testing.T, r Remote, name string) (snapfile.Snapshot, []string, error) {
 	t.Helper()
 	source, warnings, err := r.Find(t.Context(), name)
 	if err != nil {
-		return Snapshot{}, nil, err
+		return snapfile.Snapshot{}, nil, err
 	}
 	source.Identities, source.TempDir = sampleIdentities(), t.TempDir()
 	s, err := source.Check(t.Context())
@@ -117,7 +118,7 @@ func TestLatest(t *testing.T) {
 func TestSameFileName(t *testing.T) {
 	r := RemoteOfToken(fakes3.Start(t).Store(t, "token"), newKeys)
 	for _, m := range []Manifest{uploadSample(t, r, 1, 1, 2), uploadSample(t, r, 1, 1, 2)} {
-		if _, err := age.DecryptHeader(must(r.Header(t.Context(), m)), sampleIdentities()...); err != nil {
+		if _, err := age.DecryptHeader(must(r.Source(m).Header(t.Context())), sampleIdentities()...); err != nil {
 			t.Error(err)
 		}
 	}
@@ -125,8 +126,8 @@ func TestSameFileName(t *testing.T) {
 
 func TestPlainIsNotUploaded(t *testing.T) {
 	r := RemoteOfToken(fakes3.Start(t).Store(t, "token"), newKeys)
-	plain, s := openSample(t)
-	s.File, s.Encrypted = fileWith(t, plain), false
+	_, s := openSample(t)
+	s.Encrypted = false
 	if _, err := r.Upload(t.Context(), s, 0, nil); err == nil || len(must(r.Store.List(t.Context(), 1))) > 0 {
 		t.Errorf("got %v", err)
 	}
@@ -218,7 +219,7 @@ func TestManifestSample(t *testing.T) {
 	if err != nil || got != want {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if n, ok := parseName(got.Name); !ok || n.Cluster != want.Cluster {
+	if n, ok := snapfile.ParseName(got.Name); !ok || n.Cluster != want.Cluster {
 		t.Errorf("the name is parsed as %+v", n)
 	}
 }

@@ -1,7 +1,6 @@
-// Package backup saves snapshots of a cluster, optionally encrypts them with age, verifies them, and restores them by
-// running etcdutl.
+// Package backup saves snapshots of a cluster in a directory, uploads them to a bucket, and finds them again.
 //
-// It deals with the content of snapshots. Package snapshot, one layer below, names, stores and prunes the files.
+// Package snapfile has the format of a single snapshot, and package snapshot names and writes the files in a directory.
 package backup
 
 import (
@@ -15,7 +14,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -24,9 +22,11 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
@@ -34,10 +34,10 @@ import (
 // Store is a directory of snapshots, with the limits for saving another one.
 type Store struct {
 	Dir        string
-	Keep       int        // how many snapshots of the cluster are kept
-	Recipients Recipients // without any, the snapshot is plain
-	Meter      *Meter     // shows the progress of Save
-	DataDir    string     // of this host's etcd, which may share the disk
+	Keep       int                 // how many snapshots of the cluster are kept
+	Recipients snapfile.Recipients // without any, the snapshot is plain
+	Meter      *progress.Meter     // shows the progress of Save
+	DataDir    string              // of this host's etcd, which may share the disk
 
 	staysEncrypted  bool  // refuse to save an unencrypted snapshot if the latest one in Dir is encrypted
 	maxSize         int64 // in bytes; 0 means no limit
@@ -71,7 +71,7 @@ const snapshotTimer = "/etc/systemd/system/timers.target.wants/elastic-etcd-snap
 func BeforeRemoval(env environ.Vars, root string) Store {
 	s := Store{Dir: env.Get(environ.OfFlag("snapshot-dir")), Keep: DefaultKeep, maxSize: maxBeforeRemoval, freeSpaceFactor: joinSize, staysEncrypted: true}
 	if to := env.Get(environ.OfFlag("snapshot-recipient")); to != "" {
-		s.Recipients = Recipients{to} // Save reads them: a mistake must not keep etcd down
+		s.Recipients = snapfile.Recipients{to} // Save reads them: a mistake must not keep etcd down
 	}
 	if keep, err := strconv.Atoi(env.Get(environ.OfFlag("snapshot-keep"))); err == nil && keep > 0 {
 		s.Keep = keep
@@ -89,7 +89,7 @@ type snapshotSender interface {
 
 // Save saves a snapshot of a cluster, and deletes old ones. If a member sends a damaged snapshot,
 // it tries the next member.
-func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Status, log *logrus.Logger) (none Snapshot, err error) {
+func (s Store) Save(ctx context.Context, api snapshotSender, status joiner.Status, log *logrus.Logger) (none snapfile.Snapshot, err error) {
 	if status.Cluster.API == "v2" {
 		return none, exit.Refused(errors.New("etcd 2.3 cannot send snapshots: use etcdctl backup"))
 	}
@@ -120,7 +120,7 @@ func (s Store) recipients(cluster joiner.ID) ([]age.Recipient, error) {
 			return nil, fmt.Errorf("the snapshots in %s are encrypted, and %s is not set", s.Dir, environ.OfFlag("snapshot-recipient"))
 		}
 	}
-	return s.Recipients.read()
+	return s.Recipients.Read()
 }
 
 // errDamaged means that a snapshot failed its check. The member that sent it may have a bad disk.
@@ -129,7 +129,7 @@ var errDamaged = errors.New("the snapshot was not saved, because it is damaged")
 // saveFrom saves the snapshot of the first member that sends one, and returns that member.
 func (s Store) saveFrom(
 	ctx context.Context, api snapshotSender, dir *snapshot.Dir, to []age.Recipient, cluster joiner.ID, from []joiner.ID,
-) (saved Snapshot, by joiner.ID, err error) {
+) (saved snapfile.Snapshot, by joiner.ID, err error) {
 	stream, err := api.Snapshot(ctx, cluster, from)
 	if err != nil {
 		return saved, 0, exit.NotNow(err)
@@ -144,14 +144,14 @@ func (s Store) saveFrom(
 		return saved, 0, errNotSaved(err)
 	}
 	defer f.Drop()
-	key, err := receive(stream, timeoutWriter{f, writeTimeout, stream.Close}, to, s.Meter)
+	key, err := snapfile.Write(stream, stream.Size, timeoutWriter{f, writeTimeout, stream.Close}, to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
 			return saved, 0, errNotSaved(err)
 		}
 		return saved, 0, exit.NotNow(err)
 	}
-	found, err := checkReceived(f.File, key, s.Meter)
+	found, err := snapfile.CheckWritten(f.File, key, s.Meter)
 	if err != nil {
 		return saved, stream.Member, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err))
 	}
@@ -194,61 +194,14 @@ func (w timeoutWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// receive writes the stream to f. If there are recipients, it encrypts, and returns the key of f.
-func receive(stream *etcdapi.Stream, f io.Writer, to []age.Recipient, meter *Meter) (age.Identity, error) {
-	var received atomic.Int64
-	defer meter.Start(Task{What: "saving the snapshot", Size: stream.Size, Done: received.Load})()
-	if len(to) == 0 {
-		_, err := stream.WriteTo(countingWriter{f, &received})
-		return nil, err
-	}
-	plain, key, err := encrypt(f, to)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := stream.WriteTo(countingWriter{plain, &received}); err != nil {
-		return nil, err
-	}
-	return key, plain.Close()
-}
-
-// checkReceived checks the snapshot in f, which is encrypted unless key is nil.
-func checkReceived(f *os.File, key age.Identity, meter *Meter) (found datadir.Snapshot, err error) {
-	info, err := f.Stat()
-	if err != nil {
-		return found, err
-	}
-	content := io.NewSectionReader(f, 0, info.Size())
-	if key != nil {
-		if content, err = decrypt(content, []age.Identity{key}); err != nil {
-			return found, fmt.Errorf("the file %w", err)
-		}
-	}
-	found, err = checkSnapshot(content, meter)
-	found.Size = info.Size()
-	return found, err
-}
-
-// countingWriter adds the number of bytes written to total.
-type countingWriter struct {
-	io.Writer
-	total *atomic.Int64
-}
-
-func (c countingWriter) Write(b []byte) (int, error) {
-	n, err := c.Writer.Write(b)
-	c.total.Add(int64(n))
-	return n, err
-}
-
 // keepSnapshot gives a checked snapshot its final name, with the current time, and only then deletes older ones.
-func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, name snapshot.Name, found datadir.Snapshot, keep int) (saved Snapshot, err error) {
+func keepSnapshot(dir *snapshot.Dir, f *snapshot.File, name snapshot.Name, found datadir.Snapshot, keep int) (saved snapfile.Snapshot, err error) {
 	name.At = time.Now().UTC().Truncate(time.Second)
 	path, err := f.Keep(name)
 	if err != nil {
 		return saved, errNotSaved(err)
 	}
-	saved = describeSnapshot(path, name.String(), found, name.Encrypted)
+	saved = snapfile.Describe(path, name.String(), found, name.Encrypted)
 	if saved.Deleted, err = dir.Prune(name, keep); err != nil {
 		return saved, exit.WriteFailed(fmt.Errorf("%s was saved, but older snapshots could not be deleted: %w", path, err))
 	}
@@ -262,4 +215,12 @@ func BeforeUpgrade(env environ.Vars) Store {
 	s := BeforeRemoval(env, "")
 	s.Dir, s.Keep, s.maxSize, s.freeSpaceFactor = cmp.Or(s.Dir, DefaultDir), math.MaxInt32, 0, 0
 	return s
+}
+
+// errNotSaved adds an exit code to an error that kept a snapshot from being saved.
+func errNotSaved(err error) *exit.Error {
+	if errors.Is(err, snapshot.ErrBusy) {
+		return exit.NotNow(err)
+	}
+	return exit.WriteFailed(fmt.Errorf("the snapshot was not saved: %w", err))
 }

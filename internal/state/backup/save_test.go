@@ -4,6 +4,8 @@ import (
 	"io"
 	"testing"
 	"time"
+
+	"filippo.io/age"
 )
 
 func TestRoomForEtcd(t *testing.T) {
@@ -20,5 +22,17 @@ func TestTimeoutWriter(t *testing.T) {
 	w := timeoutWriter{hangs, time.Millisecond, func() { _, _ = r.Read(make([]byte, 1)) }}
 	if _, err := w.Write([]byte("x")); err == nil {
 		t.Error("the snapshot goes on without its request")
+	}
+}
+
+// TestNoPlainBeforeRemoval: if the recipient is missing or invalid, no snapshot is saved, rather than an unencrypted
+// one.
+func TestNoPlainBeforeRemoval(t *testing.T) {
+	_, sample := openSample(t)
+	for to, sound := range map[string]bool{"": false, "age1wrong": false, must(age.GenerateX25519Identity()).Recipient().String(): true} {
+		s := BeforeRemoval([]string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + sampleDir, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + to}, t.TempDir())
+		if keys, err := s.recipients(*sample.Cluster); (err == nil) != sound || (len(keys) == 1) != sound {
+			t.Errorf("%q: %d keys, %v", to, len(keys), err)
+		}
 	}
 }

@@ -1,4 +1,4 @@
-package backup
+package snapfile
 
 import (
 	"errors"
@@ -24,11 +24,12 @@ var errSecretRecipient = errors.New("it is a secret key, which does not belong o
 
 // Check returns an error if no snapshot can be encrypted for r.
 func (r Recipients) Check() error {
-	_, err := r.read()
+	_, err := r.Read()
 	return err
 }
 
-func (r Recipients) read() (all []age.Recipient, err error) {
+// Read returns the keys.
+func (r Recipients) Read() (all []age.Recipient, err error) {
 	if len(r) == 0 {
 		return nil, nil
 	}

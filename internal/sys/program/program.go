@@ -1,4 +1,5 @@
-package backup
+// Package program runs the programs that an operator has configured, such as hooks.
+package program
 
 import (
 	"context"
@@ -17,12 +18,12 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
 
-// programTimeout is the time limit of RunProgram.
+// programTimeout is the time limit of Run.
 const programTimeout = time.Hour
 
-// TrustedProgram resolves the program that a flag names, and returns "" if the flag is empty. When
+// Trusted resolves the program that a flag names, and returns "" if the flag is empty. When
 // run as root, it refuses a program that another user could replace.
-func TrustedProgram(flag, program string) (string, error) {
+func Trusted(flag, program string) (string, error) {
 	if program == "" {
 		return "", nil
 	}
@@ -43,10 +44,10 @@ func TrustedProgram(flag, program string) (string, error) {
 	return path, err
 }
 
-// RunProgram runs a program with one argument, without a shell. The variables of etcd and
+// Run runs a program with one argument, without a shell. The variables of etcd and
 // elastic-etcd are removed from its environment, because they may contain passwords. Its output
 // goes to log, because standard output is reserved for the result of the command.
-func RunProgram(ctx context.Context, program, argument string, env environ.Vars, log io.Writer) error {
+func Run(ctx context.Context, program, argument string, env environ.Vars, log io.Writer) error {
 	ctx, stop := context.WithTimeoutCause(ctx, programTimeout, fmt.Errorf("it did not finish within %s", programTimeout))
 	defer stop()
 	cmd := exec.CommandContext(ctx, program, argument)

@@ -1,4 +1,5 @@
-package backup
+// Package etcdutl creates the data directory of a new cluster from a snapshot, by running etcdutl.
+package etcdutl
 
 import (
 	"bytes"
@@ -14,27 +15,29 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Etcdutl is etcd's tool for offline data. It is run as a program, because linking its code would
+// Program is etcd's tool for offline data. It is run as a program, because linking its code would
 // double the size of this binary.
-type Etcdutl struct {
+type Program struct {
 	Owner   *datadir.Owner // of the restored data
 	path    string
 	version joiner.Version
-	Meter   *Meter // shows the progress of Restore
+	Meter   *progress.Meter // shows the progress of Restore
 	// BeforePlace, if set, is called when the restored data is complete in its temporary directory. An error discards it.
 	BeforePlace func() error
 }
 
-// FindEtcdutl returns the etcdutl at path, or the one in PATH if path is empty. With bumpsRevision,
+// Find returns the etcdutl at path, or the one in PATH if path is empty. With bumpsRevision,
 // it refuses one that lacks --bump-revision.
-func FindEtcdutl(ctx context.Context, path string, bumpsRevision bool) (u Etcdutl, err error) {
+func Find(ctx context.Context, path string, bumpsRevision bool) (u Program, err error) {
 	path = cmp.Or(path, "etcdutl")
-	u.path, err = TrustedProgram("--etcdutl", path)
+	u.path, err = program.Trusted("--etcdutl", path)
 	if errors.Is(err, exec.ErrNotFound) {
 		return u, exit.Refused(errors.New("there is no etcdutl in PATH, but it is needed to restore snapshots: " +
 			"install the package elastic-etcd-etcd-3.7 or etcd-client (Debian 13 or later), or give --etcdutl=FILE from an etcd release"))
@@ -49,7 +52,7 @@ func FindEtcdutl(ctx context.Context, path string, bumpsRevision bool) (u Etcdut
 }
 
 // probe reads the version of etcdutl, and checks that it has the flags that the restore needs.
-func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
+func (u *Program) probe(ctx context.Context, bumpsRevision bool) error {
 	ctx, stop := context.WithTimeout(ctx, 10*time.Second)
 	defer stop()
 	output, _ := exec.CommandContext(ctx, u.path, "version").CombinedOutput()
@@ -69,7 +72,7 @@ func (u *Etcdutl) probe(ctx context.Context, bumpsRevision bool) error {
 }
 
 // CheckVersion returns an error if etcdutl is older than the etcd that wrote the data.
-func (u Etcdutl) CheckVersion(data joiner.Version) error {
+func (u Program) CheckVersion(data joiner.Version) error {
 	minorSuffices := u.version.Major == data.Major && u.version.Minor >= data.Minor
 	if u.version.Major > data.Major || minorSuffices {
 		return nil
@@ -80,7 +83,7 @@ func (u Etcdutl) CheckVersion(data joiner.Version) error {
 // Restore creates the data directory of a new member from a snapshot, and writes the recovery marker into it under key.
 // The parameter bump is the number of revisions to skip. etcdutl gets open files instead of paths, because the etcd
 // user could replace the parent directories while it runs.
-func (u Etcdutl) Restore(
+func (u Program) Restore(
 	ctx context.Context, snapshot *os.File, c joiner.EtcdConfig, key string, mark joiner.Recovered, bump int64,
 ) (done datadir.Finished, err error) {
 	site, err := u.Owner.NewSite(c.DataDir, c.WALDir)
@@ -115,7 +118,7 @@ func (u Etcdutl) Restore(
 }
 
 // restoreTask measures the progress of a restore by the size of etcdutl's copy of the database.
-func restoreTask(snapshot, site *os.File) Task {
+func restoreTask(snapshot, site *os.File) progress.Task {
 	sizeOf := func(f *os.File, below string) int64 {
 		info, err := os.Stat(fmt.Sprintf("/proc/self/fd/%d%s", f.Fd(), below))
 		if err != nil {
@@ -124,14 +127,14 @@ func restoreTask(snapshot, site *os.File) Task {
 		return info.Size()
 	}
 	var copied int64
-	return Task{What: "restoring the snapshot", Size: sizeOf(snapshot, ""), Done: func() int64 {
+	return progress.Task{What: "restoring the snapshot", Size: sizeOf(snapshot, ""), Done: func() int64 {
 		copied = max(copied, sizeOf(site, "/data/member/snap/db"))
 		return copied
 	}}
 }
 
 // run runs etcdutl. If that fails, the error has the last line that it printed.
-func (u Etcdutl) run(ctx context.Context, args []string, files []*os.File) error {
+func (u Program) run(ctx context.Context, args []string, files []*os.File) error {
 	cmd := exec.CommandContext(ctx, u.path, args...)
 	cmd.ExtraFiles, cmd.Env = files, []string{"PATH=/usr/bin:/bin"}
 	out, err := cmd.CombinedOutput()

@@ -1,4 +1,5 @@
-package backup
+// Package progress shows how far a long task is, on a terminal or in a log.
+package progress
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package backup
+package snapfile
 
 import (
 	"bytes"
@@ -18,7 +18,10 @@ import (
 
 // The sample was written by snapshot save from etcd 3.6, and is never rewritten. Its key protects
 // nothing else.
-const sampleDir, sampleKey = "testdata", "testdata/identity.txt"
+const (
+	sampleFile = "../backup/testdata/etcd-20261226T110047Z-cdf818194e3a8c32-r2.db.age"
+	sampleKey  = "../backup/testdata/identity.txt"
+)
 
 func must[T any](v T, err error) T {
 	if err != nil {
@@ -40,7 +43,7 @@ func fileWith(t *testing.T, content []byte) string {
 func openSample(t *testing.T) ([]byte, Snapshot) {
 	t.Helper()
 	temp := t.TempDir()
-	f, s, err := Source{Path: sampleDir, Identities: must(ReadIdentities([]string{sampleKey})), TempDir: temp}.Open(t.Context())
+	f, s, err := Source{Path: sampleFile, Identities: must(ReadIdentities([]string{sampleKey})), TempDir: temp}.Open(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +146,7 @@ func TestFaultsAreNamed(t *testing.T) {
 		}
 		stdin.Close()
 	}
-	if _, err := (Source{Path: sampleDir}).Check(t.Context()); !errors.Is(err, errNoIdentity) {
+	if _, err := (Source{Path: sampleFile}).Check(t.Context()); !errors.Is(err, errNoIdentity) {
 		t.Errorf("without an identity: %v", err)
 	}
 }
@@ -155,7 +158,7 @@ func TestCheckedWithoutIdentity(t *testing.T) {
 		for sound, content := range map[bool][]byte{true: plain, false: flipped(plain, len(plain)/2)} {
 			file, key := encrypted(content, to, to)
 			f := must(os.Open(fileWith(t, file)))
-			if _, err := checkReceived(f, key, nil); (err == nil) != sound {
+			if _, err := CheckWritten(f, key, nil); (err == nil) != sound {
 				t.Errorf("%T, intact %t: %v", to, sound, err)
 			}
 			f.Close()
@@ -167,7 +170,7 @@ func TestKeys(t *testing.T) {
 	id := must(age.GenerateX25519Identity())
 	secret, public := id.String(), id.Recipient().String()
 	saved := func(key string) string { return fileWith(t, []byte("\ufeff# mine\r\n\r\n  "+key+" # in the safe\r\n")) }
-	if keys, err := (Recipients{public + ", " + saved(public), public + " " + public}).read(); len(keys) != 4 {
+	if keys, err := (Recipients{public + ", " + saved(public), public + " " + public}).Read(); len(keys) != 4 {
 		t.Errorf("%d recipients: %v", len(keys), err)
 	}
 	utf16 := fileWith(t, []byte("\xff\xfe"+strings.Join(strings.Split(secret+"\r\n", ""), "\x00")+"\x00"))
@@ -192,18 +195,6 @@ func TestKeys(t *testing.T) {
 	} {
 		if c.err == nil || !strings.Contains(c.err.Error(), c.want) || strings.Contains(strings.ToUpper(c.err.Error()), secret[20:40]) {
 			t.Errorf("case %d, %q: %v", i, c.want, c.err)
-		}
-	}
-}
-
-// TestNoPlainBeforeRemoval: if the recipient is missing or invalid, no snapshot is saved, rather than an unencrypted
-// one.
-func TestNoPlainBeforeRemoval(t *testing.T) {
-	_, sample := openSample(t)
-	for to, sound := range map[string]bool{"": false, "age1wrong": false, must(age.GenerateX25519Identity()).Recipient().String(): true} {
-		s := BeforeRemoval([]string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + sampleDir, "ELASTIC_ETCD_SNAPSHOT_RECIPIENT=" + to}, t.TempDir())
-		if keys, err := s.recipients(*sample.Cluster); (err == nil) != sound || (len(keys) == 1) != sound {
-			t.Errorf("%q: %d keys, %v", to, len(keys), err)
 		}
 	}
 }

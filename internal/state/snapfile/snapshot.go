@@ -1,14 +1,15 @@
-package backup
+// Package snapfile is the format of a snapshot file: etcd's database and its hash, optionally encrypted with age. It writes,
+// reads and verifies one such file, and does not know where snapshots are kept.
+package snapfile
 
 import (
-	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -41,9 +42,10 @@ type Member struct {
 	PeerURLs []string  `json:"peer_urls"`
 }
 
-func describeSnapshot(path, name string, found datadir.Snapshot, encrypted bool) Snapshot {
+// Describe returns the Snapshot for a checked file. It takes the time and the cluster from name.
+func Describe(path, name string, found datadir.Snapshot, encrypted bool) Snapshot {
 	s := Snapshot{File: path, Revision: found.Revision, Size: found.Size, Encrypted: encrypted, Etcd: found.Version, Members: []Member{}, Listed: found.Members}
-	if n, ok := parseName(name); ok {
+	if n, ok := ParseName(name); ok {
 		s.Time, s.Cluster = &n.At, &n.Cluster
 	}
 	for _, m := range found.Members {
@@ -89,10 +91,9 @@ func WriteText(w io.Writer, s Snapshot) error {
 	return err
 }
 
-// errNotSaved adds an exit code to an error that kept a snapshot from being saved.
-func errNotSaved(err error) *exit.Error {
-	if errors.Is(err, snapshot.ErrBusy) {
-		return exit.NotNow(err)
-	}
-	return exit.WriteFailed(fmt.Errorf("the snapshot was not saved: %w", err))
+var digestInName = regexp.MustCompile(`-[0-9a-f]{8}\.db\.age$`)
+
+// ParseName parses the name of a snapshot's file or object.
+func ParseName(name string) (snapshot.Name, bool) {
+	return snapshot.Parse(digestInName.ReplaceAllString(name, ".db.age"))
 }

@@ -1,4 +1,4 @@
-package backup
+package snapfile
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
@@ -26,9 +27,9 @@ type Source struct {
 	Stdin      *os.File
 	Identities []age.Identity
 	TempDir    string // for unlinked temporary copies; /var/tmp if empty, as /tmp is often small
-	Meter      *Meter
+	Meter      *progress.Meter
 
-	remote *remoteFile // if set, Path is its URL
+	Object *Object // if set, Path is its URL
 }
 
 // Check checks the snapshot. It writes no decrypted byte to a disk.
@@ -112,14 +113,14 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	}
 	found.Size = size
 	name := filepath.Base(in.Path)
-	if in.remote != nil {
-		name = in.remote.name
+	if in.Object != nil {
+		name = in.Object.Name
 	}
-	return describeSnapshot(in.Path, name, found, encrypted), nil
+	return Describe(in.Path, name, found, encrypted), nil
 }
 
 func (in *input) open(ctx context.Context) (err error) {
-	if in.remote != nil {
+	if in.Object != nil {
 		return in.download(ctx)
 	}
 	if in.Path == stdinPath {
@@ -162,7 +163,7 @@ func (in *input) unarmor() error {
 	return err
 }
 
-func checkSnapshot(content *io.SectionReader, meter *Meter) (datadir.Snapshot, error) {
-	defer meter.Start(Task{What: "checking the snapshot", Size: content.Size()})()
+func checkSnapshot(content *io.SectionReader, meter *progress.Meter) (datadir.Snapshot, error) {
+	defer meter.Start(progress.Task{What: "checking the snapshot", Size: content.Size()})()
 	return datadir.ReadSnapshotAt(content, content.Size())
 }

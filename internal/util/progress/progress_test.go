@@ -1,4 +1,4 @@
-package backup
+package progress
 
 import (
 	"slices"

@@ -1,0 +1,60 @@
+package snapfile
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"sync/atomic"
+
+	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+)
+
+// Write writes a snapshot of size bytes to f. If there are recipients, it encrypts, and returns the key of f.
+func Write(stream io.WriterTo, size int64, f io.Writer, to []age.Recipient, meter *progress.Meter) (age.Identity, error) {
+	var received atomic.Int64
+	defer meter.Start(progress.Task{What: "saving the snapshot", Size: size, Done: received.Load})()
+	if len(to) == 0 {
+		_, err := stream.WriteTo(countingWriter{f, &received})
+		return nil, err
+	}
+	plain, key, err := encrypt(f, to)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := stream.WriteTo(countingWriter{plain, &received}); err != nil {
+		return nil, err
+	}
+	return key, plain.Close()
+}
+
+// CheckWritten checks the snapshot in f, which is encrypted unless key is nil.
+func CheckWritten(f *os.File, key age.Identity, meter *progress.Meter) (found datadir.Snapshot, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return found, err
+	}
+	content := io.NewSectionReader(f, 0, info.Size())
+	if key != nil {
+		if content, err = decrypt(content, []age.Identity{key}); err != nil {
+			return found, fmt.Errorf("the file %w", err)
+		}
+	}
+	found, err = checkSnapshot(content, meter)
+	found.Size = info.Size()
+	return found, err
+}
+
+// countingWriter adds the number of bytes written to total.
+type countingWriter struct {
+	io.Writer
+	total *atomic.Int64
+}
+
+func (c countingWriter) Write(b []byte) (int, error) {
+	n, err := c.Writer.Write(b)
+	c.total.Add(int64(n))
+	return n, err
+}
