@@ -12,7 +12,15 @@ var errFound = errors.New("found")
 // Each calls do for each key of a top level bucket, in order. Key and value are valid
 // only during the call. A missing bucket is not an error.
 func (f *File) Each(bucket string, do func(key, value []byte) error) error {
-	w := f.walker(maxBucket)
+	return f.walker(maxBucket).eachIn(bucket, do)
+}
+
+// Scan is like Each, for a bucket of any size.
+func (f *File) Scan(bucket string, do func(key, value []byte) error) error {
+	return f.walker(2*f.size+maxBucket).eachIn(bucket, do) // the budget pays for each page, and again for its values
+}
+
+func (w *walker) eachIn(bucket string, do func(key, value []byte) error) error {
 	top, found, err := w.find(bucket)
 	if !found || err != nil {
 		return err

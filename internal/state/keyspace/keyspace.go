@@ -1,0 +1,53 @@
+// Package keyspace reads keys from a database of etcd that no etcd is using, such as a snapshot. The file may be forged.
+package keyspace
+
+import (
+	"fmt"
+	"io"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/sttts/elastic-etcd/datadir/bolt"
+)
+
+// tombstoneSize is the size of the revision of a deletion, which has one byte more than that of a put (mvcc/revision.go).
+const tombstoneSize = 8 + 1 + 8 + 1
+
+// Read returns the current version of each key that match accepts. It reads all revisions, because the database has no
+// index of the keys.
+func Read(db io.ReaderAt, size int64, match func(key []byte) bool) (map[string]*mvccpb.KeyValue, error) {
+	file, err := bolt.Open(db, size)
+	if err != nil {
+		return nil, err
+	}
+	found := map[string]*mvccpb.KeyValue{}
+	err = file.Scan("key", func(revision, row []byte) error {
+		key := keyOf(row)
+		switch {
+		case len(key) == 0 || !match(key): // etcdutl raises the revision with an empty row
+			return nil
+		case len(revision) == tombstoneSize:
+			delete(found, string(key))
+			return nil
+		}
+		kv := &mvccpb.KeyValue{}
+		if err := proto.Unmarshal(row, kv); err != nil {
+			return fmt.Errorf("key %q: %w", key, err)
+		}
+		found[string(key)] = kv
+		return nil
+	})
+	return found, err
+}
+
+// keyOf returns the first field of an encoded mvccpb.KeyValue, without copying the value.
+func keyOf(row []byte) []byte {
+	field, _, n := protowire.ConsumeTag(row)
+	if n < 0 || field != 1 {
+		return nil
+	}
+	key, _ := protowire.ConsumeBytes(row[n:])
+	return key
+}
