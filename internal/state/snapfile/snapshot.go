@@ -91,9 +91,13 @@ func WriteText(w io.Writer, s Snapshot) error {
 	return err
 }
 
-var digestInName = regexp.MustCompile(`-[0-9a-f]{8}\.db\.age$`)
+var (
+	digestInName      = regexp.MustCompile(`-[0-9a-f]{8}\.db\.age$`)
+	compressionInName = regexp.MustCompile(`\.(?:gz|zst|zip)(\.age)?$`)
+)
 
-// ParseName parses the name of a snapshot's file or object.
+// ParseName parses the name of a snapshot's file or object, which may have been compressed since, before or after its encryption.
 func ParseName(name string) (snapshot.Name, bool) {
+	name = compressionInName.ReplaceAllString(name, "$1")
 	return snapshot.Parse(digestInName.ReplaceAllString(name, ".db.age"))
 }
