@@ -1,5 +1,8 @@
 // Package restore implements the command restore, which bootstraps a new cluster from a snapshot, on this host or, through
 // the bucket of a group, on one of its waiting hosts.
+//
+// Both take the same steps. Options.OpenSnapshot chooses, fetches and verifies the snapshot. Restore.Run prepares,
+// installs and confirms the restore.
 package restore
 
 import (
@@ -39,25 +42,44 @@ type Restore struct {
 }
 
 // Run decides whether the restore is safe, and performs it. It returns the last plan.
-func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err error) {
-	p, snap := &h.Settings.Policy, r.Snapshot
-	p.Restore, p.Former = restorePolicy(snap), snap.Listed
-	keys := joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys())
-	p.Restore.Signs = len(keys) > 0
-	for _, file := range r.Identities {
-		p.Restore.Flags += "--identity=" + format.ShellWord(file) + " "
+func (r Restore) Run(ctx context.Context, h *host.Host) (joiner.Plan, error) {
+	prep, err := r.prepare(h)
+	if err != nil {
+		return joiner.Plan{}, notRestored(err)
 	}
-	if r.FormerSecretFile != "" {
-		p.Restore.Flags += "--former-secret-file=" + format.ShellWord(r.FormerSecretFile) + " "
+	plan, err := h.Run(ctx, joiner.RunRestore) // decides, and archives the old data
+	if err != nil || plan.Step != joiner.StepEmit {
+		return plan, err
 	}
-	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
+	done, err := r.install(ctx, h, plan, prep)
+	if err != nil {
 		return plan, notRestored(err)
 	}
-	former := formerClusters(h, snap) // this reads the old data, so it must run before that is archived
-	if r.Replaces != 0 && !slices.Contains(former, r.Replaces) {
-		former = append(former, r.Replaces)
+	return r.confirm(h, plan, prep, done), nil
+}
+
+// preparation is what a restore learns from the snapshot and from this host's old data, before that is archived.
+type preparation struct {
+	former []joiner.ID // the clusters that the restore leaves behind
+	bump   int64       // the number of revisions to skip
+}
+
+// prepare reads the snapshot and the old data, and warns of what the restore would change. It writes nothing, so a run
+// without --yes shows the warnings too.
+func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
+	p, snap := &h.Settings.Policy, r.Snapshot
+	p.Restore, p.Former = restorePolicy(snap), snap.Listed
+	p.Restore.Signs = len(h.Settings.CAs.SuccessionKeys()) > 0
+	p.Restore.Flags = r.flagsToRead()
+	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
+		return prep, err
 	}
-	bump := r.bump(p.DataDir)
+	prep.former = formerClusters(h, snap)
+	if r.Replaces != 0 && !slices.Contains(prep.former, r.Replaces) {
+		prep.former = append(prep.former, r.Replaces)
+	}
+	prep.bump = r.bump(p.DataDir)
+
 	warnOfLostV2(h, snap)
 	if text := h.Settings.Next.Quota().Warning("the snapshot", snap.Size); text != "" {
 		h.Reporter.Log.Warn(text)
@@ -66,27 +88,42 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (plan joiner.Plan, err e
 	if text := twoSecretsWarning(h.Settings); text != "" {
 		h.Reporter.Log.Warn(text)
 	}
-	if plan, err = h.Run(ctx, joiner.RunRestore); err != nil || plan.Step != joiner.StepEmit {
-		return plan, err
-	}
+	return prep, nil
+}
+
+// install builds the data of the new cluster beside the data directory, and renames it into place.
+func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, prep preparation) (datadir.Finished, error) {
 	h.Reporter.Log.Info(plan.Text)
-	warnOfNewerEtcd(h, snap)
-	warnOfLongRevision(h, snap.Revision, bump)
-	r.Etcdutl.Owner = h.Settings.Next.Owner()
-	key, mark := joiner.RestoredFrom(former, snap.MemberIDs(), time.Now()) // a checked snapshot has members
-	if succession, succeeds := joiner.SuccessionOf(*p, h.Last, plan.Cluster); succeeds {
-		mark.Succession = keys.Sign(succession)
+	warnOfNewerEtcd(h, r.Snapshot)
+	warnOfLongRevision(h, r.Snapshot.Revision, prep.bump)
+
+	key, mark := joiner.RestoredFrom(prep.former, r.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
+	if succession, succeeds := joiner.SuccessionOf(h.Settings.Policy, h.Last, plan.Cluster); succeeds {
+		mark.Succession = joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys()).Sign(succession)
 	}
+	r.Etcdutl.Owner = h.Settings.Next.Owner()
 	if r.Confirm != nil {
 		r.Etcdutl.BeforePlace = func() error { return r.Confirm(plan) }
 	}
-	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, key, mark, bump)
-	if err != nil {
-		return plan, notRestored(err)
-	}
+	return r.Etcdutl.Restore(ctx, r.File, *plan.Config, key, mark, prep.bump)
+}
+
+// confirm records the restore on this host, and returns the plan that tells the operator what is left to do.
+func (r Restore) confirm(h *host.Host, plan joiner.Plan, prep preparation, done datadir.Finished) joiner.Plan {
 	h.RecordEtcd()
-	warnOfRestoredAlarms(h, done, bump, snap.Revision)
-	return joiner.Restored(*p, h.Last, plan), nil
+	warnOfRestoredAlarms(h, done, prep.bump, r.Snapshot.Revision)
+	return joiner.Restored(h.Settings.Policy, h.Last, plan)
+}
+
+// flagsToRead returns the flags with which a printed command can read the snapshot, each followed by a space.
+func (r Restore) flagsToRead() (flags string) {
+	for _, file := range r.Identities {
+		flags += "--identity=" + format.ShellWord(file) + " "
+	}
+	if r.FormerSecretFile != "" {
+		flags += "--former-secret-file=" + format.ShellWord(r.FormerSecretFile) + " "
+	}
+	return flags
 }
 
 // restorePolicy describes the snapshot for the decision, and picks a random token for the new
