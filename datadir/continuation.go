@@ -36,6 +36,7 @@ type continuation struct {
 	// key and value are the recovery marker.
 	key   string
 	value joiner.Recovered
+	edits revbump.Edits
 	// isRecovery is false in a restore, where etcdutl has already advanced the revision.
 	isRecovery    bool
 	now           time.Time
@@ -321,7 +322,7 @@ func (s *continuation) removeOthers() error {
 // restore drops it, because nothing else would clear it.
 func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.FinalChanges {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
-	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier })
+	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier || s.edits.Drops(a) })
 	mark, alarms := s.value, s.alarms
 	if s.isRecovery {
 		alarms = append(slices.Clip(alarms), barrier)
@@ -329,7 +330,8 @@ func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 			mark = mark.After(joiner.ParseRecovered(earlier))
 		}
 	}
-	return revbump.FinalChanges{Value: mark.Value(), Delete: []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}, Compact: shift.To, Alarms: alarms}
+	locks := []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}
+	return revbump.FinalChanges{Value: mark.Value(), Delete: locks, Edits: s.edits.Keys, Compact: shift.To, Alarms: alarms}
 }
 
 func (s *continuation) saveSnapshot() error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -63,6 +64,9 @@ func walStagingName(walDir string) string { return "." + filepath.Base(walDir) +
 // directory. The etcd user may own their parents, so a program should access them through the open files
 // that Dirs returns.
 type Site struct {
+	// Edits are the changes that Finish makes besides the recovery marker.
+	Edits revbump.Edits
+
 	data, wal *stagingDir // wal is nil if it is below the data directory
 	dataDir   string
 	walDir    string
@@ -210,6 +214,7 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 	defer p.close()
 	next, err := p.newContinuation(key, mark)
 	if err == nil {
+		next.edits = s.Edits
 		alarms, err = next.restore(reached)
 	}
 	if err == nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/sys/program"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -29,6 +30,7 @@ type Program struct {
 	path    string
 	version joiner.Version
 	Meter   *progress.Meter // shows the progress of Restore
+	Edits   revbump.Edits   // what Restore changes in the data before any client can read it
 	// BeforePlace, if set, is called when the restored data is complete in its temporary directory. An error discards it.
 	BeforePlace func() error
 }
@@ -91,6 +93,7 @@ func (u Program) Restore(
 		return done, err
 	}
 	defer site.Close()
+	site.Edits = u.Edits
 	data, wal := site.Dirs()
 	defer u.Meter.Start(restoreTask(snapshot, data))()
 	args := []string{"snapshot", "restore", "/proc/self/fd/3", "--data-dir=/proc/self/fd/4/data",

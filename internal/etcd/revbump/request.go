@@ -167,6 +167,7 @@ func (s *State) applyAlarm(action uint64, a Alarm) {
 type FinalChanges struct {
 	Value   string   // the new value of State.Key
 	Delete  []string // other keys to delete
+	Edits   []Edit   // further changes of keys
 	Compact int64    // the revision to compact to, or 0 for no compaction
 	Alarms  []Alarm  // the alarms that should be active afterwards
 }
@@ -180,9 +181,12 @@ func (s *State) Requests(c FinalChanges) (list [][]byte) {
 	if c.Compact != 0 {
 		list = append(list, request(requestCompaction, varintField(compactionRevision, uint64(c.Compact))))
 	}
-	txn := bytesField(txnSuccess, bytesField(opPut, slices.Concat(bytesField(1, []byte(s.Key)), bytesField(2, []byte(c.Value)))))
+	txn := Edit{Key: s.Key, Value: c.Value}.operation()
 	for _, key := range c.Delete {
-		txn = append(txn, bytesField(txnSuccess, bytesField(opDelete, bytesField(1, []byte(key))))...)
+		txn = append(txn, Edit{Key: key, Delete: true}.operation()...)
+	}
+	for _, e := range c.Edits {
+		txn = append(txn, e.operation()...)
 	}
 	list = append(list, request(requestTxn, txn))
 	for _, kind := range []uint64{NoSpace, Corrupt} { // before 3.6, only the kind that was raised last is enforced
