@@ -1,7 +1,6 @@
 package buckettoken
 
 import (
-	"encoding/json"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -30,8 +29,7 @@ type Marker struct {
 // Encode returns the next version of the marker, signed with each of the keys.
 func (m Marker) Encode(keys rollout.Keys) []byte {
 	m.Counter++
-	payload, _ := json.Marshal(m) // cannot fail: it has only strings and numbers
-	return rollout.Sign(keys, kindMarker, payload)
+	return rollout.SignJSON(keys, kindMarker, m)
 }
 
 // Heartbeat is the marker as it was found in the bucket.
@@ -46,19 +44,11 @@ type Heartbeat struct {
 // ParseMarker parses a marker that exists. One valid signature is enough, so that hosts agree at every stage of a rotation.
 func (r Ref) ParseMarker(keys rollout.Keys, stored []byte, age time.Duration) Heartbeat {
 	h := Heartbeat{Exists: true, Age: age}
-	var envelope struct{ Payload string }
-	var m Marker
-	if json.Unmarshal(stored, &envelope) != nil || json.Unmarshal([]byte(envelope.Payload), &m) != nil {
-		return h
-	}
+	m, err := rollout.VerifyJSON[Marker](keys, kindMarker, stored)
 	if m.Format != formatVersion || m.Token != r.URL || m.Origin == 0 {
 		return h
 	}
-	h.Marker, h.Verified = m, len(keys) == 0
-	for id, key := range keys {
-		_, err := rollout.Verify(rollout.Keys{id: key}, kindMarker, stored)
-		h.Verified = h.Verified || err == nil
-	}
+	h.Marker, h.Verified = m, err == nil || len(keys) == 0
 	return h
 }
 

@@ -11,13 +11,12 @@
 // other restore. It becomes done once the new cluster writes a heartbeat, which blocks them from then on. So no timeout
 // ever passes a restore to another host.
 //
-// The rules are pure functions. Package disaster executes them.
+// The rules are pure functions. Package restore executes them.
 package remoterestore
 
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -142,34 +141,24 @@ type Codec struct {
 // SignOffer returns the stored form of an offer.
 func (c Codec) SignOffer(o Offer) []byte {
 	o.Header = Header{format, c.Token}
-	payload, _ := json.Marshal(o) // cannot fail: it has only strings and numbers
-	return rollout.Sign(c.Keys, kindOffer, payload)
+	return rollout.SignJSON(c.Keys, kindOffer, o)
 }
 
 // SignRequest returns the stored form of a request.
 func (c Codec) SignRequest(r Request) []byte {
 	r.Header = Header{format, c.Token}
-	payload, _ := json.Marshal(r) // as above
-	return rollout.Sign(c.Keys, kindRequest, payload)
+	return rollout.SignJSON(c.Keys, kindRequest, r)
 }
 
 // Offer verifies and decodes an offer.
-func (c Codec) Offer(stored []byte) (o Offer, err error) {
-	payload, err := c.verify(kindOffer, stored)
-	if err == nil {
-		err = json.Unmarshal(payload, &o)
-	}
-	return o, err
-}
+func (c Codec) Offer(stored []byte) (Offer, error) { return verify[Offer](c, kindOffer, stored) }
 
 // Record verifies and decodes a request.
 func (c Codec) Record(stored []byte, age time.Duration) Record {
 	digest := sha256.Sum256(stored)
 	r := Record{Digest: hex.EncodeToString(digest[:]), Age: age}
-	payload, err := c.verify(kindRequest, stored)
-	if err == nil {
-		err = json.Unmarshal(payload, &r.Request)
-	}
+	var err error
+	r.Request, err = verify[Request](c, kindRequest, stored)
 	if err == nil && !slices.Contains([]State{Requested, Committed, Done, Failed, Withdrawn}, r.State) {
 		err = fmt.Errorf("it has the unknown state %q", r.State)
 	}
@@ -180,24 +169,16 @@ func (c Codec) Record(stored []byte, age time.Duration) Record {
 }
 
 // verify accepts a signature for any one of the keys, because a disaster can strike at every stage of a rotation.
-func (c Codec) verify(kind rollout.Kind, stored []byte) (payload []byte, err error) {
-	err = errors.New("it cannot be verified without the cluster's secret")
-	for _, id := range c.Keys.IDs() {
-		if payload, err = rollout.Verify(rollout.Keys{id: c.Keys[id]}, kind, stored); err == nil {
-			break
-		}
-	}
-	var h Header
-	if err == nil {
-		err = json.Unmarshal(payload, &h)
-	}
+// It checks the header first, because a later format may not decode.
+func verify[T Offer | Request](c Codec, kind rollout.Kind, stored []byte) (zero T, err error) {
+	h, err := rollout.VerifyJSON[Header](c.Keys, kind, stored)
 	switch {
 	case err != nil:
-		return nil, err
+		return zero, err
 	case h.Format != format:
-		return nil, fmt.Errorf("it has the format %d, which needs a later release of elastic-etcd", h.Format)
+		return zero, fmt.Errorf("it has the format %d, which needs a later release of elastic-etcd", h.Format)
 	case h.Token != c.Token:
-		return nil, errors.New("it was written for another token")
+		return zero, errors.New("it was written for another token")
 	}
-	return payload, nil
+	return rollout.VerifyJSON[T](c.Keys, kind, stored)
 }

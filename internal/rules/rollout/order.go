@@ -67,12 +67,12 @@ type Permit struct {
 }
 
 // Sign returns the signed form that is stored in etcd.
-func (o Order) Sign(keys Keys) []byte { return signJSON(keys, KindOrder, o) }
+func (o Order) Sign(keys Keys) []byte { return SignJSON(keys, KindOrder, o) }
 
 // VerifyOrder verifies and decodes the stored form. Along with an error, it returns the unverified content, which the
 // caller must use only for messages.
 func VerifyOrder(keys Keys, stored []byte) (Order, error) {
-	return verifyJSON[Order](keys, KindOrder, stored)
+	return verifyWithAll[Order](keys, KindOrder, stored)
 }
 
 // State is a host's progress with a task.
@@ -114,7 +114,7 @@ func (r Report) Sign(keys Keys) []byte {
 	if len(r.Why) > maxWhy {
 		r.Why = r.Why[:maxWhy] + "..."
 	}
-	return signJSON(keys, KindReport, r)
+	return SignJSON(keys, KindReport, r)
 }
 
 // VerifyReports returns the reports that answer o. The last argument maps etcd keys to their values. If a report is not
@@ -122,7 +122,7 @@ func (r Report) Sign(keys Keys) []byte {
 func VerifyReports(keys Keys, o Order, values map[string][]byte) map[joiner.ID]Report {
 	reports := map[joiner.ID]Report{}
 	for key, stored := range values {
-		r, err := verifyJSON[Report](keys, KindReport, stored)
+		r, err := verifyWithAll[Report](keys, KindReport, stored)
 		if key != ReportKey(r.Member) || r.Serial == "" || r.Serial != o.Serial {
 			continue
 		}
@@ -147,11 +147,11 @@ type Unfinished struct {
 }
 
 // Sign returns the signed form that is stored in etcd.
-func (u Unfinished) Sign(keys Keys) []byte { return signJSON(keys, KindUnfinished, u) }
+func (u Unfinished) Sign(keys Keys) []byte { return SignJSON(keys, KindUnfinished, u) }
 
 // VerifyUnfinished verifies and decodes the stored form. It returns the zero value if that is invalid.
 func VerifyUnfinished(keys Keys, stored []byte) Unfinished {
-	u, err := verifyJSON[Unfinished](keys, KindUnfinished, stored)
+	u, err := verifyWithAll[Unfinished](keys, KindUnfinished, stored)
 	if err != nil {
 		return Unfinished{}
 	}

@@ -1,7 +1,7 @@
 package rollout
 
 import (
-	"encoding/json"
+	"errors"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -31,8 +31,7 @@ func ReadinessKey(member joiner.ID) string { return ReadinessPrefix + member.Str
 
 // Sign returns the signed form that is stored in etcd.
 func (s Statement) Sign(keys Keys) []byte {
-	payload, _ := json.Marshal(s) // cannot fail: it has only strings, numbers and the current time
-	return Sign(keys, KindReadiness, payload)
+	return SignJSON(keys, KindReadiness, s)
 }
 
 // VerifyStatement verifies and decodes a stored Statement. It returns the zero value unless the statement is unexpired,
@@ -42,14 +41,8 @@ func (s Statement) Sign(keys Keys) []byte {
 // host without a secret verifies no signature, because in such a cluster anyone who can write the key can also remove
 // members.
 func VerifyStatement(keys Keys, cluster joiner.ID, m joiner.Member, stored []byte, now time.Time) Statement {
-	signed := len(keys) == 0
-	for id, key := range keys {
-		_, err := Verify(Keys{id: key}, KindReadiness, stored)
-		signed = signed || err == nil
-	}
-	var s Statement
-	e, err := parseEnvelope(stored)
-	if !signed || err != nil || json.Unmarshal([]byte(e.Payload), &s) != nil {
+	s, err := VerifyJSON[Statement](keys, KindReadiness, stored)
+	if err != nil && !errors.Is(err, errNoSecret) {
 		return Statement{}
 	}
 	isAboutMember := s.Cluster == cluster && s.Member == m.ID && s.Etcd == m.Details.Version

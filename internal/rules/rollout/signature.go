@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -33,6 +34,11 @@ const (
 // maxSigned limits the size of a stored value, because anyone with write access to its key can forge it.
 const maxSigned = 16 << 10 // bytes
 
+var (
+	errMalformed = errors.New("it was not written by elastic-etcd")
+	errNoSecret  = errors.New("it cannot be verified without the cluster's secret")
+)
+
 // envelope is the stored format, which docs/trust.md specifies.
 type envelope struct {
 	Payload    string            `json:"payload"`
@@ -63,7 +69,7 @@ func Verify(keys Keys, kind Kind, stored []byte) (payload []byte, err error) {
 		return nil, err
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("it cannot be verified without the cluster's secret")
+		return nil, errNoSecret
 	}
 	for _, id := range keys.IDs() {
 		if !hmac.Equal([]byte(e.Signatures[id]), []byte(signature(keys[id], kind, e.Payload))) {
@@ -76,7 +82,7 @@ func Verify(keys Keys, kind Kind, stored []byte) (payload []byte, err error) {
 
 func parseEnvelope(stored []byte) (e envelope, err error) {
 	if len(stored) > maxSigned || json.Unmarshal(stored, &e) != nil || e.Payload == "" {
-		return envelope{}, errors.New("it was not written by elastic-etcd")
+		return envelope{}, errMalformed
 	}
 	return e, nil
 }
@@ -101,21 +107,34 @@ func isSecretID(text string) bool {
 	return len(text) == 8 && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// signJSON encodes a value as JSON, and signs it.
-func signJSON[T Order | Report | Unfinished](keys Keys, kind Kind, value T) []byte {
-	payload, _ := json.Marshal(value) // cannot fail: it has only strings, numbers and the current time
+// SignJSON encodes a value as JSON, and signs it. T must be a type that always encodes.
+func SignJSON[T any](keys Keys, kind Kind, value T) []byte {
+	payload, _ := json.Marshal(value) // cannot fail: the stored formats have only strings, numbers and recent times
 	return Sign(keys, kind, payload)
 }
 
-// verifyJSON verifies and decodes a value. It returns the decoded content even if a signature is invalid.
-func verifyJSON[T Order | Report | Unfinished](keys Keys, kind Kind, stored []byte) (value T, err error) {
+// VerifyJSON decodes a value, and returns an error unless it has a valid signature for at least one of the keys. That
+// suits values that must stay valid at every stage of a rotation.
+//
+// With the error, it returns what the value claims, which is unverified, or the zero value if it cannot be decoded.
+func VerifyJSON[T any](keys Keys, kind Kind, stored []byte) (T, error) {
+	var value, zero T
 	e, err := parseEnvelope(stored)
-	if err != nil {
-		return value, err
+	if err != nil || json.Unmarshal([]byte(e.Payload), &value) != nil {
+		return zero, errMalformed
 	}
-	malformed := json.Unmarshal([]byte(e.Payload), &value)
-	if _, err := Verify(keys, kind, stored); err != nil {
-		return value, err
+	err = errNoSecret
+	for _, id := range keys.IDs() {
+		if _, err = Verify(Keys{id: keys[id]}, kind, stored); err == nil {
+			break
+		}
 	}
-	return value, malformed
+	return value, err
+}
+
+// verifyWithAll is like VerifyJSON, but needs a signature for every key, as Verify does.
+func verifyWithAll[T Order | Report | Unfinished](keys Keys, kind Kind, stored []byte) (T, error) {
+	value, malformed := VerifyJSON[T](keys, kind, stored)
+	_, err := Verify(keys, kind, stored)
+	return value, cmp.Or(err, malformed)
 }

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"encoding/json"
 	"fmt"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -20,8 +19,7 @@ type size struct {
 
 // SignSize returns the signed value of joiner.SizeKey.
 func SignSize(keys Keys, cluster joiner.ID, members int) []byte {
-	payload, _ := json.Marshal(size{cluster, members}) // cannot fail: it has only numbers
-	return Sign(keys, KindSize, payload)
+	return SignJSON(keys, KindSize, size{cluster, members})
 }
 
 // VerifySize verifies and decodes the value of joiner.SizeKey.
@@ -31,21 +29,13 @@ func SignSize(keys Keys, cluster joiner.ID, members int) []byte {
 // therefore set the size, but only while that secret is still in the file. During that time they could also remove
 // members.
 func VerifySize(keys Keys, cluster joiner.ID, stored []byte) joiner.Resized {
-	var payload []byte
-	var signatureErr error
-	for _, id := range keys.IDs() {
-		if verified, err := Verify(Keys{id: keys[id]}, KindSize, stored); err == nil {
-			payload = verified
-		} else {
-			signatureErr = err
-		}
-	}
-	var s size
-	malformed := json.Unmarshal(payload, &s)
+	s, err := VerifyJSON[size](keys, KindSize, stored)
+	_, signatureErr := Verify(keys, KindSize, stored)
+	isSignatureAtFault := signatureErr != nil && len(keys) > 0
 	switch {
-	case payload == nil && signatureErr != nil:
-		return joiner.Resized{SizeIgnored: signatureErr.Error()}
-	case malformed != nil || s.Size < 1 || s.Size > MaxSize:
+	case err != nil && isSignatureAtFault:
+		return joiner.Resized{SizeIgnored: err.Error()}
+	case err != nil || s.Size < 1 || s.Size > MaxSize:
 		return joiner.Resized{SizeIgnored: "this elastic-etcd cannot read it"}
 	case s.Cluster != cluster:
 		return joiner.Resized{SizeIgnored: fmt.Sprintf("the size %d was set for cluster %s, probably before a restore", s.Size, s.Cluster)}

@@ -1,7 +1,6 @@
 package rotation
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -43,9 +42,8 @@ func VerifyRetiring(cas secret.CAs, stored []byte) secret.Dropped {
 func verifyEntries(cas secret.CAs, stored []byte, entriesOf func(record) secret.Dropped) secret.Dropped {
 	keys := cas.RolloutKeys()
 	for _, ca := range cas {
-		var r record
-		payload, err := rollout.Verify(rollout.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
-		if err == nil && json.Unmarshal(payload, &r) == nil && !r.Dropped.HasID(ca.ID) && !entriesOf(r).HasID(ca.ID) {
+		r, err := rollout.VerifyJSON[record](rollout.Keys{ca.ID: keys[ca.ID]}, kindDropped, stored)
+		if err == nil && !r.Dropped.HasID(ca.ID) && !entriesOf(r).HasID(ca.ID) {
 			return signedEntries(entriesOf(r))
 		}
 	}
@@ -63,8 +61,7 @@ func SignDropped(cas secret.CAs, d secret.Dropped, retiring ...secret.Revocation
 	if len(d)+len(retiring) == 0 {
 		return nil
 	}
-	payload, _ := json.Marshal(record{d[max(0, len(d)-maxRecorded):], retiring}) // cannot fail: it has only strings and bytes
-	return rollout.Sign(cas.RolloutKeys(), kindDropped, payload)
+	return rollout.SignJSON(cas.RolloutKeys(), kindDropped, record{d[max(0, len(d)-maxRecorded):], retiring})
 }
 
 // Unrecorded returns the known entries that are missing from the cluster's record, and that can be added to it.
