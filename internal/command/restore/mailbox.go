@@ -1,16 +1,12 @@
 package restore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"slices"
 	"time"
-
-	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
@@ -20,7 +16,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Mailbox has the objects in a token's bucket through which hosts and an operator arrange a restore.
@@ -124,46 +119,4 @@ func answeringMember(ctx context.Context, h *host.Host) (string, error) {
 		}
 	}
 	return at, err
-}
-
-// Describe says that the group waits for a restore, or that one is under way. Otherwise it returns "", also if the bucket
-// does not answer in time.
-func (m *Mailbox) Describe(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	r, life, err := m.read(ctx)
-	if err != nil || life.Sign() != "" {
-		return ""
-	}
-	if r.IsOpen() {
-		return fmt.Sprintf("the restore of the snapshot %q was requested on host %q, and has not finished", r.Snapshot.Name, r.Host.Name)
-	}
-	offers, _ := m.Offers(ctx, remoterestore.OfferTTL)
-	if len(offers) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("the group waits for a restore: no member is running, and %s no data", format.Count(len(offers), "new host has", "new hosts have"))
-}
-
-// wrapFileKey encrypts the key of one snapshot to the recipient of an offer.
-func wrapFileKey(fileKey []byte, recipient string) ([]byte, error) {
-	to, err := age.ParseHybridRecipient(recipient)
-	if err != nil {
-		return nil, fmt.Errorf("the offer has no valid public key: %w", err)
-	}
-	wrapped, err := age.EncryptReader(bytes.NewReader(fileKey), to)
-	if err != nil {
-		return nil, err
-	}
-	return io.ReadAll(wrapped)
-}
-
-// unwrapFileKey returns an identity that decrypts the snapshot of a request, and no other.
-func unwrapFileKey(wrapped []byte, own age.Identity) (age.Identity, error) {
-	plain, err := age.Decrypt(bytes.NewReader(wrapped), own)
-	if err != nil {
-		return nil, fmt.Errorf("decrypt the key in the request: %w", err)
-	}
-	fileKey, err := io.ReadAll(plain)
-	return age.NewInjectedFileKeyIdentity(fileKey), err
 }
