@@ -155,7 +155,7 @@ func (s Store) saveFrom(
 	if err != nil {
 		return saved, stream.Member, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err))
 	}
-	saved, err = keepSnapshot(dir, f, snapshot.Name{Cluster: cluster, Revision: found.Revision, Encrypted: key != nil}, found, s.Keep)
+	saved, err = keepSnapshot(dir, f, snapshot.Name{Cluster: cluster, Revision: found.Revision, Encrypted: key != nil}, found.Snapshot, s.Keep)
 	return saved, stream.Member, err
 }
 

@@ -30,21 +30,27 @@ func Write(stream io.WriterTo, size int64, f io.Writer, to []age.Recipient, mete
 	return key, plain.Close()
 }
 
+// Written is a snapshot that has been read back and checked.
+type Written struct {
+	datadir.Snapshot
+	Plain *io.SectionReader // is decrypted as it is read
+}
+
 // CheckWritten checks the snapshot in f, which is encrypted unless key is nil.
-func CheckWritten(f *os.File, key age.Identity, meter *progress.Meter) (found datadir.Snapshot, err error) {
+func CheckWritten(f *os.File, key age.Identity, meter *progress.Meter) (w Written, err error) {
 	info, err := f.Stat()
 	if err != nil {
-		return found, err
+		return w, err
 	}
-	content := io.NewSectionReader(f, 0, info.Size())
+	w.Plain = io.NewSectionReader(f, 0, info.Size())
 	if key != nil {
-		if content, err = decrypt(content, []age.Identity{key}); err != nil {
-			return found, fmt.Errorf("the file %w", err)
+		if w.Plain, err = decrypt(w.Plain, []age.Identity{key}); err != nil {
+			return w, fmt.Errorf("the file %w", err)
 		}
 	}
-	found, err = checkSnapshot(content, meter)
-	found.Size = info.Size()
-	return found, err
+	w.Snapshot, err = checkSnapshot(w.Plain, meter)
+	w.Size = info.Size()
+	return w, err
 }
 
 // countingWriter adds the number of bytes written to total.
