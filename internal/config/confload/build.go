@@ -128,11 +128,15 @@ func (c completed) withDerived(s settings.Settings) settings.Settings {
 // withKnownDataDir drops the default data dir if systemd could not confirm that the unit sets no
 // other. If the host should have a data dir and none is known, it records why.
 func (c completed) withKnownDataDir(s settings.Settings) settings.Settings {
-	if c.Unit.QueryFailed && c.options.DataDir == "" {
+	unitIsGone := c.Unit.Manager != nil && !c.Unit.Unit.Loaded
+	unitIsUnknown := c.Unit.QueryFailed || unitIsGone
+	if unitIsUnknown && c.options.DataDir == "" {
 		s.Policy.DataDir = ""
 	}
 	switch {
 	case s.Policy.DataDir != "" || !s.Policy.Announces:
+	case unitIsGone:
+		s.NoDataDir = "its location is unknown, because " + c.Unit.Name + " is missing or masked: run elastic-etcd check-config, or give --data-dir"
 	case c.Unit.QueryFailed:
 		s.NoDataDir = "systemd could not be asked for its location: run this command with sudo, or give --data-dir"
 	default:
