@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
@@ -123,7 +124,13 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target) (Facts, joine
 	defer cancel()
 	past := make(chan healthlog.History, 1)
 	go func() { past <- h.Health().Read(ctx, o) }()
-	f := Facts{Disk: o.Disk, Present: risk.Gather(ctx, h, t, o)}
+	f := Facts{Disk: o.Disk}
+	var reads sync.WaitGroup
+	if s, _ := joiner.StatusOf(h.Settings.Policy, o); s.Quorum && s.Cluster.API == "v3" {
+		reads.Go(func() { f.Markers = readMarkers(ctx, h.Store(s.Cluster.ID)) })
+	}
+	f.Present = risk.Gather(ctx, h, t, o)
+	reads.Wait()
 	deadline, _ := ctx.Deadline()
 	select {
 	case f.Past = <-past:

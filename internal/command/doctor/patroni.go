@@ -19,7 +19,13 @@ type Failover struct {
 	patroni.Promotion
 	Cluster    string  // the key prefix of the Patroni cluster in etcd
 	precededBy eventID // the outage or incident that preceded the promotion, if any
+	// followsRestore is set for the first promotion after a restore or a recovery. changesNode is set if the promotion
+	// before it is known to be that of another node.
+	followsRestore, changesNode bool
 }
+
+// mayBeSamePrimary reports whether nothing suggests more than that the primary resumed after a restore or a recovery.
+func (f Failover) mayBeSamePrimary() bool { return f.followsRestore && !f.changesNode }
 
 // eventID identifies an incident or an outage. For an outage, only time is set.
 type eventID struct {
@@ -30,20 +36,25 @@ type eventID struct {
 
 func idOf(i incident.Incident) eventID { return eventID{i.Time.UnixNano(), i.Member.ID, i.Cause} }
 
-// IsExplained reports whether the failover followed an outage, or an incident that may have caused it.
-func (f Failover) IsExplained() bool { return f.precededBy != eventID{} }
+// IsExplained reports whether the failover followed an outage, a restore, or an incident that may have caused it.
+func (f Failover) IsExplained() bool { return f.followsRestore || f.precededBy != eventID{} }
 
 func (f Failover) text(now time.Time) string {
 	return fmt.Sprintf("%.100s: Patroni promoted %.80s at %s", f.Cluster, cmp.Or(f.Node, "a node"), formatTime(f.Time, now))
 }
 
 // failovers returns the promotions in a period, the oldest first.
-func failovers(clusters []patroni.Cluster, in incident.Period, a incident.Analysis) (all []Failover) {
+func failovers(clusters []patroni.Cluster, in incident.Period, a incident.Analysis, markers Markers) (all []Failover) {
 	for _, c := range clusters {
+		var previous patroni.Promotion
 		for _, p := range c.Promotions {
 			if in.Touches(incident.Period{From: p.Time.Add(-clockTolerance), To: p.Time}) {
-				all = append(all, Failover{p, c.Dir, precedingEvent(p.Time, c.Timeouts, a)})
+				all = append(all, Failover{
+					Promotion: p, Cluster: c.Dir, precededBy: precedingEvent(p.Time, c.Timeouts, a),
+					followsRestore: markers.precede(p, previous), changesNode: previous.Node != "" && previous.Node != p.Node,
+				})
 			}
+			previous = p
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Failover) int { return a.Time.Compare(b.Time) })

@@ -24,6 +24,7 @@ type Facts struct {
 	Disk              joiner.Disk
 	Host              Host
 	Past              healthlog.History
+	Markers           Markers
 	// Present is the current state. Its status lists no members if none answered.
 	Present risk.Facts
 }
@@ -44,6 +45,7 @@ type Report struct {
 	Members         []incident.Member
 	Voters, Healthy int
 	History         History
+	Restored        time.Time // of the last restore, or zero
 	Outages         []Outage
 	Failovers       []Failover
 	// Planned lists the planned events that caused no outage. Incidents lists all other events.
@@ -72,9 +74,13 @@ const leadTime = 5 * time.Minute
 
 // New analyzes the facts and returns the report.
 func New(f Facts) Report {
+	recovery := f.Markers.Recovery
+	if ahead := f.Present.ClockAhead[recovery.Member]; ahead.Abs() > clockTolerance {
+		recovery.Time = recovery.Time.Add(-ahead)
+	}
 	return assemble(f, incident.Analyze(incident.Input{
 		Spans: toLocalClock(f.Past.Spans, f.Present.ClockAhead), Members: f.Present.Status.Cluster.Members, Unit: f.Present.Unit,
-		Window: incident.Period{From: f.Since.Add(-leadTime), To: f.Until}, Now: f.Now,
+		Window: incident.Period{From: f.Since.Add(-leadTime), To: f.Until}, Now: f.Now, Recovery: recovery,
 	}))
 }
 
@@ -92,7 +98,8 @@ func assemble(f Facts, a incident.Analysis) Report {
 	for _, m := range members {
 		r.Members = append(r.Members, incident.Member{ID: m.ID, Name: m.Name})
 	}
-	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a)
+	r.Restored = f.Markers.Restored
+	r.Failovers = failovers(f.Present.Patroni, incident.Period{From: r.Since, To: r.Until}, a, f.Markers)
 	r.addEvents(a, newPatroniImpact(f.Present, r.Failovers))
 	r.QuorumLost, r.SamplesPending = f.Present.QuorumLost(), r.awaitsSamples(f.Present)
 	return r

@@ -21,6 +21,7 @@ func (r Report) summary() []string {
 		lines = append(lines, "etcd is down now: it has no quorum, so it accepts no writes. The risks below say what to do.")
 	}
 	lines = append(lines, r.outageSummary(), r.failoverSummary())
+	lines = append(lines, r.restoreSummary()...)
 	if !r.Quorum {
 		lines = append(lines, r.stateText())
 	}
@@ -66,13 +67,15 @@ func (r Report) failoverSummary() string {
 	if slices.ContainsFunc(r.Failovers, func(f Failover) bool { return !f.IsExplained() }) {
 		verb = "failed over or was switched over"
 	}
-	switch n := len(r.Failovers); {
+	failovers := slices.DeleteFunc(slices.Clone(r.Failovers), Failover.mayBeSamePrimary)
+	switch n := len(failovers); {
 	case n == 1:
-		return fmt.Sprintf("Patroni %s once, at %s.", verb, formatTime(r.Failovers[0].Time, r.Now))
+		return fmt.Sprintf("Patroni %s once, at %s.", verb, formatTime(failovers[0].Time, r.Now))
 	case n > 1:
-		return fmt.Sprintf("Patroni %s %d times, most recently at %s.", verb, n, formatTime(r.Failovers[n-1].Time, r.Now))
+		return fmt.Sprintf("Patroni %s %d times, most recently at %s.", verb, n, formatTime(failovers[n-1].Time, r.Now))
 	case r.PatroniUnread:
 		return "It is unknown whether Patroni failed over, because some of its keys could not be read."
+	case len(r.Failovers) > 0: // restoreSummary reports them
 	case r.HasPatroni:
 		return "Patroni has recorded no failover in that period."
 	case !r.Quorum:

@@ -27,6 +27,8 @@ type Input struct {
 	Spans []Span
 	// Members are the current members. The list is empty if they are unknown.
 	Members []joiner.Member
+	// Recovery is the marker of the cluster's last recovery, or the zero value.
+	Recovery joiner.Recovered
 	// Unit is etcd's systemd unit, for the commands in remedies. It is empty if none is known.
 	Unit string
 	// Window selects the results. A zero From or To means no limit.
@@ -60,8 +62,14 @@ func Analyze(in Input) (result Analysis) {
 		beginsEarlyEnough := in.Window.To.IsZero() || !p.From.After(in.Window.To)
 		return endsLateEnough && beginsEarlyEnough
 	}
+	untilRecovery, recovered := a.recoveryOutage()
+	if recovered && inWindow(untilRecovery.Period, false) {
+		a.explainRecovery(&untilRecovery)
+		result.Outages = append(result.Outages, untilRecovery)
+	}
 	for _, o := range a.findOutages() {
-		if inWindow(o.Period, o.Ongoing) {
+		isReported := recovered && o.Touches(untilRecovery.Period) && len(o.Causes) == 0 && !o.Ongoing
+		if inWindow(o.Period, o.Ongoing) && !isReported {
 			a.explainOutage(&o)
 			result.Outages = append(result.Outages, o)
 		}
@@ -71,6 +79,7 @@ func Analyze(in Input) (result Analysis) {
 			result.Incidents = append(result.Incidents, a.withCommand(f.Incident))
 		}
 	}
+	slices.SortStableFunc(result.Outages, func(a, b Outage) int { return a.From.Compare(b.From) })
 	slices.SortStableFunc(result.Incidents, func(a, b Incident) int { return a.Time.Compare(b.Time) })
 	result.Crashing = slices.DeleteFunc(a.membersWithSpans(), func(id joiner.ID) bool { return !a.isCrashing(id) })
 	return result

@@ -95,6 +95,8 @@ func (f *finding) explains(o Outage) bool {
 		return false
 	case f.Exact && f.Time.After(o.To):
 		return false
+	case f.exited && f.Cause.IsPlanned() && f.beganAfterOnset(o): // as the stop for a recovery or a restore does
+		return false
 	case f.exited:
 		return f.restartedAt.IsZero() || f.restartedAt.After(o.From.Add(-time.Second))
 	case f.Cause == LostLink || f.Cause == Overload:
@@ -109,6 +111,15 @@ func (f *finding) explains(o Outage) bool {
 		return f.Lasted == 0 || f.Ongoing || f.Lasted >= o.AtLeast/2
 	}
 	return f.Lasted >= max(o.AtLeast/2, time.Second)
+}
+
+// beganAfterOnset reports whether an outage had certainly lasted for a while when the finding began.
+func (f *finding) beganAfterOnset(o Outage) bool {
+	began := f.Window.From
+	if f.Exact {
+		began = f.Time
+	}
+	return began.Sub(o.To.Add(-o.AtLeast)) > minOutage
 }
 
 // pluralSummaries has the summary for a cause that affected several members at the same time.
