@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v3"
 
@@ -24,7 +26,7 @@ import (
 type recoverCmd struct {
 	*app
 	out, lost, confirm string
-	fromLearner        bool
+	fromLearner, yes   bool
 }
 
 func recoverCommand(a *app) *cli.Command {
@@ -32,20 +34,77 @@ func recoverCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "recover",
 		Usage:     "most members are lost: rebuild the cluster from a surviving member's data",
-		UsageText: "elastic-etcd recover COMMAND [options]",
+		UsageText: "elastic-etcd recover --lost NAMES [--yes] [--unit UNIT] " + help.GlobalOptions + "\nelastic-etcd recover COMMAND [options]",
 		Description: `Use this only if a majority of the members is permanently lost. If their hosts are merely down,
-start them instead, and no data is lost.
+start them instead, and no data is lost. In an auto-scaling group, first suspend the replacement
+of hosts.
 
-In an auto-scaling group, first suspend the replacement of hosts. Stop etcd on all hosts. Run
-recover collect on every host whose disk is readable, and copy the resulting files to one host.
-There, run recover plan, which tells you what is lost and what to do next.
+If one member survives, run recover --lost on its host. It shows the plan and asks. Then it stops
+etcd, copies the data, starts etcd as a single-member cluster, and checks that a write succeeds.
+It never stops an etcd that has a quorum. If it is interrupted, run it again.
+
+If several members survive, stop etcd on all hosts. Run recover collect on each, and copy the
+files to one host. There, run recover plan, which finds the newest data and says what to do next.
 
 EXAMPLE, if n2 and n3 are permanently lost:
-   elastic-etcd recover collect --out=n1.json
-   elastic-etcd recover plan --lost=n2,n3 n1.json`,
+   elastic-etcd recover --lost=n2,n3`,
+		Flags: []cli.Flag{
+			cmd.lostFlag(), cmd.learnerFlag(),
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Local: true, Usage: "do not ask for consent"},
+			notInherited(cmd.flags.unit()), notInherited(cmd.flags.config()),
+		},
 		Commands: []*cli.Command{cmd.collectCommand(), cmd.planCommand(), cmd.applyCommand(), cmd.verifyCommand()},
-		Action:   needsCommand,
+		Before:   rejectFlagsBeforeSubcommand,
+		Action:   withoutArguments(cmd.loader.withWholeConfig(cmd.fromThisHost)),
 	}
+}
+
+// rejectFlagsBeforeSubcommand refuses "recover --unit=UNIT apply", where the default of apply would silently replace the unit.
+func rejectFlagsBeforeSubcommand(ctx context.Context, c *cli.Command) (context.Context, error) {
+	sub, args := c.Args().First(), c.Root().Args().Slice()
+	if c.Command(sub) == nil {
+		return ctx, nil
+	}
+	for _, arg := range args[:max(slices.Index(args, sub), 0)] {
+		flag, _, _ := strings.Cut(arg, "=")
+		if slices.ContainsFunc(help.FlagNames(c.Flags), func(name string) bool { return isFlag(flag, name) }) {
+			return ctx, exit.Usagef("%s cannot come before %s (see %s %s --help)", flag, sub, c.FullName(), sub)
+		}
+	}
+	return ctx, nil
+}
+
+// notInherited keeps the subcommands from inheriting a string flag.
+func notInherited(f cli.Flag) cli.Flag {
+	f.(*cli.StringFlag).Local = true
+	return f
+}
+
+func (cmd *recoverCmd) lostFlag() cli.Flag {
+	return &cli.StringFlag{Name: "lost", Destination: &cmd.lost, Local: true,
+		Usage: "comma-separated `names` or IDs of the members whose data is permanently lost"}
+}
+
+func (cmd *recoverCmd) learnerFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Local: true, Usage: "allow recovery from a learner if it has the newest data"}
+}
+
+func (cmd *recoverCmd) declared() recovery.Options {
+	return recovery.Options{Lost: settings.SplitList(cmd.lost), Learner: cmd.fromLearner}
+}
+
+func (cmd *recoverCmd) fromThisHost(ctx context.Context, _ *cli.Command) error {
+	if len(cmd.declared().Lost) == 0 {
+		return exit.Usagef("elastic-etcd recover needs --lost=NAMES, with the lost members as elastic-etcd status names them; " +
+			"if several members survive, it needs a command: collect, plan, apply or verify")
+	}
+	return cmd.runRecovery(ctx, recovery.Plan{}, func(ctx context.Context, r *recover.Recovery) error {
+		result, err := r.RunAsSoleSurvivor(ctx, cmd.declared(), (&restoreCmd{app: cmd.app, yes: cmd.yes}).askForConsent)
+		if err != nil {
+			return err
+		}
+		return cmd.term.deliver("the result", []byte(result+"\n"))
+	})
 }
 
 // refuseRecovery logs why a recover command refuses to continue, and returns an error with the exit
@@ -120,8 +179,7 @@ EXAMPLE:
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
 		Flags: []cli.Flag{
 			cmd.flags.format(),
-			&cli.StringFlag{Name: "lost", Destination: &cmd.lost, Usage: "comma-separated `names` or IDs of the members whose data is permanently lost"},
-			&cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Usage: "allow recovery from a learner if it has the newest data"},
+			cmd.lostFlag(), cmd.learnerFlag(),
 			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write the plan to this `file` (default: recovery-ID.json, or standard output with -o json)"},
 		},
 		Action: cmd.plan,
@@ -137,7 +195,7 @@ func (cmd *recoverCmd) plan(_ context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	plan, err := recovery.Choose(survivors, recovery.Options{Lost: settings.SplitList(cmd.lost), Learner: cmd.fromLearner})
+	plan, err := recovery.Choose(survivors, cmd.declared())
 	var refused *recovery.Refusal
 	switch {
 	case errors.As(err, &refused):
@@ -209,7 +267,7 @@ func (cmd *recoverCmd) apply(ctx context.Context, r *recover.Recovery) error {
 	return err
 }
 
-// withRecovery wraps an action that takes a plan file, and reports the action's refusal.
+// withRecovery wraps an action that takes a plan file.
 func (cmd *recoverCmd) withRecovery(action func(context.Context, *recover.Recovery) error) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
 		if c.Args().Len() != 1 {
@@ -219,20 +277,25 @@ func (cmd *recoverCmd) withRecovery(action func(context.Context, *recover.Recove
 		if err != nil {
 			return err
 		}
-		h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
-			s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
-		}))
-		if err != nil {
-			return err
-		}
-		r := recover.NewRecovery(h, t, cmd.loader.hostConfig, plan)
-		defer r.Close() // closes h and t
-		err = action(ctx, r)
-		if refused, is := errors.AsType[*recovery.Refusal](err); is {
-			return cmd.refuseRecovery(*refused)
-		}
+		return cmd.runRecovery(ctx, plan, action)
+	}
+}
+
+// runRecovery connects to this host, runs the action, and reports its refusal.
+func (cmd *recoverCmd) runRecovery(ctx context.Context, plan recovery.Plan, action func(context.Context, *recover.Recovery) error) error {
+	h, t, _, err := cmd.hosts.connect(ctx, cmd.resolver.asNextStart(func(s *settings.Settings) {
+		s.Etcd = etcdbin.Source{Given: true} // the version of etcd is checked later, when etcd starts
+	}))
+	if err != nil {
 		return err
 	}
+	r := recover.NewRecovery(h, t, cmd.loader.hostConfig, plan)
+	defer r.Close() // closes h and t
+	err = action(ctx, r)
+	if refused, is := errors.AsType[*recovery.Refusal](err); is {
+		return cmd.refuseRecovery(*refused)
+	}
+	return err
 }
 
 func (cmd *recoverCmd) verifyCommand() *cli.Command {

@@ -135,9 +135,17 @@ func setHost(t *testing.T, file, host string) {
 	}
 }
 
-func TestRecoverAlone(t *testing.T) {
-	if code, _, stderr := elastic(t, nil, "recover"); code != 2 || !strings.Contains(stderr, "elastic-etcd recover needs a command: collect or plan") {
-		t.Errorf("exit code %d, %s", code, stderr)
+func TestRecoverUsage(t *testing.T) {
+	for args, says := range map[string]string{
+		"recover":                                "needs --lost=NAMES",
+		"recover --lost=, --yes":                 "needs --lost=NAMES",
+		"recover --lost=n2 n3":                   `"n3" is not a command`,
+		"recover --unit=a.service apply my.json": "--unit cannot come before apply",
+		"recover apply --yes my.json":            "there is no flag --yes",
+	} {
+		if code, _, stderr := elastic(t, nil, strings.Fields(args)...); code != 2 || !strings.Contains(stderr, says) {
+			t.Errorf("%s: exit code %d, %s", args, code, stderr)
+		}
 	}
 }
 

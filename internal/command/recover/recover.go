@@ -24,18 +24,25 @@ import (
 // Recovery executes a recovery plan on this host.
 type Recovery struct {
 	*host.Host
-	target *etcdunit.Target
-	config *conffile.Config // nil if this host has no configuration
-	plan   recovery.Plan
-	seen   recovery.Host   // the latest observation
-	logged map[string]bool // the messages that have been logged, so that they are not repeated
-	alarms []string        // advice about the alarms of the recovered cluster
+	target  *etcdunit.Target
+	config  *conffile.Config // nil if this host has no configuration
+	markers markers
+	plan    recovery.Plan
+	seen    recovery.Host   // the latest observation
+	logged  map[string]bool // the messages that have been logged, so that they are not repeated
+	alarms  []string        // advice about the alarms of the recovered cluster
+}
+
+// markers reads and writes the recovery marker of a cluster.
+type markers interface {
+	Marked(ctx context.Context, cluster joiner.ID) (*joiner.Recovered, error)
+	MarkRecovered(ctx context.Context, cluster joiner.ID, r joiner.Recovered) error
 }
 
 // NewRecovery returns a Recovery that owns h and t: its Close closes both. config is nil if the
-// host has no configuration.
+// host has no configuration. RunAsSoleSurvivor needs no plan.
 func NewRecovery(h *host.Host, t *etcdunit.Target, config *conffile.Config, plan recovery.Plan) *Recovery {
-	return &Recovery{Host: h, target: t, config: config, plan: plan, logged: map[string]bool{}}
+	return &Recovery{Host: h, target: t, config: config, markers: h.Client, plan: plan, logged: map[string]bool{}}
 }
 
 // Consequences describes what the plan would do on this host, based on the latest observation.
@@ -169,7 +176,7 @@ func (r *Recovery) observeCluster(ctx context.Context, c joiner.Cluster, seen *r
 		seen.Quorum = append(seen.Quorum, m.ID)
 	}
 	r.alarms = r.alarmAdvice(c)
-	mark, err := r.Client.Marked(ctx, c.ID)
+	mark, err := r.markers.Marked(ctx, c.ID)
 	if err != nil {
 		return notServingError{err}
 	}
@@ -207,7 +214,7 @@ func (r *Recovery) observeRecovered(ctx context.Context) (found recovery.Running
 	found.Unfinished = slices.ContainsFunc(o.Clusters, func(c joiner.Cluster) bool {
 		return c.ID == r.plan.Cluster && slices.Contains(c.Alarms, joiner.AlarmRecovery)
 	})
-	mark, err := r.Client.Marked(ctx, r.plan.Cluster)
+	mark, err := r.markers.Marked(ctx, r.plan.Cluster)
 	if err != nil {
 		return found, err
 	}

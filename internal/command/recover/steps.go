@@ -32,6 +32,7 @@ func (r *Recovery) runStep(ctx context.Context, step recovery.Step) error {
 	case recovery.Wait:
 		r.logOnce(step, "etcd is running: waiting until it serves as a single-member cluster")
 	case recovery.Mark:
+		r.enable(ctx)
 		return r.writeMarker(ctx)
 	case recovery.GiveUp:
 		r.logOnce(step, "the members that the plan leaves behind have a quorum: the plan is abandoned, and the data of this host is unchanged")
@@ -95,12 +96,29 @@ func (r *Recovery) start(ctx context.Context, step recovery.Step) error {
 	return nil
 }
 
+// enable lets etcd start at boot again, because the operator may have disabled it on all hosts to prepare the recovery.
+// A failure is only a warning, so that it does not keep the cluster from accepting writes.
+func (r *Recovery) enable(ctx context.Context) {
+	systemd, unit := r.target.Manager, r.target.Name
+	if systemd == nil {
+		return
+	}
+	state, err := systemd.State(ctx, unit)
+	if err == nil && state.File == "disabled" {
+		r.Reporter.Log.Infof("enabling %s, so that it starts at boot", unit)
+		err = errors.Join(systemd.Enable(ctx, unit), systemd.Reload(ctx))
+	}
+	if err != nil {
+		r.Reporter.Log.Warnf("etcd may not start at boot (%v): run systemctl enable %s", err, unit)
+	}
+}
+
 // writeMarker writes the recovery marker, the key that names the members that were left behind, into the cluster. It
 // then removes the recovery record from the data directory. With this order, if a run is killed in between, the next
 // one simply writes the marker again.
 func (r *Recovery) writeMarker(ctx context.Context) error {
 	mark := joiner.Recovered{Plan: r.plan.ID, Member: r.plan.Chosen.Member, Barred: r.barredIDs(), Time: time.Now()}
-	if err := r.Client.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
+	if err := r.markers.MarkRecovered(ctx, r.plan.Cluster, mark); err != nil {
 		r.warnOfAlarms() // an alarm can be why etcd rejects the write, if an earlier release of elastic-etcd applied the plan
 		return notServingError{err}
 	}

@@ -35,15 +35,20 @@ func Collect(ctx context.Context, o settings.Options, t *etcdunit.Target, log *l
 	if s, err = datadir.ReadSurvivor(dataDir, o.WALDir); err != nil {
 		return s, err
 	}
-	s.Taken, s.Unit, s.Group = time.Now().UTC().Truncate(time.Second), t.Name, o.Fleet.Group
+	if s.Etcd, err = confload.EtcdRelease(ctx, o, t); err != nil {
+		log.Warnf("%s: %v", host.EtcdUnknown, err)
+	}
+	return onThisHost(s, t.Name, o.Fleet.Group).Sealed(), nil
+}
+
+// onThisHost adds when and where the data was read.
+func onThisHost(s recovery.Survivor, unit string, inGroup bool) recovery.Survivor {
+	s.Taken, s.Unit, s.Group = time.Now().UTC().Truncate(time.Second), unit, inGroup
 	s.Host, _ = os.Hostname()
 	if dir, err := filepath.Abs(s.DataDir); err == nil {
 		s.DataDir = dir
 	}
-	if s.Etcd, err = confload.EtcdRelease(ctx, o, t); err != nil {
-		log.Warnf("%s: %v", host.EtcdUnknown, err)
-	}
-	return s.Sealed(), nil
+	return s
 }
 
 // WhyNoSurvivor turns an error from reading this host's data into a refusal that says what to do. The parameter unit

@@ -19,6 +19,8 @@ type Manager interface {
 	StartBeside(ctx context.Context, b generator.Beside) error
 	Restart(ctx context.Context, unit string) error
 	Stop(ctx context.Context, unit string) error
+	StopAndWait(ctx context.Context, unit string) error
+	Enable(ctx context.Context, units ...string) error
 	EditSecret(ctx context.Context, instance string) error
 	Close()
 }

@@ -25,6 +25,7 @@ func StatusExit(p joiner.Policy, o joiner.Observation, s joiner.Status, withQuor
 		return DeniedExit(denial)
 	case !s.Quorum:
 		why := joiner.WhyNot(p, o)
+		why.Hint = withRecoverCommand(why, o.Disk, s)
 		return exit.With(why.Exit, errors.New(logging.WithHint(why.Text, hintWithoutQuorum(p, o, s, why)))).WithHintFlags(why.HintFlags())
 	case s.Data == joiner.OwnForeign:
 		why := joiner.ForeignData(p, o, s.Cluster)

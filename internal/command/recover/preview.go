@@ -1,0 +1,114 @@
+package recover
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// ownCluster returns the cluster of this host's data, if it has a quorum.
+func ownCluster(o joiner.Observation) (joiner.Cluster, bool) {
+	for _, c := range o.Clusters {
+		if c.ID == o.Disk.ClusterID {
+			return c, true
+		}
+	}
+	return joiner.Cluster{}, false
+}
+
+// ownViews returns the answers from members of this host's cluster that no quorum has confirmed.
+func ownViews(o joiner.Observation) []joiner.View {
+	return slices.DeleteFunc(slices.Clone(o.Views), func(v joiner.View) bool { return v.ClusterID != o.Disk.ClusterID })
+}
+
+// checkMayStop refuses unless this host's etcd is stopped, or runs in its unit and is known to have no quorum.
+func checkMayStop(o joiner.Observation, unitIsUp bool) error {
+	_, confirmed := ownCluster(o)
+	views := ownViews(o)
+	claimed := slices.ContainsFunc(views, func(v joiner.View) bool { return v.Claims })
+	const stopIt = "if elastic-etcd status shows no quorum on any host, stop etcd yourself, and run the same command again"
+	switch {
+	case confirmed || claimed:
+		return refuseQuorum(o.Disk.ClusterID)
+	case !o.Disk.Running:
+		return nil
+	case len(views) == 0:
+		return &recovery.Refusal{Reason: recovery.EtcdRuns, Hint: stopIt, Text: "etcd runs on this host but does not answer, so it may have a quorum"}
+	case !unitIsUp:
+		return &recovery.Refusal{Reason: recovery.EtcdRuns, Hint: stopIt, Text: "etcd runs on this host, but not in a systemd unit that this command knows"}
+	}
+	return nil
+}
+
+func refuseQuorum(cluster joiner.ID) error {
+	return &recovery.Refusal{Reason: recovery.QuorumAnswers,
+		Text: fmt.Sprintf("cluster %s has a quorum: no recovery is needed, and nothing was changed", cluster),
+		Hint: "run elastic-etcd status, and start or replace the members that are down"}
+}
+
+// runningSurvivor describes the data of a running etcd well enough to check --lost against its members. The log cannot
+// be read yet, so it assumes that the cluster has had a leader. The final plan checks that.
+func runningSurvivor(o joiner.Observation) recovery.Survivor {
+	const firstElectedTerm = 2
+	s := recovery.Survivor{Format: recovery.Format, Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, LastTerm: firstElectedTerm}
+	members := o.Disk.Members
+	for _, v := range ownViews(o) {
+		if len(members) == 0 { // etcd 2 has no database to read them from
+			members = v.Members
+		}
+	}
+	for _, m := range members {
+		s.Members = append(s.Members, recovery.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
+		if m.ID == s.Member {
+			s.Name = m.Name
+		}
+	}
+	return s
+}
+
+// chooseSole is recovery.Choose for one survivor. It rewords the refusals that refer to the files of recover collect.
+func chooseSole(s recovery.Survivor, declared recovery.Options) (recovery.Plan, error) {
+	plan, err := recovery.Choose([]recovery.Survivor{s.Sealed()}, declared)
+	if refused, is := errors.AsType[*recovery.Refusal](err); is {
+		switch refused.Reason {
+		case recovery.NotLost:
+			refused.Text, refused.Hint = fmt.Sprintf("--lost names %q, which is the member of this host", s.Name), "name only the other members"
+		case recovery.MemberMissing:
+			refused.Text = strings.Replace(refused.Text, "there is no file from", "--lost does not name", 1)
+		}
+	}
+	return plan, err
+}
+
+// previewText describes a provisional plan to the operator who has to agree to it.
+func previewText(p recovery.Plan) string {
+	var b strings.Builder
+	line := func(text string, args ...any) { b.WriteString(format.Printable(fmt.Sprintf(text, args...)) + "\n") }
+	line("PLAN: cluster %s starts again with %s, on this host, as its only member.", p.Cluster, cmp.Or(p.Chosen.Name, p.Chosen.Member.String()))
+	line("  1. etcd is stopped, and its data is copied to member.before-recovery-TIME.")
+	line("  2. etcd starts with its whole log, so a write that timed out may take effect.")
+	line("  3. These members are removed, and cannot return with their data:")
+	for _, m := range p.Barred {
+		line("       %s at %s", cmp.Or(m.Name, m.ID.String()), strings.Join(m.PeerURLs, ", "))
+	}
+	switch {
+	case p.Chosen.Left != nil:
+		line("This member left the cluster when its host powered off. All writes since then are lost.")
+	case p.MayLoseWrites():
+		line("Writes that they acknowledged without this member are lost. If it was down or cut off before")
+		line("they failed, look for a newer disk or snapshot first.")
+	default:
+		line("No acknowledged write is lost.")
+	}
+	line("Make sure that their hosts are off. If they are only unreachable, there will be two clusters.")
+	if p.Chosen.Group {
+		line("Suspend the group's replacements first, or its health check may destroy this host.")
+	}
+	return b.String()
+}

@@ -1,0 +1,214 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+// Consent shows a text, and returns an error unless the operator answers the question with yes.
+type Consent func(ctx context.Context, text, question string) error
+
+// RunAsSoleSurvivor makes a plan from the data of this host alone, and applies it. It continues a recovery that was
+// interrupted, and only checks one that is complete. On success it returns a sentence for the operator.
+func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Options, consent Consent) (string, error) {
+	r.ReadAhead(ctx)
+	_, o, err := host.AwaitStatus(ctx, r.Settings.Policy, r.Observe)
+	if err != nil {
+		return "", exit.Refused(err)
+	}
+	switch c, hasQuorum := ownCluster(o); {
+	case o.Disk.Recovery != nil:
+		err = r.resume(ctx, o.Disk.Recovery.Plan, declared)
+	case hasQuorum:
+		err = r.checkAlreadyRecovered(ctx, c, declared)
+	default:
+		err = r.begin(ctx, o, declared, consent)
+	}
+	if err != nil {
+		return "", err
+	}
+	if err := r.writeTestKey(ctx); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("cluster %s is recovered, and accepts writes", r.plan.Cluster), nil
+}
+
+// resume continues the plan that is recorded in the data. The operator has already agreed to it.
+func (r *Recovery) resume(ctx context.Context, id string, declared recovery.Options) (err error) {
+	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, id)); err != nil {
+		return &recovery.Refusal{Reason: recovery.OtherPlan, Text: fmt.Sprintf("plan %q is in progress on this host: %v", id, err),
+			Hint: "continue it with its file: elastic-etcd recover apply PLAN"}
+	}
+	if _, err := chooseSole(r.plan.Chosen, declared); err != nil {
+		return err
+	}
+	r.Reporter.Log.Info("continuing the recovery that was interrupted")
+	return r.Run(ctx, r.plan.ID)
+}
+
+// checkAlreadyRecovered refuses a cluster that has a quorum, unless the same command has recovered it on this host.
+func (r *Recovery) checkAlreadyRecovered(ctx context.Context, c joiner.Cluster, declared recovery.Options) error {
+	mark, err := r.markers.Marked(ctx, c.ID)
+	if err != nil || mark == nil {
+		return refuseQuorum(c.ID)
+	}
+	if r.plan, err = ReadPlan(planFile(r.Settings.Policy.DataDir, mark.Plan)); err != nil {
+		return refuseQuorum(c.ID)
+	}
+	if _, err := chooseSole(r.plan.Chosen, declared); err != nil {
+		return refuseQuorum(c.ID)
+	}
+	r.Reporter.Log.Infof("the cluster was already recovered from this host at %s UTC, and has a quorum", mark.Time.UTC().Format(time.DateTime))
+	r.alarms = r.alarmAdvice(c)
+	r.warnOfAlarms()
+	return nil
+}
+
+// begin changes nothing until the operator has agreed.
+func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared recovery.Options, consent Consent) error {
+	if err := r.preview(ctx, o, declared); err != nil {
+		return err
+	}
+	for _, dependents := range r.target.CheckDependents(ctx) {
+		r.Reporter.Log.Warn(dependents.Text)
+	}
+	if err := consent(ctx, previewText(r.plan), "Recover the cluster from this host?"); err != nil {
+		return err
+	}
+	// The operator may have taken minutes to answer, and the other members may be back.
+	o, err := r.Observe(ctx)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if err := r.preview(ctx, o, declared); err != nil {
+		return err
+	}
+	if err = r.stop(ctx); err == nil {
+		err = r.planAndRun(ctx, declared)
+	}
+	if err != nil && r.target.Unit.Up {
+		r.undoStop(ctx)
+	}
+	return err
+}
+
+// preview makes a provisional plan, and returns any refusal that can be foreseen without stopping etcd.
+func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared recovery.Options) error {
+	if err := r.checkWiring(); err != nil {
+		return err
+	}
+	if err := checkMayStop(o, r.target.Manager != nil && r.target.Unit.Up); err != nil {
+		return err
+	}
+	s, err := r.provisionalSurvivor(o)
+	if err != nil {
+		return err
+	}
+	if r.plan, err = chooseSole(s, declared); err != nil {
+		return err
+	}
+	afterStop := recovery.Host{Cluster: s.Cluster, Member: s.Member, Data: s}
+	if err := r.observeOldMembers(ctx, o, &afterStop); err != nil {
+		return err
+	}
+	if ctx.Err() != nil { // the probes were cut short, so they prove nothing
+		return exit.NotNow(errors.New("interrupted: nothing was changed"))
+	}
+	_, err = r.plan.Next(afterStop, r.plan.ID)
+	return err
+}
+
+func (r *Recovery) provisionalSurvivor(o joiner.Observation) (recovery.Survivor, error) {
+	if o.Disk.Running {
+		return onThisHost(runningSurvivor(o), r.target.Name, r.Settings.Policy.Group), nil
+	}
+	return r.readSurvivor()
+}
+
+func (r *Recovery) readSurvivor() (recovery.Survivor, error) {
+	p := r.Settings.Policy
+	s, err := r.Disk.Survivor(p.DataDir, p.WALDir)
+	if err != nil {
+		return s, new(WhyNoSurvivor(err, r.target.Name))
+	}
+	return onThisHost(s, r.target.Name, p.Group), nil
+}
+
+// planAndRun makes the final plan from the data of the stopped etcd, saves it, and applies it.
+func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) error {
+	s, err := r.readSurvivor()
+	if err != nil {
+		return err
+	}
+	dataDir := r.Settings.Policy.DataDir
+	s.Taken = firstTaken(dataDir, s)
+	if r.plan, err = chooseSole(s, declared); err != nil {
+		// The log has a membership change that the running etcd did not show, so the next preview would be wrong again.
+		r.Reporter.Log.Warn("etcd's log differs from what the running etcd reported: stop etcd yourself before you run recover again")
+		return err
+	}
+	if err := writePlan(dataDir, r.plan); err != nil {
+		return r.diskError(fmt.Errorf("%w: the data is unchanged; %s, then run the same command again", err, copyHint(err)))
+	}
+	return r.Run(ctx, r.plan.ID)
+}
+
+// stop stops the unit even if no etcd is running, because systemd may be about to retry a start.
+func (r *Recovery) stop(ctx context.Context) error {
+	if r.target.Manager == nil {
+		return nil
+	}
+	r.Reporter.Log.Info("stopping " + r.target.Name)
+	if err := r.target.Manager.StopAndWait(ctx, r.target.Name); err != nil {
+		return exit.NotNow(fmt.Errorf("%w: run the same command again", err))
+	}
+	return nil
+}
+
+// undoStop starts etcd again if the recovery failed before it changed the data, so that the cluster gets its quorum back
+// if another member returns. It does not wait, because without a quorum the start does not complete.
+func (r *Recovery) undoStop(ctx context.Context) {
+	d, err := r.ReadDisk()
+	if err != nil || d.Running || d.Recovery != nil {
+		return
+	}
+	if err = ctx.Err(); err == nil {
+		err = r.target.Manager.Restart(ctx, r.target.Name)
+	}
+	if err != nil {
+		r.Reporter.Log.Warnf("etcd is stopped, and its data is unchanged (%v): run the same command again, or systemctl start --no-block %s", err, r.target.Name)
+		return
+	}
+	r.Reporter.Log.Infof("starting %s again, with its data unchanged", r.target.Name)
+}
+
+const testKey = "_elastic-etcd/write-test"
+
+// writeTestKey writes a key and deletes it. A quorum does not prove that clients can write, because an alarm may be active.
+func (r *Recovery) writeTestKey(ctx context.Context) error {
+	if c, _ := ownCluster(r.Last); c.API == "v2" { // etcd 2 has no alarms, and has accepted the write of the recovery marker
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Settings.Timeout)
+	defer cancel()
+	store := r.Store(r.plan.Cluster)
+	err := store.Put(ctx, etcdapi.Key{Name: testKey})
+	if err == nil {
+		err = store.Delete(ctx, testKey)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case len(r.alarms) > 0:
+		return exit.Refused(fmt.Errorf("the cluster has a quorum, but rejects writes: %w: clear the alarm as shown above; then run the same command again", err))
+	}
+	return exit.NotNow(fmt.Errorf("the cluster has a quorum, but a write failed: %w: run the same command again", err))
+}
