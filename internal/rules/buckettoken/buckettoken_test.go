@@ -195,7 +195,7 @@ func TestSamples(t *testing.T) {
 		t.Errorf("the token is read as %+v, want %s", got, want.Encode())
 	}
 	both := rollout.Keys{"5e1c07aa": secret["5e1c07aa"], "0badc0de": other["0badc0de"]}
-	want := Heartbeat{Marker{1, 5, ref.URL, 0xbed5749cfd4adebc, 0xc0ffee, true}, true, true, 0}
+	want := Heartbeat{Marker{1, 5, ref.URL, 0xbed5749cfd4adebc, 0xc0ffee, true}, true, true, false, 0}
 	for _, keys := range []rollout.Keys{secret, both, nil} {
 		if got := ref.ParseMarker(keys, read("cluster-1.json"), 0); got != want {
 			t.Errorf("with the secrets %q, the marker is read as %+v", keys.IDs(), got)

@@ -1,6 +1,7 @@
 package buckettoken
 
 import (
+	"path"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -38,14 +39,21 @@ type Heartbeat struct {
 	Exists bool
 	// Verified reports that the marker is of this token, and is signed with one of the reader's secrets, if it has any.
 	Verified bool
-	Age      time.Duration // by the store's clock
+	// IsReplica reports that the marker claims to be of this token in another place. Only its Origin is set then.
+	IsReplica bool
+	Age       time.Duration // by the store's clock
 }
 
 // ParseMarker parses a marker that exists. One valid signature is enough, so that hosts agree at every stage of a rotation.
 func (r Ref) ParseMarker(keys rollout.Keys, stored []byte, age time.Duration) Heartbeat {
 	h := Heartbeat{Exists: true, Age: age}
 	m, err := rollout.VerifyJSON[Marker](keys, kindMarker, stored)
-	if m.Format != formatVersion || m.Token != r.URL || m.Origin == 0 {
+	if m.Format != formatVersion || path.Base(m.Token) != path.Base(r.URL) || m.Origin == 0 {
+		return h
+	}
+	if m.Token != r.URL {
+		// The registrations are valid only at the original URL, so in a replica, nothing else may name the origin.
+		h.Origin, h.IsReplica = m.Origin, true
 		return h
 	}
 	h.Marker, h.Verified = m, err == nil || len(keys) == 0
