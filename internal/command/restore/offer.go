@@ -130,6 +130,7 @@ func (o *Offering) publish(ctx context.Context, v remoterestore.HostView) error 
 			return err
 		}
 		o.offer = remoterestore.Offer{Host: v.Self, Nonce: rand.Text(), Recipient: identity.Recipient().String(), After: v.Record.Digest}
+		o.offer.Capabilities = remoterestore.Capabilities()
 		o.identity, o.offeredAt, o.failure = identity, time.Time{}, ""
 		o.Host.Reporter.Log.Info("the cluster of the token is gone: this host offers to restore a snapshot, and waits for elastic-etcd restore --remote")
 	}

@@ -45,14 +45,27 @@ func (o *Offering) restore(ctx context.Context, v remoterestore.HostView) error 
 	h.Sources.Hints = append(slices.Clip(h.Sources.Hints), offeringHosts{o.Mailbox})
 	r.Replaces = v.Life.Cluster()
 	r.Confirm = func(plan joiner.Plan) error { return o.commit(ctx, h, plan) }
-	plan, err := r.Run(ctx, h)
-	if err == nil && plan.Step != joiner.StepDone {
+	return o.runAndReport(ctx, r, h)
+}
+
+// runAndReport performs the restore, and leaves a report for the operator if it succeeds.
+func (o *Offering) runAndReport(ctx context.Context, r Restore, h *host.Host) (err error) {
+	var plan joiner.Plan
+	var report remoterestore.Report
+	r.OnAlarms = func(kinds []string) { report.Alarms = kinds }
+	notes := recordNotes(h.Reporter.Log, func() { plan, err = r.Run(ctx, h) })
+	if err != nil {
+		return err
+	}
+	if plan.Step != joiner.StepDone {
 		return refusalOf(plan)
 	}
-	if err == nil {
-		log.Infof("the snapshot is restored as cluster %s: starting etcd", plan.Cluster)
+	report.Notes = notes
+	if err := o.Mailbox.writeReport(ctx, o.offer.Nonce, report); err != nil { // no reason to keep etcd down
+		h.Reporter.Log.Warnf("the operator does not get the warnings of this restore: %v", err)
 	}
-	return err
+	h.Reporter.Log.Infof("the snapshot is restored as cluster %s: starting etcd", plan.Cluster)
+	return nil
 }
 
 func refusalOf(plan joiner.Plan) error {

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"filippo.io/age"
@@ -32,55 +33,76 @@ const withdrawHint = "destroy that host, run this command with --withdraw, and t
 // Run requests a restore, or follows the one that is under way, until the restored cluster serves. It returns a text
 // that says so. It gives up if nothing changes for the time of --timeout.
 func (c Remote) Run(ctx context.Context) (string, error) {
-	first, shown, shownAt := "", "", time.Now()
-	isRequested := false
-	for round := 0; ; round++ {
-		plan, r, err := c.decide(ctx, &first)
-		isRequested = isRequested || r.IsOpen() || plan.Step == remoterestore.CommandRequest
-		switch {
-		case err != nil && first == "":
-			return "", exit.NotNow(err)
-		case err != nil:
+	v, r, err := c.observe(ctx, nil)
+	if err != nil {
+		return "", exit.NotNow(c.withReplicaHint(err))
+	}
+	if err := c.checkBeforeWait(ctx, v); err != nil {
+		return "", err
+	}
+	first := v
+	var shown remoterestore.CommandPlan
+	var shownAt time.Time
+	for isRequested := false; ; v, r, err = c.observe(ctx, &first) {
+		v.TakesAnyHost = shown.Step == remoterestore.CommandAwaitCapable && time.Since(shownAt) >= min(remoterestore.OfferInterval, c.Host.Settings.Timeout/2)
+		plan := remoterestore.DecideCommand(v)
+		if err != nil {
 			plan = remoterestore.CommandPlan{Step: remoterestore.CommandWait, Text: err.Error()}
 		}
-		if round == 0 && plan.Step == remoterestore.CommandWait {
-			// Any other failure may be gone after the wait, because a last upload may still arrive.
-			if _, _, err := c.chooseWithKey(ctx); errors.Is(err, errWrongIdentity) {
-				return "", err
-			}
+		isRequested = isRequested || r.IsOpen() || plan.Step == remoterestore.CommandRequest
+		if plan.Step == remoterestore.CommandDone || plan.Step == remoterestore.CommandRepeated {
+			return c.conclude(ctx, plan, r.Request)
 		}
-		switch plan.Step {
-		case remoterestore.CommandRequest:
-			err, shownAt = c.request(ctx, r, plan.Offer), time.Time{}
-			if err != nil {
-				return "", err
-			}
-		case remoterestore.CommandWithdraw:
-			_ = c.Mailbox.replace(ctx, r, r.Ended(remoterestore.Withdrawn, plan.Text)) // the next read shows whether it worked
-		case remoterestore.CommandDone:
-			if c.Name != "" && c.Name != r.Snapshot.Name {
-				return "", refusal("another command was faster: "+plan.Text, "to restore "+c.Name+" instead, scale the group to zero and back, and run this command again")
-			}
-			return plan.Text + "; the other hosts join it by themselves", nil
-		case remoterestore.CommandFailed:
-			return "", exit.NotNow(errors.New(format.Printable(plan.Text) + "; to try again, run the same command"))
-		case remoterestore.CommandRunning:
-			return "", refusal(plan.Text+": a restored cluster would be a second one",
-				"to give up that cluster, scale the group to zero and back, and run this command again")
-		case remoterestore.CommandUnknown:
-			return "", refusal(plan.Text, "check --secret-file; if it is right, replace all hosts of the group, run this command with --withdraw, and then run it again")
+		if err := c.execute(ctx, plan, v, r); err != nil {
+			return "", err
 		}
-		if plan.Text != shown || shownAt.IsZero() {
-			shown, shownAt = plan.Text, time.Now()
+		if plan.Text != shown.Text || plan.Step == remoterestore.CommandRequest {
+			shown, shownAt = plan, time.Now()
 			c.show(ctx, plan)
-		}
-		if time.Since(shownAt) > c.Host.Settings.Timeout {
-			return "", exit.NotNow(errors.New(logging.WithHint("nothing has changed within --timeout: "+format.Printable(shown), timeoutHint(r))))
+		} else if time.Since(shownAt) > c.Host.Settings.Timeout {
+			return "", exit.NotNow(errors.New(logging.WithHint("nothing has changed within --timeout: "+format.Printable(shown.Text), timeoutHint(r))))
 		}
 		if sleep.For(ctx, activePause); ctx.Err() != nil {
 			return "", interrupted(isRequested)
 		}
 	}
+}
+
+// withReplicaHint adds to a failure of the token's bucket what to do if that is lost.
+func (c Remote) withReplicaHint(err error) error {
+	return fmt.Errorf("%w; if the bucket %s is lost and has a replica, put the replica's name and region into the token's URL, "+
+		"launch hosts with that URL, and pass it as --discovery", err, c.Mailbox.store.Location().Bucket)
+}
+
+// checkBeforeWait spares the operator a wait after which the key turns out to be wrong. Any other failure may be gone after
+// the wait, because a last upload may still arrive.
+func (c Remote) checkBeforeWait(ctx context.Context, v remoterestore.CommandView) error {
+	if remoterestore.DecideCommand(v).Step != remoterestore.CommandWait {
+		return nil
+	}
+	if _, _, err := c.chooseWithKey(ctx); errors.Is(err, errWrongIdentity) {
+		return err
+	}
+	return nil
+}
+
+// execute carries out a step. An error ends the command.
+func (c Remote) execute(ctx context.Context, plan remoterestore.CommandPlan, v remoterestore.CommandView, r record) error {
+	switch plan.Step {
+	case remoterestore.CommandRequest:
+		return c.request(ctx, r, plan.Offer)
+	case remoterestore.CommandWithdraw:
+		_ = c.Mailbox.replace(ctx, r, r.Ended(remoterestore.Withdrawn, plan.Text)) // the next read shows whether it worked
+	case remoterestore.CommandFailed:
+		return exit.NotNow(errors.New(format.Printable(plan.Text) + "; to try again, run the same command"))
+	case remoterestore.CommandRunning:
+		return refusal(plan.Text+": a restored cluster would be a second one",
+			"to give up that cluster, scale the group to zero and back, and run this command again")
+	case remoterestore.CommandUnknown:
+		return refusal(plan.Text, "check --secret-file; if it is right, replace all hosts that ran when the request was written, "+
+			"run this command with --withdraw, and then run it again")
+	}
+	return nil
 }
 
 func interrupted(isRequested bool) error {
@@ -114,20 +136,27 @@ func (c Remote) show(ctx context.Context, plan remoterestore.CommandPlan) {
 	}
 }
 
-// decide observes and decides once. It sets first to the digest of the first request that it reads.
-func (c Remote) decide(ctx context.Context, first *string) (plan remoterestore.CommandPlan, r record, err error) {
-	r, life, err := c.Mailbox.read(ctx)
-	if err != nil {
-		return plan, r, err
+// observe reads the bucket, and looks for members. The parameter first is the first view of this run, or nil.
+func (c Remote) observe(ctx context.Context, first *remoterestore.CommandView) (v remoterestore.CommandView, r record, err error) {
+	if r, v.Life, err = c.Mailbox.read(ctx); err != nil {
+		return v, r, err
 	}
-	if *first == "" {
-		*first = r.Digest
+	v.First, v.Record, v.WantsOther = r.Digest, r.Record, c.wantsOther(r.Request)
+	if first != nil {
+		v.First, v.BeatsAgain = first.First, v.Life.Heartbeat.Counter > first.Life.Heartbeat.Counter
 	}
-	if mayRequest := !r.IsOpen() && r.Digest == *first; mayRequest {
-		if life.Answers, err = answeringMember(ctx, c.Host); err != nil {
-			return plan, r, err
+	if mayRequest := !r.IsOpen() && r.Digest == v.First; mayRequest {
+		if v.Life.Answers, err = answeringMember(ctx, c.Host); err != nil {
+			return v, r, err
 		}
+		_, v.Serves = clusterIn(c.Host.Last, r.Cluster)
 	}
-	offers, err := c.Mailbox.Offers(ctx, remoterestore.OfferTTL)
-	return remoterestore.DecideCommand(remoterestore.CommandView{First: *first, Record: r.Record, Life: life, Offers: offers}), r, err
+	v.Offers, err = c.Mailbox.Offers(ctx, remoterestore.OfferTTL)
+	return v, r, err
+}
+
+// wantsOther reports whether this command asks for another restore than a request did.
+func (c Remote) wantsOther(r remoterestore.Request) bool {
+	isOtherName := c.Name != "" && c.Name != r.Snapshot.Name
+	return isOtherName
 }

@@ -39,6 +39,8 @@ type Restore struct {
 	Replaces joiner.ID
 	// Confirm, if set, is called just before the restored data is renamed into place. An error discards the data.
 	Confirm func(joiner.Plan) error
+	// OnAlarms, if set, gets the alarms that keep the restored cluster from accepting writes.
+	OnAlarms func(kinds []string)
 }
 
 // Run decides whether the restore is safe, and performs it. It returns the last plan.
@@ -111,6 +113,9 @@ func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, pr
 // confirm records the restore on this host, and returns the plan that tells the operator what is left to do.
 func (r Restore) confirm(h *host.Host, plan joiner.Plan, prep preparation, done datadir.Finished) joiner.Plan {
 	h.RecordEtcd()
+	if r.OnAlarms != nil {
+		r.OnAlarms(done.Alarms)
+	}
 	warnOfRestoredAlarms(h, done, prep.bump, r.Snapshot.Revision)
 	return joiner.Restored(h.Settings.Policy, h.Last, plan)
 }

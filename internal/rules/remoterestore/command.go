@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 )
 
 // CommandView is what the operator's command knows. The fields are read in this order.
@@ -14,18 +15,33 @@ type CommandView struct {
 	Record Record
 	Life   Life
 	Offers []Offer // those that have not expired, the latest first
+
+	// WantsOther reports that the command's arguments ask for another restore than the one in Record.
+	WantsOther bool
+	// Serves reports that the cluster in Record answers with a quorum.
+	Serves bool
+	// BeatsAgain reports that the heartbeat has changed during this run.
+	BeatsAgain bool
+	// TakesAnyHost reports that all waiting hosts have had the time to make their offers.
+	TakesAnyHost bool
 }
+
+// repeatWindow is how long after a restore the same command counts as a repetition. Later, the operator more likely wants to
+// set the running cluster back, and must not be told that this has worked.
+const repeatWindow = time.Hour
 
 // CommandStep is what the operator's command does next.
 type CommandStep int
 
 // The steps of the command.
 const (
-	CommandWait     CommandStep = iota // for the reason in the text
-	CommandRequest                     // ask for consent, and write a request for the offer
-	CommandFollow                      // a restore is under way
-	CommandWithdraw                    // end the request as Withdrawn
+	CommandWait         CommandStep = iota // for the reason in the text
+	CommandAwaitCapable                    // only hosts of an earlier release have made an offer so far
+	CommandRequest                         // ask for consent, and write a request for the offer
+	CommandFollow                          // a restore is under way
+	CommandWithdraw                        // end the request as Withdrawn
 	CommandDone
+	CommandRepeated // an earlier run has done what this one asks for
 	CommandFailed
 	CommandRunning // refuse, because a member answers
 	CommandUnknown // refuse, because the record may hide a committed request
@@ -41,11 +57,14 @@ type CommandPlan struct {
 // DecideCommand returns the next step of the operator's command.
 func DecideCommand(v CommandView) CommandPlan {
 	r := v.Record
+	restoredMayRun := v.Life.Cluster() == r.Cluster && v.Life.Heartbeat.Alive()
 	switch {
 	case r.IsOpen():
 		return v.follow()
 	case r.Digest != v.First:
 		return v.result()
+	case r.State == Done && restoredMayRun:
+		return v.afterRestore()
 	case v.Life.Answers != "":
 		return CommandPlan{Step: CommandRunning, Text: v.Life.Sign()}
 	case v.Life.Sign() != "":
@@ -58,11 +77,39 @@ func DecideCommand(v CommandView) CommandPlan {
 			Text: fmt.Sprintf("%s cannot be verified, so a host may be restoring a snapshot already: %s", RequestName, r.Invalid),
 		}
 	}
-	if i := slices.IndexFunc(v.Offers, func(o Offer) bool { return o.After == r.Digest }); i >= 0 {
-		return CommandPlan{Step: CommandRequest, Offer: v.Offers[i]}
+	return v.chooseHost()
+}
+
+// afterRestore decides while the cluster of an earlier restore has a recent heartbeat. That alone does not show that it
+// runs, because a heartbeat outlives its writer, and this may be the next disaster.
+func (v CommandView) afterRestore() CommandPlan {
+	r, answers := v.Record, v.Life.Answers != ""
+	restored := fmt.Sprintf("the snapshot %q was restored on host %q as cluster %s", r.Snapshot.Name, r.Host.Name, r.Cluster)
+	isRepeated := !v.WantsOther && r.Age < repeatWindow
+	runs := v.Serves || (!answers && v.BeatsAgain)
+	switch {
+	case isRepeated && runs:
+		return CommandPlan{Step: CommandRepeated, Text: fmt.Sprintf("%s %s ago, and that cluster runs; this command has changed nothing", restored, r.Age)}
+	case answers:
+		return CommandPlan{Step: CommandRunning, Text: fmt.Sprintf("%s %s ago, and %s", restored, r.Age, v.Life.Sign())}
+	}
+	return CommandPlan{Step: CommandWait, Text: restored + " earlier, and " + v.Life.Sign()}
+}
+
+// chooseHost picks the most capable host among those that have seen the current request.
+func (v CommandView) chooseHost() CommandPlan {
+	current := slices.DeleteFunc(slices.Clone(v.Offers), func(o Offer) bool { return o.After != v.Record.Digest })
+	if len(current) > 0 {
+		best := slices.MinFunc(current, func(a, b Offer) int { return cmp.Compare(a.Lacks(), b.Lacks()) })
+		if best.Lacks() > 0 && !v.TakesAnyHost {
+			return CommandPlan{Step: CommandAwaitCapable, Text: "only hosts with an older elastic-etcd offer a restore: waiting a moment for others"}
+		}
+		return CommandPlan{Step: CommandRequest, Offer: best}
 	}
 	text := "no host of the group offers to restore a snapshot"
-	if h := v.Life.Heartbeat; h.Exists && !h.Verified {
+	if h := v.Life.Heartbeat; h.IsReplica {
+		text += ", and this bucket is a replica, so they need its URL as --discovery"
+	} else if h.Exists && !h.Verified {
 		text += ", and the last heartbeat is not signed with the secret of --secret-file, which may be the wrong one"
 	}
 	return CommandPlan{Step: CommandWait, Text: text + "; what to do: if the group has no new hosts, launch them"}
@@ -90,7 +137,8 @@ func (v CommandView) result() CommandPlan {
 		}
 		return CommandPlan{
 			Step: CommandDone,
-			Text: fmt.Sprintf("the snapshot %q is restored on host %q, and cluster %s serves", r.Snapshot.Name, r.Host.Name, r.Cluster),
+			Text: fmt.Sprintf("the snapshot %q is restored on host %q, and cluster %s serves; the other hosts join it by themselves",
+				r.Snapshot.Name, r.Host.Name, r.Cluster),
 		}
 	case Failed:
 		return CommandPlan{Step: CommandFailed, Text: fmt.Sprintf("the restore on host %q has failed: %s", r.Host.Name, r.Reason)}

@@ -72,9 +72,31 @@ type Offer struct {
 	// Recipient is a public key of age, whose private key exists only in the memory of the host.
 	Recipient string `json:"recipient"`
 	// After is the Record.Digest that the host had read before it looked for members.
-	After    string `json:"after"`
-	Progress string `json:"progress,omitempty"` // of the request with this nonce
+	After        string       `json:"after"`
+	Progress     string       `json:"progress,omitempty"` // of the request with this nonce
+	Capabilities []Capability `json:"capabilities,omitempty"`
+	// SnapshotBucket is the URL of the host's --snapshot-bucket, or "".
+	SnapshotBucket string `json:"snapshot_bucket,omitempty"`
 }
+
+// Capability is something that hosts of earlier releases cannot do. They ignore the fields of a request that they do not
+// know, so the command must check the offer.
+type Capability string
+
+// The capabilities of a host.
+const (
+	HoldsElections Capability = "patroni"   // it keeps Patroni from electing a primary from old data
+	ReadsDirectory Capability = "directory" // it knows Snapshot.Directory
+)
+
+// Capabilities returns those of this release.
+func Capabilities() []Capability { return []Capability{HoldsElections, ReadsDirectory} }
+
+// Has reports whether the host has a capability.
+func (o Offer) Has(c Capability) bool { return slices.Contains(o.Capabilities, c) }
+
+// Lacks returns the number of this release's capabilities that the host does not have.
+func (o Offer) Lacks() int { return len(slices.DeleteFunc(Capabilities(), o.Has)) }
 
 // State is how far a request has come.
 type State string
@@ -99,9 +121,11 @@ type Request struct {
 	// Cluster is the restored cluster. The host sets it when it commits.
 	Cluster joiner.ID `json:"cluster,omitzero"`
 	Reason  string    `json:"reason,omitempty"` // why it failed or was withdrawn
+	// Exact leaves the keys of applications as they are. It needs no capability, because earlier releases always do so.
+	Exact bool `json:"exact,omitempty"`
 }
 
-// Snapshot is an object in the token's directory of snapshots, as its verified manifest describes it.
+// Snapshot is an object in a bucket, as its verified manifest describes it.
 type Snapshot struct {
 	Name         string `json:"name"`
 	Size         int64  `json:"size"`
@@ -109,6 +133,9 @@ type Snapshot struct {
 	HeaderSHA256 string `json:"header_sha256"`
 	// Key is the key of this one file, encrypted to the Recipient of the offer.
 	Key []byte `json:"key"`
+	// Directory is the URL of its directory, or "" for the one beside the token. It has no endpoint, because a host sends its
+	// credentials only to the stores in its own settings.
+	Directory string `json:"directory,omitempty"`
 }
 
 // Ended returns the request in a final state.

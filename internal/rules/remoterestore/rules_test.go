@@ -16,8 +16,8 @@ var (
 	codec = Codec{Keys: rollout.Keys{"0badcafe": []byte("key")}, Token: "s3://backups/etcd/3-0123456789abcdef0123456789abcdef"}
 	self  = Host{Name: "n4", PeerURLs: []string{"https://10.0.0.4:2380"}}
 
-	sampleOffer   = Offer{Header{1, codec.Token}, self, "NONCE", "age1pq1sample", "absent", "downloading the snapshot"}
-	sampleRequest = Request{Header{1, codec.Token}, Failed, self, "NONCE", Snapshot{"etcd.db.age", 20480, "aa", "bb", []byte("wrapped")}, 0xc0ffee, "no space"}
+	sampleOffer   = Offer{Header{1, codec.Token}, self, "NONCE", "age1pq1sample", "absent", "downloading the snapshot", nil, ""}
+	sampleRequest = Request{Header{1, codec.Token}, Failed, self, "NONCE", Snapshot{"etcd.db.age", 20480, "aa", "bb", []byte("wrapped"), ""}, 0xc0ffee, "no space", false}
 )
 
 func sample(t *testing.T, name string) []byte {
@@ -101,6 +101,10 @@ func TestDecideHost(t *testing.T) {
 	}
 }
 
+func view(first string, r Record, l Life, offers []Offer) CommandView {
+	return CommandView{First: first, Record: r, Life: l, Offers: offers, TakesAnyHost: true}
+}
+
 func TestDecideCommand(t *testing.T) {
 	offer := func(after string) []Offer { return []Offer{{Nonce: "NONCE", After: after}} }
 	garbage := func(age time.Duration) Record { return Record{Digest: "x", Invalid: "garbage", Age: age} }
@@ -108,21 +112,21 @@ func TestDecideCommand(t *testing.T) {
 		CommandView
 		want CommandStep
 	}{
-		"the first disaster":      {CommandView{"absent", NoRecord, gone, offer("absent")}, CommandRequest},
-		"a second disaster":       {CommandView{"done", inState(Done), gone, offer("done")}, CommandRequest},
-		"before the bootstrap":    {CommandView{"absent", NoRecord, Life{}, nil}, CommandFailed},
-		"an outdated offer":       {CommandView{"done", inState(Done), gone, offer("absent")}, CommandWait},
-		"a partition":             {CommandView{"absent", NoRecord, beating, offer("absent")}, CommandWait},
-		"a member answers":        {CommandView{"absent", NoRecord, answers, offer("absent")}, CommandRunning},
-		"another was faster":      {CommandView{"absent", inState(Requested), gone, offer("absent")}, CommandFollow},
-		"and has finished":        {CommandView{"absent", inState(Done), beating, offer("done")}, CommandDone},
-		"and has failed":          {CommandView{"absent", inState(Failed), gone, offer("failed")}, CommandFailed},
-		"finished long ago":       {CommandView{"committed", inState(Done), gone, nil}, CommandFailed},
-		"the host is gone":        {CommandView{"requested", inState(Requested), gone, nil}, CommandWithdraw},
-		"gone after its commit":   {CommandView{"committed", inState(Committed), gone, nil}, CommandFollow},
-		"garbage":                 {CommandView{"x", garbage(time.Minute), gone, offer("x")}, CommandUnknown},
-		"older than a rotation":   {CommandView{"x", garbage(2 * time.Hour), gone, offer("x")}, CommandRequest},
-		"deleted during this run": {CommandView{"committed", NoRecord, gone, offer("absent")}, CommandFailed},
+		"the first disaster":      {view("absent", NoRecord, gone, offer("absent")), CommandRequest},
+		"a second disaster":       {view("done", inState(Done), gone, offer("done")), CommandRequest},
+		"before the bootstrap":    {view("absent", NoRecord, Life{}, nil), CommandFailed},
+		"an outdated offer":       {view("done", inState(Done), gone, offer("absent")), CommandWait},
+		"a partition":             {view("absent", NoRecord, beating, offer("absent")), CommandWait},
+		"a member answers":        {view("absent", NoRecord, answers, offer("absent")), CommandRunning},
+		"another was faster":      {view("absent", inState(Requested), gone, offer("absent")), CommandFollow},
+		"and has finished":        {view("absent", inState(Done), beating, offer("done")), CommandDone},
+		"and has failed":          {view("absent", inState(Failed), gone, offer("failed")), CommandFailed},
+		"finished long ago":       {view("committed", inState(Done), gone, nil), CommandFailed},
+		"the host is gone":        {view("requested", inState(Requested), gone, nil), CommandWithdraw},
+		"gone after its commit":   {view("committed", inState(Committed), gone, nil), CommandFollow},
+		"garbage":                 {view("x", garbage(time.Minute), gone, offer("x")), CommandUnknown},
+		"older than a rotation":   {view("x", garbage(2*time.Hour), gone, offer("x")), CommandRequest},
+		"deleted during this run": {view("committed", NoRecord, gone, offer("absent")), CommandFailed},
 	} {
 		if got := DecideCommand(c.CommandView); got.Step != c.want {
 			t.Errorf("%s: got %+v, want step %d", name, got, c.want)
@@ -141,5 +145,88 @@ func TestOnlyTheOpenRequestOfTheOfferProceeds(t *testing.T) {
 				t.Errorf("the last check of a request that is %s, with the nonce %s: %v", state, nonce, err)
 			}
 		}
+	}
+}
+
+func TestOnlyAVerifiedHeartbeatOutlivesAnInvalidRequest(t *testing.T) {
+	forged := gone
+	forged.Heartbeat.Verified = false
+	for name, c := range map[string]struct {
+		life Life
+		age  time.Duration
+		want bool
+	}{
+		"a later heartbeat":  {gone, 2 * time.Hour, false},
+		"in the same second": {gone, time.Hour, true},
+		"a forged heartbeat": {forged, 2 * time.Hour, true},
+		"no heartbeat":       {Life{HasSnapshots: true}, 2 * time.Hour, true},
+	} {
+		if got := MayHaveData(Record{Invalid: "garbage", Age: c.age}, c.life); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestRepeatedCommand(t *testing.T) {
+	unreachable := func(v *CommandView) { v.Serves, v.Life.Answers = false, "" }
+	for name, c := range map[string]struct {
+		change func(*CommandView)
+		want   CommandStep
+	}{
+		"the cluster serves":        {func(*CommandView) {}, CommandRepeated},
+		"another snapshot":          {func(v *CommandView) { v.WantsOther = true }, CommandRunning},
+		"much later":                {func(v *CommandView) { v.Record.Age = repeatWindow }, CommandRunning},
+		"another cluster":           {func(v *CommandView) { v.Life.Heartbeat.Cluster = 3 }, CommandRunning},
+		"no quorum":                 {func(v *CommandView) { v.Serves, v.BeatsAgain = false, true }, CommandRunning},
+		"it may just have died":     {unreachable, CommandWait},
+		"it runs behind a firewall": {func(v *CommandView) { unreachable(v); v.BeatsAgain = true }, CommandRepeated},
+		"it powers off":             {func(v *CommandView) { unreachable(v); v.BeatsAgain, v.Life.Heartbeat.Stopped = true, true }, CommandWait},
+	} {
+		v := view("done", inState(Done), heartbeat(2, 0, false), nil)
+		v.Serves, v.Life.Answers = true, "https://10.0.0.4:2379"
+		c.change(&v)
+		if got := DecideCommand(v); got.Step != c.want {
+			t.Errorf("%s: got %+v, want step %d", name, got, c.want)
+		}
+	}
+}
+
+func TestCapableHostIsPreferred(t *testing.T) {
+	older, capable := Offer{Nonce: "OLDER", After: "absent"}, Offer{Nonce: "CAPABLE", After: "absent", Capabilities: Capabilities()}
+	v := CommandView{First: "absent", Record: NoRecord, Life: gone, Offers: []Offer{older}}
+	if got := DecideCommand(v); got.Step != CommandAwaitCapable {
+		t.Errorf("with only an older host: %+v", got)
+	}
+	v.Offers = []Offer{older, capable, older}
+	if got := DecideCommand(v); got.Step != CommandRequest || got.Offer.Nonce != "CAPABLE" {
+		t.Errorf("with both: %+v", got)
+	}
+}
+
+var sampleReport = Report{Notes: []Note{{"deleted /service/pg/leader", false}, {"auth is off", true}}, Alarms: []string{"NOSPACE"}}
+
+func TestReportNeedsASecretAndItsRequest(t *testing.T) {
+	stored := sample(t, "report-1.json")
+	rotating := Codec{Keys: rollout.Keys{"00000001": []byte("other"), "0badcafe": []byte("key")}}
+	if got, err := rotating.Report("NONCE", stored); err != nil || !reflect.DeepEqual(got, sampleReport) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if _, err := codec.Report("OTHER", stored); err == nil {
+		t.Error("it is valid for another request")
+	}
+	if _, err := (Codec{Keys: rollout.Keys{"0badcafe": []byte("guess")}}).Report("NONCE", stored); err == nil {
+		t.Error("it can be read without the secret")
+	}
+}
+
+func TestStoredFormatsWithCapabilities(t *testing.T) {
+	offer, request := sampleOffer, sampleRequest
+	offer.Capabilities, offer.SnapshotBucket = []Capability{HoldsElections, ReadsDirectory}, "s3://other/etcd?region=eu-west-1"
+	request.Exact, request.Snapshot.Directory = true, "s3://other/etcd/snapshots?region=eu-west-1"
+	if got, err := codec.Offer(sample(t, "offer-1-capabilities.json")); err != nil || !reflect.DeepEqual(got, offer) {
+		t.Errorf("got the offer %+v, %v", got, err)
+	}
+	if got := codec.Record(sample(t, "request-1-directory.json"), 0); !reflect.DeepEqual(got.Request, request) {
+		t.Errorf("got the request %+v", got)
 	}
 }

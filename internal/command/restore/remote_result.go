@@ -1,0 +1,77 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// conclude shows the report on a request that is done. It returns the text of the success, or an error if the cluster has
+// an alarm.
+func (c Remote) conclude(ctx context.Context, plan remoterestore.CommandPlan, r remoterestore.Request) (string, error) {
+	stored, err := c.Mailbox.store.Get(ctx, remoterestore.ReportName(r.Nonce), remoterestore.MaxReportSize)
+	if err != nil {
+		return "", exit.NotNow(fmt.Errorf("cluster %s has started, but the report of its host is unavailable: %w; to try again, run the same command", r.Cluster, err))
+	}
+	alarms, isReported := c.showReport(r, stored)
+	o, _ := c.Host.Observe(ctx) // this machine need not be able to reach the members
+	cluster, answers := clusterIn(o, r.Cluster)
+	if answers && plan.Step == remoterestore.CommandRepeated {
+		alarms = nil // the operator may have cleared them since
+	}
+	cluster.Alarms = slices.Concat(cluster.Alarms, alarms)
+	alarms = joiner.Status{Cluster: cluster}.Alarms()
+	started := fmt.Sprintf("cluster %s has started on host %q from the snapshot %q", r.Cluster, r.Host.Name, r.Snapshot.Name)
+	switch {
+	case c.Name != "" && c.Name != r.Snapshot.Name:
+		return "", refusal("another command was faster: "+started, "to restore "+c.Name+" instead, scale the group to zero and back, and run this command again")
+	case len(alarms) > 0:
+		return "", refusal(fmt.Sprintf("%s, but accepts no writes until the alarm %s is cleared", started, strings.Join(alarms, " and ")),
+			"clear it as elastic-etcd status advises on a machine that reaches the cluster, or scale the group to zero and back, and restore another snapshot")
+	case !isReported && !answers:
+		return started + "; to see whether it accepts writes, run elastic-etcd status on a machine that reaches it", nil
+	}
+	return plan.Text, nil
+}
+
+// showReport logs the notes of the restoring host, and returns the alarms that it has reported.
+func (c Remote) showReport(r remoterestore.Request, stored bucket.Object) (alarms []string, isReported bool) {
+	log := c.Host.Reporter.Log
+	if stored.Version == bucket.Absent {
+		log.Warnf("host %q has left no report, so its warnings are only in its journal; if it has an older elastic-etcd, %s", r.Host.Name, patroniRisk)
+		return nil, false
+	}
+	report, err := c.Mailbox.codec.Report(r.Nonce, stored.Data)
+	if err != nil {
+		log.Warnf("the warnings of host %q are only in its journal, because its report cannot be read: %v", r.Host.Name, err)
+		return nil, false
+	}
+	for _, note := range report.Notes {
+		show := log.Infof
+		if note.IsWarning {
+			show = log.Warnf
+		}
+		show("host %q: %s", r.Host.Name, format.Printable(note.Text))
+	}
+	return report.Alarms, true
+}
+
+// patroniRisk describes a restore on a host that lacks remoterestore.HoldsElections.
+const patroniRisk = "Patroni's keys are restored as they were, so Patroni can promote a stale replica and lose committed rows"
+
+// clusterIn returns the cluster with this ID, if it answers with a quorum.
+func clusterIn(o joiner.Observation, id joiner.ID) (joiner.Cluster, bool) {
+	for _, c := range o.Clusters {
+		if c.ID == id {
+			return c, true
+		}
+	}
+	return joiner.Cluster{}, false
+}
