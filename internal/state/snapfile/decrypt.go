@@ -1,7 +1,9 @@
 package snapfile
 
 import (
+	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -27,43 +29,75 @@ var (
 	errPassphrase    = errors.New("is encrypted with a passphrase: decrypt it with age --decrypt")
 	errTruncated     = errors.New("is truncated: its end is missing")
 	errChanged       = errors.New("is damaged: it has changed since it was encrypted")
+	errBadEnd        = fmt.Errorf("%w or damaged", errTruncated)
 )
 
 // readerOfAll returns a new reader of all of r.
 func readerOfAll(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r, 0, r.Size()) }
 
-const peekSize = 2048
-
-// peek returns up to peekSize bytes from an offset. It ignores errors, because they recur when the file is read.
-func peek(r io.ReaderAt, offset int64) []byte {
-	b := make([]byte, peekSize)
-	n, _ := r.ReadAt(b, max(0, offset))
+// peek returns up to size bytes from the start of r. It ignores errors, because they recur when the file is read.
+func peek(r io.ReaderAt, size int) []byte {
+	b := make([]byte, size)
+	n, _ := r.ReadAt(b, 0)
 	return b[:n]
 }
 
-// isEncrypted reports whether r is an age file. It also checks the second line, in case the first is damaged. A plain
+// isEncrypted reports whether head begins an age file. It also checks the second line, in case the first is damaged. A plain
 // database begins with zeros.
-func isEncrypted(r io.ReaderAt) bool {
-	head := peek(r, 0)
+func isEncrypted(head []byte) bool {
 	hasRecipientLine := bytes.Contains(head, []byte("\n-> ")) && head[0] != 0
 	return bytes.HasPrefix(head, []byte(binaryStart)) || hasRecipientLine
 }
 
-// unarmored returns a reader of the binary format, if r is in the text format of age --armor.
-func unarmored(r *io.SectionReader) (_ io.Reader, armored bool) {
-	start := int64(bytes.Index(peek(r, 0), []byte(armorStart)))
-	if start < 0 {
-		return nil, false
-	}
-	return armor.NewReader(io.NewSectionReader(r, start, r.Size()-start)), true
+// openArmor decodes the text format of age --armor.
+func (in *input) openArmor(s stream) stream {
+	_, _ = s.Discard(bytes.Index(s.head(peekSize), []byte(armorStart))) // these bytes are in the buffer
+	return in.newStream(armor.NewReader(&lineReader{r: s.Reader}), func(error) error {
+		if s.atEnd() {
+			return errTruncated
+		}
+		return errChanged
+	})
 }
 
-// armorFault says why the text of age --armor cannot be decoded.
-func armorFault(r *io.SectionReader) error {
-	if bytes.Contains(peek(r, r.Size()-1024), []byte(armor.Footer)) {
+// lineReader fails at a line that does not fit into the buffer of r, because package armor would keep all of it in memory.
+type lineReader struct {
+	r    *bufio.Reader
+	line []byte
+}
+
+func (l *lineReader) Read(p []byte) (n int, err error) {
+	if len(l.line) == 0 {
+		l.line, err = l.r.ReadSlice('\n')
+	}
+	switch {
+	case errors.Is(err, bufio.ErrBufferFull):
+		return 0, errChanged
+	case len(l.line) == 0:
+		return 0, err
+	}
+	n = copy(p, l.line)
+	l.line = l.line[n:]
+	return n, nil
+}
+
+// openAge is like decrypt, for a stream.
+func (in *input) openAge(s stream) (none stream, err error) {
+	if len(in.Identities) == 0 {
+		return none, in.fail(errNoIdentity)
+	}
+	head := bytes.Clone(s.head(bufferSize))
+	explain := func(error) error {
+		if s.atEnd() {
+			return endFault(head, s.source.count, in.Identities)
+		}
 		return errChanged
 	}
-	return errTruncated
+	plain, err := age.Decrypt(s.Reader, in.Identities...)
+	if err != nil {
+		return none, in.fail(cmp.Or(keyFault(err), explain(err)))
+	}
+	return in.newStream(plain, explain), nil
 }
 
 // decrypt returns the content of an encrypted file, which is decrypted as it is read.
@@ -77,10 +111,8 @@ func decrypt(file *io.SectionReader, ids []age.Identity) (*io.SectionReader, err
 		return io.NewSectionReader(authenticatedReader{plain}, 0, size), nil
 	case keyFault(err) != nil:
 		return nil, keyFault(err)
-	case isTruncated(file, ids):
-		return nil, chunkFault(err, errTruncated)
 	}
-	return nil, chunkFault(err, errChanged)
+	return nil, fileFault(err, endFault(peek(file, bufferSize), file.Size(), ids))
 }
 
 // keyFault explains why no identity can decrypt a file. It returns nil for any other error from age.
@@ -101,15 +133,18 @@ type authenticatedReader struct{ io.ReaderAt }
 func (a authenticatedReader) ReadAt(b []byte, offset int64) (int, error) {
 	n, err := a.ReaderAt.ReadAt(b, offset)
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = chunkFault(err, errChanged)
+		err = fileFault(err, errChanged)
 	}
 	return n, err
 }
 
-// chunkFault returns fault, unless err says that the disk has failed.
-func chunkFault(err, fault error) error {
-	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
-		return fmt.Errorf("cannot be read: %w", err)
+// fileFault returns fault, unless err says that the disk has failed, or the decryption of the file.
+func fileFault(err, fault error) error {
+	if ofDisk, failed := errors.AsType[*fs.PathError](err); failed {
+		return unreadable(ofDisk)
+	}
+	if errors.Is(err, errChanged) {
+		return errChanged
 	}
 	return fault
 }
@@ -122,37 +157,47 @@ const (
 	tagSize   = 16
 )
 
-// isTruncated reports whether an encrypted snapshot is truncated. age cannot distinguish a truncated last chunk from a modified
-// one. But a snapshot consists of whole pages and a hash, and its first page states the number of pages.
-func isTruncated(file *io.SectionReader, ids []age.Identity) bool {
-	header, err := age.ExtractHeader(readerOfAll(file))
-	if err != nil {
-		return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+// endFault says why the end of a file of this size cannot be decrypted. age cannot distinguish a truncated last chunk from a
+// modified one. But a snapshot that is not compressed consists of whole pages and a hash, and its first page states their number.
+func endFault(head []byte, size int64, ids []age.Identity) error {
+	header, err := age.ExtractHeader(bytes.NewReader(head))
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return errTruncated
+	case err != nil:
+		return errChanged
 	}
-	payload := file.Size() - int64(len(header)) - nonceSize
+	payload := size - int64(len(header)) - nonceSize
 	chunks := (payload + chunkSize + tagSize - 1) / (chunkSize + tagSize)
 	database := payload - chunks*tagSize - sha256.Size
-	if want, known := databaseSize(file, ids); known {
-		return database < want
-	}
 	const smallestPage = 4096
-	return database <= 0 || database%smallestPage != 0
+	hasWholePages := database > 0 && database%smallestPage == 0
+	meta, err := decryptMeta(head, ids)
+	switch {
+	case err != nil && (hasWholePages || chunks > 1):
+		return errChanged
+	case err != nil, meta.PageID != 0: // it may be compressed
+		return errBadEnd
+	case database < meta.Pages*int64(meta.PageSize):
+		return errTruncated
+	}
+	return errChanged
 }
 
-// databaseSize reads the size of the database from its first page, if the first chunk is intact.
-func databaseSize(file *io.SectionReader, ids []age.Identity) (size int64, known bool) {
-	var meta struct { // of bbolt
-		_        [24]byte
-		PageSize uint32
-		_        [28]byte
-		Pages    int64
-	}
-	plain, err := age.Decrypt(readerOfAll(file), ids...)
+// metaPage is the start of a bbolt database.
+type metaPage struct {
+	PageID   uint64
+	_        [16]byte
+	PageSize uint32
+	_        [28]byte
+	Pages    int64
+}
+
+// decryptMeta succeeds if the first chunk is intact.
+func decryptMeta(head []byte, ids []age.Identity) (meta metaPage, err error) {
+	plain, err := age.Decrypt(bytes.NewReader(head), ids...)
 	if err == nil {
 		err = binary.Read(plain, binary.LittleEndian, &meta)
 	}
-	if err != nil {
-		return 0, false
-	}
-	return meta.Pages * int64(meta.PageSize), true
+	return meta, err
 }

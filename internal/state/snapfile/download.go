@@ -81,7 +81,7 @@ func (in *input) readHeader(object io.Reader) ([]byte, error) {
 	return header, nil
 }
 
-// download copies the object, which is still encrypted, into a temporary file.
+// download copies the object into a temporary file. If it has a Digest, it is verified before it is unwrapped.
 func (in *input) download(ctx context.Context) error {
 	object, size, err := in.startDownload(ctx)
 	if err != nil {
@@ -89,16 +89,20 @@ func (in *input) download(ctx context.Context) error {
 	}
 	defer object.Close()
 	body := &networkReader{Reader: object}
-	defer in.Meter.Start(progress.Task{What: "downloading the snapshot", Size: size, Done: body.received.Load})()
+	stopMeter := in.Meter.Start(progress.Task{What: "downloading the snapshot", Size: size, Done: body.received.Load})
 	if in.Object.Digest == nil {
 		err = in.spoolStream(body)
 	} else {
 		err = in.spoolVerified(body)
 	}
-	if body.err != nil {
+	stopMeter()
+	switch {
+	case body.err != nil:
 		return exit.NotNow(body.err)
+	case err != nil || in.Object.Digest == nil:
+		return err
 	}
-	return err
+	return in.unwrapFile()
 }
 
 func (in *input) spoolVerified(body io.Reader) error {
@@ -114,7 +118,7 @@ func (in *input) spoolVerified(body io.Reader) error {
 		return in.refuse(keyFault(err))
 	}
 	m, hash := in.Object.Digest, sha256.New()
-	if err := in.spool(io.TeeReader(io.MultiReader(&head, body), hash), m.Size, m.Size); err != nil {
+	if err := in.spool(io.TeeReader(io.LimitReader(io.MultiReader(&head, body), m.Size+1), hash), m.Size); err != nil {
 		return err
 	}
 	if hex.EncodeToString(hash.Sum(nil)) != m.SHA256 {

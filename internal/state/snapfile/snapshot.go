@@ -29,6 +29,10 @@ type Snapshot struct {
 	Members   []Member       `json:"members"`
 	Deleted   []string       `json:"deleted,omitempty"` // older snapshots that Save deleted
 
+	// Compression is gzip, zstd, zip or empty. If it is set, Size is that of the unpacked snapshot, which a restore needs room for.
+	Compression    string `json:"compression,omitempty"`
+	CompressedSize int64  `json:"compressed_size,omitempty"`
+
 	// WithoutQuorum means that Save got it from a member that may have lacked the latest writes.
 	WithoutQuorum bool `json:"-"`
 	// Listed has the same members as Members, with their client URLs.
@@ -80,7 +84,11 @@ func WriteText(w io.Writer, s Snapshot) error {
 	if s.Time != nil {
 		fmt.Fprintf(&b, "cluster   %s\ntaken     %s\n", s.Cluster, s.Time.Format(time.RFC3339))
 	}
-	fmt.Fprintf(&b, "revision  %d\nsize      %s\netcd      %s or later\n", s.Revision, format.Bytes(s.Size), s.Etcd)
+	size := format.Bytes(s.Size)
+	if s.Compression != "" {
+		size += fmt.Sprintf(" (%s with %s)", format.Bytes(s.CompressedSize), s.Compression)
+	}
+	fmt.Fprintf(&b, "revision  %d\nsize      %s\netcd      %s or later\n", s.Revision, size, s.Etcd)
 	for _, m := range s.Members {
 		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
 	}

@@ -8,9 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"filippo.io/age"
-	"filippo.io/age/armor"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -21,7 +21,7 @@ import (
 // stdinPath is the path that means standard input.
 const stdinPath = "-"
 
-// Source is a snapshot to read, plain or encrypted.
+// Source is a snapshot to read, which may be encrypted, compressed, or both.
 type Source struct {
 	Path       string // a file, a directory for the newest snapshot in it, or "-" for Stdin
 	Stdin      *os.File
@@ -43,11 +43,11 @@ func (s Source) Check(ctx context.Context) (Snapshot, error) {
 
 // Open checks the snapshot, and returns it as a plain file, which the caller closes.
 func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
-	in := &input{Source: s}
+	in := &input{Source: s, wantsPlainFile: true}
 	found, err := exit.RunInterruptibly(ctx, func() (Snapshot, error) {
 		found, err := in.check(ctx)
-		if err == nil && found.Encrypted {
-			err = in.spool(readerOfAll(in.content), in.content.Size(), in.content.Size())
+		if err == nil && !in.isPlainFile() {
+			err = in.spool(readerOfAll(in.content), in.content.Size())
 		}
 		if err != nil {
 			in.close()
@@ -63,8 +63,22 @@ func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 // input is a Source that is being read.
 type input struct {
 	Source
+	wantsPlainFile bool // otherwise a copy of decrypted data is encrypted again
+
 	file    *os.File          // the snapshot, or a copy of it
 	content *io.SectionReader // of file
+	size    int64             // of the snapshot as it is stored
+	layers  []layer           // the outermost first
+	limit   int64             // how many bytes each stream may yield
+	fault   error             // the first of any stream
+}
+
+func (in *input) encrypted() bool { return slices.Contains(in.layers, layerAge) }
+
+// isPlainFile reports whether the content is read from the file without decryption.
+func (in *input) isPlainFile() bool {
+	below, _, _ := in.content.Outer()
+	return below == in.file
 }
 
 func (in *input) close() {
@@ -91,18 +105,8 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	if err := in.open(ctx); err != nil {
 		return none, err
 	}
-	size := in.content.Size()
-	if size == 0 {
-		return none, in.refuse(errors.New("is not a complete snapshot: it is empty"))
-	}
-	if err := in.unarmor(); err != nil {
-		return none, err
-	}
-	encrypted := isEncrypted(in.content)
-	if encrypted {
-		if in.content, err = decrypt(in.content, in.Identities); err != nil {
-			return none, in.refuse(err)
-		}
+	if in.size == 0 {
+		return none, in.refuse(errEmpty)
 	}
 	found, err := checkSnapshot(in.content, in.Meter)
 	switch {
@@ -111,14 +115,19 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	case err != nil:
 		return none, in.refuse(fmt.Errorf("is not a complete snapshot: %w", err))
 	}
-	found.Size = size
 	name := filepath.Base(in.Path)
 	if in.Object != nil {
 		name = in.Object.Name
 	}
-	return Describe(in.Path, name, found, encrypted), nil
+	s := Describe(in.Path, name, found, in.encrypted())
+	s.Size, s.Compression = in.size, string(in.compression())
+	if s.Compression != "" {
+		s.Size, s.CompressedSize = in.content.Size(), in.size
+	}
+	return s, nil
 }
 
+// open sets the content to the database of the snapshot.
 func (in *input) open(ctx context.Context) (err error) {
 	if in.Object != nil {
 		return in.download(ctx)
@@ -148,19 +157,7 @@ func (in *input) open(ctx context.Context) (err error) {
 		return in.refuse(errors.New("is not a complete snapshot: it is not a regular file"))
 	}
 	in.content = io.NewSectionReader(in.file, 0, info.Size())
-	return nil
-}
-
-func (in *input) unarmor() error {
-	binary, armored := unarmored(in.content)
-	if !armored {
-		return nil
-	}
-	err := in.spool(binary, 0, in.content.Size())
-	if _, invalid := errors.AsType[*armor.Error](err); invalid {
-		return in.refuse(chunkFault(err, armorFault(in.content)))
-	}
-	return err
+	return in.unwrapFile()
 }
 
 func checkSnapshot(content *io.SectionReader, meter *progress.Meter) (datadir.Snapshot, error) {

@@ -33,7 +33,7 @@ func (f *filler) Read(p []byte) (int, error) {
 func TestEndlessStreams(t *testing.T) {
 	id, other := must(age.GenerateX25519Identity()), must(age.GenerateX25519Identity())
 	plain, _ := openSample(t)
-	padded := slices.Concat(plain, make([]byte, headSize))
+	padded := slices.Concat(plain, make([]byte, unusedPages+headSize))
 	sealed, _ := encrypted(padded, id.Recipient())
 	foreign, _ := encrypted(plain, other.Recipient())
 	garbage, _ := encrypted(bytes.Repeat([]byte("x"), headSize), id.Recipient())
@@ -49,8 +49,11 @@ func TestEndlessStreams(t *testing.T) {
 		"a header of age":    {sealed[:1000], errChanged},
 		"a line of age":      {[]byte(binaryStart), errChanged},
 		"a line of armor":    {[]byte(armorStart + "\n"), errChanged},
+		"a gzip bomb":        {gzipped(padded), errTooLong},
+		"a zstd bomb":        {zstded(padded), errTooLong},
+		"empty gzip members": {bytes.Repeat(gzipped(nil), headSize/10), errTooLong},
 		"for another key":    {foreign, errWrongIdentity},
-		"decrypts to a text": {garbage, errNoDatabase},
+		"decrypts to a text": {garbage, errNoSnapshot},
 	} {
 		in := input{Source: Source{Identities: []age.Identity{id}, TempDir: t.TempDir()}}
 		if err := in.spoolStream(io.MultiReader(bytes.NewReader(c.start), &filler{})); !errors.Is(err, c.want) {
@@ -91,7 +94,7 @@ func TestLongStreams(t *testing.T) {
 	sealed, _ := encrypted(db, id.Recipient())
 	for i, stream := range [][]byte{db, sealed, armored(sealed)} {
 		in := input{Source: Source{Identities: []age.Identity{id}, TempDir: t.TempDir()}}
-		if err := in.spoolStream(bytes.NewReader(stream)); err != nil || in.content.Size() != int64(len(stream)) {
+		if err := in.spoolStream(bytes.NewReader(stream)); err != nil || in.content.Size() != int64(len(db)) {
 			t.Errorf("stream %d: %v", i, err)
 		}
 		in.close()
