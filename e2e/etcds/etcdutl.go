@@ -8,9 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
-// The restore tests all use the same release of etcdutl. It is pinned in the module of its minor version.
+// Each etcdutl is pinned in the module of its minor version. Most tests use that of utlVersion.
 const (
 	utlVersion = "3.6.16"
 	utlFile    = "etcdutl"
@@ -19,27 +20,46 @@ const (
 
 // Etcdutl returns the path of etcdutl. If it has not been built, the error names the
 // command that builds it.
-func Etcdutl() (string, error) {
+func Etcdutl() (string, error) { return findEtcdutl(utlVersion) }
+
+// EtcdutlFor is like Etcdutl, but returns one that can restore a snapshot of this version of etcd.
+func EtcdutlFor(version string) (string, error) {
+	if Minor(version) == Newest() {
+		return findEtcdutl(newestRelease())
+	}
+	return Etcdutl()
+}
+
+func newestRelease() string { return slices.MaxFunc(Versions(), byAge) }
+
+func findEtcdutl(release string) (string, error) {
 	cache, err := CacheDir()
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(cache, utlVersion, utlFile)
+	path := filepath.Join(cache, release, utlFile)
 	if _, err := os.Stat(path); err != nil {
-		return "", fmt.Errorf("find etcdutl %s, run make etcd: %w", utlVersion, err)
+		return "", fmt.Errorf("find etcdutl %s, run make etcd: %w", release, err)
 	}
 	return path, nil
 }
 
-// BuildEtcdutl builds etcdutl if it is missing.
+// BuildEtcdutl builds the releases of etcdutl that are missing.
 func BuildEtcdutl(ctx context.Context, progress io.Writer) error {
-	if _, err := Etcdutl(); !errors.Is(err, fs.ErrNotExist) {
+	return errors.Join(buildEtcdutl(ctx, utlVersion, progress), buildEtcdutl(ctx, newestRelease(), progress))
+}
+
+func buildEtcdutl(ctx context.Context, release string, progress io.Writer) error {
+	if _, err := findEtcdutl(release); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	fmt.Fprintf(progress, "building etcdutl %s ...\n", utlVersion)
+	fmt.Fprintf(progress, "building etcdutl %s ...\n", release)
 	cache, err := CacheDir()
 	if err != nil {
 		return err
+	}
+	if err := os.MkdirAll(filepath.Join(cache, release), 0o755); err != nil {
+		return fmt.Errorf("create cache: %w", err)
 	}
 	work, err := os.MkdirTemp(cache, "build-")
 	if err != nil {
@@ -47,8 +67,8 @@ func BuildEtcdutl(ctx context.Context, progress io.Writer) error {
 	}
 	defer os.RemoveAll(work)
 	binary := filepath.Join(work, utlFile)
-	if err := compile(ctx, utlVersion, utlPackage, work, binary, progress); err != nil { // it shares most packages with the server
+	if err := compile(ctx, release, utlPackage, work, binary, progress); err != nil { // it shares most packages with the server
 		return err
 	}
-	return os.Rename(binary, filepath.Join(cache, utlVersion, utlFile))
+	return os.Rename(binary, filepath.Join(cache, release, utlFile))
 }
