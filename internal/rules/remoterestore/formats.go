@@ -121,8 +121,8 @@ type Request struct {
 	// Cluster is the restored cluster. The host sets it when it commits.
 	Cluster joiner.ID `json:"cluster,omitzero"`
 	Reason  string    `json:"reason,omitempty"` // why it failed or was withdrawn
-	// Exact leaves the keys of applications as they are. It needs no capability, because earlier releases always do so.
-	Exact bool `json:"exact,omitempty"`
+	// AsIs leaves the keys of applications as they are. It needs no capability, because earlier releases always do so.
+	AsIs bool `json:"as_is,omitempty"`
 }
 
 // Snapshot is an object in a bucket, as its verified manifest describes it.

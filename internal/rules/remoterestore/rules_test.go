@@ -222,7 +222,7 @@ func TestReportNeedsASecretAndItsRequest(t *testing.T) {
 func TestStoredFormatsWithCapabilities(t *testing.T) {
 	offer, request := sampleOffer, sampleRequest
 	offer.Capabilities, offer.SnapshotBucket = []Capability{HoldsElections, ReadsDirectory}, "s3://other/etcd?region=eu-west-1"
-	request.Exact, request.Snapshot.Directory = true, "s3://other/etcd/snapshots?region=eu-west-1"
+	request.AsIs, request.Snapshot.Directory = true, "s3://other/etcd/snapshots?region=eu-west-1"
 	if got, err := codec.Offer(sample(t, "offer-1-capabilities.json")); err != nil || !reflect.DeepEqual(got, offer) {
 		t.Errorf("got the offer %+v, %v", got, err)
 	}
