@@ -16,6 +16,8 @@ import (
 // Consent shows a text, and returns an error unless the operator answers the question with yes.
 type Consent func(ctx context.Context, text, question string) error
 
+var errInterrupted = exit.NotNow(errors.New("interrupted: the data is unchanged"))
+
 // RunAsSoleSurvivor makes a plan from the data of this host alone, and applies it. It continues a recovery that was
 // interrupted, and only checks one that is complete. On success it returns a sentence for the operator.
 func (r *Recovery) RunAsSoleSurvivor(ctx context.Context, declared recovery.Options, consent Consent) (string, error) {
@@ -120,7 +122,7 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 		return err
 	}
 	if ctx.Err() != nil { // the probes were cut short, so they prove nothing
-		return exit.NotNow(errors.New("interrupted: nothing was changed"))
+		return errInterrupted
 	}
 	_, err = r.plan.Next(afterStop, r.plan.ID)
 	return err
@@ -147,6 +149,9 @@ func (r *Recovery) planAndRun(ctx context.Context, declared recovery.Options) er
 	s, err := r.readSurvivor()
 	if err != nil {
 		return err
+	}
+	if ctx.Err() != nil {
+		return errInterrupted
 	}
 	dataDir := r.Settings.Policy.DataDir
 	s.Taken = firstTaken(dataDir, s)

@@ -119,7 +119,7 @@ func (f *finding) beganAfterOnset(o Outage) bool {
 	if f.Exact {
 		began = f.Time
 	}
-	return began.Sub(o.To.Add(-o.AtLeast)) > minOutage
+	return began.Sub(o.certainFrom) > minOutage
 }
 
 // pluralSummaries has the summary for a cause that affected several members at the same time.

@@ -97,6 +97,8 @@ type Outage struct {
 	Summary string
 	// Remedies has one line for each recommended action.
 	Remedies []string
+
+	certainFrom time.Time // by this time, the quorum had certainly been lost
 }
 
 // Length returns the midpoint of AtLeast and AtMost. The second result reports whether the two are close enough to be

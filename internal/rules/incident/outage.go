@@ -167,6 +167,7 @@ func (a *analyzer) votersAt(t time.Time) (voters []joiner.ID) {
 // candidate certainly was an outage.
 func (a *analyzer) outageOf(c *candidate) (_ Outage, proven bool) {
 	o := Outage{Period: c.Period, AtLeast: c.longest.Length(), AtMost: c.Length(), Ongoing: !c.To.Before(a.Now) && !a.hasQuorumNow()}
+	o.certainFrom = cmp.Or(c.longest.From, c.To)
 	lengths, election := map[joiner.ID]time.Duration{}, false
 	for i := range c.intervals {
 		if i.state == failed {

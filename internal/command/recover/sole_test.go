@@ -1,0 +1,158 @@
+package recover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/recovery"
+)
+
+var errInjected = errors.New("injected")
+
+// want checks the events of the last run, and its result: the reason of a refusal, or the exit status.
+func (m *machine) want(err error, result recovery.Reason, events string) {
+	m.t.Helper()
+	got := recovery.Reason("0")
+	if refused, is := errors.AsType[*recovery.Refusal](err); is {
+		got = refused.Reason
+	} else if err != nil {
+		got = recovery.Reason(fmt.Sprint(exit.Code(err)))
+	}
+	if got != result || strings.Join(m.events, " ") != events {
+		m.t.Fatalf("got %s (%v) after %q, want %s after %q\n%s", got, err, m.events, result, events, &m.world.Log)
+	}
+}
+
+// wantRecovered also checks that there is exactly one copy, which has the old data.
+func (m *machine) wantRecovered() {
+	m.t.Helper()
+	copies, _ := filepath.Glob(filepath.Join(m.dir, "member.before-recovery-*"))
+	keys, _ := m.List(m.t.Context(), "")
+	if d := m.disk(); len(d.Members) != 1 || d.Recovery != nil || len(m.marker.Barred) != 2 || len(copies) != 1 || len(keys) != 0 {
+		m.t.Fatalf("data %+v, marker %+v, copies %q, keys %v", d, m.marker, copies, keys)
+	}
+	old := m.t.TempDir()
+	m.must(os.Rename(copies[0], filepath.Join(old, "member")))
+	if s, err := datadir.ReadSurvivor(old, ""); err != nil || len(s.Members) != 3 {
+		m.t.Errorf("the copy has %+v, %v", s, err)
+	}
+}
+
+func TestSoleSurvivor(t *testing.T) {
+	onMachine(t, "running", func(t *testing.T, m *machine) {
+		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start mark write")
+		m.wantRecovered()
+		m.want(m.recover(t.Context(), "n2,n1"), "0", "write")
+		m.want(m.recover(t.Context(), "n4"), recovery.QuorumAnswers, "")
+	})
+	onMachine(t, "stopped and disabled", func(t *testing.T, m *machine) {
+		m.setRunning(false)
+		m.world.State.File = "disabled"
+		m.want(m.recover(t.Context(), "n1,n2"), "0", "ask stop start enable mark write")
+		m.wantRecovered()
+	})
+	onMachine(t, "an alarm blocks writes", func(t *testing.T, m *machine) {
+		m.alarms = []string{"NOSPACE"}
+		m.fail("write", errInjected)
+		m.want(m.recover(t.Context(), "n1,n2"), "78", "ask stop start mark")
+		m.want(m.recover(t.Context(), "n1,n2"), "78", "")
+	})
+	onMachine(t, "another host recovers too", func(t *testing.T, m *machine) {
+		m.on["start"] = func() error { m.peerRuns = true; return nil }
+		m.want(m.recover(t.Context(), "n1,n2"), recovery.ServedTwice, "ask stop start")
+		m.want(m.recover(t.Context(), "n1,n2"), recovery.ServedTwice, "")
+	})
+	onMachine(t, "the others return during the stop", func(t *testing.T, m *machine) {
+		m.on["stop"] = func() error { m.hasQuorum = true; return nil }
+		m.want(m.recover(t.Context(), "n1,n2"), recovery.QuorumAnswers, "ask stop start")
+	})
+}
+
+func TestRefusalChangesNothing(t *testing.T) {
+	asItIs := func(*machine) {}
+	for name, c := range map[string]struct {
+		lost   string
+		change func(*machine)
+		want   recovery.Reason
+		events string
+	}{
+		"a quorum":              {"n1,n2", func(m *machine) { m.hasQuorum = true }, recovery.QuorumAnswers, ""},
+		"an unconfirmed quorum": {"n1,n2", func(m *machine) { m.claimsQuorum = true }, recovery.QuorumAnswers, ""},
+		"no answer":             {"n1,n2", func(m *machine) { m.isHung = true }, recovery.EtcdRuns, ""},
+		"no systemd":            {"n1,n2", func(m *machine) { m.world.Unit.Manager = nil }, recovery.EtcdRuns, ""},
+		"a lost member runs":    {"n1,n2", func(m *machine) { m.peerRuns = true }, recovery.MemberAnswers, ""},
+		"no data":               {"n1,n2", func(m *machine) { m.world.Host.Settings.Policy.DataDir = m.t.TempDir() }, recovery.NoData, ""},
+		"declined":              {"n1,n2", func(m *machine) { m.fail("ask", exit.Refused(errInjected)) }, "78", ""},
+		"a typing error":        {"n1,m2", asItIs, recovery.UnknownMember, ""},
+		"a forgotten member":    {"n1", asItIs, recovery.MemberMissing, ""},
+		"its own member":        {"n1,n2,n3", asItIs, recovery.NotLost, ""},
+		"a quorum during the question": {
+			"n1,n2", func(m *machine) { m.on["ask"] = func() error { m.hasQuorum = true; return nil } }, recovery.QuorumAnswers, "ask",
+		},
+	} {
+		onMachine(t, name, func(t *testing.T, m *machine) {
+			c.change(m)
+			before, _ := os.ReadDir(m.dir)
+			m.want(m.recover(t.Context(), c.lost), c.want, c.events)
+			if after, _ := os.ReadDir(m.dir); len(after) != len(before) || m.disk().Recovery != nil {
+				t.Errorf("the data directory has %v", after)
+			}
+		})
+	}
+}
+
+func TestRunAgain(t *testing.T) {
+	const all = "ask stop start mark write"
+	for failing, again := range map[string]string{"stop": all, "start": "start mark write", "mark": "mark write", "write": "write"} {
+		onMachine(t, failing, func(t *testing.T, m *machine) {
+			m.fail(failing, errInjected)
+			done, _, _ := strings.Cut(all, " "+failing)
+			m.want(m.recover(t.Context(), "n1,n2"), "75", done)
+			clear(m.on)
+			m.want(m.recover(t.Context(), "n1,n2"), "0", again)
+			m.wantRecovered()
+		})
+	}
+	onMachine(t, "copy", func(t *testing.T, m *machine) {
+		obstacle := filepath.Join(m.dir, "member/snap/other.snap.db")
+		m.must(os.Symlink(t.TempDir(), obstacle))
+		m.want(m.recover(t.Context(), "n1,n2"), "78", "ask stop start")
+		m.must(os.Remove(obstacle))
+		m.want(m.recover(t.Context(), "n1,n2"), "0", all)
+		m.wantRecovered()
+	})
+	for _, at := range []string{"ask", "stop"} {
+		onMachine(t, "a signal at "+at, func(t *testing.T, m *machine) {
+			ctx, cancel := context.WithCancel(t.Context())
+			m.on[at] = func() error { cancel(); return nil }
+			done, _, _ := strings.Cut(all, at)
+			m.want(m.recover(ctx, "n1,n2"), "75", done+at)
+			m.want(m.recover(t.Context(), "n1,n2"), "0", all)
+		})
+	}
+}
+
+func TestApply(t *testing.T) {
+	onMachine(t, "the chosen host", func(t *testing.T, m *machine) {
+		m.setRunning(false)
+		s, err := datadir.ReadSurvivor(m.dir, "")
+		m.must(err)
+		plan, err := chooseSole(s, recovery.Options{Lost: []string{"n1", "n2"}})
+		m.must(err)
+		m.want(m.newRecovery(plan).Run(t.Context(), "other"), recovery.NotConfirmed, "")
+		m.fail("start", errInjected)
+		m.want(m.newRecovery(plan).Run(t.Context(), plan.ID), "75", "")
+		m.want(m.recover(t.Context(), "n1,n2"), recovery.OtherPlan, "")
+		clear(m.on)
+		m.world.State.File = "disabled"
+		m.want(m.newRecovery(plan).Run(t.Context(), ""), "0", "start enable mark")
+		m.wantRecovered()
+	})
+}
