@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -109,6 +110,9 @@ func (m *machine) disk() joiner.Disk {
 
 func (m *machine) Observe(context.Context, settings.Settings) (joiner.Observation, error) {
 	d := m.disk()
+	if m.marker != nil { // a real etcd would have replaced its database with the recovered one
+		d.Members = slices.DeleteFunc(slices.Clone(d.Members), func(other joiner.Member) bool { return m.marker.Bars(other.ID) })
+	}
 	o := joiner.Observation{Disk: d, Contacts: 3}
 	switch {
 	case m.hasQuorum, d.Running && len(d.Members) == 1:

@@ -33,6 +33,8 @@ func (m *machine) want(err error, result recovery.Reason, events string) {
 // wantRecovered also checks that there is exactly one copy, which has the old data.
 func (m *machine) wantRecovered() {
 	m.t.Helper()
+	m.setRunning(false)
+	defer m.setRunning(true)
 	copies, _ := filepath.Glob(filepath.Join(m.dir, "member.before-recovery-*"))
 	keys, _ := m.List(m.t.Context(), "")
 	if d := m.disk(); len(d.Members) != 1 || d.Recovery != nil || len(m.marker.Barred) != 2 || len(copies) != 1 || len(keys) != 0 {

@@ -211,15 +211,15 @@ func (o *operated) recoverFirst() {
 	first, planned, behind := o.hosts[0], o.hosts[1], o.hosts[2]
 	o.FollowManual(behind, "docs/disaster.md", "every host that you leave behind")
 	for _, m := range []*machine.Machine{planned, first} {
-		o.FollowManual(m, "docs/disaster.md", "**1. Stop etcd on all hosts")
+		o.FollowManual(m, "docs/recovery.md", "**1. Stop etcd on all hosts")
 	}
-	o.FollowManual(first, "docs/disaster.md", "**2. Collect.")
-	plan := o.FollowManual(first, "docs/disaster.md", "**3. ", "n2", planned.Name, "n3", behind.Name)
+	o.FollowManual(first, "docs/recovery.md", "**2. Collect.")
+	plan := o.FollowManual(first, "docs/recovery.md", "**3. ", "n2", planned.Name, "n3", behind.Name)
 	id := strings.TrimPrefix(regexp.MustCompile(`--confirm \w+`).FindString(plan), "--confirm ")
-	o.FollowManual(first, "docs/disaster.md", "**4. ", "10128f7e", id)
+	o.FollowManual(first, "docs/recovery.md", "**4. ", "10128f7e", id)
 	file := "/root/recovery-" + id + ".json"
 	systemd.PutFile(planned, file, first.Run("cat", file))
-	o.FollowManual(planned, "docs/disaster.md", "**5. Let the other hosts join", "10128f7e", id)
+	o.FollowManual(planned, "docs/recovery.md", "**5. Let the other hosts join", "10128f7e", id)
 	o.WantHealthy(o.hosts[:2])
 	o.WantCommand(behind, "systemctl start etcd", "1", "")
 	o.WaitStatusText(behind, "recovered-without-us")

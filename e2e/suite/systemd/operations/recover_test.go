@@ -1,7 +1,9 @@
 package operations
 
 import (
+	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,8 +12,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
-// TestSystemdRecover loses two of three hosts permanently, and runs the commands of docs/disaster.md and of the
-// recovery plan. Then two new hosts boot and join.
+// TestSystemdRecover loses two of three hosts permanently, and recovers the cluster with the command that status prints.
+// Then two new hosts boot and join.
 func TestSystemdRecover(t *testing.T) {
 	f := systemd.NewFleet(t, "/")
 	token := f.NewToken(3)
@@ -19,16 +21,31 @@ func TestSystemdRecover(t *testing.T) {
 	f.WantHealthy(hosts)
 	f.WriteKey(hosts[0])
 	survivor, lost := hosts[0], hosts[1:]
+	// The host's configuration has a shorter timeout, meant for its boot.
+	command := "elastic-etcd recover --timeout=5m --lost=" + lost[0].Name + "," + lost[1].Name
+	const process = "systemctl show --property=MainPID etcd"
+	before := survivor.Shell(process)
+	f.Shell(survivor, command+" --yes", "78", "quorum-answers")
 	for _, h := range lost {
 		h.PowerOff()
 	}
-	survivor.Run("systemctl", "stop", "etcd")
-	survivor.Run("elastic-etcd", "recover", "collect", "--out=/root/n1.json")
-	plan := survivor.Shell("cd /root && elastic-etcd recover plan --lost=" + lost[0].Name + "," + lost[1].Name + " n1.json")
-	command := regexp.MustCompile(`elastic-etcd recover apply .*`).FindString(plan)
+	printed := regexp.MustCompile(`elastic-etcd recover --lost=\S+`).FindString(f.Shell(survivor, "elastic-etcd status", "75"))
+	f.Shell(survivor, printed+" </dev/null", "78", "PLAN", "pass --yes")
+	f.Shell(survivor, "echo n | script -qec '"+command+"' /dev/null", "78", "[y/N]", "nothing was changed")
+	if after := survivor.Shell(process); after != before {
+		t.Fatalf("etcd had %s before the refusals, and has %s", before, after)
+	}
+
+	survivor.Run("systemctl", "disable", "etcd")
 	start := time.Now()
-	said := survivor.Shell("cd /root && " + command + " --timeout=5m 2>&1") // the host's configuration has a shorter timeout, meant for its boot
-	page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover apply").Check(t, said)
+	const killAtStart = `coproc { exec %s --yes 2>&1; }; pid=$COPROC_PID; sed '/starting etcd/q' <&$COPROC; kill -KILL $pid; wait $pid`
+	said := f.Shell(survivor, fmt.Sprintf(killAtStart, command), "137")
+	f.WantContains(said, "copied the data")
+	said = said[strings.Index(said, "PLAN"):] + survivor.Shell(command+" 2>&1")
+	shown := page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover --lost")
+	shown.Output = strings.Replace(shown.Output, "Recover the cluster from this host? [y/N] y\n", "", 1)
+	shown.Check(t, said)
+	f.Shell(survivor, "systemctl is-enabled etcd", "0")
 	f.WantKey(survivor)
 	members := []*machine.Machine{survivor}
 	for range lost {
@@ -38,8 +55,8 @@ func TestSystemdRecover(t *testing.T) {
 		members = append(members, fresh)
 		f.WantHealthy(members)
 	}
-	t.Logf("%s from recover apply to three healthy voters", time.Since(start).Round(time.Second))
+	t.Logf("%s from recover to three healthy voters", time.Since(start).Round(time.Second))
 	f.WantKey(members[2])
-	command = regexp.MustCompile(`elastic-etcd recover verify .*`).FindString(plan)
-	page.Pasted(t, "docs/disaster.md", "# elastic-etcd recover verify").Check(t, survivor.Shell("cd /root && "+command))
+	f.Shell(survivor, command, "0", "already recovered", "accepts writes")
+	page.Pasted(t, "docs/recovery.md", "# elastic-etcd recover verify").Check(t, survivor.Shell("elastic-etcd recover verify /var/lib/etcd/default/recovery-*.json"))
 }

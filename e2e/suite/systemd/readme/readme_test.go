@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -182,11 +181,9 @@ func recoverCluster(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	for _, m := range hosts[1:] {
 		m.Shell("systemctl stop etcd; rm -r /var/lib/etcd/default/member")
 	}
-	s.Shell(hosts[0], "systemctl stop etcd && elastic-etcd recover collect --out=n1.json", "0")
-	plan := s.Shell(hosts[0], "elastic-etcd recover plan --lost="+known(s, hosts[1])+","+known(s, hosts[2])+" n1.json", "0")
-	s.Shell(hosts[0], regexp.MustCompile(`elastic-etcd recover apply .*`).FindString(plan), "0")
+	s.FollowManual(hosts[0], "docs/disaster.md", "## Recover from a survivor", "n2,n3", known(s, hosts[1])+","+known(s, hosts[2])+" --yes")
 	startOthers(s, hosts)
-	s.Shell(hosts[0], regexp.MustCompile(`elastic-etcd recover verify .*`).FindString(plan), "0")
+	s.Shell(hosts[0], "elastic-etcd recover verify /var/lib/etcd/default/recovery-*.json", "0")
 }
 
 func restore(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
