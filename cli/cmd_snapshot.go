@@ -120,34 +120,43 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 	})
 }
 
-type snapshotCheckCmd struct{ *app }
+type snapshotCheckCmd struct {
+	*app
+	drill drillOptions
+}
 
 func snapshotCheckCommand(a *app) *cli.Command {
-	cmd := &snapshotCheckCmd{a}
+	cmd := &snapshotCheckCmd{app: a}
 	return &cli.Command{
 		Name:      "check",
 		Usage:     "check that a snapshot is intact, and show what it contains",
-		UsageText: "elastic-etcd snapshot check [--identity FILE] [-o text|json] " + help.GlobalOptions + " FILE|URL",
+		UsageText: "elastic-etcd snapshot check [--restore] [--identity FILE] [-o text|json] " + help.GlobalOptions + " FILE|URL",
 		Description: `Verifies the contents against the hash at the end of the file, and reads every database page.
 
 If FILE is a directory, the newest snapshot in it is checked. If FILE is -, the snapshot is read
-from standard input. For a snapshot that is encrypted with age, pass --identity.
+from standard input. For a snapshot that is encrypted with age, pass --identity. It may also
+be compressed with gzip, zstd or zip, up to an unpacked size of 16 GiB.
 
 An s3:// URL names one snapshot in a bucket, or the latest one of a token or of --bucket. It is
 first compared with its signed manifest, which needs --secret-file except on a member. If the
 cluster has no secret, name one snapshot.
 
+With --restore, the snapshot is also restored into a private directory in TMPDIR or /var/tmp. An
+etcd that listens only on Unix sockets is started there, and its keys are counted. The directory
+is then deleted. This needs etcd and etcdutl, but neither root nor a password, and can run
+beside a member. With --serve, you can read from that etcd with etcdctl until you press Ctrl-C.
+
 EXAMPLES:
-   elastic-etcd snapshot check /var/backups/etcd
+   elastic-etcd snapshot check --restore /var/backups/etcd
    elastic-etcd snapshot check --identity backup.key --secret-file etcd.secret s3://backups/etcd
 
 EXIT STATUS:
-   75   the bucket cannot be read
+   75   the bucket cannot be read, or the temporary directory has no room
    78   the file is damaged, is not a snapshot, does not match a signed manifest, or cannot be
-        decrypted with any of the identities`,
-		Flags: []cli.Flag{identityFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()},
+        decrypted with any of the identities; with --restore, etcd or etcdutl is missing or fails`,
+		Flags: append(cmd.drillFlags(), identityFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
 		Action: func(ctx context.Context, c *cli.Command) error {
-			if !bucket.IsURL(c.Args().First()) { // a file can be checked even if the configuration is broken
+			if !bucket.IsURL(c.Args().First()) && !cmd.drill.requested() { // a file can be checked even if the configuration is broken
 				return cmd.run(ctx, c)
 			}
 			return a.loader.withReadableConfig(cmd.run)(ctx, c)
@@ -165,6 +174,9 @@ func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
 	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
+	}
+	if cmd.drill.requested() {
+		return cmd.runDrill(ctx, source, asJSON)
 	}
 	s, err := source.Check(ctx)
 	if err != nil {

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/command/drill"
+	"github.com/sttts/elastic-etcd/internal/command/restore"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// drillOptions are the flags of snapshot check --restore.
+type drillOptions struct {
+	restore, serve bool
+	etcdutl        string
+}
+
+func (o drillOptions) requested() bool { return o.restore || o.serve }
+
+func (cmd *snapshotCheckCmd) drillFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.BoolFlag{Name: "restore", Destination: &cmd.drill.restore, Usage: "also restore it into a temporary directory, and read from an etcd there"},
+		&cli.BoolFlag{Name: "serve", Destination: &cmd.drill.serve, Usage: "like --restore, but keep that etcd running until Ctrl-C"},
+		cmd.flags.string(&cmd.drill.etcdutl, "etcdutl", "", "executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)"),
+	}
+}
+
+func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Source, asJSON bool) (err error) {
+	d := drill.Drill{TempDir: source.TempDirOrDefault(), Serve: cmd.drill.serve, Began: time.Now(), Meter: source.Meter}
+	if d.Etcds, err = drill.FindEtcds(ctx, cmd.in.options.EtcdBinary, etcdbin.Of(cmd.in.hostRoot, "").Installed()); err != nil {
+		return err
+	}
+	r, err := restore.Options{Etcdutl: cmd.drill.etcdutl, Bump: new(int64), HostRoot: cmd.in.hostRoot}.OpenSnapshot(ctx, source)
+	if err != nil {
+		return err
+	}
+	defer r.File.Close()
+	d.File, d.Snapshot, d.Etcdutl = r.File, r.Snapshot, r.Etcdutl
+	return d.Run(ctx, func(result drill.Result) error {
+		if asJSON {
+			return exit.Printing("the result", format.WriteJSON(cmd.term.stdout, result))
+		}
+		return exit.Printing("the result", drill.WriteText(cmd.term.stdout, result))
+	})
+}

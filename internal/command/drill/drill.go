@@ -1,0 +1,128 @@
+// Package drill implements snapshot check --restore. It restores a snapshot into a temporary directory, starts an etcd on it that
+// has no network address, and reads from that etcd.
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Drill is a test restore of a snapshot that has been checked.
+type Drill struct {
+	File     *os.File // the plain snapshot
+	Snapshot snapfile.Snapshot
+	Etcdutl  etcdutl.Program
+	Etcds    []Etcd // from FindEtcds
+	TempDir  string
+	Serve    bool      // keep etcd running until the context is cancelled
+	Began    time.Time // before the snapshot was fetched
+	Meter    *progress.Meter
+}
+
+// Run performs the drill, passes the result to show, and deletes the restored data.
+func (d Drill) Run(ctx context.Context, show func(Result) error) error {
+	program, err := chooseEtcd(d.Etcds, d.Snapshot.Etcd)
+	if err != nil {
+		return err
+	}
+	dir, err := newTempDir(d.TempDir)
+	if err != nil {
+		return exit.WriteFailed(fmt.Errorf("create a directory for the restore (set TMPDIR to use another one): %w", err))
+	}
+	defer dir.remove()
+	found, err := d.restore(ctx, dir.path)
+	if err != nil {
+		return failed(ctx, err)
+	}
+	etcd, err := startEtcd(ctx, program, dir)
+	if err != nil {
+		return failed(ctx, err)
+	}
+	defer etcd.stop()
+	stopMeter := d.Meter.Start(progress.Task{What: "starting etcd", Size: d.Snapshot.Size})
+	found.Keys, found.Etcd, err = etcd.read(d.Snapshot.Revision)
+	stopMeter()
+	if err != nil {
+		return failed(ctx, err)
+	}
+	found.Seconds = float64(time.Since(d.Began).Milliseconds()) / 1000
+	if !d.Serve {
+		return show(Result{d.Snapshot, found})
+	}
+	found.Endpoint = "unix://" + filepath.Join(dir.path, clientSocket)
+	if err := show(Result{d.Snapshot, found}); err != nil {
+		return err
+	}
+	<-etcd.running.Done()
+	if ctx.Err() != nil {
+		return nil
+	}
+	return exit.Unexpected(context.Cause(etcd.running))
+}
+
+// reserve is for the spare WAL segment of the drill's etcd, and for the next two of a member on the same disk.
+const reserve = 3 * 64 << 20
+
+// restore creates the data directory in the same way as the command restore. It skips no revisions, so old ones can be read.
+func (d Drill) restore(ctx context.Context, dir string) (none Restored, err error) {
+	config := joiner.EtcdConfig{
+		Name: memberName, DataDir: filepath.Join(dir, dataDir), InitialAdvertisePeerURLs: []string{peerURL},
+		InitialCluster: []joiner.Peer{{Name: memberName, URLs: []string{peerURL}}}, InitialClusterToken: filepath.Base(dir),
+	}
+	if err := datadir.Room(dir, "", d.Snapshot.Size+reserve); err != nil {
+		return none, fmt.Errorf("%w (set TMPDIR to use another directory)", err)
+	}
+	key, mark := joiner.RestoredFrom(nil, d.Snapshot.MemberIDs(), time.Now())
+	done, err := d.Etcdutl.Restore(ctx, d.File, config, key, mark, 0)
+	if err != nil {
+		return none, err
+	}
+	return Restored{Auth: done.Auth, Alarms: format.NotNull(done.Alarms)}, allowReads(filepath.Join(config.DataDir, "member", "snap", "db"))
+}
+
+// allowReads disables authentication in a database, because root may have no password, and deletes its alarms, because etcd
+// serves no reads under CORRUPT. Only the owner of the temporary directory can connect, who can read the file anyway.
+func allowReads(path string) error {
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
+	if err != nil {
+		return err
+	}
+	err = db.Update(func(tx *bbolt.Tx) error {
+		err := tx.DeleteBucket([]byte("alarm")) // etcd creates it again
+		if err != nil && !errors.Is(err, bolterrors.ErrBucketNotFound) {
+			return err
+		}
+		if auth := tx.Bucket([]byte("auth")); auth != nil {
+			return auth.Put([]byte("authEnabled"), []byte{0})
+		}
+		return nil
+	})
+	return errors.Join(err, db.Close())
+}
+
+// failed blames the snapshot only if neither a signal nor a lack of resources explains the error.
+func failed(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return exit.NotNow(fmt.Errorf("the test restore was interrupted: %w", context.Cause(ctx)))
+	case exit.IsTransient(err, syscall.ENOSPC, errKilled, errTimeout):
+		return exit.NotNow(fmt.Errorf("the test restore could not be completed: %w", err))
+	}
+	return exit.Refused(fmt.Errorf("the test restore failed: %w", err))
+}

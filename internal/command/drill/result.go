@@ -1,0 +1,45 @@
+package drill
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// Result is the output of -o json.
+type Result struct {
+	snapfile.Snapshot
+	Restore Restored `json:"restore"`
+}
+
+// Restored is what a drill has found.
+type Restored struct {
+	Keys     int64    `json:"keys"`
+	Seconds  float64  `json:"seconds"`
+	Etcd     string   `json:"etcd"` // the release that served the keys
+	Auth     bool     `json:"auth"`
+	Alarms   []string `json:"alarms"`
+	Endpoint string   `json:"endpoint,omitempty"`
+}
+
+// WriteText prints the result for a person.
+func WriteText(w io.Writer, result Result) error {
+	var b strings.Builder
+	r := result.Restore
+	if err := snapfile.WriteText(&b, result.Snapshot); err != nil {
+		return err
+	}
+	if len(r.Alarms) > 0 {
+		fmt.Fprintf(&b, "alarms    %s, when the snapshot was taken\n", strings.Join(r.Alarms, " and "))
+	}
+	fmt.Fprintf(&b, "restored  %s in %.1fs, served by etcd %s\n", format.Count(uint64(r.Keys), "key", "keys"), r.Seconds, format.Printable(r.Etcd))
+	if r.Endpoint != "" {
+		b.WriteString("\netcd serves the snapshot until you press Ctrl-C. To list its keys, run this as the same user, in a shell without ETCDCTL_* variables:\n")
+		fmt.Fprintf(&b, "  etcdctl --endpoints=%s get --prefix --keys-only ''\n", format.ShellWord(r.Endpoint))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
