@@ -93,7 +93,7 @@ func (c Cluster) checkAlarms() *Plan {
 	if slices.Contains(c.Alarms, AlarmRecovery) {
 		return wait(RecoveryUnfinished, fmt.Sprintf("cluster %s was recovered on one host, but recover apply has not finished there: "+
 			"the cluster accepts no writes yet", c.ID),
-			"run the same elastic-etcd recover apply on that host again")
+			"run the same elastic-etcd recover command on that host again")
 	}
 	who := ""
 	for _, m := range c.Members {

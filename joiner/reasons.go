@@ -144,7 +144,7 @@ const (
 	RecoveryUnclear Reason = "recovery-unclear"
 	// A recovery plan is confirmed on this host, but other old members run.
 	RecoveryNotLost Reason = "recovery-not-lost"
-	// The cluster was recovered on one host, and takes no writes until recover apply has finished there.
+	// The cluster was recovered on one host, and takes no writes until recover has finished there.
 	RecoveryUnfinished Reason = "recovery-unfinished"
 )
 

@@ -84,7 +84,7 @@ func waitForQuorum(o Observation) *Plan {
 	}
 	return wait(ClusterNoQuorum, fmt.Sprintf("cluster %s has no quorum (%s answers): nothing is changed without a quorum%s",
 		v.ClusterID, v.From, o.failureRemark()),
-		"start its other members; if most of them are lost for good, run on each host that has its data: elastic-etcd recover collect")
+		"start its other members; if most of them are lost for good, recover it on a host that has its data: elastic-etcd recover --help")
 }
 
 // waitForConfirmedQuorum handles a member that claims to have a quorum, which too few other members confirm.

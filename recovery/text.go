@@ -268,7 +268,7 @@ func (p Plan) steps(file string) []string {
 	if gone := p.membersWithoutFile(); len(gone) > 0 {
 		steps = append(steps, fmt.Sprintf("For each member without data (%s), boot a fresh host. It joins by itself.", names(gone)))
 	}
-	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name, p.enableStep())
+	return append(steps, "When all have joined, check the result:\n  elastic-etcd recover verify "+name)
 }
 
 // stepsInGroup returns the instructions for an auto-scaling group, given the instructions up to and including recover
@@ -280,14 +280,9 @@ func (p Plan) stepsInGroup(untilApply []string, name string) []string {
 			"its health check would replace the hosts whose etcd is stopped, and their data would be lost."},
 		untilApply, p.rejoinSteps(),
 		[]string{
-			p.enableStep(),
 			"Resume the group's replacements. New hosts join by themselves. " +
 				"When all have joined, check the result:\n  elastic-etcd recover verify " + name,
 		})
-}
-
-func (p Plan) enableStep() string {
-	return fmt.Sprintf("On %s, let etcd start at boot again%s", p.Chosen.hostName(), cmp.Or(p.Chosen.systemctl(":\n  ", "enable"), "."))
 }
 
 func (p Plan) rejoinSteps() (steps []string) {

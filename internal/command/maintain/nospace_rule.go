@@ -27,7 +27,7 @@ func planNoSpace(s joiner.Status) (p noSpacePlan, err error) {
 	alarmed := slices.Contains(alarms, joiner.AlarmNoSpace)
 	switch {
 	case slices.Contains(alarms, joiner.AlarmRecovery):
-		return p, exit.Refused(errors.New("a recovery is not complete: run the same elastic-etcd recover apply again"))
+		return p, exit.Refused(errors.New("a recovery is not complete: run the same elastic-etcd recover command again"))
 	case slices.Contains(alarms, "CORRUPT"):
 		return p, exit.Refused(errors.New("the alarm CORRUPT is raised, under which etcd does not compact, and this command never clears it: " +
 			"find the member with wrong data (elastic-etcd maintain --hashes=now), remove it, then run: etcdctl alarm disarm"))

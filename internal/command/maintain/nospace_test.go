@@ -20,7 +20,7 @@ func TestPlanRescue(t *testing.T) {
 		"cleared by hand":      {func(m []joiner.Member) { m[0].Alarms = nil }, "turns 231"},
 		"no alarm, one down":   {func(m []joiner.Member) { m[0].Alarms, m[2].Details = nil, joiner.Details{} }, "still accepts writes"},
 		"the defect, one lags": {func(m []joiner.Member) { m[0].Details.Version, m[2].Health = "3.5.16", joiner.Health{} }, "not all members are caught up"},
-		"during a recovery":    {func(m []joiner.Member) { m[1].Alarms = []string{joiner.AlarmRecovery} }, "recover apply"},
+		"during a recovery":    {func(m []joiner.Member) { m[1].Alarms = []string{joiner.AlarmRecovery} }, "recover command"},
 	} {
 		s := joiner.Status{Quorum: true, Cluster: joiner.Cluster{Leader: 1}}
 		for id := range joiner.ID(3) {

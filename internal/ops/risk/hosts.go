@@ -311,3 +311,13 @@ func proxied(f Facts) []Risk {
 	}
 	return nil
 }
+
+// unitDisabled is only advice, because another unit may start etcd at boot.
+func unitDisabled(f Facts) []Risk {
+	if state := f.Units[f.Unit]; state.Active != "active" || state.File != "disabled" {
+		return nil
+	}
+	own := f.Status.Own()
+	return []Risk{aboutMember(own, UnitDisabled, Advice,
+		fmt.Sprintf("%s is disabled on %s, so this member may not return after a reboot", f.Unit, incidentMember(own)), "Run: systemctl enable "+f.Unit)}
+}

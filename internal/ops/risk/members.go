@@ -50,7 +50,7 @@ func size(f Facts) []Risk {
 func alarms(f Facts) (all []Risk) {
 	remedies := map[string]string{
 		joiner.AlarmNoSpace:  "Run: elastic-etcd maintain --nospace",
-		joiner.AlarmRecovery: "Run the same elastic-etcd recover apply again.",
+		joiner.AlarmRecovery: "Run the same elastic-etcd recover command again.",
 	}
 	for _, alarm := range f.Status.Alarms() {
 		raisers := f.membersWhere(func(m joiner.Member) bool { return slices.Contains(m.Alarms, alarm) })

@@ -51,6 +51,7 @@ const (
 	ClocksApart       Code = "clocks-apart"
 	TimeoutsTooShort  Code = "timeouts-too-short"
 	TimeoutsDiffer    Code = "timeouts-differ"
+	UnitDisabled      Code = "unit-disabled"
 	TimerOff          Code = "timer-off"
 	TimerFails        Code = "timer-fails"
 	SnapshotOld       Code = "snapshot-old"
@@ -105,6 +106,7 @@ var rules = []func(Facts) []Risk{
 	patroniRetryTimeout,
 	patroniTTL,
 	patroniFailsafeOff,
+	unitDisabled,
 	timers,
 	noRecentSnapshot,
 	failedUploads,

@@ -228,6 +228,9 @@ func TestFind(t *testing.T) {
 			f.Units[maintainTimer] = generator.State{Load: "loaded", File: "disabled"}
 			delete(f.HostInfo, 1)
 		}, "timer-off soon [n1]", "enable --now elastic-etcd-maintain.timer"},
+		"etcd disabled": {func(f *Facts) {
+			f.Units[f.Unit] = generator.State{Load: "loaded", Active: "active", File: "disabled"}
+		}, "unit-disabled advice [n1]", "systemctl enable etcd"},
 		"snapshot timer stopped":  {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "enabled"} }, "timer-off soon [n1]", "snapshot.timer"},
 		"snapshot timer disabled": {func(f *Facts) { f.Units[snapshotTimer] = generator.State{Load: "loaded", File: "disabled"} }, "", ""},
 		"maintain fails":          {func(f *Facts) { f.Units[maintainService] = generator.State{Active: "failed"} }, "timer-fails soon [n1]", "journalctl"},

@@ -90,7 +90,7 @@ func TestStatusLines(t *testing.T) {
 			c.ProgressUnknown, c.Members[0].Health.QuorumConfirmed = "refused", true
 		},
 			"\n1 of 2 voters answer this host and have a quorum (the leader's progress is unknown: refused): fewer than the quorum of 2"},
-		{"an unfinished recovery", func(c *joiner.Cluster, _ *joiner.Observation) { c.Alarms = []string{joiner.AlarmRecovery} }, "RECOVERY (writes are still blocked: run the same elastic-etcd recover apply again)\n"},
+		{"an unfinished recovery", func(c *joiner.Cluster, _ *joiner.Observation) { c.Alarms = []string{joiner.AlarmRecovery} }, "RECOVERY (writes are still blocked: run the same elastic-etcd recover command again)\n"},
 		{"an upgrade", func(c *joiner.Cluster, _ *joiner.Observation) {
 			c.Version = joiner.Version{Major: 3, Minor: 5}
 			c.Members[1].Version = c.Version

@@ -381,7 +381,7 @@ func SummaryLine(s joiner.Status) string {
 	if alarms := s.Alarms(); len(alarms) > 0 {
 		text += "; ALARM: " + strings.Join(alarms, ", ")
 		if slices.Contains(alarms, joiner.AlarmRecovery) {
-			text += " (writes are still blocked: run the same elastic-etcd recover apply again)"
+			text += " (writes are still blocked: run the same elastic-etcd recover command again)"
 		}
 	}
 	return text
