@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 type promoteCmd struct {
@@ -85,5 +86,12 @@ func (cmd *promoteCmd) promote(ctx context.Context, h *host.Host, t *etcdunit.Ta
 	if err != nil {
 		return err
 	}
-	return cmd.term.reportResult(h, plan)
+	if err := cmd.term.reportResult(h, plan); err != nil || !cmd.retry {
+		return err
+	}
+	// Only on the host that has restored or recovered: on one that joins, setup waits for this command.
+	if s, _ := joiner.StatusOf(h.Settings.Policy, h.Last); s.Voters == 1 && len(h.CompletedSteps) == 0 {
+		promote.ReleaseElections(ctx, h.Store(s.Cluster.ID), h.Reporter.Log, h.Last.Disk.Recovery != nil)
+	}
+	return nil
 }

@@ -19,6 +19,7 @@ import (
 type restoreCmd struct {
 	*app
 	yes, bumpGiven bool
+	asIs           bool
 	bump           int
 	etcdutl        string
 
@@ -54,6 +55,9 @@ clients have seen. A watch from an old revision therefore fails with "compacted"
 not need a restart. A NOSPACE or CORRUPT alarm in the snapshot remains active, and the command
 prints how to clear it.
 
+If Patroni uses the cluster, its election is held until all its nodes have reported, so that it
+cannot promote a stale one. The command prints each write. Other applications' keys are unchanged.
+
 It refuses to restore if:
 - a member of the old cluster is still running, on this host or another,
 - this host has etcd data and --yes is missing (with --yes the data is renamed to
@@ -73,6 +77,7 @@ EXAMPLES:
 			&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
 			identityFlag(),
 			formerSecretFlag(),
+			&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
 			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
 				Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
 			a.flags.string(&cmd.etcdutl, "etcdutl", "",
@@ -136,7 +141,7 @@ func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r restore.R
 	}
 	r, err = cmd.restoreOptions().OpenSnapshot(ctx, source)
 	r.Identities, r.FormerSecretFile = c.StringSlice("identity"), c.String("former-secret-file")
-	r.Bump = cmd.restoreOptions().Bump
+	r.Bump, r.AsIs = cmd.restoreOptions().Bump, cmd.asIs
 	return r, err
 }
 
@@ -177,6 +182,8 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	switch {
 	case c.Args().Len() > 1:
 		return exit.Usagef("restore --remote takes at most one name of a snapshot")
+	case cmd.asIs:
+		return exit.Usagef("--as-is cannot be used with --remote")
 	case cmd.bumpGiven || cmd.term.format != "text":
 		return exit.Usagef("--bump-revision and -o cannot be used with --remote")
 	case !cmd.withdraw && len(c.StringSlice("identity")) == 0:

@@ -34,9 +34,10 @@ type continuation struct {
 	unchanged func() bool // reports whether the files are still as they were read
 
 	// key and value are the recovery marker.
-	key   string
-	value joiner.Recovered
-	edits revbump.Edits
+	key    string
+	value  joiner.Recovered
+	edits  revbump.Edits
+	editor revbump.Editor // adds to edits; may be nil
 	// isRecovery is false in a restore, where etcdutl has already advanced the revision.
 	isRecovery    bool
 	now           time.Time
@@ -78,7 +79,7 @@ func (r *Reader) newContinuation(p *memberDirs, key string, mark joiner.Recovere
 		return nil, damaged(d.Detail)
 	}
 	before := p.fingerprint(segments)
-	s := &continuation{self: d.MemberID, key: key, value: mark, now: time.Now()}
+	s := &continuation{self: d.MemberID, key: key, value: mark, editor: r.Editor, now: time.Now()}
 	s.unchanged = func() bool { return !p.dbLocked() && p.fingerprint(segments) == before }
 	if s.inspection, err = r.examine(p, segments, before); err != nil {
 		return s, err
@@ -227,6 +228,9 @@ func (s *continuation) write(db revbump.Database) error {
 		return err
 	}
 	state := db.State(s.key)
+	if s.editor != nil {
+		db.ShowKeys(s.editor)
+	}
 	applied, err := s.copyEntries(shift, state)
 	if err != nil {
 		return err
@@ -236,6 +240,9 @@ func (s *continuation) write(db revbump.Database) error {
 	}
 	if err := s.removeOthers(); err != nil {
 		return err
+	}
+	if s.editor != nil {
+		s.edits.Keys = append(s.edits.Keys, s.editor.Edits()...)
 	}
 	for _, request := range state.Requests(s.finalRequests(state, shift)) {
 		s.segment.Request(request)
@@ -270,6 +277,9 @@ func (s *continuation) copyEntries(shift revbump.Shift, state *revbump.State) (a
 		switch {
 		case index > s.db.applied:
 			state.Update(request)
+			if s.editor != nil {
+				revbump.ShowPuts(request, s.editor)
+			}
 			return shift.Request(request)
 		case revbump.OnlyInDatabase(request):
 			return nil

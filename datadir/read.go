@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/sttts/elastic-etcd/datadir/raftlog"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -32,6 +33,8 @@ type Reader struct {
 	// PeerURLs are the peer URLs of this host. MakeAlone needs them for a member that has left, because
 	// the data may no longer contain them.
 	PeerURLs []string
+	// Editor, if set, chooses the keys that MakeAlone changes besides the recovery marker.
+	Editor revbump.Editor
 
 	files  string // fingerprint of the files at the last inspection
 	result inspectionResult

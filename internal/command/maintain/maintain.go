@@ -51,6 +51,7 @@ var tasks = []task{
 	{"hashes", compareHashes},
 	{"defrag", defragment},
 	{"snapshot", startSnapshot},     // after "defrag", which would otherwise wait for the snapshot
+	{"patroni", releaseElections},   // after the tasks that need a fresh observation, because it may wait
 	{"address", returnToAddress},    // after the tasks that need etcd, because it restarts etcd
 	{"order", joinRollingOperation}, // last, because it runs until the operation is over
 }

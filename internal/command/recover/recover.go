@@ -105,6 +105,7 @@ func (r *Recovery) nextStep(ctx context.Context, confirmedID string) (recovery.S
 	asksConsent := errors.As(err, &refused) && refused.Reason == recovery.NotConfirmed
 	if asksConsent || step == recovery.Prepare {
 		r.warnOfAuth()
+		r.warnOfPatroni()
 	}
 	return step, err
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -35,6 +36,8 @@ type Restore struct {
 	// Bump is the number of revisions to skip. If it is nil, the restore skips past every revision
 	// that clients can have seen.
 	Bump *int64
+	// AsIs leaves the keys of Patroni as they are in the snapshot.
+	AsIs bool
 	// Replaces is the cluster that ran last, if that is known. Its members stay down even if the snapshot is older than it.
 	Replaces joiner.ID
 	// Confirm, if set, is called just before the restored data is renamed into place. An error discards the data.
@@ -62,8 +65,9 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 
 // preparation is what a restore learns from the snapshot and from this host's old data, before that is archived.
 type preparation struct {
-	former []joiner.ID // the clusters that the restore leaves behind
-	bump   int64       // the number of revisions to skip
+	former  []joiner.ID    // the clusters that the restore leaves behind
+	bump    int64          // the number of revisions to skip
+	patroni []revbump.Edit // they hold its elections
 }
 
 // prepare reads the snapshot and the old data, and warns of what the restore would change. It writes nothing, so a run
@@ -90,7 +94,8 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	if text := twoSecretsWarning(h.Settings); text != "" {
 		h.Reporter.Log.Warn(text)
 	}
-	return prep, nil
+	prep.patroni, err = r.patroniEdits(h.Reporter.Log, p.DataDir)
+	return prep, err
 }
 
 // install builds the data of the new cluster beside the data directory, and renames it into place.
@@ -103,6 +108,7 @@ func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, pr
 	if succession, succeeds := joiner.SuccessionOf(h.Settings.Policy, h.Last, plan.Cluster); succeeds {
 		mark.Succession = joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys()).Sign(succession)
 	}
+	r.Etcdutl.Edits.Keys = append(r.Etcdutl.Edits.Keys, prep.patroni...)
 	r.Etcdutl.Owner = h.Settings.Next.Owner()
 	if r.Confirm != nil {
 		r.Etcdutl.BeforePlace = func() error { return r.Confirm(plan) }

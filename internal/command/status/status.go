@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/clustersize"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
@@ -86,6 +87,11 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		}
 		secrets := c.querySecrets(ctx, h, s)
 		secrets.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
+		if !c.CanStop && s.Quorum && s.Cluster.NoIntent == "" {
+			if secrets.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
+				h.Reporter.Log.Warnf("an election of Patroni may be held: %v", err)
+			}
+		}
 		if err := c.print(s, c.withSecrets(secrets)); err != nil {
 			return exit.Unexpected(err)
 		}
@@ -149,6 +155,6 @@ func (c Command) withSecrets(secrets render.Secrets) printer {
 		return secrets.StatusJSON
 	}
 	return func(w io.Writer, s joiner.Status, now time.Time) error {
-		return errors.Join(c.printer()(w, s, now), render.RolloutText(w, secrets.Rollout, s), secrets.WriteText(w))
+		return errors.Join(c.printer()(w, s, now), render.RolloutText(w, secrets.Rollout, s), secrets.WriteText(w), render.ElectionsText(w, secrets.Elections))
 	}
 }

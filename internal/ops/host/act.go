@@ -13,6 +13,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -48,9 +49,7 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 	case joiner.StepArchive:
 		return h.Archive(plan)
 	case joiner.StepRecover:
-		h.Disk.PeerURLs = p.PeerURLs
-		err := h.Disk.MakeAlone(p.DataDir, p.WALDir, h.Last.Disk.Recovery.Mark(time.Now()))
-		return refuseUnlessTemporary(err, "if the data cannot be used, run elastic-etcd recover plan again without this host")
+		return refuseUnlessTemporary(h.makeAlone(), "if the data cannot be used, run elastic-etcd recover plan again without this host")
 	case joiner.StepRegister:
 		return h.register(ctx, *plan.Entry)
 	case joiner.StepClaim:
@@ -74,6 +73,19 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 		return h.Membership.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
 	}
 	return fmt.Errorf("step %q cannot be carried out", plan.Step)
+}
+
+// makeAlone carries out the recorded recovery plan, and holds the elections of Patroni.
+func (h *Host) makeAlone() error {
+	p, holds := h.Settings.Policy, &elections.Plan{}
+	h.Disk.PeerURLs, h.Disk.Editor = p.PeerURLs, holds
+	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, h.Last.Disk.Recovery.Mark(time.Now())); err != nil {
+		return err
+	}
+	for _, text := range holds.Warnings() {
+		h.Reporter.Log.Warn(text)
+	}
+	return nil
 }
 
 // TransferPause is how long a former leader keeps serving before it is allowed to stop, leave or be defragmented.

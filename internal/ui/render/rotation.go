@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -21,6 +22,8 @@ type Secrets struct {
 	Progress *rotation.Progress // nil if there is nothing to do
 	Advice   rotation.Advice
 	Rollout  *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
+	// Elections are the held elections of Patroni, which are part of the same JSON document.
+	Elections []patroni.Election
 }
 
 // WriteText prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
@@ -87,6 +90,7 @@ type memberSecretsJSON struct {
 // StatusJSON prints the same document as the function StatusJSON, with the keys about secrets filled in.
 func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, _ time.Time) error {
 	doc := statusDocument(status)
+	doc.Elections = newElectionsJSON(s.Elections)
 	doc.Order = newOrderJSON(s.Rollout, status)
 	for i := range doc.Members {
 		if at := slices.IndexFunc(s.Members, func(m rotation.Member) bool { return m.ID == doc.Members[i].ID && m.Answers }); at >= 0 {

@@ -37,6 +37,7 @@ type statusJSONDoc struct {
 	Token      *tokenJSON        `json:"token_problem"`
 	Rotation   *rotationJSON     `json:"rotation"`
 	Order      *orderJSON        `json:"order"`
+	Elections  []electionJSON    `json:"patroni_elections"`
 }
 
 // upgradeJSON is an upgrade or a downgrade that is not complete.

@@ -1,0 +1,37 @@
+package restore
+
+import (
+	"fmt"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
+)
+
+// patroniEdits returns the edits that keep Patroni from promoting a stale node, and logs them.
+func (r Restore) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edit, error) {
+	var plan elections.Plan
+	info, err := r.File.Stat()
+	if err == nil {
+		err = plan.Read(r.File, info.Size())
+	}
+	if r.AsIs {
+		if len(plan.Edits()) > 0 {
+			log.Warn("with --as-is, Patroni gets its old keys back, so it may promote a stale node and erase newer rows")
+		}
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("look for the keys of Patroni: %w; to restore without protecting Patroni, pass --as-is", err)
+	}
+	err = plan.ReadReplaced(dataDir, takenAt(r.Snapshot))
+	edits := plan.Edits()
+	if err != nil && len(edits) > 0 {
+		log.Warnf("this host's old data cannot be read (%v), so nodes that joined Patroni after the snapshot may be unknown: start those first", err)
+	}
+	for _, text := range plan.Warnings() {
+		log.Warn(text)
+	}
+	return edits, nil
+}

@@ -1,0 +1,223 @@
+package patroni
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// ElectionState says what a held election waits for. The values appear in the JSON of status.
+type ElectionState string
+
+// The states of an election.
+const (
+	NodesMissing  ElectionState = "nodes-missing"
+	NodesUnknown  ElectionState = "nodes-unknown"
+	HeldAndPaused ElectionState = "paused"
+	Diverged      ElectionState = "diverged"
+	NoFailover    ElectionState = "nofailover"
+	Settling      ElectionState = "settling" // it is released once the positions have stopped changing
+	Released      ElectionState = "released"
+	Elected       ElectionState = "elected" // a node has the leader key, but has not written its position yet
+)
+
+// Contender is a known node. Its position is zero until it has reported one.
+type Contender struct {
+	Name       string `json:"name"`
+	State      string `json:"state"` // as Patroni reports it, or "missing"
+	Timeline   int64  `json:"timeline"`
+	Position   int64  `json:"position"`
+	NoFailover bool   `json:"nofailover"`
+}
+
+// LSN returns the position as PostgreSQL prints it.
+func (c Contender) LSN() string { return fmt.Sprintf("%X/%X", c.Position>>32, uint32(c.Position)) }
+
+func (c Contender) hasReported() bool { return c.State == "running" && c.Position > 0 }
+
+// Election is the decision about a cluster whose election is held.
+type Election struct {
+	Cluster Cluster
+	State   ElectionState
+	Reason  string
+	Nodes   []Contender // the most advanced first
+	// Writes are due now, and Release once Nodes have not changed for SettleTime. Each needs a compare-and-swap.
+	Writes, Release []revbump.Edit
+
+	isStandby bool
+}
+
+// ElectionIn decides about the cluster in dir, from its current keys. It returns false if the election is not held. The
+// parameter all lists the directories of the other clusters, from which a group of Citus is recognized.
+func ElectionIn(data *Data, dir string, all []string) (e Election, held bool) {
+	s := data.in(dir)
+	m, held := markerIn(s.keys["status"])
+	if !held {
+		return e, false
+	}
+	m.add(slices.Sorted(maps.Keys(s.registered))...) // a node that registers and disappears again is still waited for
+	config := s.keys["config"]
+	if config != nil {
+		m.MaxLag = maxLag(config)
+	}
+	e = Election{Cluster: clusterAt(dir, all, config), Nodes: s.contenders(m.Nodes), isStandby: isStandby(config)}
+	if leader := string(s.keys["leader"]); leader != "" {
+		e.State, e.Reason = Elected, leader+" is the leader"
+		// Patroni before 2.1 never writes "status", so the marker would outlive the hold.
+		if node := parseContender(leader, s.keys["members/"+leader]); node.hasReported() && s.keys[legacyOptime] != nil {
+			e.Writes = s.writesFor(dir, node.Position, nil)
+		}
+		return e, true
+	}
+	e.State, e.Reason = e.judge(m.Listed)
+	e.Writes = s.writesFor(dir, heldOptime, &m)
+	if e.State != Settling {
+		return e, true
+	}
+	// A node takes part if it is at most MaxLag behind optime. With this sum only the best qualifies, even if it is slow to answer.
+	e.Release = s.writesFor(dir, e.Nodes[0].Position+m.MaxLag, &m)
+	switch {
+	case len(e.Release) == 0:
+		e.State, e.Reason, e.Writes = Released, "it is released, but no node has taken the leader key yet", nil
+	case e.isStandby: // its nodes keep replicating from the source, so their positions never settle
+		e.Writes, e.Release = e.Release, nil
+	}
+	return e, true
+}
+
+func clusterAt(dir string, all []string, config []byte) Cluster {
+	var prefixes []string
+	for _, other := range all {
+		prefixes = append(prefixes, other+"/")
+	}
+	c := Cluster{Dir: dir}
+	c.Scope, c.Group = scopeOf(dir, prefixes)
+	c.setConfig(config)
+	return c
+}
+
+// writesFor returns the writes that are needed to have this optime and marker.
+func (s *stored) writesFor(dir string, optime int64, m *marker) []revbump.Edit {
+	h := Hold{Dir: dir}
+	if old, value := s.keys[legacyOptime], strconv.AppendInt(nil, optime, 10); old != nil && !bytes.Equal(old, value) {
+		h.put(legacyOptime, value)
+	}
+	if value := statusWith(s.keys["status"], optime, m); !bytes.Equal(s.keys["status"], value) {
+		h.put("status", value)
+	}
+	return h.Edits
+}
+
+func (s *stored) contenders(known []string) []Contender {
+	nodes, registered := []Contender{}, slices.Collect(maps.Keys(s.registered))
+	for _, name := range registered {
+		nodes = append(nodes, parseContender(name, s.keys["members/"+name]))
+	}
+	for _, name := range known {
+		if !slices.ContainsFunc(registered, func(node string) bool { return refersTo(name, node) }) {
+			nodes = append(nodes, Contender{Name: name, State: "missing"})
+		}
+	}
+	slices.SortFunc(nodes, func(a, b Contender) int {
+		return cmp.Or(cmp.Compare(b.Timeline, a.Timeline), cmp.Compare(b.Position, a.Position), cmp.Compare(a.Name, b.Name))
+	})
+	return nodes
+}
+
+func parseContender(name string, value []byte) Contender {
+	var fields struct {
+		State    string
+		Timeline int64
+		Position int64 `json:"xlog_location"`
+		Tags     map[string]json.RawMessage
+	}
+	_ = json.Unmarshal(value, &fields) // then the node has not reported
+	c := Contender{Name: name, State: cmp.Or(fields.State, "unknown"), Timeline: fields.Timeline, Position: fields.Position}
+	if tag := fields.Tags["nofailover"]; tag != nil { // it takes precedence (tags.py)
+		c.NoFailover = isSet(tag)
+	} else if priority, given := number(fields.Tags["failover_priority"]); given {
+		c.NoFailover = priority <= 0
+	}
+	return c
+}
+
+// judge returns Settling if the first node has every row that any node has, and it or its equal can be promoted.
+func (e Election) judge(listed bool) (ElectionState, string) {
+	missing := e.namesOf(func(c Contender) bool { return !c.hasReported() })
+	switch {
+	case e.Cluster.Paused:
+		return HeldAndPaused, "Patroni is paused, so it neither starts nor promotes PostgreSQL"
+	case missing != "":
+		return NodesMissing, "there is no WAL position yet from " + missing + ", which may have the newest rows"
+	case !listed || len(e.Nodes) == 0:
+		return NodesUnknown, "the old data does not list the nodes, so one that is still down may have the newest rows"
+	}
+	best := e.Nodes[0]
+	diverged := e.namesOf(func(c Contender) bool { return c.Timeline != best.Timeline && c.Position >= best.Position })
+	noTimeline := e.namesOf(func(c Contender) bool { return c.Timeline == 0 })
+	switch candidate := e.Candidate(); {
+	case noTimeline != "" && len(e.Nodes) > 1:
+		return NodesMissing, "there is no timeline yet from " + noTimeline + ", so the positions cannot be compared"
+	case diverged != "":
+		return Diverged, fmt.Sprintf("%s is on the newest timeline, but is not ahead of %s, so each may have rows that the other lacks", best.Name, diverged)
+	case candidate.Position != best.Position:
+		return NoFailover, best.Name + " has the newest rows, but its tags forbid a promotion"
+	default:
+		return Settling, "all nodes have reported, and " + candidate.Name + " has the newest rows"
+	}
+}
+
+func (e Election) namesOf(match func(Contender) bool) string {
+	nodes := slices.DeleteFunc(slices.Clone(e.Nodes), func(c Contender) bool { return !match(c) })
+	return format.Join(nodes, ", ", func(c Contender) string { return c.Name })
+}
+
+// Candidate returns the most advanced node that can be promoted, or the zero value.
+func (e Election) Candidate() Contender {
+	for _, c := range e.Nodes {
+		if c.hasReported() && !c.NoFailover {
+			return c
+		}
+	}
+	return Contender{}
+}
+
+// SettleTime is long enough for every node to report again. The position of a node that still replays its WAL would change.
+func (e Election) SettleTime() time.Duration { return 2*e.Cluster.Timeouts.LoopWait + time.Second }
+
+// Advice returns the operator's next step, which ends with the command if there is one.
+func (e Election) Advice() (text, command string) {
+	candidate := e.Candidate().Name
+	verb := "failover --force --candidate " + shellWord(candidate)
+	force := "To promote " + candidate + " now, and lose any rows that only other nodes have, "
+	switch {
+	case e.State == Settling:
+		return "wait a minute. If this host has no timer for it, run: elastic-etcd maintain", "elastic-etcd maintain"
+	case e.State == HeldAndPaused:
+		text, verb = "when the pause is no longer needed, ", "resume"
+	case e.State == NoFailover && candidate == "":
+		return "remove the tag nofailover or failover_priority, and reload Patroni", ""
+	case e.State == NoFailover:
+		text = "remove the tag nofailover or failover_priority, and reload Patroni. " + force
+	case candidate == "":
+		text, verb = "start Patroni on all nodes. Only if this cluster no longer exists, ", "remove"
+	case e.State == Diverged:
+		text = "copy the rows that you need from the other nodes. " + force
+	case e.State == Released:
+		text = "if this lasts, read Patroni's log. " + force
+	default:
+		text = "start Patroni on all nodes. " + force
+	}
+	clusters := []Cluster{e.Cluster}
+	command = strings.Join(patronictl(verb, clusters), "")
+	return text + onNode(clusters) + command, command
+}

@@ -1,0 +1,155 @@
+package elections
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/sleep"
+)
+
+// Store is the part of etcdapi.Store that this package uses.
+type Store interface {
+	Get(ctx context.Context, name string) (etcdapi.Key, error)
+	List(ctx context.Context, prefix string) ([]etcdapi.Key, error)
+	PutIf(ctx context.Context, k etcdapi.Key) (revision int64, err error)
+	Delete(ctx context.Context, name string) error
+}
+
+// observed is an election with the revisions of the keys from which it was decided.
+type observed struct {
+	patroni.Election
+	revisions map[string]int64
+}
+
+// observe returns the held elections. The result indexed is true if indexKey was read, and exists.
+func observe(ctx context.Context, store Store) (held []observed, indexed bool, failed error) {
+	key, err := store.Get(ctx, indexKey)
+	if err != nil || key.Revision == 0 {
+		return nil, false, err
+	}
+	var all index
+	if err := json.Unmarshal(key.Value, &all); err != nil {
+		return nil, true, fmt.Errorf("the key %s: %w", indexKey, err)
+	}
+	for _, dir := range all.Dirs {
+		keys, err := store.List(ctx, dir+"/")
+		failed = errors.Join(failed, err)
+		data, revisions := &patroni.Data{}, map[string]int64{}
+		for _, k := range keys {
+			data.Observe([]byte(k.Name), k.Value, false)
+			revisions[k.Name] = k.Revision
+		}
+		if e, isHeld := patroni.ElectionIn(data, dir, all.Dirs); isHeld {
+			held = append(held, observed{e, revisions})
+		}
+	}
+	return held, true, failed
+}
+
+// Pending returns the held elections of the clusters that have no leader. The host's files are below root. A user who may not
+// read the keys of elastic-etcd sees none.
+func Pending(ctx context.Context, store Store, root string) (pending []patroni.Election, err error) {
+	held, indexed, err := observe(ctx, store)
+	if !indexed {
+		return nil, nil
+	}
+	for _, e := range held {
+		if e.State != patroni.Elected {
+			e.Cluster = patroni.Locate(root, []patroni.Cluster{e.Cluster})[0]
+			pending = append(pending, e.Election)
+		}
+	}
+	return pending, err
+}
+
+// Releaser releases each held election as soon as that is safe. Several hosts may run one at the same time.
+type Releaser struct {
+	Store  Store
+	DryRun bool
+	// Report gets a description of each write, which begins with a verb.
+	Report func(text string)
+	// AwaitsNodes keeps Run going while nodes are missing. Otherwise it only waits for positions to settle.
+	AwaitsNodes bool
+	// Expected means that there may be holds although their keys cannot be read yet, as during a recovery.
+	Expected bool
+
+	settling map[string]sighting // by directory
+}
+
+// sighting says since when the nodes of a cluster have reported the same.
+type sighting struct {
+	nodes []patroni.Contender
+	since time.Time
+}
+
+// maxWait limits a run. The next maintain continues.
+const maxWait = 5 * time.Minute
+
+// Run returns when there is nothing left to wait for.
+func (r *Releaser) Run(ctx context.Context) error {
+	for end := time.Now().Add(maxWait); ; {
+		anyHeld, err := r.step(ctx)
+		if !r.Expected {
+			return nil // there is no hold, or this host's user may not read the keys of elastic-etcd
+		}
+		isUnfinished := anyHeld || err != nil
+		waits := len(r.settling) > 0 || (r.AwaitsNodes && isUnfinished)
+		if !waits || time.Now().After(end) {
+			return err
+		}
+		sleep.For(ctx, time.Second)
+		if ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// step observes once, and makes the writes that are due.
+func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
+	began := time.Now() // a slow read must not count as time in which nothing has changed
+	held, indexed, err := observe(ctx, r.Store)
+	r.Expected = r.Expected || indexed
+	before := r.settling
+	r.settling = map[string]sighting{}
+	if allOver := indexed && err == nil && len(held) == 0; allOver && !r.DryRun {
+		return false, r.Store.Delete(ctx, indexKey)
+	}
+	for _, e := range held {
+		seen := before[e.Cluster.Dir]
+		if !slices.Equal(seen.nodes, e.Nodes) {
+			seen = sighting{e.Nodes, time.Now()}
+		}
+		verb, writes := "update", e.Writes
+		switch {
+		case len(e.Release) == 0:
+		case r.DryRun || began.Sub(seen.since) >= e.SettleTime():
+			verb, writes = "release", e.Release
+		default:
+			r.settling[e.Cluster.Dir] = seen
+		}
+		err = errors.Join(err, r.write(ctx, e, verb, writes))
+	}
+	return len(held) > 0, err
+}
+
+// write stops at a key that has changed, because a new leader or another host has written it.
+func (r *Releaser) write(ctx context.Context, e observed, verb string, writes []revbump.Edit) error {
+	for _, w := range writes {
+		if !r.DryRun {
+			revision, err := r.Store.PutIf(ctx, etcdapi.Key{Name: w.Key, Value: []byte(w.Value), Revision: e.revisions[w.Key]})
+			if revision == 0 {
+				return err
+			}
+		}
+		r.Report(format.Printable(fmt.Sprintf("%s the held election of Patroni %s (%s): put %s %.500s", verb, e.Cluster.Dir, e.Reason, w.Key, w.Value)))
+	}
+	return nil
+}

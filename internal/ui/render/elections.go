@@ -1,0 +1,55 @@
+package render
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// ElectionsText prints the nodes and the next step for each election of Patroni that is held.
+func ElectionsText(w io.Writer, elections []patroni.Election) error {
+	var b strings.Builder
+	for _, e := range elections {
+		fmt.Fprintf(&b, "\nPatroni %s has no leader. A restore or recovery has held its election:\n%s.\n\n",
+			format.Printable(e.Cluster.Dir), format.Printable(e.Reason))
+		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		format.Row(t, "NODE", "STATE", "TIMELINE", "POSITION")
+		for _, n := range e.Nodes {
+			timeline, position := "-", "-"
+			if n.Position > 0 {
+				timeline, position = strconv.FormatInt(n.Timeline, 10), n.LSN()
+			}
+			format.Row(t, format.Printable(n.Name), format.Printable(n.State), timeline, position)
+		}
+		_ = t.Flush() // a strings.Builder does not fail
+		advice, command := e.Advice()
+		fmt.Fprintf(&b, "\nWhat to do: %s\n", format.Printable(strings.TrimSuffix(advice, " "+command)))
+		if command != "" {
+			fmt.Fprintf(&b, "  %s\n", command)
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+type electionJSON struct {
+	Dir     string                `json:"dir"`
+	State   patroni.ElectionState `json:"state"`
+	Text    string                `json:"text"`
+	Nodes   []patroni.Contender   `json:"nodes"`
+	Hint    string                `json:"hint"`
+	Command *string               `json:"command"`
+}
+
+func newElectionsJSON(elections []patroni.Election) (list []electionJSON) {
+	for _, e := range elections {
+		advice, command := e.Advice()
+		list = append(list, electionJSON{e.Cluster.Dir, e.State, e.Reason, e.Nodes, advice, format.OrNull(command)})
+	}
+	return list
+}
