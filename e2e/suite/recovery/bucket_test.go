@@ -57,10 +57,6 @@ func TestSnapshotsInBucket(t *testing.T) {
 			if m := s.latest(); m.Quorum {
 				t.Errorf("the manifest claims a quorum: %+v", m)
 			}
-			if version == etcds.Newest() { // the etcdutl of the tests is too old for it
-				s.Want(s.run(nil, "snapshot", "check", "--identity=backup.key", s.url), 0, "is complete")
-				return
-			}
 			a.Wipe()
 			s.restoreAfterRotation(a)
 		})
@@ -203,7 +199,7 @@ func (s *bucketBackup) latest() backup.Manifest {
 
 // restoreAfterRotation restores on a host whose secret has signed no snapshot.
 func (s *bucketBackup) restoreAfterRotation(h *cluster.Host) {
-	util, err := etcds.Etcdutl()
+	util, err := etcds.EtcdutlFor(h.Version)
 	if err != nil {
 		s.Fatal(err)
 	}
