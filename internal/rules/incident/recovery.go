@@ -65,7 +65,7 @@ func (a *analyzer) explainRecovery(o *Outage) {
 		f.addEvidence("the recovery left %s behind", joinNames(f.Peers))
 	}
 	faults := a.findingsIn(o.Period, func(f *finding) bool {
-		return slices.Contains(lost, f.memberID) && f.wasNotRunning && !f.Cause.IsPlanned()
+		return slices.Contains(lost, f.memberID) && f.wasNotRunning
 	})
 	for _, cause := range append(faults, f) {
 		cause.InOutage = true
