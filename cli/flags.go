@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v3"
@@ -32,6 +33,22 @@ func (b flagBuilder) withPrefix(prefix string) flagBuilder {
 // int, bool and duration.
 func (b flagBuilder) string(to *string, name, value, usage string) *cli.StringFlag {
 	return &cli.StringFlag{Name: name, Destination: to, Value: value, Usage: usage, Sources: b.variable(name)}
+}
+
+// list returns a flag with a comma-separated list, which a repetition of the flag extends.
+func (b flagBuilder) list(to *string, name, usage string) *cli.StringFlag {
+	var given []string
+	f := b.string(to, name, "", usage)
+	f.Validator = func(value string) error {
+		if value == "" {
+			given = nil
+		} else if !slices.Contains(given, value) {
+			given = append(given, value)
+		}
+		*to = strings.Join(given, ",")
+		return nil
+	}
+	return f
 }
 
 func (b flagBuilder) int(to *int, name string, value int, usage string) *cli.IntFlag {
@@ -135,9 +152,9 @@ func (b flagBuilder) membership() []cli.Flag {
 			"`auto|always|never`: whether to join as a learner first; "+
 				"auto does so if elastic-etcd promote will run afterwards, or if this is the second member"),
 		b.string(&o.StaleData, "stale-data", "archive", "`archive|refuse`: what to do with this host's data if its member has been removed from the cluster"),
-		b.string(&o.Unrelated, "unrelated", "",
+		b.list(&o.Unrelated, "unrelated",
 			"comma-separated `list` of cluster IDs and URLs to ignore, "+
-				"because they are unrelated to this cluster even though they answer at its addresses"),
+				"because they are unrelated to this cluster even though they answer at its addresses; the flag can be repeated"),
 		b.duration(&o.DeadAfter, "dead-after", time.Minute, "how long a member must be unreachable and make no progress before it is considered dead"),
 		b.bool(&o.TrustUnsigned, "trust-unsigned-records", false,
 			"in a cluster with authentication but no secret, shorten --dead-after by the downtime that is recorded in the cluster, "+

@@ -332,7 +332,7 @@ func (s *continuation) removeOthers() error {
 // restore drops it, because nothing else would clear it.
 func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) revbump.FinalChanges {
 	barrier := revbump.Alarm{Member: uint64(joiner.RecoveryAlarm), Kind: revbump.Corrupt}
-	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier || s.edits.Drops(a) })
+	s.alarms = slices.DeleteFunc(slices.Clone(state.Alarms), func(a revbump.Alarm) bool { return a == barrier || s.edits.Drops(a) || s.blamesLostMember(a) })
 	mark, alarms := s.value, s.alarms
 	if s.isRecovery {
 		alarms = append(slices.Clip(alarms), barrier)
@@ -342,6 +342,13 @@ func (s *continuation) finalRequests(state *revbump.State, shift revbump.Shift) 
 	}
 	locks := []string{joiner.IntentKey, joiner.PendingJoinKey, joiner.HoldKey}
 	return revbump.FinalChanges{Value: mark.Value(), Delete: locks, Edits: s.edits.Keys, Compact: shift.To, Alarms: alarms}
+}
+
+// blamesLostMember reports whether an alarm is about the corrupt data of a member that a recovery leaves behind. An alarm
+// without a member may be about any of them.
+func (s *continuation) blamesLostMember(a revbump.Alarm) bool {
+	isOtherMember := a.Member != 0 && a.Member != uint64(s.self)
+	return s.isRecovery && a.Kind == revbump.Corrupt && isOtherMember
 }
 
 func (s *continuation) saveSnapshot() error {

@@ -62,6 +62,7 @@ func (r *Reader) Read(dataDir, walDir string) (joiner.Disk, error) {
 	d.Archives = archivesOf(dataDir, walDir)
 	if d.State == joiner.DiskData {
 		d.Restored, d.Restore = p.readRestoreMarker()
+		d.NeverStarted = d.Restored && d.Last != 0 && d.Last == ReadReceipt(dataDir).Last
 	}
 	if d.Recovery, err = recoveryOf(dataDir, d, r.result.members); err != nil {
 		return d, err

@@ -66,6 +66,8 @@ func walStagingName(walDir string) string { return "." + filepath.Base(walDir) +
 type Site struct {
 	// Edits are the changes that Finish makes besides the recovery marker.
 	Edits revbump.Edits
+	// Receipt is stored with the data by Finish.
+	Receipt Receipt
 
 	data, wal *stagingDir // wal is nil if it is below the data directory
 	dataDir   string
@@ -219,6 +221,10 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 	}
 	if err == nil {
 		err = writeFile(s.data.root, filepath.Join(member, restoredFile), []byte(mark.Value()+"\n"))
+	}
+	if err == nil {
+		s.Receipt.Last = next.segment.Last
+		err = s.Receipt.write(s.data.root, member)
 	}
 	return alarms, wrap("mark the restored data", err)
 }

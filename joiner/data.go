@@ -44,6 +44,7 @@ func (r resuming) decideWithoutQuorum() *Plan {
 		r.bootstrapAgain,
 		r.awaitElection,
 		r.checkFormerHasNoQuorum,
+		r.checkNoClusterSinceRestore,
 		r.checkDataMatchesToken,
 		r.resumeIfListsDiffer,
 		r.checkNotForeign,

@@ -1,6 +1,7 @@
 package joiner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -45,7 +46,7 @@ func (r resuming) refuseRestoredElsewhere(mark Recovery) *Plan {
 		return plan
 	}
 	if r.o.Disk.Restored {
-		return r.refuseRestoredTwice(mark)
+		return cmp.Or(r.yieldToOtherRestore(mark), r.refuseRestoredTwice(mark))
 	}
 	return refuse(RecoveredWithoutUs,
 		fmt.Sprintf("a snapshot of cluster %s was restored as cluster %s, according to %s: with the old data in %q, "+

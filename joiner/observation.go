@@ -168,6 +168,8 @@ type Disk struct {
 	Restored bool `json:"restored,omitempty"`
 	// Restore is the marker of that restore. It names the clusters and members that were left behind.
 	Restore Recovered `json:"restore,omitzero"`
+	// NeverStarted reports that the data is as that restore left it, so it has acknowledged no write.
+	NeverStarted bool `json:"never_started,omitempty"`
 	// Recovery is set while a recovery of this member's cluster is unfinished.
 	Recovery *RecoveryRecord `json:"recovery,omitempty"`
 	// Departure is set if this member left the cluster when its host powered off.

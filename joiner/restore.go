@@ -25,6 +25,12 @@ type Restoring struct {
 	Token string `json:"token"`
 	// Signs reports that this host has a secret, with which it can sign a Succession.
 	Signs bool `json:"signs,omitempty"`
+	// Repeated reports that this host's data is the result of the same command.
+	Repeated bool `json:"repeated,omitempty"`
+	// OnNewHost reports that this host has never had data, so the other hosts are probably new too.
+	OnNewHost bool `json:"on_new_host,omitempty"`
+	// SetupFlags holds further flags for the setup of those hosts, quoted for a shell, each preceded by a space.
+	SetupFlags string `json:"setup_flags,omitempty"`
 }
 
 // LeavesBehind returns the clusters whose members must stay down after this restore: that of the snapshot, and that of
@@ -51,11 +57,13 @@ type restoring struct {
 func (r restoring) decide() *Plan {
 	return first(
 		r.o.Disk.Unmounted.refusal,
+		r.reportRunningRestore,
 		r.checkFormerStopped,
 		r.checkFormerMembers,
 		r.checkNoOtherRestore,
 		r.checkBeforeRestore,
 		r.checkBeforeSuccession,
+		r.reportUnstartedRestore,
 		r.archiveForRestore,
 		r.restoreUnderToken,
 		func() *Plan { return r.emitRestore(r.p.Restore.Token) },
@@ -116,7 +124,7 @@ func (r restoring) checkFormerMembers() *Plan {
 		switch s, found := former.MayRun(seen); {
 		case !found:
 		case s.Cluster == 0:
-			return s.unidentifiedRefusal()
+			return r.refuseUnidentified(s)
 		case s.Cluster == r.o.Disk.ClusterID || !r.p.isUnrelated(s.Cluster):
 			return r.refuseRunningMember(s.Cluster, s.URL)
 		}
@@ -169,8 +177,11 @@ func (r restoring) checkNoOtherRestore() *Plan {
 }
 
 // FormerMembers returns the members that a restore probes: those in this host's data and those in the snapshot. A
-// trial restore at localhost does not compete with members on other hosts, so it does not probe them.
+// trial restore at localhost does not compete with members on other hosts, so it does not probe them, and neither does a copy.
 func (p Policy) FormerMembers(d Disk) []Member {
+	if p.copiesRunningCluster(d) {
+		return d.Members
+	}
 	return append(slices.Clip(d.Members), except(p.Former, p.isTrialAwayFrom)...)
 }
 
@@ -397,8 +408,7 @@ func (p Policy) isUnrelated(cluster ID) bool {
 // Restored returns the last plan of a restore. Its text says how the other hosts join.
 func Restored(p Policy, o Observation, restored Plan) Plan {
 	text := fmt.Sprintf("the snapshot %q is restored as cluster %s", p.Restore.File, restored.Cluster)
-	steps := fmt.Sprintf("start etcd here%s; then on each other host, move the old data away (with the same data directory as here: %s), %s, and start etcd",
-		p.systemctlHint("start"), p.MoveAway("old"), restoring{p, o}.howOthersJoin(restored))
+	steps := fmt.Sprintf("start etcd here%s; then on each other host, %s", p.systemctlHint("start"), restoring{p, o}.stepsOnOtherHosts(restored))
 	switch _, succeeds := SuccessionOf(p, o, restored.Cluster); {
 	case !p.Group:
 	case succeeds:
@@ -413,6 +423,31 @@ func Restored(p Policy, o Observation, restored Plan) Plan {
 		steps = p.suspendFirstHint() + steps + "; finally resume the group's replacements"
 	}
 	return Plan{Step: StepDone, Reason: RestoreDone, Exit: ExitDone, Cluster: restored.Cluster, Text: text + "; " + steps}
+}
+
+// stepsOnOtherHosts returns what makes another host join the restored cluster.
+func (r restoring) stepsOnOtherHosts(restored Plan) string {
+	moveAway := fmt.Sprintf("move the old data away (with the same data directory as here: %s), ", r.p.MoveAway("old"))
+	if r.p.Restore.OnNewHost {
+		moveAway = ""
+	}
+	_, hasHosts := r.o.hostsHint()
+	isFromSetup := hasHosts && r.o.Discovery.Kind == "" && r.p.Unit != ""
+	here := hostOf(r.p.PeerURLs[0])
+	switch {
+	case !isFromSetup:
+		return moveAway + r.howOthersJoin(restored) + ", and start etcd"
+	case !r.p.Restore.OnNewHost:
+		return fmt.Sprintf("%sand start etcd; if its --hosts lacks %s, run elastic-etcd setup --hosts there instead, with all current hosts", moveAway, here)
+	}
+	steps := "run elastic-etcd setup as on this host, without --no-start"
+	if !r.isAmongHosts() {
+		steps += ", with " + here + " in --hosts"
+	}
+	if r.p.Restore.SetupFlags != "" {
+		steps += ", and with" + r.p.Restore.SetupFlags
+	}
+	return steps
 }
 
 // howOthersJoin returns the settings with which the other hosts join the restored cluster. They include a size,

@@ -31,6 +31,7 @@ type Program struct {
 	version joiner.Version
 	Meter   *progress.Meter // shows the progress of Restore
 	Edits   revbump.Edits   // what Restore changes in the data before any client can read it
+	Receipt datadir.Receipt // what Restore records with the data
 	// BeforePlace, if set, is called when the restored data is complete in its temporary directory. An error discards it.
 	BeforePlace func() error
 }
@@ -93,7 +94,7 @@ func (u Program) Restore(
 		return done, err
 	}
 	defer site.Close()
-	site.Edits = u.Edits
+	site.Edits, site.Receipt = u.Edits, u.Receipt
 	data, wal := site.Dirs()
 	defer u.Meter.Start(restoreTask(snapshot, data))()
 	args := []string{"snapshot", "restore", "/proc/self/fd/3", "--data-dir=/proc/self/fd/4/data",

@@ -75,6 +75,7 @@ func (h *Host) writeBootstrapRecord(e joiner.Entry) error {
 
 // Archive moves this host's etcd data aside, and logs where to. It deletes nothing.
 func (h *Host) Archive(plan joiner.Plan) error {
+	h.claim.Withdraw()
 	whose := "this host"
 	if plan.Reason == joiner.DataRemoved {
 		whose = "the removed member"

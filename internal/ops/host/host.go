@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
+	"github.com/sttts/elastic-etcd/internal/ops/firststart"
 	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/patronicheck"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
@@ -62,6 +63,7 @@ type Host struct {
 	secretChosenAt    time.Time         // when issueCertificateToJoin last chose a secret
 	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
 	lastSnapshot      snapshotAttempt
+	claim             firststart.Publisher // holds the peer port until Close; see contestFirstStart
 
 	// The results that later observations reuse.
 	peerProbe   peerProbe
@@ -153,6 +155,7 @@ func (h *Host) Close() {
 		h.Client.Close()
 	}
 	h.Reporter.History.Close()
+	h.claim.Withdraw()
 }
 
 // Decision is a decision loop of package joiner, such as joiner.Run.
@@ -179,7 +182,7 @@ func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 // whether etcd may resume with it, so probes need not wait for every member.
 func (h *Host) Start(ctx context.Context) (joiner.Plan, error) {
 	h.decidesStart = true
-	plan, err := h.Run(ctx, joiner.Run)
+	plan, err := h.decideStart(ctx)
 	if err == nil && plan.Step == joiner.StepEmit {
 		plan.Config.More = h.Settings.Derived
 		h.Secrets().ChooseForStart(ctx, h.Last)

@@ -86,10 +86,14 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	if h.Settings.Policy.PowersOff && o.Disk.State == joiner.DiskData {
 		targets.Registered = nil
 	}
+	if o.Disk.NeverStarted && h.decidesStart { // the hosts of the former members may have restored a snapshot too
+		targets.Known = slices.Concat(targets.Known, datadir.ReadReceipt(h.Settings.Policy.DataDir).Members)
+		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
+	}
 	if r := h.Settings.Policy.Restore; r != nil { // this host's data may come from an earlier restore
 		targets.Data, targets.Self = cmp.Or(r.Cluster, targets.Data), cmp.Or(r.Member, targets.Self)
 		targets.Known, targets.Restores = h.Settings.Policy.FormerMembers(o.Disk), true
-		o.Sightings = h.Survey(ctx, targets.Known, o)
+		o.Sightings = withoutClaims(ctx, h.Survey(ctx, targets.Known, o))
 		o.Disk.Short = "" // datadir.Room has checked the space, and counts the leftovers of a killed restore as free
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}

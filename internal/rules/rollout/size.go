@@ -10,8 +10,7 @@ import (
 const MaxSize = joiner.MaxDiscoverySize
 
 // size is the payload of joiner.SizeKey. A recovery keeps the cluster ID, so the size stays valid. A restore changes
-// the ID, so the size is then ignored. That is intended: the size in a snapshot is as old as the snapshot, and was
-// meant for hosts that may be gone.
+// the ID, so it signs the size again.
 type size struct {
 	Cluster joiner.ID `json:"cluster"`
 	Size    int       `json:"size"`
@@ -21,6 +20,9 @@ type size struct {
 func SignSize(keys Keys, cluster joiner.ID, members int) []byte {
 	return SignJSON(keys, KindSize, size{cluster, members})
 }
+
+// AnyCluster makes VerifySize accept the size of any cluster that has the keys.
+const AnyCluster joiner.ID = 0
 
 // VerifySize verifies and decodes the value of joiner.SizeKey.
 //
@@ -37,7 +39,7 @@ func VerifySize(keys Keys, cluster joiner.ID, stored []byte) joiner.Resized {
 		return joiner.Resized{SizeIgnored: err.Error()}
 	case err != nil || s.Size < 1 || s.Size > MaxSize:
 		return joiner.Resized{SizeIgnored: "this elastic-etcd cannot read it"}
-	case s.Cluster != cluster:
+	case s.Cluster != cluster && cluster != AnyCluster:
 		return joiner.Resized{SizeIgnored: fmt.Sprintf("the size %d was set for cluster %s, probably before a restore", s.Size, s.Cluster)}
 	}
 	return joiner.Resized{Size: s.Size, SizeLacksSignature: signatureErr != nil}

@@ -34,6 +34,9 @@ func Restrict(r Rights) error {
 		config.HandledAccessNet |= kernel.AccessNetConnectTCP
 	}
 	var rules []landlock.Rule
+	for _, port := range r.Binds {
+		rules = append(rules, landlock.BindTCP(port))
+	}
 	if !slices.Contains(r.Reads, Everywhere) {
 		config.HandledAccessFS |= readAccess
 		rules = append(rules, landlock.PathAccess(kernel.AccessFSReadFile, existingPaths(r.Reads)...))

@@ -18,6 +18,7 @@ type Rights struct {
 	Reads    []string // files, and directories with all that is below them
 	Writes   []string // files to replace, and directories with all that is below them
 	Connects bool     // whether it opens TCP connections
+	Binds    []uint16 // the TCP ports on which it may listen
 }
 
 // Everywhere is the entry in Reads or Writes for a command that needs access to all files.

@@ -1,0 +1,164 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/ops/firststart"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// decideStart runs the decision of a start. That sees only running etcds, so decideStart also takes account of hosts that
+// are about to start a restored cluster (see package firststart).
+func (h *Host) decideStart(ctx context.Context) (joiner.Plan, error) {
+	h.ReadAhead(ctx)
+	if d, _ := h.ReadDisk(); d.NeverStarted { // the decision reports any error
+		p := &h.Settings.Policy
+		p.Unrelated = slices.Concat(p.Unrelated, datadir.ReadReceipt(p.DataDir).Unrelated)
+	}
+	plan, err := h.Run(ctx, joiner.Run)
+	switch {
+	case err != nil || plan.Reason != joiner.ResumeUnconfirmed:
+		return plan, err
+	case h.Last.Disk.NeverStarted:
+		return h.contestFirstStart(ctx, plan)
+	}
+	return h.yieldToRestore(ctx, plan)
+}
+
+// contestFirstStart returns the plan to start on restored data only if no other host does the same.
+func (h *Host) contestFirstStart(ctx context.Context, plan joiner.Plan) (_ joiner.Plan, err error) {
+	receipt := datadir.ReadReceipt(h.Settings.Policy.DataDir)
+	if !h.Settings.Policy.Group && !h.knowsOtherHosts(receipt.Members) {
+		return plan, nil
+	}
+	h.Reporter.Log.Info("this is the first start after a restore: checking that no other host starts a restored cluster too")
+	own := firststart.Claim{Cluster: h.Last.Disk.ClusterID, Revision: receipt.Revision}
+	h.registerMember(ctx, plan) // new hosts of a group know each other only through the token
+	deadline, sighted := time.Now().Add(h.Settings.Timeout), sightedClusters{}
+	look := func(ctx context.Context) ([]firststart.Rival, bool) {
+		seen := h.Probes.Survey(ctx, receipt.Members, Where(h.Last.Discovery, h.Last.Hints, 0))
+		rivals := rivalsAmong(ctx, seen, own, h.Settings.Policy.Unrelated)
+		plan, err = h.Run(ctx, joiner.Run) // after the survey, so that an etcd which has just become ready is seen by one of them
+		switch {
+		case err != nil || plan.Reason != joiner.ResumeUnconfirmed:
+			return nil, true
+		case len(rivals) > 0 && time.Now().After(deadline):
+			plan = awaitRival(rivals[0])
+			return nil, true
+		case len(rivals) > 0:
+			h.Report(awaitRival(rivals[0]))
+		}
+		return append(rivals, sighted.addNew(seen)...), false
+	}
+	won := firststart.Contest{Own: own, Publish: func() { h.publishClaim(own) }, Withdraw: h.claim.Withdraw, Look: look}.Win(ctx)
+	if !won && plan.Reason == joiner.ResumeUnconfirmed { // a signal has ended the contest
+		return h.Run(ctx, joiner.Run)
+	}
+	return plan, err
+}
+
+// sightedClusters are the clusters that have answered during a contest.
+type sightedClusters map[joiner.ID]bool
+
+// addNew returns a cluster as a rival when it first answers. That restarts the quiet period, so the decision gets more than one
+// chance to read its markers.
+func (known sightedClusters) addNew(seen []joiner.Sighting) (rivals []firststart.Rival) {
+	for _, s := range seen {
+		if s.Cluster != 0 && !known[s.Cluster] && len(known) < maxProbed {
+			known[s.Cluster], rivals = true, append(rivals, firststart.Rival{URL: s.URL})
+		}
+	}
+	return rivals
+}
+
+func (h *Host) publishClaim(own firststart.Claim) {
+	if err := h.claim.Publish(own, h.Settings.Policy.PeerURLs); err != nil {
+		h.warnOnce("claim", fmt.Sprintf("other hosts cannot see that this one is about to start, so start them only when it serves: %v", err))
+	}
+}
+
+// knowsOtherHosts reports whether the sources or the former members have an address other than this host's.
+func (h *Host) knowsOtherHosts(former []joiner.Member) bool {
+	at := Where(h.Last.Discovery, h.Last.Hints, 0)
+	urls := slices.Concat(at.Peers, at.Registered, at.Clients, h.Settings.Endpoints)
+	for _, m := range former {
+		urls = append(urls, m.PeerURLs...)
+	}
+	return slices.ContainsFunc(urls, func(u string) bool { return !slices.Contains(h.Settings.Policy.PeerURLs, u) })
+}
+
+// rivalsAmong asks each unidentified server for its claim.
+func rivalsAmong(ctx context.Context, seen []joiner.Sighting, own firststart.Claim, unrelated []string) (rivals []firststart.Rival) {
+	identified := slices.DeleteFunc(slices.Clone(seen), func(s joiner.Sighting) bool { return s.Cluster == 0 })
+	for _, s := range seen {
+		// The same rule as in the restore excuses a server: it is declared unrelated, or has answered at its other port.
+		_, isUnexplained := joiner.Former{Unrelated: unrelated}.MayRun(append(slices.Clip(identified), s))
+		if !firststart.IsUnidentified(s) || !isUnexplained {
+			continue
+		}
+		if claim, _ := firststart.Ask(ctx, s.URL); claim != own { // this host may be listed under another name
+			rivals = append(rivals, firststart.Rival{URL: s.URL, Claim: claim})
+		}
+	}
+	return rivals
+}
+
+func awaitRival(r firststart.Rival) joiner.Plan {
+	text := fmt.Sprintf("the host at %s has restored a snapshot too, and only one restored cluster may start", r.URL)
+	if r.Claim.Cluster == 0 {
+		text = fmt.Sprintf("a server at %s does not answer, and may be an etcd that is starting another restored cluster", r.URL)
+	}
+	return joiner.Plan{Step: joiner.StepWait, Reason: joiner.RecoveryUnclear, Exit: joiner.ExitNotNow, Text: text,
+		Hint: "wait until it has started, or stop it; if it has nothing to do with this cluster, pass --unrelated=" + format.ShellWord(r.URL)}
+}
+
+// maxYield is how long a claim, which anyone at a member's address can forge, may delay a host that has a member's data.
+const maxYield = time.Minute
+
+// yieldToRestore decides again after the host of another member has started a restored cluster, if one is about to.
+// Otherwise this host and a third one could start the old cluster at the same moment.
+func (h *Host) yieldToRestore(ctx context.Context, plan joiner.Plan) (joiner.Plan, error) {
+	m, found := claimingMember(ctx, h.Last)
+	if !found {
+		return plan, nil
+	}
+	h.Reporter.Log.Infof("the host at %s is about to start a restored cluster: waiting for it", m.PeerURLs[0])
+	limited, cancel := context.WithTimeout(ctx, maxYield)
+	defer cancel()
+	firststart.AwaitStart(limited, func() bool {
+		return slices.ContainsFunc(h.Probes.Survey(limited, []joiner.Member{m}, Where(joiner.Discovery{}, nil, 0)), firststart.IsUnidentified)
+	})
+	return h.Run(ctx, joiner.Run)
+}
+
+// claimingMember returns a member in this host's data at whose address there is a claim. It asks only the ports that have
+// failed at once, so it does not delay a cold start of the cluster.
+func claimingMember(ctx context.Context, o joiner.Observation) (joiner.Member, bool) {
+	for _, f := range o.Failures {
+		i := slices.IndexFunc(o.Disk.Members, func(m joiner.Member) bool { return slices.Contains(m.PeerURLs, f.URL) })
+		failedAtOnce := !f.Hangs && !f.Unreached && f.Denied == ""
+		if i < 0 || !failedAtOnce {
+			continue
+		}
+		if _, found := firststart.Ask(ctx, f.URL); found {
+			return o.Disk.Members[i], true
+		}
+	}
+	return joiner.Member{}, false
+}
+
+// withoutClaims drops the hosts that are about to start a restored cluster. They need not keep this host from restoring,
+// because only one of the two will start.
+func withoutClaims(ctx context.Context, seen []joiner.Sighting) []joiner.Sighting {
+	return slices.DeleteFunc(seen, func(s joiner.Sighting) (isClaim bool) {
+		if firststart.IsUnidentified(s) {
+			_, isClaim = firststart.Ask(ctx, s.URL)
+		}
+		return isClaim
+	})
+}
