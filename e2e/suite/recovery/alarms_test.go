@@ -37,6 +37,9 @@ func TestRecoverUnderAlarms(t *testing.T) {
 			}
 			r := recoveredFrom(s, h, hosts, root, []string{scenario.SmallQuota})
 			wantBarred(s, h, 2)
+			if list, err := h.Client().AlarmList(s.Context()); err != nil || len(list.Alarms) != 2 {
+				t.Errorf("want only the two alarms of the survivor, got %v, %v", list, err)
+			}
 			s.Want(s.Elastic(hosts[2], append(root, "-endpoints="+h.ClientURL())...), 78, "recovered-without-us")
 			clearsAlarms(s, h, r, "CORRUPT", "NOSPACE")
 		})
@@ -44,7 +47,7 @@ func TestRecoverUnderAlarms(t *testing.T) {
 }
 
 // TestRestoreUnderAlarms restores the snapshot of a full database with auth. The snapshot was saved during a recovery,
-// so it contains the recovery's alarm, which nothing but the restore would clear.
+// so it contains the recovery's alarm, which nothing but the restore would clear, and that of a corrupt member.
 func TestRestoreUnderAlarms(t *testing.T) {
 	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), restorable...) {
@@ -54,6 +57,7 @@ func TestRestoreUnderAlarms(t *testing.T) {
 			h.EnableAuth()
 			fills(d.Scenario, h, d.hosts)
 			d.RaiseCorruptAlarm(h, uint64(joiner.RecoveryAlarm))
+			d.RaiseCorruptAlarm(h, 7)
 			ok(d.Scenario, d.Lab.Elastic(d.SnapshotArgs(h, d.snapshot, scenario.LoginFlags(t, cluster.Root)...)...))
 			h.Kill()
 			r := d.restore(h)

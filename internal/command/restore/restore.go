@@ -52,7 +52,10 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 	if err != nil {
 		return joiner.Plan{}, notRestored(err)
 	}
-	plan, err := h.Run(ctx, joiner.RunRestore) // decides, and archives the old data
+	plan, err := h.Run(ctx, joiner.RunRestore)                         // decides, and archives the old data
+	if plan.Reason == joiner.RestoreDone && h.Last.Disk.NeverStarted { // the command is repeated, perhaps with another etcd
+		h.RecordEtcd()
+	}
 	if err != nil || plan.Step != joiner.StepEmit {
 		return plan, err
 	}
@@ -65,6 +68,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 
 // preparation is what a restore learns from the snapshot and from this host's old data, before that is archived.
 type preparation struct {
+	receipt datadir.Receipt
 	former  []joiner.ID    // the clusters that the restore leaves behind
 	bump    int64          // the number of revisions to skip
 	patroni []revbump.Edit // they hold its elections
@@ -77,6 +81,16 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	p.Restore, p.Former = restorePolicy(snap), snap.Listed
 	p.Restore.Signs = len(h.Settings.CAs.SuccessionKeys()) > 0
 	p.Restore.Flags = r.flagsToRead()
+	old, _ := h.ReadDisk() // the decision reads it again, and reports any error
+	if prep.receipt, err = r.receipt(h.Settings, old); err != nil {
+		return prep, err
+	}
+	p.Restore.OnNewHost = isNewHost(old)
+	p.Restore.Repeated = r.Confirm == nil && repeats(prep.receipt.Request, datadir.ReadReceipt(p.DataDir), old, time.Now())
+	if p.Restore.Repeated {
+		p.Consents = false // nothing is prepared, so the data must stay even if etcd stops meanwhile
+		return prep, nil
+	}
 	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
 		return prep, err
 	}
@@ -109,7 +123,9 @@ func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, pr
 		mark.Succession = joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys()).Sign(succession)
 	}
 	r.Etcdutl.Edits.Keys = append(r.Etcdutl.Edits.Keys, prep.patroni...)
-	r.Etcdutl.Owner = h.Settings.Next.Owner()
+	r.clearAlarms(h.Settings.Next.Quota(), h.Reporter.Log)
+	r.keepSize(h.Settings.CAs.RolloutKeys(), plan.Cluster, h.Reporter.Log)
+	r.Etcdutl.Owner, r.Etcdutl.Receipt = h.Settings.Next.Owner(), prep.receipt
 	if r.Confirm != nil {
 		r.Etcdutl.BeforePlace = func() error { return r.Confirm(plan) }
 	}
@@ -120,9 +136,12 @@ func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, pr
 func (r Restore) confirm(h *host.Host, plan joiner.Plan, prep preparation, done datadir.Finished) joiner.Plan {
 	h.RecordEtcd()
 	if r.OnAlarms != nil {
-		r.OnAlarms(done.Alarms)
+		r.OnAlarms(blockingAlarms(done.Alarms, h.Settings.Next.Quota(), r.Snapshot.Size))
 	}
 	warnOfRestoredAlarms(h, done, prep.bump, r.Snapshot.Revision)
+	if restoring := h.Settings.Policy.Restore; restoring.OnNewHost {
+		restoring.SetupFlags = r.keepBackups(h.Settings, h.Root, h.Reporter.Log)
+	}
 	return joiner.Restored(h.Settings.Policy, h.Last, plan)
 }
 

@@ -1,0 +1,112 @@
+package restore
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"filippo.io/age"
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/config/confwrite"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// keepBackups configures a new host to encrypt and upload its snapshots like the one that it has restored. The settings come
+// from the operator's command line, and never from the snapshot, which may be forged. It returns them as flags of setup.
+func (r Restore) keepBackups(s settings.Settings, root string, log *logrus.Logger) (setupFlags string) {
+	isCopy := len(s.Policy.Unrelated) > 0 // it must not write to the bucket of the original
+	if !r.Snapshot.Encrypted || isCopy || s.Policy.Unit == "" {
+		return ""
+	}
+	flags := r.missingBackupFlags(s)
+	if len(flags) == 0 {
+		return ""
+	}
+	var lines []string
+	for _, name := range flags.Names() {
+		setupFlags += " --" + name + "=" + format.ShellWord(flags[name])
+		lines = append(lines, confwrite.Variable{Name: environ.OfFlag(name), Value: flags[name]}.String())
+	}
+	if err := addToConfiguration(root, flags); err != nil {
+		log.Warnf("new snapshots will not be saved like the restored one until you configure %s on all hosts: %v", strings.Join(lines, " and "), err)
+	} else {
+		log.Infof("added %s to %s, so that the backups continue; the other hosts need the same", strings.Join(lines, " and "), confwrite.Path)
+	}
+	return setupFlags
+}
+
+// missingBackupFlags returns the settings that the command line implies, and this host lacks.
+func (r Restore) missingBackupFlags(s settings.Settings) confwrite.Flags {
+	flags, has := confwrite.Flags{}, backup.ConfiguredDestination(s.Bucket.Env)
+	if !has.Encrypted {
+		recipients := publicKeys(r.Identities)
+		if recipients == "" {
+			return nil
+		}
+		flags["snapshot-recipient"] = recipients
+	}
+	hasDestination := has.Bucket != "" || bucket.IsURL(has.Token) || s.UploadsSnapshots
+	if at, err := bucket.Parse(r.Snapshot.File); err == nil && !hasDestination {
+		flags["snapshot-bucket"] = destinationOf(at).String()
+	}
+	return flags
+}
+
+// publicKeys returns the recipients of the identities in the files, separated by commas.
+func publicKeys(files []string) string {
+	var keys []string
+	for _, file := range files {
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe cannot be read again
+			continue
+		}
+		identities, _ := snapfile.ReadIdentities([]string{file}) // they have just decrypted the snapshot
+		for _, identity := range identities {
+			switch i := identity.(type) {
+			case *age.X25519Identity:
+				keys = append(keys, i.Recipient().String())
+			case *age.HybridIdentity:
+				keys = append(keys, i.Recipient().String())
+			}
+		}
+	}
+	return strings.Join(keys, ",")
+}
+
+// destinationOf strips the name of a snapshot, and its directory, from a URL.
+func destinationOf(at bucket.Location) bucket.Location {
+	if dir, name := path.Split(at.Prefix); strings.HasSuffix(name, ".age") {
+		at.Prefix = strings.TrimSuffix(dir, "/")
+	}
+	if dir, name := path.Split(at.Prefix); name == backup.RemoteDir {
+		at.Prefix = strings.TrimSuffix(dir, "/")
+	}
+	return at
+}
+
+// addToConfiguration edits only a file that setup has written, because a provisioning tool would undo the change.
+func addToConfiguration(root string, flags confwrite.Flags) error {
+	file := filepath.Join("/", root, confwrite.Path)
+	earlier, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if !strings.HasPrefix(string(earlier), confwrite.Header(setupCommand)) {
+		return fmt.Errorf("%s was not written by setup", confwrite.Path)
+	}
+	text, err := confwrite.File{By: setupCommand, Earlier: string(earlier), Variables: flags.Variables()}.Text()
+	if err == nil {
+		_, err = atomicfile.Update(file, []byte(text), 0o644)
+	}
+	return err
+}
+
+const setupCommand = "setup"

@@ -1,0 +1,87 @@
+package restore
+
+import (
+	"slices"
+
+	"github.com/sirupsen/logrus"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// clearAlarms makes the restore drop the alarms whose cause is gone. CORRUPT means that members differ, and the restored
+// cluster has only one.
+func (r *Restore) clearAlarms(quota joiner.Quota, log *logrus.Logger) {
+	r.Etcdutl.Edits.DropCorrupt, r.Etcdutl.Edits.DropNoSpace = true, hasRoom(quota, r.Snapshot.Size)
+	for _, a := range r.alarms() {
+		switch member := joiner.ID(a.MemberID); {
+		case a.Alarm == pb.AlarmType_CORRUPT && member != joiner.RecoveryAlarm:
+			log.Warnf("clearing the alarm CORRUPT of the former member %s; if the snapshot was saved from that member, "+
+				"its data may be wrong: check your keys, or restore a snapshot from another host", member)
+		case a.Alarm == pb.AlarmType_NOSPACE && r.Etcdutl.Edits.DropNoSpace:
+			log.Infof("clearing the alarm NOSPACE of the former member %s, because the snapshot has %d bytes, and %s", member, r.Snapshot.Size, quota)
+		}
+	}
+}
+
+// hasRoom reports whether a database is certainly well below the quota. etcd raises NOSPACE before a write would exceed the
+// quota, so a full database is slightly smaller than that.
+func hasRoom(quota joiner.Quota, size int64) bool {
+	return !quota.Assumed && !quota.ReachedBy(size+size/10)
+}
+
+// blockingAlarms adds NOSPACE to the remaining alarms if etcd will raise it at the first write.
+func blockingAlarms(remaining []string, quota joiner.Quota, size int64) []string {
+	if noSpace := pb.AlarmType_NOSPACE.String(); quota.ReachedBy(size) && !slices.Contains(remaining, noSpace) {
+		return append(slices.Clip(remaining), noSpace)
+	}
+	return remaining
+}
+
+// alarms returns the alarms in the snapshot. It ignores errors, because the restore fails on a database that it cannot read.
+func (r Restore) alarms() (all []*pb.AlarmMember) {
+	db, err := bolt.Open(r.File, r.Snapshot.Size)
+	if err != nil {
+		return nil
+	}
+	_ = db.Each("alarm", func(key, _ []byte) error {
+		a := &pb.AlarmMember{}
+		all = append(all, a)
+		return proto.Unmarshal(key, a)
+	})
+	return all
+}
+
+// keepSize makes the restore sign the size that resize has stored for the restored cluster, which has another ID.
+func (r *Restore) keepSize(keys rollout.Keys, restored joiner.ID, log *logrus.Logger) {
+	if len(keys) == 0 {
+		return
+	}
+	found, err := keyspace.Read(r.File, r.Snapshot.Size, func(key []byte) bool { return string(key) == joiner.SizeKey })
+	if err != nil {
+		log.Warnf("the stored cluster size cannot be read, so run elastic-etcd resize again if you had set one: %v", err)
+	}
+	stored := found[joiner.SizeKey]
+	if stored == nil || err != nil {
+		return
+	}
+	size := rollout.VerifySize(keys, r.snapshotCluster(), stored.Value)
+	if size.Size == 0 {
+		log.Warnf("the cluster size in the snapshot is ignored, so run elastic-etcd resize again if you need it: %s", size.SizeIgnored)
+		return
+	}
+	log.Infof("the cluster keeps the size %d, which elastic-etcd resize had set", size.Size)
+	r.Etcdutl.Edits.Keys = append(r.Etcdutl.Edits.Keys, revbump.Edit{Key: joiner.SizeKey, Value: string(rollout.SignSize(keys, restored, size.Size))})
+}
+
+func (r Restore) snapshotCluster() joiner.ID {
+	if r.Snapshot.Cluster == nil { // the file was renamed
+		return rollout.AnyCluster
+	}
+	return *r.Snapshot.Cluster
+}
