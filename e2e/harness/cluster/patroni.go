@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,13 +44,27 @@ func postgresDir() string {
 // long as it holds the leader key in etcd.
 type Patroni struct {
 	*Process
-	name, dir, addr string
-	etcd            string // the etcd section of its configuration
+	PatroniNode
+	dir, addr string
+	etcd      string // the etcd section of its configuration
 }
 
 // StartPatroni starts a Patroni that knows the hosts, and logs in as root if auth is on.
 // modules is a directory with another release of Patroni; "" means the installed one.
 func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
+	l.t.Helper()
+	return l.StartPatroniNode(PatroniNode{Name: "first", Modules: modules}, hosts...)
+}
+
+// PatroniNode are the settings in which nodes differ. All but Name are optional.
+type PatroniNode struct {
+	Scope, Name, Modules string
+	// Dynamic and Tags are the entries of a YAML mapping, with commas between them. Dynamic replaces the TTL of 20 s.
+	Dynamic, Tags string
+}
+
+// StartPatroniNode is like StartPatroni, with more settings.
+func (l *Lab) StartPatroniNode(node PatroniNode, hosts ...*Host) *Patroni {
 	l.t.Helper()
 	var endpoints []string
 	for _, h := range hosts {
@@ -59,7 +74,7 @@ func (l *Lab) StartPatroni(modules string, hosts ...*Host) *Patroni {
 	if l.root != nil {
 		login = fmt.Sprintf(", username: %q, password: %q", l.root.Name, l.root.Password)
 	}
-	return l.StartPatroniWith(modules, func(string) string {
+	return l.startPatroni(node, func(string) string {
 		return fmt.Sprintf("etcd3: {hosts: %q%s}", strings.Join(endpoints, ","), login)
 	})
 }
@@ -75,37 +90,50 @@ func (n *Net) StartPatroni(modules string, hosts ...*Host) *Patroni {
 // the owner of the files that the function writes below dir.
 func (l *Lab) StartPatroniWith(modules string, etcd func(dir string) string) *Patroni {
 	l.t.Helper()
-	return l.startPatroni("first", modules, etcd)
+	return l.startPatroni(PatroniNode{Name: "first", Modules: modules}, etcd)
 }
 
-func (l *Lab) startPatroni(name, modules string, etcd func(dir string) string) *Patroni {
+func (l *Lab) startPatroni(node PatroniNode, etcd func(dir string) string) *Patroni {
 	l.t.Helper()
 	dir, err := os.MkdirTemp("/var/tmp", "elastic-etcd-patroni-") // the user nobody cannot enter the lab's directory
 	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
-	p := &Patroni{name: name, dir: dir, addr: l.patroniAddr}
+	p := &Patroni{PatroniNode: node, dir: dir, addr: l.patroniAddr}
 	if p.addr == "" {
 		p.addr = l.Addr()
 	}
 	l.t.Cleanup(func() { p.remove(l.t) })
 	p.etcd = etcd(dir)
-	if err := p.install(modules); err != nil {
+	l.bootPatroni(p, node.Modules)
+	return p
+}
+
+// StartPatroniAgain starts a node that was stopped, with its data and its current settings.
+func (l *Lab) StartPatroniAgain(p *Patroni) {
+	l.t.Helper()
+	l.bootPatroni(p, "")
+}
+
+func (l *Lab) bootPatroni(p *Patroni, modulesToCopy string) {
+	l.t.Helper()
+	err := p.install(modulesToCopy)
+	if err != nil {
 		l.t.Fatalf("start Patroni: %v", err)
 	}
 	if p.Process, err = l.startProcess("patroni", l.nextRun("patroni"), p.command(l.PatroniWrapper)); err != nil {
 		l.t.Fatalf("%v", err)
 	}
-	return p
 }
 
 // patroniConfig is Patroni's configuration, with the shortest intervals and timeouts that it accepts.
-const patroniConfig = `scope: test
+const patroniConfig = `scope: %[6]s
 name: %[5]s
+tags: {%[8]s}
 restapi: {listen: "%[1]s:8008", connect_address: "%[1]s:8008"}
 %[3]s
 bootstrap:
-  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 5}
+  dcs: {%[7]s, loop_wait: 2, retry_timeout: 5}
   initdb: [no-sync]
 postgresql:
   listen: %[1]s:5432
@@ -122,7 +150,7 @@ postgresql:
 `
 
 func (p *Patroni) install(modules string) error {
-	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, p.etcd, postgresDir(), p.name)
+	config := fmt.Sprintf(patroniConfig, p.addr, p.dir, p.etcd, postgresDir(), p.Name, cmp.Or(p.Scope, "test"), cmp.Or(p.Dynamic, "ttl: 20"), p.Tags)
 	err := os.WriteFile(filepath.Join(p.dir, "patroni.yml"), []byte(config), 0o644)
 	if modules != "" { // python -m looks into its working directory first
 		err = errors.Join(err, os.CopyFS(filepath.Join(p.dir, "patroni"), os.DirFS(filepath.Join(modules, "patroni"))))

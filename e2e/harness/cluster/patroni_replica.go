@@ -15,7 +15,7 @@ import (
 // the same files.
 func (l *Lab) StartReplica(modules string, of *Patroni) *Patroni {
 	l.t.Helper()
-	return l.startPatroni("second", modules, func(string) string { return of.etcd })
+	return l.startPatroni(PatroniNode{Name: "second", Modules: modules}, func(string) string { return of.etcd })
 }
 
 // Dir returns the directory with patroni.yml.

@@ -215,7 +215,7 @@ func (e Election) Advice() (text, command string) {
 	case e.State == Released:
 		text = "if this lasts, read Patroni's log. " + force
 	default:
-		text = "start Patroni on all nodes. " + force
+		text = "start Patroni on all nodes. If one cannot return, make sure that its PostgreSQL is down. " + force
 	}
 	clusters := []Cluster{e.Cluster}
 	command = strings.Join(patronictl(verb, clusters), "")

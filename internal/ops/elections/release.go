@@ -86,23 +86,34 @@ type Releaser struct {
 
 // sighting says since when the nodes of a cluster have reported the same.
 type sighting struct {
-	nodes []patroni.Contender
-	since time.Time
+	nodes      []patroni.Contender
+	since      time.Time
+	settleTime time.Duration
 }
 
-// maxWait limits a run. The next maintain continues.
-const maxWait = 5 * time.Minute
+// limit returns how long a run may take. The next maintain continues, so a node that replays its WAL for an hour does not
+// keep the other maintenance tasks from running.
+func (r *Releaser) limit() (limit time.Duration) {
+	const longest = 5 * time.Minute
+	if r.AwaitsNodes {
+		return longest
+	}
+	for _, s := range r.settling {
+		limit = max(limit, 2*s.settleTime)
+	}
+	return min(limit, longest)
+}
 
 // Run returns when there is nothing left to wait for.
 func (r *Releaser) Run(ctx context.Context) error {
-	for end := time.Now().Add(maxWait); ; {
+	for began := time.Now(); ; {
 		anyHeld, err := r.step(ctx)
 		if !r.Expected {
 			return nil // there is no hold, or this host's user may not read the keys of elastic-etcd
 		}
 		isUnfinished := anyHeld || err != nil
 		waits := len(r.settling) > 0 || (r.AwaitsNodes && isUnfinished)
-		if !waits || time.Now().After(end) {
+		if !waits || time.Since(began) > r.limit() {
 			return err
 		}
 		sleep.For(ctx, time.Second)
@@ -125,7 +136,7 @@ func (r *Releaser) step(ctx context.Context) (anyHeld bool, err error) {
 	for _, e := range held {
 		seen := before[e.Cluster.Dir]
 		if !slices.Equal(seen.nodes, e.Nodes) {
-			seen = sighting{e.Nodes, time.Now()}
+			seen = sighting{e.Nodes, time.Now(), e.SettleTime()}
 		}
 		verb, writes := "update", e.Writes
 		switch {

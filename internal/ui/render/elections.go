@@ -28,7 +28,8 @@ func ElectionsText(w io.Writer, elections []patroni.Election) error {
 		}
 		_ = t.Flush() // a strings.Builder does not fail
 		advice, command := e.Advice()
-		fmt.Fprintf(&b, "\nWhat to do: %s\n", format.Printable(strings.TrimSuffix(advice, " "+command)))
+		advice = format.Printable(strings.TrimSuffix(advice, " "+command))
+		fmt.Fprintf(&b, "\nWhat to do: %s\n", strings.ReplaceAll(advice, ". ", ".\n"))
 		if command != "" {
 			fmt.Fprintf(&b, "  %s\n", command)
 		}
