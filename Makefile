@@ -39,7 +39,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover verdicts defects fuzz tour opentofu clean
+.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover patroni verdicts defects fuzz tour opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/verification.md describes the other long runs.
 help:
@@ -211,6 +211,10 @@ chaos-doctor: build etcd
 # Lose most members under load and recover, and compare with etcd's --force-new-cluster (long; ROUNDS=n).
 recover: build etcd
 	@cd e2e && ELASTIC_ETCD_RECOVER_ROUNDS=$(ROUNDS) go test -count=1 -v -parallel 4 -timeout 12h -run '^TestRecover$$' ./suite/recovery
+
+# Restore and recover etcd below Patroni 3 and 4, and count the rows of PostgreSQL (long; needs make rootfs).
+patroni: build etcd
+	@$(SLACK) cd e2e && ELASTIC_ETCD_PATRONI=all go test -count=1 -v -parallel 2 -timeout 1h -run '^TestNoRowLost' ./suite/patroni
 
 verdicts: ROUNDS = 100
 verdicts: build etcd ## kill members under load and on slow disks: elastic-etcd must not refuse data on which etcd starts (long; ROUNDS=n on each of 3.4 to 3.7)

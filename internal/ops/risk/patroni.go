@@ -116,7 +116,8 @@ func patroniLeaderless(f Facts) []Risk {
 		}
 		return "no node holds the leader key, so PostgreSQL has no primary, unless a failover is just completing"
 	}, func(g patroni.Group) string {
-		return "check Patroni's log to see why no node takes over. To see the state and lag of the nodes, " + g.HowToRun("list")
+		return "check Patroni's log to see why no node takes over, or elastic-etcd status after a restore or a recovery. " +
+			"To see the state and lag of the nodes, " + g.HowToRun("list")
 	})
 	return append(risks, patroniWithoutNodes(f)...)
 }
