@@ -1,0 +1,175 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Query is what is known besides the listing.
+type Query struct {
+	Own      Timeline   // of the data that the restoring host has, or zero
+	Timeline TimelineID // the operator's choice, or ""
+	Now      time.Time
+}
+
+// Choice is the latest snapshot, or a question for the operator.
+type Choice struct {
+	// Candidates has exactly one snapshot if Unclear is "", or none if no snapshot is verified.
+	Candidates []Entry
+	Unclear    string
+	// Warnings name the snapshots that seem newer than the chosen one.
+	Warnings []string
+}
+
+// Latest returns the chosen snapshot, if there is one.
+func (c Choice) Latest() (e Entry, chosen bool) {
+	if c.Unclear != "" || len(c.Candidates) == 0 {
+		return e, false
+	}
+	return c.Candidates[0], true
+}
+
+// Choose finds the latest snapshot.
+func Choose(l Listing, q Query) Choice {
+	all := newestFirst(l.Entries)
+	if q.Timeline != "" {
+		all = filter(all, func(e Entry) bool { return e.Timeline.ID == q.Timeline })
+		l.Forks, q.Own = nil, Timeline{}
+	}
+	c := q.chooseAmong(filter(all, Entry.isVerified), l.Forks)
+	latest, chosen := c.Latest()
+	if !chosen {
+		return c
+	}
+	// After a rotation, the operator's secret may not be the one that has signed the newest snapshots.
+	claimed := filter(all, func(e Entry) bool { return e.isVerified() || e.Timeline.sharesHistory(latest.Timeline) })
+	for _, e := range q.chooseAmong(claimed, l.Forks).Candidates {
+		if !e.isVerified() {
+			return Choice{Candidates: c.Candidates, Unclear: "another snapshot may be newer, but " + e.Unverified}
+		}
+	}
+	c.Warnings = warningsAbout(latest, all)
+	return c
+}
+
+// chooseAmong takes every entry at its word. The entries must be newest first.
+func (q Query) chooseAmong(entries []Entry, forks []Timeline) Choice {
+	if len(entries) == 0 {
+		return Choice{}
+	}
+	if q.Own.Cluster != 0 {
+		if !slices.ContainsFunc(entries, q.isRelated) {
+			return Choice{Candidates: heads(entries), Unclear: fmt.Sprintf("no snapshot is of cluster %s, whose data this host has", q.Own.Cluster)}
+		}
+		// A snapshot without a timeline does not name its ancestors, so it cannot be ruled out.
+		entries = filter(entries, func(e Entry) bool { return e.Timeline.ID == "" || q.isRelated(e) })
+		forks = append(filter(forks, q.Own.IsRelated), q.Own)
+	}
+	candidates, lacksBase := q.withForks(q.currentHeads(entries), entries, forks)
+	switch {
+	case lacksBase || len(candidates) == 0:
+		return Choice{Candidates: heads(entries), Unclear: "the cluster was restored from a snapshot that is not among them"}
+	case len(candidates) > 1 && candidates[0].hasSameTimeline(candidates[1]) && candidates[0].Timeline.ID == "":
+		return Choice{Candidates: candidates, Unclear: "a later snapshot has a lower revision, so the clock may have been wrong, or the cluster was set up again"}
+	case len(candidates) > 1:
+		return Choice{Candidates: candidates, Unclear: "there are several timelines, as after a drill, a restore on new hosts, or with several clusters"}
+	case candidates[0].Corrupt:
+		sound := heads(filter(filter(entries, Entry.isSound), candidates[0].hasSameTimeline))
+		return Choice{Candidates: append(sound, candidates...), Unclear: "the newest snapshot is from a member that had the alarm CORRUPT"}
+	case candidates[0].Copied && q.Timeline == "":
+		return Choice{Candidates: candidates, Unclear: "the newest snapshot was signed for another bucket or directory, as in a replica"}
+	}
+	return Choice{Candidates: candidates}
+}
+
+func (q Query) isRelated(e Entry) bool { return e.Timeline.IsRelated(q.Own) }
+
+// currentHeads returns the heads that no other head has made obsolete.
+func (q Query) currentHeads(entries []Entry) (current []Entry) {
+	all := heads(entries)
+	for i, e := range all {
+		isReplaced := slices.ContainsFunc(all, func(by Entry) bool { return q.hasReplaced(by.Timeline, e) })
+		isContinued := slices.ContainsFunc(all[:i], func(by Entry) bool { return q.continues(by, e, entries) })
+		if !isReplaced && !isContinued {
+			current = append(current, e)
+		}
+	}
+	return current
+}
+
+// hasReplaced reports whether t took the place of a snapshot's timeline, which has saved nothing since. The timeline of
+// this host's data is no drill, whatever its restore knew.
+func (q Query) hasReplaced(t Timeline, e Entry) bool {
+	return slices.ContainsFunc(t.Earlier, func(p Position) bool { return (p.Replaced || t.ID == q.Own.ID) && p.covers(e) })
+}
+
+// continues orders two heads of which at least one has no timeline. It reports whether next seems to continue the history
+// of e: in the same cluster, or after a restore by a release that knew no timelines.
+func (q Query) continues(next, e Entry, entries []Entry) bool {
+	bothHaveTimelines := next.Timeline.ID != "" && e.Timeline.ID != ""
+	if bothHaveTimelines || !next.follows(e) {
+		return false
+	}
+	if next.Timeline.Cluster == e.Timeline.Cluster {
+		return true
+	}
+	ofCluster := filter(entries, func(other Entry) bool { return other.Timeline.Cluster == next.Timeline.Cluster })
+	ranSideBySide := slices.ContainsFunc(ofCluster, func(other Entry) bool { return !other.follows(e) })
+	knowsItsOrigin := slices.ContainsFunc(ofCluster, func(other Entry) bool { return other.Timeline.Base.Cluster != 0 })
+	mayBeNeighbour := q.isRelated(e) && !q.isRelated(next)
+	mayBeSuccessor := e.Timeline.ID == "" && !ranSideBySide && !knowsItsOrigin && !mayBeNeighbour
+	return mayBeSuccessor && !next.Time.After(q.Now)
+}
+
+// withForks applies the restores whose timelines have no snapshot yet. The newest data of such a timeline is the snapshot
+// that it started from, and not one that the operator passed over.
+func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates []Entry, lacksBase bool) {
+	forks = filter(forks, func(fork Timeline) bool { return isPending(fork, current, entries) })
+	isReplaced := func(e Entry) bool {
+		return slices.ContainsFunc(forks, func(by Timeline) bool { return q.hasReplaced(by, e) })
+	}
+	candidates = slices.DeleteFunc(slices.Clone(current), isReplaced)
+	for _, fork := range forks {
+		i := slices.IndexFunc(entries, func(e Entry) bool { return e.isOn(fork.Base) && e.Revision == fork.Base.Revision })
+		switch {
+		case isReplaced(Entry{Timeline: fork}):
+		case i < 0:
+			lacksBase = true
+		case !contains(candidates, entries[i]):
+			candidates = append(candidates, entries[i])
+		}
+	}
+	return candidates, lacksBase
+}
+
+// isPending reports whether a restore is the last thing that is known to have happened to its data. It is not if a related
+// timeline has saved a snapshot since, unless that is one which the restore should have ended.
+func isPending(fork Timeline, current, entries []Entry) bool {
+	hasSnapshot := slices.ContainsFunc(entries, func(e Entry) bool { return e.Timeline.ID == fork.ID })
+	related := filter(current, func(e Entry) bool { return e.Timeline.IsRelated(fork) })
+	isNews := func(e Entry) bool {
+		return !slices.ContainsFunc(fork.Earlier, func(p Position) bool { return p.covers(e) || (p.Replaced && e.isOn(p)) })
+	}
+	isRestore := fork.Base.Revision != 0
+	return isRestore && !hasSnapshot && len(related) > 0 && !slices.ContainsFunc(related, isNews)
+}
+
+// warningsAbout explains why the snapshots that seem newer than the chosen one were not chosen.
+func warningsAbout(latest Entry, all []Entry) (warnings []string) {
+	if i := slices.IndexFunc(all, func(e Entry) bool { return !e.isVerified() && e.Revision > latest.Revision }); i >= 0 {
+		warnings = append(warnings, fmt.Sprintf("a snapshot that claims a higher revision than %d is ignored, because %s", latest.Revision, all[i].Unverified))
+	}
+	seemsNewer := func(e Entry) bool { return e.isVerified() && e.isSound() && !e.NoQuorum && e.Time.After(latest.Time) }
+	for _, e := range heads(filter(all, seemsNewer)) {
+		why := "it is of another timeline"
+		switch {
+		case e.hasSameTimeline(latest) && e.Revision > latest.Revision:
+			why = "the last restore passed it over"
+		case e.hasSameTimeline(latest):
+			why = "it has a lower revision, so a clock may have been wrong"
+		}
+		warnings = append(warnings, fmt.Sprintf("%s has a later time, but is ignored, because %s", e.Location, why))
+	}
+	return warnings
+}
