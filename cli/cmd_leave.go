@@ -6,9 +6,9 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/leave"
-	"github.com/sttts/elastic-etcd/internal/command/snapshotsave"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -76,7 +76,7 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 
 // configuredSnapshot returns the command snapshot save with the settings of this host.
 func (cmd *leaveCmd) configuredSnapshot() (*snapshotSaveCmd, error) {
-	save := &snapshotSaveCmd{app: cmd.app, save: snapshotsave.Command{PowersOff: true}}
+	save := &snapshotSaveCmd{app: cmd.app, save: snapshots.Job{PowersOff: true}}
 	flags := save.saveFlags()
 	if err := setDefaults(flags); err != nil {
 		return nil, err

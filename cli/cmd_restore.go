@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -37,7 +38,7 @@ func restoreCommand(a *app) *cli.Command {
 to create the data of a new cluster, with this host as its only member, and prints how the other
 hosts can join.
 
-If FILE is a directory, the newest snapshot in it is restored. If FILE is -, the snapshot is
+If FILE is a directory, the latest snapshot in it is restored. If FILE is -, the snapshot is
 read from standard input. For a snapshot that is encrypted with age, pass --identity. FILE
 can also be an s3:// URL, as for snapshot check.
 
@@ -75,7 +76,7 @@ EXAMPLES:
 			&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host of the group, through the bucket of its token"},
 			&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
 			&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
-			identityFlag(),
+			identityFlag(), timelineFlag(),
 			formerSecretFlag(),
 			&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
 			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
@@ -129,7 +130,7 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 
 // prepare checks the arguments, etcdutl and the snapshot.
 func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r restore.Restore, err error) {
-	source, err := cmd.resolver.snapshotSource(ctx, c)
+	source, err := cmd.resolver.snapshotSource(ctx, c, nil)
 	if err != nil {
 		return r, err
 	}
@@ -203,11 +204,14 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	snapshots := mailbox.Snapshots()
+	snapshots := backup.Catalog{Stores: []backup.Store{mailbox.Snapshots()}}
 	if snapshots.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}
 	r := restore.Remote{Host: h, Mailbox: mailbox, Snapshots: snapshots, Name: c.Args().First(), Identities: identities, Consent: cmd.askForConsent}
+	if r.Query, err = timelineQuery(c); err != nil {
+		return err
+	}
 	run := r.Run
 	if cmd.withdraw {
 		run = r.Withdraw

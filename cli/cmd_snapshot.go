@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 
-	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/command/snapshotsave"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -22,21 +20,21 @@ import (
 func snapshotCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "snapshot",
-		Usage:     "save a backup of the cluster's data, or check one",
+		Usage:     "save a backup of the cluster's data, list the backups, or check one",
 		UsageText: "elastic-etcd snapshot COMMAND [options]",
 		Description: `A snapshot contains all keys at one point in time. elastic-etcd restore bootstraps a new cluster
 from a snapshot.
 
 EXAMPLE:
    elastic-etcd snapshot save && elastic-etcd snapshot check /var/backups/etcd`,
-		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotCheckCommand(a)},
+		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotListCommand(a), snapshotCheckCommand(a)},
 		Action:   needsCommand,
 	}
 }
 
 type snapshotSaveCmd struct {
 	*app
-	save snapshotsave.Command
+	save snapshots.Job
 }
 
 func snapshotSaveCommand(a *app) *cli.Command {
@@ -49,7 +47,8 @@ func snapshotSaveCommand(a *app) *cli.Command {
 the path of the new file, etcd-TIME-CLUSTER-rREVISION.db. A file with such a name is always
 complete. Only root can read it, because it contains all keys, including any secrets.
 
-It then deletes the oldest snapshots of the same cluster. It never deletes other files.
+It then deletes the oldest snapshots of the same timeline (see snapshot list). It never
+deletes other files.
 
 With --recipient, the data is encrypted with age as it arrives, and the file name ends in
 .db.age. The host needs only the public key (age1...). If you pass several public keys, any one
@@ -63,7 +62,7 @@ With --run, a program is run with the path as its only argument, for example to 
 off the host. It is run without a shell, and has a time limit of one hour.
 
 If an upload from a member fails, status and doctor say so until one succeeds. With
---metrics-dir, the time of the last success is written to ` + snapshotsave.MetricsFile + ` there.
+--metrics-dir, the time of the last success is written to ` + snapshots.MetricsFile + ` there.
 
 EXAMPLE:
    elastic-etcd snapshot save --recipient=recipient.txt --bucket=s3://backups/etcd
@@ -133,7 +132,7 @@ func snapshotCheckCommand(a *app) *cli.Command {
 		UsageText: "elastic-etcd snapshot check [--restore] [--identity FILE] [-o text|json] " + help.GlobalOptions + " FILE|URL",
 		Description: `Verifies the contents against the hash at the end of the file, and reads every database page.
 
-If FILE is a directory, the newest snapshot in it is checked. If FILE is -, the snapshot is read
+If FILE is a directory, the latest snapshot in it is checked. If FILE is -, the snapshot is read
 from standard input. For a snapshot that is encrypted with age, pass --identity. It may also
 be compressed with gzip, zstd or zip, up to an unpacked size of 16 GiB.
 
@@ -154,7 +153,7 @@ EXIT STATUS:
    75   the bucket cannot be read, or the temporary directory has no room
    78   the file is damaged, is not a snapshot, does not match a signed manifest, or cannot be
         decrypted with any of the identities; with --restore, etcd or etcdutl is missing or fails`,
-		Flags: append(cmd.drillFlags(), identityFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
+		Flags: append(cmd.drillFlags(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
 		Action: func(ctx context.Context, c *cli.Command) error {
 			if !bucket.IsURL(c.Args().First()) && !cmd.drill.requested() { // a file can be checked even if the configuration is broken
 				return cmd.run(ctx, c)
@@ -167,7 +166,7 @@ EXIT STATUS:
 }
 
 func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
-	source, err := cmd.resolver.snapshotSource(ctx, c)
+	source, err := cmd.resolver.snapshotSource(ctx, c, nil)
 	if err != nil {
 		return err
 	}
@@ -194,54 +193,4 @@ func (term *terminal) showSnapshot(s snapfile.Snapshot, asJSON bool) error {
 		return exit.WriteFailed(fmt.Errorf("write the result: %w", err))
 	}
 	return nil
-}
-
-func identityFlag() cli.Flag {
-	return &cli.StringSliceFlag{Name: "identity", Usage: "decrypt with a private key from this `file`, as written by age-keygen; can be repeated"}
-}
-
-func formerSecretFlag() cli.Flag {
-	return &cli.StringFlag{Name: "former-secret-file",
-		Usage: "also accept a snapshot in a bucket that was signed with the secret in this `file`, before a rotation"}
-}
-
-// snapshotSource returns the snapshot that the argument and --identity name.
-func (r resolver) snapshotSource(ctx context.Context, c *cli.Command) (s snapfile.Source, err error) {
-	if s.Path, err = argument(c, "file, directory or s3:// URL"); err != nil {
-		return s, err
-	}
-	log, err := r.term.logger()
-	if err != nil {
-		return s, err
-	}
-	identities, err := snapfile.ReadIdentities(c.StringSlice("identity"))
-	if err == nil && bucket.IsURL(s.Path) {
-		s, err = r.findInBucket(ctx, c, s.Path, log)
-	}
-	s.Identities, s.Stdin, s.TempDir, s.Meter = identities, os.Stdin, r.in.env.Get("TMPDIR"), r.term.progressMeter(log)
-	return s, err
-}
-
-func (r resolver) findInBucket(ctx context.Context, c *cli.Command, url string, log *logrus.Logger) (none snapfile.Source, err error) {
-	at, err := bucket.Parse(url)
-	if err != nil {
-		return none, exit.Usagef("%w", err)
-	}
-	s, err := r.observerSettings(ctx, r.in.options)
-	if err != nil {
-		return none, err
-	}
-	keys, err := s.ManifestKeys(c.String("former-secret-file"))
-	if err != nil {
-		return none, err
-	}
-	remote, name, err := backup.OpenRemote(at, s.Bucket, keys)
-	if err != nil {
-		return none, exit.Usagef("%w", err)
-	}
-	source, warnings, err := remote.Find(ctx, name)
-	for _, warning := range warnings {
-		log.Warn(warning)
-	}
-	return source, err
 }

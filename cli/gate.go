@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -47,6 +49,9 @@ func (a *app) reportFailure(f *exit.Error) {
 		if journaled := logging.JournalDecision(plan, ""); journaled {
 			return
 		}
+	}
+	for _, line := range f.Details {
+		fmt.Fprintln(a.term.stderr, format.Printable(line))
 	}
 	a.term.printMessage(strings.TrimSuffix(f.Error(), "\n"))
 }

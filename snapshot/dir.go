@@ -136,6 +136,8 @@ func (f *File) Drop() {
 // Prune deletes the oldest snapshots of the cluster to which the snapshot latest belongs. The parameter keep is the
 // number of snapshots that remain. It never deletes latest, a snapshot of another cluster, or any other file. It
 // returns the names of the deleted files.
+//
+// It goes by the file names alone. elastic-etcd itself also reads the timelines in the manifests.
 func (d *Dir) Prune(latest Name, keep int) (deleted []string, err error) {
 	all, err := list(d.root)
 	if err != nil {
@@ -198,6 +200,8 @@ func Latest(path string, cluster joiner.ID) (n Name, found bool) {
 // Newest returns the path of the newest snapshot in a directory. If path is a file, it returns path. It
 // returns an error if the file names suggest that the clock was wrong, because then it is unclear which
 // snapshot is the newest.
+//
+// It goes by the file names alone. elastic-etcd itself also reads the timelines in the manifests.
 func Newest(path string) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil || !info.IsDir() {

@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/secret"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -87,7 +88,7 @@ func TestSnapshotsBesideToken(t *testing.T) {
 	s.Want(run(fakes3.Env(), "snapshot", "save", "--dir=plain"), 0, "not uploaded to the bucket of the token, because they are not encrypted")
 	wantRisk("from outside", s.Lab.ElasticRun(fromOutside), true)
 	s.Want(run(s.env, "snapshot", "save", "--bucket=no"), 0)
-	if _, err := s.remote().Latest(t.Context()); !errors.Is(err, backup.ErrNoSnapshot) {
+	if _, err := s.remote().Choose(t.Context(), "", catalog.Query{}); !errors.Is(err, backup.ErrNoSnapshot) {
 		t.Errorf("want no snapshot in the bucket, got %v", err)
 	}
 
@@ -169,7 +170,7 @@ func (s *bucketBackup) failAndRecover(failing, other *cluster.Host) {
 		return s.Lab.ElasticRun(cluster.Command{Args: []string{"snapshot", "check", "--identity=backup.key", url}, Env: s.env})
 	}
 	s.Want(withoutSecret(s.url), 78, "cannot be verified without the cluster's secret")
-	s.Want(withoutSecret(s.remote().URL(s.latest().Name)), 0, "is not verified", "is complete")
+	s.Want(withoutSecret(s.latest().Location()), 0, "is not verified", "is complete")
 }
 
 func (s *bucketBackup) store() *bucket.Store {
@@ -180,21 +181,21 @@ func (s *bucketBackup) store() *bucket.Store {
 	return s.server.Store(s, at.Prefix)
 }
 
-func (s *bucketBackup) remote() backup.Remote {
+func (s *bucketBackup) remote() backup.Catalog {
 	cas, err := secret.ReadFile(s.Secret)
 	if err != nil {
 		s.Fatal(err)
 	}
-	return backup.RemoteOfToken(s.store(), cas.RolloutKeys())
+	return backup.Catalog{Stores: []backup.Store{backup.BucketOfToken(s.store())}, Keys: cas.RolloutKeys()}
 }
 
-func (s *bucketBackup) latest() backup.Manifest {
+func (s *bucketBackup) latest() backup.Choice {
 	s.Helper()
-	latest, err := s.remote().Latest(s.Context())
+	latest, err := s.remote().Choose(s.Context(), "", catalog.Query{})
 	if err != nil {
 		s.Fatal(err)
 	}
-	return latest.Manifest
+	return latest
 }
 
 // restoreAfterRotation restores on a host whose secret has signed no snapshot.

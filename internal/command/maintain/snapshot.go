@@ -32,8 +32,7 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	}
 	o, _ := r.observation()
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	leads := s.Quorum && s.Data == joiner.OwnMember && s.Cluster.Leader == s.Self
-	if !leads || s.Cluster.API == "v2" {
+	if !leadsV3(s) {
 		return nil
 	}
 	last, err := r.lastSnapshot(ctx, s.Cluster.ID)

@@ -123,7 +123,7 @@ func TestStartSnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := hosttest.New(t, 3)
 			w.Cluster.Leader = 1
-			w.Host.Settings.Snapshots = backup.Store{Dir: t.TempDir(), TimerEnabled: time.Now()}
+			w.Host.Settings.Snapshots = backup.Saver{Dir: t.TempDir(), TimerEnabled: time.Now()}
 			service := &snapshotUnit{state: generator.State{Load: "loaded", Active: "inactive"}}
 			r := &Run{Host: w.Host, Unit: &etcdunit.Target{Manager: service}}
 			r.observation = func() (joiner.Observation, error) { return w.Host.Observe(t.Context()) }

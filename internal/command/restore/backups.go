@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/config/confwrite"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -86,7 +87,7 @@ func destinationOf(at bucket.Location) bucket.Location {
 	if dir, name := path.Split(at.Prefix); strings.HasSuffix(name, ".age") {
 		at.Prefix = strings.TrimSuffix(dir, "/")
 	}
-	if dir, name := path.Split(at.Prefix); name == backup.RemoteDir {
+	if dir, name := path.Split(at.Prefix); name == buckettoken.SnapshotsDir {
 		at.Prefix = strings.TrimSuffix(dir, "/")
 	}
 	return at

@@ -40,7 +40,7 @@ func OpenMailbox(s settings.Settings) (*Mailbox, error) {
 }
 
 // Snapshots returns the snapshots beside the token.
-func (m *Mailbox) Snapshots() backup.Remote { return backup.RemoteOfToken(m.store, m.codec.Keys) }
+func (m *Mailbox) Snapshots() backup.Bucket { return backup.BucketOfToken(m.store) }
 
 // record is a version of the request.
 type record struct {
@@ -63,7 +63,7 @@ func (m *Mailbox) read(ctx context.Context) (r record, l remoterestore.Life, err
 	}
 	if err == nil && !l.Heartbeat.Exists {
 		var found []bucket.Listed
-		found, err = m.Snapshots().Store.List(ctx, 1)
+		found, err = m.Snapshots().Objects.List(ctx, 1)
 		l.HasSnapshots = len(found) > 0
 	}
 	return m.parse(o), l, err

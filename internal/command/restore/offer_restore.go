@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -34,7 +35,7 @@ func (o *Offering) restore(ctx context.Context, v remoterestore.HostView) error 
 	if err := o.Unit.Stop(ctx); err != nil {
 		return err
 	}
-	source := o.Mailbox.Snapshots().Source(backup.Manifest{Name: snap.Name, Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
+	source := backup.SourceOf(o.Mailbox.Snapshots(), snap.Name, &snapfile.Digest{Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
 	source.Identities, source.Meter = []age.Identity{fileKey}, progress.InLog(report)
 	r, h, done, err := o.Prepare(ctx, source)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -21,8 +22,9 @@ import (
 type Remote struct {
 	Host       *host.Host // an observer
 	Mailbox    *Mailbox
-	Snapshots  backup.Remote // may have more keys than the mailbox
-	Name       string        // of the snapshot, or "" for the latest one
+	Snapshots  backup.Catalog // may have more keys than the mailbox
+	Query      catalog.Query
+	Name       string // of the snapshot, or "" for the latest one
 	Identities []age.Identity
 	// Consent shows a text, and returns nil if the operator agrees to the question.
 	Consent func(ctx context.Context, text, question string) error

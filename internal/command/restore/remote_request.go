@@ -41,10 +41,10 @@ var errWrongIdentity = errors.New("--identity cannot decrypt the snapshot")
 
 // chooseWithKey returns the snapshot to restore, and the key of that one file.
 func (c Remote) chooseWithKey(ctx context.Context) (choice backup.Choice, fileKey []byte, err error) {
-	if choice, err = c.choose(ctx); err != nil {
+	if choice, err = c.Snapshots.Choose(ctx, c.Name, c.Query); err != nil {
 		return choice, nil, err
 	}
-	header, err := c.Snapshots.Source(choice.Manifest).Header(ctx)
+	header, err := choice.Source().Header(ctx)
 	if err != nil {
 		return choice, nil, err
 	}
@@ -52,14 +52,6 @@ func (c Remote) chooseWithKey(ctx context.Context) (choice backup.Choice, fileKe
 		return choice, nil, exit.Refused(fmt.Errorf("%w %s: %w", errWrongIdentity, choice.Name, err))
 	}
 	return choice, fileKey, nil
-}
-
-func (c Remote) choose(ctx context.Context) (backup.Choice, error) {
-	if c.Name == "" {
-		return c.Snapshots.Latest(ctx)
-	}
-	m, err := c.Snapshots.Manifest(ctx, c.Name)
-	return backup.Choice{Manifest: m}, err
 }
 
 // describeRestore returns what the operator must know before a restore.

@@ -44,7 +44,7 @@ type Settings struct {
 	Credentials          etcdapi.Credentials
 	Etcd                 etcdbin.Source // how to find the version of this host's etcd
 	EtcdBinary           string         // --etcd-binary, as an absolute path
-	Snapshots            backup.Store   // where a snapshot is saved before a member is removed
+	Snapshots            backup.Saver   // where a snapshot is saved before a member is removed
 	UploadsSnapshots     bool           // a bucket or a program is configured for the snapshots
 	Bucket               bucket.Config  // how to log in to the bucket of the token or of the snapshots
 	Timeout              time.Duration

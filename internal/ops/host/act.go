@@ -212,7 +212,7 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 }
 
 // saveUnlessRecent saves a snapshot of the cluster in s, unless a recent one exists.
-func saveUnlessRecent(ctx context.Context, api SnapshotSender, log *logrus.Logger, to backup.Store, s joiner.Status, cluster joiner.ID) error {
+func saveUnlessRecent(ctx context.Context, api SnapshotSender, log *logrus.Logger, to backup.Saver, s joiner.Status, cluster joiner.ID) error {
 	if n, found := snapshot.Latest(to.Dir, cluster); found && time.Since(n.At).Abs() < recentSnapshot {
 		log.Infof("no new snapshot: %s is less than an hour old", filepath.Join(to.Dir, n.String()))
 		return nil

@@ -268,7 +268,7 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 	} {
 		h, sent, log := actor(t)
 		m := &mute{calls: sent}
-		h.Snapshots, h.Settings.Snapshots = m, backup.Store{Dir: t.TempDir()}
+		h.Snapshots, h.Settings.Snapshots = m, backup.Saver{Dir: t.TempDir()}
 		h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
 		h.Last.Discovery = joiner.Discovery{}
 		if err := os.WriteFile(filepath.Join(h.Settings.Snapshots.Dir, c.has.String()), nil, 0o600); err != nil {
@@ -300,7 +300,7 @@ func (stuck) Snapshot(context.Context, joiner.ID, []joiner.ID) (*etcdapi.Stream,
 func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	t.Parallel()
 	h, sent, log := actor(t)
-	h.Snapshots, h.Settings.Snapshots = stuck{sent}, backup.Store{Dir: t.TempDir()}
+	h.Snapshots, h.Settings.Snapshots = stuck{sent}, backup.Saver{Dir: t.TempDir()}
 	h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
 	h.Last.Discovery = joiner.Discovery{}
 	ctx, stop := context.WithTimeout(t.Context(), 600*time.Millisecond)

@@ -12,14 +12,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Save saves a snapshot of this host's cluster, and deletes old ones. If the cluster has no
 // quorum, it fails instead of waiting for one.
-func Save(ctx context.Context, h *host.Host, to backup.Store) (none snapfile.Snapshot, err error) {
+func Save(ctx context.Context, h *host.Host, to backup.Saver) (none backup.Saved, err error) {
 	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
 	if err != nil {
 		return none, exit.Refused(err)
@@ -31,13 +30,13 @@ func Save(ctx context.Context, h *host.Host, to backup.Store) (none snapfile.Sna
 		return none, err
 	}
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)
-	to.DataDir = h.Settings.Policy.DataDir
+	to.DataDir, to.Keys = h.Settings.Policy.DataDir, h.Store(s.Cluster.ID)
 	return to.Save(ctx, h.Snapshots, s, h.Reporter.Log)
 }
 
 // SaveLast is like Save, for a host that is powering off. Without a quorum, it saves the data of this
 // host's member, because the host's disk may be about to be deleted.
-func SaveLast(ctx context.Context, h *host.Host, to backup.Store) (snapfile.Snapshot, error) {
+func SaveLast(ctx context.Context, h *host.Host, to backup.Saver) (backup.Saved, error) {
 	saved, err := Save(ctx, h, to)
 	disk := h.Last.Disk
 	mayLackQuorum := exit.Code(err) == joiner.ExitNotNow && saved.File == ""
@@ -48,9 +47,7 @@ func SaveLast(ctx context.Context, h *host.Host, to backup.Store) (snapfile.Snap
 	to.DataDir = h.Settings.Policy.DataDir
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	own := ownMember{api: h.Client, id: disk.MemberID, urls: slices.Concat(h.Settings.OwnClientURLs, s.Own().ClientURLs)}
-	saved, err = to.Save(ctx, own, joiner.Status{Cluster: joiner.Cluster{ID: disk.ClusterID}}, h.Reporter.Log)
-	saved.WithoutQuorum = true
-	return saved, err
+	return to.Save(ctx, own, joiner.Status{Cluster: joiner.Cluster{ID: disk.ClusterID}}, h.Reporter.Log)
 }
 
 // ownMember sends snapshots of this host's member, with or without a quorum.

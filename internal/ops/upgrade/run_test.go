@@ -47,7 +47,7 @@ func onHost(t *testing.T, name string, voters int, test func(*upgrading)) {
 			w.Host.Snapshots = noSnapshots{}
 			u := &upgrading{t, w, Run{
 				Member: Member{Host: w.Host, Unit: w.Unit, Packages: etcdbin.Of(w.Unit.HostRoot, w.Unit.Name)},
-				Goal:   Goal{Minor: minor(7)}, Snapshots: backup.Store{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot, Out: io.Discard,
+				Goal:   Goal{Minor: minor(7)}, Snapshots: backup.Saver{Dir: t.TempDir(), Keep: 1}, Root: w.Unit.HostRoot, Out: io.Discard,
 			}}
 			u.install("3.7", "3.7.3")
 			u.writeUnit()

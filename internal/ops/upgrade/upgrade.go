@@ -25,7 +25,7 @@ type Run struct {
 	Member
 	Goal          Goal
 	Yes           bool // accept the outage of a cluster of one or two voters
-	Snapshots     backup.Store
+	Snapshots     backup.Saver
 	IgnorePatroni bool
 	Root          string // the root directory of this host's files
 	// Out receives the route before anything is changed, and the path of the snapshot.

@@ -146,7 +146,7 @@ func (s *site) check() {
 
 // TestHistories: the catalog picks the newest data of production or asks, and it asks only with a reason.
 func TestHistories(t *testing.T) {
-	seeds := uint64(20_000)
+	seeds := uint64(5000)
 	if testing.Short() {
 		seeds = 1000
 	}

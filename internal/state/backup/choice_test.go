@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -29,8 +31,6 @@ var (
 	newKeys  = rollout.Keys{"0000000b": []byte("the new key")}
 	bothKeys = rollout.Keys{"0000000a": oldKeys["0000000a"], "0000000b": newKeys["0000000b"]}
 )
-
-const testOrigin joiner.ID = 0x0e
 
 func sampleIdentities() []age.Identity { return must(snapfile.ReadIdentities([]string{sampleKey})) }
 
@@ -47,36 +47,6 @@ func encryptedSample(t *testing.T) []byte {
 	return b.Bytes()
 }
 
-// uploadSample uploads the sample as a snapshot of this cluster, day and revision.
-func uploadSample(t *testing.T, r Remote, cluster joiner.ID, day int, revision int64) Manifest {
-	t.Helper()
-	name := snapshot.Name{At: time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), Cluster: cluster, Revision: revision, Encrypted: true}
-	content, file := encryptedSample(t), filepath.Join(t.TempDir(), name.String())
-	if err := os.WriteFile(file, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s := snapfile.Snapshot{File: file, Time: &name.At, Cluster: &cluster, Revision: revision, Size: int64(len(content)), Encrypted: true}
-	return must(r.Upload(t.Context(), s, testOrigin, nil))
-}
-
-func checkRemote(t *testing.T, r Remote, name string) (snapfile.Snapshot, []string, error) {
-	t.Helper()
-	source, warnings, err := r.Find(t.Context(), name)
-	if err != nil {
-		return snapfile.Snapshot{}, nil, err
-	}
-	source.Identities, source.TempDir = sampleIdentities(), t.TempDir()
-	s, err := source.Check(t.Context())
-	return s, warnings, err
-}
-
-func putObject(t *testing.T, r Remote, name string, content []byte) {
-	t.Helper()
-	if err := r.Store.Put(t.Context(), name, content); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func wantExit(t *testing.T, err error, code int, text string) {
 	t.Helper()
 	if err == nil || exit.Code(err) != code || !strings.Contains(err.Error(), text) {
@@ -84,61 +54,118 @@ func wantExit(t *testing.T, err error, code int, text string) {
 	}
 }
 
-// TestLatest: the highest verified revision wins, and whatever may be more recent is named.
+// uploadSample uploads the sample as a snapshot of this day and revision.
+func uploadSample(t *testing.T, b Bucket, keys rollout.Keys, timeline catalog.TimelineID, day int, revision int64) Manifest {
+	t.Helper()
+	name := snapshot.Name{At: time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC), Cluster: 1, Revision: revision, Encrypted: true}
+	content, file := encryptedSample(t), filepath.Join(t.TempDir(), name.String())
+	must(0, os.WriteFile(file, content, 0o600))
+	m := Manifest{Format: manifestFormat, Name: name.String(), Size: int64(len(content)), Cluster: 1, Revision: revision, Time: name.At, Quorum: true}
+	m.Timeline = catalog.Timeline{ID: timeline, Cluster: 1}
+	return must(b.Upload(t.Context(), Saved{snapfile.Snapshot{File: file, Size: m.Size, Encrypted: true}, m}, keys, nil))
+}
+
+func catalogOf(s Store, keys rollout.Keys) Catalog { return Catalog{Stores: []Store{s}, Keys: keys} }
+
+func checkRemote(t *testing.T, c Catalog, name string) (snapfile.Snapshot, []string, error) {
+	t.Helper()
+	choice, err := c.Choose(t.Context(), name, catalog.Query{})
+	if err != nil {
+		return snapfile.Snapshot{}, nil, err
+	}
+	source := choice.Source()
+	source.Identities, source.TempDir = sampleIdentities(), t.TempDir()
+	s, err := source.Check(t.Context())
+	return s, choice.Warnings, err
+}
+
+func putObject(t *testing.T, s Store, name string, content []byte) {
+	must(0, s.Put(t.Context(), name, content))
+}
+
+// TestLatest: a snapshot that another secret has signed is ignored, unless it claims to continue the timeline.
 func TestLatest(t *testing.T) {
-	server := fakes3.Start(t)
-	token := server.Store(t, "etcd/3-token")
-	r := RemoteOfToken(token, newKeys)
-	if _, err := r.Latest(t.Context()); !errors.Is(err, ErrNoSnapshot) {
-		t.Errorf("an empty bucket: %v", err)
+	server, timeline := fakes3.Start(t), NewTimelineID()
+	b := BucketOfToken(server.Store(t, "etcd/3-token"))
+	best := uploadSample(t, b, bothKeys, timeline, 2, 20)
+	uploadSample(t, b, newKeys, timeline, 1, 9)
+	foreign := uploadSample(t, b, nil, NewTimelineID(), 3, 25)
+	s, warnings, err := checkRemote(t, catalogOf(b, newKeys), "")
+	if err != nil || s.File != b.Location(best.Name) || len(warnings) != 1 || !strings.Contains(warnings[0], foreign.Name) {
+		t.Errorf("got %s, %q, %v", s.File, warnings, err)
 	}
-	best := uploadSample(t, RemoteOfToken(token, bothKeys), 1, 2, 20)
-	uploadSample(t, r, 1, 1, 9)
-	uploadSample(t, r, 1, 3, 19)
-	if got := must(r.Latest(t.Context())); got.Manifest != best || got.Warnings != nil {
-		t.Errorf("got %+v, want %+v", got, best)
-	}
-	foreign, rebuilt := uploadSample(t, RemoteOfToken(token, oldKeys), 1, 4, 30), uploadSample(t, r, 2, 5, 3)
-	got := must(r.Latest(t.Context()))
-	if got.Manifest != best || len(got.Warnings) != 2 || !strings.Contains(got.Warnings[0], foreign.Name) || !strings.Contains(got.Warnings[1], rebuilt.Name) {
-		t.Errorf("got %+v", got)
-	}
-	for _, prefix := range []string{"etcd/3-token", "etcd/3-token/snapshots", "etcd/3-token/snapshots/" + foreign.Name} {
-		r, name, err := OpenRemote(server.Location(prefix), bucket.Config{Env: fakes3.Env()}, bothKeys)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if s, _, err := checkRemote(t, r, name); err != nil || s.File != r.URL(foreign.Name) || s.Cluster == nil {
+	newer := uploadSample(t, b, oldKeys, timeline, 4, 30)
+	_, _, err = checkRemote(t, catalogOf(b, newKeys), "")
+	wantExit(t, err, joiner.ExitNeedsHuman, "--former-secret-file")
+	for _, prefix := range []string{"etcd/3-token", "etcd/3-token/snapshots", "etcd/3-token/snapshots/" + newer.Name} {
+		b, name, err := OpenBucket(server.Location(prefix), bucket.Config{Env: fakes3.Env()})
+		if s, _, err := checkRemote(t, catalogOf(must(b, err), bothKeys), name); err != nil || s.File != b.Location(newer.Name) || s.Cluster == nil {
 			t.Errorf("%s with the former secret: %+v, %v", prefix, s, err)
 		}
 	}
 }
 
+// TestReplica: the copy of a token's snapshot is as good as the original. Any other copy must be named.
+func TestReplica(t *testing.T) {
+	server := fakes3.Start(t)
+	for prefix, want := range map[string]error{"3-0123456789abcdef0123456789abcdef": nil, "etcd": ErrUnclear} {
+		b := BucketOfToken(server.Store(t, prefix))
+		m := uploadSample(t, b, newKeys, "", 1, 2)
+		m.Directory = strings.Replace(m.Directory, fakes3.Bucket, "original", 1)
+		putObject(t, b, m.Name+manifestSuffix, m.Sign(newKeys))
+		if _, _, err := checkRemote(t, catalogOf(b, newKeys), ""); !errors.Is(err, want) {
+			t.Errorf("%s: %v", prefix, err)
+		}
+		if _, warnings, err := checkRemote(t, catalogOf(b, newKeys), m.Name); err != nil || (warnings == nil) != (want == nil) {
+			t.Errorf("%s, by name: %q, %v", prefix, warnings, err)
+		}
+	}
+}
+
+// TestTimelineSamples: the samples are never rewritten. A fork in a bucket needs its signature.
+func TestTimelineSamples(t *testing.T) {
+	base := catalog.Position{Timeline: "c41d7e02a98b6f35", Cluster: 0x27d8e1e742aa4522, Revision: 4000}
+	end := base
+	end.Revision, end.Time, end.Replaced = 4200, time.Date(2026, 12, 18, 9, 30, 0, 0, time.UTC), true
+	want := catalog.Timeline{ID: "5f0c2a9e71b3d846", Parent: base.Timeline, Cluster: 0xbed5749cfd4adebc, Recovery: "10128f7e", Base: base, Earlier: []catalog.Position{end}}
+
+	b := BucketOfToken(fakes3.Start(t).Store(t, "token"))
+	putObject(t, b, ".fork-5f0c2a9e71b3d846", must(os.ReadFile("testdata/fork-1.json")))
+	m := must(rollout.VerifyJSON[Manifest](newKeys, kindManifest, must(os.ReadFile("testdata/manifest-timeline.json"))))
+	got := append(must(catalogOf(b, newKeys).List(t.Context())).Forks, m.Timeline, catalog.ParseTimeline(must(os.ReadFile("testdata/timeline-1.json"))))
+	if !reflect.DeepEqual(got, []catalog.Timeline{want, want, want}) || !m.Corrupt || len(m.Members) != 1 {
+		t.Errorf("got %+v and %+v", got, m)
+	}
+	if forged := must(catalogOf(b, oldKeys).List(t.Context())).Forks; len(forged) > 0 {
+		t.Errorf("accepted %+v", forged)
+	}
+}
+
 // TestSameFileName: members that save in the same second do not overwrite each other.
 func TestSameFileName(t *testing.T) {
-	r := RemoteOfToken(fakes3.Start(t).Store(t, "token"), newKeys)
-	for _, m := range []Manifest{uploadSample(t, r, 1, 1, 2), uploadSample(t, r, 1, 1, 2)} {
-		if _, err := age.DecryptHeader(must(r.Source(m).Header(t.Context())), sampleIdentities()...); err != nil {
+	r := BucketOfToken(fakes3.Start(t).Store(t, "token"))
+	for _, m := range []Manifest{uploadSample(t, r, newKeys, "", 1, 2), uploadSample(t, r, newKeys, "", 1, 2)} {
+		if _, err := age.DecryptHeader(must(Stored{Manifest: m, Store: r}.Source().Header(t.Context())), sampleIdentities()...); err != nil {
 			t.Error(err)
 		}
 	}
 }
 
 func TestPlainIsNotUploaded(t *testing.T) {
-	r := RemoteOfToken(fakes3.Start(t).Store(t, "token"), newKeys)
+	r := BucketOfToken(fakes3.Start(t).Store(t, "token"))
 	_, s := openSample(t)
 	s.Encrypted = false
-	if _, err := r.Upload(t.Context(), s, 0, nil); err == nil || len(must(r.Store.List(t.Context(), 1))) > 0 {
+	if _, err := r.Upload(t.Context(), Saved{Snapshot: s}, newKeys, nil); err == nil || len(must(r.Objects.List(t.Context(), 1))) > 0 {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestTamperedObjects(t *testing.T) {
 	server := fakes3.Start(t)
-	r := RemoteOfToken(server.Store(t, "token"), newKeys)
-	m := uploadSample(t, r, 1, 1, 2)
+	r := BucketOfToken(server.Store(t, "token"))
+	m := uploadSample(t, r, newKeys, "", 1, 2)
 	manifestName := m.Name + manifestSuffix
-	object, manifest := must(r.Store.Get(t.Context(), m.Name, m.Size)).Data, m.Sign(newKeys)
+	object, manifest := must(r.Objects.Get(t.Context(), m.Name, m.Size)).Data, m.Sign(newKeys)
 	flipped := slices.Clone(object)
 	flipped[len(flipped)/2] ^= 1
 	changed := func(change func(*Manifest)) []byte {
@@ -168,7 +195,7 @@ func TestTamperedObjects(t *testing.T) {
 		putObject(t, r, m.Name, object)
 		putObject(t, r, manifestName, manifest)
 		putObject(t, r, c.name, c.content)
-		_, _, err := checkRemote(t, r, "")
+		_, _, err := checkRemote(t, catalogOf(r, newKeys), "")
 		wantExit(t, err, joiner.ExitNeedsHuman, c.want)
 	}
 
@@ -185,26 +212,26 @@ func TestTamperedObjects(t *testing.T) {
 		}
 		must(io.CopyN(w, whole.Body, 10_000))
 	})
-	_, _, err := checkRemote(t, r, m.Name)
+	_, _, err := checkRemote(t, catalogOf(r, newKeys), m.Name)
 	wantExit(t, err, joiner.ExitNotNow, "download "+m.Name)
 
 	server.SetFault(nil)
 	must(server.Backend.DeleteObject(fakes3.Bucket, "token/snapshots/"+m.Name))
-	_, _, err = checkRemote(t, r, m.Name)
+	_, _, err = checkRemote(t, catalogOf(r, newKeys), m.Name)
 	wantExit(t, err, joiner.ExitNeedsHuman, "does not exist")
 }
 
 // TestWithoutSecret: only a named snapshot is read, with a warning.
 func TestWithoutSecret(t *testing.T) {
-	r := RemoteOfToken(fakes3.Start(t).Store(t, "fixed"), nil)
-	m := uploadSample(t, r, 1, 1, 2)
-	_, _, err := checkRemote(t, r, "")
-	wantExit(t, err, joiner.ExitNeedsHuman, r.URL(m.Name))
-	if s, warnings, err := checkRemote(t, r, m.Name); err != nil || s.Revision != 2 || len(warnings) != 1 {
+	r := BucketOfToken(fakes3.Start(t).Store(t, "fixed"))
+	m := uploadSample(t, r, newKeys, "", 1, 2)
+	_, _, err := checkRemote(t, catalogOf(r, nil), "")
+	wantExit(t, err, joiner.ExitNeedsHuman, r.Location(m.Name))
+	if s, warnings, err := checkRemote(t, catalogOf(r, nil), m.Name); err != nil || s.Revision != 2 || len(warnings) != 1 {
 		t.Errorf("%+v, %q, %v", s, warnings, err)
 	}
 	putObject(t, r, m.Name, bytes.Repeat([]byte("garbage"), 1<<20))
-	_, _, err = checkRemote(t, r, m.Name)
+	_, _, err = checkRemote(t, catalogOf(r, nil), m.Name)
 	wantExit(t, err, joiner.ExitNeedsHuman, "is not a snapshot")
 }
 
@@ -215,8 +242,8 @@ func TestManifestSample(t *testing.T) {
 		SHA256: strings.Repeat("5e", 32), HeaderSHA256: strings.Repeat("1a2b3c4d", 8), Cluster: 0xbed5749cfd4adebc, Origin: 0x27d8e1e742aa4522,
 		Revision: 4711, Time: time.Date(2026, 12, 19, 22, 1, 4, 0, time.UTC), Etcd: joiner.Version{Major: 3, Minor: 6}, Quorum: true,
 	}
-	got, err := verifyManifest(newKeys, want.Directory, want.Name, must(os.ReadFile("testdata/manifest-1.json")))
-	if err != nil || got != want {
+	got, err := verifyManifest(newKeys, want.Name, must(os.ReadFile("testdata/manifest-1.json")))
+	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	if n, ok := snapfile.ParseName(got.Name); !ok || n.Cluster != want.Cluster {
@@ -227,7 +254,7 @@ func TestManifestSample(t *testing.T) {
 func TestNoSnapshotPointsToTheToken(t *testing.T) {
 	server := fakes3.Start(t)
 	for prefix, want := range map[string]bool{"": true, "etcd": true, "etcd/3-0123456789abcdef0123456789abcdef": false} {
-		_, err := RemoteOfToken(server.Store(t, prefix), newKeys).Latest(t.Context())
+		_, err := catalogOf(BucketOfToken(server.Store(t, prefix)), newKeys).Choose(t.Context(), "", catalog.Query{})
 		if !errors.Is(err, ErrNoSnapshot) || strings.Contains(err.Error(), "the token's whole URL") != want {
 			t.Errorf("%q: %v", prefix, err)
 		}

@@ -30,14 +30,22 @@ func UploadIsConfigured(env environ.Vars, token string) bool {
 	return at != nil || env.Get(environ.OfFlag("snapshot-run")) != ""
 }
 
+// URL returns the URL of the bucket, which may be invalid, or "" if there is none.
+func (d Destination) URL() string {
+	switch {
+	case d.Bucket == noBucket:
+		return ""
+	case d.Bucket == "" && d.Encrypted && bucket.IsURL(d.Token):
+		return d.Token
+	}
+	return d.Bucket
+}
+
 // Location returns the bucket, or nil if there is none. A token's bucket is used only for encrypted snapshots, whereas
 // a bucket that the operator has named is an error without a recipient.
 func (d Destination) Location() (*bucket.Location, error) {
-	url := d.Bucket
-	if url == "" && d.Encrypted && bucket.IsURL(d.Token) {
-		url = d.Token
-	}
-	if url == "" || url == noBucket {
+	url := d.URL()
+	if url == "" {
 		return nil, nil
 	}
 	at, err := bucket.Parse(url)

@@ -1,13 +1,17 @@
 package backup
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -15,11 +19,11 @@ const (
 	kindManifest   rollout.Kind = "snapshot"
 	manifestFormat              = 1
 	manifestSuffix              = ".json"
-	maxManifest                 = 16 << 10 // bytes
 )
 
-// Manifest describes a snapshot in a bucket. Its signature proves that a host of the cluster wrote the snapshot, which
-// the encryption does not, because anyone can encrypt a database to a public key.
+// Manifest describes a snapshot. In a bucket, its signature proves that a host of the cluster wrote the snapshot, which
+// the encryption does not, because anyone can encrypt a database to a public key. In a directory, it is hidden, optional
+// and not signed, and has no digests.
 //
 // It is a stored format, which docs/trust.md specifies.
 type Manifest struct {
@@ -38,27 +42,18 @@ type Manifest struct {
 	Time     time.Time      `json:"time"`
 	Etcd     joiner.Version `json:"etcd"`   // the oldest version that can have written it
 	Quorum   bool           `json:"quorum"` // without one, the member may have lacked the latest writes
+
+	Timeline catalog.Timeline `json:"timeline,omitzero"`
+	Members  []string         `json:"members,omitempty"` // their names, by which an operator recognizes the cluster
+	Corrupt  bool             `json:"corrupt,omitempty"` // the member had the alarm CORRUPT
 }
 
 // Sign returns the stored form.
-func (m Manifest) Sign(keys rollout.Keys) []byte {
-	payload, _ := json.Marshal(m) // cannot fail: it has only strings, numbers and a time of this century
-	return rollout.Sign(keys, kindManifest, payload)
-}
+func (m Manifest) Sign(keys rollout.Keys) []byte { return rollout.SignJSON(keys, kindManifest, m) }
 
-// verifyManifest decodes the manifest of the snapshot with this name. It returns the content even if it cannot be
-// verified. A signature for one of the keys is enough, because a snapshot may be older than a secret.
-func verifyManifest(keys rollout.Keys, directory, name string, stored []byte) (m Manifest, err error) {
-	var envelope struct{ Payload string }
-	if json.Unmarshal(stored, &envelope) != nil || json.Unmarshal([]byte(envelope.Payload), &m) != nil {
-		return Manifest{}, errors.New("it was not written by elastic-etcd")
-	}
-	_, err = rollout.Verify(nil, kindManifest, stored)
-	for _, id := range keys.IDs() {
-		if _, err = rollout.Verify(rollout.Keys{id: keys[id]}, kindManifest, stored); err == nil {
-			break
-		}
-	}
+// verifyManifest decodes the manifest of the snapshot with this name. It returns the content even if it cannot be verified.
+func verifyManifest(keys rollout.Keys, name string, stored []byte) (Manifest, error) {
+	m, err := rollout.VerifyJSON[Manifest](keys, kindManifest, stored)
 	switch {
 	case err != nil:
 		return m, err
@@ -66,10 +61,38 @@ func verifyManifest(keys rollout.Keys, directory, name string, stored []byte) (m
 		return m, fmt.Errorf("it has the format %d, which needs a later release of elastic-etcd", m.Format)
 	case m.Name != name:
 		return m, errors.New("it was written for another snapshot")
-	case m.Directory != directory:
-		return m, errors.New("it was written for another bucket or directory")
 	}
 	return m, nil
+}
+
+func isOfOtherSecret(err error) bool {
+	e, is := errors.AsType[*rollout.SignatureError](err)
+	return is && len(e.Signers) > 0 && !slices.Contains(e.Signers, e.MissingSecret)
+}
+
+// belongsIn reports whether a manifest that was signed for a directory is at home in a store. The name of a token is
+// random, so its snapshots are at home below that name in any bucket, as in a replica.
+func belongsIn(s Store, directory string) bool {
+	here := s.SignedAs()
+	isSameToken := tokenOf(here) != "" && tokenOf(here) == tokenOf(directory)
+	return here == "" || here == directory || isSameToken
+}
+
+// tokenOf returns the name of the token to which a directory of snapshots belongs, or "".
+func tokenOf(directory string) string {
+	if name := path.Base(path.Dir(directory)); buckettoken.SizeOf(name) > 0 {
+		return name
+	}
+	return ""
+}
+
+// hiddenManifest returns the name of the manifest of a file in a directory, or "" if the file is no snapshot. The name
+// stays the same if a hook compresses the file.
+func hiddenManifest(file string) string {
+	if n, isSnapshot := snapfile.ParseName(file); isSnapshot {
+		return "." + n.String() + manifestSuffix
+	}
+	return ""
 }
 
 // objectName returns the name of a snapshot in a bucket: that of its file, with the start of the digest of its header.

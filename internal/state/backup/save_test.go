@@ -10,7 +10,7 @@ import (
 
 func TestRoomForEtcd(t *testing.T) {
 	for dataDir, want := range map[string]int64{t.TempDir(): 200, "/dev": 0, "": 0} {
-		if got := (Store{Dir: t.TempDir(), DataDir: dataDir}).roomForEtcd(100); got != want {
+		if got := (Saver{Dir: t.TempDir(), DataDir: dataDir}).roomForEtcd(100); got != want {
 			t.Errorf("with the data dir %q, %d bytes stay free, want %d", dataDir, got, want)
 		}
 	}

@@ -8,22 +8,21 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
 	"filippo.io/age"
 
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
-	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // Upload copies a snapshot that Save has returned into the bucket. The manifest follows last, so that an interrupted
 // upload is never chosen for a restore.
-func (r Remote) Upload(ctx context.Context, s snapfile.Snapshot, origin joiner.ID, meter *progress.Meter) (none Manifest, err error) {
-	if !s.Encrypted || s.Time == nil {
-		return none, errors.New("only an encrypted snapshot with its original name is uploaded")
+func (b Bucket) Upload(ctx context.Context, s Saved, keys rollout.Keys, meter *progress.Meter) (none Manifest, err error) {
+	if !s.Encrypted {
+		return none, errors.New("only an encrypted snapshot is uploaded")
 	}
 	f, err := os.Open(s.File)
 	if err != nil {
@@ -35,11 +34,9 @@ func (r Remote) Upload(ctx context.Context, s snapfile.Snapshot, origin joiner.I
 	if err != nil {
 		return none, fmt.Errorf("read the header of %s: %w", s.File, err)
 	}
-	m := Manifest{
-		Format: manifestFormat, Directory: r.Store.Location().Path(), Size: s.Size, HeaderSHA256: snapfile.Sum(header),
-		Cluster: *s.Cluster, Origin: origin, Revision: s.Revision, Time: *s.Time, Etcd: s.Etcd, Quorum: !s.WithoutQuorum,
-	}
-	m.Name = objectName(filepath.Base(s.File), m.HeaderSHA256)
+	m := s.Manifest
+	m.Directory, m.HeaderSHA256 = b.SignedAs(), snapfile.Sum(header)
+	m.Name = objectName(m.Name, m.HeaderSHA256)
 
 	var sent atomic.Int64
 	defer meter.Start(progress.Task{What: "uploading the snapshot", Size: s.Size, Done: sent.Load})()
@@ -47,7 +44,7 @@ func (r Remote) Upload(ctx context.Context, s snapfile.Snapshot, origin joiner.I
 	var hashErr error
 	hash := sha256.New()
 	hashing.Go(func() { _, hashErr = io.Copy(hash, io.NewSectionReader(f, 0, s.Size)) })
-	if err := r.Store.Upload(ctx, m.Name, content, &sent); err != nil {
+	if err := b.Objects.Upload(ctx, m.Name, content, &sent); err != nil {
 		return none, err // closing the file ends the hashing
 	}
 	hashing.Wait()
@@ -55,5 +52,5 @@ func (r Remote) Upload(ctx context.Context, s snapfile.Snapshot, origin joiner.I
 		return none, hashErr
 	}
 	m.SHA256 = hex.EncodeToString(hash.Sum(nil))
-	return m, r.Store.Put(ctx, m.Name+manifestSuffix, m.Sign(r.Keys))
+	return m, b.Put(ctx, m.Name+manifestSuffix, m.Sign(keys))
 }

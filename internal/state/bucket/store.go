@@ -33,6 +33,8 @@ const (
 	attempts       = 3
 	// maxBackoff is the longest pause of a writer that has lost a race.
 	maxBackoff = time.Second
+	// Connections is the number of concurrent requests for which connections are kept open.
+	Connections = 16
 )
 
 // Store gives access to the objects below a Location. Their names are relative to it.
@@ -48,6 +50,7 @@ func Open(at Location, c Config) (*Store, error) {
 		return nil, err
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableCompression: true, IdleConnTimeout: time.Minute, ResponseHeaderTimeout: time.Minute}
+	transport.MaxIdleConnsPerHost = Connections
 	if file := c.Env.Get("AWS_CA_BUNDLE"); file != "" {
 		transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
 		if err := certfile.AddCAs(transport.TLSClientConfig.RootCAs, file); err != nil {
@@ -151,6 +154,13 @@ func (s *Store) put(ctx context.Context, name string, data []byte, o minio.PutOb
 	return err
 }
 
+// Delete deletes an object. It is no error if the object does not exist.
+func (s *Store) Delete(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return s.describe("delete", name, s.client.RemoveObject(ctx, s.at.Bucket, s.key(name), minio.RemoveObjectOptions{}))
+}
+
 // Update changes a small object by compare-and-swap. change returns the new content, or nil to leave the object as it
 // is. After a conflict, Update reads the object and calls change again, which must then recognize its own earlier write.
 func (s *Store) Update(ctx context.Context, name string, limit int64, change func(Object) ([]byte, error)) error {
@@ -183,19 +193,23 @@ type Listed struct {
 // List returns the first limit objects, by name.
 func (s *Store) List(ctx context.Context, limit int) (objects []Listed, err error) {
 	const pageSize = 1000
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout*time.Duration(1+limit/pageSize))
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	pageTimeout := requestTimeout * time.Duration(1+min(limit/pageSize, 3))
+	stalled := time.AfterFunc(pageTimeout, func() { cancel(context.DeadlineExceeded) })
+	defer stalled.Stop()
 	prefix := strings.TrimPrefix(s.at.Prefix+"/", "/")
 	for o := range s.client.ListObjectsIter(ctx, s.at.Bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true, MaxKeys: min(limit, pageSize)}) {
 		if o.Err != nil {
-			return nil, s.describe("list", "", o.Err)
+			return nil, s.describe("list", "", causeOf(ctx, o.Err))
 		}
+		stalled.Reset(pageTimeout)
 		objects = append(objects, Listed{strings.TrimPrefix(o.Key, prefix), o.Size, o.LastModified})
 		if len(objects) >= limit {
 			return objects, nil
 		}
 	}
-	return objects, s.describe("list", "", ctx.Err()) // the library ends a listing silently when its time is up
+	return objects, s.describe("list", "", context.Cause(ctx)) // the library ends a listing silently when its time is up
 }
 
 // statusError is a failure that the store has reported.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -50,4 +51,19 @@ func keyOf(row []byte) []byte {
 	}
 	key, _ := protowire.ConsumeBytes(row[n:])
 	return key
+}
+
+// IsMarkedCorrupt reports whether a database that has been checked has the alarm CORRUPT for a member.
+func IsMarkedCorrupt(db io.ReaderAt, size int64, member uint64) (marked bool) {
+	file, err := bolt.Open(db, size)
+	if err != nil {
+		return false
+	}
+	_ = file.Each("alarm", func(key, _ []byte) error { // the pages have been read before
+		var alarm etcdserverpb.AlarmMember
+		err := proto.Unmarshal(key, &alarm)
+		marked = marked || (alarm.MemberID == member && alarm.Alarm == etcdserverpb.AlarmType_CORRUPT)
+		return err
+	})
+	return marked
 }

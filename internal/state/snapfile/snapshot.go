@@ -33,8 +33,6 @@ type Snapshot struct {
 	Compression    string `json:"compression,omitempty"`
 	CompressedSize int64  `json:"compressed_size,omitempty"`
 
-	// WithoutQuorum means that Save got it from a member that may have lacked the latest writes.
-	WithoutQuorum bool `json:"-"`
 	// Listed has the same members as Members, with their client URLs.
 	Listed []joiner.Member `json:"-"`
 }

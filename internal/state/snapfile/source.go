@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // stdinPath is the path that means standard input.
@@ -23,7 +22,7 @@ const stdinPath = "-"
 
 // Source is a snapshot to read, which may be encrypted, compressed, or both.
 type Source struct {
-	Path       string // a file, a directory for the newest snapshot in it, or "-" for Stdin
+	Path       string // a file, or "-" for Stdin
 	Stdin      *os.File
 	Identities []age.Identity
 	TempDir    string // for unlinked temporary copies; /var/tmp if empty, as /tmp is often small
@@ -140,9 +139,6 @@ func (in *input) open(ctx context.Context) (err error) {
 	}
 	if isSecret(in.Path) {
 		return exit.Usagef("the argument is a secret key, and not the path of a snapshot")
-	}
-	if in.Path, err = snapshot.Newest(in.Path); err != nil {
-		return exit.Refused(err)
 	}
 	if in.file, err = os.Open(in.Path); err != nil {
 		return exit.Refused(err)

@@ -34,6 +34,8 @@ type Error struct {
 	Flags []string
 	// HintFlags names the flags that the message advises to pass, see joiner.Plan.HintFlags.
 	HintFlags []string
+	// Details are lines that are printed before the message, such as a list that it refers to.
+	Details []string
 }
 
 // Error returns the message, or the exit code if there is none.

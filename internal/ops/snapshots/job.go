@@ -1,6 +1,4 @@
-// Package snapshotsave implements the command snapshot save: it saves a snapshot, copies it off the host, and records
-// whether that has succeeded.
-package snapshotsave
+package snapshots
 
 import (
 	"cmp"
@@ -16,7 +14,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
@@ -28,8 +25,9 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
-// Command is one invocation of snapshot save.
-type Command struct {
+// Job saves a snapshot, copies it off the host, and records whether that has succeeded. The command snapshot save, its
+// timer and the power-off all run it.
+type Job struct {
 	Dir, Bucket, Program, MetricsDir string
 	Recipients                       []string
 	Keep                             int
@@ -45,27 +43,27 @@ type Command struct {
 }
 
 // Check rejects invalid flags. It must be called before Run.
-func (c *Command) Check() (err error) {
-	c.initUploadMetric()
-	if c.Keep < 1 {
-		return exit.Usagef("--keep=%d must be at least 1", c.Keep)
+func (j *Job) Check() (err error) {
+	j.initUploadMetric()
+	if j.Keep < 1 {
+		return exit.Usagef("--keep=%d must be at least 1", j.Keep)
 	}
-	if err := snapfile.Recipients(c.Recipients).Check(); err != nil {
+	if err := snapfile.Recipients(j.Recipients).Check(); err != nil {
 		return err
 	}
-	if c.at, err = c.destination().Location(); err != nil {
+	if j.at, err = j.destination().Location(); err != nil {
 		return err
 	}
-	c.trustedProgram, err = program.Trusted("--run", c.Program)
+	j.trustedProgram, err = program.Trusted("--run", j.Program)
 	return err
 }
 
 // Run saves a snapshot, passes it to the function show, and then uploads it.
-func (c *Command) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
-	to := backup.Store{Dir: c.Dir, Keep: c.Keep, Recipients: c.Recipients, Meter: meter}
-	save := snapshots.Save
-	if c.PowersOff {
-		save = snapshots.SaveLast
+func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
+	to := backup.Saver{Dir: j.Dir, Keep: j.Keep, Recipients: j.Recipients, Meter: meter}
+	save := Save
+	if j.PowersOff {
+		save = SaveLast
 	}
 	saved, err := save(ctx, h, to)
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
@@ -74,37 +72,38 @@ func (c *Command) Run(ctx context.Context, h *host.Host, meter *progress.Meter, 
 	if err != nil {
 		return err
 	}
-	if err := show(saved); err != nil {
+	if err := show(saved.Snapshot); err != nil {
 		return err
 	}
-	if warning := c.destination().Warning(); warning != "" {
-		c.Log.Warn(warning)
+	if warning := j.destination().Warning(); warning != "" {
+		j.Log.Warn(warning)
 	}
-	uploadErr := errors.Join(uploadToBucket(ctx, h, c.at, saved, to.Meter), c.runProgram(ctx, c.trustedProgram, saved.File))
-	if !saved.WithoutQuorum {
-		snapshots.Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, c.at != nil || c.trustedProgram != "", uploadErr)
+	uploadErr := errors.Join(uploadToBucket(ctx, h, j.at, saved, to.Meter), j.runProgram(ctx, j.trustedProgram, saved.File))
+	if saved.Manifest.Quorum {
+		Recorder{Settings: h.Settings, Store: h.Store, Log: h.Reporter.Log}.Record(ctx, h.Last, j.at != nil || j.trustedProgram != "", uploadErr)
 	}
 	if uploadErr != nil {
 		return exit.NotNow(fmt.Errorf("%s was saved, but %w", saved.File, uploadErr))
 	}
-	c.recordUpload(time.Now())
+	j.recordUpload(time.Now())
 	return nil
 }
 
-func (c *Command) destination() backup.Destination {
-	return backup.Destination{Bucket: c.Bucket, Token: c.Token, Encrypted: len(c.Recipients) > 0}
+func (j *Job) destination() backup.Destination {
+	return backup.Destination{Bucket: j.Bucket, Token: j.Token, Encrypted: len(j.Recipients) > 0}
 }
 
 // uploadToBucket does nothing if at is nil.
-func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved snapfile.Snapshot, meter *progress.Meter) error {
+func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, saved backup.Saved, meter *progress.Meter) error {
 	if at == nil {
 		return nil
 	}
 	keys, keysErr := h.Settings.ManifestKeys("")
-	remote, _, err := backup.OpenRemote(*at, h.Settings.Bucket, keys)
+	remote, _, err := backup.OpenBucket(*at, h.Settings.Bucket)
 	var m backup.Manifest
 	if err = cmp.Or(keysErr, err); err == nil {
-		m, err = remote.Upload(ctx, saved, snapshots.OriginOf(h.Last, *saved.Cluster), meter)
+		saved.Manifest.Origin = OriginOf(h.Last, *saved.Cluster)
+		m, err = remote.Upload(ctx, saved, keys, meter)
 	}
 	if err != nil {
 		return fmt.Errorf("the bucket did not get it: %w", err)
@@ -114,11 +113,11 @@ func uploadToBucket(ctx context.Context, h *host.Host, at *bucket.Location, save
 }
 
 // runProgram does nothing if path is "".
-func (c *Command) runProgram(ctx context.Context, path, file string) error {
+func (j *Job) runProgram(ctx context.Context, path, file string) error {
 	if path == "" {
 		return nil
 	}
-	if err := program.Run(ctx, path, file, c.Env, c.Stderr); err != nil {
+	if err := program.Run(ctx, path, file, j.Env, j.Stderr); err != nil {
 		return fmt.Errorf("%s failed: %w", path, err)
 	}
 	return nil
@@ -129,21 +128,21 @@ const MetricsFile = "elastic-etcd-upload.prom"
 
 // initUploadMetric creates the metric before the first upload, so that an alert fires even if no upload
 // ever succeeds.
-func (c *Command) initUploadMetric() {
-	if _, err := os.Stat(filepath.Join(c.MetricsDir, MetricsFile)); err != nil {
-		c.recordUpload(time.Time{})
+func (j *Job) initUploadMetric() {
+	if _, err := os.Stat(filepath.Join(j.MetricsDir, MetricsFile)); err != nil {
+		j.recordUpload(time.Time{})
 	}
 }
 
 // recordUpload writes the time of the last successful upload. A failure is only a warning, because the
 // snapshot matters more than its metric.
-func (c *Command) recordUpload(succeeded time.Time) {
-	at, invalid := c.destination().Location()
-	shouldUpload := c.Program != "" || at != nil || invalid != nil
-	if !shouldUpload || c.MetricsDir == "" {
+func (j *Job) recordUpload(succeeded time.Time) {
+	at, invalid := j.destination().Location()
+	shouldUpload := j.Program != "" || at != nil || invalid != nil
+	if !shouldUpload || j.MetricsDir == "" {
 		return
 	}
-	if err := render.WriteMetricsFile(c.MetricsDir, MetricsFile, render.UploadMetrics(succeeded)); err != nil {
-		c.Log.Warn(err)
+	if err := render.WriteMetricsFile(j.MetricsDir, MetricsFile, render.UploadMetrics(succeeded)); err != nil {
+		j.Log.Warn(err)
 	}
 }

@@ -1,0 +1,155 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// The errors of a Catalog, besides those of its stores.
+var (
+	ErrNoSnapshot = errors.New("there is no snapshot")
+	ErrUnverified = errors.New("cannot be verified")
+	ErrUnclear    = errors.New("it is unclear which snapshot is the latest")
+)
+
+// Choice is the snapshot to use.
+type Choice struct {
+	Stored
+	// Warnings say why it may be the wrong one. The operator must see them before a restore.
+	Warnings []string
+}
+
+// Choose returns the snapshot with this name or, if name is "", the latest one.
+func (c Catalog) Choose(ctx context.Context, name string, q catalog.Query) (Choice, error) {
+	if name != "" && q.Timeline != "" {
+		return Choice{}, exit.Usagef("--timeline chooses among the snapshots of a directory or a bucket, so it cannot be used with a single snapshot")
+	}
+	if name != "" {
+		return c.named(ctx, name)
+	}
+	l, err := c.List(ctx)
+	if err != nil {
+		return Choice{}, err
+	}
+	q.Now = time.Now()
+	choice := catalog.Choose(l.ForRules(), q)
+	latest, chosen := choice.Latest()
+	switch {
+	case chosen:
+		return Choice{l.snapshotOf(latest), choice.Warnings}, nil
+	case choice.Unclear != "":
+		return Choice{}, l.errUnclear(choice)
+	}
+	return Choice{}, exit.Refused(c.whyNone(l, q.Timeline))
+}
+
+// named finds a snapshot without a listing. Without a secret, it is trusted like a file that was downloaded by hand.
+func (c Catalog) named(ctx context.Context, name string) (Choice, error) {
+	var unverified error
+	for _, store := range c.Stores {
+		s, _ := storedByName(store, File{Name: name})
+		if err := c.readManifest(ctx, &s); err != nil {
+			return Choice{}, err
+		}
+		if s.Unverified == nil || len(c.Keys) == 0 {
+			return Choice{s, s.warnings()}, nil
+		}
+		if unverified == nil || errors.Is(unverified, bucket.ErrAbsent) {
+			unverified = s.Unverified
+		}
+	}
+	return Choice{}, exit.Refused(unverified)
+}
+
+func (s Stored) warnings() (all []string) {
+	if s.Unverified != nil {
+		all = append(all, "the snapshot is not verified, because there is no secret: anyone who can write to the bucket may have made it")
+	}
+	if s.IsCopy() {
+		all = append(all, "the snapshot is a copy of one that was uploaded to "+s.Directory)
+	}
+	if s.Corrupt {
+		all = append(all, "the snapshot is from a member that had the alarm CORRUPT")
+	}
+	return all
+}
+
+func (l Listing) errUnclear(c catalog.Choice) error {
+	hint := "run the command again with the candidate that you want as its argument"
+	if slices.ContainsFunc(c.Candidates, func(e catalog.Entry) bool { return e.Timeline.ID != c.Candidates[0].Timeline.ID }) {
+		hint += ", or add --timeline=ID for the newest snapshot of a timeline"
+	}
+	err := exit.Refused(fmt.Errorf("%w: %s; what to do: %s", ErrUnclear, c.Unclear, hint))
+	err.Details = []string{"The candidates are:"}
+	for _, e := range c.Candidates {
+		s := l.snapshotOf(e)
+		err.Details = append(err.Details, "  "+format.ShellWord(s.Location()), "      "+strings.Join(append([]string{s.DescribeTimeline()}, s.Notes()...), ", "))
+	}
+	return err
+}
+
+// DescribeTimeline returns what helps an operator to recognize the timeline of the snapshot.
+func (s Stored) DescribeTimeline() string {
+	t := s.Timeline
+	if t.ID == "" {
+		return fmt.Sprintf("cluster %s, timeline unknown", s.Cluster)
+	}
+	text := fmt.Sprintf("timeline %s of cluster %s on %s", t.ID, s.Cluster, strings.Join(s.Members, " "))
+	switch {
+	case t.Base.Revision != 0:
+		text += fmt.Sprintf(", restored from revision %d of %s", t.Base.Revision, cmp.Or(string(t.Parent), "an unknown timeline"))
+	case t.Parent != "":
+		text += fmt.Sprintf(", child of %s", t.Parent)
+	}
+	return format.Printable(text)
+}
+
+// Notes returns a word or two for each weakness of the snapshot.
+func (s Stored) Notes() (notes []string) {
+	for note, applies := range map[string]bool{"unverified": s.Unverified != nil, "copy": s.IsCopy(), "corrupt member": s.Corrupt, "no quorum": !s.Quorum} {
+		if applies {
+			notes = append(notes, note)
+		}
+	}
+	slices.Sort(notes)
+	return notes
+}
+
+// whyNone explains why there is not even a candidate.
+func (c Catalog) whyNone(l Listing, timeline catalog.TimelineID) error {
+	all := slices.DeleteFunc(slices.Clone(l.Snapshots), func(s Stored) bool { return timeline != "" && s.Timeline.ID != timeline })
+	switch {
+	case len(l.Snapshots) == 0:
+		return c.ErrEmpty()
+	case len(all) == 0:
+		return fmt.Errorf("%w of the timeline %s: to see the timelines, run: elastic-etcd snapshot list %s",
+			ErrNoSnapshot, timeline, format.ShellWord(c.Stores[0].Location("")))
+	case len(c.Keys) == 0:
+		return fmt.Errorf("the latest snapshot cannot be verified without the cluster's secret: pass --secret-file, "+
+			"or if the cluster has no secret, the URL of one snapshot, such as '%s'", all[len(all)-1].Location())
+	}
+	return all[len(all)-1].Unverified
+}
+
+// ErrEmpty returns the error for stores that have no snapshot.
+func (c Catalog) ErrEmpty() error {
+	first := c.Stores[0]
+	if first.SignedAs() == "" {
+		return fmt.Errorf("%w: %s has no file etcd-TIME-CLUSTER-rREVISION.db or .db.age: give the path of the snapshot file", ErrNoSnapshot, first.Location(""))
+	}
+	err := fmt.Errorf("%w in %s", ErrNoSnapshot, format.Join(c.Stores, " or ", Store.SignedAs))
+	if slices.ContainsFunc(c.Stores, func(s Store) bool { return tokenOf(s.SignedAs()) != "" }) {
+		return err
+	}
+	return fmt.Errorf("%w: if the token is in this bucket, as for a group, pass the token's whole URL, which discovery new has printed", err)
+}

@@ -1,0 +1,44 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// prune deletes the snapshots that have expired, and returns their names. It deletes only files that still have the name
+// that Save gave them, and not those that a hook has compressed or an operator has downloaded.
+func prune(ctx context.Context, dir Store, l Listing, r catalog.Retention) (deleted []string, err error) {
+	l.Snapshots = slices.DeleteFunc(slices.Clone(l.Snapshots), func(s Stored) bool {
+		_, isUnchanged := snapshot.Parse(s.Name)
+		return !isUnchanged
+	})
+	for _, e := range r.Expired(l.ForRules().Entries) {
+		name := l.snapshotOf(e).Name
+		if err := dir.Delete(ctx, name); err != nil {
+			return deleted, err
+		}
+		deleted = append(deleted, name)
+	}
+	return deleted, deleteOrphanedManifests(ctx, dir)
+}
+
+// deleteOrphanedManifests deletes the hidden manifests whose snapshots are gone, whoever has deleted those.
+func deleteOrphanedManifests(ctx context.Context, dir Store) error {
+	files, err := dir.List(ctx)
+	isUsed := map[string]bool{}
+	for _, f := range files {
+		isUsed[hiddenManifest(f.Name)] = true
+	}
+	for _, f := range files {
+		isManifest := f.Name == hiddenManifest(strings.TrimSuffix(strings.TrimPrefix(f.Name, "."), manifestSuffix))
+		if isManifest && !isUsed[f.Name] {
+			err = errors.Join(err, dir.Delete(ctx, f.Name))
+		}
+	}
+	return err
+}

@@ -1,0 +1,185 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+
+	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Store is a place where snapshots and their manifests are kept: a Directory or a Bucket.
+type Store interface {
+	List(ctx context.Context) ([]File, error)
+	// Open returns an error that matches fs.ErrNotExist if there is no such file.
+	Open(ctx context.Context, name string) (body io.ReadCloser, size int64, err error)
+	// Put writes a small file atomically.
+	Put(ctx context.Context, name string, content []byte) error
+	// Delete succeeds if there is no such file.
+	Delete(ctx context.Context, name string) error
+	// Location returns the path or the URL of a file, or of the store if name is "".
+	Location(name string) string
+	// SignedAs returns the place that signed records in the store must name. It is "" if they need no signature, because
+	// only trusted users can write there.
+	SignedAs() string
+}
+
+// File is a file in a Store.
+type File struct {
+	Name string
+	Size int64
+}
+
+// Directory is the Store at a path.
+type Directory string
+
+// List ignores all but regular files.
+func (d Directory) List(context.Context) (files []File, err error) {
+	entries, err := os.ReadDir(string(d))
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
+			files = append(files, File{e.Name(), info.Size()})
+		}
+	}
+	return files, err
+}
+
+// Open implements Store.
+func (d Directory) Open(_ context.Context, name string) (io.ReadCloser, int64, error) {
+	f, err := os.OpenFile(d.Location(name), os.O_RDONLY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return nil, 0, err
+	}
+	info, err := f.Stat()
+	if err != nil {
+		f.Close()
+		return nil, 0, err
+	}
+	return f, info.Size(), nil
+}
+
+// Put implements Store.
+func (d Directory) Put(_ context.Context, name string, content []byte) error {
+	_, err := atomicfile.Write(d.Location(name), content, 0o600)
+	return err
+}
+
+// Delete implements Store.
+func (d Directory) Delete(_ context.Context, name string) error {
+	if err := os.Remove(d.Location(name)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// Location implements Store.
+func (d Directory) Location(name string) string { return filepath.Join(string(d), name) }
+
+// SignedAs implements Store.
+func (Directory) SignedAs() string { return "" }
+
+// Bucket is the Store below a prefix in a bucket.
+type Bucket struct{ Objects *bucket.Store }
+
+// BucketOfToken returns the snapshots beside a token.
+func BucketOfToken(token *bucket.Store) Bucket { return Bucket{token.Sub(buckettoken.SnapshotsDir)} }
+
+// OpenBucket returns the snapshots at a location, which is a token or another prefix, the directory of snapshots below it,
+// or one snapshot. Only in the last case does it return a name.
+func OpenBucket(at bucket.Location, c bucket.Config) (b Bucket, name string, err error) {
+	dir, name := splitLocation(at)
+	b.Objects, err = bucket.Open(dir, c)
+	return b, name, err
+}
+
+var namesFile = regexp.MustCompile(`\.db(\.(age|gz|zst|zip))*$`)
+
+func splitLocation(at bucket.Location) (dir bucket.Location, name string) {
+	switch parent, last := path.Split(at.Prefix); {
+	case namesFile.MatchString(last):
+		at.Prefix, name = strings.TrimSuffix(parent, "/"), last
+	case last != buckettoken.SnapshotsDir:
+		at = at.Join(buckettoken.SnapshotsDir)
+	}
+	return at, name
+}
+
+// maxListed is enough for five hosts that each upload a snapshot and its manifest every hour for ten years.
+const maxListed = 1_000_000
+
+// List implements Store.
+func (b Bucket) List(ctx context.Context) (files []File, err error) {
+	objects, err := b.Objects.List(ctx, maxListed)
+	if err != nil {
+		return nil, exit.NotNow(err)
+	}
+	if len(objects) == maxListed {
+		return nil, exit.Refused(fmt.Errorf("%s has too many objects to find the latest snapshot: name one", b.SignedAs()))
+	}
+	for _, o := range objects {
+		if !strings.Contains(o.Name, "/") {
+			files = append(files, File{o.Name, o.Size})
+		}
+	}
+	return files, nil
+}
+
+// Open implements Store.
+func (b Bucket) Open(ctx context.Context, name string) (io.ReadCloser, int64, error) {
+	object, err := b.Objects.Download(ctx, name)
+	switch {
+	case errors.Is(err, bucket.ErrAbsent):
+		return nil, 0, fs.ErrNotExist
+	case err != nil:
+		return nil, 0, err
+	}
+	return object, object.Size, nil
+}
+
+// Put implements Store.
+func (b Bucket) Put(ctx context.Context, name string, content []byte) error {
+	return b.Objects.Put(ctx, name, content)
+}
+
+// Delete implements Store.
+func (b Bucket) Delete(ctx context.Context, name string) error { return b.Objects.Delete(ctx, name) }
+
+// Location implements Store.
+func (b Bucket) Location(name string) string { return b.Objects.Location().Join(name).String() }
+
+// SignedAs implements Store.
+func (b Bucket) SignedAs() string { return b.Objects.Location().Path() }
+
+// readRecord reads a manifest or a fork. Anyone may have written the file, so it reads no more than such a record can have.
+func readRecord(ctx context.Context, s Store, name string) ([]byte, error) {
+	const maxSize = 16 << 10
+	body, _, err := s.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	return io.ReadAll(io.LimitReader(body, maxSize))
+}
+
+// SourceOf returns a snapshot of a store, for which the caller sets the other fields. A download must match digest, unless
+// that is nil.
+func SourceOf(s Store, name string, digest *snapfile.Digest) snapfile.Source {
+	source := snapfile.Source{Path: s.Location(name)}
+	if _, isLocal := s.(Directory); !isLocal { // a local file is read in place
+		open := func(ctx context.Context) (io.ReadCloser, int64, error) { return s.Open(ctx, name) }
+		source.Object = &snapfile.Object{Name: name, Open: open, Digest: digest}
+	}
+	return source
+}

@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"io"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// NewTimelineID returns a random ID.
+func NewTimelineID() catalog.TimelineID {
+	var id [8]byte
+	rand.Read(id[:])
+	return catalog.TimelineID(hex.EncodeToString(id[:]))
+}
+
+// TimelineIn reads the timeline from a database of a cluster, whose ID may be unknown. If the database has none, or only
+// that of the data from which it was copied, the result has no ID.
+func TimelineIn(db io.ReaderAt, size int64, cluster joiner.ID) catalog.Timeline {
+	keys, err := keyspace.Read(db, size, func(key []byte) bool { return string(key) == catalog.TimelineKey || string(key) == joiner.RecoveredKey })
+	if err != nil {
+		return catalog.Timeline{Cluster: cluster}
+	}
+	stored := catalog.ParseTimeline(keys[catalog.TimelineKey].GetValue())
+	cluster, plan := cmp.Or(cluster, stored.Cluster), recoveryPlan(keys[joiner.RecoveredKey].GetValue())
+	if stored.Describes(cluster, plan) {
+		return stored
+	}
+	return stored.Child("", cluster, plan)
+}
+
+func recoveryPlan(marker []byte) string {
+	if len(marker) == 0 {
+		return ""
+	}
+	return cmp.Or(joiner.ParseRecovered(marker).Plan, "by-hand")
+}
+
+// EnsureTimeline returns the timeline of a running cluster. It starts one if there is none, if the key was copied from
+// another history, or if the key has the ID broken.
+func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID, broken catalog.TimelineID) (none catalog.Timeline, err error) {
+	marker, err := store.Get(ctx, joiner.RecoveredKey)
+	if err != nil {
+		return none, err
+	}
+	plan := recoveryPlan(marker.Value)
+	for range 2 { // the second read finds the timeline of whichever host was first
+		key, err := store.Get(ctx, catalog.TimelineKey)
+		if err != nil {
+			return none, err
+		}
+		stored := catalog.ParseTimeline(key.Value)
+		if stored.Describes(cluster, plan) && stored.ID != broken {
+			return stored, nil
+		}
+		key.Value, key.Lease = stored.Child(NewTimelineID(), cluster, plan).Value(), 0
+		if _, err := store.PutIf(ctx, key); err != nil {
+			return none, err
+		}
+	}
+	return none, fmt.Errorf("another client keeps changing %s", catalog.TimelineKey)
+}
