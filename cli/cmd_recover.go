@@ -34,7 +34,7 @@ func recoverCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "recover",
 		Usage:     "most members are lost: rebuild the cluster from a surviving member's data",
-		UsageText: "elastic-etcd recover --lost NAMES [--yes] [--unit UNIT] " + help.GlobalOptions + "\nelastic-etcd recover COMMAND [options]",
+		UsageText: "elastic-etcd recover --lost NAMES [--yes] [--unit UNIT] " + help.GlobalOptions + "\n   elastic-etcd recover COMMAND [options]",
 		Description: `Use this only if a majority of the members is permanently lost. If their hosts are merely down,
 start them instead, and no data is lost. In an auto-scaling group, first suspend the replacement
 of hosts.
@@ -99,7 +99,7 @@ func (cmd *recoverCmd) fromThisHost(ctx context.Context, _ *cli.Command) error {
 			"if several members survive, it needs a command: collect, plan, apply or verify")
 	}
 	return cmd.runRecovery(ctx, recovery.Plan{}, func(ctx context.Context, r *recover.Recovery) error {
-		result, err := r.RunAsSoleSurvivor(ctx, cmd.declared(), (&restoreCmd{app: cmd.app, yes: cmd.yes}).askForConsent)
+		result, err := r.RunAsSoleSurvivor(ctx, cmd.declared(), cmd.term.consent(cmd.yes))
 		if err != nil {
 			return err
 		}

@@ -139,7 +139,7 @@ func TestRecoverUsage(t *testing.T) {
 	for args, says := range map[string]string{
 		"recover":                                "needs --lost=NAMES",
 		"recover --lost=, --yes":                 "needs --lost=NAMES",
-		"recover --lost=n2 n3":                   `"n3" is not a command`,
+		"recover --lost=n2 n3":                   `takes no argument, but got "n3"`,
 		"recover --unit=a.service apply my.json": "--unit cannot come before apply",
 		"recover apply --yes my.json":            "there is no flag --yes",
 	} {

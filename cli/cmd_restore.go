@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/urfave/cli/v3"
@@ -208,7 +207,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if snapshots.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}
-	r := restore.Remote{Host: h, Mailbox: mailbox, Snapshots: snapshots, Name: c.Args().First(), Identities: identities, Consent: cmd.askForConsent}
+	r := restore.Remote{Host: h, Mailbox: mailbox, Snapshots: snapshots, Name: c.Args().First(), Identities: identities, Consent: cmd.term.consent(cmd.yes)}
 	if r.Query, err = timelineQuery(c); err != nil {
 		return err
 	}
@@ -222,20 +221,6 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	}
 	if _, err := fmt.Fprintln(cmd.term.stdout, result); err != nil {
 		return exit.Unexpected(err)
-	}
-	return nil
-}
-
-// askForConsent implements restore.Remote.Consent.
-func (cmd *restoreCmd) askForConsent(ctx context.Context, text, question string) error {
-	fmt.Fprintf(cmd.term.stderr, "\n%s\n", text)
-	switch {
-	case cmd.yes:
-		return nil
-	case !cmd.term.isInteractive():
-		return exit.Refused(fmt.Errorf("nothing was changed, because there is no terminal to ask %q: to answer yes, pass --yes", question))
-	case !cmd.term.askYesNo(ctx, question+" [y/N] "):
-		return exit.Refused(errors.New("nothing was changed"))
 	}
 	return nil
 }

@@ -62,7 +62,9 @@ func page(name string, c *cli.Command, global []cli.Flag) string {
 		for _, sub := range subcommands {
 			writeFlags(&b, "Options of "+sub.Name+" in the example", exampleFlags(name, c, sub))
 		}
-		return b.String()
+		if len(c.Flags) == 0 {
+			return b.String()
+		}
 	}
 	inUsage, inDescription := MentionedGlobalFlags(c, global)
 	writeFlags(&b, "Main options", inUsage)
