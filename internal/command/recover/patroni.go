@@ -16,9 +16,6 @@ func (r *Recovery) warnOfPatroni() {
 	var plan elections.Plan
 	_ = datadir.EachDatabase(r.Settings.Policy.DataDir, time.Now(), plan.Read) // a damaged database makes the plan fail anyway
 	for _, text := range plan.Warnings() {
-		if !r.logged[text] {
-			r.Reporter.Log.Warn(text)
-			r.logged[text] = true
-		}
+		r.warnOnce(text)
 	}
 }

@@ -79,6 +79,8 @@ func (r *Recovery) begin(ctx context.Context, o joiner.Observation, declared rec
 	if err := r.preview(ctx, o, declared); err != nil {
 		return err
 	}
+	r.warnOfAuth()
+	r.warnOfPatroni()
 	for _, dependents := range r.target.CheckDependents(ctx) {
 		r.Reporter.Log.Warn(dependents.Text)
 	}
@@ -117,14 +119,14 @@ func (r *Recovery) preview(ctx context.Context, o joiner.Observation, declared r
 	if r.plan, err = chooseSole(s, declared); err != nil {
 		return err
 	}
-	afterStop := recovery.Host{Cluster: s.Cluster, Member: s.Member, Data: s}
-	if err := r.observeOldMembers(ctx, o, &afterStop); err != nil {
+	r.seen = recovery.Host{Cluster: s.Cluster, Member: s.Member, Data: s} // as it will be after the stop
+	if err := r.observeOldMembers(ctx, o, &r.seen); err != nil {
 		return err
 	}
 	if ctx.Err() != nil { // the probes were cut short, so they prove nothing
 		return errInterrupted
 	}
-	_, err = r.plan.Next(afterStop, r.plan.ID)
+	_, err = r.plan.Next(r.seen, r.plan.ID)
 	return err
 }
 

@@ -19,7 +19,7 @@ func (r *Recovery) warnOfAuth() {
 		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
 	for _, text := range authadvice.New(r.Host, "its data", own.On).Warnings(own, nil) {
-		r.Reporter.Log.Warn("this member may be behind the lost ones: " + text)
+		r.warnOnce("this member may be behind the lost ones: " + text)
 	}
 }
 
@@ -40,9 +40,13 @@ func (r *Recovery) alarmAdvice(c joiner.Cluster) (advice []string) {
 // warnOfAlarms logs the advice about alarms that has not been logged yet.
 func (r *Recovery) warnOfAlarms() {
 	for _, text := range r.alarms {
-		if !r.logged[text] {
-			r.Reporter.Log.Warn(text)
-			r.logged[text] = true
-		}
+		r.warnOnce(text)
+	}
+}
+
+func (r *Recovery) warnOnce(text string) {
+	if !r.logged[text] {
+		r.Reporter.Log.Warn(text)
+		r.logged[text] = true
 	}
 }
