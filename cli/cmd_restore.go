@@ -10,7 +10,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -24,6 +23,7 @@ type restoreCmd struct {
 	etcdutl        string
 
 	remote, withdraw, offer bool
+	snapshotBucket          string
 }
 
 func restoreCommand(a *app) *cli.Command {
@@ -32,7 +32,7 @@ func restoreCommand(a *app) *cli.Command {
 		Name:  "restore",
 		Usage: "all members are lost: bootstrap a new cluster from a snapshot",
 		UsageText: "elastic-etcd restore [--yes] [--identity FILE] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
-			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [--yes] [NAME]",
+			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [--yes] [NAME|URL]",
 		Description: `Use this if the data of all members is lost. Stop etcd on all hosts first. restore runs etcdutl
 to create the data of a new cluster, with this host as its only member, and prints how the other
 hosts can join.
@@ -46,9 +46,9 @@ change to their settings, unless you pass --unrelated. First suspend the group's
 hosts.
 
 If that token is in a bucket, you need no login. With --remote, run the command on any machine.
-It asks one of the group's waiting hosts to restore the latest snapshot in the bucket, or the one
-called NAME, and shows the progress until the cluster serves. The host gets only the key of that
-one file. It is safe to interrupt the command, and to run it again.
+It asks one of the group's waiting hosts to restore the latest snapshot beside the token or at
+--snapshot-bucket, or the one that you name, and shows the progress and the host's warnings. The
+host gets only the key of that one file. It is safe to interrupt the command, and to run it again.
 
 The cluster gets a new ID. Its revision, raft index and raft term start above any value that
 clients have seen. A watch from an old revision therefore fails with "compacted", and clients do
@@ -75,6 +75,7 @@ EXAMPLES:
 			&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host of the group, through the bucket of its token"},
 			&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
 			&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
+			a.flags.string(&cmd.snapshotBucket, "snapshot-bucket", "", "with --remote, also look for snapshots at this `URL`"),
 			identityFlag(), timelineFlag(),
 			formerSecretFlag(),
 			&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
@@ -160,7 +161,7 @@ func (cmd *restoreCmd) runOffer(ctx context.Context) error {
 		return err
 	}
 	defer disconnect()
-	return (&restore.Offering{Host: h, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.in.inheritedEnv)
+	return (&restore.Offering{Host: h, SnapshotBucket: cmd.snapshotBucket, Prepare: cmd.prepareRequested}).RunInUnit(ctx, t, cmd.in.inheritedEnv)
 }
 
 // prepareRequested implements restore.Offering.Prepare. The host never consents to archiving data.
@@ -181,9 +182,7 @@ func (cmd *restoreCmd) prepareRequested(ctx context.Context, source snapfile.Sou
 func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	switch {
 	case c.Args().Len() > 1:
-		return exit.Usagef("restore --remote takes at most one name of a snapshot")
-	case cmd.asIs:
-		return exit.Usagef("--as-is cannot be used with --remote")
+		return exit.Usagef("restore --remote takes at most one name or URL of a snapshot")
 	case cmd.bumpGiven || cmd.term.format != "text":
 		return exit.Usagef("--bump-revision and -o cannot be used with --remote")
 	case !cmd.withdraw && len(c.StringSlice("identity")) == 0:
@@ -203,11 +202,13 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	snapshots := backup.Catalog{Stores: []backup.Store{mailbox.Snapshots()}}
-	if snapshots.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
+	r := restore.Remote{Host: h, Mailbox: mailbox, SnapshotBucket: cmd.snapshotBucket, AsIs: cmd.asIs, Identities: identities, Consent: cmd.term.consent(cmd.yes)}
+	if r.Keys, err = h.Settings.ManifestKeys(c.String("former-secret-file")); err != nil {
 		return err
 	}
-	r := restore.Remote{Host: h, Mailbox: mailbox, Snapshots: snapshots, Name: c.Args().First(), Identities: identities, Consent: cmd.term.consent(cmd.yes)}
+	if err := r.SetArgument(c.Args().First()); err != nil {
+		return err
+	}
 	if r.Query, err = timelineQuery(c); err != nil {
 		return err
 	}

@@ -27,9 +27,10 @@ const (
 
 // Offering is the host's side of a restore without a login. Only one may run on a host.
 type Offering struct {
-	Host    *host.Host // has the settings of etcd's next start
-	Mailbox *Mailbox
-	Unit    EtcdUnit
+	Host           *host.Host // has the settings of etcd's next start
+	Mailbox        *Mailbox
+	Unit           EtcdUnit
+	SnapshotBucket string // --snapshot-bucket
 	// Prepare downloads and checks a snapshot, and opens the host anew for its restore. The caller calls done.
 	Prepare func(context.Context, snapfile.Source) (r Restore, h *host.Host, done func(), err error)
 
@@ -131,6 +132,9 @@ func (o *Offering) publish(ctx context.Context, v remoterestore.HostView) error 
 		}
 		o.offer = remoterestore.Offer{Host: v.Self, Nonce: rand.Text(), Recipient: identity.Recipient().String(), After: v.Record.Digest}
 		o.offer.Capabilities = remoterestore.Capabilities()
+		if at, isSet := o.snapshotBucket(); isSet {
+			o.offer.SnapshotBucket = at.String()
+		}
 		o.identity, o.offeredAt, o.failure = identity, time.Time{}, ""
 		o.Host.Reporter.Log.Info("the cluster of the token is gone: this host offers to restore a snapshot, and waits for elastic-etcd restore --remote")
 	}

@@ -13,9 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
-	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
-	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
@@ -32,10 +30,14 @@ func (o *Offering) restore(ctx context.Context, v remoterestore.HostView) error 
 	}
 	report, stopReports := o.reportProgress(ctx)
 	defer stopReports()
+	store, err := o.locate(ctx, snap)
+	if err != nil {
+		return err
+	}
 	if err := o.Unit.Stop(ctx); err != nil {
 		return err
 	}
-	source := backup.SourceOf(o.Mailbox.Snapshots(), snap.Name, &snapfile.Digest{Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
+	source := sourceOf(store, snap)
 	source.Identities, source.Meter = []age.Identity{fileKey}, progress.InLog(report)
 	r, h, done, err := o.Prepare(ctx, source)
 	if err != nil {
@@ -45,6 +47,7 @@ func (o *Offering) restore(ctx context.Context, v remoterestore.HostView) error 
 	report("making sure that no member runs")
 	h.Sources.Hints = append(slices.Clip(h.Sources.Hints), offeringHosts{o.Mailbox})
 	r.Replaces = v.Life.Cluster()
+	r.AsIs = v.Record.AsIs
 	r.Confirm = func(plan joiner.Plan) error { return o.commit(ctx, h, plan) }
 	return o.runAndReport(ctx, r, h)
 }

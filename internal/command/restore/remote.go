@@ -11,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -20,14 +21,19 @@ import (
 
 // Remote is the operator's side of a restore without a login.
 type Remote struct {
-	Host       *host.Host // an observer
-	Mailbox    *Mailbox
-	Snapshots  backup.Catalog // may have more keys than the mailbox
-	Query      catalog.Query
-	Name       string // of the snapshot, or "" for the latest one
-	Identities []age.Identity
+	Host           *host.Host // an observer
+	Mailbox        *Mailbox
+	Keys           rollout.Keys // verify manifests, and may include a former secret
+	SnapshotBucket string       // --snapshot-bucket
+	Query          catalog.Query
+	AsIs           bool // see Restore.AsIs
+	Identities     []age.Identity
 	// Consent shows a text, and returns nil if the operator agrees to the question.
 	Consent func(ctx context.Context, text, question string) error
+
+	// SetArgument sets these.
+	name string         // of the snapshot, or "" for the latest one
+	from *backup.Bucket // the only place to look in, or nil
 }
 
 const withdrawHint = "destroy that host, run this command with --withdraw, and then run it again"
@@ -76,13 +82,16 @@ func (c Remote) withReplicaHint(err error) error {
 		"launch hosts with that URL, and pass it as --discovery", err, c.Mailbox.store.Location().Bucket)
 }
 
-// checkBeforeWait spares the operator a wait after which the key turns out to be wrong. Any other failure may be gone after
+// checkBeforeWait spares the operator a wait after which a flag turns out to be wrong. Any other failure may be gone after
 // the wait, because a last upload may still arrive.
 func (c Remote) checkBeforeWait(ctx context.Context, v remoterestore.CommandView) error {
+	if _, err := snapshotBucketAt(c.SnapshotBucket); err != nil {
+		return err
+	}
 	if remoterestore.DecideCommand(v).Step != remoterestore.CommandWait {
 		return nil
 	}
-	if _, _, err := c.chooseWithKey(ctx); errors.Is(err, errWrongIdentity) {
+	if _, _, err := c.chooseWithKey(ctx, v.Offers); errors.Is(err, errWrongIdentity) {
 		return err
 	}
 	return nil
@@ -92,7 +101,7 @@ func (c Remote) checkBeforeWait(ctx context.Context, v remoterestore.CommandView
 func (c Remote) execute(ctx context.Context, plan remoterestore.CommandPlan, v remoterestore.CommandView, r record) error {
 	switch plan.Step {
 	case remoterestore.CommandRequest:
-		return c.request(ctx, r, plan.Offer)
+		return c.request(ctx, v, r, plan.Offer)
 	case remoterestore.CommandWithdraw:
 		_ = c.Mailbox.replace(ctx, r, r.Ended(remoterestore.Withdrawn, plan.Text)) // the next read shows whether it worked
 	case remoterestore.CommandFailed:
@@ -159,6 +168,8 @@ func (c Remote) observe(ctx context.Context, first *remoterestore.CommandView) (
 
 // wantsOther reports whether this command asks for another restore than a request did.
 func (c Remote) wantsOther(r remoterestore.Request) bool {
-	isOtherName := c.Name != "" && c.Name != r.Snapshot.Name
-	return isOtherName
+	isOtherName := c.name != "" && c.name != r.Snapshot.Name
+	isOtherPlace := c.name == "" && c.from != nil && c.Mailbox.directoryOf(*c.from) != r.Snapshot.Directory
+	isOtherTimeline := c.Query.Timeline != "" && string(c.Query.Timeline) != r.Timeline
+	return isOtherName || isOtherPlace || isOtherTimeline || c.AsIs != r.AsIs
 }

@@ -18,19 +18,27 @@ import (
 )
 
 // request asks for consent, and writes the request. It is no error if another command has written one first.
-func (c Remote) request(ctx context.Context, old record, offer remoterestore.Offer) error {
-	choice, fileKey, err := c.chooseWithKey(ctx) // only now, because the members upload snapshots until they are off
+func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old record, offer remoterestore.Offer) error {
+	choice, fileKey, err := c.chooseWithKey(ctx, v.Offers) // only now, because the members upload snapshots until they are off
 	if err != nil {
 		return err
 	}
 	snap := remoterestore.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
+	snap.Directory = c.Mailbox.directoryOf(choice.Store)
+	if snap.Directory != "" && !offer.Has(remoterestore.ReadsDirectory) {
+		return refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
+			"launch a host with this release, or "+c.Mailbox.copyHint(snap.Name))
+	}
 	if snap.Key, err = wrapFileKey(fileKey, offer.Recipient); err != nil {
 		return exit.Refused(err)
 	}
-	if err := c.Consent(ctx, describeRestore(choice, offer.Host, time.Now()), "Restore this snapshot?"); err != nil {
+	text := describeRestore(choice, offer.Host, c.precautions(choice, offer, v.Life), time.Now())
+	if err := c.Consent(ctx, text, "Restore this snapshot?"); err != nil {
 		return err
 	}
-	err = c.Mailbox.replace(ctx, old, remoterestore.Request{State: remoterestore.Requested, Host: offer.Host, Nonce: offer.Nonce, Snapshot: snap})
+	err = c.Mailbox.replace(ctx, old, remoterestore.Request{
+		State: remoterestore.Requested, Host: offer.Host, Nonce: offer.Nonce, Snapshot: snap, AsIs: c.AsIs, Timeline: string(choice.Timeline.ID),
+	})
 	if err != nil && !errors.Is(err, bucket.ErrConflict) {
 		return exit.NotNow(errors.New(logging.WithHint(err.Error(), "run this command again, which follows the restore if the request has arrived after all")))
 	}
@@ -40,8 +48,8 @@ func (c Remote) request(ctx context.Context, old record, offer remoterestore.Off
 var errWrongIdentity = errors.New("--identity cannot decrypt the snapshot")
 
 // chooseWithKey returns the snapshot to restore, and the key of that one file.
-func (c Remote) chooseWithKey(ctx context.Context) (choice backup.Choice, fileKey []byte, err error) {
-	if choice, err = c.Snapshots.Choose(ctx, c.Name, c.Query); err != nil {
+func (c Remote) chooseWithKey(ctx context.Context, offers []remoterestore.Offer) (choice backup.Choice, fileKey []byte, err error) {
+	if choice, err = c.choose(ctx, offers); err != nil {
 		return choice, nil, err
 	}
 	header, err := choice.Source().Header(ctx)
@@ -55,19 +63,46 @@ func (c Remote) chooseWithKey(ctx context.Context) (choice backup.Choice, fileKe
 }
 
 // describeRestore returns what the operator must know before a restore.
-func describeRestore(s backup.Choice, on remoterestore.Host, now time.Time) string {
+func describeRestore(s backup.Choice, on remoterestore.Host, precautions []string, now time.Time) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "SNAPSHOT  %s (%s)\n", s.Name, format.Bytes(s.Size))
 	fmt.Fprintf(&b, "TAKEN     %s, %s ago\n", s.Time.UTC().Format(time.DateTime+" UTC"), now.Sub(s.Time).Round(time.Second))
+	fmt.Fprintf(&b, "FROM      %s\n", s.Store.SignedAs())
 	fmt.Fprintf(&b, "REVISION  %d of cluster %s\n", s.Revision, s.Cluster)
 	fmt.Fprintf(&b, "HOST      %s\n\nWILL BE LOST\n", on.Name)
 	fmt.Fprintf(&b, "  - Every write after revision %d, including changes to users and permissions.\n", s.Revision)
 	if !s.Quorum {
 		b.WriteString("  - The member had no quorum, so it may have lacked writes from long before that time.\n")
 	}
-	b.WriteString("\nMAKE SURE\n  - The old hosts are destroyed. One that is only stopped, or cut off from the bucket, can run a second cluster.\n")
-	for _, warning := range s.Warnings {
-		b.WriteString("  - This is the right snapshot: " + warning + ".\n")
+	b.WriteString("\nMAKE SURE\n")
+	for _, text := range precautions {
+		b.WriteString("  - " + text + ".\n")
 	}
 	return format.PrintableLines(b.String())
+}
+
+// precautions returns what only the operator can make sure of.
+func (c Remote) precautions(s backup.Choice, offer remoterestore.Offer, life remoterestore.Life) []string {
+	const isRight = "This is the right snapshot: "
+	all := []string{"The old hosts are destroyed. One that is only stopped, or cut off from the bucket, can run a second cluster"}
+	if life.Heartbeat.IsReplica {
+		all = append(all, "The replication into this bucket is off, and no host starts with the token's original URL: it would not find the restored cluster")
+	}
+	if c.AsIs {
+		all = append(all, "No Patroni uses this cluster. With --as-is, "+patroniRisk)
+	} else if !offer.Has(remoterestore.HoldsElections) {
+		all = append(all, "No Patroni uses this cluster; otherwise launch a host with this release first. This host has an older one, with which "+patroniRisk)
+	}
+	namesPlace := c.from != nil || c.name != "" || c.SnapshotBucket != ""
+	if !offer.Has(remoterestore.ReadsDirectory) && !namesPlace {
+		all = append(all, isRight+"the host is too old to report its --snapshot-bucket, so pass that flag if the group has one")
+	}
+	areOriginsKnown := s.Origin != 0 && life.Heartbeat.Origin != 0
+	if areOriginsKnown && s.Origin != life.Heartbeat.Origin {
+		all = append(all, isRight+"it is from a cluster with another token")
+	}
+	for _, warning := range s.Warnings {
+		all = append(all, isRight+warning)
+	}
+	return all
 }

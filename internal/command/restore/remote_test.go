@@ -148,9 +148,9 @@ func TestIdentityIsCheckedBeforeTheWait(t *testing.T) {
 		c := commandWith(t, test.state)
 		c.Host = must[*host.Host](t)(host.New(c.Host.Settings, c.Host.Reporter))
 		t.Cleanup(c.Host.Close)
-		c.Snapshots, c.Identities = backup.Catalog{Stores: []backup.Store{c.Mailbox.Snapshots()}, Keys: c.Mailbox.codec.Keys}, []age.Identity{test.identity}
+		c.Keys, c.Identities = c.Mailbox.codec.Keys, []age.Identity{test.identity}
 		m := backup.Manifest{Format: 1, Name: name.String(), Size: saved.Size, Cluster: 1, Revision: 7}
-		must[backup.Manifest](t)(c.Mailbox.Snapshots().Upload(t.Context(), backup.Saved{Snapshot: saved, Manifest: m}, c.Snapshots.Keys, nil))
+		must[backup.Manifest](t)(c.Mailbox.Snapshots().Upload(t.Context(), backup.Saved{Snapshot: saved, Manifest: m}, c.Keys, nil))
 		ctx, cancel := context.WithCancel(t.Context())
 		c.Host.Reporter.Log.SetOutput(cancelOnLog(cancel))
 		if _, err := c.Run(ctx); err == nil || !strings.Contains(err.Error(), test.want) {

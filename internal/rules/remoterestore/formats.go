@@ -123,6 +123,8 @@ type Request struct {
 	Reason  string    `json:"reason,omitempty"` // why it failed or was withdrawn
 	// AsIs leaves the keys of applications as they are. It needs no capability, because earlier releases always do so.
 	AsIs bool `json:"as_is,omitempty"`
+	// Timeline is that of the snapshot. Only a repeated command reads it.
+	Timeline string `json:"timeline,omitempty"`
 }
 
 // Snapshot is an object in a bucket, as its verified manifest describes it.
