@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/urfave/cli/v3"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/confload"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -102,16 +104,25 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	case cmd.withdraw:
 		return exit.Usagef("--withdraw needs --remote")
 	}
-	r, err := cmd.prepare(ctx, c)
+	// The host is opened as late as possible, so that a bad snapshot is reported even if the host's settings are incomplete.
+	disconnect := func() {}
+	defer func() { disconnect() }()
+	connect := sync.OnceValues(func() (*host.Host, error) {
+		h, done, err := cmd.connectToRestore(ctx, cmd.yes)
+		if err == nil {
+			disconnect = done
+		}
+		return h, err
+	})
+	r, err := cmd.prepare(ctx, c, connect)
 	if err != nil {
 		return err
 	}
 	defer r.File.Close()
-	h, disconnect, err := cmd.connectToRestore(ctx, cmd.yes)
+	h, err := connect()
 	if err != nil {
 		return err
 	}
-	defer disconnect()
 	plan, err := r.Run(ctx, h)
 	if err != nil {
 		return err
@@ -129,8 +140,14 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 }
 
 // prepare checks the arguments, etcdutl and the snapshot.
-func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command) (r restore.Restore, err error) {
-	source, err := cmd.resolver.snapshotSource(ctx, c, nil)
+func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Restore, err error) {
+	source, err := cmd.resolver.snapshotSource(ctx, c, func() catalog.Timeline {
+		h, err := connect()
+		if err != nil {
+			return catalog.Timeline{} // the restore fails with that error
+		}
+		return restore.OwnTimeline(h)
+	})
 	if err != nil {
 		return r, err
 	}

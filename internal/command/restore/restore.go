@@ -18,6 +18,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdutl"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -69,6 +70,7 @@ func (r Restore) Run(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 // preparation is what a restore learns from the snapshot and from this host's old data, before that is archived.
 type preparation struct {
 	receipt datadir.Receipt
+	old     catalog.Data   // what the restore replaces
 	former  []joiner.ID    // the clusters that the restore leaves behind
 	bump    int64          // the number of revisions to skip
 	patroni []revbump.Edit // they hold its elections
@@ -94,7 +96,7 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	if err := datadir.Room(p.DataDir, p.WALDir, snap.Size); err != nil {
 		return prep, err
 	}
-	prep.former = formerClusters(h, snap)
+	prep.old, prep.former = oldData(*p, old), formerClusters(h, snap)
 	if r.Replaces != 0 && !slices.Contains(prep.former, r.Replaces) {
 		prep.former = append(prep.former, r.Replaces)
 	}
@@ -119,9 +121,13 @@ func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, pr
 	warnOfLongRevision(h, r.Snapshot.Revision, prep.bump)
 
 	key, mark := joiner.RestoredFrom(prep.former, r.Snapshot.MemberIDs(), time.Now()) // a checked snapshot has members
+	facts := catalog.Restore{Cluster: plan.Cluster, OldData: prep.old}
 	if succession, succeeds := joiner.SuccessionOf(h.Settings.Policy, h.Last, plan.Cluster); succeeds {
 		mark.Succession = joiner.SuccessionKeys(h.Settings.CAs.SuccessionKeys()).Sign(succession)
+		facts.OfToken = []joiner.ID{succession.Of, r.Replaces}
 	}
+	fork := r.newFork(ctx, h.Settings, facts, h.Reporter.Log)
+	r.Etcdutl.Edits.Keys = append(r.Etcdutl.Edits.Keys, revbump.Edit{Key: catalog.TimelineKey, Value: string(fork.timeline.Value())})
 	r.Etcdutl.Edits.Keys = append(r.Etcdutl.Edits.Keys, prep.patroni...)
 	r.clearAlarms(h.Settings.Next.Quota(), h.Reporter.Log)
 	r.keepSize(h.Settings.CAs.RolloutKeys(), plan.Cluster, h.Reporter.Log)
@@ -129,7 +135,11 @@ func (r Restore) install(ctx context.Context, h *host.Host, plan joiner.Plan, pr
 	if r.Confirm != nil {
 		r.Etcdutl.BeforePlace = func() error { return r.Confirm(plan) }
 	}
-	return r.Etcdutl.Restore(ctx, r.File, *plan.Config, key, mark, prep.bump)
+	done, err := r.Etcdutl.Restore(ctx, r.File, *plan.Config, key, mark, prep.bump)
+	if err == nil {
+		fork.record(ctx, h.Settings.CAs.RolloutKeys(), h.Reporter.Log)
+	}
+	return done, err
 }
 
 // confirm records the restore on this host, and returns the plan that tells the operator what is left to do.

@@ -13,7 +13,6 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
-	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -73,19 +72,6 @@ func (h *Host) do(ctx context.Context, plan joiner.Plan) error {
 		return h.Membership.Promote(ctx, plan.Cluster, *plan.Member, conditionsOf(plan))
 	}
 	return fmt.Errorf("step %q cannot be carried out", plan.Step)
-}
-
-// makeAlone carries out the recorded recovery plan, and holds the elections of Patroni.
-func (h *Host) makeAlone() error {
-	p, holds := h.Settings.Policy, &elections.Plan{}
-	h.Disk.PeerURLs, h.Disk.Editor = p.PeerURLs, holds
-	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, h.Last.Disk.Recovery.Mark(time.Now())); err != nil {
-		return err
-	}
-	for _, text := range holds.Warnings() {
-		h.Reporter.Log.Warn(text)
-	}
-	return nil
 }
 
 // TransferPause is how long a former leader keeps serving before it is allowed to stop, leave or be defragmented.

@@ -34,6 +34,15 @@ type Listing struct {
 	Forks []Timeline
 }
 
+// NeedsFork reports whether the restore of a snapshot is worth recording in a store. It is not if the store has nothing of
+// that cluster, or only a loose copy of that snapshot.
+func (l Listing) NeedsFork(restored Data) bool {
+	return slices.ContainsFunc(l.Entries, func(e Entry) bool {
+		isLooseCopy := e.Timeline.ID == "" && e.Revision == restored.Revision
+		return e.isVerified() && e.Timeline.IsRelated(restored.Timeline) && !isLooseCopy
+	})
+}
+
 func (e Entry) isVerified() bool { return e.Unverified == "" }
 func (e Entry) isSound() bool    { return !e.Corrupt }
 

@@ -36,6 +36,19 @@ type Store interface {
 	SignedAs() string
 }
 
+// OpenStore returns the Store at the path of a directory, or at a URL as for OpenBucket.
+func OpenStore(at string, c bucket.Config) (Store, error) {
+	if !bucket.IsURL(at) {
+		return Directory(at), nil
+	}
+	location, err := bucket.Parse(at)
+	if err != nil {
+		return nil, err
+	}
+	b, _, err := OpenBucket(location, c)
+	return b, err
+}
+
 // File is a file in a Store.
 type File struct {
 	Name string

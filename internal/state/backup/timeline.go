@@ -7,7 +7,9 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"time"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -66,4 +68,24 @@ func EnsureTimeline(ctx context.Context, store etcdapi.Store, cluster joiner.ID,
 		}
 	}
 	return none, fmt.Errorf("another client keeps changing %s", catalog.TimelineKey)
+}
+
+// DataOf describes the data d of this host, which is in the data directory or in its last archive since a time. Of a
+// damaged database, only the cluster is known.
+func DataOf(dataDir string, d joiner.Disk, since time.Time) (data catalog.Data) {
+	if d.ClusterID == 0 {
+		return data
+	}
+	data = catalog.Data{Timeline: catalog.Timeline{Cluster: d.ClusterID}, Revision: datadir.HighestRevision(dataDir, since)}
+	_ = datadir.EachDatabase(dataDir, since, func(db io.ReaderAt, size int64) error {
+		data.Timeline = TimelineIn(db, size, d.ClusterID)
+		return nil
+	})
+	if data.Timeline.Base.Cluster != 0 {
+		return data
+	}
+	for _, former := range d.Restore.Former { // restored data has no timeline before its first start, or after an older release
+		data.Timeline.Earlier = append(data.Timeline.Earlier, catalog.Position{Cluster: former})
+	}
+	return data
 }

@@ -1,0 +1,106 @@
+package restore
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// OwnTimeline returns the timeline by which this host recognizes the snapshots of its cluster. It is zero if the host has no
+// data, or copies another cluster.
+func OwnTimeline(h *host.Host) catalog.Timeline {
+	if len(h.Settings.Policy.Unrelated) > 0 {
+		return catalog.Timeline{}
+	}
+	d, _ := h.ReadDisk() // the decision reads it again, and reports any error
+	return oldData(h.Settings.Policy, d).Timeline
+}
+
+// oldData describes the data that a restore replaces. A restore that failed may have archived it already.
+func oldData(p joiner.Policy, d joiner.Disk) catalog.Data {
+	since := time.Now()
+	if d.State == joiner.DiskFresh {
+		since = since.Add(-24 * time.Hour)
+		d = datadir.LastArchive(p.DataDir, p.WALDir, since)
+	}
+	return backup.DataOf(p.DataDir, d, since)
+}
+
+// storeTimeout limits how long a restore waits for a store that it does not need.
+const storeTimeout = 30 * time.Second
+
+// fork is the timeline of a restored cluster, and the stores that have snapshots of its ancestors.
+type fork struct {
+	timeline catalog.Timeline
+	stores   []backup.Store
+}
+
+// newFork starts the timeline of the restored cluster. It remembers the snapshots that the operator has passed over.
+func (r Restore) newFork(ctx context.Context, s settings.Settings, facts catalog.Restore, log *logrus.Logger) (f fork) {
+	facts.ID, facts.Now = backup.NewTimelineID(), time.Now()
+	facts.Snapshot = catalog.Data{Timeline: catalog.Timeline{Cluster: s.Policy.Restore.Cluster}, Revision: r.Snapshot.Revision}
+	if info, err := r.File.Stat(); err == nil {
+		facts.Snapshot.Timeline = backup.TimelineIn(r.File, info.Size(), s.Policy.Restore.Cluster)
+	}
+	keys, _ := s.ManifestKeys(r.FormerSecretFile) // without keys, no snapshot in a bucket is known
+	for _, store := range r.stores(s) {
+		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+		listing, err := backup.Catalog{Stores: []backup.Store{store}, Keys: keys}.List(ctx)
+		cancel()
+		if err != nil && store.SignedAs() != "" {
+			warnNotRecorded(log, store, err)
+		}
+		known := listing.ForRules()
+		facts.Known.Entries, facts.Known.Forks = append(facts.Known.Entries, known.Entries...), append(facts.Known.Forks, known.Forks...)
+		if known.NeedsFork(facts.Snapshot) {
+			f.stores = append(f.stores, store)
+		}
+	}
+	f.timeline = facts.Timeline()
+	return f
+}
+
+// stores returns where the snapshot came from, and where this host keeps its own. The copy of a running cluster leaves
+// the stores of the original alone.
+func (r Restore) stores(s settings.Settings) (all []backup.Store) {
+	if len(s.Policy.Unrelated) > 0 {
+		return nil
+	}
+	source := r.Snapshot.File
+	if !bucket.IsURL(source) {
+		source = filepath.Dir(source)
+	}
+	for _, at := range []string{source, s.Snapshots.Dir, backup.ConfiguredDestination(s.Bucket.Env).URL()} {
+		store, err := backup.OpenStore(at, s.Bucket)
+		isSame := func(other backup.Store) bool { return other.Location("") == store.Location("") }
+		if at != "" && err == nil && !slices.ContainsFunc(all, isSame) {
+			all = append(all, store)
+		}
+	}
+	return all
+}
+
+// record keeps a snapshot that was passed over from being chosen before the restored cluster has saved its own.
+func (f fork) record(ctx context.Context, keys rollout.Keys, log *logrus.Logger) {
+	for _, store := range f.stores {
+		if err := backup.RecordFork(ctx, store, keys, f.timeline); err != nil {
+			warnNotRecorded(log, store, err)
+		}
+	}
+}
+
+func warnNotRecorded(log *logrus.Logger, store backup.Store, err error) {
+	log.Warnf("this restore is not recorded in %s, so a later one may take a snapshot from there that you have passed over: %v", store.Location(""), err)
+}

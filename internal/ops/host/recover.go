@@ -1,0 +1,35 @@
+package host
+
+import (
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/ops/elections"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+)
+
+// makeAlone carries out the recorded recovery plan. It also holds the elections of Patroni, and starts a new timeline.
+func (h *Host) makeAlone() error {
+	p, d, now := h.Settings.Policy, h.Last.Disk, time.Now()
+	old := backup.DataOf(p.DataDir, d, now)
+	edits := &recoveryEdits{timeline: old.Timeline.Recovered(backup.NewTimelineID(), d.Recovery.Plan, old.Revision, now)}
+	h.Disk.PeerURLs, h.Disk.Editor = p.PeerURLs, edits
+	if err := h.Disk.MakeAlone(p.DataDir, p.WALDir, d.Recovery.Mark(now)); err != nil {
+		return err
+	}
+	for _, text := range edits.Warnings() {
+		h.Reporter.Log.Warn(text)
+	}
+	return nil
+}
+
+// recoveryEdits implements revbump.Editor.
+type recoveryEdits struct {
+	elections.Plan
+	timeline catalog.Timeline
+}
+
+func (e *recoveryEdits) Edits() []revbump.Edit {
+	return append(e.Plan.Edits(), revbump.Edit{Key: catalog.TimelineKey, Value: string(e.timeline.Value())})
+}
