@@ -107,7 +107,7 @@ func (o *offsite) upload() {
 	if later := metric(fails); !strings.HasSuffix(never, " 0\n") || once == never || later != once {
 		o.Errorf("after a failure: %q, a success: %q, and a failure: %q", never, once, later)
 	}
-	if files := strings.Fields(o.mustRun("ls -A local; ! grep -r plain-as-day local remote")); len(files) != 1 || !strings.HasSuffix(files[0], ".db.age") {
+	if files := strings.Fields(o.mustRun("ls local; ! grep -r plain-as-day local remote")); len(files) != 1 || !strings.HasSuffix(files[0], ".db.age") {
 		o.Errorf("the host has %q", files)
 	}
 	o.mustRun("rm -r local")

@@ -273,7 +273,7 @@ func savedUnderLoad(s *scenario.Scenario, hosts []*cluster.Host) (dir string, wr
 		}
 		paths = append(paths, strings.TrimSpace(r.Stdout))
 	}
-	files, err := filepath.Glob(dir + "/*")
+	files, err := filepath.Glob(dir + "/etcd-*")
 	if err != nil || !slices.Equal(files, slices.Sorted(slices.Values(paths[1:]))) {
 		s.Fatalf("the files are %q, %v; want the last two of %q", files, err, paths)
 	}

@@ -116,7 +116,7 @@ func (q Query) continues(next, e Entry, entries []Entry) bool {
 	}
 	ofCluster := filter(entries, func(other Entry) bool { return other.Timeline.Cluster == next.Timeline.Cluster })
 	ranSideBySide := slices.ContainsFunc(ofCluster, func(other Entry) bool { return !other.follows(e) })
-	knowsItsOrigin := slices.ContainsFunc(ofCluster, func(other Entry) bool { return other.Timeline.Base.Cluster != 0 })
+	knowsItsOrigin := slices.ContainsFunc(ofCluster, func(other Entry) bool { return other.Timeline.Base.Revision != 0 })
 	mayBeNeighbour := q.isRelated(e) && !q.isRelated(next)
 	mayBeSuccessor := e.Timeline.ID == "" && !ranSideBySide && !knowsItsOrigin && !mayBeNeighbour
 	return mayBeSuccessor && !next.Time.After(q.Now)

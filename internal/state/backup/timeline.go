@@ -81,7 +81,7 @@ func DataOf(dataDir string, d joiner.Disk, since time.Time) (data catalog.Data) 
 		data.Timeline = TimelineIn(db, size, d.ClusterID)
 		return nil
 	})
-	if data.Timeline.Base.Cluster != 0 {
+	if data.Timeline.Base.Revision != 0 {
 		return data
 	}
 	for _, former := range d.Restore.Former { // restored data has no timeline before its first start, or after an older release
