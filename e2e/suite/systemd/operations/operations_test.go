@@ -182,16 +182,13 @@ func (o *operated) save() {
 	m.Shell(`test -f "$(` + page.After(o, "docs/json.md", "## `elastic-etcd snapshot save`").Script() + `)"`)
 }
 
-// tryRestore makes a snapshot of a copy of the database, and serves it at localhost.
+// tryRestore makes a snapshot of a copy of the database, and tests it beside the running member.
 func (o *operated) tryRestore() {
 	m := o.hosts[2]
 	m.Shell("systemctl stop etcd && cp /var/lib/etcd/default/member/snap/db /root")
 	o.WantContains(o.FollowManual(m, "docs/systemd.md", "add the hash"), "is complete")
-	trial := page.After(o, "docs/backup.md", "Try a restore from time to time").Commands
-	m.Shell(regexp.MustCompile(`etcd-\S+\.db`).ReplaceAllString(trial[0], "/root/backup.db"))
-	m.Shell("systemd-run --unit=trial --service-type=notify " + trial[1])
-	o.WantCommand(m, `curl -sS --noproxy '*' -d '{"key":"a2V5"}' http://localhost:2379/v3/kv/range`, "0", "dmFsdWU=")
-	m.Shell("systemctl stop trial && systemctl start etcd")
+	m.Shell("systemctl start etcd")
+	o.WantContains(o.FollowManual(m, "docs/backup.md", "### Test a restore", "/var/backups/etcd", "/root/backup.db"), "served by etcd")
 }
 
 func (o *operated) restore() {

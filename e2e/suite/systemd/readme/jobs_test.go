@@ -62,10 +62,9 @@ func handOverToSpare(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	wantCity(s, spare)
 }
 
-// restoreElsewhere does a trial restore of a snapshot, and then restores it on hosts with other addresses.
+// restoreElsewhere tests a snapshot, reads its keys, and then restores it on hosts with other addresses.
 func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 	snapshot := old[0].Shell(`gzip <"$(elastic-etcd snapshot save)" | base64`)
-	password := old[0].Run("cat", "/etc/patroni/etcd/password")
 	for _, m := range old {
 		m.PowerOff()
 	}
@@ -79,13 +78,15 @@ func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 	first.Shell("cd /root && base64 -d snapshot | gunzip >etcd.db")
 	pairs := []string{"10.0.0.1", first.Addr, "10.0.0.2", second.Addr, "10.0.0.3", "10.99.0.6", "--identity etcd-backup.key download", "etcd.db"}
 
-	trial := page.After(s, "docs/backup.md", "Try a restore from time to time").Commands
-	first.Shell("systemctl stop etcd; mkdir -p /etc/patroni/etcd")
-	systemd.PutFile(first, "/etc/patroni/etcd/password", password)
-	s.Shell(first, trial[0][:strings.LastIndex(trial[0], " ")]+" etcd.db", "0")
-	first.Shell("systemd-run --unit=trial --service-type=notify " + trial[1])
-	s.WantContains(job(s, first, "docs/backup.md", "read the keys as an application"), "/service/city")
-	first.Shell("systemctl stop trial")
+	first.Shell("systemctl stop etcd")
+	s.WantContains(job(s, first, "docs/backup.md", "### Test a restore", "/var/backups/etcd", "etcd.db"), "served by etcd")
+	serve := page.After(s, "docs/backup.md", "## Get deleted keys back").Commands[0]
+	first.Shell("systemd-run --unit=drill -p StandardOutput=file:/root/served " + strings.Replace(serve, "/var/backups/etcd", "/root/etcd.db", 1))
+	first.WaitFor("the key, from the printed command", "drill.service", func() error {
+		_, err := first.Try("sh", "-c", "grep '^  etcdctl' /root/served | sh | grep -x /service/city")
+		return err
+	})
+	first.Shell("systemctl stop drill && ! ls -d /var/tmp/elastic-etcd-drill-*")
 
 	job(s, first, "docs/disaster.md", "### If all hosts are gone", pairs...)
 	job(s, second, "docs/disaster.md", "Then set up the other hosts", pairs...)
