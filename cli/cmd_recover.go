@@ -245,7 +245,7 @@ continue.
 
 The revision, the raft index and the raft term are raised above any value that clients have
 seen. A watch from an old revision therefore fails with "compacted", and clients do not need a
-restart. A NOSPACE or CORRUPT alarm remains active, and the command prints how to clear it.
+restart. If an alarm of the old cluster remains active, the command prints how to clear it.
 
 EXAMPLE:
    elastic-etcd recover apply recovery-3f2a91c0.json --confirm 3f2a91c0`,

@@ -54,8 +54,8 @@ host gets only the key of that one file. It is safe to interrupt the command, an
 
 The cluster gets a new ID. Its revision, raft index and raft term start above any value that
 clients have seen. A watch from an old revision therefore fails with "compacted", and clients do
-not need a restart. A NOSPACE or CORRUPT alarm in the snapshot remains active, and the command
-prints how to clear it.
+not need a restart. Alarms in the snapshot are cleared, except for NOSPACE if the database may
+still be too large. The command then prints how to clear it.
 
 If Patroni uses the cluster, its election is held until all its nodes have reported, so that it
 cannot promote a stale one. The command prints each write. Other applications' keys are unchanged.

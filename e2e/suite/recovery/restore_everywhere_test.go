@@ -161,5 +161,5 @@ func TestRestoreKeepsSize(t *testing.T) {
 	hosts[0].Wipe()
 	g.restore(hosts[1], snapshot, "keeps the size 1", "")
 	g.WaitVoters(1)
-	g.WantWait(g.StartElastic(hosts[0], "-o=flags"), "cluster-full")
+	g.Want(g.StartElastic(hosts[0], "-o=flags").Wait(), 75, "full")
 }

@@ -45,6 +45,16 @@ func (r Restore) keepBackups(s settings.Settings, root string, log *logrus.Logge
 	return setupFlags
 }
 
+// configuredBackupFlags returns the encryption and the bucket that this host already has, as flags of setup.
+func configuredBackupFlags(env environ.Vars) (setupFlags string) {
+	for _, name := range []string{"snapshot-bucket", "snapshot-recipient"} {
+		if value := env.Get(environ.OfFlag(name)); value != "" {
+			setupFlags += " --" + name + "=" + format.ShellWord(value)
+		}
+	}
+	return setupFlags
+}
+
 // missingBackupFlags returns the settings that the command line implies, and this host lacks.
 func (r Restore) missingBackupFlags(s settings.Settings) confwrite.Flags {
 	flags, has := confwrite.Flags{}, backup.ConfiguredDestination(s.Bucket.Env)

@@ -87,7 +87,7 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	if prep.receipt, err = r.receipt(h.Settings, old); err != nil {
 		return prep, err
 	}
-	p.Restore.OnNewHost = isNewHost(old)
+	p.Restore.OnNewHost, p.Restore.SetupFlags = isNewHost(old), configuredBackupFlags(h.Settings.Bucket.Env)
 	p.Restore.Repeated = r.Confirm == nil && repeats(prep.receipt.Request, datadir.ReadReceipt(p.DataDir), old, time.Now())
 	if p.Restore.Repeated {
 		p.Consents = false // nothing is prepared, so the data must stay even if etcd stops meanwhile
@@ -150,7 +150,7 @@ func (r Restore) confirm(h *host.Host, plan joiner.Plan, prep preparation, done 
 	}
 	warnOfRestoredAlarms(h, done, prep.bump, r.Snapshot.Revision)
 	if restoring := h.Settings.Policy.Restore; restoring.OnNewHost {
-		restoring.SetupFlags = r.keepBackups(h.Settings, h.Root, h.Reporter.Log)
+		restoring.SetupFlags += r.keepBackups(h.Settings, h.Root, h.Reporter.Log)
 	}
 	return joiner.Restored(h.Settings.Policy, h.Last, plan)
 }
