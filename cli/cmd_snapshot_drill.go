@@ -32,7 +32,8 @@ func (cmd *snapshotCheckCmd) drillFlags() []cli.Flag {
 
 func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Source, asJSON bool) (err error) {
 	d := drill.Drill{TempDir: source.TempDirOrDefault(), Serve: cmd.drill.serve, Began: time.Now(), Meter: source.Meter}
-	if d.Etcds, err = drill.FindEtcds(ctx, cmd.in.options.EtcdBinary, etcdbin.Of(cmd.in.hostRoot, "").Installed()); err != nil {
+	installed := etcdbin.Of(cmd.in.hostRoot, "").Installed()
+	if d.Etcds, err = drill.FindEtcds(ctx, cmd.in.options.EtcdBinary, installed); err != nil {
 		return err
 	}
 	r, err := restore.Options{Etcdutl: cmd.drill.etcdutl, Bump: new(int64), HostRoot: cmd.in.hostRoot}.OpenSnapshot(ctx, source)
@@ -45,6 +46,6 @@ func (cmd *snapshotCheckCmd) runDrill(ctx context.Context, source snapfile.Sourc
 		if asJSON {
 			return exit.Printing("the result", format.WriteJSON(cmd.term.stdout, result))
 		}
-		return exit.Printing("the result", drill.WriteText(cmd.term.stdout, result))
+		return exit.Printing("the result", drill.WriteText(cmd.term.stdout, result, etcdbin.Etcdctl(installed)))
 	})
 }

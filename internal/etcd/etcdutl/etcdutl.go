@@ -48,7 +48,11 @@ func Find(ctx context.Context, path string, bumpsRevision bool) (u Program, err 
 	if err != nil {
 		return u, err
 	}
-	if err := u.probe(ctx, bumpsRevision); err != nil {
+	err = u.probe(ctx, bumpsRevision)
+	switch {
+	case ctx.Err() != nil: // a signal has killed etcdutl
+		return u, exit.NotNow(context.Cause(ctx))
+	case err != nil:
 		return u, exit.Refused(err)
 	}
 	return u, nil
