@@ -107,7 +107,8 @@ func TestSnapshotOfEachVersionRestores(t *testing.T) {
 	for _, version := range etcds.Since("3.4") {
 		t.Run(version, func(t *testing.T) {
 			d := newDrillHost(t, version)
-			h, keys, file := d.member, d.countKeys(), d.save()
+			h, file := d.member, d.save()
+			keys := d.countKeys() // the save has added the key of the timeline
 			if out, err := exec.Command("gzip", file).CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
