@@ -34,7 +34,7 @@ func recoverCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "recover",
 		Usage:     "most members are lost: rebuild the cluster from a surviving member's data",
-		UsageText: "elastic-etcd recover --lost NAMES [--yes] [--unit UNIT] " + help.GlobalOptions + "\n   elastic-etcd recover COMMAND [options]",
+		UsageText: "elastic-etcd recover --lost NAMES [--yes] [--unit UNIT] " + help.GlobalOptions,
 		Description: `Use this only if a majority of the members is permanently lost. If their hosts are merely down,
 start them instead, and no data is lost. In an auto-scaling group, first suspend the replacement
 of hosts.
