@@ -23,6 +23,11 @@ func TestRestoreWithoutLogin(t *testing.T) {
 	faults := g.addBucketFaults()
 	g.bootstrap()
 	g.wantRestore(78, "a restored cluster would be a second one", "--yes")
+	const register = `eval "$(elastic-etcd client env)"; etcdctl put /service/pg/members/db1 '{"api_url":"http://db1:8008","version":"4.0.7"}'`
+	g.waitFor("the key of a node of Patroni", func() error {
+		_, err := g.hosts[0].Try("sh", "-c", register)
+		return err
+	})
 	g.app.writer.Stop()
 	g.terminate(g.hosts...)
 	faults.ageHeartbeat()
@@ -40,6 +45,9 @@ func TestRestoreWithoutLogin(t *testing.T) {
 	t.Log(all)
 	if !strings.Contains(all, "exit status 0") || strings.Contains(all, "exit status 75") {
 		t.Fatal("want one command to succeed, and the other one to follow it or to find the cluster")
+	}
+	if !strings.Contains(all, "delete /service/pg/members/db1") {
+		t.Error("the operator does not see the writes that hold Patroni's election")
 	}
 	g.wantRestores(1)
 	g.wantNoWriteLost()
