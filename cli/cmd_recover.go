@@ -49,7 +49,7 @@ files to one host. There, run recover plan, which finds the newest data and says
 EXAMPLE, if n2 and n3 are permanently lost:
    elastic-etcd recover --lost=n2,n3`,
 		Flags: []cli.Flag{
-			cmd.lostFlag(), cmd.learnerFlag(),
+			cmd.lostFlag(true), cmd.learnerFlag(true),
 			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Local: true, Usage: "do not ask for consent"},
 			notInherited(cmd.flags.unit()), notInherited(cmd.flags.config()),
 		},
@@ -80,13 +80,14 @@ func notInherited(f cli.Flag) cli.Flag {
 	return f
 }
 
-func (cmd *recoverCmd) lostFlag() cli.Flag {
-	return &cli.StringFlag{Name: "lost", Destination: &cmd.lost, Local: true,
+// lostFlag returns --lost. Subcommands do not inherit a local flag.
+func (cmd *recoverCmd) lostFlag(local bool) cli.Flag {
+	return &cli.StringFlag{Name: "lost", Destination: &cmd.lost, Local: local,
 		Usage: "comma-separated `names` or IDs of the members whose data is permanently lost"}
 }
 
-func (cmd *recoverCmd) learnerFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Local: true, Usage: "allow recovery from a learner if it has the newest data"}
+func (cmd *recoverCmd) learnerFlag(local bool) cli.Flag {
+	return &cli.BoolFlag{Name: "from-learner", Destination: &cmd.fromLearner, Local: local, Usage: "allow recovery from a learner if it has the newest data"}
 }
 
 func (cmd *recoverCmd) declared() recovery.Options {
@@ -179,7 +180,7 @@ EXAMPLE:
    elastic-etcd recover plan --lost=n2,n3 n1.json`,
 		Flags: []cli.Flag{
 			cmd.flags.format(),
-			cmd.lostFlag(), cmd.learnerFlag(),
+			cmd.lostFlag(false), cmd.learnerFlag(false),
 			&cli.StringFlag{Name: "out", Destination: &cmd.out, Usage: "write the plan to this `file` (default: recovery-ID.json, or standard output with -o json)"},
 		},
 		Action: cmd.plan,

@@ -129,7 +129,7 @@ func snapshotCheckCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "check",
 		Usage:     "check that a snapshot is intact, and show what it contains",
-		UsageText: "elastic-etcd snapshot check [--restore] [--identity FILE] [-o text|json] " + help.GlobalOptions + " FILE|URL",
+		UsageText: "elastic-etcd snapshot check [--restore] [--identity FILE] " + help.GlobalOptions + " FILE|URL",
 		Description: `Verifies the contents against the hash at the end of the file, and reads every database page.
 
 If FILE is a directory, the latest snapshot in it is checked. If FILE is -, the snapshot is read

@@ -18,7 +18,7 @@ func snapshotListCommand(a *app) *cli.Command {
 	cmd := &snapshotListCmd{a}
 	return &cli.Command{
 		Name:      "list",
-		Usage:     "list the snapshots in a directory or a bucket, and show which is the latest",
+		Usage:     "list the snapshots in a directory or a bucket",
 		UsageText: "elastic-etcd snapshot list [-o text|json] " + help.GlobalOptions + " [DIR|URL]",
 		Description: `Lists the snapshots by timeline. A timeline is one unbroken history of a cluster: a bootstrap, a
 restore and a recovery each start a new one. Without an argument, it lists the bucket to which

@@ -64,10 +64,10 @@ func walStagingName(walDir string) string { return "." + filepath.Base(walDir) +
 // directory. The etcd user may own their parents, so a program should access them through the open files
 // that Dirs returns.
 type Site struct {
-	// Edits are the changes that Finish makes besides the recovery marker.
-	Edits revbump.Edits
-	// Receipt is stored with the data by Finish.
-	Receipt Receipt
+	// Edits are the changes that Finish makes besides the recovery marker, and Receipt is what it stores with the data.
+	// They are pointers so that a Site is comparable, and must not be nil.
+	Edits   *revbump.Edits
+	Receipt *Receipt
 
 	data, wal *stagingDir // wal is nil if it is below the data directory
 	dataDir   string
@@ -90,7 +90,7 @@ func NewSite(dataDir, walDir string) (*Site, error) {
 	if err != nil {
 		return nil, wrap("restore", err)
 	}
-	s := &Site{dataDir: dataDir, walDir: walDir}
+	s := &Site{Edits: &revbump.Edits{}, Receipt: &Receipt{}, dataDir: dataDir, walDir: walDir}
 	if s.data, err = newStagingDir(made, stagingName); err == nil && walDir != "" {
 		var above *os.Root
 		if above, err = makeDir(filepath.Dir(walDir)); err == nil {
@@ -216,7 +216,7 @@ func (s *Site) finish(member, wal, key string, mark joiner.Recovered, reached ra
 	defer p.close()
 	next, err := p.newContinuation(key, mark)
 	if err == nil {
-		next.edits = s.Edits
+		next.edits = *s.Edits
 		alarms, err = next.restore(reached)
 	}
 	if err == nil {

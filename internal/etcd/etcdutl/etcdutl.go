@@ -98,7 +98,7 @@ func (u Program) Restore(
 		return done, err
 	}
 	defer site.Close()
-	site.Edits, site.Receipt = u.Edits, u.Receipt
+	site.Edits, site.Receipt = &u.Edits, &u.Receipt
 	data, wal := site.Dirs()
 	defer u.Meter.Start(restoreTask(snapshot, data))()
 	args := []string{"snapshot", "restore", "/proc/self/fd/3", "--data-dir=/proc/self/fd/4/data",
