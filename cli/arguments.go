@@ -52,7 +52,7 @@ func needsCommand(_ context.Context, c *cli.Command) error {
 	if c.Args().Present() {
 		return help.NoCommand(c, names)
 	}
-	return exit.Usagef("%s needs a command: %s", c.FullName(), strings.Join(names, " or "))
+	return exit.Usagef("%s needs a command: %s", c.FullName(), strings.Join(names, ", "))
 }
 
 // isFlag reports whether arg is the named flag, with one dash or two.

@@ -24,7 +24,7 @@ func TestSnapshotUsage(t *testing.T) {
 		code int
 		want string
 	}{
-		{"snapshot", 2, "needs a command: save or check"},
+		{"snapshot", 2, "needs a command: save, list"},
 		{"snapshot check", 2, "takes one file"},
 		{"snapshot check " + file, 78, "is not a complete snapshot: it does not end with a hash"},
 		{"snapshot check " + dir, 78, "give the path of the snapshot file"},

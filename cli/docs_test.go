@@ -136,7 +136,7 @@ var otherFlags = strings.Fields(`update rewrite
 	auth-token auth-token-ttl auto-compaction-mode auto-tls enable-v2 force-new-cluster limit listen-client-http-urls listen-peer-urls
 	peer-cert-allowed-cn peer-cert-allowed-hostname peer-client-cert-auth peer-client-cert-file peer-crl-file quota-backend-bytes
 	snapshot-count ssl version
-	check e etcd-servers max-surge max-unavailable s3-no-check-bucket`)
+	check e etcd-servers max-surge max-unavailable rev s3-no-check-bucket`)
 
 // TestDocumentedFlags: each flag that a page names exists.
 func TestDocumentedFlags(t *testing.T) {

@@ -5,9 +5,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/protobuf/proto"
 
-	"github.com/sttts/elastic-etcd/datadir/bolt"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
@@ -18,7 +16,7 @@ import (
 // cluster has only one.
 func (r *Restore) clearAlarms(quota joiner.Quota, log *logrus.Logger) {
 	r.Etcdutl.Edits.DropCorrupt, r.Etcdutl.Edits.DropNoSpace = true, hasRoom(quota, r.Snapshot.Size)
-	for _, a := range r.alarms() {
+	for _, a := range keyspace.Alarms(r.File, r.Snapshot.Size) {
 		switch member := joiner.ID(a.MemberID); {
 		case a.Alarm == pb.AlarmType_CORRUPT && member != joiner.RecoveryAlarm:
 			log.Warnf("clearing the alarm CORRUPT of the former member %s; if the snapshot was saved from that member, "+
@@ -41,20 +39,6 @@ func blockingAlarms(remaining []string, quota joiner.Quota, size int64) []string
 		return append(slices.Clip(remaining), noSpace)
 	}
 	return remaining
-}
-
-// alarms returns the alarms in the snapshot. It ignores errors, because the restore fails on a database that it cannot read.
-func (r Restore) alarms() (all []*pb.AlarmMember) {
-	db, err := bolt.Open(r.File, r.Snapshot.Size)
-	if err != nil {
-		return nil
-	}
-	_ = db.Each("alarm", func(key, _ []byte) error {
-		a := &pb.AlarmMember{}
-		all = append(all, a)
-		return proto.Unmarshal(key, a)
-	})
-	return all
 }
 
 // keepSize makes the restore sign the size that resize has stored for the restored cluster, which has another ID.

@@ -18,7 +18,7 @@ type Edit struct {
 
 // Drops reports whether an alarm of the old data is to be cleared.
 func (e Edits) Drops(a Alarm) bool {
-	return a.Kind == Corrupt && e.DropCorrupt || a.Kind == NoSpace && e.DropNoSpace
+	return (a.Kind == Corrupt && e.DropCorrupt) || (a.Kind == NoSpace && e.DropNoSpace)
 }
 
 // operation returns the edit as a field of a transaction.

@@ -15,10 +15,11 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
+const kindManifest rollout.Kind = "snapshot"
+
 const (
-	kindManifest   rollout.Kind = "snapshot"
-	manifestFormat              = 1
-	manifestSuffix              = ".json"
+	manifestFormat = 1
+	manifestSuffix = ".json"
 )
 
 // Manifest describes a snapshot. In a bucket, its signature proves that a host of the cluster wrote the snapshot, which

@@ -4,6 +4,7 @@ package keyspace
 import (
 	"fmt"
 	"io"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -53,17 +54,23 @@ func keyOf(row []byte) []byte {
 	return key
 }
 
-// IsMarkedCorrupt reports whether a database that has been checked has the alarm CORRUPT for a member.
-func IsMarkedCorrupt(db io.ReaderAt, size int64, member uint64) (marked bool) {
+// Alarms returns the alarms in a database that has been checked.
+func Alarms(db io.ReaderAt, size int64) (all []*etcdserverpb.AlarmMember) {
 	file, err := bolt.Open(db, size)
 	if err != nil {
-		return false
+		return nil
 	}
 	_ = file.Each("alarm", func(key, _ []byte) error { // the pages have been read before
-		var alarm etcdserverpb.AlarmMember
-		err := proto.Unmarshal(key, &alarm)
-		marked = marked || (alarm.MemberID == member && alarm.Alarm == etcdserverpb.AlarmType_CORRUPT)
-		return err
+		alarm := &etcdserverpb.AlarmMember{}
+		all = append(all, alarm)
+		return proto.Unmarshal(key, alarm)
 	})
-	return marked
+	return all
+}
+
+// IsMarkedCorrupt reports whether a database that has been checked has the alarm CORRUPT for a member.
+func IsMarkedCorrupt(db io.ReaderAt, size int64, member uint64) bool {
+	return slices.ContainsFunc(Alarms(db, size), func(a *etcdserverpb.AlarmMember) bool {
+		return a.MemberID == member && a.Alarm == etcdserverpb.AlarmType_CORRUPT
+	})
 }
