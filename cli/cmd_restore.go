@@ -2,7 +2,9 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/urfave/cli/v3"
@@ -136,6 +138,9 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 		s.Policy.Consents = mayArchive
 		s.Policy.ClientURLs = confload.OwnClientURLs(*s, cmd.in.options.Given.ClientPort)
 	}))
+	if usage, is := errors.AsType[*exit.Error](err); is && slices.Contains(usage.Flags, "name") {
+		usage.Err = fmt.Errorf("%w; on a new host, first run the cluster's elastic-etcd setup with --no-start, and without --new", usage.Err)
+	}
 	return h, disconnect, err
 }
 

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -16,10 +17,10 @@ import (
 // probeTimeout is the time by which a frozen member delays an observation.
 const probeTimeout = time.Second
 
-// NewAPI returns an etcdapi.API with a short probe timeout. It is closed at the end of the test.
+// NewAPI returns an etcdapi.API whose probe timeout is short by default. It is closed at the end of the test.
 func NewAPI(t *testing.T, config etcdapi.Config) *etcdapi.API {
 	t.Helper()
-	config.ProbeTimeout = probeTimeout
+	config.ProbeTimeout = cmp.Or(config.ProbeTimeout, probeTimeout)
 	api, err := etcdapi.New(config)
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package membership
 import (
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -54,7 +55,7 @@ func TestMembershipLockWithLongValue(t *testing.T) {
 			h := s.Lab.Host(version)
 			s.Bootstrap(h)
 			first := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
-			second := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{}), Peer: h.PeerURL()}
+			second := scenario.Observer{T: t, Lab: s.Lab, API: scenario.NewAPI(t, etcdapi.Config{ProbeTimeout: time.Minute}), Peer: h.PeerURL()}
 			claimMembershipLock(first, "first")
 			h.Put(joiner.PendingJoinKey, strings.Repeat("x", 1_200_000))
 			c := second.Cluster()

@@ -56,11 +56,17 @@ func (d *drillHost) save() (file string) {
 
 func (d *drillHost) countKeys() int64 {
 	d.Helper()
-	all, err := d.member.Client().Get(d.Context(), "", clientv3.WithPrefix(), clientv3.WithCountOnly())
+	all, err := d.member.Client().Get(d.Context(), "", clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
 		d.Fatal(err)
 	}
-	return all.Count
+	var count int64
+	for _, kv := range all.Kvs {
+		if !strings.HasPrefix(string(kv.Key), "_elastic-etcd/") {
+			count++
+		}
+	}
+	return count
 }
 
 // check starts snapshot check with the variables of the member, on which the drill's etcd would fail.
@@ -108,7 +114,7 @@ func TestSnapshotOfEachVersionRestores(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			d := newDrillHost(t, version)
 			h, file := d.member, d.save()
-			keys := d.countKeys() // the save has added the key of the timeline
+			keys := d.countKeys()
 			if out, err := exec.Command("gzip", file).CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}

@@ -17,12 +17,14 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
+	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
@@ -145,12 +147,18 @@ func (s *server) connect() (*grpc.ClientConn, error) {
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
 }
 
-// readKeys makes a linearizable read of the first keys, which also counts all. etcd has decoded every row at its start.
+// readKeys makes a linearizable read of the first keys, which also counts all but our own. etcd has decoded every row at its start.
 func readKeys(ctx context.Context, conn *grpc.ClientConn, revision int64) (keys int64, version string, err error) {
 	all, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: revision, Limit: 10})
 	if err != nil {
 		return 0, "", err
 	}
+	own, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{
+		Key: []byte(etcdauth.ReservedPrefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(etcdauth.ReservedPrefix)), Revision: revision, CountOnly: true,
+	})
+	if err != nil {
+		return 0, "", err
+	}
 	member, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
-	return all.Count, member.GetVersion(), err
+	return all.Count - own.Count, member.GetVersion(), err
 }

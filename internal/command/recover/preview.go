@@ -57,13 +57,17 @@ func refuseQuorum(cluster joiner.ID) error {
 func runningSurvivor(o joiner.Observation) recovery.Survivor {
 	const firstElectedTerm = 2
 	s := recovery.Survivor{Format: recovery.Format, Cluster: o.Disk.ClusterID, Member: o.Disk.MemberID, LastTerm: firstElectedTerm}
-	members := o.Disk.Members
+	members, names := o.Disk.Members, map[joiner.ID]string{}
 	for _, v := range ownViews(o) {
 		if len(members) == 0 { // etcd 2 has no database to read them from
 			members = v.Members
 		}
+		for _, m := range v.Members { // etcd 3.4 does not store the name of a member that has joined in its database
+			names[m.ID] = cmp.Or(names[m.ID], m.Name)
+		}
 	}
 	for _, m := range members {
+		m.Name = cmp.Or(names[m.ID], m.Name)
 		s.Members = append(s.Members, recovery.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, Learner: m.Learner})
 		if m.ID == s.Member {
 			s.Name = m.Name

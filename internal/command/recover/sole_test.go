@@ -11,6 +11,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/recovery"
 )
 
@@ -157,4 +158,14 @@ func TestApply(t *testing.T) {
 		m.want(m.newRecovery(plan).Run(t.Context(), ""), "0", "start enable mark")
 		m.wantRecovered()
 	})
+}
+
+// The database of etcd 3.4 lacks the names of members that have joined.
+func TestNamesComeFromTheRunningMember(t *testing.T) {
+	var o joiner.Observation
+	o.Disk = joiner.Disk{ClusterID: 7, MemberID: 1, Members: []joiner.Member{{ID: 1, Name: "n1"}, {ID: 2}}}
+	o.Views = []joiner.View{{ClusterID: 8, Members: []joiner.Member{{ID: 2, Name: "stranger"}}}, {ClusterID: 7, Members: []joiner.Member{{ID: 2, Name: "n2"}}}}
+	if got := runningSurvivor(o).Members; len(got) != 2 || got[0].Name != "n1" || got[1].Name != "n2" {
+		t.Errorf("%+v", got)
+	}
 }

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	reservedPrefix = "_elastic-etcd/"
-	settledKey     = reservedPrefix + "auth"
+	// ReservedPrefix is the prefix of elastic-etcd's own keys.
+	ReservedPrefix = "_elastic-etcd/"
+	settledKey     = ReservedPrefix + "auth"
 	root           = secret.AdminName // the user, and its role
 )
 
@@ -94,8 +95,8 @@ func (c *Cluster) isUnused(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	keys, err := c.client.Txn(ctx).Then(
-		clientv3.OpGet("\x00", clientv3.WithRange(reservedPrefix), clientv3.WithCountOnly()),
-		clientv3.OpGet(clientv3.GetPrefixRangeEnd(reservedPrefix), clientv3.WithFromKey(), clientv3.WithCountOnly()),
+		clientv3.OpGet("\x00", clientv3.WithRange(ReservedPrefix), clientv3.WithCountOnly()),
+		clientv3.OpGet(clientv3.GetPrefixRangeEnd(ReservedPrefix), clientv3.WithFromKey(), clientv3.WithCountOnly()),
 	).Commit()
 	if err != nil {
 		return false, err

@@ -124,8 +124,8 @@ func checkPrefix(p string) error {
 	switch {
 	case p == "":
 		return exit.Usagef("--prefix is empty, which would cover all keys: pass a prefix such as /service/, or / for all keys that begin with a slash")
-	case strings.HasPrefix(reservedPrefix, p) || strings.HasPrefix(p, reservedPrefix):
-		return exit.Usagef("--prefix=%q covers keys below %s, which the hosts use to coordinate membership changes: choose another prefix", p, reservedPrefix)
+	case strings.HasPrefix(ReservedPrefix, p) || strings.HasPrefix(p, ReservedPrefix):
+		return exit.Usagef("--prefix=%q covers keys below %s, which the hosts use to coordinate membership changes: choose another prefix", p, ReservedPrefix)
 	case !utf8.ValidString(p) || format.Printable(p) != p:
 		return exit.Usagef("--prefix=%q has a character that cannot be printed", p)
 	}

@@ -114,7 +114,7 @@ func ObstacleOf(f joiner.Failure, hasSecret bool) (Obstacle, bool) {
 		o.Check = "check the firewalls, and check on " + name + " whether etcd listens at that address: " + listeners
 	case f.Unreached:
 		o.Reason = "no connection can be made"
-		o.Check = fmt.Sprintf("check that no firewall drops port %s, and that its host is up and reachable without a proxy: ping -c 3 %s", u.Port(), name)
+		o.Check = fmt.Sprintf("check that no firewall drops port %s, and that %s is up and reachable without a proxy: ping -c 3 %[2]s", u.Port(), name)
 	case f.Hangs:
 		o.Reason, o.Check = "the port accepts connections and does not answer", "check on "+name+" whether etcd hangs or waits for a quorum: elastic-etcd status"
 	default: // a proxy in front of a stopped etcd fails like this, too

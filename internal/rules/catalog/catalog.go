@@ -43,6 +43,14 @@ func (l Listing) NeedsFork(restored Data) bool {
 	})
 }
 
+// PassedOver reports whether a restore has replaced the timeline of a snapshot with an older state of it.
+func (l Listing) PassedOver(e Entry) bool {
+	return slices.ContainsFunc(l.Forks, func(fork Timeline) bool {
+		wasReplaced := slices.ContainsFunc(fork.Earlier, func(p Position) bool { return p.Replaced && p.covers(e) })
+		return wasReplaced && e.isOn(fork.Base) && e.Revision > fork.Base.Revision
+	})
+}
+
 func (e Entry) isVerified() bool { return e.Unverified == "" }
 func (e Entry) isSound() bool    { return !e.Corrupt }
 

@@ -84,3 +84,14 @@ func TestRetentionOfSnapshotsWithoutTimeline(t *testing.T) {
 		}
 	}
 }
+
+func TestPassedOver(t *testing.T) {
+	all := []Entry{entry("restored", first, 10, 1), entry("passed", first, 15, 2), entry("since", first, 30, 4), entry("other", neighbour, 15, 2)}
+	inPlace, drill := Listing{Forks: []Timeline{restored(first, Data{first, 20})}}, Listing{Forks: []Timeline{restored(first, Data{})}}
+	if got := names(filter(all, inPlace.PassedOver)); got != "passed" {
+		t.Errorf("a restore has passed over %q", got)
+	}
+	if got := names(filter(all, drill.PassedOver)); got != "" {
+		t.Errorf("a drill has passed over %q", got)
+	}
+}

@@ -116,7 +116,10 @@ func (s Stored) DescribeTimeline() string {
 
 // Notes returns a word or two for each weakness of the snapshot.
 func (s Stored) Notes() (notes []string) {
-	for note, applies := range map[string]bool{"unverified": s.Unverified != nil, "copy": s.IsCopy(), "corrupt member": s.Corrupt, "no quorum": !s.Quorum} {
+	weaknesses := map[string]bool{
+		"unverified": s.Unverified != nil, "copy": s.IsCopy(), "corrupt member": s.Corrupt, "no quorum": !s.Quorum, "passed over": s.PassedOver,
+	}
+	for note, applies := range weaknesses {
 		if applies {
 			notes = append(notes, note)
 		}

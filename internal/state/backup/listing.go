@@ -30,6 +30,7 @@ type Stored struct {
 	Store    Store
 	// Unverified says why the manifest is only a claim, or is nil.
 	Unverified error
+	PassedOver bool // a restore has preferred an older snapshot
 }
 
 // Location returns the path or the URL of the snapshot.
@@ -91,6 +92,9 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 		}
 	}
 	slices.SortStableFunc(l.Snapshots, byTime)
+	for i, s := range l.Snapshots {
+		l.Snapshots[i].PassedOver = catalog.Listing{Forks: l.Forks}.PassedOver(s.Entry())
+	}
 	return l, nil
 }
 
