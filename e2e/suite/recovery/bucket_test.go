@@ -17,6 +17,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/rules/buckettoken"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/secret"
@@ -36,6 +37,7 @@ type bucketBackup struct {
 // TestSnapshotsInBucket: a failed upload is visible from outside until one succeeds. A member that powers off without a
 // quorum uploads its data, and a restore from the bucket has the last write.
 func TestSnapshotsInBucket(t *testing.T) {
+	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.5")...) {
 		t.Run(version, func(t *testing.T) {
 			s := newBucketBackup(t, 2, version)

@@ -20,6 +20,7 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/command/drill"
 )
 
@@ -109,6 +110,7 @@ func (d *drillHost) cleanedUp(context.Context) error {
 
 // TestSnapshotOfEachVersionRestores restores a compressed snapshot, first as a drill beside its member, and then in its place.
 func TestSnapshotOfEachVersionRestores(t *testing.T) {
+	slots.Parallel(t)
 	need.Programs(t, "a compressed snapshot", "gzip")
 	for _, version := range etcds.Since("3.4") {
 		t.Run(version, func(t *testing.T) {
@@ -139,6 +141,7 @@ func TestSnapshotOfEachVersionRestores(t *testing.T) {
 // TestDrillServes: a snapshot with authentication and a CORRUPT alarm can be read without a password, but not over the network.
 // Nothing remains after Ctrl-C or a kill.
 func TestDrillServes(t *testing.T) {
+	slots.Parallel(t)
 	for _, version := range etcds.Some(t.Name(), etcds.Since("3.4")...) {
 		t.Run(version, func(t *testing.T) {
 			d := newDrillHost(t, version)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
 )
 
@@ -20,6 +21,7 @@ import (
 // etcd 3.6. Each has two snapshots, in which /app/saved is "first" and "last". The samples are never rewritten, and their keys
 // protect nothing else.
 func TestBackupsOfAReleaseRestore(t *testing.T) {
+	slots.Parallel(t)
 	util, err := etcds.Etcdutl()
 	if err != nil {
 		t.Fatal(err)

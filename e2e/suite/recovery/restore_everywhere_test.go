@@ -10,12 +10,14 @@ import (
 
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/internal/ops/firststart"
 )
 
 // TestRestoreOnAllHostsAtOnce follows the habit from etcd's own manual. In every second round, the hosts have no old data,
 // and each has a snapshot of its own. ELASTIC_ETCD_RESTORE_ROUNDS sets the number of rounds.
 func TestRestoreOnAllHostsAtOnce(t *testing.T) {
+	slots.Parallel(t)
 	rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ELASTIC_ETCD_RESTORE_ROUNDS"), "2"))
 	if err != nil {
 		t.Fatal(err)
