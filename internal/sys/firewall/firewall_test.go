@@ -102,6 +102,28 @@ func TestFirewalld(t *testing.T) {
 	}
 }
 
+func TestZonePriorities(t *testing.T) {
+	const listing = "drop\n  ingress-priority: %d\n  sources: 10.0.0.0/8\n" +
+		"public\n  ingress-priority: %d\n  interfaces: eth0\n" +
+		"work\n  ingress-priority: %d\n  sources: 10.0.0.0/24\n"
+	for _, c := range []struct {
+		drop, public, work int
+		device, want       string
+	}{
+		{0, 0, 0, "eth0", "drop"},
+		{0, 0, -1, "eth0", "work"},
+		{0, -10, -1, "eth0", "public"},
+		{1, 0, 1, "eth0", "public"},
+		{1, 0, 1, "eth1", "drop"}, // the default zone comes last, whatever its priority
+	} {
+		all := zones(parseSections(fmt.Sprintf(listing, c.drop, c.public, c.work)))
+		got := all.judge(connection{netip.MustParseAddr("10.0.0.2"), 2380, &services{}}, all.ofInterface(c.device), "public")
+		if got.zone != c.want {
+			t.Errorf("%+v: got the zone %s", c, got.zone)
+		}
+	}
+}
+
 func TestUFW(t *testing.T) {
 	run := answering(map[string]string{"ufw status verbose": recorded(t, "ufw")})
 	for name, c := range map[string]struct {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -26,14 +27,14 @@ func inspectFirewalld(ctx context.Context, run Runner, t Traffic) Finding {
 		return f
 	}
 	// NetworkManager binds an interface to its zone only at runtime, and does so again at each boot.
-	zoneNow := cmp.Or(runtime.ofInterface(t.Interface), defaultZone)
+	zoneNow := runtime.ofInterface(t.Interface)
 	zoneLater := cmp.Or(permanent.ofInterface(t.Interface), zoneNow)
 	services := &services{ask: func(name string) (string, error) { return run(ctx, firewallCmd, "--info-service="+name) }}
 	toAdd := map[string][]int{}
 	for _, port := range t.Ports {
 		for _, source := range t.sources() {
 			c := connection{source, port, services}
-			now, later := runtime.judge(c, zoneNow), permanent.judge(c, zoneLater)
+			now, later := runtime.judge(c, zoneNow, defaultZone), permanent.judge(c, zoneLater, defaultZone)
 			if !now.admitted {
 				f.Closed = appendNew(f.Closed, port)
 			} else if !later.admitted {
@@ -185,9 +186,13 @@ func (all zones) ofInterface(name string) string {
 
 // judge applies the zone of the source address or, if it has none, the zone of the interface. If it is unknown whether a
 // zone includes the source, that zone is applied only if it allows the connection, so that a correctly configured firewall
-// causes no warning.
-func (all zones) judge(c connection, interfaceZone string) verdict {
-	for _, z := range all {
+// causes no warning. Zones are tried by ascending priority, so the zone of an interface can come before that of a source.
+func (all zones) judge(c connection, interfaceZone, defaultZone string) verdict {
+	byPriority := func(a, b section) int { return cmp.Compare(a.priority(), b.priority()) }
+	for _, z := range slices.SortedStableFunc(slices.Values(all), byPriority) {
+		if interfaceZone != "" && all.byName(interfaceZone).priority() < z.priority() {
+			break
+		}
 		for _, source := range z.fields["sources"] {
 			in, known := inNetwork(source, c.source)
 			mayAdmit := !known && z.judge(c).admitted
@@ -196,7 +201,13 @@ func (all zones) judge(c connection, interfaceZone string) verdict {
 			}
 		}
 	}
-	return all.byName(interfaceZone).judge(c)
+	return all.byName(cmp.Or(interfaceZone, defaultZone)).judge(c)
+}
+
+// priority returns a zone's ingress priority. It is 0 for a firewalld that has no priorities.
+func (s section) priority() int {
+	n, _ := strconv.Atoi(strings.Join(s.fields["ingress-priority"], ""))
+	return n
 }
 
 func (s section) judge(c connection) verdict {
