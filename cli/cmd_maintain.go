@@ -8,7 +8,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/maintain"
-	"github.com/sttts/elastic-etcd/internal/config/confload"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
@@ -111,11 +112,14 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 		cmd.renewAnyway(ctx)
 		return err
 	}
-	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asMember(cmd.in.options))
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.memberSettings)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
+	if h.Settings.Secret && h.Settings.Certs == nil {
+		h.Reporter.Log.Warn("this machine has no etcd member to maintain; what to do: run maintain on a member, with its --data-dir if it has no unit")
+	}
 	if !cmd.dryRun { // promote also revokes the permit, but may have run before etcd had data
 		cmd.hosts.revokeBootstrapPermit(h.Settings)
 	}
@@ -144,6 +148,15 @@ func (cmd *maintainCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) er
 	return cmp.Or(exit.Printing("the report", report.Write(cmd.term.stdout, asJSON)), failed)
 }
 
+// memberSettings resolves the settings of this host's member. A machine that has no member gets no certificate files.
+func (cmd *maintainCmd) memberSettings(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+	s, err := cmd.resolver.asMember(cmd.in.options)(ctx, t)
+	if err == nil && maintain.WouldLeaveKeys(cmd.in.options, s) {
+		s.Certs = nil
+	}
+	return s, err
+}
+
 // renewAnyway renews the certificates in a run that fails because another task has an invalid setting.
 // A typo in such a setting must not let the certificates expire. Errors are ignored here, because the
 // next run with valid settings reports them.
@@ -153,7 +166,7 @@ func (cmd *maintainCmd) renewAnyway(ctx context.Context) {
 		return
 	}
 	defer t.Close()
-	if s, err := confload.Resolve(ctx, cmd.resolver.settingsInput(t, cmd.in.options), confload.Member); err == nil && s.Certs != nil && !cmd.dryRun {
+	if s, err := cmd.memberSettings(ctx, t); err == nil && s.Certs != nil && !cmd.dryRun {
 		_, _ = s.Certs.Renew(time.Now())
 	}
 }

@@ -85,7 +85,12 @@ func useFromOutside(s *scenario.SecretCluster, flags []string, token string, vot
 	for _, h := range voters {
 		urls = append(urls, "https://"+h.Addr+":2379")
 	}
-	s.Want(run("client", "add", "app", "--prefix=/app/", "--out=app"), 0, urls...)
+	s.Want(run("client", "add", "app", "--prefix=/app/", "--out=app"), 0, append(urls, "hosts are replaced")...)
+	s.Want(run("maintain"), 0, "no etcd member")
+	s.Want(run("maintain", "--defrag=sometimes"), 2)
+	if keys, _ := filepath.Glob(filepath.Join(s.Lab.Dir(), "*.etcd.tls")); len(keys) > 0 {
+		s.Errorf("maintain has left keys on a machine that is no member: %s", keys)
+	}
 	s.Want(run("status"), 3, "2 of 2 voters")
 	s.Want(run("endpoints"), 0, urls...)
 	s.Want(run("discovery", "show"), 0, "reported by https://")

@@ -63,6 +63,12 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 		size, _ = h.Last.Discovery.GroupMinimum()
 	}
 	behindBalancer := cluster.UseBalancer(issued, balancerNames(ctx, h, cluster.Status.Cluster))
+	listsGroupMembers := h.Settings.Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
+	if listsGroupMembers {
+		h.Reporter.Log.Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced; what to do: " +
+			"if the hosts have a load balancer in --cert-names, wait two minutes until they have published its name, and run client add again with --replace. " +
+			"Otherwise keep the application's list up to date with elastic-etcd endpoints")
+	}
 	if voters := cluster.Status.Voters; voters < size && !behindBalancer {
 		h.Reporter.Log.Warnf("the cluster has %d of its %d voters, so the printed settings list only these members. "+
 			"Once all have joined, give the application the URLs that elastic-etcd endpoints prints", voters, size)
