@@ -2,7 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
+	"time"
 
+	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/leave"
@@ -34,8 +37,8 @@ joins the cluster again the next time etcd starts.
 
 On a host with --group, elastic-etcd-leave.service runs this command with --at-poweroff. It then
 removes dead voters first, and does not wait for other hosts that are restarting or joining. If
-this host cannot leave, it saves a snapshot. Without systemd, it cannot distinguish a reboot
-from a power-off, and always leaves.
+this host cannot leave, it stops etcd, and uploads a snapshot. Without systemd, it cannot
+distinguish a reboot from a power-off, and always leaves.
 
 EXAMPLE:
    elastic-etcd leave && systemctl disable --now etcd`,
@@ -63,23 +66,33 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 	if due, err := leave.IsDue(ctx, cmd.in.options.Fleet.Group, log); !due {
 		return err
 	}
-	run := leave.AtPowerOff{Log: log, Report: cmd.term.reportResult, SaveSnapshot: func() error { return nil }}
-	if save, err := cmd.configuredSnapshot(); err != nil {
+	run := leave.AtPowerOff{Log: log, Report: cmd.term.reportResult}
+	save, err := cmd.configuredSnapshot(log)
+	if err != nil {
 		log.Warnf("cannot save a snapshot: %v", err)
 	} else {
-		run.SaveSnapshot = func() error { return cmd.term.withTextOrJSON(save.run)(ctx, c) }
+		run.Last = &snapshots.Last{Job: &save.save, RetryUntil: time.Now().Add(leave.RetryTime), Show: save.show}
 	}
-	return run.Run(ctx, func(work func(*host.Host, *etcdunit.Target) error) error {
-		return cmd.hosts.withOwnMember(ctx, cmd.in.options, work)
+	connected := false
+	err = cmd.hosts.withOwnMember(ctx, cmd.in.options, func(h *host.Host, unit *etcdunit.Target) error {
+		connected = true
+		return run.Run(ctx, h, unit)
 	})
+	if !connected && run.Last != nil { // an ordinary snapshot needs fewer settings to be right
+		return errors.Join(cmd.term.withTextOrJSON(save.run)(ctx, c), err)
+	}
+	return err
 }
 
 // configuredSnapshot returns the command snapshot save with the settings of this host.
-func (cmd *leaveCmd) configuredSnapshot() (*snapshotSaveCmd, error) {
-	save := &snapshotSaveCmd{app: cmd.app, save: snapshots.Job{PowersOff: true}}
+func (cmd *leaveCmd) configuredSnapshot(log *logrus.Logger) (*snapshotSaveCmd, error) {
+	save := &snapshotSaveCmd{app: cmd.app}
 	flags := save.saveFlags()
 	if err := setDefaults(flags); err != nil {
 		return nil, err
 	}
-	return save, readVariables(flags)
+	if err := readVariables(flags); err != nil {
+		return nil, err
+	}
+	return save, save.prepare(log)
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -90,14 +91,13 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 	}
 }
 
-func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
+func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, _ bool) error {
 	log, err := cmd.term.logger()
 	if err != nil {
 		return err
 	}
 	save := &cmd.save
-	save.Token, save.Env, save.Stderr, save.Log = cmd.in.options.Sources.DiscoveryURL, cmd.in.env, cmd.term.stderr, log
-	if err := save.Check(); err != nil {
+	if err := cmd.prepare(log); err != nil {
 		return err
 	}
 	h, err := cmd.hosts.openReadOnly(ctx, false)
@@ -105,18 +105,27 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool
 		return err
 	}
 	defer h.Close()
-	// The program of --run may need any access, and a host that powers off may still have to record that it has left.
-	if save.Program == "" && !save.PowersOff {
+	// The program of --run may need any access.
+	if save.Program == "" {
 		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {
 			return err
 		}
 	}
-	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), func(s snapfile.Snapshot) error {
-		if asJSON {
-			return cmd.term.showSnapshot(s, true)
-		}
-		return cmd.term.deliver("the path of the snapshot", []byte(s.File+"\n")) // only the path, so that scripts can use it
-	})
+	return save.Run(ctx, h, cmd.term.progressMeter(h.Reporter.Log), cmd.show)
+}
+
+// prepare completes the job, and checks it.
+func (cmd *snapshotSaveCmd) prepare(log *logrus.Logger) error {
+	save := &cmd.save
+	save.Token, save.Env, save.Stderr, save.Log = cmd.in.options.Sources.DiscoveryURL, cmd.in.env, cmd.term.stderr, log
+	return save.Check()
+}
+
+func (cmd *snapshotSaveCmd) show(s snapfile.Snapshot) error {
+	if asJSON, _ := cmd.term.wantsJSON(); asJSON { // the format has been checked
+		return cmd.term.showSnapshot(s, true)
+	}
+	return cmd.term.deliver("the path of the snapshot", []byte(s.File+"\n")) // only the path, so that scripts can use it
 }
 
 type snapshotCheckCmd struct {

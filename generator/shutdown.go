@@ -109,3 +109,14 @@ func powersOff(jobs []dbus.JobStatus) bool {
 	}
 	return starts("poweroff.target", "halt.target") && !starts("reboot.target", "kexec.target", "soft-reboot.target")
 }
+
+// StopNow requests the stop of a unit, and does not wait for it. Unlike Stop, it ignores the order of units. During a
+// shutdown, the stop job of etcd would otherwise wait until LeaveUnit has stopped.
+func (m *Manager) StopNow(ctx context.Context, unit string) error {
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	if _, err := m.conn.StopUnitContext(ctx, unit, "ignore-dependencies", nil); err != nil {
+		return fmt.Errorf("stop %s: %w", unit, err)
+	}
+	return nil
+}

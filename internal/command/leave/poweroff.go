@@ -7,15 +7,19 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/poweroff"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
+	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -48,40 +52,52 @@ func isPoweringOff(ctx context.Context) (bool, error) {
 	return generator.PowersOff(ctx)
 }
 
+// RetryTime is how long a host that powers off retries its upload. It is just below TimeoutStopSec= of the unit.
+const RetryTime = 14 * time.Minute
+
 // AtPowerOff removes the member of a host that powers off.
 type AtPowerOff struct {
-	Log          *logrus.Logger
-	SaveSnapshot func() error
-	Report       func(*host.Host, joiner.Plan) error
+	Log    *logrus.Logger
+	Last   *snapshots.Last // nil if the settings for snapshots are invalid
+	Report func(*host.Host, joiner.Plan) error
 }
 
-// Run leaves the cluster, over the connection that the function connected provides. If etcd is running and its member
-// cannot leave, the cluster loses or lacks its quorum, so Run saves and uploads a snapshot. It cannot delegate that to
-// the snapshot unit, because systemd starts no units during a shutdown.
-func (p AtPowerOff) Run(ctx context.Context, connected func(work func(*host.Host, *etcdunit.Target) error) error) error {
-	saveEarly := func() {
-		if err := p.SaveSnapshot(); err != nil {
-			p.Log.Warn(err)
-		}
+// Run leaves the cluster. If the data could be lost with this host, it then stops etcd and uploads a snapshot. It cannot
+// delegate that to the snapshot unit, because systemd starts no units during a shutdown.
+func (p AtPowerOff) Run(ctx context.Context, h *host.Host, unit *etcdunit.Target) error {
+	stopCopying := p.copyWhileWaiting(ctx, h.Settings)
+	plan, err := poweroff.Leave(ctx, h)
+	hasLeft := plan.Reason == joiner.LeaveDone
+	stopCopying(!hasLeft)
+	if err == nil {
+		err = p.Report(h, plan)
 	}
-	var plan joiner.Plan
-	markStopped := func() {}
-	err := connected(func(h *host.Host, _ *etcdunit.Target) (err error) {
-		markStopped = func() { // it needs no connection to etcd
-			if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{Stops: true}); err != nil {
-				p.Log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
-			}
-		}
-		if plan, err = poweroff.Leave(ctx, h, saveEarly); err != nil {
-			return err
-		}
-		return p.Report(h, plan)
-	})
-	left, etcdWasStopped := plan.Reason == joiner.LeaveDone, plan.Reason == joiner.HoldDone
-	if left || etcdWasStopped {
+	if p.Last != nil && poweroff.MayHaveLastCopy(h.Last, hasLeft) {
+		stopEtcd := func(ctx context.Context) error { return poweroff.StopEtcd(ctx, unit.Name, h.Settings.Policy.DataDir) }
+		err = errors.Join(p.Last.Final(ctx, h, stopEtcd), err)
+	}
+	if hasLeft {
 		return err
 	}
-	err = errors.Join(p.SaveSnapshot(), err)
-	markStopped() // only now, so that a restore waits for the upload
+	// Only now, so that a restore waits for the upload.
+	if _, err := tokenstate.WriteHeartbeat(ctx, h.BucketToken(), h.Last, tokenstore.Beat{Stops: true}); err != nil {
+		p.Log.Warnf("the bucket still says that a member is running, which delays a restore by a few minutes: %v", err)
+	}
 	return err
+}
+
+// copyWhileWaiting uses connections of its own, because a Host is not safe for concurrent use.
+func (p AtPowerOff) copyWhileWaiting(ctx context.Context, s settings.Settings) (stop func(finishFirst bool)) {
+	if p.Last == nil {
+		return func(bool) {}
+	}
+	s.Policy.PowersOff = true
+	return poweroff.CopyWhileWaiting(ctx, func(ctx context.Context) error {
+		h, err := host.New(s, logging.NewReporter(p.Log))
+		if err != nil {
+			return err
+		}
+		defer h.Close()
+		return p.Last.Interim(ctx, h)
+	}, p.Log)
 }

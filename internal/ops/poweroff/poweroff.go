@@ -1,4 +1,4 @@
-// Package poweroff removes the member of a host that is powering off.
+// Package poweroff removes the member of a host that is powering off, and decides when its data has to be copied.
 package poweroff
 
 import (
@@ -14,18 +14,19 @@ import (
 )
 
 // Leave removes this host's member from the cluster if possible, and records the departure next to the data.
-// It does not stop etcd's unit, because systemd is about to stop it anyway, and will not restart it. If the cluster has no
-// quorum, it calls saveSnapshot while it waits for one.
-func Leave(ctx context.Context, h *host.Host, saveSnapshot func()) (joiner.Plan, error) {
+// Afterwards, h.Last is the last observation that this host made as a member.
+func Leave(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 	h.Settings.Policy.Standby = false // --standby would wait without a time limit
 	h.Settings.Policy.PowersOff = true
 	d := &departingHost{World: h, dataDir: h.Settings.Policy.DataDir, log: h.Reporter.Log}
 	plan, err := h.Run(ctx, func(ctx context.Context, p joiner.Policy, _ joiner.World) (joiner.Plan, error) {
-		w := &earlySnapshot{World: d, save: saveSnapshot, quorumAt: time.Now()}
-		return joiner.RunPowerOff(ctx, p, &leaveTimeout{World: w, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
+		return joiner.RunPowerOff(ctx, p, &leaveTimeout{World: d, limit: joiner.PowerOffTime + time.Duration(p.DeadAfter), since: time.Now()})
 	})
 	if plan.Reason == joiner.LeaveDone { // the answer to the removal may have been lost
 		d.recordDeparture()
+	}
+	if d.recorded != nil {
+		h.Last = d.recorded.Observation
 	}
 	return plan, err
 }
@@ -37,6 +38,7 @@ type departingHost struct {
 	dataDir    string
 	log        *logrus.Logger
 	unrecorded *joiner.Decision // the last decision to remove this host's member; nil once it is recorded
+	recorded   *joiner.Decision
 }
 
 func (d *departingHost) Decided(decision joiner.Decision) {
@@ -62,7 +64,7 @@ func (d *departingHost) recordDeparture() {
 	if err := datadir.RecordDeparture(d.dataDir, c, d.unrecorded.Plan.Member.ID, time.Now()); err != nil {
 		d.log.Warnf("this host has left, but its next start will not know that: %v", err)
 	}
-	d.unrecorded = nil
+	d.recorded, d.unrecorded = d.unrecorded, nil
 }
 
 // leaveTimeout limits how long a host waits to leave while it powers off. Hosts that power off together leave one at a
@@ -87,32 +89,6 @@ func (p *leaveTimeout) Decided(decision joiner.Decision) {
 
 func (p *leaveTimeout) Wait(ctx context.Context, d time.Duration) bool {
 	return time.Since(p.since) < p.limit && p.World.Wait(ctx, d)
-}
-
-// earlySnapshotAfter is long enough for an election, and leaves most of joiner.PowerOffTime for the upload.
-const earlySnapshotAfter = 8 * time.Second
-
-// earlySnapshot saves a snapshot once if a host that powers off finds no quorum. The host goes on waiting for one, but
-// the cloud may cut the power long before that wait is over.
-type earlySnapshot struct {
-	joiner.World
-	save     func() // nil once it has been called
-	quorumAt time.Time
-}
-
-func (e *earlySnapshot) Decided(decision joiner.Decision) {
-	if _, found := decision.Cluster(); found {
-		e.quorumAt = time.Now()
-	}
-	e.World.Decided(decision)
-}
-
-func (e *earlySnapshot) Wait(ctx context.Context, d time.Duration) bool {
-	if e.save != nil && time.Since(e.quorumAt) >= earlySnapshotAfter {
-		e.save()
-		e.save = nil
-	}
-	return e.World.Wait(ctx, d)
 }
 
 func lostMember(before, now []joiner.Member) bool {

@@ -96,7 +96,7 @@ func TestPowerOffProbesNoRegistration(t *testing.T) {
 	if _, err := h.Observe(t.Context()); err != nil || len(probes.last.Registered) != 3 {
 		t.Fatalf("a host that stays up probes %q (%v)", probes.last.Registered, err)
 	}
-	if _, err := Leave(t.Context(), h, func() {}); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
+	if _, err := Leave(t.Context(), h); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
 		t.Errorf("a host that powers off probes %q and the members %v (%v)", probes.last.Registered, probes.last.Known, err)
 	}
 }
@@ -137,26 +137,6 @@ func TestPowerOffWaitsWhileOthersLeave(t *testing.T) {
 			}
 			if waits != c.waits {
 				t.Errorf("%s: it waits %d times, want %d", name, waits, c.waits)
-			}
-		})
-	}
-}
-
-func TestEarlySnapshot(t *testing.T) {
-	for quorums, want := range map[string]int{"++++++": 0, "+-+-+-": 0, "+--+--": 1, "------": 1} { // at intervals of five seconds
-		synctest.Test(t, func(t *testing.T) {
-			saved := 0
-			w := &earlySnapshot{World: idleWorld{}, save: func() { saved++ }, quorumAt: time.Now()}
-			for _, quorum := range quorums {
-				o := joiner.Observation{Disk: joiner.Disk{State: joiner.DiskData, ClusterID: 0xc1, MemberID: 1}}
-				if quorum == '+' {
-					o.Clusters = []joiner.Cluster{{ID: 0xc1, Members: []joiner.Member{{ID: 1}}}}
-				}
-				w.Decided(joiner.Decision{Rules: joiner.RulesPowerOff, Observation: o})
-				w.Wait(t.Context(), 5*time.Second)
-			}
-			if saved != want {
-				t.Errorf("%s: it saves %d snapshots, want %d", quorums, saved, want)
 			}
 		})
 	}

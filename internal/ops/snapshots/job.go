@@ -25,14 +25,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
-// Job saves a snapshot, copies it off the host, and records whether that has succeeded. The command snapshot save, its
-// timer and the power-off all run it.
+// Job saves a snapshot, copies it off the host, and records whether that has succeeded. The command snapshot save and its
+// timer run it. For a power-off, see Last.
 type Job struct {
 	Dir, Bucket, Program, MetricsDir string
 	Recipients                       []string
 	Keep                             int
 	Token                            string // the value of --discovery
-	PowersOff                        bool   // save a snapshot even without a quorum
 	Env                              environ.Vars
 	Stderr                           io.Writer
 	Log                              *logrus.Logger
@@ -61,11 +60,7 @@ func (j *Job) Check() (err error) {
 // Run saves a snapshot, passes it to the function show, and then uploads it.
 func (j *Job) Run(ctx context.Context, h *host.Host, meter *progress.Meter, show func(snapfile.Snapshot) error) error {
 	to := backup.Saver{Dir: j.Dir, Keep: j.Keep, Recipients: j.Recipients, Meter: meter}
-	save := Save
-	if j.PowersOff {
-		save = SaveLast
-	}
-	saved, err := save(ctx, h, to)
+	saved, err := Save(ctx, h, to)
 	if errors.Is(err, fs.ErrPermission) && to.Dir == backup.DefaultDir {
 		return exit.Refused(fmt.Errorf("%w: run this as root, or pass a directory that you can write to as --dir", err))
 	}

@@ -3,7 +3,6 @@ package snapshots
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -32,33 +31,6 @@ func Save(ctx context.Context, h *host.Host, to backup.Saver) (none backup.Saved
 	h.WarnOfV2(ctx, s.Cluster, o.Disk)
 	to.DataDir, to.Keys = h.Settings.Policy.DataDir, h.Store(s.Cluster.ID)
 	return to.Save(ctx, h.Snapshots, s, h.Reporter.Log)
-}
-
-// SaveLast is like Save, for a host that is powering off. Without a quorum, it saves the data of this
-// host's member, because the host's disk may be about to be deleted.
-func SaveLast(ctx context.Context, h *host.Host, to backup.Saver) (backup.Saved, error) {
-	saved, err := Save(ctx, h, to)
-	disk := h.Last.Disk
-	mayLackQuorum := exit.Code(err) == joiner.ExitNotNow && saved.File == ""
-	if !mayLackQuorum || disk.State != joiner.DiskData || !disk.Running {
-		return saved, err
-	}
-	h.Reporter.Log.Warnf("saving the data of this host's member, which may lack the latest writes: %v", err)
-	to.DataDir = h.Settings.Policy.DataDir
-	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
-	own := ownMember{api: h.Client, id: disk.MemberID, urls: slices.Concat(h.Settings.OwnClientURLs, s.Own().ClientURLs)}
-	return to.Save(ctx, own, joiner.Status{Cluster: joiner.Cluster{ID: disk.ClusterID}}, h.Reporter.Log)
-}
-
-// ownMember sends snapshots of this host's member, with or without a quorum.
-type ownMember struct {
-	api  *etcdapi.API
-	id   joiner.ID
-	urls []string
-}
-
-func (m ownMember) Snapshot(ctx context.Context, cluster joiner.ID, _ []joiner.ID) (*etcdapi.Stream, error) {
-	return m.api.SnapshotWithoutQuorum(ctx, cluster, m.id, m.urls)
 }
 
 // Recorder records the snapshots of this host in the cluster.

@@ -39,17 +39,12 @@ func TestRecord(t *testing.T) {
 	}
 }
 
-// A simulated host has no Client, so an attempt to save this member's own data would panic.
 func TestNothingIsSavedWithoutAQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, to := hosttest.New(t, 3), backup.Saver{Dir: t.TempDir()}
 		w.NoQuorum = true
 		if _, err := Save(t.Context(), w.Host, to); exit.Code(err) != joiner.ExitNotNow {
 			t.Errorf("Save: %v", err)
-		}
-		w.Disk.Running = false
-		if saved, err := SaveLast(t.Context(), w.Host, to); exit.Code(err) != joiner.ExitNotNow || saved.File != "" {
-			t.Errorf("SaveLast while etcd is down: %+v, %v", saved, err)
 		}
 	})
 }

@@ -18,7 +18,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
-	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -59,19 +58,46 @@ func (s Saver) Save(ctx context.Context, api snapshotSender, status joiner.Statu
 	if status.Cluster.API == "v2" {
 		return none, exit.Refused(errors.New("etcd 2.3 cannot send snapshots: use etcdctl backup"))
 	}
-	run := &saving{Saver: s, api: api, status: status}
-	if run.to, err = s.recipients(status.Cluster.ID); err != nil {
+	run, err := s.begin(ctx, status)
+	if err != nil {
 		return none, err
 	}
-	if run.dir, err = snapshot.Open(s.Dir); err != nil {
-		return none, errNotSaved(err)
-	}
 	defer run.dir.Close()
-	if run.before, err = (Catalog{Stores: []Store{Directory(s.Dir)}}).List(ctx); err != nil {
-		return none, errNotSaved(err)
-	}
+	run.api = api
 	run.ensureTimeline(ctx, "")
 	return run.fromAnyMember(ctx, log)
+}
+
+// SaveCopy is like Save, for the data of this host's member.
+func (s Saver) SaveCopy(ctx context.Context, c Copy) (none Saved, err error) {
+	c.status.Quorum = c.Manifest.Quorum
+	run, err := s.begin(ctx, c.status)
+	if err != nil {
+		return none, err
+	}
+	defer run.dir.Close()
+	plain, err := c.open(ctx)
+	if err != nil {
+		return none, exit.NotNow(err)
+	}
+	defer plain.close()
+	return run.write(ctx, plain)
+}
+
+// begin opens the directory, which the caller must close.
+func (s Saver) begin(ctx context.Context, status joiner.Status) (run *saving, err error) {
+	run = &saving{Saver: s, status: status}
+	if run.to, err = s.recipients(status.Cluster.ID); err != nil {
+		return nil, err
+	}
+	if run.dir, err = snapshot.Open(s.Dir); err != nil {
+		return nil, errNotSaved(err)
+	}
+	if run.before, err = (Catalog{Stores: []Store{Directory(s.Dir)}}).List(ctx); err != nil {
+		run.dir.Close()
+		return nil, errNotSaved(err)
+	}
+	return run, nil
 }
 
 // ensureTimeline ignores a failure, because a cluster that accepts no writes needs its snapshot all the more.
@@ -105,34 +131,40 @@ func (s *saving) fromFirstMember(ctx context.Context, from []joiner.ID) (saved S
 		return saved, 0, exit.NotNow(err)
 	}
 	defer stream.Close()
-	if s.maxSize > 0 && stream.Size > s.maxSize {
-		return saved, stream.Member, fmt.Errorf("the size of the database is %s, "+
-			"which is above the limit of %s for a snapshot before a removal", format.Bytes(stream.Size), format.Bytes(s.maxSize))
+	saved, err = s.write(ctx, contentOf(stream))
+	return saved, stream.Member, err
+}
+
+// write writes a snapshot to the directory, and checks the file.
+func (s *saving) write(ctx context.Context, plain content) (none Saved, err error) {
+	if s.maxSize > 0 && plain.size > s.maxSize {
+		return none, fmt.Errorf("the size of the database is %s, "+
+			"which is above the limit of %s for a snapshot before a removal", format.Bytes(plain.size), format.Bytes(s.maxSize))
 	}
-	f, err := s.dir.Create(stream.Size, s.roomForEtcd(stream.Size))
+	f, err := s.dir.Create(plain.size, s.roomForEtcd(plain.size))
 	if err != nil {
-		return saved, 0, errNotSaved(err)
+		return none, errNotSaved(err)
 	}
 	defer f.Drop()
-	key, err := snapfile.Write(stream, stream.Size, timeoutWriter{f, writeTimeout, stream.Close}, s.to, s.Meter)
+	key, err := snapfile.Write(plain, plain.size, timeoutWriter{f, writeTimeout, plain.close}, s.to, s.Meter)
 	if err != nil {
 		if exit.Temporary(err) {
-			return saved, 0, errNotSaved(err)
+			return none, errNotSaved(err)
 		}
-		return saved, 0, exit.NotNow(err)
+		return none, exit.NotNow(err)
 	}
 	written, err := snapfile.CheckWritten(f.File, key, s.Meter)
 	if err != nil {
-		return saved, stream.Member, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, stream.Member, stream.From, err))
+		return none, exit.NotNow(fmt.Errorf("%w: member %s at %s: %w", errDamaged, plain.member, plain.from, err))
 	}
-	saved, err = s.keep(ctx, f, written, stream.Member)
-	return saved, stream.Member, err
+	return s.keep(ctx, f, written, plain.member)
 }
 
 // keep gives a checked snapshot its manifest and its final name, and only then deletes older ones.
 func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Written, by joiner.ID) (saved Saved, err error) {
-	name := snapshot.Name{At: time.Now().UTC().Truncate(time.Second), Cluster: s.status.Cluster.ID, Revision: written.Revision, Encrypted: len(s.to) > 0}
-	dir, m := Directory(s.Dir), s.manifest(name, written, by)
+	dir, m := Directory(s.Dir), Member{ID: by, Status: s.status, Timeline: s.timeline}.manifest(written)
+	name := m.fileName(len(s.to) > 0)
+	m.Name = name.String()
 	entry := Stored{Manifest: m, Store: dir}.Entry()
 	if catalog.WentBack(entry, s.before.ForRules().Entries) {
 		if s.timeline.ID != "" {
@@ -154,23 +186,17 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	return saved, nil
 }
 
-func (s *saving) manifest(name snapshot.Name, written snapfile.Written, by joiner.ID) Manifest {
-	m := Manifest{
-		Format: manifestFormat, Name: name.String(), Size: written.Size, Cluster: name.Cluster, Revision: name.Revision, Time: name.At,
-		Etcd: written.Version, Quorum: s.status.Quorum, Timeline: s.timeline,
-		Corrupt: keyspace.IsMarkedCorrupt(written.Plain, written.Plain.Size(), uint64(by)),
-	}
-	if m.Timeline.ID == "" {
-		if t := TimelineIn(written.Plain, written.Plain.Size(), name.Cluster); t.ID != "" {
-			m.Timeline = t
-		}
-	}
+func (m Manifest) fileName(encrypted bool) snapshot.Name {
+	return snapshot.Name{At: m.Time, Cluster: m.Cluster, Revision: m.Revision, Encrypted: encrypted}
+}
+
+func memberNames(members []joiner.Member) (names []string) {
 	const maxMembers, maxName = 9, 64 // a manifest has a size limit
-	for _, member := range written.Members[:min(len(written.Members), maxMembers)] {
-		m.Members = append(m.Members, format.Truncate(member.Name, maxName))
+	for _, member := range members[:min(len(members), maxMembers)] {
+		names = append(names, format.Truncate(member.Name, maxName))
 	}
-	slices.Sort(m.Members)
-	return m
+	slices.Sort(names)
+	return names
 }
 
 // memberSince returns the value of catalog.Retention.MemberSince. The directory changes only when it is filled.

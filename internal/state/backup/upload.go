@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -18,11 +20,13 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
+var errPlain = errors.New("only an encrypted snapshot is uploaded")
+
 // Upload copies a snapshot that Save has returned into the bucket. The manifest follows last, so that an interrupted
 // upload is never chosen for a restore.
 func (b Bucket) Upload(ctx context.Context, s Saved, keys rollout.Keys, meter *progress.Meter) (none Manifest, err error) {
 	if !s.Encrypted {
-		return none, errors.New("only an encrypted snapshot is uploaded")
+		return none, errPlain
 	}
 	f, err := os.Open(s.File)
 	if err != nil {
@@ -53,4 +57,47 @@ func (b Bucket) Upload(ctx context.Context, s Saved, keys rollout.Keys, meter *p
 	}
 	m.SHA256 = hex.EncodeToString(hash.Sum(nil))
 	return m, b.Put(ctx, m.Name+manifestSuffix, m.Sign(keys))
+}
+
+// UploadCopy is like Upload, but encrypts the data on its way, so that it needs no local disk.
+func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Recipients, keys rollout.Keys) (none Manifest, err error) {
+	to, err := recipients.Read()
+	if err != nil || len(to) == 0 {
+		return none, cmp.Or(err, errPlain)
+	}
+	plain, err := c.open(ctx)
+	if err != nil {
+		return none, err
+	}
+	defer plain.close()
+	encrypted, pipe := io.Pipe()
+	defer encrypted.Close()
+	var size byteCount
+	hash := sha256.New()
+	go func() {
+		_, err := snapfile.Write(plain, plain.size, io.MultiWriter(hash, &size, pipe), to, nil)
+		pipe.CloseWithError(err)
+	}()
+
+	var head bytes.Buffer
+	header, err := age.ExtractHeader(io.TeeReader(encrypted, &head))
+	if err != nil {
+		return none, err
+	}
+	m := c.Manifest
+	m.Directory, m.HeaderSHA256 = b.SignedAs(), snapfile.Sum(header)
+	m.Name = objectName(m.fileName(true).String(), m.HeaderSHA256)
+	if err := b.Objects.UploadStream(ctx, m.Name, io.MultiReader(&head, encrypted), plain.size, new(atomic.Int64)); err != nil {
+		return none, err
+	}
+	m.Size, m.SHA256 = int64(size), hex.EncodeToString(hash.Sum(nil))
+	return m, b.Put(ctx, m.Name+manifestSuffix, m.Sign(keys))
+}
+
+// byteCount counts the bytes that are written to it.
+type byteCount int64
+
+func (n *byteCount) Write(b []byte) (int, error) {
+	*n += byteCount(len(b))
+	return len(b), nil
 }

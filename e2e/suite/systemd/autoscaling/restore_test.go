@@ -28,8 +28,9 @@ func TestRestoreWithoutLogin(t *testing.T) {
 		_, err := g.hosts[0].Try("sh", "-c", register)
 		return err
 	})
-	g.app.writer.Stop()
 	g.terminate(g.hosts...)
+	g.app.writer.Stop()
+	g.wantStopBeforeUpload()
 	faults.ageHeartbeat()
 	g.launch(3)
 
@@ -51,6 +52,19 @@ func TestRestoreWithoutLogin(t *testing.T) {
 	}
 	g.wantRestores(1)
 	g.wantNoWriteLost()
+}
+
+// wantStopBeforeUpload checks that the last voter has stopped etcd before its upload, against the order of the units.
+func (g *group) wantStopBeforeUpload() {
+	g.Helper()
+	for _, m := range g.launched {
+		journal := m.Journal("--unit=etcd.service", "--unit=elastic-etcd-leave.service", "--output=short-precise", "--grep=^Stopp|uploaded etcd-|leave-last")
+		if regexp.MustCompile(`(?s)Stopping etcd.*uploaded etcd-`).MatchString(journal) {
+			g.Log(journal)
+			return
+		}
+	}
+	g.Error("no host has uploaded a snapshot after it stopped etcd")
 }
 
 // runAsOperator runs a command line on the operator's machine, and returns its output and its exit status.

@@ -1,0 +1,174 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/datadir/bolt"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Member is the member of this host, as a source of snapshots that needs neither a quorum nor room on a disk.
+type Member struct {
+	DataDir  string
+	ID       joiner.ID
+	Status   joiner.Status    // without a quorum, it needs only the ID of the cluster
+	Origin   joiner.ID        // see Manifest
+	Timeline catalog.Timeline // zero if it has to be read from the database
+}
+
+// Copy is the data of a Member, which can be read as a snapshot any number of times.
+type Copy struct {
+	Manifest Manifest // an upload sets the name, the size and the digests
+	status   joiner.Status
+	open     func(context.Context) (content, error)
+}
+
+// content is a plain snapshot that is being read.
+type content struct {
+	io.WriterTo
+	size   int64
+	member joiner.ID
+	from   string // a URL or a path
+	close  func()
+}
+
+func contentOf(s *etcdapi.Stream) content { return content{s, s.Size, s.Member, s.From, s.Close} }
+
+// Running returns the data that the member's etcd sends. A stream cannot be checked or searched, so the manifest describes
+// the database as it is now. Its revision may thus be lower than that of the content, but it is never higher, and a
+// restore never prefers this copy to a later one.
+func (m Member) Running(send func(context.Context) (*etcdapi.Stream, error)) (c Copy, err error) {
+	c.status = m.Status
+	c.open = func(ctx context.Context) (content, error) {
+		stream, err := send(ctx)
+		if err != nil {
+			return content{}, err
+		}
+		return contentOf(stream), nil
+	}
+	revision, err := m.committedRevision()
+	if err != nil {
+		return c, err
+	}
+	found := datadir.Snapshot{Revision: revision, Members: m.Status.Cluster.Members, Version: m.Status.Cluster.Version}
+	err = m.withDatabase(func(db *os.File, size int64) error {
+		c.Manifest = m.manifest(snapfile.Written{Snapshot: found, Plain: io.NewSectionReader(db, 0, size)})
+		return nil
+	})
+	return c, err
+}
+
+// committedRevision reads the revision between two commits of a running etcd, because a commit frees pages for reuse.
+func (m Member) committedRevision() (int64, error) {
+	for range 100 {
+		before := datadir.Transaction(m.DataDir)
+		revision := datadir.HighestRevision(m.DataDir, afterAllArchives)
+		if revision > 0 && datadir.Transaction(m.DataDir) == before {
+			return revision, nil
+		}
+	}
+	return 0, fmt.Errorf("cannot read the revision of the database in %q", m.DataDir)
+}
+
+// WhileStopped checks the member's database, and passes it to the function use. It returns datadir.ErrRunning if etcd has
+// not closed the database yet. An etcd that starts meanwhile waits for the file's lock.
+func (m Member) WhileStopped(use func(Copy) error) error {
+	return m.withDatabase(func(db *os.File, _ int64) error {
+		if err := syscall.Flock(int(db.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); err != nil {
+			return fmt.Errorf("lock %s: %w: %w", db.Name(), err, datadir.ErrRunning)
+		}
+		checked, err := asSnapshot(db)
+		if err != nil {
+			return fmt.Errorf("%w: %s: %w", errDamaged, db.Name(), err)
+		}
+		open := func(context.Context) (content, error) {
+			return content{wholeSection{checked.Plain}, checked.Size, m.ID, db.Name(), func() {}}, nil
+		}
+		return use(Copy{Manifest: m.manifest(checked), status: m.Status, open: open})
+	})
+}
+
+var afterAllArchives = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func (m Member) withDatabase(use func(db *os.File, size int64) error) error {
+	result := fmt.Errorf("the data directory %q has no database", m.DataDir)
+	err := datadir.EachDatabase(m.DataDir, afterAllArchives, func(db io.ReaderAt, size int64) error {
+		if f, isFile := db.(*os.File); isFile {
+			result = use(f, size)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return result
+}
+
+// manifest describes a snapshot that the member has made just now. The caller names it.
+func (m Member) manifest(of snapfile.Written) Manifest {
+	described := Manifest{
+		Format: manifestFormat, Size: of.Size, Cluster: m.Status.Cluster.ID, Origin: m.Origin, Revision: of.Revision,
+		Time: time.Now().UTC().Truncate(time.Second), Etcd: of.Version, Quorum: m.Status.Quorum, Timeline: m.Timeline,
+		Members: memberNames(of.Members), Corrupt: keyspace.IsMarkedCorrupt(of.Plain, of.Plain.Size(), uint64(m.ID)),
+	}
+	if m.Timeline.ID == "" {
+		if t := TimelineIn(of.Plain, of.Plain.Size(), described.Cluster); t.ID != "" {
+			described.Timeline = t
+		}
+	}
+	return described
+}
+
+// asSnapshot checks a database, and presents it as etcd would send it: the pages in use, followed by their SHA-256.
+func asSnapshot(db *os.File) (w snapfile.Written, err error) {
+	info, err := db.Stat()
+	if err != nil {
+		return w, err
+	}
+	file, err := bolt.Open(db, info.Size())
+	if err != nil {
+		return w, err
+	}
+	pages, hash := io.NewSectionReader(db, 0, file.Used()), sha256.New()
+	if _, err := io.Copy(hash, pages); err != nil {
+		return w, err
+	}
+	w.Plain = io.NewSectionReader(hashedPages{pages, hash.Sum(nil)}, 0, pages.Size()+sha256.Size)
+	w.Snapshot, err = datadir.ReadSnapshotAt(w.Plain, w.Plain.Size())
+	return w, err
+}
+
+// hashedPages reads as the pages followed by the hash.
+type hashedPages struct {
+	pages *io.SectionReader
+	hash  []byte
+}
+
+func (h hashedPages) ReadAt(b []byte, offset int64) (int, error) {
+	n, err := h.pages.ReadAt(b, offset)
+	if !errors.Is(err, io.EOF) {
+		return n, err
+	}
+	more, err := bytes.NewReader(h.hash).ReadAt(b[n:], offset+int64(n)-h.pages.Size())
+	return n + more, err
+}
+
+// wholeSection writes a section from its start. Several may share one section.
+type wholeSection struct{ section *io.SectionReader }
+
+func (s wholeSection) WriteTo(w io.Writer) (int64, error) {
+	return io.Copy(w, io.NewSectionReader(s.section, 0, s.section.Size()))
+}
