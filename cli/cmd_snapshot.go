@@ -100,11 +100,14 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, _ bool) err
 	if err := cmd.prepare(log); err != nil {
 		return err
 	}
-	h, err := cmd.hosts.openReadOnly(ctx, false)
+	h, t, disconnect, err := cmd.hosts.connect(ctx, cmd.resolver.asObserver(false))
 	if err != nil {
 		return err
 	}
-	defer h.Close()
+	defer disconnect()
+	if err := save.CheckDisk(ctx, t); err != nil {
+		return err
+	}
 	// The program of --run may need any access.
 	if save.Program == "" {
 		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {

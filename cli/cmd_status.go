@@ -71,6 +71,9 @@ func (cmd *statusCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) erro
 		run.OwnRestartReasons = cmd.restartReasons(ctx, h) // before the sandbox hides the files of the unit
 	}
 	needs := rightsToInspect(cmd.in.options, h.Settings, cmd.in.env)
+	if !run.CanStop {
+		needs.Reads = append(needs.Reads, h.Settings.SnapshotDir())
+	}
 	if host.AuthDueFile(h.Settings).Pending() {
 		needs.Reads = append(needs.Reads, string(host.AuthDueFile(h.Settings)))
 	}

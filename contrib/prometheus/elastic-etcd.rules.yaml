@@ -72,6 +72,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: auth is off in etcd, so every certificate from the secret may use all keys"
           description: "Give each application its login, and run: elastic-etcd auth enable. If auth is meant to be off, set ELASTIC_ETCD_AUTH=no on this host."
+      - alert: EtcdBackupOld
+        expr: time() - max by (cluster_id) (elastic_etcd_backup_timestamp_seconds) > min by (cluster_id) (elastic_etcd_backup_max_age_seconds)
+        for: 1h # if the destination has no snapshot, a member saves one
+        labels:
+          severity: critical
+        annotations:
+          summary: "etcd cluster {{ $labels.cluster_id }} has no recent snapshot at the destination of its backups"
+          description: "Run on a member: elastic-etcd status; elastic-etcd doctor"
       - alert: EtcdSnapshotNotUploaded
         expr: time() - elastic_etcd_snapshot_upload_timestamp_seconds > 2 * 86400 or elastic_etcd_snapshot_upload_timestamp_seconds == 0
         for: 2h # the first upload may take an hour

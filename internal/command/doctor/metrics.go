@@ -37,6 +37,7 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more Metrics
 	}
 	cluster := cmp.Or(o.Disk.ClusterID, s.Cluster.ID)
 	if cluster != 0 {
+		all = append(all, render.BackupMetrics(s.Cluster.ID, facts.Present.Backup.Backup())...)
 		report := New(facts)
 		all = append(all, render.IncidentMetrics(cluster, incidentsOf(report), report.History.Last, report.Now)...)
 		all = append(all, render.OutageMetrics(cluster, outagesOf(report), report.History.Last, report.Now)...)

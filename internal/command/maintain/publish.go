@@ -2,10 +2,13 @@ package maintain
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -33,14 +36,30 @@ func publishHostInfo(ctx context.Context, r *Run) error {
 	}
 	info := hostinfo.Info{Version: r.Version, RolloutProtocol: hostinfo.Protocol, Restart: restart.Reasons(ctx, h, r.Unit), Size: max(h.Settings.Policy.Size, 0)}
 	info.BalancerName = h.Settings.BalancerName
+	backups := r.observeBackups(ctx, s)
 	next := func(before hostinfo.Info) hostinfo.Info {
-		info.Host = risk.CollectHostInfo(ctx, h.Settings, r.Unit, s, before.Host)
+		info.Host = risk.CollectHostInfo(ctx, h.Settings, r.Unit, s, backups.Timeline, before.Host)
+		info.Backup = reportToPublish(before.Backup, backups.Direct)
 		return info
 	}
 	if err := hostinfo.Publish(ctx, h.Store(s.Cluster.ID), s.Cluster.Members, s.Self, next); err != nil {
 		h.Reporter.Log.Debugf("the host info of this host was not updated: %v", err)
 	}
 	return nil
+}
+
+var numbers = regexp.MustCompile(`[0-9]+`)
+
+// reportToPublish keeps the text of an error in which only numbers such as ports have changed, to avoid a write every minute.
+func reportToPublish(before, now backupage.Report) backupage.Report {
+	if now.Kind == "" {
+		return before
+	}
+	gist := func(text string) string { return fmt.Sprintf("%.120s", numbers.ReplaceAllString(text, "0")) }
+	if gist(before.Error) == gist(now.Error) {
+		now.Error = before.Error
+	}
+	return now
 }
 
 // publishReadiness publishes whether this member's data is ready for the next minor version, so that the hosts of an

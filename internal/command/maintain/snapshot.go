@@ -2,14 +2,14 @@ package maintain
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 const (
@@ -19,12 +19,13 @@ const (
 	// snapshotRetry is the minimum time between two runs of the service, so that a failing upload is not retried
 	// every minute.
 	snapshotRetry = 10 * time.Minute
+	// backupTimeout limits the wait for the destination of the snapshots.
+	backupTimeout = 5 * time.Second
 )
 
-// startSnapshot starts the snapshots for which the daily timer would be too late: the first snapshot of a cluster, and
-// the snapshots of an auto-scaling group, whose hosts may be destroyed before their timer fires at midnight. A group also
-// repeats an upload that failed. Only the leader's host does this, so no lock is needed. The daily timer's service does
-// the work, because it has the right sandbox, and enough time for an upload.
+// startSnapshot starts the snapshots for which the daily timer would be too late: one for a destination that has none, and
+// those of an auto-scaling group, whose hosts may be destroyed before their timer fires at midnight. The daily timer's
+// service does the work, because it has the right sandbox, and enough time for an upload.
 func startSnapshot(ctx context.Context, r *Run) error {
 	h := r.Host
 	if h.Settings.Snapshots.TimerEnabled.IsZero() || r.Unit == nil || r.Unit.Manager == nil {
@@ -32,15 +33,8 @@ func startSnapshot(ctx context.Context, r *Run) error {
 	}
 	o, _ := r.observation()
 	s, _ := joiner.StatusOf(h.Settings.Policy, o)
-	if !leadsV3(s) {
-		return nil
-	}
-	last, err := r.lastSnapshot(ctx, s.Cluster.ID)
-	if err != nil {
-		return err
-	}
-	mustRetry := h.Settings.Policy.Group && len(snapshots.FailedUploads(ctx, h.Store(s.Cluster.ID), s)) > 0
-	if !mustRetry && !snapshotIsDue(time.Now(), last, h.Settings.Policy.Group) {
+	reason := r.reasonForSnapshot(ctx, s)
+	if reason == "" {
 		return nil
 	}
 	service, err := r.Unit.Manager.State(ctx, snapshotService)
@@ -52,32 +46,75 @@ func startSnapshot(ctx context.Context, r *Run) error {
 			return err
 		}
 	}
-	reason := "the cluster has no recent snapshot"
-	if mustRetry {
-		reason = "the upload of a snapshot failed"
-	}
 	r.RecordAction("start %s, because %s", snapshotService, reason)
 	return nil
 }
 
-// lastSnapshot returns the time of the cluster's last snapshot, or zero if none is known.
-func (r *Run) lastSnapshot(ctx context.Context, cluster joiner.ID) (time.Time, error) {
-	if !r.Host.Settings.Policy.Group {
-		last, _ := snapshot.Latest(r.Host.Settings.Snapshots.Dir, cluster)
-		return last.At, nil
-	}
-	key, err := r.Host.Store(cluster).Get(ctx, backup.RecordKey)
-	if err != nil {
-		return time.Time{}, exit.NotNow(err)
-	}
-	return backup.LastSaved(key.Value, cluster, r.Host.Settings.CAs.IDs()...), nil
+func (r *Run) backupObserver(s joiner.Status) snapshots.Observer {
+	return snapshots.Observer{Settings: r.Host.Settings, Store: r.Host.Store(s.Cluster.ID), Timeout: backupTimeout}
 }
 
-// snapshotIsDue reports whether to start a snapshot. In a group, a last snapshot far in the future also counts as too
-// old, because its time comes from a wrong clock.
-func snapshotIsDue(now, last time.Time, group bool) bool {
-	tooOld := group && now.Sub(last).Abs() > groupSnapshotAge
-	return last.IsZero() || tooOld
+// observeBackups reads the destination once for all tasks.
+func (r *Run) observeBackups(ctx context.Context, s joiner.Status) backupage.Facts {
+	if r.backups == nil {
+		found := r.backupObserver(s).Observe(ctx, s)
+		r.backups = &found
+	}
+	return *r.backups
+}
+
+// reasonForSnapshot returns why this host has to save a snapshot now, or "".
+func (r *Run) reasonForSnapshot(ctx context.Context, s joiner.Status) string {
+	if !s.Quorum || s.Data != joiner.OwnMember {
+		return ""
+	}
+	var healthy []joiner.ID
+	for _, m := range s.Cluster.Members {
+		if s.Takes(m) {
+			healthy = append(healthy, m.ID)
+		}
+	}
+	f, observer := r.observeBackups(ctx, s), r.backupObserver(s)
+	if f.Direct.Kind == "" || f.Saver(s.Cluster.Leader, healthy) != s.Self {
+		return ""
+	}
+	failures := snapshots.FailedUploads(ctx, observer.Store, s)
+	need := snapshotNeed{Facts: f, group: r.Host.Settings.Policy.Group, alarms: s.Alarms(), anyFailed: len(failures) > 0, local: f.Direct.Newest}
+	_, need.ownFailed = failures[s.Self]
+	if f.Direct.Kind.IsUpload() {
+		need.local = observer.Inspect(ctx, backup.Destination{}, f.Timeline).Newest
+	}
+	return need.reason()
+}
+
+// snapshotNeed has the facts that decide whether a snapshot is due.
+type snapshotNeed struct {
+	backupage.Facts
+	group                bool
+	alarms               []string
+	anyFailed, ownFailed bool      // the last upload of any host, and of this one
+	local                time.Time // of the newest snapshot in this host's directory
+}
+
+func (n snapshotNeed) reason() string {
+	newest := n.NewestIn(n.Direct)
+	if n.Direct.Error != "" { // the uploads may work all the same
+		newest = n.local
+	}
+	mayFailAgain := n.ownFailed || len(n.alarms) > 0 // with an alarm, a failure cannot be recorded
+	switch {
+	case slices.Contains(n.alarms, "CORRUPT") && !n.group: // the snapshot might not count, and would then be repeated
+		return ""
+	case mayFailAgain && !n.group && !n.local.IsZero():
+		return "" // each attempt would replace one of the daily snapshots in the directory, so the next one is left to the timer
+	case n.group && n.anyFailed:
+		return "the upload of a snapshot failed"
+	case newest.IsZero(), n.group && n.Now.Sub(newest) > groupSnapshotAge:
+		return "the cluster has no recent snapshot"
+	case n.Direct.LacksSignature: // after a rotation, the operator must be able to restore with the new secret alone
+		return "the newest snapshot is not signed with the new secret"
+	}
+	return ""
 }
 
 func mayStartSnapshot(now time.Time, service generator.State) bool {

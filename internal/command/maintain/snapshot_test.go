@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
-	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -49,31 +48,16 @@ func (h snapshotHost) hasFile(age time.Duration) {
 	}
 }
 
-func (h snapshotHost) inGroupWithRecord(age time.Duration) {
+func (h snapshotHost) inGroupWithFile(age time.Duration) {
 	h.Host.Settings.Policy.Group = true
-	record := backup.Record{Cluster: h.Cluster.ID, Saved: time.Now().Add(-age)}
-	if err := h.Keys.Put(h.t.Context(), etcdapi.Key{Name: backup.RecordKey, Value: record.Value()}); err != nil {
-		h.t.Fatal(err)
-	}
+	h.hasFile(age)
 }
+
+func (h snapshotHost) hasHook() { h.Host.Settings.SnapshotsTo.Program = "/usr/local/bin/copy-away" }
 
 func (h snapshotHost) recordsUpload(result error) {
 	_, _ = h.run.observation()
 	snapshots.Recorder{Settings: h.Host.Settings, Store: h.Host.Store, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, true, result)
-}
-
-// rotatesAfterUpload records a snapshot of a host with some secrets, and then gives the host others.
-func (h snapshotHost) rotatesAfterUpload(before, after string) {
-	have := func(ids string) {
-		h.Host.Settings.CAs = nil
-		for id := range strings.FieldsSeq(ids) {
-			h.Host.Settings.CAs = append(h.Host.Settings.CAs, &secret.CA{ID: id})
-		}
-	}
-	h.Host.Settings.Policy.Group = true
-	have(before)
-	h.recordsUpload(nil)
-	have(after)
 }
 
 func (h snapshotHost) failed(ago time.Duration) {
@@ -86,36 +70,37 @@ func TestStartSnapshot(t *testing.T) {
 		given  func(snapshotHost)
 		starts bool
 	}{
-		"a new cluster":          {func(snapshotHost) {}, true},
-		"a dry run":              {func(h snapshotHost) { h.run.DryRun = true }, false},
-		"a follower":             {func(h snapshotHost) { h.Cluster.Leader = 2 }, false},
-		"no quorum":              {func(h snapshotHost) { h.NoQuorum = true }, false},
-		"the timer is off":       {func(h snapshotHost) { h.Host.Settings.Snapshots.TimerEnabled = time.Time{} }, false},
-		"left to the timer":      {func(h snapshotHost) { h.hasFile(3 * day) }, false},
-		"the service runs":       {func(h snapshotHost) { h.service.state.Active = "activating" }, false},
-		"it has just failed":     {func(h snapshotHost) { h.failed(time.Minute) }, false},
-		"it failed an hour ago":  {func(h snapshotHost) { h.failed(time.Hour) }, true},
-		"a group, recent":        {func(h snapshotHost) { h.inGroupWithRecord(time.Hour) }, false},
-		"a group, old":           {func(h snapshotHost) { h.inGroupWithRecord(2 * day) }, true},
-		"a group, in the future": {func(h snapshotHost) { h.inGroupWithRecord(-2 * day) }, true},
-		"a group, not uploaded":  {func(h snapshotHost) { h.Host.Settings.Policy.Group = true; h.hasFile(time.Hour) }, true},
-		"a group, just recorded": {func(h snapshotHost) {
-			h.Host.Settings.Policy.Group = true
-			h.recordsUpload(nil)
-		}, false},
-		"a group, before it had the new secret": {func(h snapshotHost) { h.rotatesAfterUpload("a", "a b") }, true},
-		"a group, signed with both secrets":     {func(h snapshotHost) { h.rotatesAfterUpload("a b", "b") }, false},
+		"a new cluster":              {func(snapshotHost) {}, true},
+		"a dry run":                  {func(h snapshotHost) { h.run.DryRun = true }, false},
+		"a follower":                 {func(h snapshotHost) { h.Cluster.Leader = 2 }, false},
+		"no quorum":                  {func(h snapshotHost) { h.NoQuorum = true }, false},
+		"the timer is off":           {func(h snapshotHost) { h.Host.Settings.Snapshots.TimerEnabled = time.Time{} }, false},
+		"left to the timer":          {func(h snapshotHost) { h.hasFile(3 * day) }, false},
+		"the service runs":           {func(h snapshotHost) { h.service.state.Active = "activating" }, false},
+		"it has just failed":         {func(h snapshotHost) { h.failed(time.Minute) }, false},
+		"it failed an hour ago":      {func(h snapshotHost) { h.failed(time.Hour) }, true},
+		"a group, recent":            {func(h snapshotHost) { h.inGroupWithFile(time.Hour) }, false},
+		"a group, old":               {func(h snapshotHost) { h.inGroupWithFile(2 * day) }, true},
+		"a group, in the future":     {func(h snapshotHost) { h.inGroupWithFile(-2 * day) }, true},
+		"a hook that has not run":    {func(h snapshotHost) { h.hasHook(); h.hasFile(time.Hour) }, true},
+		"a hook that moves the file": {func(h snapshotHost) { h.hasHook(); h.recordsUpload(nil) }, false},
+		"a hook that fails":          {func(h snapshotHost) { h.hasHook(); h.hasFile(time.Hour); h.recordsUpload(errors.New("exit 1")) }, false},
+		"after a recovery": {func(h snapshotHost) {
+			h.hasFile(time.Hour)
+			_, _ = backup.EnsureTimeline(h.t.Context(), &h.Keys, h.Cluster.ID, "")
+			_ = h.Keys.Put(h.t.Context(), etcdapi.Key{Name: joiner.RecoveredKey, Value: []byte("{}")})
+		}, true},
 		"a group, recent, but an upload failed": {func(h snapshotHost) {
-			h.inGroupWithRecord(time.Hour)
+			h.inGroupWithFile(time.Hour)
 			h.recordsUpload(errors.New("HTTP 403"))
 		}, true},
 		"a group, a failure before a snapshot that was not uploaded": {func(h snapshotHost) {
-			h.inGroupWithRecord(time.Hour)
+			h.inGroupWithFile(time.Hour)
 			h.recordsUpload(errors.New("HTTP 403"))
 			snapshots.Recorder{Settings: h.Host.Settings, Store: h.Host.Store, Log: h.Host.Reporter.Log}.Record(h.t.Context(), h.Host.Last, false, nil)
 		}, true},
 		"a group, another host failed before a success": {func(h snapshotHost) {
-			h.inGroupWithRecord(time.Hour)
+			h.inGroupWithFile(time.Hour)
 			_ = backup.RecordFailure(h.t.Context(), &h.Keys, 2, backup.Failure{Cluster: h.Cluster.ID})
 			h.recordsUpload(nil)
 		}, false},
@@ -132,5 +117,26 @@ func TestStartSnapshot(t *testing.T) {
 				t.Errorf("started: %v, want %v: %v", service.started, c.starts, err)
 			}
 		})
+	}
+}
+
+func TestSnapshotForBucket(t *testing.T) {
+	now := time.Now()
+	for found, isDue := range map[backupage.Report]bool{
+		{}: true, {Newest: now}: false, {Newest: now, LacksSignature: true}: true, {Error: "HTTP 403"}: false,
+	} {
+		found.Kind = backupage.Bucket
+		if reason := (snapshotNeed{Facts: backupage.Facts{Now: now, Direct: found}, local: now}).reason(); (reason != "") != isDue {
+			t.Errorf("%+v: the reason is %q", found, reason)
+		}
+	}
+}
+
+func TestLastingErrorIsPublishedOnce(t *testing.T) {
+	before := backupage.Report{Kind: backupage.Bucket, Error: "read tcp 10.0.0.1:40001: connection reset"}
+	for text, changes := range map[string]bool{"read tcp 10.0.0.1:40002: connection reset": false, "HTTP 403": true, "": true} {
+		if got := reportToPublish(before, backupage.Report{Kind: backupage.Bucket, Error: text}); (got != before) != changes {
+			t.Errorf("%q is published as %q", text, got.Error)
+		}
 	}
 }

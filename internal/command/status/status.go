@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
@@ -20,6 +22,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/rolloutexec"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -44,15 +47,8 @@ type Command struct {
 // printer prints a status in one of the formats of -o.
 type printer func(w io.Writer, s joiner.Status, now time.Time) error
 
-func (c Command) printer() printer {
-	switch {
-	case c.AsJSON:
-		return render.StatusJSON
-	case c.Defects:
-		return render.StatusWithDefects
-	}
-	return render.StatusText
-}
+// backupTimeout limits the wait for the destination of the snapshots. After that, status shows what the hosts have reported.
+const backupTimeout = 2 * time.Second
 
 // exitFor returns an error with the exit status for a cluster that has a quorum.
 func (c Command) exitFor(s joiner.Status) error {
@@ -75,17 +71,13 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}
+		var backup backupage.Backup
 		if !c.CanStop { // skip the slow checks: scripts run --can-stop in a loop
-			ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
-			gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s))
-			uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
-			for _, r := range append(gateways, uploads...) {
-				h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
-			}
-			s.Token = tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
+			backup, s.Token = warnOfRisks(ctx, h, o, s)
 			s.Restarts = restart.PendingRestartReasons(ctx, store, s, c.OwnRestartReasons)
 		}
 		secrets := c.querySecrets(ctx, h, s)
+		secrets.Backup = backup
 		secrets.Rollout = rolloutexec.InProgress(ctx, h.Reporter.Log, store, h.Settings, s)
 		if !c.CanStop && s.Quorum && s.Cluster.NoIntent == "" {
 			if secrets.Elections, err = elections.Pending(ctx, store, h.Root); err != nil {
@@ -99,6 +91,25 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	result := host.StatusExit(h.Settings.Policy, o, s, c.exitFor)
 	result = tokenstate.ExplainAbsence(ctx, h.BucketToken(), h.Settings.Policy, o, result)
 	return h.Reporter.WithHintsInFile(c.Explain(ctx, h, o, result))
+}
+
+// warnOfRisks logs the risks that status checks for, and returns the findings that are part of its output.
+func warnOfRisks(ctx context.Context, h *host.Host, o joiner.Observation, s joiner.Status) (backupage.Backup, *joiner.TokenProblem) {
+	store := h.Store(s.Cluster.ID)
+	observer := snapshots.Observer{Settings: h.Settings, Store: store, Timeout: backupTimeout}
+	var backups backupage.Facts
+	var reading sync.WaitGroup
+	reading.Go(func() { backups = observer.Observe(ctx, s) })
+	ports.WarnOfOpenPorts(ctx, h.Reporter.Log, h.Settings, o)
+	gateways := risk.OfGateways(s, ports.DeadGateways(ctx, h.Prober(), h.PatroniKeys, s))
+	uploads := risk.OfUploads(s, snapshots.FailedUploads(ctx, store, s))
+	token := tokenstate.FindProblem(ctx, h.Sources.Founding, h.Settings.Policy, o)
+	reading.Wait()
+	urgent := slices.DeleteFunc(risk.OfBackups(s, backups), func(r risk.Risk) bool { return r.Urgency == risk.Advice })
+	for _, r := range slices.Concat(gateways, uploads, urgent) {
+		h.Reporter.Log.Warn(logging.WithHint(format.Printable(r.Text), r.Remedy))
+	}
+	return backups.Backup(), token
 }
 
 func (c Command) print(s joiner.Status, show printer) error {
@@ -117,7 +128,7 @@ func (c Command) Watch(ctx context.Context, h *host.Host, scr *render.Screen) er
 	p := &h.Settings.Policy
 	return host.Watch(ctx, *p, h.Observe, c.exitFor, func(s joiner.Status, result error) error {
 		if c.AsJSON {
-			return c.print(s, c.printer())
+			return c.print(s, render.StatusJSON)
 		}
 		return scr.Draw(render.FrameOf(*p, s, result, time.Now()))
 	})
@@ -155,6 +166,7 @@ func (c Command) withSecrets(secrets render.Secrets) printer {
 		return secrets.StatusJSON
 	}
 	return func(w io.Writer, s joiner.Status, now time.Time) error {
-		return errors.Join(c.printer()(w, s, now), render.RolloutText(w, secrets.Rollout, s), secrets.WriteText(w), render.ElectionsText(w, secrets.Elections))
+		page := render.StatusPage{Defects: c.Defects, Backup: secrets.Backup}
+		return errors.Join(page.Write(w, s, now), render.RolloutText(w, secrets.Rollout, s), secrets.WriteText(w), render.ElectionsText(w, secrets.Elections))
 	}
 }

@@ -1,6 +1,7 @@
 package etcdunit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"syscall"
@@ -21,10 +22,13 @@ func (notMounted) Unwrap() error { return syscall.EAGAIN }
 // lost data. The generator makes the unit wait for its disks too, but it only knows the directories in elastic-etcd's
 // configuration.
 func (t *Target) checkMounted(c joiner.EtcdConfig) error {
-	for _, dir := range []string{c.DataDir, c.WALDir} {
-		if point := t.Unmounted(context.Background(), dir); point != "" {
-			return notMounted{dir, point}
-		}
+	return cmp.Or(t.CheckDisk(context.Background(), c.DataDir), t.CheckDisk(context.Background(), c.WALDir))
+}
+
+// CheckDisk returns an error if the disk of a directory is not mounted.
+func (t *Target) CheckDisk(ctx context.Context, dir string) error {
+	if point := t.Unmounted(ctx, dir); point != "" {
+		return notMounted{dir, point}
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -18,7 +17,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 // Forgetter is a discovery source that can delete registrations.
@@ -185,7 +183,10 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	s, _ := joiner.StatusOf(h.Settings.Policy, h.Last)
 	h.WarnOfV2(ctx, s.Cluster, h.Last.Disk)
 	done := make(chan error, 1)
-	go func() { done <- saveUnlessRecent(ctx, h.Snapshots, h.Reporter.Log, h.Settings.Snapshots, s, cluster) }()
+	keys := h.Store(cluster)
+	go func() {
+		done <- saveUnlessRecent(ctx, h.Snapshots, keys, h.Reporter.Log, h.Settings.Snapshots, s, cluster)
+	}()
 	var err error
 	select {
 	case err = <-done:
@@ -197,10 +198,11 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 	}
 }
 
-// saveUnlessRecent saves a snapshot of the cluster in s, unless a recent one exists.
-func saveUnlessRecent(ctx context.Context, api SnapshotSender, log *logrus.Logger, to backup.Saver, s joiner.Status, cluster joiner.ID) error {
-	if n, found := snapshot.Latest(to.Dir, cluster); found && time.Since(n.At).Abs() < recentSnapshot {
-		log.Infof("no new snapshot: %s is less than an hour old", filepath.Join(to.Dir, n.String()))
+// saveUnlessRecent saves a snapshot of the cluster in s, unless its timeline has a recent one.
+func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Store, log *logrus.Logger, to backup.Saver, s joiner.Status, cluster joiner.ID) error {
+	timeline, _ := backup.ReadTimeline(ctx, keys, cluster) // no snapshot belongs to an unknown timeline
+	if last, _ := backup.Newest(ctx, backup.Directory(to.Dir), nil, timeline, time.Now()); time.Since(last.Time).Abs() < recentSnapshot {
+		log.Infof("no new snapshot: %s is less than an hour old", last.Location())
 		return nil
 	}
 	if s.Cluster.ID != cluster {

@@ -19,6 +19,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -261,13 +262,17 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 		has  snapshot.Name
 		asks bool
 		log  string
+		keys fixedKeys
 	}{
-		{"old", snapshot.Name{At: now.Add(-2 * time.Hour), Cluster: 0xc1}, true, "removing the member without a snapshot, because none could be saved: refused"},
-		{"of another cluster", snapshot.Name{At: now, Cluster: 0xc2}, true, "removing the member without a snapshot, because none could be saved: refused"},
-		{"recent", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: "},
+		{"old", snapshot.Name{At: now.Add(-2 * time.Hour), Cluster: 0xc1}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
+		{"of another cluster", snapshot.Name{At: now, Cluster: 0xc2}, true, "removing the member without a snapshot, because none could be saved: refused", nil},
+		{"recent", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, false, "no new snapshot: ", nil},
+		{"from before a recovery", snapshot.Name{At: now.Add(-time.Minute), Cluster: 0xc1}, true, "refused",
+			fixedKeys{catalog.TimelineKey: `{"id":"5f0c2a9e71b3d846","cluster":"c1"}`, joiner.RecoveredKey: "{}"}},
 	} {
 		h, sent, log := actor(t)
 		m := &mute{calls: sent}
+		h.Store = c.keys.of
 		h.Snapshots, h.Settings.Snapshots = m, backup.Saver{Dir: t.TempDir()}
 		h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1, ClientURLs: []string{"http://10.0.0.1:2379"}, Health: joiner.Health{Following: true}}}}}
 		h.Last.Discovery = joiner.Discovery{}
@@ -291,6 +296,20 @@ func TestSnapshotBeforeRemoval(t *testing.T) {
 	}
 }
 
+// fixedKeys are the keys of a cluster, which can only be read.
+type fixedKeys map[string]string
+
+func (k fixedKeys) of(joiner.ID) etcdapi.Store { return keyReader{keys: k} }
+
+type keyReader struct {
+	etcdapi.Store
+	keys fixedKeys
+}
+
+func (r keyReader) Get(_ context.Context, name string) (etcdapi.Key, error) {
+	return etcdapi.Key{Name: name, Value: []byte(r.keys[name])}, nil
+}
+
 // stuck is a cluster whose snapshot never completes, as on a disk that hangs.
 type stuck struct{ *calls }
 
@@ -300,6 +319,7 @@ func (stuck) Snapshot(context.Context, joiner.ID, []joiner.ID) (*etcdapi.Stream,
 func TestSnapshotBeforeRemovalHangs(t *testing.T) {
 	t.Parallel()
 	h, sent, log := actor(t)
+	h.Store = fixedKeys{}.of
 	h.Snapshots, h.Settings.Snapshots = stuck{sent}, backup.Saver{Dir: t.TempDir()}
 	h.Last.Clusters = []joiner.Cluster{{ID: 0xc1, Named: true, Members: []joiner.Member{{ID: 1}}}}
 	h.Last.Discovery = joiner.Discovery{}

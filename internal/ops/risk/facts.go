@@ -19,6 +19,8 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -64,6 +66,7 @@ type Facts struct {
 	// DeadGateways is the result of ports.DeadGateways.
 	DeadGateways map[joiner.ID]string
 
+	Backup backupage.Facts
 	// FailedUploads is the result of snapshots.FailedUploads.
 	FailedUploads map[joiner.ID]backup.Failure
 	// LastUpload is the result of snapshots.LastUpload. The next two fields are set only if that could be read.
@@ -98,6 +101,9 @@ func (f Facts) hostInfoOf(member joiner.ID) hostinfo.Host {
 
 // maxMembers limits the number of requests, because the member list may be forged.
 const maxMembers = 16
+
+// backupTimeout limits the wait for the destination of the snapshots.
+const backupTimeout = 5 * time.Second
 
 // Gather reads the facts concurrently. If ctx expires, it returns those that it has read so far. It changes neither h
 // nor the cluster, so other reads may run at the same time. It ignores errors, because this host's etcd user may lack
@@ -157,12 +163,14 @@ func (g *gathering) readMembers(ctx context.Context, api *etcdapi.API, s joiner.
 func (g *gathering) readHosts(ctx context.Context, h *host.Host, t *etcdunit.Target, s joiner.Status, canReadKeys bool) {
 	g.reads.Go(func() {
 		var infos map[joiner.ID]hostinfo.Info
+		var timeline catalog.Timeline
 		if canReadKeys {
 			infos, _ = hostinfo.ReadAll(ctx, h.Store(s.Cluster.ID))
 			g.add(func(f *Facts) { f.HostInfo = infos })
+			timeline, _ = backup.ReadTimeline(ctx, h.Store(s.Cluster.ID), s.Cluster.ID)
 		}
 		if s.Data == joiner.OwnMember {
-			own := CollectHostInfo(ctx, h.Settings, t, s, infos[s.Self].Host)
+			own := CollectHostInfo(ctx, h.Settings, t, s, timeline, infos[s.Self].Host)
 			archives := datadir.ReadLeftArchives(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir)
 			g.add(func(f *Facts) { f.OwnHostInfo, f.LeftArchives = &own, archives.Paths })
 		}
@@ -205,6 +213,10 @@ func (g *gathering) readKeys(ctx context.Context, h *host.Host, o joiner.Observa
 	g.reads.Go(func() {
 		failed := snapshots.FailedUploads(ctx, h.Store(s.Cluster.ID), s)
 		g.add(func(f *Facts) { f.FailedUploads = failed })
+	})
+	g.reads.Go(func() {
+		found := snapshots.Observer{Settings: h.Settings, Store: h.Store(cluster), Timeout: backupTimeout}.Observe(ctx, s)
+		g.add(func(f *Facts) { f.Backup = found })
 	})
 	g.reads.Go(func() { g.readUploads(ctx, h, s) })
 	g.reads.Go(func() {

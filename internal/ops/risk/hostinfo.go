@@ -3,8 +3,6 @@ package risk
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,18 +14,17 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/joiner"
-	"github.com/sttts/elastic-etcd/snapshot"
 )
 
 const (
 	// filesTimeout limits CollectHostInfo, because the snapshots may be on a network file system that hangs.
 	filesTimeout = 2 * time.Second
-	// recentSnapshot is the maximum age of a recent snapshot. It allows the daily timer to miss one run.
-	recentSnapshot = 52 * time.Hour
 	// spareSpace is enough for four WAL files.
 	spareSpace       = 256 << 20 // bytes
 	defaultHeartbeat = 100 * time.Millisecond
@@ -35,11 +32,11 @@ const (
 
 // CollectHostInfo collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
 // read is copied from previous, which is what the host published last.
-func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
+func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	read := make(chan hostinfo.Host, 1)
-	go func() { read <- readHost(ctx, own, t, s, previous) }()
+	go func() { read <- readHost(ctx, own, t, s, on, previous) }()
 	select {
 	case current := <-read:
 		return current
@@ -48,7 +45,7 @@ func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Tar
 	}
 }
 
-func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, previous hostinfo.Host) hostinfo.Host {
+func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	p, current := own.Policy, previous
 	current.DeclinesAuth = own.DeclinesAuth
 	secretUnread := own.Secret && own.CAs == nil
@@ -65,10 +62,10 @@ func readHost(ctx context.Context, own settings.Settings, t *etcdunit.Target, s 
 		archives := datadir.ReadLeftArchives(p.DataDir, p.WALDir)
 		current.LeftArchives, current.ArchivesFillDisk = archives.Count, archives.Size > free
 	}
-	dir := cmp.Or(own.Snapshots.Dir, backup.DefaultDir)
-	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && isListable(dir) {
-		last, _ := snapshot.Latest(dir, s.Cluster.ID)
-		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.At, own.Snapshots.TimerEnabled, member.ModTime())
+	last, err := backup.Newest(ctx, backup.Directory(own.SnapshotDir()), nil, on, time.Now())
+	isKnown := err == nil && on.Cluster != 0
+	if member, err := os.Stat(filepath.Join(p.DataDir, "member")); err == nil && isKnown {
+		current.Snapshots, current.LastSnapshot = snapshotState(time.Now(), last.Time, own.Snapshots.TimerEnabled, member.ModTime())
 	}
 	return current
 }
@@ -110,7 +107,7 @@ func isNearlyFull(free int64, db joiner.Details, wasNearlyFull bool) bool {
 // snapshotState classifies this host's snapshots, and returns the time of the last one unless it is recent. lastAt is
 // zero if there is no snapshot, and timerEnabledAt is zero if the timer is not enabled.
 func snapshotState(now, lastAt, timerEnabledAt, joinedAt time.Time) (state hostinfo.Snapshots, old time.Time) {
-	isRecent := func(t time.Time) bool { return now.Sub(t) < recentSnapshot }
+	isRecent := func(t time.Time) bool { return now.Sub(t) < backupage.Limit }
 	switch {
 	case isRecent(lastAt):
 		return hostinfo.SnapshotRecent, time.Time{}
@@ -120,16 +117,6 @@ func snapshotState(now, lastAt, timerEnabledAt, joinedAt time.Time) (state hosti
 		return hostinfo.SnapshotAwaited, lastAt
 	}
 	return hostinfo.SnapshotOverdue, lastAt
-}
-
-// isListable reports whether the contents of dir can be determined. That includes a directory that does not exist,
-// because it certainly contains no snapshot.
-func isListable(dir string) bool {
-	f, err := os.Open(dir)
-	if err == nil {
-		f.Close()
-	}
-	return err == nil || errors.Is(err, fs.ErrNotExist)
 }
 
 // maxSegments limits the number of processes that sharesDisk inspects.

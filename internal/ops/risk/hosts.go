@@ -239,17 +239,14 @@ func noUpload(f Facts) []Risk {
 	const remedy = "In the hosts' configuration, set ELASTIC_ETCD_SNAPSHOT_RECIPIENT to a public key from age-keygen and, unless the token is in a bucket, " +
 		"ELASTIC_ETCD_SNAPSHOT_BUCKET. To upload at once, run on such a host: systemctl start " + snapshotService
 	members := f.Status.Cluster.Members
-	hadTime := slices.ContainsFunc(members, func(m joiner.Member) bool {
-		started := f.Vitals[m.ID].Started
-		return !started.IsZero() && f.Now.Sub(started.Add(-f.ClockAhead[m.ID])) > firstUpload
-	})
 	// A member of a group would have recorded its snapshot. Fixed hosts record none, and keep their disks.
 	mayBeFixedHosts := !f.Group && slices.ContainsFunc(members, func(m joiner.Member) bool { return f.hostInfoOf(m.ID).Snapshots == hostinfo.SnapshotRecent })
 	switch {
 	case f.LastUpload == backup.UploadDone:
 	case f.LastUpload == backup.UploadNone, f.LacksUpload:
 		return aboutCluster(NoUpload, Soon, "the group's snapshots are not uploaded"+consequence, remedy)
-	case f.BucketIsEmpty && hadTime && !mayBeFixedHosts && len(f.FailedUploads) == 0:
+	case f.Backup.Backup().Kind.IsUpload(): // oldBackup reads the real destination
+	case f.BucketIsEmpty && f.hadTimeToUpload() && !mayBeFixedHosts && len(f.FailedUploads) == 0:
 		return aboutCluster(NoUpload, Soon, "the bucket of the token has no snapshot"+consequence, remedy)
 	}
 	return nil

@@ -57,6 +57,8 @@ const (
 	SnapshotOld       Code = "snapshot-old"
 	UploadFails       Code = "upload-fails"
 	NoUpload          Code = "no-upload"
+	BackupUnreadable  Code = "backup-unreadable"
+	BackupSettingLost Code = "backup-setting-lost"
 	KeptLogins        Code = "kept-logins"
 	RestartDue        Code = "restart-due"
 	RestartLockOld    Code = "restart-lock-old"
@@ -108,7 +110,10 @@ var rules = []func(Facts) []Risk{
 	patroniFailsafeOff,
 	unitDisabled,
 	timers,
-	noRecentSnapshot,
+	oldBackup,
+	unreadableBackups,
+	lostUpload,
+	lostEncryption,
 	failedUploads,
 	noUpload,
 	keptLogins,

@@ -44,6 +44,11 @@ const tokenTimeout = 3 * time.Second
 // again. It returns shortly before ctx expires, so that a service that hangs is reported too.
 func FindProblem(ctx context.Context, token discovery.Source, p joiner.Policy, o joiner.Observation) *joiner.TokenProblem {
 	problem := joiner.TokenProblemOf(p, o)
+	inBucket, isBucket := token.(*tokenstore.Source)
+	seesClusterFromOutside := o.Disk.MemberID == 0 && len(o.Clusters) > 0 && o.Discovery.Error == ""
+	if isBucket && seesClusterFromOutside {
+		return expiredHeartbeat(ctx, inBucket)
+	}
 	if o.Discovery.Error == "" || o.Discovery.Listed() || !o.Disk.Running {
 		return problem
 	}
@@ -55,6 +60,22 @@ func FindProblem(ctx context.Context, token discovery.Source, p joiner.Policy, o
 	defer cancel()
 	o.Discovery = token.Look(ctx)
 	return joiner.TokenProblemOf(p, o)
+}
+
+// expiredHeartbeat finds out whether the members of a running cluster have stopped writing to the bucket. That this machine
+// can use the bucket proves nothing, because the hosts have other keys and another network path.
+func expiredHeartbeat(ctx context.Context, token *tokenstore.Source) *joiner.TokenProblem {
+	ctx, cancel := context.WithTimeout(ctx, tokenTimeout)
+	defer cancel()
+	beat, err := token.Heartbeat(ctx)
+	if err != nil || beat.Stopped || beat.Age < buckettoken.HeartbeatTTL {
+		return nil
+	}
+	return &joiner.TokenProblem{
+		Kind: joiner.TokenUnreachable,
+		Text: fmt.Sprintf("the members have written no heartbeat to the bucket for %s, so uploads and new hosts may fail too", beat.Age.Round(time.Second)),
+		Hint: "check the hosts' keys, their permissions and their network path to the bucket, and that elastic-etcd-maintain.timer runs",
+	}
 }
 
 // ExplainAbsence adds to the result of host.StatusExit what the token's bucket says about a cluster of which no member

@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 )
@@ -9,25 +11,38 @@ import (
 // noBucket is the value of --bucket that keeps the snapshots out of the token's bucket.
 const noBucket = "no"
 
-// Destination has the settings that decide to which bucket snapshots are uploaded.
+// Destination has the settings that decide where snapshots are uploaded.
 type Destination struct {
 	Bucket    string // --bucket
 	Token     string // --discovery
 	Encrypted bool   // there is a recipient
+	Program   string // --run
 }
 
 // ConfiguredDestination returns the Destination that the variables of a host set.
 func ConfiguredDestination(env environ.Vars) Destination {
 	value := func(flag string) string { return env.Get(environ.OfFlag(flag)) }
-	return Destination{Bucket: value("snapshot-bucket"), Token: value("discovery"), Encrypted: value("snapshot-recipient") != ""}
+	return Destination{Bucket: value("snapshot-bucket"), Token: value("discovery"), Encrypted: value("snapshot-recipient") != "", Program: value("snapshot-run")}
 }
 
-// UploadIsConfigured reports whether the variables of a host with this token name a usable bucket or a program.
-func UploadIsConfigured(env environ.Vars, token string) bool {
-	to := ConfiguredDestination(env)
-	to.Token = token
-	at, _ := to.Location()
-	return at != nil || env.Get(environ.OfFlag("snapshot-run")) != ""
+// Uploads reports whether there is a usable bucket or a program.
+func (d Destination) Uploads() bool {
+	at, _ := d.Location()
+	return at != nil || d.Program != ""
+}
+
+// Report describes the destination of a host that saves its snapshots in dir, without reading it.
+func (d Destination) Report(dir string) backupage.Report {
+	r := backupage.Report{Kind: backupage.Directory, Place: dir, Encrypts: d.Encrypted, DeclinesBucket: d.Bucket == noBucket}
+	switch {
+	case d.URL() != "":
+		at, _ := bucket.Parse(d.URL()) // Location reports an invalid URL
+		at, _ = splitLocation(at)
+		r.Kind, r.Place, r.PlaceID = backupage.Bucket, at.Bucket, snapfile.Sum([]byte(at.Path()))[:16]
+	case d.Program != "":
+		r.Kind, r.Place = backupage.Program, d.Program
+	}
+	return r
 }
 
 // URL returns the URL of the bucket, which may be invalid, or "" if there is none.

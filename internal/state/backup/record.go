@@ -2,7 +2,6 @@ package backup
 
 import (
 	"encoding/json"
-	"slices"
 	"time"
 
 	"github.com/sttts/elastic-etcd/joiner"
@@ -11,11 +10,10 @@ import (
 // RecordKey is the etcd key of the Record. It has no lease, because each leader change would extend the lease.
 const RecordKey = "_elastic-etcd/snapshot"
 
-// Record says when a member of a group last saved a snapshot and, if it has an upload program, uploaded it. The hosts of a
-// group may live for less than a day, so this time is stored in etcd instead of in their local files.
+// Record says when a member of a group last saved a snapshot, and whether it has uploaded it. Hosts of older releases schedule
+// their snapshots by it, and would save one every day in addition without it. This release reads only whether a group uploads.
 //
-// It is a stored format. It is not signed, because a forged record can only suppress the snapshots that are taken in
-// addition to each host's daily snapshot, and mislead doctor.
+// It is a stored format. It is not signed, because a forged record can only suppress such additional snapshots, and mislead doctor.
 type Record struct {
 	// Cluster keeps a restored cluster from relying on the record that came with its snapshot.
 	Cluster joiner.ID `json:"cluster"`
@@ -50,18 +48,4 @@ func LastUpload(value []byte, cluster joiner.ID, now time.Time) Upload {
 func (r Record) Value() []byte {
 	value, _ := json.Marshal(r) // cannot fail: it has only strings and a time of this century
 	return value
-}
-
-// LastSaved returns the time in a stored record, or zero if the value is not a record of this cluster.
-// A snapshot counts only if each of the secrets has signed it, because after a rotation, the operator must be able to
-// restore with the new secret alone.
-func LastSaved(value []byte, cluster joiner.ID, secrets ...string) time.Time {
-	var r Record
-	if json.Unmarshal(value, &r) != nil || r.Cluster != cluster {
-		return time.Time{}
-	}
-	if slices.ContainsFunc(secrets, func(id string) bool { return !slices.Contains(r.Secrets, id) }) {
-		return time.Time{}
-	}
-	return r.Saved
 }

@@ -191,7 +191,12 @@ type Listed struct {
 }
 
 // List returns the first limit objects, by name.
-func (s *Store) List(ctx context.Context, limit int) (objects []Listed, err error) {
+func (s *Store) List(ctx context.Context, limit int) ([]Listed, error) {
+	return s.ListAfter(ctx, "", limit)
+}
+
+// ListAfter is like List, for the objects whose names sort after this one.
+func (s *Store) ListAfter(ctx context.Context, after string, limit int) (objects []Listed, err error) {
 	const pageSize = 1000
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -199,7 +204,11 @@ func (s *Store) List(ctx context.Context, limit int) (objects []Listed, err erro
 	stalled := time.AfterFunc(pageTimeout, func() { cancel(context.DeadlineExceeded) })
 	defer stalled.Stop()
 	prefix := strings.TrimPrefix(s.at.Prefix+"/", "/")
-	for o := range s.client.ListObjectsIter(ctx, s.at.Bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true, MaxKeys: min(limit, pageSize)}) {
+	options := minio.ListObjectsOptions{Prefix: prefix, Recursive: true, MaxKeys: min(limit, pageSize)}
+	if after != "" {
+		options.StartAfter = prefix + after
+	}
+	for o := range s.client.ListObjectsIter(ctx, s.at.Bucket, options) {
 		if o.Err != nil {
 			return nil, s.describe("list", "", causeOf(ctx, o.Err))
 		}

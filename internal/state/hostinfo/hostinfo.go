@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -27,7 +28,8 @@ type Info struct {
 	Restart []string `json:"restart"`
 	Size    int      `json:"size,omitempty"` // the cluster size in the host's configuration
 	// BalancerName is the name of the group's load balancer. Use it only if it is in the members' certificates.
-	BalancerName string `json:"balancer,omitempty"`
+	BalancerName string           `json:"balancer,omitempty"`
+	Backup       backupage.Report `json:"backup,omitzero"`
 	Host
 }
 
@@ -98,6 +100,7 @@ func Parse(value []byte) (n Info, valid bool) {
 
 func (n Info) truncated() Info {
 	n.Version, n.Dependents, n.DroppedSecret = shortened(n.Version), shortened(n.Dependents), shortened(n.DroppedSecret)
+	n.Backup.Place, n.Backup.Error = shortened(n.Backup.Place), shortened(n.Backup.Error)
 	if n.Restart != nil {
 		reasons := []string{}
 		for _, reason := range n.Restart[:min(len(n.Restart), maxReasons)] {

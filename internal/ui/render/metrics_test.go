@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/incident"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -32,7 +33,8 @@ func allMetrics(t *testing.T) string {
 	past := IncidentMetrics(0xc1, []incident.Incident{{Time: noon, Cause: incident.Paused, Lasted: time.Second}}, noon, noon)
 	past = append(past, OutageMetrics(0xc1, []incident.Outage{{}}, noon, noon)...)
 	risks := RiskMetrics(0xc1, []Risk{{"alarm", "now"}, {"alarm", "now"}})
-	text, err := MetricsText(slices.Concat(decided, past, risks, AuthMetrics(joiner.AuthOn, false), UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
+	backup := BackupMetrics(0xc1, backupage.Backup{Kind: backupage.Bucket})
+	text, err := MetricsText(slices.Concat(decided, backup, past, risks, AuthMetrics(joiner.AuthOn, false), UploadMetrics(noon), HashMetrics(0xc1, noon, []joiner.Member{{ID: 2, Name: "\"\xff"}}), StatusMetrics(s, exit.CodeFragile, noon)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,6 +48,7 @@ func TestMetricsText(t *testing.T) {
 		`status_exit_code 3`, `status_timestamp_seconds 1.7954352e+09`, `voters 3`, `healthy_voters 2`, `tolerance 0`,
 		`db_size_bytes{cluster_id="c1",member="1",name="n1"} 30`, `db_in_use_bytes{cluster_id="c1",member="1",name="n1"} 20`,
 		`db_quota_bytes{cluster_id="c1",member="1",name="n1"} 40`, "hash_differs{cluster_id=\"c1\",member=\"2\",name=\"\\\"\ufffd\"} 1",
+		`backup_timestamp_seconds{cluster_id="c1"} 0`, `backup_max_age_seconds{cluster_id="c1"} 187200`,
 		`peer_port_closed{cluster_id="c1",member="1",name="n1"} 1`,
 		`risk{cluster_id="c1",code="alarm",urgency="now"} 1`, `intent_age_seconds 90`, `certificate_expiry_timestamp_seconds 1.7955216e+09`,
 	} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/rules/rotation"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -24,6 +25,7 @@ type Secrets struct {
 	Rollout  *rollout.Progress // the rolling operation, or nil; it is here because verifying it needs the secret
 	// Elections are the held elections of Patroni, which are part of the same JSON document.
 	Elections []patroni.Election
+	Backup    backupage.Backup
 }
 
 // WriteText prints the progress and the next step of a secret rotation, or of a migration to a secret. If neither is
@@ -88,8 +90,9 @@ type memberSecretsJSON struct {
 }
 
 // StatusJSON prints the same document as the function StatusJSON, with the keys about secrets filled in.
-func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, _ time.Time) error {
+func (s Secrets) StatusJSON(w io.Writer, status joiner.Status, now time.Time) error {
 	doc := statusDocument(status)
+	doc.Backup = newBackupJSON(s.Backup, now)
 	doc.Elections = newElectionsJSON(s.Elections)
 	doc.Order = newOrderJSON(s.Rollout, status)
 	for i := range doc.Members {

@@ -38,6 +38,7 @@ type statusJSONDoc struct {
 	Rotation   *rotationJSON     `json:"rotation"`
 	Order      *orderJSON        `json:"order"`
 	Elections  []electionJSON    `json:"patroni_elections"`
+	Backup     *backupJSON       `json:"backup"`
 }
 
 // upgradeJSON is an upgrade or a downgrade that is not complete.

@@ -40,7 +40,7 @@ etcd defect update-forgets-learner (etcd#21694) on "n1" (3.6.11), during update:
   what to do: remove the learner and add it again
 `
 	var b strings.Builder
-	if err := StatusWithDefects(&b, statusOf(nil), noon); err != nil || !strings.Contains(b.String(), want) || strings.Contains(b.String(), "--defects") || !strings.Contains(b.String(), "run: elastic-etcd upgrade --to=3.6\n") {
+	if err := (StatusPage{Defects: true}).Write(&b, statusOf(nil), noon); err != nil || !strings.Contains(b.String(), want) || strings.Contains(b.String(), "--defects") || !strings.Contains(b.String(), "run: elastic-etcd upgrade --to=3.6\n") {
 		t.Errorf("got %v\n%s\nwant\n%s", err, b.String(), want)
 	}
 }

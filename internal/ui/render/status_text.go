@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -19,22 +20,28 @@ import (
 // StatusText prints a status as text, with a summary in the last line. Known defects of etcd get only one line,
 // because a healthy cluster may have several that matter only during rare operations.
 func StatusText(w io.Writer, s joiner.Status, now time.Time) error {
-	return writeStatus(w, s, now, countDefects(s))
+	return StatusPage{}.Write(w, s, now)
 }
 
-// StatusWithDefects is StatusText with a description of each known defect.
-func StatusWithDefects(w io.Writer, s joiner.Status, now time.Time) error {
-	return writeStatus(w, s, now, describeDefects(s))
+// StatusPage is StatusText with additions.
+type StatusPage struct {
+	Defects bool // describe each known defect
+	Backup  backupage.Backup
 }
 
-func writeStatus(w io.Writer, s joiner.Status, now time.Time, defects []string) error {
+// Write prints the page.
+func (p StatusPage) Write(w io.Writer, s joiner.Status, now time.Time) error {
+	defects := countDefects(s)
+	if p.Defects {
+		defects = describeDefects(s)
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", format.Printable(clusterLine(s)))
 	writeMembers(&b, s, now)
 	fmt.Fprintln(&b)
 	warnings := slices.Concat(defects, staleHostsLines(s), tokenLines(s), restartLines(s), peerLines(s))
 	lines := append(warnings,
-		sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s),
+		backupLine(p.Backup, now), sizeLine(s), dataLine(s), certificateLine(s, now), authLines[s.Auth], upgradeLine(s),
 		lockLine(s.Cluster), learnerLine(s), spaceLine(s), SummaryLine(s))
 	for _, line := range lines {
 		if line != "" {

@@ -1,0 +1,141 @@
+package snapshots
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Observer finds out how old the backup of a cluster is. It changes nothing.
+type Observer struct {
+	Settings settings.Settings
+	Store    etcdapi.Store
+	Timeout  time.Duration // for reading the destination
+}
+
+// Observe returns the zero value if it cannot read the cluster's keys, because the timeline is then unknown.
+func (o Observer) Observe(ctx context.Context, s joiner.Status) backupage.Facts {
+	if !s.Quorum || s.Cluster.API == "v2" {
+		return backupage.Facts{}
+	}
+	f, err := o.readCluster(ctx, s)
+	if err != nil {
+		return backupage.Facts{}
+	}
+	if s.Data != joiner.OwnMember {
+		f.Direct = o.inspectFromOutside(ctx, f)
+		return f
+	}
+	f.Direct = o.Inspect(ctx, o.Settings.SnapshotsTo, f.Timeline)
+	// If only this command cannot read the destination, as with other credentials than maintain's, the last report stays.
+	_, hasReported := f.Hosts[s.Self]
+	if f.Direct.Kind != "" && (f.Direct.Error == "" || !hasReported) {
+		f.Hosts[s.Self] = f.Direct
+	}
+	return f
+}
+
+func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f backupage.Facts, err error) {
+	f = backupage.Facts{Now: time.Now(), Hosts: map[joiner.ID]backupage.Report{}}
+	if f.Timeline, err = backup.ReadTimeline(ctx, o.Store, s.Cluster.ID); err != nil {
+		return f, err
+	}
+	if f.History, err = backup.ReadHistory(ctx, o.Store); err != nil {
+		return f, err
+	}
+	infos, err := hostinfo.ReadAll(ctx, o.Store)
+	for _, m := range s.Cluster.Members {
+		r := infos[m.ID].Backup
+		if r.Kind == "" {
+			f.OlderHostSaves = f.OlderHostSaves || infos[m.ID].Snapshots == hostinfo.SnapshotRecent
+			continue
+		}
+		if r.Kind == backupage.Directory && !s.Takes(m) { // its disk may be lost with it
+			r.Newest = time.Time{}
+		}
+		f.Hosts[m.ID] = r
+	}
+	return f, err
+}
+
+// inspectFromOutside reads the bucket that this machine knows, unless the hosts upload elsewhere.
+func (o Observer) inspectFromOutside(ctx context.Context, f backupage.Facts) (none backupage.Report) {
+	to := o.Settings.SnapshotsTo
+	to.Encrypted = true // an operator's machine has no recipient
+	id := to.Report("").PlaceID
+	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r backupage.Report) bool { return r.PlaceID == id })
+	if id == "" || (len(f.Hosts) > 0 && !isInUse) {
+		return none
+	}
+	r := o.Inspect(ctx, to, f.Timeline)
+	if !isInUse && r.Newest.IsZero() { // no host has reported, so this may be the wrong place
+		return none
+	}
+	return r
+}
+
+// Inspect reads a destination. It returns the zero value for a directory that this user may not read.
+func (o Observer) Inspect(ctx context.Context, to backup.Destination, t catalog.Timeline) backupage.Report {
+	r := to.Report(o.Settings.SnapshotDir())
+	r.Scheduled = !o.Settings.Snapshots.TimerEnabled.IsZero()
+	if r.Kind == backupage.Program {
+		return r
+	}
+	switch found, err := o.newestInTime(ctx, to, t); {
+	case r.Kind == backupage.Directory && errors.Is(err, fs.ErrPermission):
+		return backupage.Report{}
+	case err != nil:
+		r.Error = format.OneLine(err)
+	case found.Name != "":
+		r.Newest, r.Timeline, r.LacksSignature = found.Time, t.ID, found.LacksSignature
+	}
+	return r
+}
+
+// newestInTime reads in a goroutine, because a context cannot interrupt a network file system that hangs. It returns
+// shortly before ctx expires, so that the caller can still use the hosts' reports.
+func (o Observer) newestInTime(ctx context.Context, to backup.Destination, t catalog.Timeline) (backup.Found, error) {
+	timeout := o.Timeout
+	if deadline, limited := ctx.Deadline(); limited {
+		timeout = min(timeout, time.Until(deadline)*9/10)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var found backup.Found
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		found, err = o.newest(ctx, to, t)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return found, err
+	case <-ctx.Done():
+		return backup.Found{}, errors.New("it did not answer in time")
+	}
+}
+
+func (o Observer) newest(ctx context.Context, to backup.Destination, t catalog.Timeline) (none backup.Found, err error) {
+	if _, err := to.Location(); err != nil {
+		return none, err
+	}
+	store, err := backup.OpenStore(cmp.Or(to.URL(), o.Settings.SnapshotDir()), o.Settings.Bucket)
+	if err != nil {
+		return none, err
+	}
+	return backup.Newest(ctx, store, o.Settings.CAs.RolloutKeys(), t, time.Now())
+}

@@ -1,0 +1,170 @@
+// Package backupage decides how old the backup of a cluster is. That is the age of the newest snapshot of the cluster's
+// current timeline that is at today's destination. The rules are pure functions of what the hosts find there.
+package backupage
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	// Limit is the age above which a backup is too old. It allows the daily timer to miss one run.
+	Limit = 52 * time.Hour
+	// MaxClockSkew is how far in the future a snapshot may be. A later one would hide the end of the backups until its date.
+	MaxClockSkew = time.Hour
+)
+
+// Kind is a kind of destination. It is empty if the destination is unknown.
+type Kind string
+
+// The kinds. If there are several destinations, the last one in this list counts.
+const (
+	Directory Kind = "directory"
+	Program   Kind = "program" // the hook of --run
+	Bucket    Kind = "bucket"
+)
+
+func (k Kind) rank() int { return slices.Index([]Kind{Directory, Program, Bucket}, k) }
+
+// IsUpload reports whether snapshots leave the directory in which they are saved.
+func (k Kind) IsUpload() bool { return k == Program || k == Bucket }
+
+// Report is what a host finds at its destination. It is stored in the host info, for those who cannot read that destination.
+type Report struct {
+	Kind Kind `json:"kind"`
+	// Place is a path, or the name of a bucket. PlaceID is a digest of the bucket's URL, which may contain the token.
+	Place   string `json:"place"`
+	PlaceID string `json:"place_id,omitempty"`
+	// Newest and Timeline are zero if the host has found no snapshot.
+	Newest   time.Time          `json:"newest,omitzero"`
+	Timeline catalog.TimelineID `json:"timeline,omitempty"`
+	// LacksSignature means that one of the host's secrets has not signed that snapshot, as during a rotation.
+	LacksSignature bool   `json:"-"`
+	Error          string `json:"error,omitempty"` // why the destination cannot be read
+
+	Scheduled      bool `json:"scheduled,omitempty"` // the timer is enabled
+	Encrypts       bool `json:"encrypts,omitempty"`
+	DeclinesBucket bool `json:"declines_bucket,omitempty"` // --snapshot-bucket=no
+}
+
+// History says how the data has been backed up before, so that a host without those settings is noticed. It survives a
+// restore, because the hosts of a restored cluster are the most likely to lack them.
+//
+// It is a stored format. It is not signed, so it names no destination and no key.
+type History struct {
+	Upload    Kind `json:"upload,omitempty"`
+	Encrypted bool `json:"encrypted,omitempty"`
+	// ProgramRan is when a Program last succeeded, with a snapshot of this Timeline. Its destination cannot be read.
+	ProgramRan time.Time          `json:"program_ran,omitzero"`
+	Timeline   catalog.TimelineID `json:"timeline,omitempty"`
+}
+
+// Facts is the input of the rules. The zero value means that nothing is known.
+type Facts struct {
+	Now      time.Time
+	Timeline catalog.Timeline
+	History  History
+	// Direct is what this machine has just found. It is zero if the machine knows no destination.
+	Direct Report
+	// Hosts are the last reports of the members' hosts. Older releases publish none.
+	Hosts map[joiner.ID]Report
+	// OlderHostSaves means that a host without a report has a recent snapshot in its directory.
+	OlderHostSaves bool
+}
+
+// Backup is the newest snapshot at the destination of a cluster. Its Kind is empty if that cannot be determined.
+type Backup struct {
+	Kind   Kind
+	Place  string    // empty if no host has that destination any more
+	Newest time.Time // zero if none was found
+	Direct bool      // this machine has read the destination itself
+	Error  string    // why the destination cannot be read
+}
+
+// IsOverdue reports whether the backup is known to be missing or too old.
+func (b Backup) IsOverdue(now time.Time) bool { return b.Kind != "" && now.Sub(b.Newest) > Limit }
+
+// Backup returns the backup of the cluster. A report that is no longer updated does little harm, because its snapshot ages.
+func (f Facts) Backup() Backup {
+	best := f.backupIn(f.Direct)
+	best.Direct = f.Direct.Error == "" && f.Direct.Kind != Program
+	if best.Direct && best.Kind == Bucket {
+		return best
+	}
+	for _, member := range slices.Sorted(maps.Keys(f.Hosts)) {
+		b := f.backupIn(f.Hosts[member])
+		if cmp.Or(b.Kind.rank()-best.Kind.rank(), b.Newest.Compare(best.Newest)) > 0 {
+			best = b
+		}
+	}
+	if f.UploadsHaveEnded() {
+		return f.backupIn(Report{Kind: f.History.Upload})
+	}
+	if best.Kind == Directory && best.IsOverdue(f.Now) && f.OlderHostSaves {
+		return Backup{}
+	}
+	return best
+}
+
+func (f Facts) backupIn(r Report) Backup {
+	return Backup{Kind: r.Kind, Place: r.Place, Newest: f.NewestIn(r), Error: r.Error}
+}
+
+// NewestIn returns the time of the newest snapshot at the destination of a report, or zero if there is none that counts.
+func (f Facts) NewestIn(r Report) time.Time {
+	if r.Kind == Program {
+		r.Newest, r.Timeline = f.History.ProgramRan, f.History.Timeline
+	}
+	if r.Timeline != f.Timeline.ID || r.Newest.Sub(f.Now) > MaxClockSkew {
+		return time.Time{}
+	}
+	return r.Newest
+}
+
+// LacksUpload reports whether a host has lost the destination that the cluster has had. A program does not replace a
+// bucket, because it may only compress the file.
+func (h History) LacksUpload(r Report) bool {
+	isDeclined := h.Upload == Bucket && r.DeclinesBucket
+	return r.Kind != "" && r.Kind.rank() < h.Upload.rank() && !isDeclined
+}
+
+// After returns the history after a host has saved a snapshot, and has delivered it to its destination.
+func (h History) After(r Report, timeline catalog.TimelineID, now time.Time) History {
+	h.Encrypted = h.Encrypted || r.Encrypts
+	if r.Kind.IsUpload() && !h.LacksUpload(r) {
+		h.Upload = r.Kind
+	}
+	if r.Kind == Program {
+		h.ProgramRan, h.Timeline = now, timeline
+	}
+	return h
+}
+
+// UploadsHaveEnded reports whether all hosts have lost the destination that the cluster has had.
+func (f Facts) UploadsHaveEnded() bool {
+	for _, r := range f.Hosts {
+		if !f.History.LacksUpload(r) {
+			return false
+		}
+	}
+	return len(f.Hosts) > 0
+}
+
+// Saver returns the member whose host saves a missing snapshot, or 0. Of the healthy members that have the timer, it is one
+// with the best kind of destination, and preferably the leader. All hosts get the same result, so they need no lock.
+func (f Facts) Saver(leader joiner.ID, healthy []joiner.ID) (saver joiner.ID) {
+	if _, hasReported := f.Hosts[leader]; !hasReported { // it is new, or has an older release, in which the leader always saves
+		return leader
+	}
+	for _, member := range slices.Concat([]joiner.ID{leader}, slices.Sorted(slices.Values(healthy))) {
+		if r := f.Hosts[member]; r.Scheduled && r.Kind.rank() > f.Hosts[saver].Kind.rank() {
+			saver = member
+		}
+	}
+	return saver
+}

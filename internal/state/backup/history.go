@@ -1,0 +1,50 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// HistoryKey is the etcd key of the backupage.History.
+const HistoryKey = "_elastic-etcd/backup"
+
+// ReadHistory returns the zero value if the key is missing or damaged.
+func ReadHistory(ctx context.Context, store etcdapi.Store) (backupage.History, error) {
+	key, err := store.Get(ctx, HistoryKey)
+	return parseHistory(key.Value), err
+}
+
+func parseHistory(value []byte) (h backupage.History) {
+	if json.Unmarshal(value, &h) != nil {
+		return backupage.History{}
+	}
+	return h
+}
+
+// UpdateHistory records that a snapshot has reached a destination. It writes only if that changes the history.
+func UpdateHistory(ctx context.Context, store etcdapi.Store, cluster joiner.ID, to Destination, now time.Time) error {
+	timeline, err := ReadTimeline(ctx, store, cluster)
+	if err != nil {
+		return err
+	}
+	for range 3 {
+		key, err := store.Get(ctx, HistoryKey)
+		before := parseHistory(key.Value)
+		after := before.After(to.Report(""), timeline.ID, now)
+		if err != nil || after == before {
+			return err
+		}
+		key.Value, _ = json.Marshal(after) // cannot fail: its time was parsed or is current
+		revision, err := store.PutIf(ctx, key)
+		if err != nil || revision != 0 {
+			return err
+		}
+	}
+	return fmt.Errorf("another client keeps changing %s", HistoryKey)
+}

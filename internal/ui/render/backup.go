@@ -1,0 +1,95 @@
+package render
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/sttts/elastic-etcd/internal/rules/backupage"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// BackupText says how old a backup is, and where it is.
+func BackupText(b backupage.Backup, now time.Time) string {
+	where := "in " + BackupPlace(b.Kind, b.Place)
+	if b.Kind == backupage.Program {
+		where = "passed to " + BackupPlace(b.Kind, b.Place)
+	}
+	switch {
+	case !b.Newest.IsZero():
+		return fmt.Sprintf("the newest snapshot %s is %s old", where, roughAge(now.Sub(b.Newest)))
+	case b.Error != "":
+		return fmt.Sprintf("%s cannot be read: %s", BackupPlace(b.Kind, b.Place), b.Error)
+	case b.Place == "":
+		return fmt.Sprintf("no host is configured with the cluster's %s any more", b.Kind)
+	}
+	return "no snapshot of the current data " + where
+}
+
+// BackupPlace names a destination.
+func BackupPlace(kind backupage.Kind, place string) string {
+	if place == "" {
+		return "the " + string(kind)
+	}
+	return fmt.Sprintf("the %s %s", kind, place)
+}
+
+func roughAge(age time.Duration) string {
+	switch {
+	case age < 2*time.Hour:
+		return format.Count(int(max(age, 0)/time.Minute), "minute", "minutes")
+	case age < 3*day:
+		return fmt.Sprintf("%d hours", age/time.Hour)
+	}
+	return fmt.Sprintf("%d days", age/day)
+}
+
+func backupLine(b backupage.Backup, now time.Time) string {
+	switch {
+	case b.Kind == "":
+		return ""
+	case b.IsOverdue(now) && !b.Newest.IsZero():
+		return "backup: OVERDUE, " + BackupText(b, now)
+	}
+	return "backup: " + BackupText(b, now)
+}
+
+type backupJSON struct {
+	Kind    backupage.Kind `json:"kind"`
+	Place   *string        `json:"place"`
+	Newest  *time.Time     `json:"newest"`
+	Age     *int64         `json:"age_seconds"`
+	MaxAge  int64          `json:"max_age_seconds"`
+	Overdue bool           `json:"overdue"`
+	Direct  bool           `json:"direct"`
+	Error   *string        `json:"error"`
+}
+
+func newBackupJSON(b backupage.Backup, now time.Time) *backupJSON {
+	if b.Kind == "" {
+		return nil
+	}
+	doc := &backupJSON{
+		Kind: b.Kind, Place: format.OrNull(b.Place), MaxAge: int64(backupage.Limit.Seconds()),
+		Overdue: b.IsOverdue(now), Direct: b.Direct, Error: format.OrNull(b.Error),
+	}
+	if !b.Newest.IsZero() {
+		age := max(0, int64(now.Sub(b.Newest).Seconds()))
+		doc.Newest, doc.Age = &b.Newest, &age
+	}
+	return doc
+}
+
+// BackupMetrics returns a timestamp instead of an age, so that the backup ages even if the metrics are no longer written.
+func BackupMetrics(cluster joiner.ID, b backupage.Backup) []prometheus.Collector {
+	if b.Kind == "" {
+		return nil
+	}
+	labels := prometheus.Labels{"cluster_id": cluster.String()}
+	return []prometheus.Collector{
+		gauge("backup_timestamp_seconds", "Time of the newest snapshot at the cluster's destination. 0 if none is found.", labels, max(0, seconds(b.Newest))),
+		gauge("backup_max_age_seconds", "Age above which that snapshot is too old.", labels, backupage.Limit.Seconds()),
+	}
+}
