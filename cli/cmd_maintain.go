@@ -46,7 +46,7 @@ const maintainDescription = `elastic-etcd-maintain.timer runs this command once 
 - Defragment this host's member if much of its database is unused. Only one member is
   defragmented at a time, and a leader transfers leadership first. --defrag=now ignores the
   thresholds and --defrag-hours, but all safety checks still apply.
-- Save the cluster's first snapshot, on the leader's host, if the snapshot timer is enabled.
+- Save a snapshot if the destination has none, on one host whose snapshot timer is enabled.
 - Release Patroni's election after a restore or a recovery, once all its nodes have reported.
 - Restart an etcd that had to start at a different address, once its own address is back.
 - Carry out this host's part of a rolling operation, such as restart --all. maintain keeps
