@@ -13,6 +13,20 @@ terraform {
 variable "region" { type = string }
 variable "bucket" { type = string }
 
+variable "discovery_urls" {
+  description = "The URLs of the tokens in this bucket, once elastic-etcd discovery new has printed them"
+  type        = set(string)
+  default     = []
+  validation {
+    condition     = alltrue([for url in var.discovery_urls : can(regex("^s3://[a-z0-9.-]+/[\\w./-]+/\\d+-[\\w-]+\\?region=[a-z0-9-]+$", url))])
+    error_message = "Each URL must have the form s3://BUCKET/PREFIX/TOKEN?region=REGION."
+  }
+}
+
+locals {
+  tokens = [for url in var.discovery_urls : regex("^s3://[^/]+/([^?]+)", url)[0]]
+}
+
 provider "aws" { region = var.region }
 
 resource "aws_s3_bucket" "etcd" {
@@ -43,6 +57,18 @@ resource "aws_s3_bucket_lifecycle_configuration" "etcd" {
     filter {}
     noncurrent_version_expiration { noncurrent_days = 30 }
     abort_incomplete_multipart_upload { days_after_initiation = 1 }
+  }
+
+  # Hosts overwrite the heartbeat and the frequent snapshots every minute. A filter has no wildcards, so it must name the
+  # token. Where two rules match, S3 applies the shorter time.
+  dynamic "rule" {
+    for_each = flatten([for token in local.tokens : ["${token}/cluster.json", "${token}/snapshots/frequent/"]])
+    content {
+      id     = rule.value
+      status = "Enabled"
+      filter { prefix = rule.value }
+      noncurrent_version_expiration { noncurrent_days = 1 }
+    }
   }
 }
 

@@ -16,7 +16,7 @@ locals {
 provider "aws" { region = local.token.region }
 
 # Hosts with another token would bootstrap an empty cluster, and the instance refresh would then terminate the members of
-# this one. So such a change, and "tofu destroy", fail until you run: tofu state rm terraform_data.token
+# this one. So such a change fails until you run: tofu state rm terraform_data.token
 resource "terraform_data" "token" {
   triggers_replace = [local.token.bucket, local.token.prefix]
   lifecycle { prevent_destroy = true }
@@ -33,6 +33,7 @@ resource "aws_launch_template" "host" {
   name                   = var.name
   image_id               = var.ami
   instance_type          = var.instance_type
+  key_name               = var.ssh_key_name
   vpc_security_group_ids = [aws_security_group.host.id]
   iam_instance_profile { arn = aws_iam_instance_profile.host.arn }
   metadata_options {
@@ -100,7 +101,7 @@ resource "aws_autoscaling_group" "etcd" {
     }
   }
 
-  # Hosts may wait for a restore. After a timeout, OpenTofu would taint a new group, and replace it at the next run.
+  # Hosts may wait for a restore. After a timeout, OpenTofu would taint a new group.
   wait_for_capacity_timeout = "0"
 
   tag {
@@ -109,5 +110,8 @@ resource "aws_autoscaling_group" "etcd" {
     propagate_at_launch = true
   }
 
-  depends_on = [aws_iam_role_policy.bucket, aws_iam_role_policy.boot, aws_lb_listener.etcd]
+  # OpenTofu replaces the group if its name or its hook changes, or if it is tainted. That would terminate all members at once.
+  lifecycle { prevent_destroy = true }
+
+  depends_on = [aws_iam_role_policy.bucket, aws_iam_role_policy.boot, aws_iam_role_policy.kms, aws_lb_listener.etcd]
 }

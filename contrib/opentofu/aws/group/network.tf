@@ -14,6 +14,16 @@ resource "aws_security_group" "host" {
     cidr_blocks = var.operator_networks
   }
   dynamic "ingress" {
+    for_each = var.ssh_key_name == null ? [] : [22]
+    content {
+      description = "SSH"
+      protocol    = "tcp"
+      from_port   = ingress.value
+      to_port     = ingress.value
+      cidr_blocks = var.operator_networks
+    }
+  }
+  dynamic "ingress" {
     for_each = { clients = 2379, "health check" = 2381 }
     content {
       description     = ingress.key

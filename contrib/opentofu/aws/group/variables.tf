@@ -51,6 +51,22 @@ variable "operator_networks" {
   type        = list(string)
 }
 
+variable "ssh_key_name" {
+  description = "The name of an EC2 key pair, with which you log in as admin from operator_networks. Without it, nobody can log in."
+  type        = string
+  default     = null
+}
+
+variable "kms_keys" {
+  description = "The ARNs of your own KMS keys, if one is the bucket's default key or encrypts the secret's parameter"
+  type        = list(string)
+  default     = []
+  validation {
+    condition     = alltrue([for key in var.kms_keys : can(regex("^arn:[a-z-]+:kms:[a-z0-9-]+:\\d+:key/[\\w-]+$", key))])
+    error_message = "Give the ARN of each key. An ID or an alias grants nothing in a policy."
+  }
+}
+
 variable "hosts" {
   description = "The number of hosts: at least the size of the token, or 0"
   type        = number

@@ -36,7 +36,8 @@ func TestBucketPolicy(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	role := store.RoleEnv(t, repo.Template(t, "contrib/opentofu/aws/group/bucket-policy.json.tftpl", map[string]string{"bucket": minio.Bucket, "prefix": token.Prefix}))
+	role := store.RoleEnv(t, repo.Template(t, "contrib/opentofu/aws/group/bucket-policy.json.tftpl",
+		map[string]string{"partition": "aws", "bucket": minio.Bucket, "prefix": token.Prefix}))
 	waitForObject := func(name string) {
 		g.waitFor(name, func() error {
 			_, err := store.Root.StatObject(t.Context(), minio.Bucket, token.Prefix+"/"+name, s3.StatObjectOptions{})
