@@ -79,7 +79,7 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 		return run.Run(ctx, h, unit)
 	})
 	if !connected && run.Last != nil { // an ordinary snapshot needs fewer settings to be right
-		return errors.Join(cmd.term.withTextOrJSON(save.run)(ctx, c), err)
+		return errors.Join(err, cmd.term.withTextOrJSON(save.run)(ctx, c))
 	}
 	return err
 }

@@ -110,6 +110,9 @@ func TestSnapshotsBesideToken(t *testing.T) {
 	if m.Origin != m.Cluster || !m.Quorum || len(written) < 3 {
 		t.Fatalf("after %d writes: %+v", len(written), m)
 	}
+	for len(written) > 3 { // a slow host has also uploaded while it waited
+		<-written
+	}
 	if got := []string{<-written, <-written, <-written}; !slices.Equal(got, []string{m.Name, m.Name + ".json", buckettoken.MarkerObject}) {
 		t.Errorf("the order of the writes is %q", got)
 	}

@@ -31,13 +31,13 @@ var scalesToZero = []struct {
 	run  func(s *bucketBackup)
 }{
 	{"store restarts and disk is unusable", func(s *bucketBackup) {
-		s.breakFirstUpload()
+		s.breakStore()
 		s.breakSnapshotDir()
 		s.powerOff(s.Hosts)
 	}},
 	{"dead member and nobody can leave", func(s *bucketBackup) {
 		s.Hosts[2].Kill()
-		s.powerOff(s.Hosts[:2], "--dead-after=1h", "--timeout=8s")
+		s.powerOff(s.Hosts[:2], "--dead-after=7.9s", "--timeout=8s")
 	}},
 	{"together", func(s *bucketBackup) { s.powerOff(s.Hosts) }},
 	{"one by one", func(s *bucketBackup) {
@@ -83,7 +83,7 @@ func TestPowerCutWhileWaiting(t *testing.T) {
 	s := newUploadingCluster(t, 3, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
 	s.breakSnapshotDir()
 	s.Hosts[2].Kill()
-	waiting := s.startPowerOff(s.Hosts[0], "--dead-after=1h")
+	waiting := s.startPowerOff(s.Hosts[0], "--dead-after=5m", "--timeout=6m")
 	keys := []string{"/w/first", "/w/second"}
 	for _, key := range keys {
 		revision := s.put(key)
@@ -131,6 +131,7 @@ func newUploadingCluster(t *testing.T, size int, version string) *bucketBackup {
 	s := newBucketBackup(t, size, version)
 	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_BUCKET="+s.url)
 	s.Bootstrap()
+	s.Want(s.run(nil, "snapshot", "save"), 0) // as in a new group. It starts the timeline
 	return s
 }
 
@@ -138,13 +139,19 @@ func (s *bucketBackup) breakSnapshotDir() {
 	s.env = append(s.env, "ELASTIC_ETCD_SNAPSHOT_DIR="+filepath.Join(s.Secret, "below-a-file"))
 }
 
-// breakFirstUpload closes all connections until a host begins another upload.
-func (s *bucketBackup) breakFirstUpload() {
-	var first atomic.Pointer[string]
+// breakStore closes all connections until no etcd runs, and one more upload has failed.
+func (s *bucketBackup) breakStore() {
+	var servers []*cluster.Process
+	for _, h := range s.Hosts {
+		servers = append(servers, h.Etcd())
+	}
+	var lastFailure atomic.Pointer[string]
 	s.server.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
 		object := r.URL.Path
-		first.CompareAndSwap(nil, &object)
-		if object == *first.Load() {
+		if !slices.ContainsFunc(servers, (*cluster.Process).Running) {
+			lastFailure.CompareAndSwap(nil, &object)
+		}
+		if last := lastFailure.Load(); last == nil || *last == object {
 			panic(http.ErrAbortHandler)
 		}
 		server.ServeHTTP(w, r)
@@ -161,13 +168,20 @@ func (s *bucketBackup) powerOff(hosts []*cluster.Host, flags ...string) {
 	for _, h := range hosts {
 		runs = append(runs, s.startPowerOff(h, flags...))
 	}
-	for i, run := range runs {
-		r := run.Wait()
-		s.Logf("%s:\n%s", hosts[i].Name, r.Stderr)
-		if strings.Contains(r.Stderr, "did not stop cleanly") {
-			s.Error("a clean stop was taken for a crash")
+	s.Lab.WaitFor("the power-off", func(context.Context) (err error) {
+		for i, run := range runs {
+			if run.Running() {
+				err = fmt.Errorf("%s is on", hosts[i].Name)
+			} else {
+				hosts[i].Kill()
+			}
 		}
-		hosts[i].Kill()
+		return err
+	})
+	for _, run := range runs {
+		if r := run.Wait(); strings.Contains(r.Stderr, "did not stop cleanly") {
+			s.Errorf("a clean stop was taken for a crash: %s", r)
+		}
 	}
 }
 

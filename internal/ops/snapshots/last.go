@@ -92,14 +92,16 @@ func (l *Last) saveFileOnce(ctx context.Context, dataDir string, c backup.Copy) 
 // stays may have acknowledged later writes. It uploads its own copy, and a restore takes the one with the highest revision.
 func (l *Last) Final(ctx context.Context, h *host.Host, stopEtcd func(context.Context) error) error {
 	member := prepareMember(ctx, h)
-	notStopped := stopEtcd(ctx)
-	if notStopped == nil {
-		notStopped = l.copyOnceStopped(ctx, h.Settings, member)
-		if !errors.Is(notStopped, datadir.ErrRunning) {
-			return notStopped
-		}
+	timeout := stopTimeout
+	stopErr := stopEtcd(ctx)
+	if stopErr != nil { // etcd may have exited by itself
+		timeout = 0
 	}
-	l.Job.Log.Warnf("etcd was not stopped, so the snapshot will lack any writes during its upload: %v", notStopped)
+	err := l.copyOnceStopped(ctx, h.Settings, member, timeout)
+	if !errors.Is(err, datadir.ErrRunning) {
+		return err
+	}
+	l.Job.Log.Warnf("etcd was not stopped, so the snapshot will lack any writes during its upload: %v", cmp.Or(stopErr, err))
 	c, err := runningCopy(h, member)
 	if err != nil {
 		return exit.NotNow(err)
@@ -108,7 +110,7 @@ func (l *Last) Final(ctx context.Context, h *host.Host, stopEtcd func(context.Co
 }
 
 // copyOnceStopped returns datadir.ErrRunning if etcd does not stop in time.
-func (l *Last) copyOnceStopped(ctx context.Context, s settings.Settings, member backup.Member) error {
+func (l *Last) copyOnceStopped(ctx context.Context, s settings.Settings, member backup.Member, timeout time.Duration) error {
 	for start := time.Now(); ; sleep.For(ctx, 20*time.Millisecond) {
 		err := member.WhileStopped(func(c backup.Copy) error {
 			if spares, _ := datadir.Spares(s.Policy.DataDir, s.Policy.WALDir); len(spares) > 0 {
@@ -117,7 +119,7 @@ func (l *Last) copyOnceStopped(ctx context.Context, s settings.Settings, member 
 			}
 			return l.deliver(ctx, s, c)
 		})
-		mayWait := ctx.Err() == nil && time.Since(start) < stopTimeout
+		mayWait := ctx.Err() == nil && time.Since(start) < timeout
 		if !errors.Is(err, datadir.ErrRunning) || !mayWait {
 			return err
 		}
