@@ -1,113 +1,183 @@
 package bucket
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
+	"sync"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/ssocreds"
+	"golang.org/x/sys/unix"
 
+	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // DefaultCredentialsFile has the keys of a host, in the format of ~/.aws/credentials. They are kept apart from the other
 // settings, which etcd inherits.
 const DefaultCredentialsFile = "/etc/elastic-etcd/bucket-credentials"
 
-// metadataTimeout is short because the metadata address is silent on a machine outside a cloud.
-const metadataTimeout = 2 * time.Second
-
-var errNoKeys = errors.New("no keys for the bucket")
-
-// Config says how to log in to a store.
+// Config says how to log in to a store. The AWS SDK interprets the variables and the files.
 type Config struct {
 	Env  environ.Vars
 	Root string // the directory that contains /etc, or "" for /
 }
 
-// Files returns the files that a Store may read.
+// Files returns the files that a Store may read, if it WorksInSandbox.
 func (c Config) Files() []string {
-	return append(c.credentialsFiles(), c.Env.Get("AWS_CA_BUNDLE"), c.Env.Get("AWS_WEB_IDENTITY_TOKEN_FILE"))
-}
-
-func (c Config) credentialsFiles() []string {
-	if named := c.Env.Get("AWS_SHARED_CREDENTIALS_FILE"); named != "" {
-		return []string{named}
+	shared := c.sharedFiles()
+	files := []string{c.hostFile(), shared.credentials, shared.config}
+	for _, name := range []string{"AWS_CA_BUNDLE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"} {
+		files = append(files, c.Env.Get(name))
 	}
-	files := []string{filepath.Join("/", c.Root, DefaultCredentialsFile)}
-	if home := c.Env.Get("HOME"); home != "" {
-		files = append(files, filepath.Join(home, ".aws", "credentials"), filepath.Join(home, ".aws", "config"))
+	for p := c.profile(shared); p != nil; p = p.Source {
+		files = append(files, p.CustomCABundle, p.WebIdentityTokenFile)
 	}
 	return files
 }
 
-// keyChain finds the keys in the variables, in a file, or in the instance's role. minio-go's own chain hides why it found
-// none, and then sends anonymous requests. It also ignores AWS_EC2_METADATA_DISABLED.
-type keyChain struct {
-	Config
-	current credentials.Provider
+// WorksInSandbox returns false if the login runs a program, asks at the terminal, or renews a token in the user's home.
+func (c Config) WorksInSandbox() bool {
+	if c.Env.Get("AWS_ACCESS_KEY_ID") != "" {
+		return true
+	}
+	for p := c.profile(c.sharedFiles()); p != nil; p = p.Source {
+		if cmp.Or(p.CredentialProcess, p.MFASerial, p.SSOSessionName, p.SSOStartURL, p.LoginSession) != "" {
+			return false
+		}
+	}
+	return true
 }
 
-func (k *keyChain) IsExpired() bool { return k.current == nil || k.current.IsExpired() }
+// sharedFiles are the two files in which AWS's tools look for profiles. Either may be "".
+type sharedFiles struct{ credentials, config string }
 
-func (k *keyChain) Retrieve() (credentials.Value, error) { return k.RetrieveWithCredContext(nil) }
+func (c Config) hostFile() string { return filepath.Join("/", c.Root, DefaultCredentialsFile) }
 
-func (k *keyChain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	k.current = nil
-	provider, source := k.provider()
-	if provider == nil {
-		return credentials.Value{}, fmt.Errorf("%w: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into %s", errNoKeys, k.credentialsFiles()[0])
+func (c Config) profileName() string {
+	return cmp.Or(c.Env.Get("AWS_PROFILE"), c.Env.Get("AWS_DEFAULT_PROFILE"), "default")
+}
+
+// sharedFiles ignores ~/.aws if the host's file has the profile, so that a command in root's shell logs in as the units do.
+func (c Config) sharedFiles() sharedFiles {
+	f := sharedFiles{credentials: c.hostFile()}
+	if home := c.Env.Get("HOME"); home != "" && c.profile(f) == nil {
+		f = sharedFiles{filepath.Join(home, ".aws", "credentials"), filepath.Join(home, ".aws", "config")}
 	}
-	keys, err := provider.RetrieveWithCredContext(cc)
-	if _, isFile := provider.(*credentials.FileAWSCredentials); isFile && err != nil {
-		err = withoutContent(err)
-	}
-	if err == nil && (keys.AccessKeyID == "" || keys.SecretAccessKey == "") {
-		err = errors.New("the access key or the secret key is missing")
-	}
+	return sharedFiles{cmp.Or(c.Env.Get("AWS_SHARED_CREDENTIALS_FILE"), f.credentials), cmp.Or(c.Env.Get("AWS_CONFIG_FILE"), f.config)}
+}
+
+// profile returns the selected profile, or nil if it is missing or invalid.
+func (c Config) profile(f sharedFiles) *config.SharedConfig {
+	files, release := f.open()
+	defer release()
+	p, err := config.LoadSharedConfigProfile(context.Background(), c.profileName(), func(o *config.LoadSharedConfigOptions) { *o = files })
 	if err != nil {
-		return credentials.Value{}, fmt.Errorf("%w from %s: %w", errNoKeys, source, err)
+		return nil
 	}
-	k.current = provider
-	return keys, nil
+	return &p
 }
 
-// provider returns the first source of keys that is present, and its name. It looks again each time, because a file may
-// arrive while a host waits.
-func (k *keyChain) provider() (credentials.Provider, string) {
-	if id := k.Env.Get("AWS_ACCESS_KEY_ID"); id != "" {
-		keys := credentials.Value{AccessKeyID: id, SecretAccessKey: k.Env.Get("AWS_SECRET_ACCESS_KEY"), SessionToken: k.Env.Get("AWS_SESSION_TOKEN")}
-		keys.SignerType = credentials.SignatureV4
-		return &credentials.Static{Value: keys}, "the AWS_* variables"
+// open returns the paths for the SDK. The credentials file may also have the sections of a config file, so that a host needs only one.
+func (f sharedFiles) open() (files config.LoadSharedConfigOptions, release func()) {
+	keys, releaseKeys := withoutBOM(f.credentials)
+	settings, releaseSettings := withoutBOM(f.config)
+	return config.LoadSharedConfigOptions{CredentialsFiles: []string{keys}, ConfigFiles: []string{settings, keys}}, func() {
+		releaseKeys()
+		releaseSettings()
 	}
-	files := k.credentialsFiles()
-	isNamed := k.Env.Get("AWS_SHARED_CREDENTIALS_FILE") != ""
-	if i := slices.IndexFunc(files, isReadable); i >= 0 || isNamed {
-		file := files[max(i, 0)]
-		return &credentials.FileAWSCredentials{Filename: file, Profile: cmp.Or(k.Env.Get("AWS_PROFILE"), "default")}, file
-	}
-	if strings.EqualFold(k.Env.Get("AWS_EC2_METADATA_DISABLED"), "true") {
-		return nil, ""
-	}
-	direct := &http.Client{Transport: &http.Transport{}, Timeout: metadataTimeout} // a proxy would answer with its own role
-	return &credentials.IAM{Client: direct, Endpoint: k.Env.Get("AWS_EC2_METADATA_SERVICE_ENDPOINT")}, "the instance's role (there is no " + files[0] + ")"
 }
 
-func isReadable(file string) bool {
-	f, err := os.Open(file)
-	return err == nil && f.Close() == nil
+// withoutBOM returns the path of a copy in memory if a file starts with a byte order mark, as editors on Windows write it.
+// The SDK would skip the first section, and it accepts only paths.
+func withoutBOM(file string) (path string, release func()) {
+	content, _ := boundedfile.Read(file) // the SDK takes an unreadable file for an empty one
+	content, hasBOM := bytes.CutPrefix(content, []byte("\ufeff"))
+	if !hasBOM {
+		return file, func() {}
+	}
+	fd, err := unix.MemfdCreate("profiles", unix.MFD_CLOEXEC)
+	if err != nil {
+		return file, func() {}
+	}
+	_, _ = unix.Write(fd, content) // after a failure, the keys are reported as missing
+	return fmt.Sprintf("/proc/self/fd/%d", fd), func() { _ = unix.Close(fd) }
 }
 
-// withoutContent replaces an error of the parser, because that quotes the line, which may be a key.
-func withoutContent(err error) error {
-	if _, isOfFile := errors.AsType[*os.PathError](err); isOfFile {
-		return err
+var exporting sync.Mutex
+
+// export makes the AWS_* variables of this process equal to those of c, until restore is called. The SDK can read them only
+// from there, but c also has those of the host's configuration, and may lack those of the shell on purpose. A ban on the
+// metadata service stays, unless c lifts it.
+func (c Config) export() (restore func()) {
+	const noMetadata = "AWS_EC2_METADATA_DISABLED"
+	exporting.Lock()
+	before := environ.Vars(os.Environ())
+	setAWSVariables(append(slices.Clip(c.Env), noMetadata+"="+before.Get(noMetadata)))
+	return func() {
+		setAWSVariables(before)
+		exporting.Unlock()
 	}
-	return errors.New("it must have the lines [default], aws_access_key_id = ID and aws_secret_access_key = KEY, or a login that has not expired")
+}
+
+func setAWSVariables(env environ.Vars) {
+	for _, kv := range append(os.Environ(), env...) {
+		name, _, _ := strings.Cut(kv, "=")
+		if !strings.HasPrefix(name, "AWS_") {
+			continue
+		}
+		if value := env.Get(name); value != "" {
+			_ = os.Setenv(name, value) // fails only for a NUL byte, which no variable can hold
+		} else {
+			_ = os.Unsetenv(name)
+		}
+	}
+}
+
+// askForMFACode uses the terminal, because standard input and output may carry data.
+func askForMFACode() (code string, err error) {
+	terminal, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
+	if err != nil {
+		return "", fmt.Errorf("mfa_serial needs a terminal: %w", err)
+	}
+	defer terminal.Close()
+	fmt.Fprint(terminal, "MFA code for AWS: ")
+	_, err = fmt.Fscanln(terminal, &code)
+	return code, err
+}
+
+// explainNoKeys says why a provider has returned no keys.
+func (c Config) explainNoKeys(provider aws.CredentialsProvider, err error) error {
+	cause := format.Printable(fmt.Sprintf("%.400s", strings.TrimPrefix(err.Error(), "failed to refresh cached credentials, ")))
+	switch {
+	case strings.Contains(err.Error(), "parse failed of process output"): // the SDK quotes the output, with the keys
+		cause = "the output of credential_process is not the JSON that AWS specifies"
+	case aws.IsCredentialsProvider(provider, (*ssocreds.Provider)(nil)):
+		cause += "; if the session has expired, run: aws sso login"
+	case aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)): // the end of the SDK's chain
+		return fmt.Errorf("%w: %s; the instance has no role either: %s", errNoKeys, c.whereKeysBelong(), format.Printable(innermost(err).Error()))
+	}
+	return fmt.Errorf("%w with the profile %q: %s", errNoKeys, c.profileName(), cause)
+}
+
+func (c Config) whereKeysBelong() string {
+	file := cmp.Or(c.Env.Get("AWS_SHARED_CREDENTIALS_FILE"), c.hostFile())
+	_, err := boundedfile.Read(file)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY or AWS_PROFILE, or put the keys into " + file
+	case err != nil:
+		return err.Error()
+	}
+	return fmt.Sprintf("%s has none: it must have the lines [%s], aws_access_key_id = ID and aws_secret_access_key = KEY", file, c.profileName())
 }

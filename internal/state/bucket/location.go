@@ -4,16 +4,24 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"path"
+	"regexp"
 	"strings"
-
-	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 const scheme = "s3://"
+
+var (
+	bucketName = regexp.MustCompile(`^[A-Za-z0-9][\w.:-]{1,61}[A-Za-z0-9]$`)
+	// strayParameter matches a parameter that lacks its "?", or follows a second one.
+	strayParameter = regexp.MustCompile(`(?i)^[^?]*&(endpoint|region)=|\?.*\?`)
+	// tokenBelowStray matches a token that was created below such a prefix. Its hosts must still start.
+	tokenBelowStray = regexp.MustCompile(`^[^?]*&[^?]*/\d+-[0-9a-f]{32}`)
+)
 
 // Location is a prefix in a bucket. Its URL is s3://BUCKET/PREFIX?endpoint=URL&region=REGION, where all but the bucket is
 // optional.
@@ -34,7 +42,10 @@ func Parse(text string) (Location, error) {
 	if u.User != nil {
 		return Location{}, errors.New("the URL of a bucket must not contain keys: put them into a credentials file")
 	}
-	if err := s3utils.CheckValidBucketName(u.Host); err != nil || u.Port() != "" {
+	if strayParameter.MatchString(text) && !tokenBelowStray.MatchString(text) {
+		return Location{}, errors.New(`in the URL of a bucket, "?" precedes the first parameter and "&" the second: s3://BUCKET/PREFIX?endpoint=URL&region=REGION`)
+	}
+	if isServer := u.Port() != "" || net.ParseIP(u.Host) != nil; isServer || !bucketName.MatchString(u.Host) {
 		return Location{}, errors.New("s3:// must be followed by the name of a bucket; for a store other than AWS, append ?endpoint=https://HOST:PORT")
 	}
 	query, err := url.ParseQuery(u.RawQuery)
@@ -44,8 +55,7 @@ func Parse(text string) (Location, error) {
 	if err != nil || len(query) > 0 {
 		return Location{}, errors.New("the URL of a bucket accepts only the parameters endpoint and region")
 	}
-	_, err = l.server()
-	return l, err
+	return l, checkEndpoint(l.Endpoint)
 }
 
 // WithDefaults takes the endpoint and the region from the AWS_* variables, unless the URL has them.
@@ -55,17 +65,20 @@ func (l Location) WithDefaults(env environ.Vars) Location {
 	return l
 }
 
-// server returns the URL of the store.
-func (l Location) server() (*url.URL, error) {
-	u, err := url.Parse(cmp.Or(l.Endpoint, "https://s3.amazonaws.com"))
+// checkEndpoint accepts the URL of a store, or "" for AWS.
+func checkEndpoint(endpoint string) error {
+	if endpoint == "" {
+		return nil
+	}
+	u, err := url.Parse(endpoint)
 	if err == nil {
 		isHTTP := u.Scheme == "https" || u.Scheme == "http"
 		isBare := u.User == nil && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
 		if isHTTP && isBare && u.Hostname() != "" {
-			return u, nil
+			return nil
 		}
 	}
-	return nil, errors.New("the endpoint of a bucket has the form https://HOST or https://HOST:PORT")
+	return errors.New("the endpoint of a bucket has the form https://HOST or https://HOST:PORT")
 }
 
 // Join returns the location of a name below l.

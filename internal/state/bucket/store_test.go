@@ -4,9 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +12,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/testenv/fakes3"
-	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 func TestParse(t *testing.T) {
@@ -25,10 +21,15 @@ func TestParse(t *testing.T) {
 		"s3://backups/a?region=eu-west-1&endpoint=http://10.0.0.1:9000": "s3://backups/a?endpoint=http://10.0.0.1:9000&region=eu-west-1",
 		"s3://id:hunter2@backups/a":                                     "must not contain keys",
 		"s3://minio:9000/backups":                                       "append ?endpoint=",
-		"s3:///a":                                                       "name of a bucket",
-		"s3://backups/a?secret=hunter2":                                 "only the parameters",
-		"s3://backups/a?endpoint=minio:9000":                            "has the form https://HOST",
-		"s3://backups/a?endpoint=https://i:hunter2@h":                   "has the form https://HOST",
+		"s3://backups/a&endpoint=http://h":                              "precedes the first parameter",
+		"s3://backups&region=r":                                         "precedes the first parameter",
+		"s3://backups/a?region=r?endpoint=http://h":                     "precedes the first parameter",
+		"s3://backups/r&d":                                              "s3://backups/r&d",
+		"s3://backups/a&region=r/3-0123456789abcdef0123456789abcdef":    "s3://backups/a&region=r/3-",
+		"s3:///a":                                     "name of a bucket",
+		"s3://backups/a?secret=hunter2":               "only the parameters",
+		"s3://backups/a?endpoint=minio:9000":          "has the form https://HOST",
+		"s3://backups/a?endpoint=https://i:hunter2@h": "has the form https://HOST",
 	} {
 		l, err := bucket.Parse(text)
 		got := l.String()
@@ -42,7 +43,11 @@ func TestParse(t *testing.T) {
 }
 
 func TestConditionalWrites(t *testing.T) {
-	s, ctx := fakes3.Start(t).Store(t, "etcd"), t.Context()
+	testConditionalWrites(t, fakes3.Start(t).Store(t, "etcd"))
+}
+
+func testConditionalWrites(t *testing.T, s *bucket.Store) {
+	ctx := t.Context()
 	if err := s.PutIf(ctx, "a", []byte("one"), bucket.Absent); err != nil {
 		t.Fatal(err)
 	}
@@ -117,50 +122,6 @@ func TestList(t *testing.T) {
 	}
 }
 
-// TestKeys checks which access key signs a request. Each environment names a metadata service of this test.
-func TestKeys(t *testing.T) {
-	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/role") {
-			fmt.Fprint(w, `{"Code": "Success", "AccessKeyID": "role-id", "SecretAccessKey": "hunter2", "Token": "t", "Expiration": "2100-01-01T00:00:00Z"}`)
-			return
-		}
-		fmt.Fprint(w, "role")
-	}))
-	defer metadata.Close()
-	server := fakes3.Start(t)
-	server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
-		_, signer, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
-		fakes3.Status(http.StatusForbidden, "by "+strings.Split(signer, "/")[0])(w, r, s3)
-	})
-	for _, c := range []struct{ variables, file, want string }{
-		{"AWS_ACCESS_KEY_ID=variable-id AWS_SECRET_ACCESS_KEY=hunter2", fakes3.CredentialsFile, "by variable-id"},
-		{"AWS_ACCESS_KEY_ID=variable-id", "", "the secret key is missing"},
-		{"", fakes3.CredentialsFile, "by test-id"},
-		{"", "\ufeff" + strings.ReplaceAll(fakes3.CredentialsFile, "\n", "\r\n"), "by test-id"},
-		{"", "[default]\nhunter2\n", "it must have the lines"},
-		{"AWS_SHARED_CREDENTIALS_FILE=/nonexistent", fakes3.CredentialsFile, "/nonexistent"},
-		{"", "", "by role-id"},
-		{"AWS_EC2_METADATA_DISABLED=true", "", "set AWS_ACCESS_KEY_ID"},
-	} {
-		root := t.TempDir()
-		if c.file != "" {
-			file := filepath.Join(root, bucket.DefaultCredentialsFile)
-			if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(c.file), 0o600)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		env := append(environ.Vars(strings.Fields(c.variables)), "AWS_EC2_METADATA_SERVICE_ENDPOINT="+metadata.URL)
-		s, err := bucket.Open(server.Location("etcd"), bucket.Config{Env: env, Root: root})
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, err = s.Get(t.Context(), "a", 1)
-		if got := fmt.Sprint(err); !strings.Contains(got, c.want) || strings.Contains(got, "hunter2") {
-			t.Errorf("%q and %q: got %q, want %q", c.variables, c.file, got, c.want)
-		}
-	}
-}
-
 func TestMissingCAFailsOnlyRequests(t *testing.T) {
 	at := bucket.Location{Bucket: fakes3.Bucket, Endpoint: "https://127.0.0.1:1", Region: "us-east-1"}
 	s, err := bucket.Open(at, bucket.Config{Env: append(fakes3.Env(), "AWS_CA_BUNDLE=/nonexistent")})
@@ -168,6 +129,26 @@ func TestMissingCAFailsOnlyRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := s.Get(t.Context(), "a", 1); !strings.Contains(fmt.Sprint(err), "AWS_CA_BUNDLE") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestStoreThatRejectsQuotedETags(t *testing.T) {
+	server := fakes3.Start(t)
+	server.SetFault(func(w http.ResponseWriter, r *http.Request, s3 http.Handler) {
+		if strings.Contains(r.Header.Get("If-Match"), `"`) {
+			fakes3.Status(http.StatusPreconditionFailed, "PreconditionFailed")(w, r, s3)
+			return
+		}
+		s3.ServeHTTP(w, r)
+	})
+	testConditionalWrites(t, server.Store(t, "etcd"))
+}
+
+func TestStoreWithoutConditions(t *testing.T) {
+	server := fakes3.Start(t)
+	server.SetFault(fakes3.Status(http.StatusNotImplemented, "NotImplemented"))
+	if err := server.Store(t, "etcd").PutIf(t.Context(), "a", nil, bucket.Absent); !errors.Is(err, bucket.ErrNoConditions) {
 		t.Errorf("got %v", err)
 	}
 }

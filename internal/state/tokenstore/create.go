@@ -69,7 +69,7 @@ func race(ctx context.Context, store *bucket.Store, old bucket.Version, firstCou
 	switch {
 	case winner >= 0:
 		return stored.Version, nil
-	case failure == nil || bucket.IsNotImplemented(failure):
+	case failure == nil || errors.Is(failure, bucket.ErrNoConditions):
 		return old, fmt.Errorf("none of %d concurrent writes succeeded: %w", racers, ErrUnsafeStore)
 	}
 	return old, failure

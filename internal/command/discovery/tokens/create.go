@@ -171,11 +171,17 @@ func createInBucket(ctx context.Context, r Request, env environ.Vars) (string, e
 	if err != nil {
 		return "", exit.Usagef("--server: %w", err)
 	}
-	parent, err := bucket.Open(at.WithDefaults(env), bucket.Config{Env: env})
+	if r.TLS.CA != "" {
+		env = append(environ.Vars{"AWS_CA_BUNDLE=" + r.TLS.CA}, env...)
+	}
+	parent, err := bucket.Open(at, bucket.Config{Env: env})
 	if err != nil {
 		return "", exit.Usagef("--server: %w", err)
 	}
 	token, err := tokenstore.Create(ctx, parent, r.Size)
+	if err == nil {
+		token, err = parent.Resolve(ctx, token)
+	}
 	switch {
 	case errors.Is(err, tokenstore.ErrUnsafeStore):
 		return "", exit.Refused(errors.New(logging.WithHint(err.Error(), "use a store that does (docs/discovery.md lists some), "+

@@ -1,0 +1,55 @@
+package bucket
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+)
+
+// Version is the ETag of an object, without quotes. Equal content has an equal version, so an object that changes by
+// compare-and-swap needs a counter.
+type Version string
+
+// Absent is the version of an object that does not exist.
+const Absent Version = ""
+
+func versionOf(etag *string) Version { return Version(strings.Trim(aws.ToString(etag), `"`)) }
+
+// condition holds the headers of a conditional write.
+type condition struct{ ifMatch, ifNoneMatch *string }
+
+// writeIf calls write with the condition that an object has the version old, or with none if old is nil.
+func (s *Store) writeIf(ctx context.Context, name string, old *Version, write func(condition) error) (err error) {
+	switch {
+	case old == nil:
+		return write(condition{})
+	case *old == Absent:
+		err = write(condition{ifNoneMatch: new("*")})
+	default:
+		err = write(condition{ifMatch: new(`"` + string(*old) + `"`)})
+		// HTTP requires the quotes, but Ceph takes them for a part of the ETag. Another store might ignore a header without
+		// them, so only a store that has rejected the right version gets one.
+		if answerOf(err).status == http.StatusPreconditionFailed && s.hasVersion(ctx, name, *old) {
+			err = write(condition{ifMatch: new(string(*old))})
+		}
+	}
+	switch answer := answerOf(err); {
+	case answer.status == http.StatusPreconditionFailed, answer.status == http.StatusConflict, answer.code == noSuchKey:
+		return ErrConflict
+	case answer.status == http.StatusNotImplemented, answer.code == "NotImplemented":
+		return ErrNoConditions
+	}
+	return err
+}
+
+func (s *Store) hasVersion(ctx context.Context, name string, v Version) bool {
+	var head *s3.HeadObjectOutput
+	err := s.session.doSmall(ctx, func(ctx context.Context, c *s3.Client) (err error) {
+		head, err = c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.at.Bucket, Key: s.key(name)})
+		return err
+	})
+	return err == nil && versionOf(head.ETag) == v
+}

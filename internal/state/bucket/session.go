@@ -1,0 +1,232 @@
+package bucket
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/logging"
+
+	"github.com/sttts/elastic-etcd/certfile"
+)
+
+const (
+	attempts = 3
+	// loginTimeout leaves time to answer a prompt.
+	loginTimeout = time.Minute
+	// fallbackRegion signs requests until the store names the bucket's region.
+	fallbackRegion = "us-east-1"
+	// maxErrorSize and maxReplySize limit the XML that the SDK reads into memory.
+	maxErrorSize, maxReplySize = 64 << 10, 16 << 20
+)
+
+var (
+	regionName       = regexp.MustCompile(`^[\w-]{1,63}$`)
+	regionInEndpoint = regexp.MustCompile(`\b([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:vpce\.)?amazonaws\.com`)
+)
+
+// session configures the SDK's client at the first request, because a member must start without the bucket. It does so again
+// after a failed login, because a file with keys may arrive or change while a host waits.
+type session struct {
+	at     Location
+	config Config
+	region atomic.Pointer[string] // of the bucket, once the store has named it
+
+	mutex  sync.Mutex
+	client *s3.Client
+}
+
+// login returns a client that has keys. It is a step of its own, because it may take longer than a request may.
+func (s *session) login(ctx context.Context) (*s3.Client, error) {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	client, err := s.configuredClient(ctx)
+	if err != nil {
+		return nil, err
+	}
+	provider := client.Options().Credentials
+	_, err = provider.Retrieve(ctx)
+	switch {
+	case err == nil:
+		return client, nil
+	case ctx.Err() != nil: // the SDK goes on, and keeps the keys for the next request
+		return nil, fmt.Errorf("%v yet: %w", errNoKeys, context.Cause(ctx))
+	}
+	s.logout()
+	return nil, s.config.explainNoKeys(provider, err)
+}
+
+func (s *session) logout() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.client = nil
+}
+
+func (s *session) configuredClient(ctx context.Context) (_ *s3.Client, err error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.client == nil {
+		if s.client, err = s.newClient(ctx); err != nil {
+			return nil, fmt.Errorf("%w: %w", errSettings, err)
+		}
+	}
+	return s.client, nil
+}
+
+func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
+	env := s.config.Env
+	if env.Get("AWS_ACCESS_KEY_ID") != "" && env.Get("AWS_SECRET_ACCESS_KEY") == "" {
+		return nil, errors.New("AWS_ACCESS_KEY_ID is set, but the secret key is missing: set AWS_SECRET_ACCESS_KEY")
+	}
+	if file := env.Get("AWS_CA_BUNDLE"); file != "" {
+		if err := certfile.AddCAs(x509.NewCertPool(), file); err != nil { // the SDK's error names neither the variable nor the file
+			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
+		}
+	}
+	files, release := s.config.sharedFiles().open()
+	defer release()
+	restore := s.config.export()
+	defer restore()
+	loaded, err := config.LoadDefaultConfig(ctx,
+		config.WithSharedCredentialsFiles(files.CredentialsFiles),
+		config.WithSharedConfigFiles(files.ConfigFiles),
+		config.WithDefaultRegion(cmp.Or(s.at.Region, fallbackRegion)),
+		config.WithHTTPClient(newHTTPClient(env)),
+		config.WithRetryer(newRetryer),
+		config.WithLogger(logging.Nop{}),
+		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) { o.TokenProvider = askForMFACode }),
+	)
+	if _, isMissing := errors.AsType[config.SharedConfigProfileNotExistError](err); isMissing {
+		return nil, fmt.Errorf("AWS_PROFILE: %w", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	client := s3.NewFromConfig(loaded, s.address, func(o *s3.Options) {
+		o.HTTPClient = replyChecker{o.HTTPClient, s}
+		// Many stores reject the SDK's own checksums. All know Content-MD5.
+		o.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
+		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
+		o.ContinueHeaderThresholdBytes = -1
+	})
+	return client, checkEndpoint(aws.ToString(client.Options().BaseEndpoint))
+}
+
+// address sets the endpoint and the region. Those of the URL take precedence over the variables and the profile.
+func (s *session) address(o *s3.Options) {
+	endpoint := strings.TrimRight(cmp.Or(s.at.Endpoint, aws.ToString(o.BaseEndpoint)), "/")
+	if match := regionInEndpoint.FindStringSubmatch(endpoint); match != nil {
+		o.Region = match[1]
+	}
+	region := cmp.Or(aws.ToString(s.region.Load()), s.at.Region, o.Region)
+	o.Region, o.HTTPSignerV4, o.AuthSchemes = strings.ReplaceAll(region, "_", "-"), regionSigner(region), nil
+	if endpoint == "" || endpoint == "https://s3.amazonaws.com" { // that name serves only one region
+		o.BaseEndpoint = nil
+		if o.EndpointOptions.UseDualStackEndpoint == aws.DualStackEndpointStateUnset && hasOnlyIPv6() {
+			o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
+		}
+		return
+	}
+	o.BaseEndpoint = &endpoint
+	o.UsePathStyle = !strings.HasSuffix(endpoint, ".aliyuncs.com") // Alibaba's store requires the bucket in the host name
+	o.EndpointOptions.UseDualStackEndpoint, o.EndpointOptions.UseFIPSEndpoint = aws.DualStackEndpointStateDisabled, aws.FIPSEndpointStateDisabled
+}
+
+// regionSigner signs for a region exactly as it is spelled. MinIO and Ceph allow an underscore in it, which the SDK rejects.
+type regionSigner string
+
+func (r regionSigner) SignHTTP(ctx context.Context, keys aws.Credentials, request *http.Request, hash, service, _ string, at time.Time,
+	options ...func(*v4.SignerOptions)) error {
+	signer := v4.NewSigner(func(o *v4.SignerOptions) { o.DisableURIPathEscaping = true })
+	return signer.SignHTTP(ctx, keys, request, hash, service, string(r), at, options...)
+}
+
+func regionOf(client *s3.Client) string { return string(client.Options().HTTPSignerV4.(regionSigner)) }
+
+// newRetryer returns a policy whose attempts fit into requestTimeout.
+func newRetryer() aws.Retryer {
+	return retry.NewStandard(func(o *retry.StandardOptions) {
+		o.MaxAttempts, o.RateLimiter = attempts, ratelimit.None
+		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) {
+			return rand.N(100 * time.Millisecond << min(attempt, attempts)), nil
+		})
+		o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusRequestTimeout: {}, http.StatusTooManyRequests: {}}})
+	})
+}
+
+// do logs in and sends a request. Like the AWS CLI, it repeats the request if the bucket turns out to be in another region.
+func (s *session) do(ctx context.Context, request func(*s3.Client) error) error {
+	client, err := s.login(ctx)
+	if err != nil {
+		return err
+	}
+	err = request(client)
+	if region := s.region.Load(); err != nil && region != nil && *region != regionOf(client) {
+		client = s3.New(client.Options(), s.address)
+		s.mutex.Lock()
+		s.client = client
+		s.mutex.Unlock()
+		err = request(client)
+	}
+	if answerOf(err).rejectsKeys() {
+		s.logout()
+	}
+	return err
+}
+
+// doSmall is like do, for a request that must finish within requestTimeout.
+func (s *session) doSmall(ctx context.Context, request func(context.Context, *s3.Client) error) error {
+	return s.do(ctx, func(client *s3.Client) error {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		return causeOf(ctx, request(ctx, client))
+	})
+}
+
+// replyChecker limits the size of replies, and records the region that an error names. The SDK does neither.
+type replyChecker struct {
+	next    s3.HTTPClient
+	session *session
+}
+
+func (c replyChecker) Do(request *http.Request) (*http.Response, error) {
+	reply, err := c.next.Do(request)
+	if err != nil {
+		return reply, err
+	}
+	if reply.StatusCode < http.StatusMultipleChoices {
+		if isObject := request.Method == http.MethodGet && !request.URL.Query().Has("list-type"); !isObject {
+			reply.Body = http.MaxBytesReader(nil, reply.Body, maxReplySize)
+		}
+		return reply, nil
+	}
+	body, _ := io.ReadAll(io.LimitReader(reply.Body, maxErrorSize)) // the status is enough
+	reply.Body.Close()
+	reply.Body = io.NopCloser(bytes.NewReader(body))
+	var named struct{ Region string }
+	_ = xml.Unmarshal(body, &named) // a proxy answers with HTML
+	isMisdirected := reply.StatusCode <= http.StatusBadRequest || reply.StatusCode == http.StatusForbidden
+	if region := cmp.Or(reply.Header.Get("X-Amz-Bucket-Region"), named.Region); isMisdirected && regionName.MatchString(region) {
+		c.session.region.Store(&region)
+	}
+	return reply, nil
+}
