@@ -82,6 +82,9 @@ func testListing(t *testing.T, s *bucket.Store) {
 	if !slices.EqualFunc(listed, names, func(o bucket.Listed, name string) bool { return o.Name == name }) {
 		t.Fatalf("%d names were written, but the listing has %d, starting with %v", len(names), len(listed), listed[:min(2, len(listed))])
 	}
+	if rest, err := s.ListAfter(t.Context(), names[twoPages-2], twoPages); err != nil || len(rest) != 1 {
+		t.Errorf("%d objects follow the last but one: %v", len(rest), err)
+	}
 	read, err := s.Get(t.Context(), names[0], 3)
 	must(t, err)
 	isRecent := time.Since(listed[0].Modified).Abs() < time.Hour && read.Age.Abs() < time.Hour

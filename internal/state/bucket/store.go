@@ -169,15 +169,20 @@ type Listed struct {
 }
 
 // List returns the first limit objects, by name.
-func (s *Store) List(ctx context.Context, limit int) (objects []Listed, err error) {
+func (s *Store) List(ctx context.Context, limit int) ([]Listed, error) {
+	return s.ListAfter(ctx, "", limit)
+}
+
+// ListAfter is like List, for the objects whose names sort after the given one.
+func (s *Store) ListAfter(ctx context.Context, after string, limit int) (objects []Listed, err error) {
 	err = s.session.do(ctx, func(c *s3.Client) (err error) {
-		objects, err = s.list(ctx, c, limit)
+		objects, err = s.list(ctx, c, after, limit)
 		return err
 	})
 	return objects, s.describe("list", "", err)
 }
 
-func (s *Store) list(ctx context.Context, c *s3.Client, limit int) (objects []Listed, err error) {
+func (s *Store) list(ctx context.Context, c *s3.Client, after string, limit int) (objects []Listed, err error) {
 	const pageSize = 1000
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -186,6 +191,9 @@ func (s *Store) list(ctx context.Context, c *s3.Client, limit int) (objects []Li
 	defer stalled.Stop()
 	prefix := strings.TrimPrefix(s.at.Prefix+"/", "/")
 	request := s3.ListObjectsV2Input{Bucket: &s.at.Bucket, Prefix: &prefix, MaxKeys: new(int32(min(limit, pageSize))), EncodingType: types.EncodingTypeUrl}
+	if after != "" {
+		request.StartAfter = new(prefix + after)
+	}
 	for {
 		page, err := c.ListObjectsV2(ctx, &request)
 		if err != nil {
@@ -204,7 +212,7 @@ func (s *Store) list(ctx context.Context, c *s3.Client, limit int) (objects []Li
 		case aws.ToString(page.NextContinuationToken) == "":
 			return nil, errors.New("the listing is incomplete, and names no next page")
 		}
-		request.ContinuationToken = page.NextContinuationToken
+		request.ContinuationToken, request.StartAfter = page.NextContinuationToken, nil
 	}
 }
 
