@@ -24,7 +24,7 @@ GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 E2E = go run ./cmd/report -log $(CURDIR)/bin/$(1) -slowest 10 suite/run.sh $(2) -json -shuffle=on $(3)
 
 # The packages of e2e that neither suite/run.sh nor "make provisioning" runs.
-E2E_REST = ./cmd/... ./etcds/... ./harness/... ./suite/compat ./suite/startcheck
+E2E_REST = ./cmd/... ./etcds/... ./harness/... ./suite/compat ./suite/startcheck ./suite/stores
 
 # Lists the tests that ran out of time (see e2e/harness/timelimit). If there are at most five, they run again afterwards.
 LATE := $(CURDIR)/bin/e2e.late
@@ -39,7 +39,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover patroni verdicts defects fuzz tour opentofu clean
+.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/verification.md describes the other long runs.
 help:
@@ -188,6 +188,12 @@ versions: build etcd ## run every end-to-end test on every version of etcd and s
 
 tour: build etcd ## install hosts in every way that the manual describes, and run its other commands (root, long)
 	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 1h -run '^Test(Tour|SystemdRolloutsUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$'
+
+store: ## test whether your S3 store can hold tokens and snapshots: BUCKET='s3://BUCKET/PREFIX?endpoint=URL' (without it, MinIO)
+	@cd e2e && go test -count=1 -v -timeout 1h ./suite/stores -bucket="$$BUCKET"
+
+ceph: ## run that test on Ceph (root; needs Debian's radosgw, ceph-mon and ceph-osd)
+	@cd e2e && go test -count=1 -v -exec $(CURDIR)/e2e/suite/stores/ceph.sh ./suite/stores
 
 opentofu: build ## validate contrib/opentofu, and apply it to a mock of AWS (needs micromamba and cloud-init; installs 2 GB)
 	@[ -x $(CACHE)/opentofu/bin/tofu ] || micromamba create -q -y -p $(CACHE)/opentofu -c conda-forge opentofu terraform-provider-aws moto flask flask-cors

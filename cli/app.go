@@ -63,7 +63,7 @@ type input struct {
 }
 
 func newApp(in input, stdout, stderr io.Writer) *app {
-	a := &app{in: &in, term: &terminal{stdout: stdout, stderr: stderr}, sandbox: &confiner{options: &in.options}}
+	a := &app{in: &in, term: &terminal{stdout: stdout, stderr: stderr}, sandbox: &confiner{in: &in}}
 	a.flags = flagBuilder{in: a.in, term: a.term}
 	a.loader = &configLoader{in: a.in, term: a.term}
 	a.resolver = resolver{in: a.in, term: a.term, loader: a.loader}

@@ -43,12 +43,15 @@ func TestBucketInConfiguration(t *testing.T) {
 	const member = "ETCD_NAME=a\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://127.0.0.1:1\n"
 	const key = "AWS_SECRET_ACCESS_KEY=hidden\n"
 	inBucket := member + "ELASTIC_ETCD_DISCOVERY=" + token + "AWS_EC2_METADATA_DISABLED=true\nELASTIC_ETCD_SNAPSHOT_BUCKET=no\n"
+	behindProxy := strings.Replace(inBucket, s3.Endpoint, "http://store.invalid", 1) + "HTTP_PROXY=" + s3.Endpoint + "\n"
 	for _, c := range []struct {
 		conf, command string
 		code          int
 		says          string
 	}{
 		{inBucket, "check-config", 0, "is valid"},
+		{behindProxy, "check-config", 0, "is valid"},
+		{behindProxy + "AWS_CONFIG_FILE=$DIR/keys\n", "status", 75, "0 of 3 initial members"},
 		{inBucket + key, "check-config", 78, ":6: AWS_SECRET_ACCESS_KEY would be passed on to etcd"},
 		{inBucket + "AWS_SHARED_CREDENTIALS_FILE=$DIR/keys\n", "status", 75, "0 of 3 initial members"},
 	} {

@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/firststart"
 	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
@@ -100,7 +101,7 @@ func rightsToServe(o serve.Options) sandbox.Rights {
 
 // confiner puts the process into a sandbox.
 type confiner struct {
-	options *settings.Options
+	in *input
 	// restrict irrevocably limits the process to the given rights. If nil, there is no sandbox.
 	restrict func(sandbox.Rights) error
 }
@@ -109,15 +110,18 @@ type confiner struct {
 // --discovery-command, whose program may need other rights. If the kernel cannot apply the limits, the
 // command continues without them.
 func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
-	mode := c.options.Landlock
+	mode := c.in.options.Landlock
 	if err := settings.CheckLandlock(mode); err != nil {
 		return err
 	}
 	switch {
-	case c.restrict == nil, mode == "no", c.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
+	case c.restrict == nil, mode == "no", c.in.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
 		return nil
 	case !r.Reachable():
 		log.Debug("running without Landlock, because a file system does not respond")
+		return nil
+	case r.Connects && !(bucket.Config{Env: c.in.env, Root: c.in.hostRoot}).WorksInSandbox():
+		log.Debug("running without Landlock, because the AWS profile runs a program, asks for a code, or renews a session")
 		return nil
 	}
 	if err := c.restrict(r); err != nil {

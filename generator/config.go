@@ -283,7 +283,7 @@ func checkLine(line string, found []variable) error {
 	line = strings.TrimLeft(line, " \t")
 	blankOrComment := line == "" || line[0] == '#' || line[0] == ';'
 	name, _, _ := strings.Cut(line, "=")
-	switch isAssignment := assignmentStart.MatchString(line) || environ.IsBucketSetting(name); {
+	switch isAssignment := assignmentStart.MatchString(line) || environ.IsConnectionSetting(name); {
 	case len(found) == 0 && blankOrComment:
 		return nil
 	case environ.IsBucketKey(name):

@@ -101,7 +101,7 @@ func TestLostSettings(t *testing.T) {
 	for text, want := range map[string]bool{
 		disco:                              false,
 		disco + "export ETCD_NAME=n1\n":    false,
-		"HTTP_PROXY=http://proxy:3128\n":   false,
+		"FTP_PROXY=http://proxy:3128\n":    false,
 		"export " + disco:                  true,
 		disco + "ETCD_NAME=\xff\n":         true,
 		disco + "# \x00\n":                 true,

@@ -12,6 +12,8 @@ import (
 	"unicode"
 
 	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // FuzzCmdline: every flag from the kernel command line is one word for elastic-etcd,
@@ -109,7 +111,7 @@ func FuzzConfigFile(f *testing.F) {
 			vars[l.Name] = l.Value
 		}
 		for name := range vars {
-			if !strings.HasPrefix(name, "ELASTIC_ETCD_") && !strings.HasPrefix(name, "ETCD_") {
+			if !strings.HasPrefix(name, "ELASTIC_ETCD_") && !strings.HasPrefix(name, "ETCD_") && !environ.IsConnectionSetting(name) {
 				t.Errorf("%q sets %q", text, name)
 			}
 		}

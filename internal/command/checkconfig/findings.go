@@ -105,7 +105,7 @@ func sandboxFindings(ctx context.Context, conf *conffile.Config, m etcdunit.Mana
 		"discovery-cacert", "discovery-cert", "discovery-key", "discovery-command"} {
 		p.Reads = append(p.Reads, conf.Variables().Get(environ.OfFlag(flag)))
 	}
-	p.Reads = append(p.Reads, conf.Variables().Get("AWS_SHARED_CREDENTIALS_FILE"), conf.Variables().Get("AWS_CA_BUNDLE"))
+	p.Reads = append(p.Reads, conf.Variables().Get("AWS_SHARED_CREDENTIALS_FILE"), conf.Variables().Get("AWS_CONFIG_FILE"), conf.Variables().Get("AWS_CA_BUNDLE"))
 	if s.Certs != nil {
 		p.Defaults["tls-dir"] = string(s.Certs.Dir)
 	}

@@ -67,7 +67,7 @@ func (c *Config) Variables() environ.Vars {
 		all = append(all, environ.OfFlag(name)+"="+value)
 	}
 	for _, l := range slices.Backward(c.files.Lines) {
-		if strings.HasPrefix(l.Name, environ.Prefix) || environ.IsBucketSetting(l.Name) {
+		if strings.HasPrefix(l.Name, environ.Prefix) || environ.IsConnectionSetting(l.Name) {
 			all = append(all, l.Name+"="+l.Value)
 		}
 	}

@@ -55,7 +55,7 @@ func checkNames(lines []generator.Assignment, ours []string) []Finding {
 		switch mark := placeholderValue.FindString(l.Value); {
 		case own && !slices.Contains(ours, l.Name):
 			f.Text = l.Name + " is not a variable of elastic-etcd" + format.Suggestion(environ.Prefix, l.Name, ours)
-		case !own && !slices.Contains(etcds, l.Name) && !environ.IsBucketSetting(l.Name):
+		case !own && !slices.Contains(etcds, l.Name) && !environ.IsConnectionSetting(l.Name):
 			near := format.Suggestion("ETCD_", l.Name, etcds)
 			f.Text, f.Warning, f.typo = l.Name+" is not a variable of etcd 2.3 to 3.7"+near, true, near != ""
 		case mark != "":

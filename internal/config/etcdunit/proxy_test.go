@@ -16,6 +16,10 @@ func TestPlanProxy(t *testing.T) {
 	if err := os.WriteFile(script, []byte("#!/bin/sh\nexport NO_PROXY=localhost\nexec etcd\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	ours := t.TempDir() + "/elastic-etcd/elastic-etcd.conf.d/proxy.conf"
+	if err := cmp.Or(os.MkdirAll(filepath.Dir(ours), 0o755), os.WriteFile(ours, []byte("HTTPS_PROXY=http://ours:3128\n"), 0o644)); err != nil {
+		t.Fatal(err)
+	}
 	const podman, image, ranges = "/usr/bin/podman run --env=ETCD_* ", "quay.io/coreos/etcd:v3.6.16 etcd", "0.0.0.0/0,::/0"
 	own := map[string]string{"HTTPS_PROXY": "http://own:3128"}
 	for name, c := range map[string]struct {
@@ -29,6 +33,7 @@ func TestPlanProxy(t *testing.T) {
 		"unset by the unit":      {unit: generator.Unit{Unset: []string{"https_proxy"}}},
 		"another command":        {unit: generator.Unit{OtherCommands: true}, want: ranges},
 		"the unit's own":         {unit: generator.Unit{Environment: own}, want: "10.0.0.1:2379", warning: "own:3128 (HTTPS_PROXY) from Environment= of etcd.service"},
+		"our configuration":      {unit: generator.Unit{EnvironmentFiles: []string{ours}}, want: "*"},
 		"on purpose":             {unit: generator.Unit{Environment: own}, mode: proxyenv.Yes, want: "10.0.0.1:2379"},
 		"only for the discovery": {unit: generator.Unit{Environment: own}, mode: proxyenv.No, want: "*"},
 		"the unit's own refuses": {unit: generator.Unit{Environment: own}, verdict: proxyenv.Broken, want: "*", warning: "bypasses"},

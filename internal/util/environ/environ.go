@@ -43,8 +43,17 @@ func IsBucketSetting(name string) bool {
 	return slices.Contains([]string{
 		"AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_CA_BUNDLE", "AWS_PROFILE",
 		"AWS_SHARED_CREDENTIALS_FILE", "AWS_EC2_METADATA_DISABLED", "AWS_EC2_METADATA_SERVICE_ENDPOINT",
+		"AWS_CONFIG_FILE", "AWS_ENDPOINT_URL_STS", "AWS_USE_DUALSTACK_ENDPOINT", "AWS_USE_FIPS_ENDPOINT",
 	}, name)
 }
+
+// IsProxySetting reports whether a variable selects an HTTP proxy. Its value may contain a password.
+func IsProxySetting(name string) bool {
+	return slices.Contains([]string{"HTTPS_PROXY", "HTTP_PROXY", "NO_PROXY", "https_proxy", "http_proxy", "no_proxy"}, name)
+}
+
+// IsConnectionSetting reports whether a host's configuration may set a variable, although it has neither our prefix nor etcd's.
+func IsConnectionSetting(name string) bool { return IsBucketSetting(name) || IsProxySetting(name) }
 
 // IsBucketKey reports whether a variable holds a part of the keys for a bucket.
 func IsBucketKey(name string) bool {
