@@ -123,11 +123,22 @@ func (c Config) export() (restore func()) {
 	const noMetadata = "AWS_EC2_METADATA_DISABLED"
 	exporting.Lock()
 	before := environ.Vars(os.Environ())
-	setAWSVariables(append(slices.Clip(c.Env), noMetadata+"="+before.Get(noMetadata)))
+	setAWSVariables(slices.Concat(c.Env, c.loginEndpoints(), environ.Vars{noMetadata + "=" + before.Get(noMetadata)}))
 	return func() {
 		setAWSVariables(before)
 		exporting.Unlock()
 	}
+}
+
+// loginEndpoints applies an endpoint for all services to those that issue keys, as the AWS CLI does. The SDK creates their
+// clients before it reads that setting, and so would ask AWS for a role of MinIO or Ceph.
+func (c Config) loginEndpoints() (env environ.Vars) {
+	p := cmp.Or(c.profile(c.sharedFiles()), &config.SharedConfig{})
+	for _, service := range []string{"sts", "sso", "sso_oidc"} {
+		endpoint := cmp.Or(c.Env.Get("AWS_ENDPOINT_URL"), p.Services.ServiceValues[service]["endpoint_url"], p.BaseEndpoint)
+		env = append(env, "AWS_ENDPOINT_URL_"+strings.ToUpper(service)+"="+endpoint)
+	}
+	return env
 }
 
 func setAWSVariables(env environ.Vars) {

@@ -29,7 +29,7 @@ func machine(t *testing.T, variables string, content files) bucket.Config {
 	for name, text := range content {
 		write(t, filepath.Join(root, name), expand(text))
 	}
-	variables += " HOME=~ AWS_EC2_METADATA_SERVICE_ENDPOINT=MOCK AWS_EC2_METADATA_DISABLED=false AWS_ENDPOINT_URL_STS=MOCK AWS_ENDPOINT_URL_SSO=MOCK"
+	variables += " HOME=~ AWS_EC2_METADATA_SERVICE_ENDPOINT=MOCK AWS_EC2_METADATA_DISABLED=false AWS_ENDPOINT_URL=MOCK HTTPS_PROXY=http://127.0.0.1:1"
 	return bucket.Config{Env: strings.Fields(expand(variables)), Root: root}
 }
 
@@ -143,7 +143,8 @@ func TestKeysArriveAndChange(t *testing.T) {
 
 func TestEndpointAndRegionOfProfile(t *testing.T) {
 	want := bucket.Location{Bucket: fakes3.Bucket, Endpoint: "http://127.0.0.1:1", Region: "eu-west-1"}
-	s := open(t, bucket.Location{Bucket: fakes3.Bucket}, machine(t, "", files{".aws/config": "[default]\nregion = eu-west-1\nendpoint_url = " + want.Endpoint}))
+	config := machine(t, "AWS_ENDPOINT_URL=", files{".aws/config": "[default]\nregion = eu-west-1\nendpoint_url = " + want.Endpoint})
+	s := open(t, bucket.Location{Bucket: fakes3.Bucket}, config)
 	if got, err := s.Resolve(t.Context(), s.Location()); err != nil || got != want {
 		t.Errorf("got %v, %v", got, err)
 	}
