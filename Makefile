@@ -39,7 +39,7 @@ DOTS = while sleep 2; do printf .; done & trap "kill $$!" EXIT;
 GOFMT = test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo "run gofmt -w on these"; exit 1; }
 
 .DEFAULT_GOAL := help
-.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
+.PHONY: help build etcd rootfs demo packages quick test test-all suite units provisioning endtoend check compat lint golangci race histories branches breaks liars versions bench enumerate chaos chaos-group scale-to-zero chaos-doctor recover patroni verdicts defects fuzz tour store ceph opentofu clean
 
 # Lists the targets marked "###" first, then those marked "##". docs/verification.md describes the other long runs.
 help:
@@ -202,6 +202,10 @@ opentofu: build ## validate contrib/opentofu, and apply it to a mock of AWS (nee
 ROUNDS ?= 20
 chaos: build etcd ## bootstrap, grow and repair clusters under random faults (root, long; ROUNDS=n, SEED=n repeats a round)
 	@$(SLACK) cd e2e && ELASTIC_ETCD_CHAOS_ROUNDS=$(ROUNDS) ELASTIC_ETCD_CHAOS_SEED=$(filter-out 0,$(SEED)) go test -count=1 -v -p 1 -parallel 8 -timeout 12h -run '^Test(Chaos$(if $(filter-out 0,$(SEED)),,|Faults|Crash))$$' ./suite/chaos ./suite/membership
+
+# Power off all hosts while clients write, and restore from the bucket (ROUNDS=n).
+scale-to-zero:
+	@ELASTIC_ETCD_ZERO_ROUNDS=$(ROUNDS) $(MAKE) -s suite SUITE=recovery RUN=TestScaleToZero
 
 # Launch, terminate, kill and reboot the hosts of a group at random (long; EVENTS=n, SEED=n).
 EVENTS ?= 100
