@@ -23,7 +23,7 @@ remove_earlier_build() {
 build() { # arch file package
     CGO_ENABLED=0 GOOS=linux GOARCH=$1 GOAMD64=v1 GOARM64=v8.0 GOFLAGS=-mod=readonly go build \
         -trimpath -tags grpcnotrace -buildvcs=false \
-        -ldflags "-s -w -buildid= -X github.com/sttts/elastic-etcd/cli.stamped=$version" -o "$2" "$3"
+        -ldflags "-s -w -funcalign=16 -buildid= -X github.com/sttts/elastic-etcd/cli.stamped=$version" -o "$2" "$3"
 }
 
 # Outside of a module, nfpm gets its own dependencies.
