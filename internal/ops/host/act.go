@@ -199,7 +199,8 @@ func (h *Host) snapshotBeforeRemoval(ctx context.Context, cluster joiner.ID) {
 }
 
 // saveUnlessRecent saves a snapshot of the cluster in s, unless its timeline has a recent one.
-func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Store, log *logrus.Logger, to backup.Saver, s joiner.Status, cluster joiner.ID) error {
+func saveUnlessRecent(ctx context.Context, api SnapshotSender, keys etcdapi.Store, log *logrus.Logger,
+	to backup.Saver, s joiner.Status, cluster joiner.ID) error {
 	timeline, _ := backup.ReadTimeline(ctx, keys, cluster) // no snapshot belongs to an unknown timeline
 	if last, _ := backup.Newest(ctx, backup.Directory(to.Dir), nil, timeline, time.Now()); time.Since(last.Time).Abs() < recentSnapshot {
 		log.Infof("no new snapshot: %s is less than an hour old", last.Location())

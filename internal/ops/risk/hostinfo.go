@@ -32,7 +32,8 @@ const (
 
 // CollectHostInfo collects the information that this host publishes about itself. Its member is s.Self. A value that cannot be
 // read is copied from previous, which is what the host published last.
-func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status, on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
+func CollectHostInfo(ctx context.Context, own settings.Settings, t *etcdunit.Target, s joiner.Status,
+	on catalog.Timeline, previous hostinfo.Host) hostinfo.Host {
 	ctx, cancel := context.WithTimeout(ctx, filesTimeout)
 	defer cancel()
 	read := make(chan hostinfo.Host, 1)
