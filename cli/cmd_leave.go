@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/leave"
@@ -67,7 +66,10 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 		return err
 	}
 	run := leave.AtPowerOff{Log: log, Report: cmd.term.reportResult}
-	save, err := cmd.configuredSnapshot(log)
+	save, err := cmd.configuredSnapshot()
+	if err == nil {
+		err = save.prepare(log)
+	}
 	if err != nil {
 		log.Warnf("cannot save a snapshot: %v", err)
 	} else {
@@ -85,14 +87,11 @@ func (cmd *leaveCmd) leaveAtPowerOff(ctx context.Context, c *cli.Command) error 
 }
 
 // configuredSnapshot returns the command snapshot save with the settings of this host.
-func (cmd *leaveCmd) configuredSnapshot(log *logrus.Logger) (*snapshotSaveCmd, error) {
+func (cmd *leaveCmd) configuredSnapshot() (*snapshotSaveCmd, error) {
 	save := &snapshotSaveCmd{app: cmd.app}
 	flags := save.saveFlags()
 	if err := setDefaults(flags); err != nil {
 		return nil, err
 	}
-	if err := readVariables(flags); err != nil {
-		return nil, err
-	}
-	return save, save.prepare(log)
+	return save, readVariables(flags)
 }
