@@ -23,6 +23,25 @@ elastic_etcd_open_firewall: false
 # leaves elastic-etcd-snapshot.timer as it is.
 elastic_etcd_daily_snapshot: true
 
+# The public key from age-keygen to which snapshots are encrypted, or a list of such keys.
+elastic_etcd_snapshot_recipient: ""
+
+# The URL to which encrypted snapshots are uploaded, such as s3://BUCKET/etcd?region=eu-west-1. With
+# "", they go beside the discovery token if that is in a bucket. With "no", nothing is uploaded.
+elastic_etcd_snapshot_bucket: ""
+
+# The keys for the bucket of the snapshots and of the token. Keep them in a vault. With "", the role
+# leaves /etc/elastic-etcd/bucket-credentials as it is. A host without it uses its instance's role.
+elastic_etcd_bucket_access_key: ""
+elastic_etcd_bucket_secret_key: ""
+
+# The proxy through which hosts reach the bucket, such as http://proxy:3128. It becomes HTTP_PROXY
+# and HTTPS_PROXY, so it also applies to a discovery service. Members connect to each other directly.
+elastic_etcd_bucket_proxy: ""
+
+# The certificate of the store's private CA as PEM text, such as "{{ lookup('file', 'ca.pem') }}".
+elastic_etcd_bucket_ca: ""
+
 # Additional settings for /etc/elastic-etcd/elastic-etcd.conf, as NAME: value. They override the
 # role's own settings, such as ELASTIC_ETCD_PRIORITY: "yes" on a new host.
 elastic_etcd_settings: {}

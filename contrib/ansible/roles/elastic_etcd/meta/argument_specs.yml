@@ -26,6 +26,27 @@ argument_specs:
       elastic_etcd_daily_snapshot:
         type: bool
         description: Whether a new host saves a snapshot every day
+      elastic_etcd_snapshot_recipient:
+        type: raw
+        description: The age public key to which snapshots are encrypted, or a list of such keys
+      elastic_etcd_snapshot_bucket:
+        type: str
+        description: The S3 URL to which snapshots are uploaded
+      elastic_etcd_bucket_access_key:
+        type: str
+        no_log: true
+        description: The access key ID for the bucket
+      elastic_etcd_bucket_secret_key:
+        type: str
+        no_log: true
+        description: The secret access key for the bucket
+      elastic_etcd_bucket_proxy:
+        type: str
+        no_log: true
+        description: The URL of the proxy through which hosts reach the bucket
+      elastic_etcd_bucket_ca:
+        type: str
+        description: The certificate of the store's private CA, as PEM text
       elastic_etcd_settings:
         type: dict
         description: Additional settings for elastic-etcd.conf

@@ -59,3 +59,6 @@
       ELASTIC_ETCD_CLUSTER_SIZE: "{{ elastic_etcd_members | length if 0 < elastic_etcd_size | int < elastic_etcd_members | length else '' }}"
     elastic_etcd_lines: "{{ elastic_etcd_grown | ansible.builtin.combine(elastic_etcd_settings) }}"
   notify: "{{ ['Restart etcd'] if elastic_etcd_settings | select('match', 'ETCD_') | list else [] }}"
+
+- name: Set up encryption and the bucket
+  ansible.builtin.import_tasks: backup.yml

@@ -39,3 +39,6 @@
     path: "{{ elastic_etcd_piece }}"
     state: absent
   when: not elastic_etcd_by_inventory and elastic_etcd_before.has_piece
+
+- name: Set up encryption and the bucket
+  ansible.builtin.import_tasks: backup.yml

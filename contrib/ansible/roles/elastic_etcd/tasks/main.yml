@@ -9,6 +9,23 @@
     msg: elastic_etcd_etcd_version is {{ elastic_etcd_etcd_version | to_json }}. Give 3.5 or later, in quotes, such as "3.7" or "3.7.3".
   when: elastic_etcd_etcd_version is not string or elastic_etcd_etcd_version is not match('(3[.]([5-9]|[1-9][0-9])([.][0-9]+)?)?$')
 
+- name: Refuse a private key as a recipient
+  ansible.builtin.fail:
+    msg: elastic_etcd_snapshot_recipient contains a private key. Give the public key, which "age-keygen -y FILE" prints.
+  when: "'AGE-SECRET-KEY-' in elastic_etcd_snapshot_recipient | upper"
+
+- name: Refuse a bucket without encryption
+  ansible.builtin.fail:
+    msg: Only encrypted snapshots are uploaded to elastic_etcd_snapshot_bucket. Set elastic_etcd_snapshot_recipient.
+  when:
+    - elastic_etcd_snapshot_bucket is truthy and elastic_etcd_snapshot_bucket != 'no'
+    - not elastic_etcd_snapshot_recipient and 'ELASTIC_ETCD_SNAPSHOT_RECIPIENT' not in elastic_etcd_settings
+
+- name: Refuse incomplete keys for the bucket
+  ansible.builtin.fail:
+    msg: Set both elastic_etcd_bucket_access_key and elastic_etcd_bucket_secret_key, or neither.
+  when: elastic_etcd_bucket_key_count | int == 1
+
 - name: Inspect the host
   ansible.builtin.import_tasks: survey.yml
 

@@ -59,6 +59,17 @@ elastic_etcd_secret_pattern: elastic-etcd-[0-9]-[a-z2-7]*
 elastic_etcd_secret_hashes: "{{ elastic_etcd_secret | lower | regex_findall(elastic_etcd_secret_pattern) | map('hash', 'sha256') | list }}"
 elastic_etcd_secret_file: /etc/elastic-etcd/secret
 
+elastic_etcd_backup:
+  ELASTIC_ETCD_SNAPSHOT_RECIPIENT: "{{ [elastic_etcd_snapshot_recipient] | flatten | map('trim') | join(',') }}"
+  # YAML reads an unquoted no as false.
+  ELASTIC_ETCD_SNAPSHOT_BUCKET: "{{ 'no' if elastic_etcd_snapshot_bucket is false else elastic_etcd_snapshot_bucket }}"
+  HTTP_PROXY: "{{ elastic_etcd_bucket_proxy }}"
+  HTTPS_PROXY: "{{ elastic_etcd_bucket_proxy }}"
+  AWS_CA_BUNDLE: "{{ elastic_etcd_bucket_ca_file if elastic_etcd_bucket_ca else '' }}"
+elastic_etcd_backup_piece: /etc/elastic-etcd/elastic-etcd.conf.d/20-ansible-backup.conf
+elastic_etcd_bucket_ca_file: /etc/elastic-etcd/bucket-ca.pem
+elastic_etcd_bucket_key_count: "{{ [elastic_etcd_bucket_access_key, elastic_etcd_bucket_secret_key] | select | list | length }}"
+
 elastic_etcd_piece: /etc/elastic-etcd/elastic-etcd.conf.d/10-ansible.conf
 # This file is below /run, so that a reboot revokes the permission to bootstrap.
 elastic_etcd_founding_piece: /run/elastic-etcd/elastic-etcd.conf.d/90-ansible-founding.conf
