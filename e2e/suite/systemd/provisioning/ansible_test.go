@@ -12,8 +12,8 @@ import (
 // ansible is one of the installation methods that TestTour tests.
 var ansible = way{"/", asAnsible, byPlaybook, ".deb", "\netcd is not installed\n", "apt install elastic-etcd=9.0.0"}
 
-// TestSystemdAnsible applies the role of contrib to a host, which bootstraps a cluster. A second run must change
-// nothing, and a wrong setting must fail the playbook.
+// TestSystemdAnsible applies the role of contrib to a host, which bootstraps a cluster. A second run adds backups, a
+// third must change nothing, and a wrong setting must fail the playbook.
 func TestSystemdAnsible(t *testing.T) {
 	if _, err := exec.LookPath("ansible-playbook"); err != nil {
 		t.Skip("NOT TESTED: needs ansible-core, a package of Debian and Fedora (.ci/run installs it)")
@@ -22,8 +22,37 @@ func TestSystemdAnsible(t *testing.T) {
 	openSite(f)
 	token, host := f.NewToken(1), guest(f, ansible)
 	enter(f, ansible, token, host)
+	addBackups(f, host, token)
 	wantPlayed(f, host, token, true, "changed=0", "failed=0")
 	wantPlayed(f, host, "ftp://mistaken", false, "Check the configuration", "failed=1")
+}
+
+// addBackups plays with the variables for encryption and the bucket. That must neither log a key nor restart etcd.
+func addBackups(f *systemd.Fleet, m *machine.Machine, token string) {
+	f.Helper()
+	const invocation = "systemctl show -p InvocationID etcd.service"
+	store, before := f.ServeBucket(), m.Shell(invocation)
+	m.Run("systemctl", "set-environment", "AWS_EC2_METADATA_DISABLED=true")
+	m.Shell(`mkdir /root/group_vars && cat >/root/group_vars/all.yml <<'END'
+elastic_etcd_snapshot_recipient: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
+elastic_etcd_snapshot_bucket: ` + store.Location("etcd").String() + `
+elastic_etcd_bucket_access_key: test-id
+elastic_etcd_bucket_secret_key: test-secret-key
+END`)
+	out := m.Shell("export ANSIBLE_VERBOSITY=3 ANSIBLE_DIFF_ALWAYS=true AWS_EC2_METADATA_DISABLED=true\n" + byPlaybook(f, m, token))
+	if strings.Contains(out+m.Run("journalctl", "--no-pager"), "test-secret-key") {
+		f.Errorf("the secret key is in the journal, or in the output:\n%s", out)
+	}
+	if m.Shell(invocation) != before {
+		f.Errorf("the settings for the backups have restarted etcd")
+	}
+	if mode := m.Shell("stat -c %a /etc/elastic-etcd/bucket-credentials"); mode != "600\n" {
+		f.Errorf("the keys have the mode %s", mode)
+	}
+	m.Shell("systemctl start elastic-etcd-snapshot.service || ! journalctl -u elastic-etcd-snapshot.service")
+	if len(store.Snapshots()) == 0 {
+		f.Errorf("the bucket has no encrypted snapshot")
+	}
 }
 
 // asAnsible prepares a Debian machine that has the role and the playbook.
