@@ -84,7 +84,7 @@ func TestWrongUsage(t *testing.T) {
 		{"discovery serv", "did you mean serve?"},
 		{"status -endpoint=http://127.0.0.1:1", "did you mean --endpoints?"},
 		{"discovery bogus", "serve, new"},
-		{"discovery", "serve or new"},
+		{"discovery", "serve, new"},
 		{"plan -name=a --pre-vote=true", "--pre-vote=true is not yes or no"},
 		{"setup --daily-snapshot=off", "--daily-snapshot=off is not yes or no"},
 		{"setup --unit-only --daily-snapshot=yes", "--daily-snapshot would have no effect"},
