@@ -33,7 +33,6 @@ func TestContract(t *testing.T) {
 	store := openStore(t)
 	for name, test := range map[string]func(*testing.T, *bucket.Store){
 		"token": testToken, "listing": testListing, "transfer": testTransfer, "failed-stream": testFailedStream,
-		"conditional-upload": testConditionalUpload, "conditional-multipart-upload": testConditionalMultipartUpload,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, store.Sub(name)) })
 	}
@@ -119,39 +118,6 @@ func testFailedStream(t *testing.T, s *bucket.Store) {
 		}
 		wantContent(t, s, []byte("old"))
 	}
-}
-
-func testConditionalUpload(t *testing.T, s *bucket.Store) {
-	must(t, checkConditions(t, s, func(old bucket.Version) error {
-		return s.UploadStreamIf(t.Context(), "object", bytes.NewReader(random(1000)), 1000, new(atomic.Int64), old)
-	}))
-}
-
-func testConditionalMultipartUpload(t *testing.T, s *bucket.Store) {
-	err := checkConditions(t, s, func(old bucket.Version) error {
-		return s.UploadIf(t.Context(), "object", asFile(random(severalParts)), new(atomic.Int64), old)
-	})
-	if err != nil && *bucketURL != "" {
-		t.Skipf("this store lacks a feature that neither tokens nor snapshots require: %v", err)
-	}
-	must(t, err)
-}
-
-func checkConditions(t *testing.T, s *bucket.Store, upload func(old bucket.Version) error) error {
-	if err := upload(bucket.Absent); err != nil {
-		return err
-	}
-	first, err := s.Get(t.Context(), "object", 0)
-	must(t, err)
-	if err := upload(first.Version); err != nil {
-		return err
-	}
-	for _, outdated := range []bucket.Version{bucket.Absent, first.Version} {
-		if err := upload(outdated); !errors.Is(err, bucket.ErrConflict) {
-			return fmt.Errorf("an upload over the outdated version %q: got %v, want a conflict", outdated, err)
-		}
-	}
-	return nil
 }
 
 func wantContent(t *testing.T, s *bucket.Store, want []byte) {

@@ -21,19 +21,16 @@ func versionOf(etag *string) Version { return Version(strings.Trim(aws.ToString(
 // condition holds the headers of a conditional write.
 type condition struct{ ifMatch, ifNoneMatch *string }
 
-// writeIf calls write with the condition that an object has the version old, or with none if old is nil.
-func (s *Store) writeIf(ctx context.Context, name string, old *Version, write func(condition) error) (err error) {
-	switch {
-	case old == nil:
-		return write(condition{})
-	case *old == Absent:
+// writeIf calls write with the condition that an object has the version old.
+func (s *Store) writeIf(ctx context.Context, name string, old Version, write func(condition) error) (err error) {
+	if old == Absent {
 		err = write(condition{ifNoneMatch: new("*")})
-	default:
-		err = write(condition{ifMatch: new(`"` + string(*old) + `"`)})
+	} else {
+		err = write(condition{ifMatch: new(`"` + string(old) + `"`)})
 		// HTTP requires the quotes, but Ceph takes them for a part of the ETag. Another store might ignore a header without
 		// them, so only a store that has rejected the right version gets one.
-		if answerOf(err).status == http.StatusPreconditionFailed && s.hasVersion(ctx, name, *old) {
-			err = write(condition{ifMatch: new(string(*old))})
+		if answerOf(err).status == http.StatusPreconditionFailed && s.hasVersion(ctx, name, old) {
+			err = write(condition{ifMatch: new(string(old))})
 		}
 	}
 	switch answer := answerOf(err); {

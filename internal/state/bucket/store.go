@@ -111,7 +111,7 @@ func readObject(reply *s3.GetObjectOutput, limit int64) (Object, error) {
 
 // PutIf writes a small object if it still has the version old, which may be Absent. See ErrConflict and ErrNoConditions.
 func (s *Store) PutIf(ctx context.Context, name string, data []byte, old Version) error {
-	return s.describe("write", name, s.writeIf(ctx, name, &old, func(when condition) error { return s.put(ctx, name, data, when) }))
+	return s.describe("write", name, s.writeIf(ctx, name, old, func(when condition) error { return s.put(ctx, name, data, when) }))
 }
 
 // Put writes a small object, whatever it contained before.

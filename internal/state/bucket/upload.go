@@ -35,26 +35,15 @@ func (s *Store) Upload(ctx context.Context, name string, content *io.SectionRead
 	return upload{store: s, name: name, sent: sent}.fromFile(ctx, content)
 }
 
-// UploadIf is like Upload, if the object still has the version old, which may be Absent. It fails as PutIf does.
-func (s *Store) UploadIf(ctx context.Context, name string, content *io.SectionReader, sent *atomic.Int64, old Version) error {
-	return upload{store: s, name: name, sent: sent, old: &old}.fromFile(ctx, content)
-}
-
 // UploadStream is like Upload, for content that can be read only once, and has about sizeHint bytes. It needs no local disk,
 // and 20 MiB of memory for up to 26 GB. If content fails, no object is created. It cannot interrupt a Read of content.
 func (s *Store) UploadStream(ctx context.Context, name string, content io.Reader, sizeHint int64, sent *atomic.Int64) error {
 	return upload{store: s, name: name, sent: sent}.fromStream(ctx, content, sizeHint)
 }
 
-// UploadStreamIf is like UploadStream, with the condition of UploadIf.
-func (s *Store) UploadStreamIf(ctx context.Context, name string, content io.Reader, sizeHint int64, sent *atomic.Int64, old Version) error {
-	return upload{store: s, name: name, sent: sent, old: &old}.fromStream(ctx, content, sizeHint)
-}
-
 type upload struct {
 	store *Store
 	name  string
-	old   *Version // nil if there is no condition
 	sent  *atomic.Int64
 	dog   watchdog
 
@@ -110,13 +99,11 @@ func (u upload) whole(ctx context.Context, content *io.SectionReader) error {
 		return err
 	}
 	s := u.store
-	return s.writeIf(ctx, u.name, u.old, func(when condition) error {
-		return s.session.do(ctx, func(c *s3.Client) error {
-			_, err := c.PutObject(ctx, &s3.PutObjectInput{
-				Bucket: &s.at.Bucket, Key: s.key(u.name), Body: u.body(content), ContentMD5: sum, IfMatch: when.ifMatch, IfNoneMatch: when.ifNoneMatch,
-			}, unsignedPayload)
-			return err
-		})
+	return s.session.do(ctx, func(c *s3.Client) error {
+		_, err := c.PutObject(ctx, &s3.PutObjectInput{
+			Bucket: &s.at.Bucket, Key: s.key(u.name), Body: u.body(content), ContentMD5: sum,
+		}, unsignedPayload)
+		return err
 	})
 }
 
@@ -201,14 +188,11 @@ func (u upload) sendPart(ctx context.Context, id *string, number int32, part *io
 func (u upload) complete(ctx context.Context, id *string, parts []types.CompletedPart) error {
 	u.dog.reset()
 	s := u.store
-	return s.writeIf(ctx, u.name, u.old, func(when condition) error {
-		return s.session.do(ctx, func(c *s3.Client) error {
-			_, err := c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
-				Bucket: &s.at.Bucket, Key: s.key(u.name), UploadId: id, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
-				IfMatch: when.ifMatch, IfNoneMatch: when.ifNoneMatch,
-			})
-			return err
+	return s.session.do(ctx, func(c *s3.Client) error {
+		_, err := c.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{
+			Bucket: &s.at.Bucket, Key: s.key(u.name), UploadId: id, MultipartUpload: &types.CompletedMultipartUpload{Parts: parts},
 		})
+		return err
 	})
 }
 
