@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/certfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -57,6 +59,37 @@ func (c Config) WorksInSandbox() bool {
 		}
 	}
 	return true
+}
+
+// withoutUnneeded clears the variables on which the SDK would fail although the store does not need them: a missing profile if
+// the keys cannot come from a file, and unusable CAs for a store without TLS.
+func (c Config) withoutUnneeded(at Location) Config {
+	files := c.sharedFiles()
+	hasProfiles := slices.ContainsFunc([]string{c.hostFile(), files.credentials, files.config}, isReadable)
+	needsProfile := hasProfiles && c.Env.Get("AWS_ACCESS_KEY_ID") == ""
+	if !needsProfile && c.profile(files) == nil {
+		// Without the files, the default profile cannot take the place of the missing one, and redirect the requests.
+		c.Env = append(environ.Vars{"AWS_PROFILE=", "AWS_DEFAULT_PROFILE=", "AWS_SHARED_CREDENTIALS_FILE=" + os.DevNull, "AWS_CONFIG_FILE=" + os.DevNull}, c.Env...)
+	}
+	if strings.HasPrefix(at.WithDefaults(c.Env).Endpoint, "http://") && c.checkCAs() != nil {
+		c.Env = append(environ.Vars{"AWS_CA_BUNDLE="}, c.Env...)
+	}
+	return c
+}
+
+func isReadable(file string) bool {
+	_, err := boundedfile.Read(file)
+	return err == nil
+}
+
+// checkCAs exists because the SDK's error names neither the variable nor the file.
+func (c Config) checkCAs() error {
+	if file := c.Env.Get("AWS_CA_BUNDLE"); file != "" {
+		if err := certfile.AddCAs(x509.NewCertPool(), file); err != nil {
+			return fmt.Errorf("AWS_CA_BUNDLE: %w", err)
+		}
+	}
+	return nil
 }
 
 // sharedFiles are the two files in which AWS's tools look for profiles. Either may be "".

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/x509"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -25,8 +24,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/logging"
-
-	"github.com/sttts/elastic-etcd/certfile"
 )
 
 const (
@@ -93,18 +90,17 @@ func (s *session) configuredClient(ctx context.Context) (_ *s3.Client, err error
 }
 
 func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
-	env := s.config.Env
+	c := s.config.withoutUnneeded(s.at)
+	env := c.Env
 	if env.Get("AWS_ACCESS_KEY_ID") != "" && env.Get("AWS_SECRET_ACCESS_KEY") == "" {
 		return nil, errors.New("AWS_ACCESS_KEY_ID is set, but the secret key is missing: set AWS_SECRET_ACCESS_KEY")
 	}
-	if file := env.Get("AWS_CA_BUNDLE"); file != "" {
-		if err := certfile.AddCAs(x509.NewCertPool(), file); err != nil { // the SDK's error names neither the variable nor the file
-			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
-		}
+	if err := c.checkCAs(); err != nil {
+		return nil, err
 	}
-	files, release := s.config.sharedFiles().open()
+	files, release := c.sharedFiles().open()
 	defer release()
-	restore := s.config.export()
+	restore := c.export()
 	defer restore()
 	loaded, err := config.LoadDefaultConfig(ctx,
 		config.WithSharedCredentialsFiles(files.CredentialsFiles),
