@@ -110,6 +110,7 @@ func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, _ bool) err
 	}
 	// The program of --run may need any access.
 	if save.Program == "" {
+		cmd.sandbox.bucket = save.Bucket
 		if err := cmd.sandbox.confineHost(h, rightsToReadAll().AlsoWriting(save.Dir, save.MetricsDir)); err != nil {
 			return err
 		}

@@ -220,3 +220,16 @@ func TestAutomount(t *testing.T) {
 		t.Errorf("refused are %q", out)
 	}
 }
+
+func TestAWSProfileLiftsSandboxOnlyWithBucket(t *testing.T) {
+	root := t.TempDir()
+	if err := os.WriteFile(root+"/config", []byte("[default]\ncredential_process = true\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for url, want := range map[string]bool{"": false, "no": false, "s3://backups/etcd": true} {
+		c := confiner{in: &input{hostRoot: root, env: []string{"AWS_CONFIG_FILE=" + root + "/config", "ELASTIC_ETCD_SNAPSHOT_BUCKET=" + url}}}
+		if got := c.blocksBucketLogin(); got != want {
+			t.Errorf("with the bucket %q: %t", url, got)
+		}
+	}
+}

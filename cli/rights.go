@@ -15,6 +15,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/firststart"
 	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
@@ -101,7 +102,8 @@ func rightsToServe(o serve.Options) sandbox.Rights {
 
 // confiner puts the process into a sandbox.
 type confiner struct {
-	in *input
+	in     *input
+	bucket string // the value of --bucket, for a command that has this flag
 	// restrict irrevocably limits the process to the given rights. If nil, there is no sandbox.
 	restrict func(sandbox.Rights) error
 }
@@ -120,7 +122,7 @@ func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
 	case !r.Reachable():
 		log.Debug("running without Landlock, because a file system does not respond")
 		return nil
-	case r.Connects && !(bucket.Config{Env: c.in.env, Root: c.in.hostRoot}).WorksInSandbox():
+	case r.Connects && c.blocksBucketLogin():
 		log.Debug("running without Landlock, because the AWS profile runs a program, asks for a code, or renews a session")
 		return nil
 	}
@@ -128,6 +130,12 @@ func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
 		log.Debugf("running without Landlock: %v", err)
 	}
 	return nil
+}
+
+// blocksBucketLogin reports whether the command has a bucket to which it could not log in from a sandbox.
+func (c *confiner) blocksBucketLogin() bool {
+	urls := []string{c.bucket, c.in.options.Sources.DiscoveryURL, backup.ConfiguredDestination(c.in.env).Bucket}
+	return slices.ContainsFunc(urls, bucket.IsURL) && !(bucket.Config{Env: c.in.env, Root: c.in.hostRoot}).WorksInSandbox()
 }
 
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
