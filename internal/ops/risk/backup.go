@@ -49,7 +49,7 @@ func unreadableBackups(f Facts) (all []Risk) {
 	return all
 }
 
-const forgetHistory = " If the whole cluster is meant to do without, run: etcdctl del " + backup.HistoryKey
+const forgetHistory = " If the whole cluster is meant to do without, delete the key " + backup.HistoryKey
 
 // lostUpload is only advice while another host uploads.
 func lostUpload(f Facts) []Risk {

@@ -102,7 +102,7 @@ func (h monitoredHost) stopUploads() {
 
 	h.configure()
 	h.wantAlert("a host without the settings", fires, h.passDays())
-	h.Shell(h.m, "elastic-etcd status", "3", "has had a bucket", "saved unencrypted", "etcdctl del _elastic-etcd/backup")
+	h.Shell(h.m, "elastic-etcd status", "3", "has had a bucket", "saved unencrypted", "delete the key _elastic-etcd/backup")
 	h.etcdctl("del _elastic-etcd/backup")
 }
 
