@@ -15,6 +15,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"golang.org/x/net/http/httpproxy"
 
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -59,10 +60,10 @@ var impatientResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Con
 }}
 
 // dial connects to whichever address of a host answers first. net.Dialer would wait for a dead one.
-func dial(ctx context.Context, network, address string) (net.Conn, error) {
+func dial(ctx context.Context, network, hostPort string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	host, port, err := net.SplitHostPort(address)
+	host, port, err := net.SplitHostPort(hostPort)
 	if err != nil {
 		return nil, err
 	}
@@ -110,14 +111,10 @@ func firstSuccess[C, R any](candidates []C, try func(C) (R, error), discard func
 	return none, cmp.Or(errs...)
 }
 
-// hasOnlyIPv6 reports whether this host needs AWS's dual-stack names, because the usual ones have no IPv6 address.
-func hasOnlyIPv6() bool {
-	addrs, _ := net.InterfaceAddrs() // without them, the usual names apply
-	var has4, has6 bool
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsGlobalUnicast() {
-			has4, has6 = has4 || p.Addr().Is4(), has6 || p.Addr().Is6()
-		}
-	}
+// routesOnlyIPv6 reports whether a host needs AWS's dual-stack names, because the usual ones have no IPv6 address. It looks up
+// the default routes, because even such a host may have an IPv4 address, as on docker0.
+func routesOnlyIPv6(m address.Machine) bool {
+	_, has4 := m.Source(netip.MustParseAddr("203.0.113.1"))
+	_, has6 := m.Source(netip.MustParseAddr("2001:db8::1"))
 	return has6 && !has4
 }

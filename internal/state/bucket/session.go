@@ -24,6 +24,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/logging"
+
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 )
 
 const (
@@ -137,7 +139,8 @@ func (s *session) address(o *s3.Options) {
 	o.Region, o.HTTPSignerV4, o.AuthSchemes = strings.ReplaceAll(region, "_", "-"), regionSigner(region), nil
 	if endpoint == "" || endpoint == "https://s3.amazonaws.com" { // that name serves only one region
 		o.BaseEndpoint = nil
-		if o.EndpointOptions.UseDualStackEndpoint == aws.DualStackEndpointStateUnset && hasOnlyIPv6() {
+		machine, _ := address.ThisMachine() // its routes are known even if its addresses are not
+		if o.EndpointOptions.UseDualStackEndpoint == aws.DualStackEndpointStateUnset && routesOnlyIPv6(machine) {
 			o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateEnabled
 		}
 		return

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"testing"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
+	"github.com/sttts/elastic-etcd/internal/sys/address"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
@@ -70,5 +72,15 @@ func TestFirstSuccess(t *testing.T) {
 	}
 	if _, err := firstSuccess([]string{"closed", "closed"}, try, nil); !errors.Is(err, io.EOF) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestDualStackFollowsRoutes(t *testing.T) {
+	m := address.Machine{Locals: []address.Local{{Interface: "docker0", Prefix: netip.MustParsePrefix("172.17.0.1/16")}}}
+	for _, c := range []struct{ has4, has6, want bool }{{false, true, true}, {true, true, false}, {true, false, false}, {false, false, false}} {
+		m.Source = func(to netip.Addr) (netip.Addr, bool) { return to, (to.Is4() && c.has4) || (to.Is6() && c.has6) }
+		if got := routesOnlyIPv6(m); got != c.want {
+			t.Errorf("%+v: %t", c, got)
+		}
 	}
 }
