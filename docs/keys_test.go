@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	keyInCode   = regexp.MustCompile(`(?:"_elastic-etcd/|\breservedPrefix \+ ")([a-z-]+/?)"`)
+	keyInCode   = regexp.MustCompile(`(?:"_elastic-etcd/|\bReservedPrefix \+ ")([a-z-]+/?)"`)
 	keyInManual = regexp.MustCompile("(?m)^\\| `_elastic-etcd/([a-z-]+/?)")
 )
 
