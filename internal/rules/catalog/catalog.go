@@ -1,5 +1,5 @@
-// Package catalog decides which snapshot is the latest, and which snapshots may be deleted. The rules are the same for
-// directories and buckets, and are pure functions of a listing.
+// Package catalog decides which snapshot is the latest, which one contains a moment, and which may be deleted. The rules are
+// the same for directories and buckets, and are pure functions of a listing.
 //
 // Revisions are compared only within one Timeline, and clocks never decide between timelines.
 package catalog
@@ -19,7 +19,11 @@ type Entry struct {
 	Revision int64
 	Time     time.Time // by the clock of the host that saved it
 	Origin   joiner.ID // the first cluster of its token, or zero
+	// Oldest is the lowest revision that compaction had left, or zero if that is unknown.
+	Oldest      int64
+	Checkpoints Checkpoints // only a frequent snapshot has them
 
+	Damaged  bool // it has failed its check, so only its checkpoints count
 	NoQuorum bool // the member may have lacked the latest writes
 	Corrupt  bool // the member had the alarm CORRUPT
 	Copied   bool // it was signed for another place, so it may be of another cluster with the same secret
@@ -50,6 +54,9 @@ func (l Listing) PassedOver(e Entry) bool {
 		return wasReplaced && e.isOn(fork.Base) && e.Revision > fork.Base.Revision
 	})
 }
+
+// IsFrequent reports whether the snapshot is in a ring.
+func (e Entry) IsFrequent() bool { return len(e.Checkpoints) > 0 }
 
 func (e Entry) isVerified() bool { return e.Unverified == "" }
 func (e Entry) isSound() bool    { return !e.Corrupt }

@@ -11,11 +11,16 @@ type Query struct {
 	Own      Timeline   // of the data that the restoring host has, or zero
 	Timeline TimelineID // the operator's choice, or ""
 	Now      time.Time
+
+	At Moment
+	// OwnIsRunning means that Own is the timeline of a running cluster, which no other can have replaced.
+	OwnIsRunning bool
 }
 
 // Choice is the latest snapshot, or a question for the operator.
 type Choice struct {
-	// Candidates has exactly one snapshot if Unclear is "", or none if no snapshot is verified.
+	// Candidates has exactly one snapshot if Unclear is "", or none if no snapshot is verified. If the last restore
+	// started from an earlier revision of a snapshot, the candidate has that revision.
 	Candidates []Entry
 	Unclear    string
 	// Warnings name the snapshots that seem newer than the chosen one.
@@ -32,9 +37,9 @@ func (c Choice) Latest() (e Entry, chosen bool) {
 
 // Choose finds the latest snapshot.
 func Choose(l Listing, q Query) Choice {
-	all := newestFirst(l.Entries)
+	all := newestFirst(filter(l.Entries, func(e Entry) bool { return !e.Damaged }))
 	if q.Timeline != "" {
-		all = filter(all, func(e Entry) bool { return e.Timeline.ID == q.Timeline })
+		all = ofTimeline(all, q.Timeline)
 		l.Forks, q.Own = nil, Timeline{}
 	}
 	c := q.chooseAmong(filter(all, Entry.isVerified), l.Forks)
@@ -51,6 +56,22 @@ func Choose(l Listing, q Query) Choice {
 	}
 	c.Warnings = warningsAbout(latest, all)
 	return c
+}
+
+// ofTimeline returns the snapshots of a timeline, and the later ones of hosts whose release names no timeline, unless
+// another timeline has had the same cluster ID since. The entries must be newest first.
+func ofTimeline(entries []Entry, id TimelineID) []Entry {
+	i := slices.IndexFunc(entries, func(e Entry) bool { return e.Timeline.ID == id })
+	if i < 0 {
+		return nil
+	}
+	head := entries[i]
+	isLater := func(e Entry) bool { return e.Timeline.Cluster == head.Timeline.Cluster && !e.Time.Before(head.Time) }
+	isLastOfCluster := !slices.ContainsFunc(entries, func(e Entry) bool { return isLater(e) && e.Timeline.ID != "" && e.Timeline.ID != id })
+	return filter(entries, func(e Entry) bool {
+		continuesIt := isLastOfCluster && isLater(e) && e.Revision > head.Revision
+		return e.Timeline.ID == id || continuesIt
+	})
 }
 
 // chooseAmong takes every entry at its word. The entries must be newest first.
@@ -131,16 +152,27 @@ func (q Query) withForks(current, entries []Entry, forks []Timeline) (candidates
 	}
 	candidates = slices.DeleteFunc(slices.Clone(current), isReplaced)
 	for _, fork := range forks {
-		i := slices.IndexFunc(entries, func(e Entry) bool { return e.isOn(fork.Base) && e.Revision == fork.Base.Revision })
+		base, found := baseOf(fork, entries)
 		switch {
 		case isReplaced(Entry{Timeline: fork}):
-		case i < 0:
+		case !found:
 			lacksBase = true
-		case !contains(candidates, entries[i]):
-			candidates = append(candidates, entries[i])
+		case !contains(candidates, base):
+			candidates = append(candidates, base)
 		}
 	}
 	return candidates, lacksBase
+}
+
+// baseOf returns the snapshot that a restore started from, or one that can be rewound to the same revision.
+func baseOf(fork Timeline, entries []Entry) (base Entry, found bool) {
+	revision := fork.Base.Revision
+	if i := slices.IndexFunc(entries, func(e Entry) bool { return e.isOn(fork.Base) && e.Revision == revision }); i >= 0 {
+		return entries[i], true
+	}
+	base, found = HistoryOf(entries, Timeline{ID: fork.Base.Timeline, Cluster: fork.Base.Cluster}).Containing(revision)
+	base.Revision = revision
+	return base, found && base.Oldest != 0
 }
 
 // isPending reports whether a restore is the last thing that is known to have happened to its data. It is not if a related
@@ -166,6 +198,8 @@ func warningsAbout(latest Entry, all []Entry) (warnings []string) {
 		switch {
 		case e.hasSameTimeline(latest) && e.Revision > latest.Revision:
 			why = "the last restore passed it over"
+		case e.hasSameTimeline(latest) && latest.IsFrequent(): // it was taken while the other one was being saved
+			continue
 		case e.hasSameTimeline(latest):
 			why = "it has a lower revision, so a clock may have been wrong"
 		}

@@ -1,0 +1,110 @@
+package catalog
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Moment is a revision or a time. The zero value means the latest state.
+type Moment struct {
+	Revision int64
+	Time     time.Time
+}
+
+// IsLatest reports whether the moment names neither.
+func (m Moment) IsLatest() bool { return m.Revision == 0 && m.Time.IsZero() }
+
+// Lineage is the history of a timeline, followed by those of the timelines that it descends from or has replaced. So an
+// operator who has restored the wrong moment can try another.
+type Lineage []History
+
+// LineageOf returns the lineage that a query means. If that is unclear, it is empty, and the Choice says why.
+func LineageOf(l Listing, q Query) (Lineage, Choice) {
+	if q.OwnIsRunning && q.Timeline == "" {
+		return lineageFrom(l.Entries, q.Own), Choice{}
+	}
+	isNamed := func(e Entry) bool { return q.Timeline != "" && e.Timeline.ID == q.Timeline && e.isVerified() }
+	if i := slices.IndexFunc(l.Entries, isNamed); i >= 0 {
+		return Lineage{HistoryOf(l.Entries, l.Entries[i].Timeline)}, Choice{}
+	}
+	c := Choose(l, q)
+	latest, chosen := c.Latest()
+	if !chosen {
+		return nil, c
+	}
+	// If the latest snapshot is from a release that names no timeline, another host's snapshot may name it.
+	all := newestFirst(filter(l.Entries, Entry.isVerified))
+	if i := slices.IndexFunc(all, func(e Entry) bool { return e.Timeline.ID != "" && e.Timeline.IsBackedUpBy(latest) }); i >= 0 {
+		latest = all[i]
+	}
+	return lineageFrom(l.Entries, latest.Timeline), Choice{}
+}
+
+func lineageFrom(entries []Entry, t Timeline) (all Lineage) {
+	ancestors := filter(t.lineage(), func(p Position) bool {
+		isParent := p.Timeline == t.Parent && p.Cluster == cmp.Or(t.Base.Cluster, p.Cluster)
+		return (p.Timeline == t.ID && p.Cluster == t.Cluster) || p.Replaced || isParent
+	})
+	for _, p := range ancestors {
+		all = append(all, HistoryOf(entries, Timeline{ID: p.Timeline, Cluster: p.Cluster}))
+	}
+	if t.ID != "" { // the cluster's snapshots from before it had a timeline
+		all = append(all, HistoryOf(filter(entries, t.IsBackedUpBy), Timeline{Cluster: t.Cluster}))
+	}
+	return all
+}
+
+// Find returns the snapshot that contains a moment, and the revision to which it must be rewound. The checkpoint has a
+// time only if the moment has one.
+func (l Lineage) Find(m Moment) (e Entry, at Checkpoint, found bool) {
+	for _, h := range l {
+		if len(h.Entries) == 0 {
+			continue
+		}
+		at, found = Checkpoint{Revision: cmp.Or(m.Revision, h.Entries[len(h.Entries)-1].Revision)}, true
+		if !m.Time.IsZero() {
+			at, found = h.At(m.Time)
+		}
+		if e, isKept := h.Containing(at.Revision); found && isKept {
+			return e, at, true
+		}
+	}
+	return Entry{}, Checkpoint{}, false
+}
+
+// Nearest returns the closest moments before and after m that Find accepts. Each is zero if there is none.
+func (l Lineage) Nearest(m Moment) (before, after Moment) {
+	var edges []Moment
+	for _, h := range l {
+		edges = append(edges, h.edges(m.Time.IsZero())...)
+	}
+	order := func(a, b Moment) int { return cmp.Or(cmp.Compare(a.Revision, b.Revision), a.Time.Compare(b.Time)) }
+	slices.SortFunc(edges, order)
+	i, _ := slices.BinarySearchFunc(edges, m, order)
+	slices.Reverse(edges[:i])
+	return l.firstCovered(edges[:i]), l.firstCovered(edges[i:])
+}
+
+func (l Lineage) firstCovered(moments []Moment) Moment {
+	for _, m := range moments {
+		if _, _, found := l.Find(m); found {
+			return m
+		}
+	}
+	return Moment{}
+}
+
+// edges returns the moments at which a gap may begin or end.
+func (h History) edges(asRevisions bool) (all []Moment) {
+	if asRevisions {
+		for _, e := range h.Entries {
+			all = append(all, Moment{Revision: cmp.Or(e.Oldest, e.Revision)}, Moment{Revision: e.Revision})
+		}
+		return all
+	}
+	for _, w := range append(h.Windows(), h.windowsOf(h.daily)...) {
+		all = append(all, Moment{Time: w.From.Time}, Moment{Time: w.Until.Time})
+	}
+	return all
+}
