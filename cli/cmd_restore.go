@@ -146,12 +146,10 @@ func (cmd *restoreCmd) connectToRestore(ctx context.Context, mayArchive bool) (h
 
 // prepare checks the arguments, etcdutl and the snapshot.
 func (cmd *restoreCmd) prepare(ctx context.Context, c *cli.Command, connect func() (*host.Host, error)) (r restore.Restore, err error) {
-	source, err := cmd.resolver.snapshotSource(ctx, c, func() catalog.Timeline {
-		h, err := connect()
-		if err != nil {
-			return catalog.Timeline{} // the restore fails with that error
+	source, err := cmd.resolver.snapshotSource(ctx, c, func(q *catalog.Query) {
+		if h, err := connect(); err == nil { // otherwise the restore fails with that error
+			q.Own = restore.OwnTimeline(h)
 		}
-		return restore.OwnTimeline(h)
 	})
 	if err != nil {
 		return r, err
@@ -231,7 +229,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if err := r.SetArgument(c.Args().First()); err != nil {
 		return err
 	}
-	if r.Query, err = timelineQuery(c); err != nil {
+	if r.Query, err = snapshotQuery(c); err != nil {
 		return err
 	}
 	run := r.Run

@@ -47,7 +47,7 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 	if err != nil {
 		return err
 	}
-	query, err := timelineQuery(c)
+	query, err := snapshotQuery(c)
 	if err != nil {
 		return err
 	}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
@@ -16,18 +18,48 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/timespec"
 )
 
 func timelineFlag() cli.Flag {
 	return &cli.StringFlag{Name: "timeline", Usage: "consider only the snapshots of the timeline with this `ID`, as shown by snapshot list"}
 }
 
-func timelineQuery(c *cli.Command) (catalog.Query, error) {
-	q := catalog.Query{Timeline: catalog.TimelineID(strings.ToLower(c.String("timeline"))), Now: time.Now()}
+func atFlag() cli.Flag {
+	return &cli.StringFlag{Name: "at", Usage: "use the data as it was at this `moment`: a revision, or a time such as " + timespec.Examples}
+}
+
+// momentOf parses a flag that takes a revision or a time.
+func momentOf(c *cli.Command, flag string, now time.Time) (none catalog.Moment, err error) {
+	if !c.IsSet(flag) {
+		return none, nil
+	}
+	text := strings.TrimSpace(c.String(flag))
+	revision, err := strconv.ParseInt(text, 10, 64)
+	switch {
+	case err == nil && revision > 0:
+		return catalog.Moment{Revision: revision}, nil
+	case err == nil || text == "": // an unset variable of a script must not select the latest data
+		return none, exit.Usagef("--%s=%q must be a time, or a revision of at least 1", flag, text)
+	}
+	at, err := timespec.Parse(text, now)
+	switch {
+	case err != nil:
+		return none, exit.Usagef("--%s=%q is not a revision, and %w", flag, text, err)
+	case at.After(now) || at.IsZero():
+		return none, exit.Usagef("--%s=%q means %s, of which there can be no snapshot yet", flag, text, at.Format(time.RFC3339))
+	}
+	return catalog.Moment{Time: at}, nil
+}
+
+// snapshotQuery reads --timeline and --at.
+func snapshotQuery(c *cli.Command) (q catalog.Query, err error) {
+	q = catalog.Query{Timeline: catalog.TimelineID(strings.ToLower(c.String("timeline"))), Now: time.Now()}
 	if c.IsSet("timeline") && !q.Timeline.IsValid() {
 		return q, exit.Usagef("--timeline=%q is not the ID of a timeline, which has 16 hexadecimal digits: elastic-etcd snapshot list shows them", q.Timeline)
 	}
-	return q, nil
+	q.At, err = momentOf(c, "at", q.Now)
+	return q, err
 }
 
 // withConfigUnlessPath lets a command read a file or a directory even if the configuration is broken.
@@ -74,15 +106,26 @@ func (r resolver) snapshotCatalog(ctx context.Context, c *cli.Command, at string
 	return backup.Catalog{Stores: []backup.Store{store}, Keys: keys}, name, nil
 }
 
-// ownTimeline returns the timeline of this host's data. It is called only if the latest snapshot has to be chosen.
-type ownTimeline func() catalog.Timeline
+// ownTimeline adds the timeline of this host's data, or of the running cluster, to a query. It is called only if a snapshot
+// has to be chosen.
+type ownTimeline func(*catalog.Query)
 
-// snapshotSource returns the snapshot that the argument, --timeline and --identity name. own may be nil.
-func (r resolver) snapshotSource(ctx context.Context, c *cli.Command, own ownTimeline) (s snapfile.Source, err error) {
-	if s.Path, err = argument(c, "file, directory or s3:// URL"); err != nil {
+// snapshotSource returns the snapshot that the argument names. own may be nil.
+func (r resolver) snapshotSource(ctx context.Context, c *cli.Command, own ownTimeline) (none snapfile.Source, err error) {
+	at, err := argument(c, "file, directory or s3:// URL")
+	if err != nil {
+		return none, err
+	}
+	return r.snapshotSourceAt(ctx, c, at, own)
+}
+
+// snapshotSourceAt returns the snapshot at a path or a URL that --at and --timeline select, with the keys of --identity.
+func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at string, own ownTimeline) (s snapfile.Source, err error) {
+	log, err := r.term.logger()
+	if err != nil {
 		return s, err
 	}
-	log, err := r.term.logger()
+	query, err := snapshotQuery(c)
 	if err != nil {
 		return s, err
 	}
@@ -90,20 +133,19 @@ func (r resolver) snapshotSource(ctx context.Context, c *cli.Command, own ownTim
 	if err != nil {
 		return s, err
 	}
-	if isInStore(s.Path) {
-		choice, err := r.chooseSnapshot(ctx, c, s.Path, own)
-		if err != nil {
-			return s, err
-		}
-		for _, warning := range choice.Warnings {
-			log.Warn(warning)
-		}
-		if filepath.Clean(s.Path) != choice.Location() { // a file keeps the path that the operator has typed
-			s = choice.Source()
-		}
+	switch {
+	case isInStore(at):
+		s, err = r.chooseSnapshot(ctx, c, at, query, own, log)
+	case at == "-" && !query.At.Time.IsZero():
+		err = backup.ErrNoTimes
+	case !query.At.Time.IsZero():
+		_, absent := os.Stat(at)
+		err = exit.Refused(cmp.Or(absent, backup.ErrNoTimes))
+	default:
+		s = snapfile.Source{Path: at, Revision: query.At.Revision}
 	}
 	s.Identities, s.Stdin, s.TempDir, s.Meter = identities, os.Stdin, r.in.env.Get("TMPDIR"), r.term.progressMeter(log)
-	return s, nil
+	return s, err
 }
 
 // isInStore is false for standard input, a pipe, and a path that does not exist.
@@ -115,19 +157,19 @@ func isInStore(at string) bool {
 	return err == nil && (info.IsDir() || info.Mode().IsRegular())
 }
 
-func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string, own ownTimeline) (none backup.Choice, err error) {
-	query, err := timelineQuery(c)
-	if err != nil {
-		return none, err
-	}
+func (r resolver) chooseSnapshot(ctx context.Context, c *cli.Command, at string, q catalog.Query, own ownTimeline, log *logrus.Logger) (snapfile.Source, error) {
 	snapshots, name, err := r.snapshotCatalog(ctx, c, at)
 	if err != nil {
-		return none, err
+		return snapfile.Source{}, err
 	}
 	if name == "" && own != nil {
-		query.Own = own()
+		own(&q)
 	}
-	return snapshots.Choose(ctx, name, query)
+	s, err := snapshots.Source(ctx, name, q, log)
+	if filepath.Clean(at) == s.Path { // a file keeps the path that the operator has typed
+		s.Path = at
+	}
+	return s, err
 }
 
 func identityFlag() cli.Flag {

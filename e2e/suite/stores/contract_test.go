@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -81,7 +82,7 @@ func testListing(t *testing.T, s *bucket.Store) {
 	if !slices.EqualFunc(listed, names, func(o bucket.Listed, name string) bool { return o.Name == name }) {
 		t.Fatalf("%d names were written, but the listing has %d, starting with %v", len(names), len(listed), listed[:min(2, len(listed))])
 	}
-	if rest, err := s.ListAfter(t.Context(), names[twoPages-2], twoPages); err != nil || len(rest) != 1 {
+	if rest, err := s.Sub("dir").ListAfter(t.Context(), path.Base(names[twoPages-2]), twoPages); err != nil || len(rest) != 1 {
 		t.Errorf("%d objects follow the last but one: %v", len(rest), err)
 	}
 	read, err := s.Get(t.Context(), names[0], 3)

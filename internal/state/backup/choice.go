@@ -9,8 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 )
@@ -25,18 +28,72 @@ var (
 // Choice is the snapshot to use.
 type Choice struct {
 	Stored
+	// At is the state to which the snapshot is rewound. Its revision is zero if the snapshot is used as it is.
+	At catalog.Checkpoint
 	// Warnings say why it may be the wrong one. The operator must see them before a restore.
 	Warnings []string
 }
 
-// Choose returns the snapshot with this name or, if name is "", the latest one.
+// choiceOf chooses a snapshot at a revision. A frequent snapshot is always rewound to the revision by which the rules know it.
+func choiceOf(s Stored, revision int64, warnings []string) Choice {
+	c := Choice{Stored: s, Warnings: warnings}
+	if revision != s.Revision || (s.IsFrequent() && s.Oldest <= revision) {
+		c.At.Revision = revision
+	}
+	return c
+}
+
+// Source returns the snapshot at the chosen revision. The caller sets the other fields.
+func (c Choice) Source() snapfile.Source {
+	source := c.Stored.Source()
+	source.Revision = c.At.Revision
+	return source
+}
+
+// Without returns a catalog that does not choose a frequent snapshot that was damaged or overwritten.
+func (c Catalog) Without(s Stored) Catalog {
+	c.damaged = append(slices.Clip(c.damaged), s.SHA256)
+	return c
+}
+
+// Source is like Choose, and logs what the operator must know about the choice.
+func (c Catalog) Source(ctx context.Context, name string, q catalog.Query, log *logrus.Logger) (snapfile.Source, error) {
+	choice, err := c.Choose(ctx, name, q)
+	if err != nil {
+		return snapfile.Source{}, err
+	}
+	for _, warning := range choice.Warnings {
+		log.Warn(warning)
+	}
+	if !q.At.IsLatest() {
+		log.Info(choice.DescribeMoment(q.At))
+	}
+	return choice.Source(), nil
+}
+
+// Choose returns the snapshot with this name or, if name is "", the one for the moment of the query.
 func (c Catalog) Choose(ctx context.Context, name string, q catalog.Query) (Choice, error) {
 	if name != "" && q.Timeline != "" {
 		return Choice{}, exit.Usagef("--timeline chooses among the snapshots of a directory or a bucket, so it cannot be used with a single snapshot")
 	}
 	if name != "" {
-		return c.named(ctx, name)
+		choice, err := c.named(ctx, name)
+		if err != nil {
+			return Choice{}, err
+		}
+		return findInOne(choice, q.At)
 	}
+	if q.At.IsLatest() && !q.OwnIsRunning {
+		return c.latest(ctx, q)
+	}
+	lineage, l, err := c.Lineage(ctx, q)
+	if err != nil {
+		return Choice{}, err
+	}
+	return l.find(lineage, q.At)
+}
+
+func (c Catalog) latest(ctx context.Context, q catalog.Query) (Choice, error) {
 	l, err := c.List(ctx)
 	if err != nil {
 		return Choice{}, err
@@ -46,9 +103,9 @@ func (c Catalog) Choose(ctx context.Context, name string, q catalog.Query) (Choi
 	latest, chosen := choice.Latest()
 	switch {
 	case chosen:
-		return Choice{l.snapshotOf(latest), choice.Warnings}, nil
+		return choiceOf(l.SnapshotOf(latest), latest.Revision, choice.Warnings), nil
 	case choice.Unclear != "":
-		return Choice{}, l.errUnclear(choice)
+		return Choice{}, l.errUnclear(choice, howToChoose(choice))
 	}
 	return Choice{}, exit.Refused(c.whyNone(l, q.Timeline))
 }
@@ -62,7 +119,7 @@ func (c Catalog) named(ctx context.Context, name string) (Choice, error) {
 			return Choice{}, err
 		}
 		if s.Unverified == nil || len(c.Keys) == 0 {
-			return Choice{s, s.warnings()}, nil
+			return choiceOf(s, s.Revision, s.warnings()), nil
 		}
 		if unverified == nil || errors.Is(unverified, bucket.ErrAbsent) {
 			unverified = s.Unverified
@@ -84,15 +141,19 @@ func (s Stored) warnings() (all []string) {
 	return all
 }
 
-func (l Listing) errUnclear(c catalog.Choice) error {
+func howToChoose(c catalog.Choice) string {
 	hint := "run the command again with the candidate that you want as its argument"
 	if slices.ContainsFunc(c.Candidates, func(e catalog.Entry) bool { return e.Timeline.ID != c.Candidates[0].Timeline.ID }) {
 		hint += ", or add --timeline=ID for the newest snapshot of a timeline"
 	}
+	return hint
+}
+
+func (l Listing) errUnclear(c catalog.Choice, hint string) error {
 	err := exit.Refused(fmt.Errorf("%w: %s; what to do: %s", ErrUnclear, c.Unclear, hint))
 	err.Details = []string{"The candidates are:"}
 	for _, e := range c.Candidates {
-		s := l.snapshotOf(e)
+		s := l.SnapshotOf(e)
 		err.Details = append(err.Details, "  "+format.ShellWord(s.Location()), "      "+strings.Join(append([]string{s.DescribeTimeline()}, s.Notes()...), ", "))
 	}
 	return err
@@ -141,7 +202,7 @@ func (c Catalog) whyNone(l Listing, timeline catalog.TimelineID) error {
 		return fmt.Errorf("the latest snapshot cannot be verified without the cluster's secret: pass --secret-file, "+
 			"or if the cluster has no secret, the URL of one snapshot, such as '%s'", all[len(all)-1].Location())
 	}
-	return all[len(all)-1].Unverified
+	return cmp.Or(all[len(all)-1].Unverified, fmt.Errorf("%w that is intact", ErrNoSnapshot))
 }
 
 // ErrEmpty returns the error for stores that have no snapshot.

@@ -22,6 +22,8 @@ import (
 type Catalog struct {
 	Stores []Store
 	Keys   rollout.Keys // one of them is enough to verify a record
+
+	damaged []string // the digests of frequent snapshots that have failed their check
 }
 
 // Stored is a snapshot in a Store.
@@ -31,6 +33,7 @@ type Stored struct {
 	// Unverified says why the manifest is only a claim, or is nil.
 	Unverified error
 	PassedOver bool // a restore has preferred an older snapshot
+	damaged    bool
 }
 
 // Location returns the path or the URL of the snapshot.
@@ -38,10 +41,14 @@ func (s Stored) Location() string { return s.Store.Location(s.Name) }
 
 // Source returns the snapshot, for which the caller sets the other fields.
 func (s Stored) Source() snapfile.Source {
-	if s.Unverified != nil {
-		return SourceOf(s.Store, s.Name, nil)
+	source := SourceOf(s.Store, s.Name, nil)
+	if s.Unverified == nil {
+		source = SourceOf(s.Store, s.Name, &snapfile.Digest{Size: s.Size, SHA256: s.SHA256, HeaderSHA256: s.HeaderSHA256})
 	}
-	return SourceOf(s.Store, s.Name, &snapfile.Digest{Size: s.Size, SHA256: s.SHA256, HeaderSHA256: s.HeaderSHA256})
+	if s.IsFrequent() {
+		source.Name = s.fileName(false).String()
+	}
+	return source
 }
 
 // IsCopy reports whether the snapshot was signed for another place.
@@ -51,7 +58,7 @@ func (s Stored) IsCopy() bool { return s.Unverified == nil && !belongsIn(s.Store
 func (s Stored) Entry() catalog.Entry {
 	e := catalog.Entry{
 		Location: s.Location(), Timeline: s.Timeline, Revision: s.Revision, Time: s.Time, Origin: s.Origin,
-		NoQuorum: !s.Quorum, Corrupt: s.Corrupt, Copied: s.IsCopy(),
+		NoQuorum: !s.Quorum, Corrupt: s.Corrupt, Copied: s.IsCopy(), Oldest: s.Oldest, Checkpoints: s.Checkpoints, Damaged: s.damaged,
 	}
 	e.Timeline.Cluster = s.Cluster
 	if s.Unverified != nil {
@@ -76,9 +83,9 @@ func (l Listing) ForRules() catalog.Listing {
 	return rules
 }
 
-// snapshotOf is the reverse of Stored.Entry.
-func (l Listing) snapshotOf(e catalog.Entry) Stored {
-	return l.Snapshots[slices.IndexFunc(l.Snapshots, func(s Stored) bool { return s.Revision == e.Revision && s.Location() == e.Location })]
+// SnapshotOf is the reverse of Stored.Entry.
+func (l Listing) SnapshotOf(e catalog.Entry) Stored {
+	return l.Snapshots[slices.IndexFunc(l.Snapshots, func(s Stored) bool { return s.Time.Equal(e.Time) && s.Location() == e.Location })]
 }
 
 // List reads the manifests of all stores. It needs no private key.
@@ -94,6 +101,7 @@ func (c Catalog) List(ctx context.Context) (l Listing, err error) {
 	slices.SortStableFunc(l.Snapshots, byTime)
 	for i, s := range l.Snapshots {
 		l.Snapshots[i].PassedOver = catalog.Listing{Forks: l.Forks}.PassedOver(s.Entry())
+		l.Snapshots[i].damaged = s.IsFrequent() && slices.Contains(c.damaged, s.SHA256)
 	}
 	return l, nil
 }
@@ -116,12 +124,14 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 	if store.SignedAs() != "" {
 		recent = mostRecent(all)
 	}
+	l.Omitted += len(all) - len(recent)
+	recent = append(recent, slotsAmong(store, files)...)
 	if err := c.readManifests(ctx, recent); err != nil {
 		return err
 	}
+	recent = slices.DeleteFunc(recent, func(s Stored) bool { return timelineOfSlot(s.Name) != "" && !s.IsFrequent() })
 	forks, err := c.readForks(ctx, store, files)
 	l.Snapshots, l.Forks = append(l.Snapshots, recent...), append(l.Forks, forks...)
-	l.Omitted += len(all) - len(recent)
 	return err
 }
 
@@ -166,6 +176,9 @@ func (c Catalog) readManifests(ctx context.Context, all []Stored) error {
 
 // readManifest completes a snapshot from storedByName. It fails only if a bucket cannot be read.
 func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
+	if timelineOfSlot(s.Name) != "" {
+		return c.readSlotManifest(ctx, s)
+	}
 	if s.Store.SignedAs() == "" {
 		s.readOptionalManifest(ctx)
 		return nil
@@ -182,12 +195,17 @@ func (c Catalog) readManifest(ctx context.Context, s *Stored) error {
 		return nil
 	case isAbsent:
 		err = bucket.ErrAbsent
-	case isOfOtherSecret(err):
-		err = fmt.Errorf("%w (if that is a former secret of this cluster, pass it as --former-secret-file)", err)
 	}
 	s.addClaims(m)
-	s.Unverified = fmt.Errorf("the manifest of %s %w: %w", format.Printable(s.Name), ErrUnverified, err)
+	s.Unverified = errManifestUnverified(s.Name, err)
 	return nil
+}
+
+func errManifestUnverified(name string, cause error) error {
+	if isOfOtherSecret(cause) {
+		cause = fmt.Errorf("%w (if that is a former secret of this cluster, pass it as --former-secret-file)", cause)
+	}
+	return fmt.Errorf("the manifest of %s %w: %w", format.Printable(name), ErrUnverified, cause)
 }
 
 // readOptionalManifest reads the hidden manifest of a file, or the one that was downloaded with it from a bucket.
@@ -205,5 +223,5 @@ func (s *Stored) addClaims(m Manifest) {
 		return
 	}
 	s.Timeline = catalog.ParseTimeline(m.Timeline.Value())
-	s.Members, s.Origin, s.Etcd, s.Quorum, s.Corrupt = m.Members, m.Origin, m.Etcd, m.Quorum, m.Corrupt
+	s.Members, s.Origin, s.Etcd, s.Quorum, s.Corrupt, s.Oldest = m.Members, m.Origin, m.Etcd, m.Quorum, m.Corrupt, m.Oldest
 }

@@ -23,8 +23,8 @@ const (
 )
 
 // Manifest describes a snapshot. In a bucket, its signature proves that a host of the cluster wrote the snapshot, which
-// the encryption does not, because anyone can encrypt a database to a public key. In a directory, it is hidden, optional
-// and not signed, and has no digests.
+// the encryption does not, because anyone can encrypt a database to a public key. In a directory, that of a daily snapshot
+// is hidden, optional and not signed, and has no digests.
 //
 // It is a stored format, which docs/trust.md specifies.
 type Manifest struct {
@@ -47,6 +47,19 @@ type Manifest struct {
 	Timeline catalog.Timeline `json:"timeline,omitzero"`
 	Members  []string         `json:"members,omitempty"` // their names, by which an operator recognizes the cluster
 	Corrupt  bool             `json:"corrupt,omitempty"` // the member had the alarm CORRUPT
+	Oldest   int64            `json:"oldest,omitempty"`  // the lowest revision that compaction had left
+
+	// Only a frequent snapshot has the following. Its Revision was read just before it began, so it may contain a few more.
+	Checkpoints catalog.Checkpoints `json:"checkpoints,omitempty"`
+	Confirmed   time.Time           `json:"confirmed,omitzero"`    // the last time at which the cluster had the same data
+	Fingerprint string              `json:"fingerprint,omitempty"` // see DatabaseState
+}
+
+// IsFrequent reports whether the snapshot is in a Ring.
+func (m Manifest) IsFrequent() bool { return len(m.Checkpoints) > 0 }
+
+func (m *Manifest) setDigest(d snapfile.Digest) {
+	m.Size, m.SHA256, m.HeaderSHA256 = d.Size, d.SHA256, d.HeaderSHA256
 }
 
 // Sign returns the stored form.

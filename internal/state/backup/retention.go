@@ -18,7 +18,7 @@ func prune(ctx context.Context, dir Store, l Listing, r catalog.Retention) (dele
 		return !isUnchanged
 	})
 	for _, e := range r.Expired(l.ForRules().Entries) {
-		name := l.snapshotOf(e).Name
+		name := l.SnapshotOf(e).Name
 		if err := dir.Delete(ctx, name); err != nil {
 			return deleted, err
 		}

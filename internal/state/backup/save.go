@@ -49,8 +49,9 @@ type saving struct {
 
 var (
 	// errDamaged means that a snapshot failed its check. The member that sent it may have a bad disk.
-	errDamaged  = errors.New("the snapshot was not saved, because it is damaged")
-	errWentBack = errors.New("the revision of the cluster is lower than that of an earlier snapshot, so its data was set back")
+	errDamaged = errors.New("the snapshot was not saved, because it is damaged")
+	// ErrWentBack means that the timeline is broken.
+	ErrWentBack = errors.New("the revision of the cluster is lower than that of an earlier snapshot, so its data was set back")
 )
 
 // Save saves a snapshot of a cluster, and deletes old ones.
@@ -111,7 +112,7 @@ func (s *saving) ensureTimeline(ctx context.Context, broken catalog.TimelineID) 
 func (s *saving) fromAnyMember(ctx context.Context, log *logrus.Logger) (Saved, error) {
 	for from := s.status.SnapshotSources(); ; {
 		saved, by, err := s.fromFirstMember(ctx, from)
-		if errors.Is(err, errWentBack) {
+		if errors.Is(err, ErrWentBack) {
 			log.Warnf("%v: starting a new timeline", err)
 			s.ensureTimeline(ctx, s.timeline.ID)
 			continue
@@ -168,7 +169,7 @@ func (s *saving) keep(ctx context.Context, f *snapshot.File, written snapfile.Wr
 	entry := Stored{Manifest: m, Store: dir}.Entry()
 	if catalog.WentBack(entry, s.before.ForRules().Entries) {
 		if s.timeline.ID != "" {
-			return saved, errWentBack
+			return saved, ErrWentBack
 		}
 		m.Timeline, entry.Timeline = catalog.Timeline{}, catalog.Timeline{Cluster: m.Cluster} // no new one can be started
 	}

@@ -22,6 +22,7 @@ import (
 
 // Store is a place where snapshots and their manifests are kept: a Directory or a Bucket.
 type Store interface {
+	// List returns the files, including those of the rings.
 	List(ctx context.Context) ([]File, error)
 	// Open returns an error that matches fs.ErrNotExist if there is no such file.
 	Open(ctx context.Context, name string) (body io.ReadCloser, size int64, err error)
@@ -34,6 +35,8 @@ type Store interface {
 	// SignedAs returns the place that signed records in the store must name. It is "" if they need no signature, because
 	// only trusted users can write there.
 	SignedAs() string
+
+	ringStore
 }
 
 // OpenStore returns the Store at the path of a directory, or at a URL as for OpenBucket.
@@ -59,11 +62,23 @@ type File struct {
 type Directory string
 
 // List ignores all but regular files.
-func (d Directory) List(context.Context) (files []File, err error) {
-	entries, err := os.ReadDir(string(d))
+func (d Directory) List(context.Context) ([]File, error) {
+	files, err := d.filesBelow("")
+	if err != nil {
+		return nil, err
+	}
+	ofRings, err := d.filesBelow(ringDir)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return files, nil
+	}
+	return append(files, ofRings...), err
+}
+
+func (d Directory) filesBelow(dir string) (files []File, err error) {
+	entries, err := os.ReadDir(d.Location(dir))
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
-			files = append(files, File{e.Name(), info.Size()})
+			files = append(files, File{path.Join(dir, e.Name()), info.Size()})
 		}
 	}
 	return files, err
@@ -121,6 +136,9 @@ var namesFile = regexp.MustCompile(`\.db(\.(age|gz|zst|zip))*$`)
 
 func splitLocation(at bucket.Location) (dir bucket.Location, name string) {
 	switch parent, last := path.Split(at.Prefix); {
+	case timelineOfSlot(last) != "" && path.Base(parent) == ringDir:
+		name = path.Join(ringDir, last)
+		at.Prefix = strings.TrimSuffix(strings.TrimSuffix(at.Prefix, name), "/")
 	case namesFile.MatchString(last):
 		at.Prefix, name = strings.TrimSuffix(parent, "/"), last
 	case last != buckettoken.SnapshotsDir:
@@ -142,7 +160,7 @@ func (b Bucket) List(ctx context.Context) (files []File, err error) {
 		return nil, exit.Refused(fmt.Errorf("%s has too many objects to find the latest snapshot: name one", b.SignedAs()))
 	}
 	for _, o := range objects {
-		if !strings.Contains(o.Name, "/") {
+		if !strings.Contains(strings.TrimPrefix(o.Name, ringDir+"/"), "/") {
 			files = append(files, File{o.Name, o.Size})
 		}
 	}
@@ -177,7 +195,10 @@ func (b Bucket) SignedAs() string { return b.Objects.Location().Path() }
 
 // readRecord reads a manifest or a fork. Anyone may have written the file, so it reads no more than such a record can have.
 func readRecord(ctx context.Context, s Store, name string) ([]byte, error) {
-	const maxSize = 16 << 10
+	return readLimited(ctx, s, name, 16<<10)
+}
+
+func readLimited(ctx context.Context, s Store, name string, maxSize int64) ([]byte, error) {
 	body, _, err := s.Open(ctx, name)
 	if err != nil {
 		return nil, err

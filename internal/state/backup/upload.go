@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -70,34 +69,13 @@ func (b Bucket) UploadCopy(ctx context.Context, c Copy, recipients snapfile.Reci
 		return none, err
 	}
 	defer plain.close()
-	encrypted, pipe := io.Pipe()
-	defer encrypted.Close()
-	var size byteCount
-	hash := sha256.New()
-	go func() {
-		_, err := snapfile.Write(plain, plain.size, io.MultiWriter(hash, &size, pipe), to, nil)
-		pipe.CloseWithError(err)
-	}()
-
-	var head bytes.Buffer
-	header, err := age.ExtractHeader(io.TeeReader(encrypted, &head))
-	if err != nil {
-		return none, err
-	}
+	packed := snapfile.Pack(plain, to)
+	defer packed.Close()
 	m := c.Manifest
-	m.Directory, m.HeaderSHA256 = b.SignedAs(), snapfile.Sum(header)
-	m.Name = objectName(m.fileName(true).String(), m.HeaderSHA256)
-	if err := b.Objects.UploadStream(ctx, m.Name, io.MultiReader(&head, encrypted), plain.size, new(atomic.Int64)); err != nil {
+	m.Directory, m.Name = b.SignedAs(), objectName(m.fileName(true).String(), packed.Digest().HeaderSHA256)
+	if err := b.putSnapshot(ctx, m.Name, packed, plain.size); err != nil {
 		return none, err
 	}
-	m.Size, m.SHA256 = int64(size), hex.EncodeToString(hash.Sum(nil))
+	m.setDigest(packed.Digest())
 	return m, b.Put(ctx, m.Name+manifestSuffix, m.Sign(keys))
-}
-
-// byteCount counts the bytes that are written to it.
-type byteCount int64
-
-func (n *byteCount) Write(b []byte) (int, error) {
-	*n += byteCount(len(b))
-	return len(b), nil
 }

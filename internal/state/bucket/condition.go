@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
 // Version is the ETag of an object, without quotes. Equal content has an equal version, so an object that changes by
@@ -43,10 +42,6 @@ func (s *Store) writeIf(ctx context.Context, name string, old Version, write fun
 }
 
 func (s *Store) hasVersion(ctx context.Context, name string, v Version) bool {
-	var head *s3.HeadObjectOutput
-	err := s.session.doSmall(ctx, func(ctx context.Context, c *s3.Client) (err error) {
-		head, err = c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.at.Bucket, Key: s.key(name)})
-		return err
-	})
+	head, err := s.head(ctx, name)
 	return err == nil && versionOf(head.ETag) == v
 }

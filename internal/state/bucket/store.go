@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"net/url"
 	"path"
 	"strings"
@@ -114,6 +115,43 @@ func (s *Store) PutIf(ctx context.Context, name string, data []byte, old Version
 	return s.describe("write", name, s.writeIf(ctx, name, old, func(when condition) error { return s.put(ctx, name, data, when) }))
 }
 
+// Replace is like PutIf, but returns the new version. It reads the object back, which also detects most conflicts on a store
+// without conditional writes, and recognizes a write whose answer was lost.
+func (s *Store) Replace(ctx context.Context, name string, data []byte, old Version) (Version, error) {
+	err := s.PutIf(ctx, name, data, old)
+	if errors.Is(err, ErrNoConditions) {
+		err = s.Put(ctx, name, data)
+	}
+	if err != nil && !errors.Is(err, ErrConflict) {
+		return Absent, err
+	}
+	current, err := s.Get(ctx, name, int64(len(data)))
+	if err == nil && !bytes.Equal(current.Data, data) {
+		return Absent, s.describe("write", name, ErrConflict)
+	}
+	return current.Version, err
+}
+
+// Size returns the size of an object, or 0 if it does not exist.
+func (s *Store) Size(ctx context.Context, name string) (int64, error) {
+	head, err := s.head(ctx, name)
+	switch {
+	case answerOf(err).status == http.StatusNotFound:
+		return 0, nil
+	case err != nil:
+		return 0, s.describe("read", name, err)
+	}
+	return aws.ToInt64(head.ContentLength), nil
+}
+
+func (s *Store) head(ctx context.Context, name string) (head *s3.HeadObjectOutput, err error) {
+	err = s.session.doSmall(ctx, func(ctx context.Context, c *s3.Client) (err error) {
+		head, err = c.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &s.at.Bucket, Key: s.key(name)})
+		return err
+	})
+	return head, err
+}
+
 // Put writes a small object, whatever it contained before.
 func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 	return s.describe("write", name, s.put(ctx, name, data, condition{}))
@@ -173,7 +211,7 @@ func (s *Store) List(ctx context.Context, limit int) ([]Listed, error) {
 	return s.ListAfter(ctx, "", limit)
 }
 
-// ListAfter is like List, for the objects whose names sort after the given one.
+// ListAfter is like List, for the objects whose names sort after the given one. Unless that is "", it skips subdirectories.
 func (s *Store) ListAfter(ctx context.Context, after string, limit int) (objects []Listed, err error) {
 	err = s.session.do(ctx, func(c *s3.Client) (err error) {
 		objects, err = s.list(ctx, c, after, limit)
@@ -192,7 +230,7 @@ func (s *Store) list(ctx context.Context, c *s3.Client, after string, limit int)
 	prefix := strings.TrimPrefix(s.at.Prefix+"/", "/")
 	request := s3.ListObjectsV2Input{Bucket: &s.at.Bucket, Prefix: &prefix, MaxKeys: new(int32(min(limit, pageSize))), EncodingType: types.EncodingTypeUrl}
 	if after != "" {
-		request.StartAfter = new(prefix + after)
+		request.StartAfter, request.Delimiter = new(prefix+after), new("/")
 	}
 	for {
 		page, err := c.ListObjectsV2(ctx, &request)

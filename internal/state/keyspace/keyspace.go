@@ -2,6 +2,7 @@
 package keyspace
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"slices"
@@ -73,4 +74,24 @@ func IsMarkedCorrupt(db io.ReaderAt, size int64, member uint64) bool {
 	return slices.ContainsFunc(Alarms(db, size), func(a *etcdserverpb.AlarmMember) bool {
 		return a.MemberID == member && a.Alarm == etcdserverpb.AlarmType_CORRUPT
 	})
+}
+
+// Oldest returns the lowest revision that compaction has left in a database, or 0 if that cannot be read. A compaction counts
+// from when it is scheduled, because it deletes in batches.
+func Oldest(db io.ReaderAt, size int64) int64 {
+	file, err := bolt.Open(db, size)
+	if err != nil {
+		return 0
+	}
+	oldest := int64(1)
+	for _, key := range []string{"scheduledCompactRev", "finishedCompactRev"} {
+		value, err := file.Get("meta", key)
+		if err != nil {
+			return 0
+		}
+		if len(value) >= 8 {
+			oldest = max(oldest, int64(binary.BigEndian.Uint64(value)))
+		}
+	}
+	return oldest
 }

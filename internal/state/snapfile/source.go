@@ -1,6 +1,7 @@
 package snapfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,10 @@ type Source struct {
 	Meter      *progress.Meter
 
 	Object *Object // if set, Path is its URL
+	// Name says the time and the cluster, in the form of ParseName, if the name of the file does not.
+	Name string
+	// Revision is the one to which the snapshot is rewound, or 0.
+	Revision int64
 }
 
 // Check checks the snapshot. It writes no decrypted byte to a disk.
@@ -118,7 +123,7 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	if in.Object != nil {
 		name = in.Object.Name
 	}
-	s := Describe(in.Path, name, found, in.encrypted())
+	s := Describe(in.Path, cmp.Or(in.Name, name), found, in.encrypted())
 	s.Size, s.Compression = in.size, string(in.compression())
 	if s.Compression != "" {
 		s.Size, s.CompressedSize = in.content.Size(), in.size

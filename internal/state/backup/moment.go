@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// ErrNotCovered means that the snapshots cannot restore a moment.
+var ErrNotCovered = errors.New("no snapshot covers")
+
+// Lineage returns the histories that a query means, and the listing that has their snapshots.
+func (c Catalog) Lineage(ctx context.Context, q catalog.Query) (catalog.Lineage, Listing, error) {
+	l, err := c.List(ctx)
+	if err != nil {
+		return nil, l, err
+	}
+	q.Now = time.Now()
+	lineage, choice := catalog.LineageOf(l.ForRules(), q)
+	switch {
+	case choice.Unclear != "":
+		return nil, l, l.errUnclear(choice, "add --timeline=ID, or pass the candidate that you want as the snapshot")
+	case !slices.ContainsFunc(l.Snapshots, func(s Stored) bool { return s.Unverified == nil }) || len(lineage) == 0:
+		return nil, l, exit.Refused(c.whyNone(l, q.Timeline))
+	}
+	return lineage, l, nil
+}
+
+// find returns the snapshot that contains a moment.
+func (l Listing) find(lineage catalog.Lineage, m catalog.Moment) (Choice, error) {
+	e, at, found := lineage.Find(m)
+	if found {
+		s := l.SnapshotOf(e)
+		return Choice{Stored: s, At: at, Warnings: s.warnings()}, nil
+	}
+	if m.IsLatest() {
+		return Choice{}, exit.Refused(fmt.Errorf("%w of this cluster: to use that of another, add --timeline=ID, as shown by snapshot list", ErrNoSnapshot))
+	}
+	zone := m.Time.Location()
+	err := fmt.Errorf("%w %s", ErrNotCovered, atFlag(m, zone))
+	before, after := lineage.Nearest(m)
+	if !before.IsLatest() {
+		err = fmt.Errorf("%w; the nearest earlier moment is %s", err, atFlag(before, zone))
+	}
+	if after.IsLatest() {
+		err = fmt.Errorf("%w; if the cluster is running, a snapshot that you save now may cover it", err)
+	} else {
+		err = fmt.Errorf("%w; the nearest later moment is %s", err, atFlag(after, zone))
+	}
+	if i := slices.IndexFunc(l.Snapshots, func(s Stored) bool { return isOfOtherSecret(s.Unverified) }); i >= 0 {
+		err = fmt.Errorf("%w; some snapshots were ignored, because %v", err, l.Snapshots[i].Unverified)
+	}
+	return Choice{}, exit.Refused(err)
+}
+
+// findInOne is like find, for a snapshot that the operator has named. Only its content says which revisions it has.
+func findInOne(c Choice, m catalog.Moment) (Choice, error) {
+	switch {
+	case m.IsLatest():
+		return c, nil
+	case m.Time.IsZero():
+		c.At = catalog.Checkpoint{Revision: m.Revision}
+		return c, nil
+	case c.Time.IsZero():
+		return Choice{}, ErrNoTimes
+	}
+	e := c.Entry()
+	e.Unverified, e.Corrupt = "", false // the choice warns about these
+	return Listing{Snapshots: []Stored{c.Stored}}.find(catalog.Lineage{catalog.HistoryOf([]catalog.Entry{e}, e.Timeline)}, m)
+}
+
+// ErrNoTimes is the error for a time in a snapshot without a manifest.
+var ErrNoTimes error = exit.Refused(errors.New("this snapshot does not say when its revisions were written: " +
+	"pass a revision instead, as shown by elastic-etcd snapshot log"))
+
+// atFlag returns the flag that selects a moment.
+func atFlag(m catalog.Moment, zone *time.Location) string {
+	if m.Time.IsZero() {
+		return "--at=" + strconv.FormatInt(m.Revision, 10)
+	}
+	return "--at=" + format.ShellWord(m.Time.In(zone).Format(time.RFC3339))
+}
+
+// DescribeMoment says which revision was chosen for a moment, and in which time zone that was read.
+func (c Choice) DescribeMoment(m catalog.Moment) string {
+	const layout = "2006-01-02 15:04:05 MST"
+	text := fmt.Sprintf("using revision %d", c.At.Revision)
+	if c.Timeline.ID != "" {
+		text += " of timeline " + string(c.Timeline.ID)
+	}
+	switch {
+	case m.Time.IsZero():
+		return text
+	case c.At.Time.Equal(m.Time):
+		return fmt.Sprintf("%s, which was current at %s", text, m.Time.Format(layout))
+	}
+	return fmt.Sprintf("%s, which was current at %s, the last checkpoint before %s",
+		text, c.At.Time.In(m.Time.Location()).Format(time.TimeOnly), m.Time.Format(layout))
+}

@@ -1,0 +1,134 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// ringStore is the part of a Store that only a Ring needs.
+type ringStore interface {
+	// getVersioned returns the zero value if there is no such file.
+	getVersioned(ctx context.Context, name string) (bucket.Object, error)
+	// putVersioned returns bucket.ErrConflict unless the file has the version old.
+	putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (bucket.Version, error)
+	// putSnapshot replaces a file atomically with a snapshot of a database.
+	putSnapshot(ctx context.Context, name string, content io.Reader, databaseSize int64) error
+	// sizeOf returns 0 if there is no such file.
+	sizeOf(ctx context.Context, name string) (int64, error)
+	emptySlot(ctx context.Context, name string) error
+	// spaceForRing returns the bytes to which a ring that now uses so many may grow.
+	spaceForRing(used int64) int64
+}
+
+func (b Bucket) getVersioned(ctx context.Context, name string) (bucket.Object, error) {
+	return b.Objects.Get(ctx, name, maxIndexSize)
+}
+
+func (b Bucket) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (bucket.Version, error) {
+	return b.Objects.Replace(ctx, name, content, old)
+}
+
+func (b Bucket) putSnapshot(ctx context.Context, name string, content io.Reader, databaseSize int64) error {
+	return b.Objects.UploadStream(ctx, name, content, databaseSize, new(atomic.Int64))
+}
+
+func (b Bucket) sizeOf(ctx context.Context, name string) (int64, error) {
+	return b.Objects.Size(ctx, name)
+}
+
+// emptySlot overwrites the object, because hosts may lack the right to delete.
+func (b Bucket) emptySlot(ctx context.Context, name string) error { return b.Put(ctx, name, nil) }
+
+func (Bucket) spaceForRing(int64) int64 { return math.MaxInt64 }
+
+func (d Directory) getVersioned(ctx context.Context, name string) (o bucket.Object, err error) {
+	info, err := os.Lstat(d.Location(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return o, nil
+	}
+	if err != nil {
+		return o, err
+	}
+	o.Data, err = readLimited(ctx, d, name, maxIndexSize)
+	o.Version, o.Age = bucket.Version(snapfile.Sum(o.Data)), time.Since(info.ModTime()).Abs()
+	return o, err
+}
+
+func (d Directory) putVersioned(ctx context.Context, name string, content []byte, old bucket.Version) (none bucket.Version, err error) {
+	if err := errors.Join(atomicfile.MakeDirs(filepath.Dir(d.Location(""))), os.MkdirAll(d.Location(ringDir), 0o700)); err != nil {
+		return none, err
+	}
+	lock, err := os.OpenFile(filepath.Join(d.Location(ringDir), ".lock"), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	if err != nil {
+		return none, err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		return none, err
+	}
+	switch current, err := d.getVersioned(ctx, name); {
+	case err != nil:
+		return none, err
+	case current.Version != old:
+		return none, bucket.ErrConflict
+	}
+	return bucket.Version(snapfile.Sum(content)), d.Put(ctx, name, content)
+}
+
+// putSnapshot leaves room for an etcd on the same disk. The write of the manifest makes the new name durable.
+func (d Directory) putSnapshot(_ context.Context, name string, content io.Reader, databaseSize int64) error {
+	dir, err := snapshot.Open(d.Location(ringDir))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	f, err := dir.Create(databaseSize, joinSize*databaseSize)
+	if err != nil {
+		return err
+	}
+	defer f.Drop()
+	if _, err := io.Copy(struct{ io.Writer }{f}, content); err != nil { // ReadFrom would skip the periodic fsync
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), d.Location(name))
+}
+
+func (d Directory) sizeOf(_ context.Context, name string) (int64, error) {
+	switch info, err := os.Lstat(d.Location(name)); {
+	case errors.Is(err, fs.ErrNotExist):
+		return 0, nil
+	case err != nil:
+		return 0, err
+	default:
+		return info.Size(), nil
+	}
+}
+
+func (d Directory) emptySlot(ctx context.Context, name string) error {
+	return errors.Join(d.Delete(ctx, name), d.Delete(ctx, name+manifestSuffix))
+}
+
+// spaceForRing is a quarter of the space that would be free without the ring, so the ring shrinks as the disk fills.
+func (d Directory) spaceForRing(used int64) int64 {
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(d.Location(ringDir), &disk); err != nil {
+		return math.MaxInt64
+	}
+	return (used + int64(disk.Bavail)*int64(disk.Bsize)) / 4
+}
