@@ -56,7 +56,18 @@ func (c Catalog) Without(s Stored) Catalog {
 	return c
 }
 
-// Source is like Choose, and logs what the operator must know about the choice.
+// SkipDamaged is like Without, and warns, if cause says that a frequent snapshot is damaged. Otherwise it returns cause,
+// because the loss of a whole day is for the operator to accept.
+func (c Catalog) SkipDamaged(s Stored, cause error, log *logrus.Logger) (Catalog, error) {
+	if !s.IsFrequent() || !snapfile.IsDamage(cause) {
+		return c, cause
+	}
+	log.Warnf("choosing another snapshot, because %v", cause)
+	return c.Without(s), nil
+}
+
+// Source is like Choose, and logs what the operator must know about the choice. Unless the snapshot is named, the result
+// chooses again if it turns out to be damaged.
 func (c Catalog) Source(ctx context.Context, name string, q catalog.Query, log *logrus.Logger) (snapfile.Source, error) {
 	choice, err := c.Choose(ctx, name, q)
 	if err != nil {
@@ -68,7 +79,19 @@ func (c Catalog) Source(ctx context.Context, name string, q catalog.Query, log *
 	if !q.At.IsLatest() {
 		log.Info(choice.DescribeMoment(q.At))
 	}
-	return choice.Source(), nil
+	source := choice.Source()
+	if name != "" {
+		return source, nil
+	}
+	source.SHA256 = choice.SHA256
+	source.Fallback = func(ctx context.Context, cause error) (snapfile.Source, error) {
+		rest, err := c.SkipDamaged(choice.Stored, cause, log)
+		if err != nil {
+			return snapfile.Source{}, err
+		}
+		return rest.Source(ctx, "", q, log)
+	}
+	return source, nil
 }
 
 // Choose returns the snapshot with this name or, if name is "", the one for the moment of the query.
@@ -101,6 +124,10 @@ func (c Catalog) latest(ctx context.Context, q catalog.Query) (Choice, error) {
 	q.Now = time.Now()
 	choice := catalog.Choose(l.ForRules(), q)
 	latest, chosen := choice.Latest()
+	if chosen && latest.Revision < l.SnapshotOf(latest).Revision {
+		choice.Warnings = append(choice.Warnings,
+			fmt.Sprintf("the last restore went back to revision %d, so later ones are ignored unless you pass --at", latest.Revision))
+	}
 	switch {
 	case chosen:
 		return choiceOf(l.SnapshotOf(latest), latest.Revision, choice.Warnings), nil

@@ -1,58 +1,48 @@
-// Package keyspace reads keys from a database of etcd that no etcd is using, such as a snapshot. The file may be forged.
+// Package keyspace reads keys from a database of etcd that no etcd is using, such as a snapshot, and rewinds a copy of one.
+// The file may be forged.
 package keyspace
 
 import (
-	"encoding/binary"
 	"fmt"
 	"io"
 	"slices"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sttts/elastic-etcd/datadir/bolt"
 )
 
-// tombstoneSize is the size of the revision of a deletion, which has one byte more than that of a put (mvcc/revision.go).
-const tombstoneSize = 8 + 1 + 8 + 1
-
 // Read returns the current version of each key that match accepts. It reads all revisions, because the database has no
 // index of the keys.
 func Read(db io.ReaderAt, size int64, match func(key []byte) bool) (map[string]*mvccpb.KeyValue, error) {
-	file, err := bolt.Open(db, size)
-	if err != nil {
-		return nil, err
-	}
-	found := map[string]*mvccpb.KeyValue{}
-	err = file.Scan("key", func(revision, row []byte) error {
-		key := keyOf(row)
-		switch {
-		case len(key) == 0 || !match(key): // etcdutl raises the revision with an empty row
-			return nil
-		case len(revision) == tombstoneSize:
-			delete(found, string(key))
-			return nil
-		}
-		kv := &mvccpb.KeyValue{}
-		if err := proto.Unmarshal(row, kv); err != nil {
-			return fmt.Errorf("key %q: %w", key, err)
-		}
-		found[string(key)] = kv
-		return nil
-	})
-	return found, err
+	return ReadAt(db, size, 0, match)
 }
 
-// keyOf returns the first field of an encoded mvccpb.KeyValue, without copying the value.
-func keyOf(row []byte) []byte {
-	field, _, n := protowire.ConsumeTag(row)
-	if n < 0 || field != 1 {
-		return nil
+// ReadAt is like Read, for the keys as they were at a revision. 0 means the last one.
+func ReadAt(db io.ReaderAt, size, revision int64, match func(key []byte) bool) (map[string]*mvccpb.KeyValue, error) {
+	if revision != 0 {
+		if err := CheckRevision(db, size, revision); err != nil {
+			return nil, fmt.Errorf("the snapshot %w", err)
+		}
 	}
-	key, _ := protowire.ConsumeBytes(row[n:])
-	return key
+	found := map[string]*mvccpb.KeyValue{}
+	err := EachChange(db, size, revision, func(c Change) error {
+		switch {
+		case !match(c.Key):
+			return nil
+		case c.Deleted:
+			delete(found, string(c.Key))
+			return nil
+		}
+		kv, err := c.Decode()
+		if err == nil {
+			found[string(c.Key)] = kv
+		}
+		return err
+	})
+	return found, err
 }
 
 // Alarms returns the alarms in a database that has been checked.
@@ -89,9 +79,7 @@ func Oldest(db io.ReaderAt, size int64) int64 {
 		if err != nil {
 			return 0
 		}
-		if len(value) >= 8 {
-			oldest = max(oldest, int64(binary.BigEndian.Uint64(value)))
-		}
+		oldest = max(oldest, decodeRevision(value))
 	}
 	return oldest
 }

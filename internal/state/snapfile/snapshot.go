@@ -3,6 +3,7 @@
 package snapfile
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"regexp"
@@ -33,9 +34,17 @@ type Snapshot struct {
 	Compression    string `json:"compression,omitempty"`
 	CompressedSize int64  `json:"compressed_size,omitempty"`
 
+	// LastRevision is the last one in the file. It is set only if Revision was chosen, as by --at.
+	LastRevision int64 `json:"last_revision,omitempty"`
+	// Checksum is the hash at the end of the file.
+	Checksum [sha256.Size]byte `json:"-"`
+
 	// Listed has the same members as Members, with their client URLs.
 	Listed []joiner.Member `json:"-"`
 }
+
+// IsRewound reports whether the file has changes after Revision.
+func (s Snapshot) IsRewound() bool { return s.LastRevision > s.Revision }
 
 // Member is a member of the cluster at the time of a snapshot.
 type Member struct {
@@ -86,7 +95,11 @@ func WriteText(w io.Writer, s Snapshot) error {
 	if s.Compression != "" {
 		size += fmt.Sprintf(" (%s with %s)", format.Bytes(s.CompressedSize), s.Compression)
 	}
-	fmt.Fprintf(&b, "revision  %d\nsize      %s\netcd      %s or later\n", s.Revision, size, s.Etcd)
+	fmt.Fprintf(&b, "revision  %d", s.Revision)
+	if s.IsRewound() {
+		fmt.Fprintf(&b, " (rewound from %d)", s.LastRevision)
+	}
+	fmt.Fprintf(&b, "\nsize      %s\netcd      %s or later\n", size, s.Etcd)
 	for _, m := range s.Members {
 		fmt.Fprintf(&b, "member    %s %s %s\n", m.ID, format.Printable(m.Name), format.Printable(strings.Join(m.PeerURLs, ",")))
 	}

@@ -3,6 +3,7 @@ package snapfile
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
@@ -34,6 +36,18 @@ type Source struct {
 	Name string
 	// Revision is the one to which the snapshot is rewound, or 0.
 	Revision int64
+	// BeforeRewind, if set, gets the whole database before Open removes revisions from it.
+	BeforeRewind func(db *io.SectionReader, found Snapshot)
+	// SHA256, if set, is what a local file must match.
+	SHA256 string
+	// Fallback, if set, gets the error of a failed check. It returns another snapshot, or the error to report.
+	Fallback func(ctx context.Context, cause error) (Source, error)
+}
+
+// WithOptionsOf returns s with those fields of another Source that do not depend on the snapshot.
+func (s Source) WithOptionsOf(other Source) Source {
+	s.Stdin, s.Identities, s.TempDir, s.Meter, s.BeforeRewind = other.Stdin, other.Identities, other.TempDir, other.Meter, other.BeforeRewind
+	return s
 }
 
 // Check checks the snapshot. It writes no decrypted byte to a disk.
@@ -41,17 +55,36 @@ func (s Source) Check(ctx context.Context) (Snapshot, error) {
 	in := &input{Source: s}
 	return exit.RunInterruptibly(ctx, func() (Snapshot, error) {
 		defer in.close()
-		return in.check(ctx)
+		return in.checkWithFallback(ctx)
 	})
 }
 
-// Open checks the snapshot, and returns it as a plain file, which the caller closes.
+// Read is like Check, and passes the database to use, once. The database is not rewound, so use must read it at
+// found.Revision, which can differ from s.Revision after a fallback. If ctx is cancelled, Read does not wait for use.
+func (s Source) Read(ctx context.Context, use func(db *io.SectionReader, found Snapshot) error) error {
+	in := &input{Source: s}
+	_, err := exit.RunInterruptibly(ctx, func() (Snapshot, error) {
+		defer in.close()
+		found, err := in.checkWithFallback(ctx)
+		if err != nil {
+			return found, err
+		}
+		return found, use(in.content, found)
+	})
+	return err
+}
+
+// Open checks the snapshot, and returns it as a plain file, which the caller closes. If the Snapshot IsRewound, the file is a
+// copy that does not end with a hash.
 func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 	in := &input{Source: s, wantsPlainFile: true}
 	found, err := exit.RunInterruptibly(ctx, func() (Snapshot, error) {
-		found, err := in.check(ctx)
+		found, err := in.checkWithFallback(ctx)
 		if err == nil && !in.isPlainFile() {
 			err = in.spool(readerOfAll(in.content), in.content.Size())
+		}
+		if err == nil && found.IsRewound() {
+			found.Size, err = in.rewind(found)
 		}
 		if err != nil {
 			in.close()
@@ -64,12 +97,29 @@ func (s Source) Open(ctx context.Context) (*os.File, Snapshot, error) {
 	return in.file, found, nil
 }
 
+func (in *input) rewind(found Snapshot) (size int64, err error) {
+	defer in.Meter.Start(progress.Task{What: "rewinding the snapshot", Size: found.Size})()
+	if in.BeforeRewind != nil {
+		in.BeforeRewind(in.content, found)
+	}
+	if !in.isCopy {
+		if err := in.spool(readerOfAll(in.content), in.content.Size()); err != nil {
+			return 0, err
+		}
+	}
+	if size, err = keyspace.Rewind(in.file, found.Revision); err != nil {
+		return 0, exit.WriteFailed(fmt.Errorf("rewind a copy of %s in %s: %w", displayName(in.Path), in.TempDirOrDefault(), err))
+	}
+	return size, nil
+}
+
 // input is a Source that is being read.
 type input struct {
 	Source
 	wantsPlainFile bool // otherwise a copy of decrypted data is encrypted again
 
-	file    *os.File          // the snapshot, or a copy of it
+	file    *os.File // the snapshot, or a copy of it
+	isCopy  bool
 	content *io.SectionReader // of file
 	size    int64             // of the snapshot as it is stored
 	layers  []layer           // the outermost first
@@ -102,7 +152,22 @@ func displayName(path string) string {
 // refuse returns the error for a defect of the file. The text of fault continues a sentence that begins with the file's
 // name.
 func (in *input) refuse(fault error) error {
-	return exit.Refused(fmt.Errorf("%s %w", displayName(in.Path), fault))
+	return exit.Refused(fmt.Errorf("%s %w", displayName(in.Path), defect{fault}))
+}
+
+func (in *input) checkWithFallback(ctx context.Context) (Snapshot, error) {
+	for {
+		found, err := in.check(ctx)
+		if err == nil || in.Fallback == nil {
+			return found, err
+		}
+		next, err := in.Fallback(ctx, err)
+		if err != nil {
+			return found, err
+		}
+		in.close()
+		*in = input{Source: next.WithOptionsOf(in.Source), wantsPlainFile: in.wantsPlainFile}
+	}
 }
 
 func (in *input) check(ctx context.Context) (none Snapshot, err error) {
@@ -128,6 +193,16 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	if s.Compression != "" {
 		s.Size, s.CompressedSize = in.content.Size(), in.size
 	}
+	if _, err := in.content.ReadAt(s.Checksum[:], in.content.Size()-sha256.Size); err != nil && err != io.EOF {
+		return none, in.refuse(unreadable(err))
+	}
+	if in.Revision == 0 {
+		return s, nil
+	}
+	if err := keyspace.CheckRevision(in.content, in.content.Size(), in.Revision); err != nil {
+		return none, in.refuse(err)
+	}
+	s.Revision, s.LastRevision = in.Revision, s.Revision
 	return s, nil
 }
 
@@ -145,7 +220,11 @@ func (in *input) open(ctx context.Context) (err error) {
 	if isSecret(in.Path) {
 		return exit.Usagef("the argument is a secret key, and not the path of a snapshot")
 	}
-	if in.file, err = os.Open(in.Path); err != nil {
+	in.file, err = os.Open(in.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = defect{err}
+	}
+	if err != nil {
 		return exit.Refused(err)
 	}
 	info, err := in.file.Stat()
@@ -158,6 +237,9 @@ func (in *input) open(ctx context.Context) (err error) {
 		return in.refuse(errors.New("is not a complete snapshot: it is not a regular file"))
 	}
 	in.content = io.NewSectionReader(in.file, 0, info.Size())
+	if err := in.compareFile(); err != nil {
+		return err
+	}
 	return in.unwrapFile()
 }
 

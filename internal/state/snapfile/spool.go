@@ -52,7 +52,7 @@ func (in *input) spool(r io.Reader, least int64) error {
 		return err
 	}
 	in.close()
-	in.file, in.content = f, content
+	in.file, in.content, in.isCopy = f, content, true
 	return nil
 }
 

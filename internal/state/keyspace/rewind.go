@@ -1,0 +1,100 @@
+package keyspace
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"runtime/debug"
+	"slices"
+
+	"go.etcd.io/bbolt"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// RevivedLeaseTTL is the TTL, in seconds, of a lease that Rewind creates again. The database no longer has the real one.
+const RevivedLeaseTTL = 60
+
+// rowsPerTransaction bounds the memory of Rewind.
+const rowsPerTransaction = 10_000
+
+// Rewind removes all changes after a revision from a temporary copy of a snapshot, and returns its new size. The copy then
+// has no hash at its end. bbolt trusts the pages that it reads, so the caller must verify them first.
+func Rewind(f *os.File, revision int64) (size int64, err error) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("the database is damaged: %v", cause)
+		}
+	}()
+	options := &bbolt.Options{NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
+	db, err := bbolt.Open(fmt.Sprintf("/proc/self/fd/%d", f.Fd()), 0, options) // the file has no name, and must stay open
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	for deleted := rowsPerTransaction; deleted == rowsPerTransaction; {
+		if deleted, err = deleteRowsAfter(db, revision); err != nil {
+			return 0, err
+		}
+	}
+	if err := db.Update(reviveLeases); err != nil {
+		return 0, err
+	}
+	err = db.View(func(tx *bbolt.Tx) error {
+		size = tx.Size()
+		return f.Truncate(size)
+	})
+	return size, err
+}
+
+func deleteRowsAfter(db *bbolt.DB, revision int64) (deleted int, err error) {
+	var rows [][]byte // a cursor skips rows if they are deleted under it
+	err = db.Update(func(tx *bbolt.Tx) error {
+		keys := tx.Bucket([]byte("key"))
+		cursor := keys.Cursor()
+		for row, _ := cursor.Last(); decodeRevision(row) > revision && len(rows) < rowsPerTransaction; row, _ = cursor.Prev() {
+			rows = append(rows, bytes.Clone(row))
+		}
+		for _, row := range rows {
+			if err := keys.Delete(row); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return len(rows), err
+}
+
+// reviveLeases creates the leases that have ended since the last remaining revision. Their keys would never expire otherwise.
+func reviveLeases(tx *bbolt.Tx) error {
+	leases, err := tx.CreateBucketIfNotExists([]byte("lease"))
+	if err != nil {
+		return err
+	}
+	missing := map[string]uint64{} // by key
+	cursor := tx.Bucket([]byte("key")).Cursor()
+	for revision, row := cursor.First(); revision != nil; revision, row = cursor.Next() {
+		key, _ := protowire.ConsumeBytes(fromField(row, fieldKey))
+		id, _ := protowire.ConsumeVarint(fromField(row, fieldLease))
+		delete(missing, string(key))
+		if id != 0 && leases.Get(binary.BigEndian.AppendUint64(nil, id)) == nil {
+			missing[string(key)] = id
+		}
+	}
+	for _, id := range slices.Sorted(maps.Values(missing)) { // bbolt is slow at many insertions in random order
+		if err := leases.Put(binary.BigEndian.AppendUint64(nil, id), encodeLease(id)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// encodeLease returns a leasepb.Lease, whose package is part of etcd's server.
+func encodeLease(id uint64) []byte {
+	const fieldID, fieldTTL = 1, 2
+	lease := protowire.AppendVarint(protowire.AppendTag(nil, fieldID, protowire.VarintType), id)
+	return protowire.AppendVarint(protowire.AppendTag(lease, fieldTTL, protowire.VarintType), RevivedLeaseTTL)
+}
