@@ -19,6 +19,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
@@ -99,6 +100,26 @@ func TestPowerCutWhileWaiting(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.wantRestored(keys)
+}
+
+// TestPowerOffAfterEtcdWasKilled: the host uploads what etcd has committed to its database, and warns about the rest.
+func TestPowerOffAfterEtcdWasKilled(t *testing.T) {
+	s := newUploadingCluster(t, 1, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
+	h := s.Hosts[0]
+	s.put("/w/key")
+	// etcd commits its database before it hashes it.
+	if _, err := pb.NewMaintenanceClient(s.Admin(h).ActiveConnection()).Hash(t.Context(), &pb.HashRequest{}); err != nil {
+		t.Fatal(err)
+	}
+	h.Kill()
+	r := s.startPowerOff(h).Wait()
+	if _, canDetect := datadir.Spares(h.DataDir, ""); canDetect && !strings.Contains(r.Stderr, "did not stop cleanly") {
+		t.Errorf("a crash was taken for a clean stop: %s", r)
+	}
+	if latest, err := s.remote().Choose(t.Context(), "", catalog.Query{}); err != nil || latest.Quorum {
+		t.Errorf("want a snapshot that no quorum has confirmed, got %+v, %v: %s", latest, err, r)
+	}
+	s.wantRestored([]string{"/w/key"})
 }
 
 // TestSoundMemberUploadsAfterLeaving: a corrupt member does not end up with the only copy. The upload program fails once,
