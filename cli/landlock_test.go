@@ -228,8 +228,8 @@ func TestAWSProfileLiftsSandboxOnlyWithBucket(t *testing.T) {
 	}
 	for url, want := range map[string]bool{"": false, "no": false, "s3://backups/etcd": true} {
 		c := confiner{in: &input{hostRoot: root, env: []string{"AWS_CONFIG_FILE=" + root + "/config", "ELASTIC_ETCD_SNAPSHOT_BUCKET=" + url}}}
-		if got := c.blocksBucketLogin(); got != want {
-			t.Errorf("with the bucket %q: %t", url, got)
+		if _, confines := c.prepareBucketLogin(rightsToReadAll()); confines == want {
+			t.Errorf("with the bucket %q, the sandbox is kept: %t", url, confines)
 		}
 	}
 }

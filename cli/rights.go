@@ -3,6 +3,7 @@ package cli
 import (
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -119,11 +120,14 @@ func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
 	switch {
 	case c.restrict == nil, mode == "no", c.in.options.Sources.Command != "", mode == "auto" && sandbox.SeccompFiltered():
 		return nil
+	}
+	r, canLogIn := c.prepareBucketLogin(r)
+	switch {
+	case !canLogIn:
+		log.Debug("running without Landlock, because the credential_process of the AWS profile may have to run")
+		return nil
 	case !r.Reachable():
 		log.Debug("running without Landlock, because a file system does not respond")
-		return nil
-	case r.Connects && c.blocksBucketLogin():
-		log.Debug("running without Landlock, because the AWS profile runs a program, asks for a code, or renews a session")
 		return nil
 	}
 	if err := c.restrict(r); err != nil {
@@ -132,10 +136,29 @@ func (c *confiner) confine(log *logrus.Logger, r sandbox.Rights) error {
 	return nil
 }
 
-// blocksBucketLogin reports whether the command has a bucket to which it could not log in from a sandbox.
-func (c *confiner) blocksBucketLogin() bool {
+// prepareBucketLogin adds the rights for logging in to the command's bucket, and reports whether they are enough.
+//
+// No rights are enough for a credential_process. A command with rightsToInspect runs it now. Other commands do not, because
+// they may outlive the keys, and because the start of etcd must not wait for a login.
+func (c *confiner) prepareBucketLogin(r sandbox.Rights) (_ sandbox.Rights, canLogIn bool) {
 	urls := []string{c.bucket, c.in.options.Sources.DiscoveryURL, backup.ConfiguredDestination(c.in.env).Bucket}
-	return slices.ContainsFunc(urls, bucket.IsURL) && !(bucket.Config{Env: c.in.env, Root: c.in.hostRoot}).WorksInSandbox()
+	i := slices.IndexFunc(urls, bucket.IsURL)
+	if i < 0 || !r.Connects {
+		return r, true
+	}
+	config := bucket.Config{Env: c.in.env, Root: c.in.hostRoot}
+	needs := config.PrepareSandbox()
+	if !needs.Program {
+		r.Reads = slices.Concat(r.Reads, needs.Caches)
+		return r.AlsoWriting(needs.Caches...), true
+	}
+	at, err := bucket.Parse(urls[i])
+	mayRunLong := slices.Contains(r.Reads, sandbox.Everywhere)
+	if err != nil || mayRunLong {
+		return r, false
+	}
+	const margin = 5 * time.Minute
+	return r, config.LogInEarly(at, c.in.options.Timeout+margin)
 }
 
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing

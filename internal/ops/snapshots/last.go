@@ -198,7 +198,8 @@ func (l *Last) retry(ctx context.Context, until time.Time, attempt func() error)
 			return nil
 		}
 		isOutOfTime := ctx.Err() != nil || time.Now().After(until)
-		if isOutOfTime || bucket.IsFinal(err) {
+		isFinal := bucket.IsFinal(err) && !bucket.IsLoginOutage(err)
+		if isOutOfTime || isFinal {
 			return exit.NotNow(err)
 		}
 		if err.Error() != logged {

@@ -35,7 +35,7 @@ type Config struct {
 	Root string // the directory that contains /etc, or "" for /
 }
 
-// Files returns the files that a Store may read, if it WorksInSandbox.
+// Files returns the files that a Store may read. See also PrepareSandbox.
 func (c Config) Files() []string {
 	shared := c.sharedFiles()
 	files := []string{c.hostFile(), shared.credentials, shared.config}
@@ -46,19 +46,6 @@ func (c Config) Files() []string {
 		files = append(files, p.CustomCABundle, p.WebIdentityTokenFile)
 	}
 	return files
-}
-
-// WorksInSandbox returns false if the login runs a program, asks at the terminal, or renews a token in the user's home.
-func (c Config) WorksInSandbox() bool {
-	if c.Env.Get("AWS_ACCESS_KEY_ID") != "" {
-		return true
-	}
-	for p := c.profile(c.sharedFiles()); p != nil; p = p.Source {
-		if cmp.Or(p.CredentialProcess, p.MFASerial, p.SSOSessionName, p.SSOStartURL, p.LoginSession) != "" {
-			return false
-		}
-	}
-	return true
 }
 
 // withoutUnneeded clears the variables on which the SDK would fail although the store does not need them: a missing profile if
@@ -147,13 +134,14 @@ func withoutBOM(file string) (path string, release func()) {
 	return fmt.Sprintf("/proc/self/fd/%d", fd), func() { _ = unix.Close(fd) }
 }
 
+const noMetadata = "AWS_EC2_METADATA_DISABLED"
+
 var exporting sync.Mutex
 
 // export makes the AWS_* variables of this process equal to those of c, until restore is called. The SDK can read them only
 // from there, but c also has those of the host's configuration, and may lack those of the shell on purpose. A ban on the
 // metadata service stays, unless c lifts it.
 func (c Config) export() (restore func()) {
-	const noMetadata = "AWS_EC2_METADATA_DISABLED"
 	exporting.Lock()
 	before := environ.Vars(os.Environ())
 	setAWSVariables(slices.Concat(c.Env, c.loginEndpoints(), environ.Vars{noMetadata + "=" + before.Get(noMetadata)}))
@@ -188,13 +176,14 @@ func setAWSVariables(env environ.Vars) {
 	}
 }
 
+var openTerminal = sync.OnceValues(func() (*os.File, error) { return os.OpenFile("/dev/tty", os.O_RDWR, 0) })
+
 // askForMFACode uses the terminal, because standard input and output may carry data.
 func askForMFACode() (code string, err error) {
-	terminal, err := os.OpenFile("/dev/tty", os.O_RDWR, 0)
+	terminal, err := openTerminal()
 	if err != nil {
 		return "", fmt.Errorf("mfa_serial needs a terminal: %w", err)
 	}
-	defer terminal.Close()
 	fmt.Fprint(terminal, "MFA code for AWS: ")
 	_, err = fmt.Fscanln(terminal, &code)
 	return code, err

@@ -117,13 +117,13 @@ func TestKeys(t *testing.T) {
 		"role by process":  {"AWS_PROFILE=p", files{hostFile: process + role, "out": output}, "by assumed-id", false},
 		"process":          {"", files{".aws/config": process, "out": output}, "by process-id", false},
 		"malformed output": {"", files{".aws/config": process, "out": output + "!"}, "the output of credential_process", false},
-		"SSO":              {"", files{".aws/config": sso, fmt.Sprintf(".aws/sso/cache/%x.json", sha1.Sum([]byte("s"))): session}, "by sso-id", false},
-		"SSO logged out":   {"", files{".aws/config": sso}, "aws sso login", false},
+		"SSO":              {"", files{".aws/config": sso, fmt.Sprintf(".aws/sso/cache/%x.json", sha1.Sum([]byte("s"))): session}, "by sso-id", true},
+		"SSO logged out":   {"", files{".aws/config": sso}, "aws sso login", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := machine(t, c.variables, c.files)
 			wantRead(t, open(t, server.Location("etcd"), config), c.want)
-			if got := config.WorksInSandbox(); got != c.worksInSandbox {
+			if got := !config.PrepareSandbox().Program; got != c.worksInSandbox {
 				t.Errorf("works in a sandbox: %t", got)
 			}
 		})

@@ -71,7 +71,11 @@ func (s *session) login(ctx context.Context) (*s3.Client, error) {
 		return nil, fmt.Errorf("%v yet: %w", errNoKeys, context.Cause(ctx))
 	}
 	s.logout()
-	return nil, s.config.explainNoKeys(provider, err)
+	explained := s.config.explainNoKeys(provider, err)
+	if s.config.mayRecover(provider, err) {
+		return nil, loginOutage{explained}
+	}
+	return nil, explained
 }
 
 func (s *session) logout() {
@@ -118,6 +122,9 @@ func (s *session) newClient(ctx context.Context) (*s3.Client, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if early := earlyLogin.Load(); early != nil {
+		loaded.Credentials = *early
 	}
 	client := s3.NewFromConfig(loaded, s.address, func(o *s3.Options) {
 		o.HTTPClient = replyChecker{o.HTTPClient, s}
