@@ -23,6 +23,7 @@ func TestSystemdAnsible(t *testing.T) {
 	token, host := f.NewToken(1), guest(f, ansible)
 	enter(f, ansible, token, host)
 	addBackups(f, host, token)
+	host.Run("sed", "-i", "/snapshot_bucket/d", "/root/group_vars/all.yml") // an unset variable keeps its setting
 	wantPlayed(f, host, token, true, "changed=0", "failed=0")
 	wantPlayed(f, host, "ftp://mistaken", false, "Check the configuration", "failed=1")
 }

@@ -23,25 +23,30 @@
     mode: "0644"
   when: elastic_etcd_bucket_ca is truthy
 
-# A play that has none of the variables keeps the file, so that it does not stop the backups.
-- name: Configure the backups
+- name: Create the directory for the settings of the backups
+  ansible.builtin.file:
+    path: "{{ elastic_etcd_backup_piece | dirname }}"
+    state: directory
+    owner: root
+    group: root
+    mode: "0755"
   when: elastic_etcd_backup.values() | select | list != []
-  block:
-    - name: Create the directory for the settings of the backups
-      ansible.builtin.file:
-        path: "{{ elastic_etcd_backup_piece | dirname }}"
-        state: directory
-        owner: root
-        group: root
-        mode: "0755"
 
-    - name: Write the settings of the backups
-      ansible.builtin.template:
-        src: elastic-etcd.conf.j2
-        dest: "{{ elastic_etcd_backup_piece }}"
-        owner: root
-        group: root
-        mode: "0600"
-      vars:
-        elastic_etcd_lines: "{{ elastic_etcd_backup | dict2items | selectattr('value') | rejectattr('key', 'in', elastic_etcd_settings) | items2dict }}"
-      no_log: "{{ '@' in elastic_etcd_bucket_proxy | string }}" # the URL has a password
+# An unset variable keeps its line, so that a play without it does not stop the backups. A name in
+# elastic_etcd_settings loses its line, which would override that setting.
+- name: Write the settings of the backups
+  ansible.builtin.lineinfile:
+    path: "{{ elastic_etcd_backup_piece }}"
+    regexp: ^{{ item }}=
+    line: "{{ lookup('ansible.builtin.template', 'elastic-etcd.conf.j2').splitlines() | last }}"
+    state: "{{ 'absent' if item in elastic_etcd_settings else 'present' }}"
+    create: true
+    owner: root
+    group: root
+    mode: "0600"
+  vars:
+    elastic_etcd_lines: "{{ {item: (elastic_etcd_backup[item] | trim).splitlines() | join(',')} }}"
+  loop: "{{ elastic_etcd_backup | list }}"
+  when: elastic_etcd_backup[item] is truthy or item in elastic_etcd_settings
+  no_log: "{{ '@' in elastic_etcd_bucket_proxy | string }}" # the URL has a password
+  diff: false # the file may have one from an earlier play
