@@ -24,7 +24,8 @@ func TestBucketLoginUnderLandlock(t *testing.T) {
 	const (
 		process = "credential_process = touch ~/cache && cat ~/keys"
 		sso     = "sso_session = s\nsso_account_id = 1\nsso_role_name = r\n[sso-session s]\nsso_region = us-east-1\nsso_start_url = http://127.0.0.1:1"
-		mfa     = "mfa_serial = serial-1234\nrole_arn = arn:aws:iam::123456789012:role/r\nsource_profile = b\n[profile b]\naws_access_key_id = a\naws_secret_access_key = b"
+		mfa     = "mfa_serial = serial-1234\nrole_arn = arn:aws:iam::123456789012:role/r\nsource_profile = b\n" +
+			"[profile b]\naws_access_key_id = a\naws_secret_access_key = b"
 		expired = `{"accessToken": "old", "expiresAt": "2000-01-01T00:00:00Z", "refreshToken": "r", "clientId": "i", "clientSecret": "s"}`
 	)
 	for name, c := range map[string]struct {
