@@ -35,7 +35,8 @@ EXAMPLE:
 
 type snapshotSaveCmd struct {
 	*app
-	save snapshots.Job
+	save     snapshots.Job
+	frequent frequentOptions
 }
 
 func snapshotSaveCommand(a *app) *cli.Command {
@@ -65,13 +66,18 @@ off the host. It is run without a shell, and has a time limit of one hour.
 If an upload from a member fails, status and doctor say so until one succeeds. With
 --metrics-dir, the time of the last success is written to ` + snapshots.MetricsFile + ` there.
 
+With --frequent, it does what elastic-etcd-frequent.timer does: it records the revision and, if
+the data has changed and a snapshot is due, saves a compressed one below frequent/. One member
+writes to the bucket. Without a bucket, each host writes to its directory. It never runs the
+program, and does nothing while the member is stopped, a learner, corrupt or without a quorum.
+
 EXAMPLE:
    elastic-etcd snapshot save --recipient=recipient.txt --bucket=s3://backups/etcd
 
 EXIT STATUS:
    75   no quorum responds, the disk is full, or the upload or the program of --run failed; in
         the last two cases, the snapshot is kept`,
-		Flags:  slices.Concat([]cli.Flag{a.flags.format()}, cmd.saveFlags(), []cli.Flag{a.flags.unit(), a.flags.config()}),
+		Flags:  slices.Concat([]cli.Flag{a.flags.format()}, cmd.saveFlags(), cmd.frequentFlags(), []cli.Flag{a.flags.unit(), a.flags.config()}),
 		Action: a.loader.withReadableConfig(a.term.withTextOrJSON(cmd.run)),
 	}
 }
@@ -91,10 +97,13 @@ func (cmd *snapshotSaveCmd) saveFlags() []cli.Flag {
 	}
 }
 
-func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, _ bool) error {
+func (cmd *snapshotSaveCmd) run(ctx context.Context, _ *cli.Command, asJSON bool) error {
 	log, err := cmd.term.logger()
 	if err != nil {
 		return err
+	}
+	if cmd.frequent.requested {
+		return cmd.runFrequent(ctx, log, asJSON)
 	}
 	save := &cmd.save
 	if err := cmd.prepare(log); err != nil {

@@ -1,0 +1,91 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+
+	"github.com/sirupsen/logrus"
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+const (
+	snapshotEveryUsage  = "`interval` of frequent snapshots: from 10s, off, or auto for one minute per 20 MB of database, up to 30m"
+	snapshotBudgetUsage = "`size` that the frequent snapshots may have together (default: 4GB)"
+)
+
+// frequentOptions are the flags of snapshot save --frequent.
+type frequentOptions struct {
+	requested     bool
+	every, budget string
+}
+
+func (cmd *snapshotSaveCmd) frequentFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.BoolFlag{Name: "frequent", Destination: &cmd.frequent.requested, Usage: "save a frequent snapshot of this host's member, if one is due"},
+		cmd.flags.string(&cmd.frequent.every, "snapshot-every", "", snapshotEveryUsage),
+		cmd.flags.string(&cmd.frequent.budget, "snapshot-budget", "", snapshotBudgetUsage),
+	}
+}
+
+func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context, log *logrus.Logger, asJSON bool) error {
+	ring, err := backup.ParseRingSettings(cmp.Or(cmd.frequent.every, "auto"), cmd.frequent.budget)
+	if err != nil {
+		return err
+	}
+	save := &cmd.save
+	save.Program, save.MetricsDir = "", "" // they belong to the daily snapshots
+	if err := cmd.prepare(log); err != nil {
+		return err
+	}
+	h, t, disconnect, err := cmd.hosts.connect(ctx, withoutWarnings(cmd.resolver.asObserver(true)))
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	disk, err := h.ReadDisk()
+	if err != nil {
+		return exit.NotNow(err)
+	}
+	rights := rightsToReadAll()
+	if writesLocally := ring.IsOn && disk.Running && !save.HasBucket(); writesLocally {
+		if err := save.CheckDisk(ctx, t); err != nil {
+			return err
+		}
+		rights = rights.AlsoWriting(save.Dir)
+	}
+	cmd.sandbox.bucket = save.Bucket
+	if err := cmd.sandbox.confine(log, rights); err != nil {
+		return err
+	}
+	result, err := snapshots.Tick{Job: save, Ring: ring, Settings: h.Settings, Client: h.Client}.Run(ctx, disk)
+	if err != nil {
+		return err
+	}
+	return cmd.showTick(result, asJSON)
+}
+
+func (cmd *snapshotSaveCmd) showTick(result snapshots.TickResult, asJSON bool) error {
+	if !asJSON {
+		return cmd.term.deliver("the result", []byte(format.Printable(result.Text)+"\n"))
+	}
+	var document bytes.Buffer
+	_ = format.WriteJSON(&document, result) // cannot fail: it has only strings
+	return cmd.term.deliver("the result", document.Bytes())
+}
+
+// withoutWarnings keeps a timer from repeating what maintain and check-config report.
+func withoutWarnings(resolve role) role {
+	return func(ctx context.Context, t *etcdunit.Target) (settings.Settings, error) {
+		s, err := resolve(ctx, t)
+		s.Warnings, s.IgnoredSecret.Warning = nil, ""
+		return s, err
+	}
+}

@@ -1,0 +1,163 @@
+package snapshots
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/config/settings"
+	"github.com/sttts/elastic-etcd/internal/ops/secrets"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+// Tick is one run of the timer for frequent snapshots. It asks neither other members nor a discovery source, because it
+// may run every ten seconds.
+type Tick struct {
+	Job      *Job // has been checked
+	Ring     backup.RingSettings
+	Settings settings.Settings
+	Client   *etcdapi.API
+}
+
+// TickResult says what a Tick has done.
+type TickResult struct {
+	Outcome string `json:"outcome"`
+	Text    string `json:"text"`
+}
+
+var tickResults = map[backup.Outcome]TickResult{
+	backup.Snapshotted:  {"saved", "saved a frequent snapshot"},
+	backup.Checkpointed: {"not-due", "recorded the revision: the data is unchanged, or no snapshot is due yet"},
+	backup.StoodBy:      {"standby", "another member saves the frequent snapshots"},
+}
+
+// Run advances the ring with the data d of this host. It is no error if the member is unfit for that, because status
+// reports such a member already.
+func (t Tick) Run(ctx context.Context, d joiner.Disk) (none TickResult, err error) {
+	own, unfit := t.connect(ctx, d)
+	switch {
+	case etcdapi.IsDenied(unfit):
+		return none, exit.NotNow(unfit)
+	case unfit != nil:
+		return TickResult{"skipped", "no snapshot was saved, because " + unfit.Error()}, nil
+	}
+	outcome, err := t.advance(ctx, d, own)
+	if err != nil {
+		return none, exit.NotNow(err)
+	}
+	return tickResults[outcome], nil
+}
+
+// connect returns this host's member, or the reason why it should save no snapshot now.
+func (t Tick) connect(ctx context.Context, d joiner.Disk) (*etcdapi.OwnMember, error) {
+	switch {
+	case !t.Ring.IsOn:
+		return nil, errors.New("frequent snapshots are turned off")
+	case !d.Running:
+		return nil, errors.New("no etcd is running on this host's data directory")
+	}
+	own, err := t.Client.ConnectOwn(ctx, etcdapi.Where{
+		Data: d.ClusterID, Self: d.MemberID, Known: d.Members, Running: true,
+		OwnClients: t.Settings.OwnClientURLs, Plain: secrets.MigratesFromHTTP(t.Settings, d.Members),
+	})
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("this host's member cannot be asked: %w", err)
+	case own.Status.IsLearner:
+		return nil, errors.New("this host's member is a learner")
+	case own.Status.Leader == 0:
+		return nil, errors.New("this host's member has no quorum")
+	case strings.Contains(strings.Join(own.Status.Errors, " "), "CORRUPT"): // of any member, because etcd may blame the wrong one
+		return nil, errors.New("the cluster has the alarm CORRUPT")
+	}
+	switch revision, err := own.Revision(ctx); {
+	case etcdapi.IsDenied(err):
+		return nil, err
+	case err != nil:
+		return nil, fmt.Errorf("this host's member has no quorum: %w", err)
+	case revision <= 1 && t.Settings.Policy.Group: // see wasNeverUsed
+		return nil, errors.New("the cluster has never been written to")
+	}
+	return own, nil
+}
+
+func (t Tick) advance(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (none backup.Outcome, err error) {
+	r, err := t.openRing(ctx, d, own)
+	if err != nil {
+		return none, err
+	}
+	db := backup.OwnDatabase{Etcd: own, DataDir: t.Settings.Policy.DataDir, Recipients: r.Recipients}
+	outcome, err := r.Advance(ctx, db)
+	if !errors.Is(err, backup.ErrWentBack) {
+		return outcome, err
+	}
+	t.Job.Log.Warnf("%v: starting a new timeline", err)
+	if r.Timeline, err = backup.EnsureTimeline(ctx, own.Store, d.ClusterID, r.Timeline.ID); err != nil {
+		return none, err
+	}
+	return r.Advance(ctx, db)
+}
+
+func (t Tick) openRing(ctx context.Context, d joiner.Disk, own *etcdapi.OwnMember) (r backup.Ring, err error) {
+	version, _ := etcdapi.ParseVersion(cmp.Or(own.Status.StorageVersion, own.Status.Version)) // it is only a hint in the manifest
+	r = backup.Ring{
+		Store: backup.Directory(t.Job.Dir), Schedule: t.Ring.Schedule, Budget: t.Ring.Budget, Keys: t.Settings.CAs.RolloutKeys(),
+		Member: d.MemberID, Cluster: joiner.Cluster{ID: d.ClusterID, Members: d.Members, Version: version},
+	}
+	if r.Recipients, err = snapfile.Recipients(t.Job.Recipients).Read(); err != nil {
+		return r, err
+	}
+	if len(r.Recipients) == 0 {
+		if err := t.checkPlainIsMeant(ctx, own.Store, d.ClusterID); err != nil {
+			return r, err
+		}
+	}
+	if r.Timeline, err = backup.EnsureTimeline(ctx, own.Store, d.ClusterID, ""); err != nil || !t.Job.HasBucket() {
+		return r, err
+	}
+	if r.Keys, err = t.Settings.ManifestKeys(""); err != nil {
+		return r, err
+	}
+	if r.Origin, err = t.readOrigin(ctx, own.Store, d.ClusterID); err != nil {
+		return r, err
+	}
+	r.Store, _, err = backup.OpenBucket(*t.Job.at, t.Settings.Bucket)
+	return r, err
+}
+
+// checkPlainIsMeant fails if the daily snapshots are encrypted, as on a new host that lacks the setting.
+func (t Tick) checkPlainIsMeant(ctx context.Context, store etcdapi.Store, cluster joiner.ID) error {
+	history, err := backup.ReadHistory(ctx, store)
+	if last, _ := snapshot.Latest(t.Job.Dir, cluster); last.Encrypted || history.Encrypted {
+		return fmt.Errorf("no snapshot was saved, because the cluster's snapshots are encrypted, and %s is not set", environ.OfFlag("snapshot-recipient"))
+	}
+	return err
+}
+
+// readOrigin is like OriginOf, but reads the markers of restores instead of the token.
+func (t Tick) readOrigin(ctx context.Context, store etcdapi.Store, cluster joiner.ID) (joiner.ID, error) {
+	if t.Job.Token == "" {
+		return 0, nil
+	}
+	markers, err := store.List(ctx, joiner.RestoredKeys)
+	if len(markers) == 0 {
+		return cluster, err
+	}
+	for _, marker := range markers {
+		if s := joiner.ParseRecovered(marker.Value).Succession; s.Cluster == cluster {
+			return s.Of, nil
+		}
+	}
+	return 0, nil
+}
+
+// HasBucket reports whether the snapshots go to a bucket. Call it after Check.
+func (j *Job) HasBucket() bool { return j.at != nil }

@@ -1,0 +1,140 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/sttts/elastic-etcd/datadir"
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+)
+
+// OwnDatabase is the Database of this host's member. It reads the state of auth and of compaction from the file, because
+// etcd's API reports them only in some versions, or at the cost of a raft entry.
+type OwnDatabase struct {
+	Etcd       *etcdapi.OwnMember
+	DataDir    string
+	Recipients []age.Recipient
+}
+
+// State implements Database.
+func (d OwnDatabase) State(ctx context.Context) (none DatabaseState, err error) {
+	auth, err := betweenCommits(d.DataDir, datadir.ReadAuth)
+	if err != nil {
+		return none, err
+	}
+	fingerprint := snapfile.Sum(fmt.Append(nil, auth.On, auth.Revision, d.Recipients))[:16]
+	revision, err := d.Etcd.Revision(ctx)
+	return DatabaseState{Revision: revision, Size: d.Etcd.Status.DbSize, Fingerprint: fingerprint}, err
+}
+
+// Snapshot implements Database.
+func (d OwnDatabase) Snapshot(ctx context.Context) (none Stream, err error) {
+	ctx, cancel := untilDefragmentation(ctx, d.DataDir)
+	stream, err := d.Etcd.Snapshot(ctx)
+	var compacted int64
+	if err == nil {
+		compacted, err = betweenCommits(d.DataDir, readOldest)
+	}
+	if err != nil {
+		cancel()
+		return none, err
+	}
+	return Stream{WriterTo: verifiedStream{stream, stream.Size, cancel}, Size: stream.Size, Compacted: compacted, Close: cancel}, nil
+}
+
+// betweenCommits reads the database of a running etcd. It reads again after a commit, which frees pages for reuse.
+func betweenCommits[T any](dataDir string, read func(dataDir string) (T, error)) (none T, err error) {
+	for range 100 {
+		before := datadir.Transaction(dataDir)
+		value, err := read(dataDir)
+		if err == nil && datadir.Transaction(dataDir) == before {
+			return value, nil
+		}
+	}
+	return none, fmt.Errorf("cannot read the database in %q", dataDir)
+}
+
+func readOldest(dataDir string) (oldest int64, err error) {
+	err = Member{DataDir: dataDir}.withDatabase(func(db *os.File, size int64) error {
+		if oldest = keyspace.Oldest(db, size); oldest == 0 {
+			return errDamaged
+		}
+		return nil
+	})
+	return oldest, err
+}
+
+var errDefragmenting = errors.New("etcd has begun a defragmentation")
+
+// untilDefragmentation returns a context that ends when anyone starts to defragment the member. A defragmentation blocks the
+// member's clients, and cannot finish while a snapshot is open.
+func untilDefragmentation(ctx context.Context, dataDir string) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	leftovers := defragmentationFiles(dataDir)
+	isNew := func(name string) bool { return !slices.Contains(leftovers, name) }
+	go func() {
+		for ticks := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-ticks {
+			if slices.ContainsFunc(defragmentationFiles(dataDir), isNew) {
+				cancel(errDefragmenting)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+func defragmentationFiles(dataDir string) (names []string) {
+	files, _ := os.ReadDir(filepath.Join(dataDir, "member", "snap")) // the database in it has just been read
+	for _, f := range files {
+		if strings.HasPrefix(f.Name(), "db.tmp") {
+			names = append(names, f.Name())
+		}
+	}
+	return names
+}
+
+// ringWriteTimeout is shorter than writeTimeout, because the next attempt follows soon.
+const ringWriteTimeout = 30 * time.Second
+
+// verifiedStream fails unless a snapshot ends with the SHA-256 of its pages. It calls giveUp if the destination hangs.
+type verifiedStream struct {
+	plain  io.WriterTo
+	size   int64
+	giveUp func()
+}
+
+func (s verifiedStream) WriteTo(w io.Writer) (int64, error) {
+	check := &trailerCheck{hash: sha256.New(), remaining: s.size - sha256.Size}
+	n, err := s.plain.WriteTo(io.MultiWriter(check, timeoutWriter{w, ringWriteTimeout, s.giveUp}))
+	if err == nil && !bytes.Equal(check.hash.Sum(nil), check.trailer) {
+		err = errors.New("the data that etcd sent does not match its SHA-256")
+	}
+	return n, err
+}
+
+// trailerCheck hashes the pages of a snapshot, and collects what follows them.
+type trailerCheck struct {
+	hash      hash.Hash
+	remaining int64 // bytes of pages
+	trailer   []byte
+}
+
+func (c *trailerCheck) Write(b []byte) (int, error) {
+	pages := min(int64(len(b)), c.remaining)
+	c.hash.Write(b[:pages])
+	c.remaining, c.trailer = c.remaining-pages, append(c.trailer, b[pages:]...)
+	return len(b), nil
+}
