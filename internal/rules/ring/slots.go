@@ -44,6 +44,7 @@ type Demand struct {
 // MakeRoom divides the slots, which are ordered by age, into those that stay and those that are given up. It first gives up
 // what no moment needs, and then the oldest snapshots.
 func MakeRoom(slots []Slot, d Demand) (kept, freed []Slot) {
+	kept = make([]Slot, 0, len(slots)+1)
 	for _, s := range slots {
 		if s.IsComplete() {
 			kept = append(kept, s)

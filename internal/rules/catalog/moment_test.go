@@ -1,0 +1,93 @@
+package catalog
+
+import (
+	"encoding/json"
+	"slices"
+	"testing"
+	"time"
+)
+
+func minute(n float64) time.Time { return day(1).Add(time.Duration(n * float64(time.Minute))) }
+
+// frequent returns a snapshot whose checkpoints are these pairs of a minute and a revision.
+func frequent(name string, t Timeline, oldest, revision int64, pairs ...int64) Entry {
+	e := Entry{Location: name, Timeline: t, Oldest: oldest, Revision: revision}
+	for pair := range slices.Chunk(pairs, 2) {
+		e.Checkpoints = e.Checkpoints.Add(NewCheckpoint(pair[1], minute(float64(pair[0]))))
+	}
+	e.Time = e.Checkpoints.Last().Time
+	return e
+}
+
+func TestFindAndNearest(t *testing.T) {
+	forged, daily := frequent("forged", first, 1, 25, 0, 25), Entry{Location: "daily", Timeline: first, Oldest: 70, Revision: 70, Time: minute(300)}
+	forged.Unverified = "forged"
+	lineage, _ := LineageOf(Listing{Entries: []Entry{
+		forged, daily,
+		frequent("a", first, 5, 30, 0, 10, 1, 20, 2, 20, 60, 20, 61, 30),
+		frequent("b", first, 40, 60, 120, 50, 121, 60, 122, 65),
+	}}, Query{Now: day(9)})
+	at := func(m float64) Moment { return Moment{Time: minute(m)} }
+	for m, want := range map[Moment]Entry{
+		at(0): {Location: "a", Revision: 10}, at(0.99): {Location: "a", Revision: 10}, at(1): {Location: "a", Revision: 20},
+		at(45): {Location: "a", Revision: 20}, at(62): {Location: "a", Revision: 30}, at(301): {Location: "daily", Revision: 70},
+		{Revision: 5}: {Location: "a", Revision: 5}, {Revision: 41}: {Location: "b", Revision: 41}, {}: {Location: "daily", Revision: 70},
+	} {
+		if e, got, _ := lineage.Find(m); e.Location != want.Location || got.Revision != want.Revision {
+			t.Errorf("%v: got revision %d of %q", m, got.Revision, e.Location)
+		}
+	}
+	for m, want := range map[Moment][2]Moment{
+		at(-1): {{}, at(0)}, at(90): {at(61), at(120)}, at(122.5): {at(121), {Time: daily.Time.Add(time.Second)}},
+		{Revision: 35}: {{Revision: 30}, {Revision: 40}}, {Revision: 71}: {{Revision: 70}, {}},
+	} {
+		_, _, found := lineage.Find(m)
+		if before, after := lineage.Nearest(m); found || want != [2]Moment{before, after} {
+			t.Errorf("%v: found %t, between %v and %v", m, found, before, after)
+		}
+	}
+	if windows := lineage[0].Windows(); len(windows) != 2 {
+		t.Errorf("got the windows %v", windows)
+	}
+}
+
+func TestClockThatWasSetBackAddsNoLaterWrite(t *testing.T) {
+	h := HistoryOf([]Entry{frequent("a", first, 1, 60, 0, 10, 1, 20, 2, 30, 0, 40, 1, 50, 2, 60)}, first)
+	for m, want := range map[float64]int64{1.5: 20, 2.5: 30} {
+		if got, _ := h.At(minute(m)); got.Revision != want {
+			t.Errorf("minute %v has revision %d", m, got.Revision)
+		}
+	}
+}
+
+func TestAfterRestoreOfAMoment(t *testing.T) {
+	child := restored(first, Data{first, 30})
+	l := Listing{Entries: []Entry{frequent("parent", first, 1, 30, 0, 10, 1, 20, 2, 30)}, Forks: []Timeline{child}}
+	if latest, _ := Choose(l, Query{}).Latest(); latest.Revision != 10 {
+		t.Errorf("the writes that the restore has undone come back: %+v", latest)
+	}
+	l.Entries = append(l.Entries, frequent("child", child, 1000, 1001, 30, 1001))
+	lineage, _ := LineageOf(l, Query{})
+	if e, at, _ := lineage.Find(Moment{Time: minute(1)}); e.Location != "parent" || at.Revision != 20 {
+		t.Errorf("a second attempt gets revision %d of %q", at.Revision, e.Location)
+	}
+}
+
+func TestTimelineIncludesLaterSnapshotsOfOlderReleases(t *testing.T) {
+	l := Listing{Entries: []Entry{entry("new", first, 10, 1), entry("old", unknown1, 20, 2), entry("other", neighbour, 30, 3)}}
+	if got := names(Choose(l, Query{Timeline: first.ID}).Candidates); got != "old" {
+		t.Errorf("got %q", got)
+	}
+	l.Entries = append(l.Entries, entry("again", setUpAgain, 5, 2))
+	if got := names(Choose(l, Query{Timeline: first.ID}).Candidates); got != "new" {
+		t.Errorf("with another timeline of that cluster ID, got %q", got)
+	}
+}
+
+func TestInvalidCheckpoints(t *testing.T) {
+	for _, stored := range []string{`[1]`, `[1,0]`, `[1,5,1,-1]`, `[-1,1]`, `[9223372036854775807,1]`, `{}`} {
+		if err := json.Unmarshal([]byte(stored), new(Checkpoints)); err == nil {
+			t.Errorf("%s is accepted", stored)
+		}
+	}
+}
