@@ -28,7 +28,7 @@ from a snapshot.
 
 EXAMPLE:
    elastic-etcd snapshot save && elastic-etcd snapshot check /var/backups/etcd`,
-		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotListCommand(a), snapshotCheckCommand(a)},
+		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotListCommand(a), snapshotCheckCommand(a), snapshotPruneCommand(a)},
 		Action:   needsCommand,
 	}
 }

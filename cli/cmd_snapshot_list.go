@@ -7,6 +7,8 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/sttts/elastic-etcd/internal/command/snapshotlist"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
@@ -18,11 +20,14 @@ func snapshotListCommand(a *app) *cli.Command {
 	cmd := &snapshotListCmd{a}
 	return &cli.Command{
 		Name:      "list",
-		Usage:     "list the snapshots in a directory or a bucket",
+		Usage:     "list the snapshots, and the periods that they can restore",
 		UsageText: "elastic-etcd snapshot list [-o text|json] " + help.GlobalOptions + " [DIR|URL]",
 		Description: `Lists the snapshots by timeline. A timeline is one unbroken history of a cluster: a bootstrap, a
 restore and a recovery each start a new one. Without an argument, it lists the bucket to which
 this host uploads, or else its directory of snapshots.
+
+Of the frequent snapshots, it shows the periods in which --at accepts every time, in the local
+time zone, and the gaps between them. -o json lists each of them.
 
 It reads only the manifests, so it needs no private key. In a bucket, it verifies them with the
 cluster's secret.
@@ -40,23 +45,13 @@ EXIT STATUS:
 }
 
 func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
-	if c.Args().Len() > 1 {
-		return exit.Usagef("%s takes at most one directory or s3:// URL", c.FullName())
-	}
 	asJSON, err := cmd.term.wantsJSON()
 	if err != nil {
 		return err
 	}
-	query, err := snapshotQuery(c)
+	snapshots, query, err := cmd.resolver.catalogOfArgument(ctx, c)
 	if err != nil {
 		return err
-	}
-	snapshots, name, err := cmd.resolver.snapshotCatalog(ctx, c, cmp.Or(c.Args().First(), cmd.resolver.configuredSnapshots()))
-	if err != nil {
-		return err
-	}
-	if name != "" {
-		return exit.Usagef("the argument is not a directory: for a single snapshot, run elastic-etcd snapshot check")
 	}
 	listing, err := snapshots.List(ctx)
 	if err != nil {
@@ -70,4 +65,20 @@ func (cmd *snapshotListCmd) run(ctx context.Context, c *cli.Command) error {
 		return format.WriteJSON(cmd.term.stdout, report)
 	}
 	return cmd.term.deliver("the list", []byte(report.Text()))
+}
+
+// catalogOfArgument opens the directory or the bucket that the argument names, or else that of this host.
+func (r resolver) catalogOfArgument(ctx context.Context, c *cli.Command) (none backup.Catalog, q catalog.Query, err error) {
+	isEmpty := c.Args().Present() && c.Args().First() == ""
+	if c.Args().Len() > 1 || isEmpty {
+		return none, q, exit.Usagef("%s takes at most one directory or s3:// URL, which must not be empty", c.FullName())
+	}
+	if q, err = snapshotQuery(c); err != nil {
+		return none, q, err
+	}
+	snapshots, name, err := r.snapshotCatalog(ctx, c, cmp.Or(c.Args().First(), r.configuredSnapshots()))
+	if name != "" {
+		return none, q, exit.Usagef("the argument is not a directory: for a single snapshot, run elastic-etcd snapshot check")
+	}
+	return snapshots, q, err
 }

@@ -1,4 +1,4 @@
-// Package snapshotlist implements the command snapshot list.
+// Package snapshotlist implements the commands that need only a listing: snapshot list and snapshot prune.
 package snapshotlist
 
 import (
@@ -19,9 +19,12 @@ import (
 type Report struct {
 	Snapshots []Snapshot `json:"snapshots"` // the oldest first
 	// Latest is the file that a restore on a host without data would take. If there is none, Unclear may say why.
-	Latest  *string `json:"latest"`
-	Unclear string  `json:"unclear,omitempty"`
-	Omitted int     `json:"omitted,omitempty"`
+	Latest  *string  `json:"latest"`
+	Unclear string   `json:"unclear,omitempty"`
+	Omitted int      `json:"omitted,omitempty"`
+	Windows []Window `json:"windows"`
+
+	zone *time.Location
 }
 
 // Snapshot is one row of a Report.
@@ -34,6 +37,7 @@ type Snapshot struct {
 	Parent   *catalog.TimelineID `json:"parent"`
 	Revision int64               `json:"revision"`
 	Size     int64               `json:"size"`
+	Frequent bool                `json:"frequent"`
 	Notes    []string            `json:"notes"`
 
 	stored backup.Stored
@@ -41,17 +45,16 @@ type Snapshot struct {
 
 // NewReport describes a listing.
 func NewReport(l backup.Listing, q catalog.Query) Report {
-	choice := catalog.Choose(l.ForRules(), q)
+	rules := l.ForRules()
+	choice := catalog.Choose(rules, q)
 	latest, chosen := choice.Latest()
 	r := Report{Snapshots: []Snapshot{}, Latest: format.OrNull(latest.Location), Unclear: choice.Unclear, Omitted: l.Omitted}
+	r.Windows, r.zone = []Window{}, q.Now.Location()
 	for _, s := range l.Snapshots {
-		if q.Timeline != "" && s.Timeline.ID != q.Timeline {
+		if q.Timeline != "" && s.Timeline.ID != q.Timeline && s.Location() != latest.Location {
 			continue
 		}
-		row := Snapshot{
-			File: s.Location(), Name: s.Name, Time: s.Time, Cluster: s.Cluster, Revision: s.Revision, Size: s.Size,
-			Timeline: format.OrNull(s.Timeline.ID), Parent: format.OrNull(s.Timeline.Parent), Notes: format.NotNull(s.Notes()), stored: s,
-		}
+		row := rowOf(s)
 		switch {
 		case chosen && row.File == latest.Location:
 			row.Notes = append(row.Notes, "latest")
@@ -60,14 +63,24 @@ func NewReport(l backup.Listing, q catalog.Query) Report {
 		}
 		r.Snapshots = append(r.Snapshots, row)
 	}
+	for _, rows := range byTimeline(r.Snapshots) {
+		r.Windows = append(r.Windows, windowsOf(rules.Entries, rows[0].stored.Entry().Timeline)...)
+	}
 	return r
+}
+
+func rowOf(s backup.Stored) Snapshot {
+	return Snapshot{
+		File: s.Location(), Name: s.Name, Time: s.Time, Cluster: s.Cluster, Revision: s.Revision, Size: s.Size, Frequent: s.IsFrequent(),
+		Timeline: format.OrNull(s.Timeline.ID), Parent: format.OrNull(s.Timeline.Parent), Notes: format.NotNull(s.Notes()), stored: s,
+	}
 }
 
 // Text returns a table for each timeline.
 func (r Report) Text() string {
 	var parts []string
-	for _, rows := range r.byTimeline() {
-		parts = append(parts, table(rows))
+	for _, rows := range byTimeline(r.Snapshots) {
+		parts = append(parts, table(withoutOlderFrequent(rows))+r.coverage(rows))
 	}
 	if r.Omitted > 0 {
 		parts = append(parts, format.Count(r.Omitted, "older snapshot is", "older snapshots are")+" not shown.\n")
@@ -81,8 +94,16 @@ func (r Report) Text() string {
 	return strings.Join(parts, "\n")
 }
 
-func (r Report) byTimeline() (groups [][]Snapshot) {
-	for _, s := range r.Snapshots {
+// withoutOlderFrequent keeps a frequent snapshot only if it is the last one, or if a restore may choose it.
+func withoutOlderFrequent(rows []Snapshot) []Snapshot {
+	return slices.DeleteFunc(slices.Clone(rows), func(s Snapshot) bool {
+		mayBeChosen := slices.Contains(s.Notes, "latest") || slices.Contains(s.Notes, "candidate")
+		return s.Frequent && !mayBeChosen && s.File != rows[len(rows)-1].File
+	})
+}
+
+func byTimeline(rows []Snapshot) (groups [][]Snapshot) {
+	for _, s := range rows {
 		i := slices.IndexFunc(groups, func(g []Snapshot) bool {
 			return g[0].Cluster == s.Cluster && g[0].stored.Timeline.ID == s.stored.Timeline.ID
 		})

@@ -20,8 +20,9 @@ import (
 
 // Catalog finds snapshots in stores. Package catalog has the rules.
 type Catalog struct {
-	Stores []Store
-	Keys   rollout.Keys // one of them is enough to verify a record
+	Stores   []Store
+	Keys     rollout.Keys // one of them is enough to verify a record
+	ListsAll bool         // see maxPerCluster
 
 	damaged []string // the digests of frequent snapshots that have failed their check
 }
@@ -121,7 +122,7 @@ func (c Catalog) addStore(ctx context.Context, store Store, l *Listing) error {
 		}
 	}
 	recent := all
-	if store.SignedAs() != "" {
+	if store.SignedAs() != "" && !c.ListsAll {
 		recent = mostRecent(all)
 	}
 	l.Omitted += len(all) - len(recent)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/snapshot"
@@ -41,4 +42,27 @@ func deleteOrphanedManifests(ctx context.Context, dir Store) error {
 		}
 	}
 	return err
+}
+
+// Prunable returns the snapshots that snapshot prune deletes. As in prune, a file that was renamed stays.
+func (l Listing) Prunable(t catalog.Thinning, now time.Time) (prunable []Stored) {
+	for _, e := range t.Prunable(l.ForRules(), now) {
+		s := l.SnapshotOf(e)
+		_, hasItsName := snapshot.Parse(s.Name)
+		if hasItsName || s.IsFrequent() || s.Store.SignedAs() != "" {
+			prunable = append(prunable, s)
+		}
+	}
+	return prunable
+}
+
+// Delete deletes the manifest last, because a snapshot without one would be unverified, and so would never be pruned.
+func (s Stored) Delete(ctx context.Context) error {
+	if err := s.Store.Delete(ctx, s.Name); err != nil {
+		return err
+	}
+	if s.Store.SignedAs() == "" && !s.IsFrequent() {
+		return deleteOrphanedManifests(ctx, s.Store) // a compressed copy may still need it
+	}
+	return s.Store.Delete(ctx, s.Name+manifestSuffix)
 }

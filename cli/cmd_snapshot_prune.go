@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/command/snapshotlist"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/timespec"
+)
+
+type snapshotPruneCmd struct {
+	*app
+	keep        catalog.Thinning
+	yes, dryRun bool
+}
+
+func snapshotPruneCommand(a *app) *cli.Command {
+	cmd := &snapshotPruneCmd{app: a}
+	return &cli.Command{
+		Name:      "prune",
+		Usage:     "thin out the old snapshots in a directory or a bucket",
+		UsageText: "elastic-etcd snapshot prune [--dry-run] [--yes] [-o text|json] " + help.GlobalOptions + " [DIR|URL]",
+		Description: `Hosts delete nothing in a bucket, so run this from time to time with credentials that may. It
+shows what it would delete, and asks.
+
+In each timeline, it keeps the recent snapshots, and the last one of some days, weeks and months.
+These count back from the timeline's newest snapshot, so nothing expires if backups stop. It
+deletes frequent snapshots only if their timeline has ended, and is older than --keep-within. It
+never deletes the last snapshot of a timeline, or one that it cannot verify.
+
+EXAMPLE:
+   elastic-etcd snapshot prune --dry-run --secret-file etcd.secret s3://backups/etcd
+
+EXIT STATUS:
+   75   the bucket cannot be read, or a snapshot cannot be deleted
+   78   the directory cannot be read, or you did not agree`,
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "dry-run", Destination: &cmd.dryRun, Usage: "only show what would be deleted"},
+			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "do not ask for consent"},
+			&cli.StringFlag{Name: "keep-within", Value: "7d", Usage: "keep all snapshots of this `duration`"},
+			&cli.IntFlag{Name: "keep-daily", Value: 30, Destination: &cmd.keep.Days, Usage: "keep one snapshot a day for this `number` of days"},
+			&cli.IntFlag{Name: "keep-weekly", Value: 12, Destination: &cmd.keep.Weeks, Usage: "keep one snapshot a week for this `number` of weeks"},
+			&cli.IntFlag{Name: "keep-monthly", Value: 24, Destination: &cmd.keep.Months, Usage: "keep one snapshot a month for this `number` of months"},
+			timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
+		},
+		Action: a.loader.withConfigUnlessPath(cmd.run),
+	}
+}
+
+func (cmd *snapshotPruneCmd) run(ctx context.Context, c *cli.Command) error {
+	asJSON, err := cmd.term.wantsJSON()
+	if err != nil {
+		return err
+	}
+	plan, err := cmd.plan(ctx, c)
+	if err != nil {
+		return err
+	}
+	text := plan.Text()
+	if !cmd.dryRun && len(plan.Snapshots) > 0 {
+		if err := cmd.askAndDelete(ctx, plan); err != nil {
+			return err
+		}
+		text = fmt.Sprintf("deleted %s\n", format.Count(len(plan.Snapshots), "snapshot", "snapshots"))
+	}
+	if asJSON {
+		return format.WriteJSON(cmd.term.stdout, plan)
+	}
+	return cmd.term.deliver("the result", []byte(text))
+}
+
+func (cmd *snapshotPruneCmd) plan(ctx context.Context, c *cli.Command) (p snapshotlist.Pruning, err error) {
+	var isDuration bool
+	if cmd.keep.Within, isDuration = timespec.Length(c.String("keep-within")); !isDuration {
+		return p, exit.Usagef("--keep-within=%q is not a duration such as 36h or 7d", c.String("keep-within"))
+	}
+	if min(cmd.keep.Days, cmd.keep.Weeks, cmd.keep.Months) < 0 {
+		return p, exit.Usagef("--keep-daily, --keep-weekly and --keep-monthly must not be negative")
+	}
+	snapshots, query, err := cmd.resolver.catalogOfArgument(ctx, c)
+	if err != nil {
+		return p, err
+	}
+	snapshots.ListsAll = true
+	listing, err := snapshots.List(ctx)
+	p = snapshotlist.PlanPruning(listing, cmd.keep, query)
+	p.DryRun = cmd.dryRun
+	return p, err
+}
+
+func (cmd *snapshotPruneCmd) askAndDelete(ctx context.Context, plan snapshotlist.Pruning) error {
+	log, err := cmd.term.logger()
+	if err != nil {
+		return err
+	}
+	if err := cmd.term.consent(cmd.yes)(ctx, plan.Text(), "Delete these snapshots?"); err != nil {
+		return err
+	}
+	return plan.Delete(ctx, cmd.term.progressMeter(log))
+}

@@ -1,0 +1,67 @@
+package snapshotlist
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+)
+
+// Pruning is the plan and the output of snapshot prune.
+type Pruning struct {
+	Snapshots  []Snapshot `json:"snapshots"` // to delete
+	Size       int64      `json:"size"`
+	Kept       int        `json:"kept"`
+	Unverified int        `json:"unverified"` // among the kept ones
+	DryRun     bool       `json:"dry_run"`
+}
+
+// PlanPruning chooses the snapshots to delete.
+func PlanPruning(l backup.Listing, t catalog.Thinning, q catalog.Query) Pruning {
+	p := Pruning{Snapshots: []Snapshot{}}
+	for _, s := range l.Prunable(t, q.Now) {
+		if q.Timeline == "" || s.Timeline.ID == q.Timeline {
+			p.Snapshots, p.Size = append(p.Snapshots, rowOf(s)), p.Size+s.Size
+		}
+	}
+	for _, s := range l.Snapshots {
+		if s.Unverified != nil {
+			p.Unverified++
+		}
+	}
+	p.Kept = len(l.Snapshots) - len(p.Snapshots)
+	return p
+}
+
+// Text lists the snapshots to delete.
+func (p Pruning) Text() string {
+	var b strings.Builder
+	for _, rows := range byTimeline(p.Snapshots) {
+		fmt.Fprintln(&b, table(rows))
+	}
+	fmt.Fprintf(&b, "%s to delete (%s), and %d to keep.\n", format.Count(len(p.Snapshots), "snapshot", "snapshots"), format.Bytes(p.Size), p.Kept)
+	if p.Unverified > 0 {
+		fmt.Fprintf(&b, "Unverified snapshots (%d) are never deleted. To verify them, pass --secret-file or --former-secret-file.\n", p.Unverified)
+	}
+	return b.String()
+}
+
+// Delete carries out the plan. It is safe to interrupt it.
+func (p Pruning) Delete(ctx context.Context, meter *progress.Meter) error {
+	var freed atomic.Int64
+	defer meter.Start(progress.Task{What: "deleting snapshots", Size: p.Size, Done: freed.Load})()
+	for i, s := range p.Snapshots {
+		if err := s.stored.Delete(ctx); err != nil {
+			return exit.NotNow(fmt.Errorf("only %d of %d snapshots were deleted: %w; what to do: run the command again, "+
+				"with credentials that may delete, which hosts usually lack", i, len(p.Snapshots), err))
+		}
+		freed.Add(s.Size)
+	}
+	return nil
+}

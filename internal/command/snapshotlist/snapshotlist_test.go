@@ -1,0 +1,51 @@
+package snapshotlist
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/snapshot"
+)
+
+var noon = time.Date(2026, 12, 19, 12, 0, 0, 0, time.UTC)
+
+func TestTextShowsPeriodsAndGaps(t *testing.T) {
+	var l backup.Listing
+	for hour, name := range []string{"older", "newer"} {
+		at, revision := noon.Add(time.Duration(hour)*time.Hour), int64(10+10*hour)
+		l.Snapshots = append(l.Snapshots, backup.Stored{Store: backup.Directory("/d"), Manifest: backup.Manifest{
+			Name: name, Size: 1000, Cluster: 1, Timeline: catalog.Timeline{ID: "t", Cluster: 1}, Quorum: true, Time: at, Revision: revision,
+			Checkpoints: catalog.Checkpoints{{Time: at.Add(-time.Minute), Revision: revision - 1}, {Time: at, Revision: revision}},
+		}})
+	}
+	text := NewReport(l, catalog.Query{Now: noon.In(time.FixedZone("CET", 3600))}).Text()
+	want := `  from 2026-12-19 12:59:00 to 2026-12-19 13:00:00 CET (revisions 9 to 10)
+  from 2026-12-19 13:59:00 to 2026-12-19 14:00:00 CET (revisions 19 to 20), after a gap of 59m0s
+`
+	if !strings.HasSuffix(text, want) || strings.Contains(text, "older") || !strings.Contains(text, "newer (latest)") {
+		t.Errorf("got:\n%s", text)
+	}
+}
+
+func TestPruneDeletesOnlyWhatItHasShown(t *testing.T) {
+	dir, ctx := backup.Directory(t.TempDir()), t.Context()
+	var names []string
+	for day, suffix := range []string{"", ".gz", ""} {
+		names = append(names, snapshot.Name{At: noon.AddDate(0, 0, day), Cluster: 1, Revision: int64(1 + day)}.String()+suffix)
+		if err := dir.Put(ctx, names[day], []byte("data")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l, err := backup.Catalog{Stores: []backup.Store{dir}}.List(ctx)
+	plan := PlanPruning(l, catalog.Thinning{}, catalog.Query{Now: noon.AddDate(1, 0, 0)})
+	if err != nil || !strings.Contains(plan.Text(), names[0]) || plan.Kept != 2 {
+		t.Fatalf("got %v and the plan:\n%s", err, plan.Text())
+	}
+	err = plan.Delete(ctx, nil)
+	if left, _ := dir.List(ctx); err != nil || len(left) != 2 || left[0].Name != names[1] {
+		t.Errorf("left %v, %v", left, err)
+	}
+}
