@@ -9,6 +9,8 @@ import (
 	"io"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
@@ -30,6 +32,11 @@ func TimelineIn(db io.ReaderAt, size int64, cluster joiner.ID) catalog.Timeline 
 	if err != nil {
 		return catalog.Timeline{Cluster: cluster}
 	}
+	return TimelineOf(keys, cluster)
+}
+
+// TimelineOf is like TimelineIn, for keys that include the timeline and the recovery marker if those exist.
+func TimelineOf(keys map[string]*mvccpb.KeyValue, cluster joiner.ID) catalog.Timeline {
 	stored := catalog.ParseTimeline(keys[catalog.TimelineKey].GetValue())
 	cluster, plan := cmp.Or(cluster, stored.Cluster), recoveryPlan(keys[joiner.RecoveredKey].GetValue())
 	if stored.Describes(cluster, plan) {
