@@ -30,20 +30,16 @@ type restoreCmd struct {
 	snapshotBucket          string
 }
 
-func restoreCommand(a *app) *cli.Command {
-	cmd := &restoreCmd{app: a}
-	return &cli.Command{
-		Name:  "restore",
-		Usage: "all members are lost: bootstrap a new cluster from a snapshot",
-		UsageText: "elastic-etcd restore [--yes] [--identity FILE] [-o text|json] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
-			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [--yes] [NAME|URL]",
-		Description: `Use this if the data of all members is lost. Stop etcd on all hosts first. restore runs etcdutl
+const restoreDescription = `Use this if the data of all members is lost. Stop etcd on all hosts first. restore runs etcdutl
 to create the data of a new cluster, with this host as its only member, and prints how the other
 hosts can join.
 
 If FILE is a directory, the latest snapshot in it is restored. If FILE is -, the snapshot is
 read from standard input. For a snapshot that is encrypted with age, pass --identity. FILE
 can also be an s3:// URL, as for snapshot check.
+
+With --at, the keys are restored as they were at a revision or a time. That needs room for a copy
+of the snapshot in TMPDIR or /var/tmp. Users and permissions stay as in the snapshot.
 
 If this host has --group, a secret and a discovery token, the other hosts join without any
 change to their settings, unless you pass --unrelated. First suspend the group's replacement of
@@ -72,26 +68,39 @@ It refuses to restore if:
 
 EXAMPLES:
    elastic-etcd restore --yes /var/backups/etcd && systemctl start etcd
-   elastic-etcd restore --remote --identity backup.key --secret-file etcd.secret --discovery URL`,
-		Flags: []cli.Flag{
-			a.flags.format(),
-			&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive this host's existing etcd data; with --remote, do not ask for consent"},
-			&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host of the group, through the bucket of its token"},
-			&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
-			&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
-			a.flags.string(&cmd.snapshotBucket, "snapshot-bucket", "", "with --remote, also look for snapshots at this `URL`"),
-			identityFlag(), timelineFlag(),
-			formerSecretFlag(),
-			&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
-			tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
-				Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
-			a.flags.string(&cmd.etcdutl, "etcdutl", "",
-				"executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)"),
-			a.flags.unit(), a.flags.config(),
-		},
-		Action: a.loader.withWholeConfig(cmd.run),
+   elastic-etcd restore --remote --identity backup.key --secret-file etcd.secret --discovery URL`
+
+func restoreCommand(a *app) *cli.Command {
+	cmd := &restoreCmd{app: a}
+	return &cli.Command{
+		Name:  "restore",
+		Usage: "all members are lost: bootstrap a new cluster from a snapshot",
+		UsageText: "elastic-etcd restore [--yes] [--at MOMENT] [--identity FILE] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
+			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [--yes] [NAME|URL]",
+		Description: restoreDescription,
+		Flags:       cmd.ownFlags(),
+		Action:      a.loader.withWholeConfig(cmd.run),
 
 		DisableSliceFlagSeparator: true, // a path may contain a comma
+	}
+}
+
+func (cmd *restoreCmd) ownFlags() []cli.Flag {
+	return []cli.Flag{
+		cmd.flags.format(),
+		&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive this host's existing etcd data; with --remote, do not ask for consent"},
+		&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host of the group, through the bucket of its token"},
+		&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
+		&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
+		cmd.flags.string(&cmd.snapshotBucket, "snapshot-bucket", "", "with --remote, also look for snapshots at this `URL`"),
+		atFlag(), identityFlag(), timelineFlag(),
+		formerSecretFlag(),
+		&cli.BoolFlag{Name: "as-is", Destination: &cmd.asIs, Usage: "do not change the keys of Patroni, which may then promote a stale node and lose rows"},
+		tracked(&cmd.bumpGiven, &cli.IntFlag{Name: "bump-revision", Destination: &cmd.bump, DefaultText: "raise the revision above any that clients have seen",
+			Usage: "`number` of revisions to skip; 0 reuses revision numbers, so clients may keep stale data"}),
+		cmd.flags.string(&cmd.etcdutl, "etcdutl", "",
+			"executable `file` of etcdutl (default: the one in PATH, otherwise the one in a package of etcd)"),
+		cmd.flags.unit(), cmd.flags.config(),
 	}
 }
 
@@ -99,6 +108,8 @@ func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	switch {
 	case cmd.offer && (cmd.remote || cmd.withdraw || c.Args().Present()):
 		return exit.Usagef("--offer takes neither --remote, --withdraw nor a snapshot")
+	case c.IsSet("at") && (cmd.offer || cmd.withdraw):
+		return exit.Usagef("--at cannot be used with --offer or --withdraw")
 	case cmd.offer:
 		return cmd.runOffer(ctx)
 	case cmd.remote:
@@ -232,6 +243,7 @@ func (cmd *restoreCmd) runRemote(ctx context.Context, c *cli.Command) error {
 	if r.Query, err = snapshotQuery(c); err != nil {
 		return err
 	}
+	r.TempDir, r.Meter = cmd.in.env.Get("TMPDIR"), cmd.term.progressMeter(h.Reporter.Log)
 	run := r.Run
 	if cmd.withdraw {
 		run = r.Withdraw

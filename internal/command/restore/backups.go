@@ -94,8 +94,8 @@ func publicKeys(files []string) string {
 
 // destinationOf strips the name of a snapshot, and its directory, from a URL.
 func destinationOf(at bucket.Location) bucket.Location {
-	if dir, name := path.Split(at.Prefix); strings.HasSuffix(name, ".age") {
-		at.Prefix = strings.TrimSuffix(dir, "/")
+	if strings.HasSuffix(at.Prefix, ".age") {
+		at.Prefix = strings.TrimPrefix(backup.DirectoryOf("/"+at.Prefix), "/")
 	}
 	if dir, name := path.Split(at.Prefix); name == buckettoken.SnapshotsDir {
 		at.Prefix = strings.TrimSuffix(dir, "/")

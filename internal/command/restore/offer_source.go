@@ -59,5 +59,7 @@ func (m *Mailbox) copyHint(name string) string {
 }
 
 func sourceOf(store backup.Store, snap remoterestore.Snapshot) snapfile.Source {
-	return backup.SourceOf(store, snap.Name, &snapfile.Digest{Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
+	source := backup.SourceOf(store, snap.Name, &snapfile.Digest{Size: snap.Size, SHA256: snap.SHA256, HeaderSHA256: snap.HeaderSHA256})
+	source.Name, source.Revision = snap.FileName, snap.Revision
+	return source
 }

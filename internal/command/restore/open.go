@@ -22,13 +22,15 @@ func (o Options) OpenSnapshot(ctx context.Context, source snapfile.Source) (r Re
 	if _, err = o.findEtcdutl(ctx, joiner.Version{}); err != nil { // fail early, before gigabytes are read
 		return r, err
 	}
+	whole := &beforeRewind{}
+	source.BeforeRewind = whole.read
 	if r.File, r.Snapshot, err = source.Open(ctx); err != nil {
 		return r, err
 	}
 	if r.Etcdutl, err = o.findEtcdutl(ctx, r.Snapshot.Etcd); err != nil {
 		r.File.Close()
 	}
-	r.Etcdutl.Meter = source.Meter
+	r.whole, r.Etcdutl.Meter, r.Etcdutl.NoHash = *whole, source.Meter, r.Snapshot.IsRewound()
 	return r, err
 }
 

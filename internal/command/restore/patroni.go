@@ -1,20 +1,20 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
-	"github.com/sttts/elastic-etcd/internal/ops/elections"
 )
 
 // patroniEdits returns the edits that keep Patroni from promoting a stale node, and logs them.
 func (r Restore) patroniEdits(log *logrus.Logger, dataDir string) ([]revbump.Edit, error) {
-	var plan elections.Plan
+	plan := r.whole.patroni
 	info, err := r.File.Stat()
 	if err == nil {
-		err = plan.Read(r.File, info.Size())
+		err = cmp.Or(plan.Read(r.File, info.Size()), r.whole.patroniErr)
 	}
 	if r.AsIs {
 		if len(plan.Edits()) > 0 {

@@ -15,31 +15,23 @@ import (
 const repeatWindow = time.Hour
 
 // receipt returns what this restore records with its data. The parameter d is the old data.
-func (r Restore) receipt(s settings.Settings, d joiner.Disk) (datadir.Receipt, error) {
-	request, err := r.digest(s)
-	receipt := datadir.Receipt{Request: request, Revision: r.Snapshot.Revision, Unrelated: s.Policy.Unrelated}
+func (r Restore) receipt(s settings.Settings, d joiner.Disk) datadir.Receipt {
+	receipt := datadir.Receipt{Request: r.digest(s), Revision: r.Snapshot.Revision, Unrelated: s.Policy.Unrelated}
 	for _, m := range s.Policy.FormerMembers(d) {
 		receipt.Members = append(receipt.Members, joiner.Member{ID: m.ID, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs})
 	}
-	return receipt, err
+	return receipt
 }
 
-// digest identifies the snapshot, and all settings with which the restored data would differ.
-func (r Restore) digest(s settings.Settings) (string, error) {
-	info, err := r.File.Stat()
-	if err != nil {
-		return "", err
-	}
-	checksum := make([]byte, sha256.Size) // a snapshot ends with it, and it has been verified
-	if _, err := r.File.ReadAt(checksum, info.Size()-sha256.Size); err != nil {
-		return "", err
-	}
+// digest identifies the snapshot, the moment, and all settings with which the restored data would differ.
+func (r Restore) digest(s settings.Settings) string {
 	p, sum := s.Policy, sha256.New()
-	fmt.Fprintln(sum, checksum, r.AsIs, p.Restore.Cluster, p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), s.Next.Quota().Bytes)
+	fmt.Fprintln(sum, r.Snapshot.Checksum, r.Snapshot.Revision, r.AsIs, p.Restore.Cluster,
+		p.Name, p.PeerURLs, p.Group, p.Unrelated, s.Sources.Bootstrap.Token, s.CAs.String(), s.Next.Quota().Bytes)
 	if r.Bump != nil {
 		fmt.Fprintln(sum, *r.Bump)
 	}
-	return fmt.Sprintf("%x", sum.Sum(nil)), nil
+	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
 // repeats reports whether the data d, which has the receipt stored, is the result of the same command a short while ago.

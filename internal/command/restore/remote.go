@@ -16,6 +16,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 )
 
@@ -28,6 +29,8 @@ type Remote struct {
 	Query          catalog.Query
 	AsIs           bool // see Restore.AsIs
 	Identities     []age.Identity
+	TempDir        string // see snapfile.Source
+	Meter          *progress.Meter
 	// Consent shows a text, and returns nil if the operator agrees to the question.
 	Consent func(ctx context.Context, text, question string) error
 
@@ -51,7 +54,13 @@ func (c Remote) Run(ctx context.Context) (string, error) {
 	first := v
 	var shown remoterestore.CommandPlan
 	var shownAt time.Time
+	var followed remoterestore.Request
 	for isRequested := false; ; v, r, err = c.observe(ctx, &first) {
+		if r.IsOpen() {
+			followed = r.Request
+		} else if r.Nonce == followed.Nonce { // a host of an earlier release drops these fields if it ends the request
+			r.At, r.Snapshot = followed.At, followed.Snapshot
+		}
 		v.TakesAnyHost = shown.Step == remoterestore.CommandAwaitCapable && time.Since(shownAt) >= min(remoterestore.OfferInterval, c.Host.Settings.Timeout/2)
 		plan := remoterestore.DecideCommand(v)
 		if err != nil {
@@ -91,7 +100,15 @@ func (c Remote) checkBeforeWait(ctx context.Context, v remoterestore.CommandView
 	if remoterestore.DecideCommand(v).Step != remoterestore.CommandWait {
 		return nil
 	}
-	if _, _, err := c.chooseWithKey(ctx, v.Offers); errors.Is(err, errWrongIdentity) {
+	stores, err := c.stores(v.Offers)
+	if err != nil {
+		return nil
+	}
+	choice, err := c.choose(ctx, backup.Catalog{Stores: stores, Keys: c.Keys})
+	if err == nil {
+		_, err = c.fileKeyOf(ctx, choice)
+	}
+	if errors.Is(err, errWrongIdentity) {
 		return err
 	}
 	return nil
@@ -171,5 +188,5 @@ func (c Remote) wantsOther(r remoterestore.Request) bool {
 	isOtherName := c.name != "" && c.name != r.Snapshot.Name
 	isOtherPlace := c.name == "" && c.from != nil && c.Mailbox.directoryOf(*c.from) != r.Snapshot.Directory
 	isOtherTimeline := c.Query.Timeline != "" && string(c.Query.Timeline) != r.Timeline
-	return isOtherName || isOtherPlace || isOtherTimeline || c.AsIs != r.AsIs
+	return isOtherName || isOtherPlace || isOtherTimeline || c.wantsOtherMoment(r) || c.AsIs != r.AsIs
 }

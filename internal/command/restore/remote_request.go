@@ -19,12 +19,20 @@ import (
 
 // request asks for consent, and writes the request. It is no error if another command has written one first.
 func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old record, offer remoterestore.Offer) error {
-	choice, fileKey, err := c.chooseWithKey(ctx, v.Offers) // only now, because the members upload snapshots until they are off
+	stores, err := c.stores(v.Offers)
+	if err != nil {
+		return err
+	}
+	choice, err := c.chooseFor(ctx, backup.Catalog{Stores: stores, Keys: c.Keys}, offer) // only now, because members upload until they are off
+	if err != nil {
+		return err
+	}
+	fileKey, err := c.fileKeyOf(ctx, choice)
 	if err != nil {
 		return err
 	}
 	snap := remoterestore.Snapshot{Name: choice.Name, Size: choice.Size, SHA256: choice.SHA256, HeaderSHA256: choice.HeaderSHA256}
-	snap.Directory = c.Mailbox.directoryOf(choice.Store)
+	snap.Directory, snap.Revision, snap.FileName = c.Mailbox.directoryOf(choice.Store), choice.At.Revision, choice.Source().Name
 	if snap.Directory != "" && !offer.Has(remoterestore.ReadsDirectory) {
 		return refusal("the snapshot is in "+choice.Store.SignedAs()+", but the waiting hosts have an older elastic-etcd, which reads only those beside the token",
 			"launch a host with this release, or "+c.Mailbox.copyHint(snap.Name))
@@ -32,12 +40,16 @@ func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old re
 	if snap.Key, err = wrapFileKey(fileKey, offer.Recipient); err != nil {
 		return exit.Refused(err)
 	}
+	if !c.Query.At.IsLatest() {
+		c.Host.Reporter.Log.Info(choice.DescribeMoment(c.Query.At))
+	}
 	text := describeRestore(choice, offer.Host, c.precautions(choice, offer, v.Life), time.Now())
 	if err := c.Consent(ctx, text, "Restore this snapshot?"); err != nil {
 		return err
 	}
 	err = c.Mailbox.replace(ctx, old, remoterestore.Request{
 		State: remoterestore.Requested, Host: offer.Host, Nonce: offer.Nonce, Snapshot: snap, AsIs: c.AsIs, Timeline: string(choice.Timeline.ID),
+		At: storedMoment(c.Query.At),
 	})
 	if err != nil && !errors.Is(err, bucket.ErrConflict) {
 		return exit.NotNow(errors.New(logging.WithHint(err.Error(), "run this command again, which follows the restore if the request has arrived after all")))
@@ -47,19 +59,17 @@ func (c Remote) request(ctx context.Context, v remoterestore.CommandView, old re
 
 var errWrongIdentity = errors.New("--identity cannot decrypt the snapshot")
 
-// chooseWithKey returns the snapshot to restore, and the key of that one file.
-func (c Remote) chooseWithKey(ctx context.Context, offers []remoterestore.Offer) (choice backup.Choice, fileKey []byte, err error) {
-	if choice, err = c.choose(ctx, offers); err != nil {
-		return choice, nil, err
-	}
+// fileKeyOf returns the key of one snapshot.
+func (c Remote) fileKeyOf(ctx context.Context, choice backup.Choice) ([]byte, error) {
 	header, err := choice.Source().Header(ctx)
 	if err != nil {
-		return choice, nil, err
+		return nil, err
 	}
-	if fileKey, err = age.DecryptHeader(header, c.Identities...); err != nil {
-		return choice, nil, exit.Refused(fmt.Errorf("%w %s: %w", errWrongIdentity, choice.Name, err))
+	fileKey, err := age.DecryptHeader(header, c.Identities...)
+	if err != nil {
+		return nil, exit.Refused(fmt.Errorf("%w %s: %w", errWrongIdentity, choice.Name, err))
 	}
-	return choice, fileKey, nil
+	return fileKey, nil
 }
 
 // describeRestore returns what the operator must know before a restore.
@@ -68,9 +78,13 @@ func describeRestore(s backup.Choice, on remoterestore.Host, precautions []strin
 	fmt.Fprintf(&b, "SNAPSHOT  %s (%s)\n", s.Name, format.Bytes(s.Size))
 	fmt.Fprintf(&b, "TAKEN     %s, %s ago\n", s.Time.UTC().Format(time.DateTime+" UTC"), now.Sub(s.Time).Round(time.Second))
 	fmt.Fprintf(&b, "FROM      %s\n", s.Store.SignedAs())
-	fmt.Fprintf(&b, "REVISION  %d of cluster %s\n", s.Revision, s.Cluster)
+	fmt.Fprintf(&b, "REVISION  %d of cluster %s\n", revisionOf(s), s.Cluster)
 	fmt.Fprintf(&b, "HOST      %s\n\nWILL BE LOST\n", on.Name)
-	fmt.Fprintf(&b, "  - Every write after revision %d, including changes to users and permissions.\n", s.Revision)
+	if revisionOf(s) == s.Revision {
+		fmt.Fprintf(&b, "  - Every write after revision %d, including changes to users and permissions.\n", s.Revision)
+	} else {
+		fmt.Fprintf(&b, "  - Every write after revision %d, and the changes to users and permissions after the snapshot.\n", revisionOf(s))
+	}
 	if !s.Quorum {
 		b.WriteString("  - The member had no quorum, so it may have lacked writes from long before that time.\n")
 	}

@@ -28,10 +28,13 @@ func (c Remote) conclude(ctx context.Context, plan remoterestore.CommandPlan, r 
 	}
 	cluster.Alarms = slices.Concat(cluster.Alarms, alarms)
 	alarms = joiner.Status{Cluster: cluster}.Alarms()
-	started := fmt.Sprintf("cluster %s has started on host %q from the snapshot %q", r.Cluster, r.Host.Name, r.Snapshot.Name)
+	started := fmt.Sprintf("cluster %s has started on host %q from %s", r.Cluster, r.Host.Name, r.Snapshot.Describe())
 	switch {
 	case c.name != "" && c.name != r.Snapshot.Name:
 		return "", refusal("another command was faster: "+started, "to restore "+c.name+" instead, scale the group to zero and back, and run this command again")
+	case !c.Query.At.IsLatest() && c.wantsOtherMoment(r):
+		return "", refusal("an earlier command has asked for another moment: "+started,
+			"if that is not the revision that you want, scale the group to zero and back, and run this command again")
 	case len(alarms) > 0:
 		return "", refusal(fmt.Sprintf("%s, but accepts no writes until the alarm %s is cleared", started, strings.Join(alarms, " and ")),
 			"clear it as elastic-etcd status advises on a machine that reaches the cluster, or scale the group to zero and back, and restore another snapshot")

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,7 +16,7 @@ import (
 // SetArgument takes the argument of the command: "", the name of a snapshot, its URL, or the URL of its directory.
 func (c *Remote) SetArgument(text string) error {
 	if !bucket.IsURL(text) {
-		c.name = text
+		c.name = cmp.Or(backup.NameInStore(text), text)
 		return nil
 	}
 	at, err := bucket.Parse(text)
@@ -34,13 +35,9 @@ func (c *Remote) SetArgument(text string) error {
 }
 
 // choose returns the snapshot to restore. A store that cannot be read is an error, because it may have the latest one.
-func (c Remote) choose(ctx context.Context, offers []remoterestore.Offer) (backup.Choice, error) {
-	stores, err := c.stores(offers)
-	if err != nil {
-		return backup.Choice{}, err
-	}
-	choice, err := backup.Catalog{Stores: stores, Keys: c.Keys}.Choose(ctx, c.name, c.Query)
-	if len(stores) > 1 && exit.Code(err) == joiner.ExitNotNow {
+func (c Remote) choose(ctx context.Context, snapshots backup.Catalog) (backup.Choice, error) {
+	choice, err := snapshots.Choose(ctx, c.name, c.Query)
+	if len(snapshots.Stores) > 1 && exit.Code(err) == joiner.ExitNotNow {
 		err = exit.NotNow(fmt.Errorf("%w; the latest snapshot may be there: to look in only one place, pass its URL as the argument", err))
 	}
 	return choice, err

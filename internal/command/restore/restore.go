@@ -45,6 +45,8 @@ type Restore struct {
 	Confirm func(joiner.Plan) error
 	// OnAlarms, if set, gets the alarms that keep the restored cluster from accepting writes.
 	OnAlarms func(kinds []string)
+
+	whole beforeRewind
 }
 
 // Run decides whether the restore is safe, and performs it. It returns the last plan.
@@ -84,9 +86,7 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	p.Restore.Signs = len(h.Settings.CAs.SuccessionKeys()) > 0
 	p.Restore.Flags = r.flagsToRead()
 	old, _ := h.ReadDisk() // the decision reads it again, and reports any error
-	if prep.receipt, err = r.receipt(h.Settings, old); err != nil {
-		return prep, err
-	}
+	prep.receipt = r.receipt(h.Settings, old)
 	p.Restore.OnNewHost, p.Restore.SetupFlags = isNewHost(old), configuredBackupFlags(h.Settings.Bucket.Env)
 	p.Restore.Repeated = r.Confirm == nil && repeats(prep.receipt.Request, datadir.ReadReceipt(p.DataDir), old, time.Now())
 	if p.Restore.Repeated {
@@ -102,6 +102,9 @@ func (r Restore) prepare(h *host.Host) (prep preparation, err error) {
 	}
 	prep.bump = r.bump(p.DataDir)
 
+	if snap.IsRewound() {
+		h.Reporter.Log.Info(describeRewind(snap))
+	}
 	warnOfLostV2(h, snap)
 	if text := h.Settings.Next.Quota().Warning("the snapshot", snap.Size); text != "" {
 		h.Reporter.Log.Warn(text)
@@ -157,6 +160,9 @@ func (r Restore) confirm(h *host.Host, plan joiner.Plan, prep preparation, done 
 
 // flagsToRead returns the flags with which a printed command can read the snapshot, each followed by a space.
 func (r Restore) flagsToRead() (flags string) {
+	if r.Snapshot.LastRevision != 0 {
+		flags = fmt.Sprintf("--at=%d ", r.Snapshot.Revision)
+	}
 	for _, file := range r.Identities {
 		flags += "--identity=" + format.ShellWord(file) + " "
 	}

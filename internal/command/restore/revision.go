@@ -2,11 +2,11 @@ package restore
 
 import (
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/snapshot"
 )
 
@@ -19,10 +19,14 @@ const maxPlausible = 1 << 52
 // further, or on a host whose clock was ahead. So the jump starts from the highest revision of which this host has
 // evidence: in its data, in its archives, or in the name of a later snapshot in the same directory.
 func (r Restore) bump(dataDir string) int64 {
-	if r.Bump != nil {
-		return *r.Bump
+	from, taken := max(r.Snapshot.Revision, r.Snapshot.LastRevision), takenAt(r.Snapshot)
+	switch {
+	case r.Bump == nil:
+	case *r.Bump == 0:
+		return 0
+	default: // clients have also seen the revisions that were rewound
+		return max(*r.Bump, *r.Bump+from-r.Snapshot.Revision)
 	}
-	from, taken := r.Snapshot.Revision, takenAt(r.Snapshot)
 	for _, seen := range append(revisionsBeside(r.Snapshot.File, taken), datadir.HighestRevision(dataDir, taken)) {
 		if seen <= maxPlausible {
 			from = max(from, seen)
@@ -33,7 +37,7 @@ func (r Restore) bump(dataDir string) int64 {
 
 // revisionsBeside returns the revisions of the snapshots in the directory of file that were saved since the given time.
 func revisionsBeside(file string, since time.Time) (revisions []int64) {
-	entries, _ := os.ReadDir(filepath.Dir(file)) // a directory that cannot be listed has no evidence
+	entries, _ := os.ReadDir(backup.DirectoryOf(file)) // a directory that cannot be listed has no evidence
 	for _, entry := range entries {
 		if name, valid := snapshot.Parse(entry.Name()); valid && !name.At.Before(since) {
 			revisions = append(revisions, name.Revision)

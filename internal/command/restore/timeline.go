@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -54,6 +53,11 @@ func (r Restore) newFork(ctx context.Context, s settings.Settings, facts catalog
 	if info, err := r.File.Stat(); err == nil {
 		facts.Snapshot.Timeline = backup.TimelineIn(r.File, info.Size(), s.Policy.Restore.Cluster)
 	}
+	if r.Snapshot.IsRewound() {
+		parent := r.whole.timeline
+		parent.Recovery = facts.Snapshot.Timeline.Recovery // it must match the marker that remains in the data
+		facts.Snapshot.Timeline = parent
+	}
 	keys, _ := s.ManifestKeys(r.FormerSecretFile) // without keys, no snapshot in a bucket is known
 	for _, store := range r.stores(s) {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
@@ -80,7 +84,7 @@ func (r Restore) stores(s settings.Settings) (all []backup.Store) {
 	}
 	source := r.Snapshot.File
 	if !bucket.IsURL(source) {
-		source = filepath.Dir(source)
+		source = backup.DirectoryOf(source)
 	}
 	for _, at := range []string{source, s.Snapshots.Dir, backup.ConfiguredDestination(s.Bucket.Env).URL()} {
 		store, err := backup.OpenStore(at, s.Bucket)

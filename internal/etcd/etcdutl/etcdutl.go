@@ -32,6 +32,7 @@ type Program struct {
 	Meter   *progress.Meter // shows the progress of Restore
 	Edits   revbump.Edits   // what Restore changes in the data before any client can read it
 	Receipt datadir.Receipt // what Restore records with the data
+	NoHash  bool            // the snapshot was verified and then rewound, so it has no hash at its end
 	// BeforePlace, if set, is called when the restored data is complete in its temporary directory. An error discards it.
 	BeforePlace func() error
 }
@@ -107,6 +108,9 @@ func (u Program) Restore(
 	files := []*os.File{snapshot, data}
 	if wal != nil {
 		args, files = append(args, "--wal-dir=/proc/self/fd/5/wal"), append(files, wal)
+	}
+	if u.NoHash {
+		args = append(args, "--skip-hash-check")
 	}
 	if bump > 0 {
 		args = append(args, "--mark-compacted", "--bump-revision="+strconv.FormatInt(bump, 10))

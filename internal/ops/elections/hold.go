@@ -33,11 +33,14 @@ func (p *Plan) Read(db io.ReaderAt, size int64) error { return read(&p.Data, db,
 
 // ReadReplaced reads the data that this host has had since the snapshot was taken.
 func (p *Plan) ReadReplaced(dataDir string, since time.Time) error {
-	return datadir.EachDatabase(dataDir, since, func(db io.ReaderAt, size int64) error {
-		data := &patroni.Data{}
-		p.replaced = append(p.replaced, data)
-		return read(data, db, size)
-	})
+	return datadir.EachDatabase(dataDir, since, p.ReadOther)
+}
+
+// ReadOther reads a database that will not serve, but may know further nodes.
+func (p *Plan) ReadOther(db io.ReaderAt, size int64) error {
+	data := &patroni.Data{}
+	p.replaced = append(p.replaced, data)
+	return read(data, db, size)
 }
 
 func read(data *patroni.Data, db io.ReaderAt, size int64) error {

@@ -84,7 +84,7 @@ func DecideCommand(v CommandView) CommandPlan {
 // runs, because a heartbeat outlives its writer, and this may be the next disaster.
 func (v CommandView) afterRestore() CommandPlan {
 	r, answers := v.Record, v.Life.Answers != ""
-	restored := fmt.Sprintf("the snapshot %q was restored on host %q as cluster %s", r.Snapshot.Name, r.Host.Name, r.Cluster)
+	restored := fmt.Sprintf("%s was restored on host %q as cluster %s", r.Snapshot.Describe(), r.Host.Name, r.Cluster)
 	isRepeated := !v.WantsOther && r.Age < repeatWindow
 	runs := v.Serves || (!answers && v.BeatsAgain)
 	switch {
@@ -137,8 +137,8 @@ func (v CommandView) result() CommandPlan {
 		}
 		return CommandPlan{
 			Step: CommandDone,
-			Text: fmt.Sprintf("the snapshot %q is restored on host %q, and cluster %s serves; the other hosts join it by themselves",
-				r.Snapshot.Name, r.Host.Name, r.Cluster),
+			Text: fmt.Sprintf("%s is restored on host %q, and cluster %s serves; the other hosts join it by themselves",
+				r.Snapshot.Describe(), r.Host.Name, r.Cluster),
 		}
 	case Failed:
 		return CommandPlan{Step: CommandFailed, Text: fmt.Sprintf("the restore on host %q has failed: %s", r.Host.Name, r.Reason)}

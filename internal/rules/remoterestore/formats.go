@@ -87,10 +87,11 @@ type Capability string
 const (
 	HoldsElections Capability = "patroni"   // it keeps Patroni from electing a primary from old data
 	ReadsDirectory Capability = "directory" // it knows Snapshot.Directory
+	Rewinds        Capability = "rewind"    // it reads zstd, and knows Snapshot.Revision and Snapshot.FileName
 )
 
 // Capabilities returns those of this release.
-func Capabilities() []Capability { return []Capability{HoldsElections, ReadsDirectory} }
+func Capabilities() []Capability { return []Capability{HoldsElections, ReadsDirectory, Rewinds} }
 
 // Has reports whether the host has a capability.
 func (o Offer) Has(c Capability) bool { return slices.Contains(o.Capabilities, c) }
@@ -125,6 +126,8 @@ type Request struct {
 	AsIs bool `json:"as_is,omitempty"`
 	// Timeline is that of the snapshot. Only a repeated command reads it.
 	Timeline string `json:"timeline,omitempty"`
+	// At is the operator's --at, as a revision or in RFC 3339. Only a repeated command reads it.
+	At string `json:"at,omitempty"`
 }
 
 // Snapshot is an object in a bucket, as its verified manifest describes it.
@@ -138,6 +141,18 @@ type Snapshot struct {
 	// Directory is the URL of its directory, or "" for the one beside the token. It has no endpoint, because a host sends its
 	// credentials only to the stores in its own settings.
 	Directory string `json:"directory,omitempty"`
+	// Revision is the one to which the host rewinds it, or 0.
+	Revision int64 `json:"revision,omitempty"`
+	// FileName says the time and the cluster of a frequent snapshot, as the name of a daily one does.
+	FileName string `json:"file_name,omitempty"`
+}
+
+// Describe names the snapshot in a message.
+func (s Snapshot) Describe() string {
+	if s.Revision == 0 {
+		return fmt.Sprintf("the snapshot %q", s.Name)
+	}
+	return fmt.Sprintf("revision %d of the snapshot %q", s.Revision, s.Name)
 }
 
 // Ended returns the request in a final state.

@@ -1,0 +1,89 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/rules/remoterestore"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+// chooseFor returns a snapshot that the host of an offer can restore. A frequent one is checked here first, because the host
+// gets the key of one file, and so cannot fall back to another.
+func (c Remote) chooseFor(ctx context.Context, snapshots backup.Catalog, offer remoterestore.Offer) (backup.Choice, error) {
+	for {
+		choice, err := c.choose(ctx, snapshots)
+		switch {
+		case err != nil:
+			return choice, err
+		case needsRewinds(choice) && !offer.Has(remoterestore.Rewinds):
+			return c.chooseDaily(ctx, snapshots, choice)
+		case !choice.IsFrequent() || c.name != "":
+			return choice, nil
+		}
+		source := choice.Source()
+		source.Identities, source.TempDir, source.Meter = c.Identities, c.TempDir, c.Meter
+		_, err = source.Check(ctx)
+		if !snapfile.IsDamage(err) { // this machine may lack the room, and the host checks the snapshot anyway
+			return choice, nil
+		}
+		if snapshots, err = snapshots.SkipDamaged(choice.Stored, err, c.Host.Reporter.Log); err != nil {
+			return choice, err
+		}
+	}
+}
+
+func needsRewinds(c backup.Choice) bool { return c.IsFrequent() || revisionOf(c) != c.Revision }
+
+// revisionOf returns the revision that is restored.
+func revisionOf(c backup.Choice) int64 { return cmp.Or(c.At.Revision, c.Revision) }
+
+// chooseDaily replaces a choice that a host of an earlier release cannot restore. If that loses writes, the operator must name
+// the daily snapshot, because --yes must not accept a loss that one new host would avoid.
+func (c Remote) chooseDaily(ctx context.Context, snapshots backup.Catalog, wanted backup.Choice) (none backup.Choice, err error) {
+	const tooOld = "the waiting hosts have an older elastic-etcd, which can restore neither a frequent snapshot nor an earlier revision"
+	const hint = "launch a host with this release, and run this command again"
+	l, err := snapshots.List(ctx)
+	if err != nil {
+		return none, err
+	}
+	var daily backup.Stored
+	for _, s := range l.Snapshots {
+		isUsable := !s.IsFrequent() && s.Unverified == nil && !s.Corrupt && wanted.Entry().Timeline.IsBackedUpBy(s.Entry())
+		if isUsable && s.Revision >= daily.Revision && s.Revision <= revisionOf(wanted) {
+			daily = s
+		}
+	}
+	switch {
+	case daily.Name == "":
+		return none, refusal(tooOld, hint)
+	case daily.Revision == revisionOf(wanted) && c.name == "":
+		warning := tooOld + ", so this is a daily snapshot with the same keys, whose users and permissions may be older"
+		return backup.Choice{Stored: daily, At: wanted.At, Warnings: append(wanted.Warnings, warning)}, nil
+	}
+	return none, refusal(tooOld, fmt.Sprintf("%s; or, to go back to revision %d of %s instead of revision %d, pass %s as the argument, without --at",
+		hint, daily.Revision, daily.Time.UTC().Format(time.DateTime+" UTC"), revisionOf(wanted), format.ShellWord(daily.Location())))
+}
+
+// storedMoment returns the value of remoterestore.Request.At.
+func storedMoment(m catalog.Moment) string {
+	switch {
+	case m.IsLatest():
+		return ""
+	case m.Time.IsZero():
+		return strconv.FormatInt(m.Revision, 10)
+	}
+	return m.Time.UTC().Format(time.RFC3339Nano)
+}
+
+// wantsOtherMoment reports whether --at differs from that of a request.
+func (c Remote) wantsOtherMoment(r remoterestore.Request) bool {
+	isSameRevision := c.Query.At.Revision != 0 && c.Query.At.Revision == r.Snapshot.Revision
+	return !isSameRevision && storedMoment(c.Query.At) != r.At
+}
