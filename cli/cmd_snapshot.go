@@ -11,7 +11,6 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
-	"github.com/sttts/elastic-etcd/internal/state/bucket"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -21,15 +20,17 @@ import (
 func snapshotCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "snapshot",
-		Usage:     "save a backup of the cluster's data, list the backups, or check one",
+		Usage:     "save a backup of the cluster's data, and list, check or read the backups",
 		UsageText: "elastic-etcd snapshot COMMAND [options]",
 		Description: `A snapshot contains all keys at one point in time. elastic-etcd restore bootstraps a new cluster
 from a snapshot.
 
 EXAMPLE:
    elastic-etcd snapshot save && elastic-etcd snapshot check /var/backups/etcd`,
-		Commands: []*cli.Command{snapshotSaveCommand(a), snapshotListCommand(a), snapshotCheckCommand(a), snapshotPruneCommand(a)},
-		Action:   needsCommand,
+		Commands: []*cli.Command{
+			snapshotSaveCommand(a), snapshotListCommand(a), snapshotCheckCommand(a), snapshotGetCommand(a), snapshotLogCommand(a), snapshotPruneCommand(a),
+		},
+		Action: needsCommand,
 	}
 }
 
@@ -151,12 +152,16 @@ func snapshotCheckCommand(a *app) *cli.Command {
 	return &cli.Command{
 		Name:      "check",
 		Usage:     "check that a snapshot is intact, and show what it contains",
-		UsageText: "elastic-etcd snapshot check [--restore] [--identity FILE] " + help.GlobalOptions + " FILE|URL",
+		UsageText: "elastic-etcd snapshot check [--restore] [--identity FILE] " + help.GlobalOptions + " [FILE|DIR|URL]",
 		Description: `Verifies the contents against the hash at the end of the file, and reads every database page.
 
 If FILE is a directory, the latest snapshot in it is checked. If FILE is -, the snapshot is read
 from standard input. For a snapshot that is encrypted with age, pass --identity. It may also
 be compressed with gzip, zstd or zip, up to an unpacked size of 16 GiB.
+
+Without an argument, the snapshot is the latest of this host's cluster, in its bucket or else in
+its directory. A name from snapshot list is looked up there too. With --at, it is the one that
+contains that moment. A damaged frequent snapshot is skipped with a warning, unless you name it.
 
 An s3:// URL names one snapshot in a bucket, or the latest one of a token or of --bucket. It is
 first compared with its signed manifest, which needs --secret-file except on a member. If the
@@ -175,10 +180,10 @@ EXIT STATUS:
    75   the bucket cannot be read, or the temporary directory has no room
    78   the file is damaged, is not a snapshot, does not match a signed manifest, or cannot be
         decrypted with any of the identities; with --restore, etcd or etcdutl is missing or fails`,
-		Flags: append(cmd.drillFlags(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
+		Flags: append(cmd.drillFlags(), atFlag(), identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config()),
 		Action: func(ctx context.Context, c *cli.Command) error {
-			if !bucket.IsURL(c.Args().First()) && !cmd.drill.requested() { // a file can be checked even if the configuration is broken
-				return cmd.run(ctx, c)
+			if !cmd.drill.requested() {
+				return a.loader.withConfigUnlessPath(cmd.run)(ctx, c)
 			}
 			return a.loader.withReadableConfig(cmd.run)(ctx, c)
 		},
@@ -188,7 +193,11 @@ EXIT STATUS:
 }
 
 func (cmd *snapshotCheckCmd) run(ctx context.Context, c *cli.Command) error {
-	source, err := cmd.resolver.snapshotSource(ctx, c, nil)
+	if c.Args().Len() > 1 {
+		return exit.Usagef("%s takes at most one file, directory or s3:// URL", c.FullName())
+	}
+	at, own := cmd.snapshotsToRead(ctx, c, 0)
+	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,14 @@ func TestSnapshotUsage(t *testing.T) {
 		want string
 	}{
 		{"snapshot", 2, "needs a command: save, list"},
-		{"snapshot check", 2, "takes one file"},
+		{"snapshot check a b", 2, "takes at most one file"},
+		{"snapshot get", 2, "needs the prefix"},
+		{"snapshot get " + file, 2, "takes the prefix of the keys"},
+		{"snapshot get --at=0 / " + file, 2, "a revision of at least 1"},
+		{"snapshot get --at=2020-01-01 / " + file, 78, "pass a revision instead"},
+		{"snapshot log --since=2020-01-01 / " + file, 78, "pass a revision instead"},
+		{"snapshot log --since=9 --until=3 / " + file, 2, "is before --since"},
+		{"snapshot log -o=json / " + file, 78, "is not a complete snapshot"},
 		{"snapshot check " + file, 78, "is not a complete snapshot: it does not end with a hash"},
 		{"snapshot check " + dir, 78, "give the path of the snapshot file"},
 		{"snapshot check " + dir + "/none", 78, "no such file"},

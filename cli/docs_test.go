@@ -114,7 +114,7 @@ func parses(args []string) error {
 }
 
 // takesArguments are the commands with arguments.
-var takesArguments = []string{"explain", "discovery show", "discovery gc", "discovery delete", "generator", "completion", "recover plan", "recover apply", "recover verify", "evict", "resize", "snapshot check", "snapshot list", "snapshot prune", "restore", "client add", "client renew", "client remove", "secret prefer", "secret drop"}
+var takesArguments = []string{"explain", "discovery show", "discovery gc", "discovery delete", "generator", "completion", "recover plan", "recover apply", "recover verify", "evict", "resize", "snapshot check", "snapshot get", "snapshot log", "snapshot list", "snapshot prune", "restore", "client add", "client renew", "client remove", "secret prefer", "secret drop"}
 
 func idle(c *cli.Command) {
 	c.Action = func(_ context.Context, c *cli.Command) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
 
+	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/rules/catalog"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -64,8 +65,15 @@ func snapshotQuery(c *cli.Command) (q catalog.Query, err error) {
 
 // withConfigUnlessPath lets a command read a file or a directory even if the configuration is broken.
 func (l *configLoader) withConfigUnlessPath(action cli.ActionFunc) cli.ActionFunc {
+	return l.withConfigUnlessPathAt(0, action)
+}
+
+// withConfigUnlessPathAt is like withConfigUnlessPath, for the argument with this index.
+func (l *configLoader) withConfigUnlessPathAt(index int, action cli.ActionFunc) cli.ActionFunc {
 	return func(ctx context.Context, c *cli.Command) error {
-		if c.Args().Present() && !bucket.IsURL(c.Args().First()) {
+		at := c.Args().Get(index)
+		isPath := at != "" && !bucket.IsURL(at) && !isListedName(at)
+		if isPath {
 			return action(ctx, c)
 		}
 		return l.withReadableConfig(action)(ctx, c)
@@ -79,8 +87,35 @@ func (r resolver) configuredSnapshots() string {
 	return cmp.Or(to.URL(), r.in.env.Get(environ.OfFlag("snapshot-dir")), backup.DefaultDir)
 }
 
+// isListedName reports whether an argument is a name from snapshot list, and not a file in the working directory.
+func isListedName(at string) bool {
+	_, absent := os.Lstat(at)
+	return absent != nil && backup.NameInStore(at) != ""
+}
+
+// snapshotsToRead returns the argument with this index. Without one, it returns this host's snapshots, and its timeline.
+func (a *app) snapshotsToRead(ctx context.Context, c *cli.Command, index int) (at string, own ownTimeline) {
+	if c.Args().Len() > index {
+		return c.Args().Get(index), nil
+	}
+	return a.resolver.configuredSnapshots(), func(q *catalog.Query) {
+		// On the operator's machine, and without root, there is no data to read. The listing alone then decides.
+		s, err := a.resolver.observerSettings(ctx, a.in.options)
+		if err != nil || s.Policy.DataDir == "" {
+			return
+		}
+		d, _ := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
+		q.Own = backup.DataOf(s.Policy.DataDir, d, q.Now).Timeline
+		q.OwnIsRunning = d.Running && q.Own.ID != ""
+	}
+}
+
 // snapshotCatalog opens the store at a path or a URL. If that names one snapshot, it also returns its name.
 func (r resolver) snapshotCatalog(ctx context.Context, c *cli.Command, at string) (none backup.Catalog, name string, err error) {
+	if own := r.configuredSnapshots(); isListedName(at) && at != own {
+		snapshots, _, err := r.snapshotCatalog(ctx, c, own)
+		return snapshots, backup.NameInStore(at), err
+	}
 	if !bucket.IsURL(at) {
 		if info, err := os.Stat(at); err == nil && !info.IsDir() {
 			at, name = filepath.Dir(at), filepath.Base(at)
@@ -129,7 +164,7 @@ func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at strin
 	if err != nil {
 		return s, err
 	}
-	identities, err := snapfile.ReadIdentities(c.StringSlice("identity"))
+	options, err := r.readingOptions(c, log)
 	if err != nil {
 		return s, err
 	}
@@ -144,13 +179,18 @@ func (r resolver) snapshotSourceAt(ctx context.Context, c *cli.Command, at strin
 	default:
 		s = snapfile.Source{Path: at, Revision: query.At.Revision}
 	}
-	s.Identities, s.Stdin, s.TempDir, s.Meter = identities, os.Stdin, r.in.env.Get("TMPDIR"), r.term.progressMeter(log)
-	return s, err
+	return s.WithOptionsOf(options), err
+}
+
+// readingOptions returns the argument for snapfile.Source.WithOptionsOf.
+func (r resolver) readingOptions(c *cli.Command, log *logrus.Logger) (snapfile.Source, error) {
+	identities, err := snapfile.ReadIdentities(c.StringSlice("identity"))
+	return snapfile.Source{Identities: identities, Stdin: os.Stdin, TempDir: r.in.env.Get("TMPDIR"), Meter: r.term.progressMeter(log)}, err
 }
 
 // isInStore is false for standard input, a pipe, and a path that does not exist.
 func isInStore(at string) bool {
-	if at == "-" || bucket.IsURL(at) {
+	if at == "-" || bucket.IsURL(at) || isListedName(at) {
 		return at != "-"
 	}
 	info, err := os.Stat(at)

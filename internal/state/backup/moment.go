@@ -71,9 +71,14 @@ func findInOne(c Choice, m catalog.Moment) (Choice, error) {
 	case c.Time.IsZero():
 		return Choice{}, ErrNoTimes
 	}
+	return Listing{Snapshots: []Stored{c.Stored}}.find(c.Lineage(), m)
+}
+
+// Lineage returns the history of this snapshot alone.
+func (c Choice) Lineage() catalog.Lineage {
 	e := c.Entry()
 	e.Unverified, e.Corrupt = "", false // the choice warns about these
-	return Listing{Snapshots: []Stored{c.Stored}}.find(catalog.Lineage{catalog.HistoryOf([]catalog.Entry{e}, e.Timeline)}, m)
+	return catalog.Lineage{catalog.HistoryOf([]catalog.Entry{e}, e.Timeline)}
 }
 
 // ErrNoTimes is the error for a time in a snapshot without a manifest.

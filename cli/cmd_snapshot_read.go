@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/command/snapshotread"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/ui/help"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/timespec"
+)
+
+type snapshotGetCmd struct {
+	*app
+	get snapshotread.Get
+}
+
+func snapshotGetCommand(a *app) *cli.Command {
+	cmd := &snapshotGetCmd{app: a}
+	return &cli.Command{
+		Name:      "get",
+		Usage:     "print keys as they were at an earlier moment",
+		UsageText: "elastic-etcd snapshot get [--at MOMENT] " + help.GlobalOptions + " PREFIX [FILE|DIR|URL]",
+		Description: `Prints each key that begins with PREFIX, and its value on the next line, as etcdctl does. On a
+terminal, anything but printable text is quoted. The PREFIX '' matches all keys.
+
+It needs no running etcd and no password. The snapshot is named as for snapshot check: by
+default, it is one of this host's. Without --at, it is the latest.
+
+EXAMPLES:
+   elastic-etcd snapshot get --at=14:05 /app/
+   elastic-etcd snapshot get --at=4711 --value /app/logo backup.db > logo.png
+
+EXIT STATUS:
+   75   the bucket cannot be read, or the temporary directory has no room
+   78   no snapshot covers the moment, or it cannot be read; with --value, there is no such key`,
+		Flags: []cli.Flag{
+			atFlag(),
+			&cli.BoolFlag{Name: "keys-only", Destination: &cmd.get.KeysOnly, Usage: "print no values"},
+			&cli.BoolFlag{Name: "value", Destination: &cmd.get.OneValue, Usage: "take PREFIX as a whole key, and print only the bytes of its value"},
+			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
+		},
+		Action: a.loader.withConfigUnlessPathAt(1, cmd.run),
+
+		DisableSliceFlagSeparator: true, // a path may contain a comma
+	}
+}
+
+func (cmd *snapshotGetCmd) run(ctx context.Context, c *cli.Command) (err error) {
+	get := cmd.get
+	switch {
+	case !c.Args().Present():
+		return exit.Usagef("%s needs the prefix of the keys, or '' for all keys", c.FullName())
+	case get.OneValue && get.KeysOnly:
+		return exit.Usagef("--value cannot be used with --keys-only")
+	}
+	if get.Prefix, err = prefixArgument(c); err != nil {
+		return err
+	}
+	if get.JSON, err = cmd.term.wantsJSON(); err != nil {
+		return err
+	}
+	if get.Logger, err = cmd.term.logger(); err != nil {
+		return err
+	}
+	at, own := cmd.snapshotsToRead(ctx, c, 1)
+	source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, own)
+	if err != nil {
+		return err
+	}
+	get.Out = cmd.term.stdout
+	_, get.OnTerminal = render.TerminalSize(cmd.term.stdout)
+	return get.Run(ctx, source)
+}
+
+// prefixArgument returns the first of the arguments PREFIX and FILE.
+func prefixArgument(c *cli.Command) ([]byte, error) {
+	prefix := c.Args().First()
+	info, err := os.Stat(prefix)
+	isSnapshotFile := err == nil && !info.IsDir() && strings.Contains(info.Name(), ".db")
+	isSnapshot := isSnapshotFile || prefix == "-" || bucket.IsURL(prefix) || isListedName(prefix)
+	if c.Args().Len() > 2 || (c.Args().Len() == 1 && isSnapshot) {
+		return nil, exit.Usagef("%s takes the prefix of the keys, or '' for all keys, and then at most one file, directory or s3:// URL", c.FullName())
+	}
+	return []byte(prefix), nil
+}
+
+type snapshotLogCmd struct{ *app }
+
+func snapshotLogCommand(a *app) *cli.Command {
+	cmd := &snapshotLogCmd{a}
+	return &cli.Command{
+		Name:      "log",
+		Usage:     "show which revision changed or deleted which key",
+		UsageText: "elastic-etcd snapshot log [--since MOMENT] " + help.GlobalOptions + " [PREFIX [FILE|DIR|URL]]",
+		Description: `Prints the revision, the time and the key of each put and deletion, the oldest first. To undo a
+change, pass the revision before it as --at to snapshot get or restore.
+
+etcd records no times, so each line shows the checkpoints before and after the change. --since
+and --until include every change that may fall between them. Revisions that no snapshot has are
+shown as a gap.
+
+It needs no running etcd and no password. The snapshots are named as for snapshot check: by
+default, they are this host's. Without --since, all of them may have to be downloaded.
+
+EXAMPLES:
+   elastic-etcd snapshot log --since=14:00 /app/
+   elastic-etcd snapshot log '' backup.db
+
+EXIT STATUS:
+   75   the bucket cannot be read, or the temporary directory has no room
+   78   there is no snapshot, or one cannot be read`,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "since", Usage: "begin at this `moment`: a revision, or a time such as " + timespec.Examples},
+			&cli.StringFlag{Name: "until", Usage: "end at this `moment`"},
+			identityFlag(), timelineFlag(), formerSecretFlag(), a.flags.format(), a.flags.config(),
+		},
+		Action: a.loader.withConfigUnlessPathAt(1, cmd.run),
+
+		DisableSliceFlagSeparator: true, // a path may contain a comma
+	}
+}
+
+func (cmd *snapshotLogCmd) run(ctx context.Context, c *cli.Command) error {
+	query, err := snapshotQuery(c)
+	if err != nil {
+		return err
+	}
+	log, err := cmd.parse(c, query.Now)
+	if err != nil {
+		return err
+	}
+	at, own := cmd.snapshotsToRead(ctx, c, 1)
+	if !isInStore(at) {
+		return log.OfFile(ctx, snapfile.Source{Path: at})
+	}
+	snapshots, name, err := cmd.resolver.snapshotCatalog(ctx, c, at)
+	switch {
+	case err != nil:
+		return err
+	case name != "":
+		return log.OfNamed(ctx, snapshots, name, query)
+	case own != nil:
+		own(&query)
+	}
+	return log.OfCatalog(ctx, snapshots, query)
+}
+
+func (cmd *snapshotLogCmd) parse(c *cli.Command, now time.Time) (l snapshotread.Log, err error) {
+	if l.Prefix, err = prefixArgument(c); err != nil {
+		return l, err
+	}
+	if l.Since, err = momentOf(c, "since", now); err != nil {
+		return l, err
+	}
+	if l.Until, err = momentOf(c, "until", now); err != nil {
+		return l, err
+	}
+	hasLowerRevision := l.Until.Revision != 0 && l.Until.Revision < l.Since.Revision
+	hasEarlierTime := !l.Until.Time.IsZero() && l.Until.Time.Before(l.Since.Time)
+	if hasLowerRevision || hasEarlierTime {
+		return l, exit.Usagef("--until=%q is before --since=%q", c.String("until"), c.String("since"))
+	}
+	if l.JSON, err = cmd.term.wantsJSON(); err != nil {
+		return l, err
+	}
+	if l.Logger, err = cmd.term.logger(); err != nil {
+		return l, err
+	}
+	l.Out = cmd.term.stdout
+	l.Options, err = cmd.resolver.readingOptions(c, l.Logger)
+	return l, err
+}

@@ -1,0 +1,114 @@
+package snapshotread
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/sirupsen/logrus"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+)
+
+// Get prints the keys that begin with a prefix.
+type Get struct {
+	Prefix     []byte
+	KeysOnly   bool
+	OneValue   bool // Prefix is a whole key, and only its value is printed
+	JSON       bool
+	OnTerminal bool
+	Out        io.Writer
+	Logger     *logrus.Logger
+}
+
+// Key is an element of "keys" in the output of -o json.
+type Key struct {
+	Key            *string `json:"key,omitempty"`
+	KeyBase64      []byte  `json:"key_base64,omitempty"`
+	Value          *string `json:"value,omitempty"`
+	ValueBase64    []byte  `json:"value_base64,omitempty"`
+	CreateRevision int64   `json:"create_revision"`
+	ModRevision    int64   `json:"mod_revision"`
+	Version        int64   `json:"version"`
+	Lease          string  `json:"lease,omitempty"` // hexadecimal, as for etcdctl
+}
+
+// Run reads the keys at the revision of the source.
+func (g Get) Run(ctx context.Context, source snapfile.Source) error {
+	return source.Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) error {
+		stopMeter := source.Meter.Start(progress.Task{What: "reading the keys", Size: db.Size()})
+		keys, err := keyspace.ReadAt(db, db.Size(), found.Revision, g.matches)
+		stopMeter()
+		const hint = "to see when a key was deleted, run elastic-etcd snapshot log"
+		switch {
+		case err != nil:
+			return exit.Refused(fmt.Errorf("read %s: %w", found.File, err))
+		case len(keys) == 0 && g.OneValue:
+			return exit.Refused(fmt.Errorf("there is no key %q at revision %d: %s", g.Prefix, found.Revision, hint))
+		case len(keys) == 0:
+			g.Logger.Infof("no key begins with %q at revision %d: %s", g.Prefix, found.Revision, hint)
+		case found.Time != nil && !found.IsRewound():
+			g.Logger.Infof("the snapshot has revision %d, and was saved at %s", found.Revision, found.Time.Local().Format(timeLayout))
+		}
+		sorted := slices.SortedFunc(maps.Values(keys), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
+		w := bufio.NewWriter(g.Out)
+		if g.JSON {
+			g.writeJSON(w, sorted, found.Revision)
+		} else {
+			g.writeText(w, sorted)
+		}
+		return exit.Printing("the keys", w.Flush())
+	})
+}
+
+func (g Get) matches(key []byte) bool {
+	if g.OneValue {
+		return bytes.Equal(key, g.Prefix)
+	}
+	return bytes.HasPrefix(key, g.Prefix)
+}
+
+func (g Get) writeText(w *bufio.Writer, keys []*mvccpb.KeyValue) {
+	writeLine := func(b []byte) {
+		switch {
+		case g.OnTerminal:
+			fmt.Fprintln(w, escaped(b))
+		case g.OneValue:
+			w.Write(b)
+		default:
+			fmt.Fprintf(w, "%s\n", b)
+		}
+	}
+	for _, kv := range keys {
+		if !g.OneValue {
+			writeLine(kv.Key)
+		}
+		if !g.KeysOnly {
+			writeLine(kv.Value)
+		}
+	}
+}
+
+func (g Get) writeJSON(w *bufio.Writer, keys []*mvccpb.KeyValue, revision int64) {
+	fmt.Fprintf(w, `{"revision": %d, "keys": [`, revision)
+	for i, kv := range keys {
+		k := Key{CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version}
+		k.Key, k.KeyBase64 = textOrBinary(kv.Key)
+		if !g.KeysOnly {
+			k.Value, k.ValueBase64 = textOrBinary(kv.Value)
+		}
+		if kv.Lease != 0 {
+			k.Lease = fmt.Sprintf("%016x", kv.Lease)
+		}
+		writeElement(w, i, k)
+	}
+	w.WriteString("]}\n")
+}

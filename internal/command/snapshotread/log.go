@@ -1,0 +1,149 @@
+package snapshotread
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"math"
+	"sync"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+)
+
+// firstChange is the revision of a cluster's first write.
+const firstChange = 2
+
+// Log prints the changes to the keys that begin with a prefix, the oldest first. It keeps none of them in memory.
+type Log struct {
+	Prefix       []byte
+	Since, Until catalog.Moment
+	JSON         bool
+	Out          io.Writer
+	Logger       *logrus.Logger
+	Options      snapfile.Source // see WithOptionsOf
+
+	next, last int64 // the revisions that remain to be read
+	printer    logPrinter
+}
+
+// OfFile reads a snapshot of which no times are known.
+func (l *Log) OfFile(ctx context.Context, source snapfile.Source) error {
+	if !l.Since.Time.IsZero() || !l.Until.Time.IsZero() {
+		return backup.ErrNoTimes
+	}
+	return l.ofOne(ctx, source, catalog.Times{})
+}
+
+// OfNamed reads one snapshot of a catalog.
+func (l *Log) OfNamed(ctx context.Context, snapshots backup.Catalog, name string, q catalog.Query) error {
+	choice, err := snapshots.Choose(ctx, name, q)
+	if err != nil {
+		return err
+	}
+	for _, warning := range choice.Warnings {
+		l.Logger.Warn(warning)
+	}
+	if choice.Time.IsZero() {
+		return l.OfFile(ctx, choice.Source())
+	}
+	return l.ofOne(ctx, choice.Source(), choice.Lineage().Times())
+}
+
+func (l *Log) ofOne(ctx context.Context, source snapfile.Source, times catalog.Times) error {
+	l.begin(times)
+	if err := l.read(ctx, source, l.last); err != nil {
+		return err
+	}
+	return l.end()
+}
+
+// OfCatalog reads as many snapshots as are needed, one at a time.
+func (l *Log) OfCatalog(ctx context.Context, snapshots backup.Catalog, q catalog.Query) error {
+	lineage, listing, err := snapshots.Lineage(ctx, q)
+	if err != nil {
+		return err
+	}
+	if _, _, found := lineage.Next(1); !found {
+		return exit.Refused(fmt.Errorf("%w of this cluster: to read those of another, add --timeline=ID, as shown by snapshot list", backup.ErrNoSnapshot))
+	}
+	l.begin(lineage.Times())
+	for l.next <= l.last {
+		e, until, found := lineage.Next(l.next)
+		if !found {
+			break
+		}
+		stored := listing.SnapshotOf(e)
+		source := stored.Source()
+		source.SHA256, source.Revision = stored.SHA256, max(e.Revision, e.Oldest) // it must have what its name says, or this loop would not end
+		err := l.read(ctx, source, min(until, l.last))
+		if err == nil {
+			continue
+		}
+		if snapshots, err = snapshots.SkipDamaged(stored, err, l.Logger); err != nil {
+			return err
+		}
+		if lineage, listing, err = snapshots.Lineage(ctx, q); err != nil {
+			return err
+		}
+	}
+	return l.end()
+}
+
+func (l *Log) begin(times catalog.Times) {
+	l.next, l.last = max(times.First(l.Since), firstChange), cmp.Or(times.Last(l.Until), math.MaxInt64)
+	l.printer = logPrinter{w: bufio.NewWriter(l.Out), json: l.JSON, times: times}
+	l.printer.begin()
+}
+
+// read prints the remaining changes of a snapshot, up to a revision.
+func (l *Log) read(ctx context.Context, source snapfile.Source, until int64) error {
+	return source.WithOptionsOf(l.Options).Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) error {
+		until = min(until, found.Revision)
+		l.skipTo(min(keyspace.Oldest(db, db.Size()), until))
+		stopMeter := sync.OnceFunc(l.Options.Meter.Start(progress.Task{What: "reading the changes", Size: db.Size()}))
+		err := keyspace.EachChange(db, db.Size(), until, func(c keyspace.Change) error {
+			if c.Revision >= l.next && bytes.HasPrefix(c.Key, l.Prefix) {
+				stopMeter() // it would overwrite the output
+				l.printer.change(c)
+			}
+			return nil
+		})
+		stopMeter()
+		if err != nil {
+			return exit.Refused(fmt.Errorf("read %s: %w", found.File, err))
+		}
+		l.next = max(l.next, until+1)
+		return exit.Printing("the changes", l.printer.w.Flush())
+	})
+}
+
+// skipTo reports the remaining revisions up to a compaction as a gap.
+func (l *Log) skipTo(compacted int64) {
+	if compacted >= l.next {
+		l.printer.gap(Gap{From: l.next, To: compacted})
+		l.next = compacted + 1
+	}
+}
+
+func (l *Log) end() error {
+	if err := l.printer.end(); err != nil {
+		return exit.Printing("the changes", err)
+	}
+	if l.printer.changes == 0 {
+		l.Logger.Infof("found no change to a key that begins with %q", l.Prefix)
+	}
+	if l.next <= l.last {
+		l.Logger.Infof("revision %d and later ones need a newer snapshot: to take one, run elastic-etcd snapshot save", l.next)
+	}
+	return nil
+}
