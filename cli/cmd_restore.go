@@ -30,7 +30,7 @@ type restoreCmd struct {
 	snapshotBucket          string
 }
 
-const restoreDescription = `Use this if the data of all members is lost. Stop etcd on all hosts first. restore runs etcdutl
+const restoreDescription = restoreKeysHelp + `If the data of all members is lost, stop etcd on all hosts, and omit --keys. restore runs etcdutl
 to create the data of a new cluster, with this host as its only member, and prints how the other
 hosts can join.
 
@@ -58,7 +58,7 @@ still be too large. The command then prints how to clear it.
 If Patroni uses the cluster, its election is held until all its nodes have reported, so that it
 cannot promote a stale one. The command prints each write. Other applications' keys are unchanged.
 
-It refuses to restore if:
+It refuses to bootstrap a cluster if:
 - a member of the old cluster is still running, on this host or another,
 - this host has etcd data and --yes is missing (with --yes the data is renamed to
   *.removed-TIME, and never deleted),
@@ -67,6 +67,7 @@ It refuses to restore if:
 - etcdutl is missing or too old.
 
 EXAMPLES:
+   elastic-etcd restore --keys=/app/ --at=14:05
    elastic-etcd restore --yes /var/backups/etcd && systemctl start etcd
    elastic-etcd restore --remote --identity backup.key --secret-file etcd.secret --discovery URL`
 
@@ -74,11 +75,12 @@ func restoreCommand(a *app) *cli.Command {
 	cmd := &restoreCmd{app: a}
 	return &cli.Command{
 		Name:  "restore",
-		Usage: "all members are lost: bootstrap a new cluster from a snapshot",
-		UsageText: "elastic-etcd restore [--yes] [--at MOMENT] [--identity FILE] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
+		Usage: "get keys back, or bootstrap a new cluster from a snapshot",
+		UsageText: "elastic-etcd restore --keys PREFIX [--at MOMENT] [--delete] [--dry-run] [--yes] [FILE]\n" +
+			"elastic-etcd restore [--yes] [--at MOMENT] [--identity FILE] [--unit UNIT] " + help.GlobalOptions + " FILE\n" +
 			"elastic-etcd restore --remote --identity FILE --secret-file FILE --discovery URL [--yes] [NAME|URL]",
 		Description: restoreDescription,
-		Flags:       cmd.ownFlags(),
+		Flags:       append(restoreKeysFlags(), cmd.ownFlags()...),
 		Action:      a.loader.withWholeConfig(cmd.run),
 
 		DisableSliceFlagSeparator: true, // a path may contain a comma
@@ -88,7 +90,7 @@ func restoreCommand(a *app) *cli.Command {
 func (cmd *restoreCmd) ownFlags() []cli.Flag {
 	return []cli.Flag{
 		cmd.flags.format(),
-		&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive this host's existing etcd data; with --remote, do not ask for consent"},
+		&cli.BoolFlag{Name: "yes", Destination: &cmd.yes, Usage: "archive this host's existing etcd data; with --keys or --remote, do not ask for consent"},
 		&cli.BoolFlag{Name: "remote", Destination: &cmd.remote, Usage: "restore on a waiting host of the group, through the bucket of its token"},
 		&cli.BoolFlag{Name: "withdraw", Destination: &cmd.withdraw, Usage: "with --remote, cancel the restore that is under way"},
 		&cli.BoolFlag{Name: "offer", Destination: &cmd.offer, Usage: "wait for restore --remote; a unit runs this on the hosts of a group"},
@@ -106,6 +108,8 @@ func (cmd *restoreCmd) ownFlags() []cli.Flag {
 
 func (cmd *restoreCmd) run(ctx context.Context, c *cli.Command) error {
 	switch {
+	case isAboutKeys(c):
+		return cmd.runKeys(ctx, c)
 	case cmd.offer && (cmd.remote || cmd.withdraw || c.Args().Present()):
 		return exit.Usagef("--offer takes neither --remote, --withdraw nor a snapshot")
 	case c.IsSet("at") && (cmd.offer || cmd.withdraw):

@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v3"
+
+	"github.com/sttts/elastic-etcd/internal/command/promote"
+	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+)
+
+const restoreKeysHelp = `With --keys or --all-keys, the cluster keeps running, and you can use any machine. restore lists
+the keys that differ from --at, or from the latest snapshot, asks, and writes them as a client
+would. It prints the commands that undo and continue this. Without FILE, it reads etcd's own
+history, or else this host's snapshots. It skips keys with a lease, and the state of elastic-etcd
+and Patroni. If a client writes a key in the meantime, that key is skipped, and the status is 78.
+
+`
+
+func restoreKeysFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "keys", Usage: "restore the keys with this `prefix` in the running cluster; can be repeated"},
+		&cli.BoolFlag{Name: "all-keys", Usage: "like --keys, for all keys"},
+		&cli.BoolFlag{Name: "delete", Usage: "with --keys, also delete the keys that did not exist then"},
+		&cli.BoolFlag{Name: "dry-run", Usage: "with --keys, list all differences, and change nothing"},
+		&cli.IntFlag{Name: "undo", HideDefault: true, Usage: "with --keys, undo the restore with this `ID`, except for keys that were written since"},
+		&cli.IntFlag{Name: "resume", HideDefault: true, Usage: "with --keys, continue the restore with this `ID`, except for keys that were written since"},
+	}
+}
+
+// isAboutKeys is true for any flag of restore --keys, so that a lone --dry-run cannot restore the whole cluster.
+func isAboutKeys(c *cli.Command) bool {
+	return slices.ContainsFunc(restoreKeysFlags(), func(f cli.Flag) bool { return c.IsSet(f.Names()[0]) })
+}
+
+func checkKeysUsage(c *cli.Command) error {
+	anySet := func(names ...string) bool { return slices.ContainsFunc(names, c.IsSet) }
+	isBadID := func(name string) bool { return c.IsSet(name) && c.Int(name) < 1 }
+	isMissing := func(prefix string) bool { return prefix == "" || strings.HasPrefix(prefix, "--") } // it has swallowed the next flag
+	switch {
+	case c.IsSet("keys") && c.Bool("all-keys"):
+		return exit.Usagef("pass either --keys or --all-keys")
+	case !c.IsSet("keys") && !c.Bool("all-keys"):
+		return exit.Usagef("--delete, --dry-run, --undo and --resume need --keys=PREFIX or --all-keys")
+	case slices.ContainsFunc(c.StringSlice("keys"), isMissing):
+		return exit.Usagef("--keys needs a prefix: to restore all keys, pass --all-keys instead")
+	case anySet("remote", "withdraw", "offer", "as-is", "bump-revision"):
+		return exit.Usagef("keys are restored in the running cluster, from any machine, so --remote, --withdraw, --offer, --as-is and --bump-revision do not apply")
+	case isBadID("undo") || isBadID("resume"):
+		return exit.Usagef("--undo and --resume take the ID that restore --keys has printed")
+	case c.IsSet("undo") && anySet("at", "timeline", "delete"):
+		return exit.Usagef("--undo cannot be used with --at, --timeline or --delete")
+	case c.Args().Len() > 1 || slices.Contains(c.Args().Slice(), ""):
+		return exit.Usagef("restore --keys takes at most one file, directory or s3:// URL, which must not be empty")
+	}
+	return nil
+}
+
+// runKeys is restore --keys.
+func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
+	if err := checkKeysUsage(c); err != nil {
+		return err
+	}
+	asJSON, err := cmd.term.wantsJSON()
+	if err != nil {
+		return err
+	}
+	query, err := snapshotQuery(c)
+	if err != nil {
+		return err
+	}
+	h, err := cmd.hosts.openReadOnly(ctx, false)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	r := restorekeys.Restore{
+		Prefixes: c.StringSlice("keys"), Query: query, Delete: c.Bool("delete"), DryRun: c.Bool("dry-run"),
+		Undo: int64(c.Int("undo")), Resume: int64(c.Int("resume")),
+		Command: commandWithout(c, cmd.in.args, "at", "timeline", "delete", "undo", "resume"),
+		Consent: cmd.term.consent(cmd.yes), Stderr: cmd.term.stderr, Log: h.Reporter.Log, Meter: cmd.term.progressMeter(h.Reporter.Log),
+	}
+	if c.Bool("all-keys") {
+		r.Prefixes = []string{""}
+	}
+	if flag := promote.FlagWithPassword(cmd.in.args); flag != "" {
+		r.Log.Warnf("the printed commands omit %s, because it has a password: add it again", flag)
+	}
+	if r.Snapshots, err = cmd.snapshotsOfKeys(ctx, c); err != nil {
+		return err
+	}
+	if err := r.Connect(ctx, h); err != nil {
+		return err
+	}
+	report, err := r.Run(ctx)
+	switch {
+	case report == nil:
+		return err
+	case asJSON:
+		return cmp.Or(err, exit.Printing("the result", format.WriteJSON(cmd.term.stdout, report)))
+	}
+	return cmp.Or(err, cmd.term.show("the result", []byte(report.Text())))
+}
+
+func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {
+	at := cmp.Or(c.Args().First(), cmd.snapshotBucket, cmd.resolver.configuredSnapshots())
+	s := restorekeys.Snapshots{Location: at, IsNamed: c.Args().Present()}
+	s.Choose = func(ctx context.Context, q catalog.Query) (snapfile.Source, error) {
+		source, err := cmd.resolver.snapshotSourceAt(ctx, c, at, func(typed *catalog.Query) { *typed = q })
+		source.Revision = cmp.Or(q.At.Revision, source.Revision) // --undo has no --at
+		return source, err
+	}
+	if s.IsNamed && !isInStore(at) {
+		return s, nil
+	}
+	store, name, err := cmd.resolver.snapshotCatalog(ctx, c, at)
+	if name == "" {
+		s.Store = &store
+	}
+	return s, err
+}
+
+// commandWithout returns the command line as it was typed, without its arguments, its passwords and the named flags.
+func commandWithout(c *cli.Command, args []string, names ...string) []string {
+	flags := slices.Concat(c.Flags, c.Root().Flags)
+	words := []string{args[0], c.Name}
+	for i := 1; i < len(args) && args[i] != "--"; i++ {
+		word := args[i]
+		name, _, hasValue := strings.Cut(strings.TrimLeft(word, "-"), "=")
+		known := slices.IndexFunc(flags, func(f cli.Flag) bool { return slices.Contains(f.Names(), name) })
+		if !strings.HasPrefix(word, "-") || known < 0 {
+			continue
+		}
+		kind, hasKind := flags[known].(cli.DocGenerationFlag)
+		takesValue := hasKind && kind.TakesValue()
+		if valueFollows := takesValue && !hasValue && i+1 < len(args); valueFollows {
+			i++
+			word += "=" + args[i]
+		}
+		if !slices.Contains(names, name) && promote.FlagWithPassword([]string{word}) == "" {
+			words = append(words, word)
+		}
+	}
+	return words
+}

@@ -1,0 +1,151 @@
+package restorekeys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
+	"github.com/sttts/elastic-etcd/internal/state/keyspace"
+	"github.com/sttts/elastic-etcd/internal/state/snapfile"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Snapshots are where the keys come from if etcd no longer has them.
+type Snapshots struct {
+	Location string // a path or a URL
+	IsNamed  bool   // by the operator, so they may be those of any cluster
+	// Store is nil if the location is a single snapshot.
+	Store *backup.Catalog
+	// Choose returns the snapshot for a query.
+	Choose func(context.Context, catalog.Query) (snapfile.Source, error)
+}
+
+// past is the state to which the keys return.
+type past struct {
+	keys     keys
+	revision int64
+	file     string   // "" if the keys are from etcd
+	args     []string // which select the same state again, at any later time
+}
+
+// readPast prefers etcd's own history, which needs no private key, and has the revisions since the last snapshot.
+func (r *Restore) readPast(ctx context.Context, q catalog.Query) (past, error) {
+	stored, _, err := r.etcd.read(ctx, 0, nil, span{key: catalog.TimelineKey}, span{key: joiner.RecoveredKey})
+	if err != nil {
+		return past{}, errReading(err)
+	}
+	own := backup.TimelineOf(stored, r.Cluster.ID)
+	if isOwnRevision := q.At.Revision != 0 && q.Timeline == "" && (!r.Snapshots.IsNamed || r.Undo != 0); isOwnRevision {
+		if p, err := r.readHistory(ctx, q.At.Revision); !errors.Is(err, rpctypes.ErrCompacted) {
+			return p, err
+		}
+		r.Log.Infof("etcd has compacted revision %d, so it is read from a snapshot", q.At.Revision)
+	}
+	if r.Snapshots.Store == nil || q.Timeline != "" {
+		return r.readSnapshot(ctx, q, own)
+	}
+	listing, err := r.Snapshots.Store.List(ctx)
+	if err != nil {
+		return past{}, err
+	}
+	entries := listing.ForRules().Entries
+	if at, found := catalog.HistoryOf(entries, own).At(q.At.Time); found && own.ID != "" {
+		if p, err := r.readHistory(ctx, at.Revision); err == nil {
+			choice := backup.Choice{At: at}
+			choice.Timeline = own
+			r.Log.Info(choice.DescribeMoment(q.At))
+			return p, nil
+		}
+	}
+	q.Own, q.OwnIsRunning = withLostAncestors(own, entries), true
+	return r.readSnapshot(ctx, q, own)
+}
+
+// withLostAncestors lets a timeline without a parent fall back on the other timelines of its cluster ID, the newest first. A
+// client that deletes all keys also deletes the one that links the cluster to its snapshots.
+func withLostAncestors(own catalog.Timeline, entries []catalog.Entry) catalog.Timeline {
+	if own.Parent != "" {
+		return own
+	}
+	for _, e := range slices.SortedFunc(slices.Values(entries), func(a, b catalog.Entry) int { return b.Time.Compare(a.Time) }) {
+		p := catalog.Position{Timeline: e.Timeline.ID, Cluster: e.Timeline.Cluster, Replaced: true}
+		isOther := p.Timeline != "" && p.Timeline != own.ID && p.Cluster == own.Cluster
+		if isOther && !slices.Contains(own.Earlier, p) {
+			own.Earlier = append(slices.Clip(own.Earlier), p)
+		}
+	}
+	return own
+}
+
+func (r *Restore) readHistory(ctx context.Context, revision int64) (past, error) {
+	found, _, err := r.readKeys(ctx, revision, nil)
+	if errors.Is(err, rpctypes.ErrFutureRev) {
+		err = exit.Refused(fmt.Errorf("cluster %s has not reached revision %d: elastic-etcd snapshot log shows the revisions", r.Cluster.ID, revision))
+	}
+	return past{keys: found, revision: revision, args: []string{fmt.Sprint("--at=", revision)}}, err
+}
+
+func (r *Restore) readSnapshot(ctx context.Context, q catalog.Query, own catalog.Timeline) (past, error) {
+	source, err := r.Snapshots.Choose(ctx, q)
+	if isMissing := errors.Is(err, backup.ErrNotCovered) || errors.Is(err, backup.ErrNoSnapshot); isMissing && r.Undo == 0 {
+		r.Log.Info("a revision that etcd has not compacted yet needs no snapshot: pass --at=REVISION, and no file, directory or URL")
+	}
+	if err != nil {
+		return past{}, err
+	}
+	var p past
+	spans := r.spans()
+	match := func(key []byte) bool {
+		return slices.ContainsFunc(spans, func(s span) bool { return s.contains(string(key)) })
+	}
+	err = source.Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) (err error) {
+		defer r.showReading(db.Size())()
+		p = past{file: found.File, revision: found.Revision}
+		if p.keys, err = keyspace.ReadAt(db, db.Size(), found.Revision, match); err != nil {
+			return exit.Refused(fmt.Errorf("%s: %w", found.File, err))
+		}
+		timeline := backup.TimelineIn(db, db.Size(), *cmp.Or(found.Cluster, new(joiner.ID)))
+		if warning := originWarning(r.Cluster, own, timeline, found.MemberIDs()); warning != "" {
+			r.Log.Warn(warning)
+		}
+		if q.At.IsLatest() && found.Time != nil {
+			r.Log.Infof("using the snapshot of %s: for an earlier state, add --at", found.Time.Local().Format(time.DateTime+" MST"))
+		}
+		p.args = []string{fmt.Sprint("--at=", p.revision), r.Snapshots.Location}
+		if needsTimeline := r.Snapshots.Store != nil && timeline.ID != "" && timeline.ID != own.ID; needsTimeline {
+			p.args = slices.Insert(p.args, 1, "--timeline="+string(timeline.ID))
+		}
+		return nil
+	})
+	if err != nil {
+		return past{}, err
+	}
+	return p, nil
+}
+
+// originWarning returns "" if a snapshot with this timeline and these members is from the past of the cluster.
+func originWarning(c joiner.Cluster, own, snapshot catalog.Timeline, members []joiner.ID) string {
+	isSame := func(p catalog.Position) bool {
+		return p.Cluster == snapshot.Cluster && (snapshot.ID == "" || p.Timeline == snapshot.ID)
+	}
+	sharesMember := slices.ContainsFunc(c.Members, func(m joiner.Member) bool { return slices.Contains(members, m.ID) })
+	switch {
+	case isSame(catalog.Position{Timeline: own.ID, Cluster: c.ID}), slices.ContainsFunc(own.Earlier, isSame), snapshot.Cluster == 0 && sharesMember:
+		return ""
+	case snapshot.Cluster == 0:
+		return fmt.Sprintf("the snapshot seems to be from another cluster, because it has no member of cluster %s", c.ID)
+	case snapshot.Cluster == c.ID:
+		return fmt.Sprintf("the snapshot is from another timeline, %s: either it is from another cluster at the same addresses, or the key %s was deleted",
+			snapshot.ID, catalog.TimelineKey)
+	}
+	return fmt.Sprintf("the snapshot is from another cluster, %s, and its keys would be written to cluster %s", snapshot.Cluster, c.ID)
+}

@@ -1,0 +1,89 @@
+package restorekeys
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Report is the output of -o json.
+type Report struct {
+	Cluster      joiner.ID `json:"cluster"`
+	File         *string   `json:"file"` // nil if etcd itself still had the revision
+	Revision     int64     `json:"revision"`
+	Changes      []*Change `json:"changes"`
+	Transactions int       `json:"transactions"`
+	DryRun       bool      `json:"dry_run"`
+	Written      int       `json:"written"`
+	Undo         string    `json:"undo,omitempty"`
+	Continue     string    `json:"continue,omitempty"`
+}
+
+var explanations = map[string]string{
+	reserved:     "belongs to elastic-etcd",
+	ofPatroni:    "state of Patroni",
+	ofKubernetes: "Kubernetes coordinates its servers with it",
+	leased:       "has or had a lease",
+	newer:        "did not exist then; --delete deletes it",
+	changed:      "another client has written it in the meantime",
+	tooLarge:     "too large for a transaction under etcd's --max-request-bytes",
+}
+
+// escape quotes a key that has binary data, or that could be mistaken for another.
+func escape(key string) string {
+	if quoted := strconv.Quote(key); quoted != `"`+key+`"` || strings.Contains(key, " ") {
+		return quoted
+	}
+	return key
+}
+
+// line has no value, because that may be a secret.
+func (c *Change) line() string {
+	line := fmt.Sprintf("  %-6s  %s", c.Action, escape(string(c.key)))
+	if note := cmp.Or(explanations[c.Reason], c.Note); note != "" {
+		line += "  (" + format.Printable(note) + ")"
+	}
+	return line
+}
+
+// maxLines is how many keys of each kind are listed before the question.
+const maxLines = 20
+
+func (r Report) planText() string {
+	source := "etcd's own history"
+	if r.File != nil {
+		source = format.Printable(*r.File)
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "Keys of cluster %s that differ from revision %d in %s:\n", r.Cluster, r.Revision, source)
+	actions, kinds, omitted := map[string]int{}, map[string]int{}, 0
+	for _, c := range r.Changes {
+		actions[c.Action]++
+		kinds[c.Action+c.Reason]++
+		if isListed := r.DryRun || c.Note != "" || kinds[c.Action+c.Reason] <= maxLines; isListed {
+			b.WriteString(c.line() + "\n")
+		} else {
+			omitted++
+		}
+	}
+	if omitted > 0 {
+		fmt.Fprintf(&b, "  and %d more, which --dry-run lists\n", omitted)
+	}
+	fmt.Fprintf(&b, "%d to create, %d to update, %d to delete, %d skipped.\n", actions[create], actions[update], actions[remove], actions[skip])
+	if r.Transactions > 1 {
+		fmt.Fprintf(&b, "This takes %d transactions, so clients will see a mix of old and new keys until the last one.\n", r.Transactions)
+	}
+	return b.String()
+}
+
+// Text returns the result or, if no write was attempted, the plan.
+func (r Report) Text() string {
+	if r.Undo == "" {
+		return r.planText() + "Nothing was changed.\n"
+	}
+	return fmt.Sprintf("Restored %s to revision %d.\n", format.Count(r.Written, "key", "keys"), r.Revision)
+}

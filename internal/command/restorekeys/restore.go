@@ -1,0 +1,274 @@
+// Package restorekeys implements restore --keys, which returns keys of a running cluster to a former state through etcd's API.
+// plan.go decides what to write, and does no I/O.
+package restorekeys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/progress"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// Restore is one run of the command.
+type Restore struct {
+	Prefixes       []string // "" selects all keys
+	Query          catalog.Query
+	Snapshots      Snapshots
+	Delete, DryRun bool
+	Undo, Resume   int64 // the ID of an earlier restore, or 0
+
+	// Command is the command line without what selects the former state. The printed commands begin with it.
+	Command []string
+	Consent func(ctx context.Context, text, question string) error
+	Stderr  io.Writer
+	Log     *logrus.Logger
+	Meter   *progress.Meter
+
+	// Connect sets these.
+	Cluster joiner.Cluster
+	Dial    func(context.Context) (pb.KVClient, error)
+	Grant   func(context.Context, time.Duration) (lease int64, err error)
+
+	etcd etcd
+}
+
+// Connect finds the cluster, which must have a quorum.
+func (r *Restore) Connect(ctx context.Context, h *host.Host) error {
+	s, o, err := host.AwaitStatus(ctx, h.Settings.Policy, h.Observe)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	if denial, denied := joiner.NotRoot(h.Settings.Policy, o, "restore keys"); denied {
+		return host.DeniedExit(denial)
+	}
+	return host.StatusExit(h.Settings.Policy, o, s, func(s joiner.Status) error {
+		if s.Cluster.API == "v2" {
+			return exit.Refused(errors.New("the keys of etcd 2 cannot be restored"))
+		}
+		r.Cluster, r.Grant = s.Cluster, h.Store(s.Cluster.ID).Grant
+		r.Cluster.Members = h.Probes.WithQuotas(ctx, s.Cluster.Members)
+		r.Dial = func(ctx context.Context) (pb.KVClient, error) { return h.Client.KV(ctx, s.Cluster.ID) }
+		return nil
+	})
+}
+
+// Run compares, asks and writes. Once it has begun to write, it returns a report even with an error.
+func (r *Restore) Run(ctx context.Context) (*Report, error) {
+	r.etcd = etcd{dial: r.Dial}
+	p, changes, id, err := r.compare(ctx)
+	if err != nil {
+		return nil, err
+	}
+	report := &Report{Cluster: r.Cluster.ID, File: format.OrNull(p.file), Revision: p.revision, Changes: changes, DryRun: r.DryRun}
+	todo := writes(changes)
+	if len(todo) == 0 {
+		return report, nil
+	}
+	if err := checkQuota(r.Cluster, todo); err != nil {
+		return nil, exit.Refused(fmt.Errorf("nothing was changed, because %w", err))
+	}
+	if !slices.ContainsFunc(r.Cluster.Members, func(m joiner.Member) bool { return m.Details.DBQuota != 0 }) {
+		r.Log.Warn("no member reports its quota, so it is unknown whether the keys fit")
+	}
+	limit := r.etcd.limits(ctx)
+	report.Transactions = limit.transactions(todo)
+	if r.DryRun {
+		return report, nil
+	}
+	if err := r.Consent(ctx, report.planText(), "Restore these keys?"); err != nil {
+		return nil, err
+	}
+	report.Undo, report.Continue = r.commands(p, id)
+	fmt.Fprintf(r.Stderr, "To undo this, run:\n  %s\n", report.Undo)
+	if report.Transactions > 1 {
+		fmt.Fprintf(r.Stderr, "To continue after an interruption, run:\n  %s\n", report.Continue)
+	}
+	if err := r.write(ctx, report, limit, id); err != nil {
+		return report, exit.NotNow(fmt.Errorf("stopped after at least %d of %d keys: %w; to continue, run: %s",
+			report.Written, len(todo), cmp.Or(context.Cause(ctx), err), report.Continue))
+	}
+	return report, errLeftOut(todo)
+}
+
+// compare returns the former state, the changes that lead to it, and the ID of this restore.
+func (r *Restore) compare(ctx context.Context) (p past, changes []*Change, id int64, err error) {
+	var written map[string]entry
+	if r.Undo != 0 {
+		p, written, err = r.readUndo(ctx)
+	} else {
+		p, err = r.readPast(ctx, r.Query)
+	}
+	if err != nil {
+		return p, nil, 0, err
+	}
+	now, revision, err := r.readKeys(ctx, 0, p.keys)
+	if err != nil {
+		return p, nil, 0, err
+	}
+	id = cmp.Or(r.Resume, revision)
+	c := comparison{past: p.keys, now: now, isSelected: r.isSelected, deletes: r.Delete}
+	c.isTouched = func(key string) bool { return now[key].GetModRevision() > id }
+	switch {
+	case id > revision:
+		return p, nil, 0, exit.Refused(fmt.Errorf("--resume=%d is not a restore of cluster %s, which is at revision %d", id, r.Cluster.ID, revision))
+	case r.Undo != 0:
+		c.deletes = true
+		c.isSelected = func(key string) bool { return written[key].Key != nil }
+		c.isTouched = func(key string) bool { return now[key].GetModRevision() != written[key].result() }
+	case !r.Delete && !slices.ContainsFunc(slices.Collect(maps.Keys(p.keys)), r.isSelected):
+		return p, nil, 0, exit.Refused(fmt.Errorf("there was no key with the prefix %s at revision %d: "+
+			"pass --at with a moment before the deletion, which elastic-etcd snapshot log shows", format.Join(r.Prefixes, " or ", strconv.Quote), p.revision))
+	}
+	return p, c.plan(), id, nil
+}
+
+// readUndo returns the writes of an earlier restore, and the state before it.
+func (r *Restore) readUndo(ctx context.Context) (p past, written map[string]entry, err error) {
+	records, _, err := r.etcd.read(ctx, 0, nil, span{journalOf(r.Undo), true})
+	if err != nil {
+		return p, nil, errReading(err)
+	}
+	if written, err = parseJournal(records, r.isSelected); err != nil {
+		return p, nil, exit.Refused(err)
+	}
+	if len(written) == 0 {
+		return p, nil, exit.Refused(fmt.Errorf("there is nothing to undo: no restore with the ID %d has written any of these keys in the last week", r.Undo))
+	}
+	if slices.ContainsFunc(slices.Collect(maps.Values(written)), func(e entry) bool { return e.Replaced != 0 }) {
+		if p, err = r.readPast(ctx, catalog.Query{At: catalog.Moment{Revision: r.Undo}}); err != nil {
+			return p, nil, err
+		}
+	}
+	for key, e := range written {
+		if e.Replaced == 0 {
+			delete(p.keys, key) // it may have been deleted between two runs of the restore
+		}
+		if p.keys[key].GetModRevision() != e.Replaced {
+			return p, nil, exit.Refused(fmt.Errorf("%s does not have the value of %q that the restore has replaced", cmp.Or(p.file, "etcd"), key))
+		}
+	}
+	p.revision, p.args = r.Undo, r.undoArgs(r.Undo)
+	return p, written, nil
+}
+
+func (r *Restore) isSelected(key string) bool {
+	return slices.ContainsFunc(r.Prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// spans returns the selected keys, and those that show whether they are Patroni's.
+func (r *Restore) spans() (all []span) {
+	for _, prefix := range r.Prefixes {
+		siblings, members := patroni.Evidence(prefix)
+		all = append(all, span{prefix, true}, span{members, true})
+		for _, key := range siblings {
+			all = append(all, span{key: key})
+		}
+	}
+	return all
+}
+
+func (r *Restore) readKeys(ctx context.Context, revision int64, known keys) (keys, int64, error) {
+	var size int64
+	for _, m := range r.Cluster.Members {
+		size = max(size, m.Details.DBInUse)
+	}
+	defer r.showReading(size)()
+	found, revision, err := r.etcd.read(ctx, revision, known, r.spans()...)
+	if err != nil {
+		return nil, 0, errReading(err)
+	}
+	return found, revision, nil
+}
+
+func (r *Restore) showReading(size int64) (stop func()) {
+	return r.Meter.Start(progress.Task{What: "reading keys from the database", Size: size})
+}
+
+func errReading(err error) error {
+	return exit.NotNow(fmt.Errorf("nothing was changed, because the keys cannot be read from etcd: %w", err))
+}
+
+// commands returns those that undo and that continue a restore.
+func (r *Restore) commands(p past, id int64) (undo, resume string) {
+	flags := []string{fmt.Sprint("--resume=", id)}
+	if r.Delete {
+		flags = append(flags, "--delete")
+	}
+	with := func(args []string) string { return format.Join(slices.Concat(r.Command, args), " ", format.ShellWord) }
+	return with(r.undoArgs(id)), with(append(flags, p.args...))
+}
+
+func (r *Restore) undoArgs(id int64) []string {
+	args := []string{fmt.Sprint("--undo=", id)}
+	if hasOwnSnapshots := r.Snapshots.IsNamed && r.Snapshots.Store != nil && r.Query.Timeline == ""; hasOwnSnapshots {
+		args = append(args, r.Snapshots.Location) // for when etcd has compacted the replaced values
+	}
+	return args
+}
+
+// write commits the changes of a report, and records there what it has done.
+func (r *Restore) write(ctx context.Context, report *Report, limit limits, id int64) error {
+	todo := writes(report.Changes)
+	report.Transactions = 0
+	lease, err := r.Grant(ctx, journalTTL)
+	if err != nil {
+		return err
+	}
+	var done atomic.Int64
+	defer r.Meter.Start(progress.Task{What: "writing the keys", Size: sizeOf(todo...), Done: done.Load})()
+	warn := sync.OnceFunc(func() {
+		r.Log.Warnf("etcd accepts only smaller requests, so this takes more transactions; to continue after an interruption, run: %s", report.Continue)
+	})
+	for len(todo) > 0 {
+		batch := limit.first(todo)
+		committed, err := r.etcd.commit(ctx, batch, id, lease)
+		switch {
+		case committed:
+			report.Written, report.Transactions, todo = report.Written+len(batch), report.Transactions+1, todo[len(batch):]
+			done.Add(sizeOf(batch...))
+		case isTooLarge(err) && len(batch) > 1:
+			warn()
+			limit.bytes = sizeOf(batch...) / 2
+		case isTooLarge(err):
+			batch[0].Action, batch[0].Reason, todo = skip, tooLarge, todo[1:]
+		case err != nil:
+			return err
+		default:
+			todo = writes(todo)
+		}
+	}
+	return nil
+}
+
+// errLeftOut lists the planned writes that were skipped after all. It returns nil if there is none.
+func errLeftOut(planned []*Change) error {
+	err := exit.Refused(errors.New("the keys above were not restored, but all others were: to see what differs now, run the command again with --dry-run"))
+	for _, c := range planned {
+		if c.Action == skip {
+			err.Details = append(err.Details, c.line())
+		}
+	}
+	if len(err.Details) == 0 {
+		return nil
+	}
+	return err
+}
