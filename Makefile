@@ -59,7 +59,7 @@ ROOTS ?= bullseye trixie sid
 rootfs: ## build small Debian roots with other versions of systemd for the tests (root only)
 	@for suite in $(ROOTS); do e2e/harness/machine/mkroot.sh $$suite $(CACHE)/rootfs/$$suite || exit 1; done
 
-demo: ### bootstrap a secure cluster, add a client, replace a lost host (V=1 shows the commands)
+demo: ### bootstrap a secure cluster, get deleted keys back, replace a lost host (V=1 shows the commands)
 	@echo "building elastic-etcd and etcd 3.6.16, which takes minutes once"
 	@$(DOTS) $(MAKE) -s build && cd e2e && go run ./cmd/buildetcd 3.6.16 && go build -o ../bin/demo ./cmd/demo
 	@echo; bin/demo $(if $(V),-v)
@@ -225,7 +225,7 @@ recover: build etcd
 
 # Restore and recover etcd below Patroni 3 and 4, and count the rows of PostgreSQL (long; needs make rootfs).
 patroni: build etcd
-	@$(SLACK) cd e2e && ELASTIC_ETCD_PATRONI=all go test -count=1 -v -parallel 2 -timeout 1h -run '^TestNoRowLost' ./suite/patroni
+	@$(SLACK) cd e2e && go test -tags=grpcnotrace,tour -count=1 -v -parallel 2 -timeout 1h -run '^TestNoRowLost' ./suite/patroni
 
 verdicts: ROUNDS = 100
 verdicts: build etcd ## kill members under load and on slow disks: elastic-etcd must not refuse data on which etcd starts (long; ROUNDS=n on each of 3.4 to 3.7)
