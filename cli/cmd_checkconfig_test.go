@@ -102,6 +102,9 @@ func TestCheckMaintenance(t *testing.T) {
 		"HASHES=weekly":          "not daily",
 		"SNAPSHOT_KEEP=ten":      "whole number",
 		"SNAPSHOT_KEEP=0":        "at least 1",
+		"SNAPSHOT_EVERY=5s":      "from 10s",
+		"SNAPSHOT_EVERY=off":     "",
+		"SNAPSHOT_BUDGET=4":      "such as 500MB",
 		"SNAPSHOT_KEEP=10":       "",
 
 		"ENDPOINTS_FORMAT=yaml\nELASTIC_ETCD_ENDPOINTS_FILE=/var/lib/x":                     "not text, env or json",

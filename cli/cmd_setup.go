@@ -35,6 +35,7 @@ this cluster, such as a disk from an earlier host, and refuses to run on any oth
 A new host also gets a daily snapshot, a higher priority for etcd and, with etcd 3.4, pre-vote.
 Turn these off with --daily-snapshot=no, --priority=no and --pre-vote=no. A later run changes
 them only if you pass the flag, so pass yes to add them to a host that was set up without them.
+With the daily snapshot, a new host also gets --snapshot-every=auto, for frequent snapshots.
 
 With --snapshot-recipient, snapshots are encrypted, and are uploaded to the bucket of the token
 or to --snapshot-bucket. A snapshot that is not encrypted is never uploaded to a bucket.
@@ -85,6 +86,8 @@ func setupCommand(a *app) *cli.Command {
 				Usage: "only create the user, the data directory and the unit for the packages of etcd; " +
 					"use this if you write the configuration yourself"},
 			&cli.StringFlag{Name: "snapshot-bucket", Usage: snapshotBucketUsage, Sources: a.flags.variable("snapshot-bucket")},
+			&cli.StringFlag{Name: "snapshot-budget", Usage: snapshotBudgetUsage, Sources: a.flags.variable("snapshot-budget")},
+			&cli.StringFlag{Name: "snapshot-every", Usage: snapshotEveryUsage, Sources: a.flags.variable("snapshot-every")},
 			&cli.StringFlag{Name: "snapshot-recipient", Sources: a.flags.variable("snapshot-recipient"),
 				Usage: "encrypt snapshots to this age public `key`, or to the keys in this file; use commas for several"},
 			a.flags.unitWithUsage("systemd `unit` that runs etcd (default: etcd.service)"),

@@ -36,7 +36,8 @@ func TestCopies(t *testing.T) {
 	)
 	plain, group := outputFor(t, binary, ""), outputFor(t, binary, groupSetting)
 	onlyGroup := group.without(plain)
-	fcos := outputFor(t, "/usr/local/bin/elastic-etcd", "")
+	fcos := outputFor(t, "/usr/local/bin/elastic-etcd", "ELASTIC_ETCD_SNAPSHOT_EVERY=auto\n")
+	delete(fcos, "elastic-etcd-maintain.service.d") // it is needed only for a setting that is added later
 	// The generator omits the priorities that this machine does not permit, so they cannot come from its output.
 	fcos[DefaultUnit+".d"] = append(fcos[DefaultUnit+".d"], priorities(permissions{true, true}, nil)...)
 	// The restore unit names the binary, so it belongs into fcos.bu. It runs only if group.bu pulls it in.

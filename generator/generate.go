@@ -90,7 +90,7 @@ func (j generatorRun) writeDropIns() error {
 		return err
 	}
 	_, err = Write(DropInPath(j.outputDir, j.unit, WiringName), content, 0o644)
-	return errors.Join(err, j.writeDiskUnit(), j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeSandboxDropIns())
+	return errors.Join(err, j.writeDiskUnit(), j.writeLeaveDropIns(), j.writeRestoreUnit(), j.writeFrequentDropIns(), j.writeSandboxDropIns())
 }
 
 // usualDataDir is the data directory in the units of distributions, or its parent.

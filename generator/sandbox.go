@@ -63,6 +63,9 @@ func Sandboxes(setting func(flag string) string) []Sandbox {
 		// Archives are created next to the directory that they replace, so the parents must be writable.
 		{"elastic-etcd.service", false, []Written{parent("data-dir"), parent("wal-dir"), parent("tls-dir"), created(history), dir("metrics-dir")}},
 	}
+	if _, isOn := frequentSchedule(setting); isOn {
+		all = append(all, Sandbox{frequentUnit, true, []Written{created(dir("snapshot-dir"))}})
+	}
 	if inGroup(setting) {
 		all = append(all, Sandbox{LeaveUnit, true, []Written{dir("data-dir"), created(history), created(dir("snapshot-dir")), dir("metrics-dir")}})
 	}

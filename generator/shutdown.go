@@ -2,7 +2,6 @@ package generator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -71,18 +70,10 @@ func (j generatorRun) writeLeaveDropIns() error {
 	}
 	wants := unit.NewUnitOption("Unit", "Wants", LeaveUnit)
 	restart := unit.NewUnitOption("Service", "RestartForceExitStatus", "0")
-	var errs []error
-	for name, options := range map[string][]*unit.UnitOption{
+	return j.writeDropInOfEach(leaveName, map[string][]*unit.UnitOption{
 		j.unit:                          {wants, unit.NewUnitOption("Unit", "Before", LeaveUnit), restart},
 		"elastic-etcd-maintain.service": {wants},
-	} {
-		content, err := serialize(j.source(), options)
-		if err == nil {
-			_, err = Write(DropInPath(j.outputDir, name, leaveName), content, 0o644)
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+	})
 }
 
 // PowersOff reports whether systemd is shutting the host down to power it off or to halt it.

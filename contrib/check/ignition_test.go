@@ -138,7 +138,7 @@ func TestIgnitionUnits(t *testing.T) {
 	for file, binary := range map[string]string{flatcarFile: "/opt/bin/elastic-etcd", fcosFile: "/usr/local/bin/elastic-etcd"} {
 		text := filled(t, file)
 		files := ignitionFiles(t, translate(t, text))
-		for _, unit := range []string{maintainFile, maintainTimer, saveFile, dailyFile, secretUnit, metricsFile, timerFile, leaveFile} {
+		for _, unit := range []string{maintainFile, maintainTimer, saveFile, dailyFile, frequentFile, frequentTimer, secretUnit, metricsFile, timerFile, leaveFile} {
 			want := strings.ReplaceAll(comments.ReplaceAllString(read(t, unit), ""), "/usr/bin/elastic-etcd", binary)
 			if got := files["/etc/systemd/system/"+filepath.Base(unit)]; got != want {
 				t.Errorf("%s has %s as\n%s\nwant\n%s", file, unit, got, want)

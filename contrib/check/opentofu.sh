@@ -65,8 +65,8 @@ tofu -chdir=group apply -auto-approve | tail -n 5
 wait $lifecycle
 rules=$(aws s3 get_bucket_lifecycle_configuration '{"Bucket": "backups"}' \
     '[Rules[?NoncurrentVersionExpiration.NoncurrentDays == `1`].Filter.Prefix, Rules[].Expiration.[Days, Date][]]')
-[ "$rules" = "[['$prefix/cluster.json'], []]" ] ||
-    fail "old heartbeats must expire after a day, and no current object ever: $rules"
+[ "$rules" = "[['$prefix/cluster.json', '$prefix/snapshots/frequent/'], []]" ] ||
+    fail "old heartbeats and frequent snapshots must expire after a day, and no current object ever: $rules"
 [ "$(aws ec2 describe_security_groups '{}' 'SecurityGroups[].IpPermissions[?FromPort == `22`][].IpRanges[].CidrIp')" = "['10.2.0.0/24']" ] ||
     fail "SSH must be open to the operators, and only to them"
 

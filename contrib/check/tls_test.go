@@ -42,7 +42,7 @@ func TestSameSettings(t *testing.T) {
 			all[m[1]] = strings.Replace(m[2], "/etc/ssl/certs/etcd/", "/etc/etcd/", 1)
 		}
 		// These settings do not concern TLS, and each tool sets them in a place of its own.
-		for _, name := range []string{"ELASTIC_ETCD_ADDRESS", "ELASTIC_ETCD_DISCOVERY", "ELASTIC_ETCD_PRIORITY", "ELASTIC_ETCD_AUTO_COMPACTION", "ETCD_AUTO_COMPACTION_RETENTION"} {
+		for _, name := range []string{"ELASTIC_ETCD_ADDRESS", "ELASTIC_ETCD_DISCOVERY", "ELASTIC_ETCD_PRIORITY", "ELASTIC_ETCD_SNAPSHOT_EVERY", "ELASTIC_ETCD_AUTO_COMPACTION", "ETCD_AUTO_COMPACTION_RETENTION"} {
 			delete(all, name)
 		}
 		return all

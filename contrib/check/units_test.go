@@ -114,6 +114,7 @@ func TestUnitsVerify(t *testing.T) {
 		{"maintain", map[string]string{"elastic-etcd-maintain.service": read(t, maintainFile), "elastic-etcd-maintain.timer": read(t, maintainTimer)}},
 		{"endpoints", map[string]string{"elastic-etcd-endpoints.service": read(t, followFile), "elastic-etcd-endpoints.timer": read(t, followTimer)}},
 		{"snapshot", map[string]string{"elastic-etcd-snapshot.service": read(t, saveFile), "elastic-etcd-snapshot.timer": read(t, dailyFile)}},
+		{"frequent", map[string]string{"elastic-etcd-frequent.service": read(t, frequentFile), "elastic-etcd-frequent.timer": read(t, frequentTimer)}},
 		{"secret", map[string]string{"elastic-etcd-secret@drop-5e1c07aa.service": read(t, secretUnit)}},
 		{"hold", map[string]string{"elastic-etcd-hold.service": read(t, holdFile)}},
 		{"leave", map[string]string{"elastic-etcd-leave.service": read(t, leaveFile), "etcd.service": debianEtcd}},
@@ -133,7 +134,7 @@ func TestUnitsVerify(t *testing.T) {
 // user.
 func TestHardened(t *testing.T) {
 	need(t, "systemd-analyze", "systemd")
-	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, holdFile: 25, leaveFile: 25, fleetLockFile: 25, secretUnit: 15} { // in tenths
+	for file, most := range map[string]int{discoveryFile: 15, oneshotFile: 25, maintainFile: 25, followFile: 25, metricsFile: 25, saveFile: 25, frequentFile: 25, holdFile: 25, leaveFile: 25, fleetLockFile: 25, secretUnit: 15} { // in tenths
 		stdout, stderr, code := run(t, exec.Command("systemd-analyze", "security", "--offline=true", "--no-pager",
 			fmt.Sprintf("--threshold=%d", most), filepath.Join("..", file)))
 		if code != 0 || stderr != "" {

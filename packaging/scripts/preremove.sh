@@ -16,7 +16,7 @@ what to do: read "Remove the package" in /usr/share/doc/elastic-etcd/docs/remova
 EOF
             exit 1
         fi
-        systemctl stop elastic-etcd-discovery.service elastic-etcd-fleetlock.service elastic-etcd-endpoints.timer elastic-etcd-maintain.timer elastic-etcd-metrics.timer elastic-etcd-snapshot.timer || : # they may be masked
+        systemctl stop elastic-etcd-discovery.service elastic-etcd-fleetlock.service elastic-etcd-endpoints.timer elastic-etcd-frequent.timer elastic-etcd-maintain.timer elastic-etcd-metrics.timer elastic-etcd-snapshot.timer || : # they may be masked
     fi
     # This changes only files, so it works in an image, too.
     if command -v systemctl >/dev/null; then

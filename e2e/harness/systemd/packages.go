@@ -113,7 +113,7 @@ func (f *Fleet) BootWithPackage() *machine.Machine {
 	m := f.Machine()
 	m.Copy(f.Elastic, "/usr/bin/elastic-etcd")
 	m.Link("/usr/bin/elastic-etcd", "/usr/lib/systemd/system-generators/elastic-etcd-generator")
-	for _, unit := range []string{"maintain.service", "maintain.timer", "snapshot.service", "snapshot.timer"} {
+	for _, unit := range []string{"maintain.service", "maintain.timer", "snapshot.service", "snapshot.timer", "frequent.service", "frequent.timer"} {
 		path := "/usr/lib/systemd/system/elastic-etcd-" + unit
 		m.Copy(repo.Path("contrib/systemd")+path, path)
 	}

@@ -144,6 +144,8 @@ func maintenanceFindings(conf *conffile.Config, checkMaintain func(environ.Vars)
 	to := backup.ConfiguredDestination(env)
 	_, err := to.Location()
 	add(err)
+	_, err = backup.ParseRingSettings(value("snapshot-every"), value("snapshot-budget"))
+	add(err)
 	if warning := to.Warning(); warning != "" {
 		all = append(all, conffile.Finding{Text: warning, Warning: true})
 	}

@@ -45,10 +45,10 @@ func (r Restore) keepBackups(s settings.Settings, root string, log *logrus.Logge
 	return setupFlags
 }
 
-// configuredBackupFlags returns the encryption and the bucket that this host already has, as flags of setup.
+// configuredBackupFlags returns the settings for snapshots that this host already has, as flags of setup.
 func configuredBackupFlags(env environ.Vars) (setupFlags string) {
-	for _, name := range []string{"snapshot-bucket", "snapshot-recipient"} {
-		if value := env.Get(environ.OfFlag(name)); value != "" {
+	for _, name := range []string{"snapshot-bucket", "snapshot-budget", "snapshot-every", "snapshot-recipient"} {
+		if value := env.Get(environ.OfFlag(name)); value != "" && value != "auto" { // setup's default
 			setupFlags += " --" + name + "=" + format.ShellWord(value)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/conffile"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/secret"
+	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/ui/render"
@@ -38,7 +39,10 @@ func (c *Command) Run(ctx context.Context, checker Checker) error {
 	if err := cmp.Or(settings.CheckYesOrNo("daily-snapshot", c.DailySnapshot), checkUnitOnly(c.Request)); err != nil {
 		return err
 	}
-	var err error
+	_, err := backup.ParseRingSettings(c.Flags["snapshot-every"], c.Flags["snapshot-budget"])
+	if err != nil {
+		return err
+	}
 	if to := c.Flags["snapshot-recipient"]; to != "" {
 		if c.Flags["snapshot-recipient"], err = (snapfile.Recipients{to}).ForStorage(); err != nil {
 			return exit.Usagef("%s", strings.Replace(err.Error(), "--recipient", "--snapshot-recipient", 1))

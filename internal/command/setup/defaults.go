@@ -1,6 +1,6 @@
 package setup
 
-// By default, a new host runs etcd with a raised priority and with pre-vote, and saves a daily snapshot. Later runs of
+// By default, a new host runs etcd with a raised priority and with pre-vote, and saves snapshots. Later runs of
 // setup change these settings only if a flag asks for it. That way a host keeps what its operator chose, and a host
 // that an older elastic-etcd set up is left as it is.
 
@@ -31,6 +31,9 @@ func (r *run) addUnlessSet(draft *conffile.Config, flag, value string) {
 // chooseDefaults applies the defaults for a new host to the settings that the operator has not specified.
 func (r *run) chooseDefaults(ctx context.Context, s settings.Settings, t *etcdunit.Target, draft *conffile.Config) {
 	r.DailySnapshot = cmp.Or(r.DailySnapshot, "yes")
+	if r.DailySnapshot == "yes" { // whoever declines that one does not expect any other
+		r.addUnlessSet(draft, "snapshot-every", "auto")
+	}
 	r.addUnlessSet(draft, "priority", "yes")
 	// Pre-vote is the default from 3.5 on, so the setting does no harm after an upgrade.
 	etcd := etcdbin.Program{Source: s.Etcd}

@@ -13,7 +13,7 @@ import (
 func (h *testHost) choices() string {
 	var all []string
 	for line := range strings.FieldsSeq(h.read(confwrite.Path)) {
-		if strings.Contains(line, "PRIORITY") || strings.Contains(line, "PRE_VOTE") {
+		if strings.Contains(line, "PRIORITY") || strings.Contains(line, "PRE_VOTE") || strings.Contains(line, "SNAPSHOT_EVERY") {
 			all = append(all, strings.TrimPrefix(line, "ELASTIC_ETCD_"))
 		}
 	}
@@ -34,18 +34,18 @@ func TestDefaults(t *testing.T) {
 		prepare func(*testHost, *Request)
 		want    string
 	}{
-		"3.4": {func(*testHost, *Request) {}, "PRE_VOTE=yes PRIORITY=yes enabled active"},
-		"3.5": {func(h *testHost, _ *Request) { h.minor = 5 }, "PRIORITY=yes enabled active"},
+		"3.4": {func(*testHost, *Request) {}, "PRE_VOTE=yes PRIORITY=yes SNAPSHOT_EVERY=auto enabled active"},
+		"3.5": {func(h *testHost, _ *Request) { h.minor = 5 }, "PRIORITY=yes SNAPSHOT_EVERY=auto enabled active"},
 		"declined": {func(_ *testHost, r *Request) {
 			r.Flags["priority"], r.Flags["pre-vote"], r.DailySnapshot = "no", "no", "no"
 		}, "PRE_VOTE=no PRIORITY=no disabled inactive"},
 		"own settings": {func(h *testHost, _ *Request) {
 			h.etcdEnv = map[string]string{"ETCD_PRE_VOTE": "false"}
-			h.write(confwrite.Path+".d/site.conf", "ELASTIC_ETCD_PRIORITY=no\n", 0o644)
+			h.write(confwrite.Path+".d/site.conf", "ELASTIC_ETCD_PRIORITY=no\nELASTIC_ETCD_SNAPSHOT_EVERY=off\n", 0o644)
 		}, "enabled active"},
 		"a masked timer": {func(h *testHost, _ *Request) {
 			h.units[snapshotTimer] = generator.State{Load: "masked", File: "masked", Active: "inactive"}
-		}, "PRE_VOTE=yes PRIORITY=yes masked inactive"},
+		}, "PRE_VOTE=yes PRIORITY=yes SNAPSHOT_EVERY=auto masked inactive"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHost(t)

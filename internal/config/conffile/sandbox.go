@@ -53,6 +53,7 @@ func (c *Config) CheckSandboxes(ctx context.Context, m UnitReader, p Paths) (all
 var extraReadFlags = map[string][]string{
 	"elastic-etcd-maintain.service": {"endpoints-run"},
 	"elastic-etcd-snapshot.service": {"snapshot-run", "snapshot-recipient"},
+	"elastic-etcd-frequent.service": {"snapshot-recipient"},
 	generator.LeaveUnit:             {"snapshot-run", "snapshot-recipient"},
 }
 

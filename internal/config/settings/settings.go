@@ -46,6 +46,7 @@ type Settings struct {
 	EtcdBinary           string         // --etcd-binary, as an absolute path
 	Snapshots            backup.Saver   // where a snapshot is saved before a member is removed
 	SnapshotsTo          backup.Destination
+	Frequent             backup.RingSettings
 	UploadsSnapshots     bool          // a bucket or a program is configured for the snapshots
 	Bucket               bucket.Config // how to log in to the bucket of the token or of the snapshots
 	Timeout              time.Duration
@@ -137,6 +138,7 @@ func ReadUnnamed(o Options, env environ.Vars, root string) (Settings, error) {
 	}
 	s.Snapshots = backup.BeforeRemoval(env, root)
 	s.SnapshotsTo = backup.ConfiguredDestination(env)
+	s.Frequent, _ = backup.ParseRingSettings(env.Get(environ.OfFlag("snapshot-every")), "") // a mistake must not keep etcd down
 	s.SnapshotsTo.Token = o.Sources.DiscoveryURL
 	s.Policy.Snapshots, s.UploadsSnapshots = s.Snapshots.Dir != "", s.SnapshotsTo.Uploads()
 	if dead := time.Duration(s.Policy.DeadAfter); s.Timeout <= dead {

@@ -35,7 +35,14 @@ func (f Facts) hadTimeToUpload() bool {
 // OfBackups returns the risks that will end the backups, or their encryption.
 func OfBackups(s joiner.Status, b backupage.Facts) []Risk {
 	f := Facts{Status: s, Backup: b}
-	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f))
+	return slices.Concat(unreadableBackups(f), lostUpload(f), lostEncryption(f), stoppedFrequent(f))
+}
+
+// stoppedFrequent ignores the members that are down, whose reports are outdated.
+func stoppedFrequent(f Facts) []Risk {
+	members := f.membersWhere(func(m joiner.Member) bool { return f.Backup.Hosts[m.ID].Frequent.Stopped && f.Status.Takes(m) })
+	return aboutMembers(members, FrequentStopped, Soon, "the frequent snapshots have stopped on "+joinNames(members),
+		"To see why, run on that host: systemctl status elastic-etcd-frequent.timer elastic-etcd-frequent.service; elastic-etcd snapshot save --frequent")
 }
 
 func unreadableBackups(f Facts) (all []Risk) {

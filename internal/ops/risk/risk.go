@@ -59,6 +59,7 @@ const (
 	NoUpload          Code = "no-upload"
 	BackupUnreadable  Code = "backup-unreadable"
 	BackupSettingLost Code = "backup-setting-lost"
+	FrequentStopped   Code = "frequent-snapshots-stopped"
 	KeptLogins        Code = "kept-logins"
 	RestartDue        Code = "restart-due"
 	RestartLockOld    Code = "restart-lock-old"
@@ -111,6 +112,7 @@ var rules = []func(Facts) []Risk{
 	unitDisabled,
 	timers,
 	oldBackup,
+	stoppedFrequent,
 	unreadableBackups,
 	lostUpload,
 	lostEncryption,

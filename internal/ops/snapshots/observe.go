@@ -36,10 +36,14 @@ func (o Observer) Observe(ctx context.Context, s joiner.Status) backupage.Facts 
 		return backupage.Facts{}
 	}
 	if s.Data != joiner.OwnMember {
-		f.Direct = o.inspectFromOutside(ctx, f)
+		to := o.Settings.SnapshotsTo
+		to.Encrypted = true // an operator's machine has no recipient
+		f.Direct = o.inspectFromOutside(ctx, to, f)
+		f.Direct = o.withFrequent(ctx, to, f, s)
 		return f
 	}
 	f.Direct = o.Inspect(ctx, o.Settings.SnapshotsTo, f.Timeline)
+	f.Direct = o.withFrequent(ctx, o.Settings.SnapshotsTo, f, s)
 	// If only this command cannot read the destination, as with other credentials than maintain's, the last report stays.
 	_, hasReported := f.Hosts[s.Self]
 	if f.Direct.Kind != "" && (f.Direct.Error == "" || !hasReported) {
@@ -72,9 +76,7 @@ func (o Observer) readCluster(ctx context.Context, s joiner.Status) (f backupage
 }
 
 // inspectFromOutside reads the bucket that this machine knows, unless the hosts upload elsewhere.
-func (o Observer) inspectFromOutside(ctx context.Context, f backupage.Facts) (none backupage.Report) {
-	to := o.Settings.SnapshotsTo
-	to.Encrypted = true // an operator's machine has no recipient
+func (o Observer) inspectFromOutside(ctx context.Context, to backup.Destination, f backupage.Facts) (none backupage.Report) {
 	id := to.Report("").PlaceID
 	isInUse := slices.ContainsFunc(slices.Collect(maps.Values(f.Hosts)), func(r backupage.Report) bool { return r.PlaceID == id })
 	if id == "" || (len(f.Hosts) > 0 && !isInUse) {
@@ -94,7 +96,8 @@ func (o Observer) Inspect(ctx context.Context, to backup.Destination, t catalog.
 	if r.Kind == backupage.Program {
 		return r
 	}
-	switch found, err := o.newestInTime(ctx, to, t); {
+	found, err := inTime(ctx, o.Timeout, func(ctx context.Context) (backup.Found, error) { return o.newest(ctx, to, t) })
+	switch {
 	case r.Kind == backupage.Directory && errors.Is(err, fs.ErrPermission):
 		return backupage.Report{}
 	case err != nil:
@@ -105,27 +108,26 @@ func (o Observer) Inspect(ctx context.Context, to backup.Destination, t catalog.
 	return r
 }
 
-// newestInTime reads in a goroutine, because a context cannot interrupt a network file system that hangs. It returns
+// inTime reads in a goroutine, because a context cannot interrupt a network file system that hangs. It returns
 // shortly before ctx expires, so that the caller can still use the hosts' reports.
-func (o Observer) newestInTime(ctx context.Context, to backup.Destination, t catalog.Timeline) (backup.Found, error) {
-	timeout := o.Timeout
+func inTime[T any](ctx context.Context, timeout time.Duration, read func(context.Context) (T, error)) (none T, err error) {
 	if deadline, limited := ctx.Deadline(); limited {
 		timeout = min(timeout, time.Until(deadline)*9/10)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var found backup.Found
+	var found T
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		found, err = o.newest(ctx, to, t)
+		found, err = read(ctx)
 		done <- err
 	}()
 	select {
 	case err := <-done:
 		return found, err
 	case <-ctx.Done():
-		return backup.Found{}, errors.New("it did not answer in time")
+		return none, errors.New("it did not answer in time")
 	}
 }
 

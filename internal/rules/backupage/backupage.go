@@ -47,6 +47,10 @@ type Report struct {
 	LacksSignature bool   `json:"-"`
 	Error          string `json:"error,omitempty"` // why the destination cannot be read
 
+	// Confirmed is the last time at which the newest frequent snapshot had the cluster's data. Newest ignores those snapshots.
+	Confirmed time.Time `json:"-"`
+	Frequent  Frequent  `json:"frequent,omitzero"`
+
 	Scheduled      bool `json:"scheduled,omitempty"` // the timer is enabled
 	Encrypts       bool `json:"encrypts,omitempty"`
 	DeclinesBucket bool `json:"declines_bucket,omitempty"` // --snapshot-bucket=no
@@ -112,10 +116,15 @@ func (f Facts) Backup() Backup {
 }
 
 func (f Facts) backupIn(r Report) Backup {
-	return Backup{Kind: r.Kind, Place: r.Place, Newest: f.NewestIn(r), Error: r.Error}
+	b := Backup{Kind: r.Kind, Place: r.Place, Newest: f.NewestIn(r), Error: r.Error}
+	isFrequentNewer := r.Confirmed.After(b.Newest) && r.Confirmed.Sub(f.Now) <= MaxClockSkew
+	if isFrequentNewer && r.Kind != Program { // the program gets only the daily ones
+		b.Newest = r.Confirmed
+	}
+	return b
 }
 
-// NewestIn returns the time of the newest snapshot at the destination of a report, or zero if there is none that counts.
+// NewestIn returns the time of the newest daily snapshot at the destination of a report, or zero if there is none that counts.
 func (f Facts) NewestIn(r Report) time.Time {
 	if r.Kind == Program {
 		r.Newest, r.Timeline = f.History.ProgramRan, f.History.Timeline

@@ -174,6 +174,9 @@ func (r Ring) overwrite(ctx context.Context, db Database, freed []ring.Slot, m *
 		return err
 	}
 	defer plain.Close()
+	if plain.Compacted > m.Revision { // it could not be rewound to the revision of its manifest
+		return errors.New("the snapshot was not saved, because etcd was compacted just as it began")
+	}
 	packed := snapfile.Pack(snapfile.Compressed(plain), r.Recipients)
 	defer packed.Close()
 	if err := r.Store.putSnapshot(ctx, m.Name, packed, plain.Size); err != nil {

@@ -59,10 +59,10 @@ resource "aws_s3_bucket_lifecycle_configuration" "etcd" {
     abort_incomplete_multipart_upload { days_after_initiation = 1 }
   }
 
-  # Hosts overwrite the heartbeat every minute. A filter has no wildcards, so it must name the
+  # Hosts overwrite the heartbeat and the frequent snapshots every minute. A filter has no wildcards, so it must name the
   # token. Where two rules match, S3 applies the shorter time.
   dynamic "rule" {
-    for_each = [for token in local.tokens : "${token}/cluster.json"]
+    for_each = flatten([for token in local.tokens : ["${token}/cluster.json", "${token}/snapshots/frequent/"]])
     content {
       id     = rule.value
       status = "Enabled"

@@ -130,7 +130,7 @@ func (g *group) addBucketFaults() *bucketFaults {
 	f := &bucketFaults{}
 	g.bucket.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
 		isHeartbeat := strings.HasSuffix(r.URL.Path, "/cluster.json")
-		isDownload := r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".db.age") && !strings.HasPrefix(r.RemoteAddr, g.operator.Addr+":")
+		isDownload := r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, ".age") && !strings.HasPrefix(r.RemoteAddr, g.operator.Addr+":")
 		if isDownload && f.revivesAtDownload.Load() {
 			f.revived.Store(true)
 		}

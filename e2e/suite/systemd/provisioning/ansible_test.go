@@ -37,6 +37,7 @@ func addBackups(f *systemd.Fleet, m *machine.Machine, token string) {
 	m.Shell(`mkdir /root/group_vars && cat >/root/group_vars/all.yml <<'END'
 elastic_etcd_snapshot_recipient: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]
 elastic_etcd_snapshot_bucket: ` + store.Location("etcd").String() + `
+elastic_etcd_snapshot_every: off
 elastic_etcd_bucket_access_key: test-id
 elastic_etcd_bucket_secret_key: test-secret-key
 END`)
@@ -51,6 +52,7 @@ END`)
 		f.Errorf("the keys have the mode %s", mode)
 	}
 	m.Shell("systemctl start elastic-etcd-snapshot.service || ! journalctl -u elastic-etcd-snapshot.service")
+	f.WantContains(m.Shell("elastic-etcd snapshot save --frequent"), "turned off")
 	if len(store.Snapshots()) == 0 {
 		f.Errorf("the bucket has no encrypted snapshot")
 	}

@@ -96,6 +96,7 @@ func wantResultOfSetup(f *systemd.Fleet, m *machine.Machine, unit string) {
 			f.Errorf("setup does something that this test does not compare: %v", change)
 		}
 	}
+	m.Shell("systemctl is-active elastic-etcd-frequent.timer && systemctl start elastic-etcd-frequent.service")
 	m.Shell("systemctl cat elastic-etcd-secret@.service elastic-etcd-leave.service") // for a rotation, and for --group
 }
 
@@ -113,7 +114,7 @@ func dryRunOfSetup(f *systemd.Fleet) (report setup.Report) {
 
 // hasUnits installs the units of the package that a member uses.
 func hasUnits(m *machine.Machine) {
-	for _, name := range []string{"maintain", "snapshot", "secret@", "leave"} {
+	for _, name := range []string{"maintain", "snapshot", "frequent", "secret@", "leave"} {
 		files, _ := filepath.Glob(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-") + name + ".*")
 		for _, file := range files {
 			m.Copy(file, strings.TrimPrefix(file, repo.Path("contrib/systemd")))

@@ -117,10 +117,16 @@ func (h monitoredHost) breakProgram() {
 func (h monitoredHost) loseDisk() {
 	h.configure("DIR=/var/disk/etcd")
 	h.wantAlert("a directory", silent, h.passDays())
+	h.m.Shell("systemctl stop elastic-etcd-snapshot.timer")
+	today := h.passDays()
+	h.elapse("frequent")
+	h.wantAlert("only frequent snapshots", silent, today)
+	h.m.Shell("systemctl start elastic-etcd-snapshot.timer")
 	systemd.PutFile(h.m, "/etc/systemd/system/var-disk.mount", "[Mount]\nWhat=/srv/absent.img\nWhere=/var/disk\n")
 	h.m.Shell("systemctl daemon-reload")
 	h.wantAlert("a disk that is not mounted", fires, h.passDays())
 	h.Shell(h.m, "elastic-etcd snapshot save", "75", "/var/disk, which is not mounted")
+	h.Shell(h.m, "elastic-etcd snapshot save --frequent", "75", "/var/disk, which is not mounted")
 }
 
 func (h monitoredHost) etcdctl(args string) {

@@ -23,6 +23,11 @@ elastic_etcd_open_firewall: false
 # leaves elastic-etcd-snapshot.timer as it is.
 elastic_etcd_daily_snapshot: true
 
+# The interval of the frequent snapshots: auto, "off", or a duration from 10s. With "", a new host
+# with the daily snapshot gets auto, and other hosts keep their setting. The budget is a size such as 4GB.
+elastic_etcd_snapshot_every: ""
+elastic_etcd_snapshot_budget: ""
+
 # The public key from age-keygen to which snapshots are encrypted, or a list of such keys.
 elastic_etcd_snapshot_recipient: ""
 

@@ -26,6 +26,12 @@ argument_specs:
       elastic_etcd_daily_snapshot:
         type: bool
         description: Whether a new host saves a snapshot every day
+      elastic_etcd_snapshot_every:
+        type: str
+        description: The interval of the frequent snapshots, or auto, or off
+      elastic_etcd_snapshot_budget:
+        type: str
+        description: The size that the frequent snapshots may have together
       elastic_etcd_snapshot_recipient:
         type: raw
         description: The age public key to which snapshots are encrypted, or a list of such keys

@@ -14,6 +14,7 @@
     config: $config
     installed: $(is [ "$(systemctl show --value -p LoadState "$unit")" = loaded ])
     has_program: $(is [ -n "$(command -v elastic-etcd)" ])
+    has_frequent: $(is grep -qx ELASTIC_ETCD_SNAPSHOT_EVERY=.auto. $conf)
     has_defaults: $(is grep -qxF {{ elastic_etcd_defaults_note | quote }} $conf)
     runs: $(is [ "$state" != inactive -a "$state" != failed ])
     any_etcd_runs: $(is grep -qx etcd /proc/[0-9]*/comm)

@@ -35,6 +35,9 @@ elastic_etcd_defaults:
   ELASTIC_ETCD_PRE_VOTE: "yes"
 elastic_etcd_defaults_note: "# This host has the defaults of elastic-etcd setup."
 elastic_etcd_has_defaults: "{{ elastic_etcd_before.has_defaults or (elastic_etcd_before.config == 'none' and elastic_etcd_unused) }}"
+# A host may have the other defaults without this one, so it is kept only where it has been written.
+elastic_etcd_has_frequent: >-
+  {{ elastic_etcd_before.has_frequent or (elastic_etcd_before.config == 'none' and elastic_etcd_unused and elastic_etcd_daily_snapshot | bool) }}
 
 elastic_etcd_url: "{{ elastic_etcd_scheme }}://{{ '[' ~ elastic_etcd_address ~ ']' if ':' in elastic_etcd_address else elastic_etcd_address }}"
 elastic_etcd_derived:
@@ -51,7 +54,9 @@ elastic_etcd_secured:
   ETCD_AUTO_COMPACTION_RETENTION: 1h
 elastic_etcd_configured: >-
   {{ elastic_etcd_derived | ansible.builtin.combine(elastic_etcd_defaults if elastic_etcd_has_defaults else {},
-     elastic_etcd_secured if elastic_etcd_has_secret else {}, elastic_etcd_settings) }}
+     elastic_etcd_secured if elastic_etcd_has_secret else {},
+     {'ELASTIC_ETCD_SNAPSHOT_EVERY': 'auto'} if elastic_etcd_has_frequent or 'ELASTIC_ETCD_SNAPSHOT_EVERY' in elastic_etcd_settings else {},
+     elastic_etcd_settings) }}
 
 # Conditions and messages use these variables instead of the secret, so that they cannot reveal it.
 elastic_etcd_has_secret: "{{ elastic_etcd_secret | length > 0 }}"
@@ -61,8 +66,10 @@ elastic_etcd_secret_file: /etc/elastic-etcd/secret
 
 elastic_etcd_backup:
   ELASTIC_ETCD_SNAPSHOT_RECIPIENT: "{{ [elastic_etcd_snapshot_recipient] | flatten | map('trim') | join(',') }}"
-  # YAML reads an unquoted no as false.
+  # YAML reads an unquoted no or off as false.
   ELASTIC_ETCD_SNAPSHOT_BUCKET: "{{ 'no' if elastic_etcd_snapshot_bucket is false else elastic_etcd_snapshot_bucket }}"
+  ELASTIC_ETCD_SNAPSHOT_EVERY: "{{ 'off' if elastic_etcd_snapshot_every is false else elastic_etcd_snapshot_every }}"
+  ELASTIC_ETCD_SNAPSHOT_BUDGET: "{{ elastic_etcd_snapshot_budget }}"
   HTTP_PROXY: "{{ elastic_etcd_bucket_proxy }}"
   HTTPS_PROXY: "{{ elastic_etcd_bucket_proxy }}"
   AWS_CA_BUNDLE: "{{ elastic_etcd_bucket_ca_file if elastic_etcd_bucket_ca else '' }}"
