@@ -17,7 +17,8 @@ var (
 	self  = Host{Name: "n4", PeerURLs: []string{"https://10.0.0.4:2380"}}
 
 	sampleOffer   = Offer{Header{1, codec.Token}, self, "NONCE", "age1pq1sample", "absent", "downloading the snapshot", nil, ""}
-	sampleRequest = Request{Header{1, codec.Token}, Failed, self, "NONCE", Snapshot{"etcd.db.age", 20480, "aa", "bb", []byte("wrapped"), ""}, 0xc0ffee, "no space", false, ""}
+	sampleRequest = Request{Header{1, codec.Token}, Failed, self, "NONCE", Snapshot{"etcd.db.age", 20480, "aa", "bb", []byte("wrapped"), "", 0, ""},
+		0xc0ffee, "no space", false, "", ""}
 )
 
 func sample(t *testing.T, name string) []byte {
@@ -227,6 +228,14 @@ func TestStoredFormatsWithCapabilities(t *testing.T) {
 		t.Errorf("got the offer %+v, %v", got, err)
 	}
 	if got := codec.Record(sample(t, "request-1-directory.json"), 0); !reflect.DeepEqual(got.Request, request) {
+		t.Errorf("got the request %+v", got)
+	}
+}
+
+func TestStoredRequestForAMoment(t *testing.T) {
+	request := sampleRequest
+	request.At, request.Snapshot.Revision, request.Snapshot.FileName = "2026-12-29T13:05:00Z", 41, "etcd-20261229T130600Z-c0ffee-r50.db"
+	if got := codec.Record(sample(t, "request-1-moment.json"), 0); !reflect.DeepEqual(got.Request, request) {
 		t.Errorf("got the request %+v", got)
 	}
 }
