@@ -141,6 +141,7 @@ bench: build etcd ## print the table of docs/performance.md, on an idle machine 
 		$(BENCH) -bench Rolling -benchtime 3x .; \
 		$(BENCH) -bench Termination -benchtime 5x .; \
 		$(BENCH) -bench DownSince -benchtime 1x .; \
+		$(BENCH) -bench BenchmarkFrequent -benchtime 1x .; \
 		$(BENCH) -bench Upload -benchtime 3x .; \
 		$(BENCH) -bench BenchmarkRewind -benchtime 3x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)

@@ -17,6 +17,8 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
+	"github.com/sttts/elastic-etcd/internal/state/bucket"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
 )
 
 // group is an auto-scaling group. Its hosts boot from one image, and cloud-init gives all of them the user
@@ -30,6 +32,7 @@ type group struct {
 	operator            *machine.Machine // not a member. /root has etcd.secret and etcd-backup.key
 	bucket              *systemd.Bucket  // nil if the group uses the discovery service
 	discovery, userData string           // a shell needs the token's URL in quotes
+	hostKeys            environ.Vars     // for the bucket, if they differ from those of the operator
 	app                 *groupClient
 }
 
@@ -137,6 +140,9 @@ func (g *group) image() *machine.Machine {
 	m.Write(systemd.ConfigFile+".d/health.conf", "ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381\n", 0o644)
 	if g.bucket != nil {
 		g.bucket.GiveKeys(m)
+	}
+	if g.hostKeys != nil {
+		m.Write(bucket.DefaultCredentialsFile, credentialsFile(g.hostKeys), 0o600)
 	}
 	g.seedCloudInit(m)
 	return m

@@ -1,0 +1,158 @@
+package recovery
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+)
+
+const (
+	tickSaved     = "saved a frequent snapshot"
+	tickUnchanged = "the data is unchanged"
+)
+
+// waitForTick repeats a tick until it says something, because a member on a busy machine may briefly lack a leader.
+func waitForTick(lab *cluster.Lab, says string, tick func() cluster.Result) {
+	lab.WaitForWithin(2*time.Minute, "a tick that says: "+says, func(context.Context) error {
+		if r := tick(); r.Code != 0 || !strings.Contains(r.Stdout, says) {
+			return errors.New(r.String())
+		}
+		return nil
+	})
+}
+
+// TestFrequentSnapshotsFollowChanges: keys, users and recipients each cause a snapshot, and an idle cluster stays idle.
+func TestFrequentSnapshotsFollowChanges(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Since("3.4") {
+		t.Run(version, func(t *testing.T) {
+			s := scenario.New(t, 1)
+			h := s.Lab.Host(version)
+			s.Bootstrap(h)
+			dir := t.TempDir()
+			env := []string{"ELASTIC_ETCD_SNAPSHOT_DIR=" + dir, "ELASTIC_ETCD_SNAPSHOT_EVERY=auto", "ELASTIC_ETCD_LANDLOCK=yes"}
+			flags := h.IdentityFlags()
+			run := func(args ...string) cluster.Result {
+				return s.Lab.ElasticRun(cluster.Command{Args: slices.Concat(args, flags), Env: env})
+			}
+			tick := func(says string, more ...string) {
+				waitForTick(s.Lab, says, func() cluster.Result {
+					return run(append([]string{"snapshot", "save", "--frequent", "--run=/bin/false"}, more...)...)
+				})
+			}
+			tick("never been written to", "--group", "--discovery="+s.Token)
+			tick(tickSaved)
+			s.WantTexts(run("maintain"), 0)
+			h.Put("/app/key", "value")
+			idle := h.Revision()
+			tick(tickSaved)
+			tick(tickUnchanged)
+			s.WantTexts(run("maintain"), 0)
+			if h.Revision() != idle {
+				t.Errorf("the revision of an idle cluster has risen from %d to %d", idle, h.Revision())
+			}
+			s.WantInOrder(run("status"), 3, "backup: the newest snapshot in the directory")
+
+			h.EnableAuth()
+			s.WantTexts(run("snapshot", "save", "--frequent"), 75, "auth")
+			flags = append(flags, scenario.LoginFlags(t, cluster.Root)...)
+			tick(tickSaved)
+			s.WantInOrder(run("snapshot", "check", dir), 0, "is complete")
+			key, _ := age.GenerateX25519Identity() // fails only without a source of randomness
+			recipient := "--recipient=" + key.Recipient().String()
+			tick(tickSaved, recipient)
+			tick(tickUnchanged, recipient)
+			s.WantTexts(run("snapshot", "save", recipient), 0)
+			s.WantTexts(run("snapshot", "save", "--frequent"), 75, "snapshots are encrypted")
+
+			s.RaiseCorruptAlarm(h, h.Members()[0].ID)
+			tick("alarm CORRUPT")
+			h.Kill()
+			tick("no etcd is running")
+		})
+	}
+}
+
+func (s *bucketBackup) waitForTick(h *cluster.Host, every, says string) {
+	waitForTick(s.Lab, says, func() cluster.Result {
+		return s.run(h, "snapshot", "save", "--frequent", "--bucket="+s.url, "--snapshot-every="+every)
+	})
+}
+
+// TestFrequentSnapshotsTakeover kills the member that writes to the bucket.
+func TestFrequentSnapshotsTakeover(t *testing.T) {
+	s := newBucketBackup(t, 3, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
+	s.Bootstrap()
+	s.Want(s.RunElastic(s.Hosts[0], "auth", "enable"), 0)
+	a, b, c := s.Hosts[0], s.Hosts[1], s.Hosts[2]
+	s.waitForTick(a, "auto", tickSaved)
+	put, err := s.Admin(b).Put(t.Context(), "/app/last", "write")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.waitForTick(b, "auto", "another member saves")
+	a.Kill()
+	s.waitForTick(b, "10s", tickSaved)
+	s.waitForTick(c, "auto", "another member saves")
+	c.Kill()
+	s.waitForTick(b, "10s", "has no quorum")
+	if m := s.latest(); m.Revision != put.Header.Revision || len(m.Members) != 3 || !strings.HasPrefix(b.Version, m.Etcd.String()) {
+		t.Errorf("want revision %d of etcd %s, got %+v", put.Header.Revision, b.Version, m)
+	}
+	s.Want(s.run(nil, "snapshot", "check", "--identity=backup.key", s.url), 0, "is complete")
+	if _, err := os.Stat(filepath.Join(s.Lab.Dir(), "snapshots")); err == nil {
+		t.Error("a host with a bucket has written to its directory")
+	}
+}
+
+// TestFrequentSnapshotYieldsToDefragmentation defragments a member while the store hangs in the middle of an upload.
+func TestFrequentSnapshotYieldsToDefragmentation(t *testing.T) {
+	s := newBucketBackup(t, 1, etcds.Some(t.Name(), etcds.Since("3.5")...)[0])
+	s.Bootstrap()
+	h, value := s.Hosts[0], make([]byte, 1<<20)
+	client := s.Admin(h)
+	var revision int64
+	for range 48 { // more than the buffers of gRPC and of the first part
+		rand.Read(value)
+		put, err := client.Put(t.Context(), "key", string(value))
+		if err != nil {
+			t.Fatal(err)
+		}
+		revision = put.Header.Revision
+	}
+	// The freed pages are still part of a snapshot, but the defragmentation need not copy them.
+	if _, err := client.Compact(t.Context(), revision, clientv3.WithCompactPhysical()); err != nil {
+		t.Fatal(err)
+	}
+	defragment := sync.OnceValue(func() error {
+		_, err := client.Defragment(t.Context(), client.Endpoints()[0])
+		return err
+	})
+	s.server.SetFault(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+		if r.URL.Query().Has("uploads") {
+			_ = defragment() // checked below
+		}
+		server.ServeHTTP(w, r)
+	})
+	s.Want(s.run(h, "snapshot", "save", "--frequent", "--bucket="+s.url), 75, "etcd has begun a defragmentation")
+	if err := defragment(); err != nil {
+		t.Fatal(err)
+	}
+	s.waitForTick(h, "auto", tickSaved)
+}
