@@ -105,8 +105,10 @@ func (cmd *restoreCmd) runKeys(ctx context.Context, c *cli.Command) error {
 		return err
 	case asJSON:
 		return cmp.Or(err, exit.Printing("the result", format.WriteJSON(cmd.term.stdout, report)))
+	case err != nil:
+		return err
 	}
-	return cmp.Or(err, cmd.term.show("the result", []byte(report.Text())))
+	return cmd.term.show("the result", []byte(report.Text()))
 }
 
 func (cmd *restoreCmd) snapshotsOfKeys(ctx context.Context, c *cli.Command) (restorekeys.Snapshots, error) {
