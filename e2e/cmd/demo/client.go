@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,6 +62,18 @@ func (s *stage) write(app clientv3.Config, h *cluster.Host) {
 		_, err := c.Put(ctx, key, value)
 		return err
 	})
+}
+
+func (s *stage) deleteAndRestore(app clientv3.Config, h *cluster.Host) {
+	s.step("save a snapshot, as a timer would; then, as patroni, delete all keys below /service/")
+	dir := filepath.Join(s.lab.Dir(), "backups")
+	s.elastic(append([]string{"snapshot", "save", "--dir=" + dir}, s.flags(h)...)...)
+	s.ask(app, h, "the deletion", func(ctx context.Context, c *clientv3.Client) error {
+		_, err := c.Delete(ctx, "/service/", clientv3.WithPrefix())
+		return err
+	})
+	s.step("get them back while the cluster runs, with restore --keys=/service/")
+	s.elastic(slices.Concat([]string{"restore", "--keys=/service/", "--yes"}, s.shared, []string{dir})...)
 }
 
 func (s *stage) read(app clientv3.Config, h *cluster.Host) {

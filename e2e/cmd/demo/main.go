@@ -1,6 +1,6 @@
 // Command demo shows the main use case with real etcd servers on loopback addresses: a
-// cluster of three with mutual TLS and auth from one secret, a client, the loss of a
-// member, and a new host that replaces it.
+// cluster of three with mutual TLS and auth from one secret, a client, deleted keys that
+// come back, the loss of a member, and a new host that replaces it.
 package main
 
 import (

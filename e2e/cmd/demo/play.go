@@ -43,6 +43,7 @@ func (s *stage) play() {
 	s.boot(hosts, "--new")
 	app := s.addClient()
 	s.write(app, hosts[0])
+	s.deleteAndRestore(app, hosts[0])
 	fresh := s.replace(hosts[1])
 	s.read(app, fresh)
 	s.status()
