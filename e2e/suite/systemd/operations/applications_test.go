@@ -15,7 +15,7 @@ import (
 )
 
 // TestOperationsKubernetes runs kube-apiserver with the flags that client add prints. It must work without one denied
-// request, also after etcd has compacted.
+// request, also after etcd has compacted, and get deleted objects back without a restart.
 func TestOperationsKubernetes(t *testing.T) {
 	f, m := hostWith(t, "kubernetes", "kube-apiserver", "--auto-compaction=2s")
 	printed := f.FollowManual(m, "docs/clients.md", "pass the printed flags to kube-apiserver")
@@ -30,6 +30,14 @@ func TestOperationsKubernetes(t *testing.T) {
 	systemd.RetryScript(m, configMaps+` --json '{"metadata":{"name":"first"}}'`)
 	systemd.RetryScript(m, `eval "$(elastic-etcd client env)"; etcdctl get --rev=2 /registry 2>&1 | grep compacted`)
 	f.Shell(m, configMaps+` --json '{"metadata":{"name":"second"}}' && `+configMaps, "0", `"first"`, `"ConfigMapList"`)
+
+	const cached = configMaps + "?resourceVersion=0" // from the cache that its watch feeds
+	const pid = "systemctl show -p MainPID app"
+	f.Shell(m, pid+" >pid && elastic-etcd snapshot save >snapshot && "+configMaps+" -X DELETE", "0")
+	systemd.RetryScript(m, cached+` | grep -F '"items": []'`)
+	f.Shell(m, "elastic-etcd restore --all-keys --yes $(cat snapshot)", "0", "create  /registry/configmaps/default/first")
+	systemd.RetryScript(m, cached+` | grep -cE '"(first|second)"' | grep -x 2`)
+	f.Shell(m, configMaps+`/first -X PUT --json '{"metadata":{"name":"first"},"data":{"a":"b"}}' && `+pid+" | cmp - pid", "0")
 	f.Shell(m, api+"/readyz && journalctl --sync && ! journalctl -u app | grep -i 'permission denied'", "0")
 
 	systemd.PutFile(m, "/etc/kubernetes/manifests/kube-apiserver.yaml", "")

@@ -1,0 +1,307 @@
+package recovery
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
+	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
+	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
+	"github.com/sttts/elastic-etcd/e2e/harness/slots"
+	"github.com/sttts/elastic-etcd/internal/command/restorekeys"
+	"github.com/sttts/elastic-etcd/internal/rules/catalog"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// keysSite is a cluster with auth, whose keys are restored from a machine that has only its secret.
+type keysSite struct {
+	*scenario.SecretCluster
+	admin   *clientv3.Client
+	backups string
+}
+
+func newKeysSite(t *testing.T, version string, etcdFlags ...string) *keysSite {
+	s := &keysSite{SecretCluster: scenario.NewSecretCluster(t, 1, version), backups: t.TempDir()}
+	s.Lab.Env = append(s.Lab.Env, "ELASTIC_ETCD_SNAPSHOT_DIR="+s.backups)
+	s.Bootstrap(etcdFlags...)
+	s.AddClient(s.Hosts[0], "app", "--prefix=/app/", "--no-password")
+	s.WantAuth(true)
+	s.admin = s.Admin(s.Hosts[0])
+	return s
+}
+
+func (s *keysSite) must(_ any, err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *keysSite) put(key, value string, options ...clientv3.OpOption) {
+	s.Helper()
+	s.must(s.admin.Put(s.Context(), key, value, options...))
+}
+
+func (s *keysSite) deletePrefix(prefix string) {
+	s.Helper()
+	s.must(s.admin.Delete(s.Context(), prefix, clientv3.WithPrefix()))
+}
+
+func (s *keysSite) state() (values map[string]string, revision int64) {
+	s.Helper()
+	found, err := s.admin.Get(s.Context(), "/", clientv3.WithPrefix())
+	s.must(found, err)
+	values = map[string]string{}
+	for _, kv := range found.Kvs {
+		values[string(kv.Key)] = string(kv.Value)
+	}
+	return values, found.Header.Revision
+}
+
+func (s *keysSite) wantState(want map[string]string) {
+	s.Helper()
+	if got, _ := s.state(); !maps.Equal(got, want) {
+		s.Fatalf("the keys are\n%.20q, want\n%.20q", got, want)
+	}
+}
+
+func (s *keysSite) compact() {
+	s.Helper()
+	_, revision := s.state()
+	s.must(s.admin.Compact(s.Context(), revision))
+}
+
+func (s *keysSite) save() (file string) {
+	s.Helper()
+	return strings.TrimSpace(s.Want(s.RunElastic(s.Hosts[0], "snapshot", "save", "--dir="+s.backups), 0).Stdout)
+}
+
+func (s *keysSite) restore(args ...string) cluster.Result {
+	s.Helper()
+	return s.RunElastic(nil, append([]string{"restore"}, args...)...)
+}
+
+// runPrinted runs the command that a restore has printed for a purpose.
+func (s *keysSite) runPrinted(r cluster.Result, purpose string) cluster.Result {
+	s.Helper()
+	command := regexp.MustCompile(`To ` + purpose + `.*, run:\n(.*)`).FindStringSubmatch(r.Stderr)
+	if command == nil {
+		s.Fatalf("there is no command to %s: %s", purpose, r)
+	}
+	return s.Hosts[0].Shell(command[1]).Wait()
+}
+
+func TestRestoreKeys(t *testing.T) {
+	slots.Parallel(t)
+	for _, version := range etcds.Since("3.4") {
+		t.Run(version, func(t *testing.T) { restoreAndUndoKeys(newKeysSite(t, version)) })
+	}
+}
+
+func restoreAndUndoKeys(s *keysSite) {
+	const binary = "/app/gone\xff\x1b"
+	lease, err := s.admin.Grant(s.Context(), 3600)
+	s.must(lease, err)
+	for _, key := range []string{"/app/same", "/app/changed", "/app/gone", binary, "/other"} {
+		s.put(key, "old")
+	}
+	s.put("/app/gone-lock", "old", clientv3.WithLease(lease.ID))
+	_, good := s.state()
+	s.deletePrefix("/app/gone")
+	for _, key := range []string{"/app/changed", "/app/newer", "/other"} {
+		s.put(key, "new")
+	}
+	s.save()
+	s.compact()
+	broken, revision := s.state()
+
+	at := fmt.Sprint("--at=", good)
+	s.Want(s.restore("--keys=/app/gone"), 78, "there was no key", "--at")
+	s.Want(s.restore("--keys=/app/", "--at=999999"), 78, "has not reached")
+	s.Want(s.restore("--keys=/app/", at), 78, "--yes", `"/app/gone\xff\x1b"`, "2 to create, 1 to update, 0 to delete, 2 skipped")
+	var dry restorekeys.Report
+	s.must(nil, json.Unmarshal([]byte(s.Want(s.restore("--keys=/app/gone\xff", at, "--dry-run", "--yes", "-o=json"), 0).Stdout), &dry))
+	if len(dry.Changes) != 1 || string(dry.Changes[0].Binary) != binary {
+		s.Errorf("the dry run reports %+v", dry)
+	}
+
+	ctx, cancel := context.WithTimeout(s.Context(), 5*time.Minute)
+	defer cancel()
+	watch := s.admin.Watch(ctx, "/", clientv3.WithPrefix(), clientv3.WithRev(revision+1))
+	r := s.Want(s.restore("--keys", "/app/", "--at", fmt.Sprint(good), "--delete", "--yes"), 0, "Restored 4 keys")
+	s.wantState(map[string]string{"/app/same": "old", "/app/changed": "old", "/app/gone": "old", binary: "old", "/other": "new"})
+	if events := (<-watch).Events; len(events) != 4 || events[3].Kv.ModRevision != revision+1 {
+		s.Errorf("want four events in the first revision after the dry runs, got %v", events)
+	}
+	if strings.Contains(r.Stderr, "another") {
+		s.Errorf("the cluster's own snapshot caused a warning: %s", r)
+	}
+
+	for key, value := range map[string]string{"/app/gone": "old", "/app/same": "later", "/app/latest": "later"} {
+		s.put(key, value)
+		broken[key] = value
+	}
+	restored, _ := s.state()
+	undo := s.Want(s.runPrinted(r, "undo"), 0, "skip    /app/gone  (another client")
+	s.wantState(broken)
+	s.Want(s.runPrinted(r, "undo"), 0, "Nothing was changed")
+	s.save()
+	s.compact()
+	s.Want(s.runPrinted(undo, "undo"), 0, "read from a snapshot")
+	s.wantState(restored)
+}
+
+// TestRestoreAllKeys follows a deletion that has included the timeline, under lowered limits.
+func TestRestoreAllKeys(t *testing.T) {
+	s := newKeysSite(t, scenario.VersionWithAuth(t), "--max-txn-ops=11", "--max-request-bytes=20000")
+	for i := range 60 {
+		s.put(fmt.Sprintf("/app/%02d", i), strings.Repeat("x", 100*i))
+	}
+	good, _ := s.state()
+	s.put("/app/huge", strings.Repeat("x", 19900))
+	s.save()
+	s.deletePrefix("")
+	s.compact()
+	r := s.Want(s.restore("--all-keys", "--yes"), 78, "takes 7 transactions", "only smaller requests", "/app/huge  (too large",
+		"skip    _elastic-etcd/timeline", "another timeline")
+	s.wantState(good)
+	s.Want(s.runPrinted(r, "continue"), 78, "1 to create")
+	s.compact()
+	s.Want(s.runPrinted(r, "undo"), 0) // created keys need no history
+	s.wantState(nil)
+}
+
+func TestRestoreKeysAtATime(t *testing.T) {
+	s := newKeysSite(t, scenario.VersionWithAuth(t))
+	s.put("/app/a", "old")
+	s.save()
+	at := time.Now().Truncate(time.Second).Add(time.Second)
+	s.Lab.WaitFor("the next second", func(context.Context) error {
+		if left := time.Until(at); left > 0 {
+			return fmt.Errorf("%s are left", left)
+		}
+		return nil
+	})
+	for _, source := range []string{"etcd's own history", s.backups} {
+		s.put("/app/a", "new")
+		s.Want(s.restore("--keys=/app/", "--yes", "--at="+at.Format(time.RFC3339)), 0, "using revision", " in "+source)
+		s.wantState(map[string]string{"/app/a": "old"})
+		s.compact()
+	}
+}
+
+// TestRestoreKeysOfAnotherCluster writes to a cluster with passwords and a small quota.
+func TestRestoreKeysOfAnotherCluster(t *testing.T) {
+	s := newKeysSite(t, "3.5") // which reports its quota only in its metrics
+	s.put("/small", "old")
+	s.put("/large/1", strings.Repeat("x", 1e6))
+	s.put("/large/2", strings.Repeat("x", 1e6))
+	file, h := s.save(), s.Lab.Host("3.5")
+	h.Start(append(h.IdentityFlags(), "--initial-cluster="+cluster.InitialCluster(h), scenario.SmallQuota)...)
+	s.Lab.WaitHealthy(1, h)
+	h.EnableAuth()
+	restore := func(as cluster.User, args ...string) cluster.Result {
+		return s.Lab.Elastic(slices.Concat([]string{"restore", "--yes", "--endpoints=" + h.ClientURL()}, scenario.LoginFlags(t, as), args)...)
+	}
+	s.Want(restore(cluster.Reader, "--keys=/small", file), 78, "root")
+	s.Want(restore(cluster.Root, "--keys=/small"), 78, "--timeline")
+	s.Want(restore(cluster.Root, "--keys=/large/", file), 78, "quota of 2.0 MB")
+	r := s.Want(restore(cluster.Root, "--keys=/small", file), 0, "from another cluster")
+	if got := h.Get("/small"); got != "old" {
+		t.Errorf("the value is %q", got)
+	}
+	s.Want(s.runPrinted(r, "undo"), 0, "delete  /small")
+}
+
+// afterCommit calls a function after each transaction that has written, and returns its error.
+type afterCommit struct {
+	pb.KVClient
+	then func() error
+}
+
+func (a afterCommit) Txn(ctx context.Context, request *pb.TxnRequest, options ...grpc.CallOption) (*pb.TxnResponse, error) {
+	response, err := a.KVClient.Txn(ctx, request, options...)
+	if response.GetSucceeded() && len(request.Compare) > 0 {
+		err = a.then()
+	}
+	return response, err
+}
+
+// restoreInProcess lets a test act at exact points of a restore. The commands in the report run the real program.
+func (s *keysSite) restoreInProcess(ctx context.Context, revision int64, atQuestion func(), atCommit func() error) (*restorekeys.Report, error) {
+	r := restorekeys.Restore{
+		Prefixes: []string{"/app/"}, Delete: true, Query: catalog.Query{At: catalog.Moment{Revision: revision}},
+		Command: append([]string{"elastic-etcd", "restore", "--keys=/app/", "--yes"}, s.Flags(nil)...),
+		Stderr:  io.Discard, Log: &logrus.Logger{},
+		Consent: func(context.Context, string, string) error { atQuestion(); return nil },
+		Grant:   func(context.Context, time.Duration) (int64, error) { return 0, nil },
+		Dial: func(context.Context) (pb.KVClient, error) {
+			return afterCommit{pb.NewKVClient(s.admin.ActiveConnection()), atCommit}, nil
+		},
+	}
+	return r.Run(ctx)
+}
+
+func TestRestoreKeysBesideAWriter(t *testing.T) {
+	s := newKeysSite(t, scenario.VersionWithAuth(t))
+	for _, key := range []string{"/app/changed", "/app/gone", "/app/gone-quietly"} {
+		s.put(key, "old")
+	}
+	want, good := s.state()
+	s.deletePrefix("/app/gone")
+	s.put("/app/changed", "new")
+	s.put("/app/newer", "new")
+	write := func() {
+		for _, key := range []string{"/app/changed", "/app/gone", "/app/newer"} {
+			s.put(key, "unseen")
+			want[key] = "unseen"
+		}
+	}
+	loseResponse := func() error { return rpctypes.ErrGRPCTimeoutDueToLeaderFail }
+	report, err := s.restoreInProcess(t.Context(), good, write, loseResponse)
+	if exit.Code(err) != 78 || report.Written != 1 {
+		t.Errorf("got %+v, %v", report, err)
+	}
+	s.wantState(want)
+}
+
+func TestRestoreKeysInterrupted(t *testing.T) {
+	s := newKeysSite(t, scenario.VersionWithAuth(t), "--max-txn-ops=6")
+	fill := func(value string) (map[string]string, int64) {
+		for i := range 20 {
+			s.put(fmt.Sprintf("/app/%02d", i), value)
+		}
+		return s.state()
+	}
+	want, good := fill("old")
+	s.put("/app/newer", "new")
+	broken, _ := fill("new")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	report, err := s.restoreInProcess(ctx, good, func() {}, func() error { interrupt(); return nil })
+	if exit.Code(err) != 75 || report.Written != 5 {
+		t.Fatalf("got %+v, %v", report, err)
+	}
+	for _, key := range []string{"/app/00", "/app/19"} { // one is restored already
+		s.put(key, "later")
+		want[key], broken[key] = "later", "later"
+	}
+	s.Want(s.Hosts[0].Shell(report.Continue).Wait(), 0, "Restored 15 keys")
+	s.wantState(want)
+	s.Want(s.Hosts[0].Shell(report.Undo).Wait(), 0, "Restored 19 keys")
+	s.wantState(broken)
+}
