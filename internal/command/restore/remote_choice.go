@@ -29,8 +29,11 @@ func (c Remote) chooseFor(ctx context.Context, snapshots backup.Catalog, offer r
 		}
 		source := choice.Source()
 		source.Identities, source.TempDir, source.Meter = c.Identities, c.TempDir, c.Meter
-		_, err = source.Check(ctx)
+		if _, err = source.Check(ctx); err == nil {
+			return choice, nil
+		}
 		if !snapfile.IsDamage(err) { // this machine may lack the room, and the host checks the snapshot anyway
+			c.Host.Reporter.Log.Warnf("the snapshot cannot be checked on this machine: %v", err)
 			return choice, nil
 		}
 		if snapshots, err = snapshots.SkipDamaged(choice.Stored, err, c.Host.Reporter.Log); err != nil {

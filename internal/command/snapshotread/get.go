@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/state/keyspace"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
-	"github.com/sttts/elastic-etcd/internal/util/progress"
 )
 
 // Get prints the keys that begin with a prefix.
@@ -43,30 +42,36 @@ type Key struct {
 
 // Run reads the keys at the revision of the source.
 func (g Get) Run(ctx context.Context, source snapfile.Source) error {
-	return source.Read(ctx, func(db *io.SectionReader, found snapfile.Snapshot) error {
-		stopMeter := source.Meter.Start(progress.Task{What: "reading the keys", Size: db.Size()})
-		keys, err := keyspace.ReadAt(db, db.Size(), found.Revision, g.matches)
-		stopMeter()
-		const hint = "to see when a key was deleted, run elastic-etcd snapshot log"
-		switch {
-		case err != nil:
-			return exit.Refused(fmt.Errorf("read %s: %w", found.File, err))
-		case len(keys) == 0 && g.OneValue:
-			return exit.Refused(fmt.Errorf("there is no key %q at revision %d: %s", g.Prefix, found.Revision, hint))
-		case len(keys) == 0:
-			g.Logger.Infof("no key begins with %q at revision %d: %s", g.Prefix, found.Revision, hint)
-		case found.Time != nil && !found.IsRewound():
-			g.Logger.Infof("the snapshot has revision %d, and was saved at %s", found.Revision, found.Time.Local().Format(timeLayout))
+	var keys map[string]*mvccpb.KeyValue
+	var readErr error
+	source.DuringCheck = func(db *io.SectionReader, revision int64) {
+		keys, readErr = keyspace.ReadAt(db, db.Size(), revision, g.matches)
+	}
+	return source.Read(ctx, func(_ *io.SectionReader, found snapfile.Snapshot) error {
+		if readErr != nil {
+			return exit.Refused(fmt.Errorf("read %s: %w", found.File, readErr))
 		}
-		sorted := slices.SortedFunc(maps.Values(keys), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) })
-		w := bufio.NewWriter(g.Out)
-		if g.JSON {
-			g.writeJSON(w, sorted, found.Revision)
-		} else {
-			g.writeText(w, sorted)
-		}
-		return exit.Printing("the keys", w.Flush())
+		return g.print(slices.SortedFunc(maps.Values(keys), func(a, b *mvccpb.KeyValue) int { return bytes.Compare(a.Key, b.Key) }), found)
 	})
+}
+
+func (g Get) print(keys []*mvccpb.KeyValue, found snapfile.Snapshot) error {
+	const hint = "to see when a key was deleted, run elastic-etcd snapshot log"
+	switch {
+	case len(keys) == 0 && g.OneValue:
+		return exit.Refused(fmt.Errorf("there is no key %q at revision %d: %s", g.Prefix, found.Revision, hint))
+	case len(keys) == 0:
+		g.Logger.Infof("no key begins with %q at revision %d: %s", g.Prefix, found.Revision, hint)
+	case found.Time != nil && !found.IsRewound():
+		g.Logger.Infof("the snapshot has revision %d, and was saved at %s", found.Revision, found.Time.Local().Format(timeLayout))
+	}
+	w := bufio.NewWriter(g.Out)
+	if g.JSON {
+		g.writeJSON(w, keys, found.Revision)
+	} else {
+		g.writeText(w, keys)
+	}
+	return exit.Printing("the keys", w.Flush())
 }
 
 func (g Get) matches(key []byte) bool {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 
 	"filippo.io/age"
 
@@ -38,6 +39,9 @@ type Source struct {
 	Revision int64
 	// BeforeRewind, if set, gets the whole database before Open removes revisions from it.
 	BeforeRewind func(db *io.SectionReader, found Snapshot)
+	// DuringCheck, if set, reads the database at Revision while its hash is computed, which takes longer. It is called again
+	// after a fallback, and its result counts only if the check succeeds.
+	DuringCheck func(db *io.SectionReader, revision int64)
 	// SHA256, if set, is what a local file must match.
 	SHA256 string
 	// Fallback, if set, gets the error of a failed check. It returns another snapshot, or the error to report.
@@ -46,7 +50,8 @@ type Source struct {
 
 // WithOptionsOf returns s with those fields of another Source that do not depend on the snapshot.
 func (s Source) WithOptionsOf(other Source) Source {
-	s.Stdin, s.Identities, s.TempDir, s.Meter, s.BeforeRewind = other.Stdin, other.Identities, other.TempDir, other.Meter, other.BeforeRewind
+	s.Stdin, s.Identities, s.TempDir, s.Meter = other.Stdin, other.Identities, other.TempDir, other.Meter
+	s.BeforeRewind, s.DuringCheck = other.BeforeRewind, other.DuringCheck
 	return s
 }
 
@@ -177,7 +182,7 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	if in.size == 0 {
 		return none, in.refuse(errEmpty)
 	}
-	found, err := checkSnapshot(in.content, in.Meter)
+	found, err := in.checkContent()
 	switch {
 	case errors.Is(err, errChanged):
 		return none, in.refuse(errChanged)
@@ -204,6 +209,16 @@ func (in *input) check(ctx context.Context) (none Snapshot, err error) {
 	}
 	s.Revision, s.LastRevision = in.Revision, s.Revision
 	return s, nil
+}
+
+func (in *input) checkContent() (datadir.Snapshot, error) {
+	defer in.Meter.Start(progress.Task{What: "checking the snapshot", Size: in.content.Size()})()
+	var reader sync.WaitGroup
+	defer reader.Wait()
+	if in.DuringCheck != nil {
+		reader.Go(func() { in.DuringCheck(in.content, in.Revision) })
+	}
+	return datadir.ReadSnapshotAt(in.content, in.content.Size())
 }
 
 // open sets the content to the database of the snapshot.
@@ -241,9 +256,4 @@ func (in *input) open(ctx context.Context) (err error) {
 		return err
 	}
 	return in.unwrapFile()
-}
-
-func checkSnapshot(content *io.SectionReader, meter *progress.Meter) (datadir.Snapshot, error) {
-	defer meter.Start(progress.Task{What: "checking the snapshot", Size: content.Size()})()
-	return datadir.ReadSnapshotAt(content, content.Size())
 }

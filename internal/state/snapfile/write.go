@@ -48,7 +48,7 @@ func CheckWritten(f *os.File, key age.Identity, meter *progress.Meter) (w Writte
 			return w, fmt.Errorf("the file %w", err)
 		}
 	}
-	w.Snapshot, err = checkSnapshot(w.Plain, meter)
+	w.Snapshot, err = (&input{Source: Source{Meter: meter}, content: w.Plain}).checkContent()
 	w.Size = info.Size()
 	return w, err
 }
