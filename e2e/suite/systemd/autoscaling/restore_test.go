@@ -69,7 +69,7 @@ func (g *group) wantStopBeforeUpload() {
 
 // runAsOperator runs a command line on the operator's machine, and returns its output and its exit status.
 func (g *group) runAsOperator(command string) string {
-	out, _ := g.operator.Try("sh", "-c", "cd /root; export AWS_EC2_METADATA_DISABLED=true; "+command+` 2>&1; echo "exit status $?"`)
+	out, _ := g.operator.Try("sh", "-c", "cd /root; export AWS_EC2_METADATA_DISABLED=true TMPDIR=; "+command+` 2>&1; echo "exit status $?"`)
 	return out
 }
 
