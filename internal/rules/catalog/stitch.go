@@ -2,16 +2,15 @@ package catalog
 
 import (
 	"cmp"
-	"math"
 	"slices"
-	"sort"
 	"time"
 )
 
 // Next returns the snapshot from which to read the changes from a revision onwards, and the last revision to read there.
 // Where two timelines have used the same revisions, the later timeline counts, as in Find.
 func (l Lineage) Next(revision int64) (best Entry, until int64, found bool) {
-	limit, bestStart := int64(math.MaxInt64), int64(math.MaxInt64)
+	const unlimited int64 = 1<<63 - 1
+	limit, bestStart := unlimited, unlimited
 	for _, h := range l {
 		e, has := h.next(revision)
 		start := max(revision, e.Oldest+1) // compaction has also removed the deletions of the revision Oldest
@@ -60,7 +59,8 @@ func (t Times) Bounds(revision int64) (after, before time.Time) {
 }
 
 func (all Checkpoints) countBelow(revision int64) int {
-	return sort.Search(len(all), func(i int) bool { return all[i].Revision >= revision })
+	i, _ := slices.BinarySearchFunc(all, revision, func(c Checkpoint, revision int64) int { return cmp.Compare(c.Revision, revision) })
+	return i
 }
 
 // First returns the first revision that may have been written at or after a moment. It is 0 if that can be any.

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestGroupRestoresAMoment restores a revision that a frequent snapshot has.
+// TestGroupRestoresAMoment runs restore --remote --at. It takes a frequent snapshot, unless the first daily one is closer.
 func TestGroupRestoresAMoment(t *testing.T) {
 	g := newGroup(t)
 	faults := g.addBucketFaults()
@@ -36,7 +36,7 @@ func TestGroupRestoresAMoment(t *testing.T) {
 	if strings.Count(log, "/city") != 3 {
 		t.Errorf("want three changes: %s", log)
 	}
-	g.wantRestore(0, "revision "+revision+` of the snapshot "frequent/`, "--yes", "--at="+revision)
+	g.wantRestore(0, "revision "+revision+" of the snapshot", "--yes", "--at="+revision)
 	if got := onMember("etcdctl get /city --print-value-only"); got != "right" {
 		t.Errorf("got %q", got)
 	}
