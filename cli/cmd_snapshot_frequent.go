@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"runtime/debug"
 
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v3"
@@ -20,6 +21,9 @@ const (
 	snapshotEveryUsage  = "`interval` of frequent snapshots: from 10s, off, or auto for one minute per 20 MB of database, up to 30m"
 	snapshotBudgetUsage = "`size` that the frequent snapshots may have together (default: 4GB)"
 )
+
+// tickMemoryLimit is a soft limit, in bytes. Without it, the heap would grow to twice the size of an upload's buffers.
+const tickMemoryLimit = 68 << 20
 
 // frequentOptions are the flags of snapshot save --frequent.
 type frequentOptions struct {
@@ -65,6 +69,7 @@ func (cmd *snapshotSaveCmd) runFrequent(ctx context.Context, log *logrus.Logger,
 	if err := cmd.sandbox.confine(log, rights); err != nil {
 		return err
 	}
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(tickMemoryLimit))
 	result, err := snapshots.Tick{Job: save, Ring: ring, Settings: h.Settings, Client: h.Client}.Run(ctx, disk)
 	if err != nil {
 		return err
