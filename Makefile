@@ -143,7 +143,7 @@ bench: build etcd ## print the table of docs/performance.md, on an idle machine 
 		$(BENCH) -bench DownSince -benchtime 1x .; \
 		$(BENCH) -bench BenchmarkFrequent -benchtime 1x .; \
 		$(BENCH) -bench Upload -benchtime 3x .; \
-		$(BENCH) -bench BenchmarkRewind -benchtime 3x .; \
+		$(BENCH) -bench 'BenchmarkRewind|SnapshotList' -benchtime 3x .; \
 		$(BENCH) -bench BenchmarkData -benchtime 1x .; } | $(ROWS)
 
 # Test the decision on every cluster of up to seven members, and compare the simulator with real etcd (long).
