@@ -260,7 +260,7 @@ func OfUploads(s joiner.Status, failures map[joiner.ID]backup.Failure) (all []Ri
 		if f, failed := failures[m.ID]; failed {
 			all = append(all, aboutMember(m, UploadFails, Soon,
 				fmt.Sprintf("the upload of a snapshot from %s failed at %s: %s", incidentMember(m), f.Time.UTC().Format(time.RFC3339), f.Reason),
-				"Fix the cause. A group tries again every 10 minutes. To try at once, run on that host: systemctl start "+snapshotService))
+				"Fix the cause. A group tries again every 10 minutes, and other hosts at night. To try at once, run on that host: systemctl start "+snapshotService))
 		}
 	}
 	return all

@@ -88,6 +88,8 @@ type Backup struct {
 	Newest time.Time // zero if none was found
 	Direct bool      // this machine has read the destination itself
 	Error  string    // why the destination cannot be read
+	// Reported means that all of this is from the last report of a host.
+	Reported bool
 }
 
 // IsOverdue reports whether the backup is known to be missing or too old.
@@ -104,6 +106,7 @@ func (f Facts) Backup() Backup {
 		b := f.backupIn(f.Hosts[member])
 		if cmp.Or(b.Kind.rank()-best.Kind.rank(), b.Newest.Compare(best.Newest)) > 0 {
 			best = b
+			best.Reported = true
 		}
 	}
 	if f.UploadsHaveEnded() {

@@ -54,10 +54,28 @@ func (l Listing) find(lineage catalog.Lineage, m catalog.Moment) (Choice, error)
 	} else {
 		err = fmt.Errorf("%w; the nearest later moment is %s", err, atFlag(after, zone))
 	}
+	if other := l.timelineCovering(m); other != "" {
+		err = fmt.Errorf("%w; another timeline, which may be of another cluster, covers it: --timeline=%s", err, other)
+	}
 	if i := slices.IndexFunc(l.Snapshots, func(s Stored) bool { return isOfOtherSecret(s.Unverified) }); i >= 0 {
 		err = fmt.Errorf("%w; some snapshots were ignored, because %v", err, l.Snapshots[i].Unverified)
 	}
 	return Choice{}, exit.Refused(err)
+}
+
+// timelineCovering helps after a client has deleted all keys, including the one that links the cluster to its snapshots.
+func (l Listing) timelineCovering(m catalog.Moment) catalog.TimelineID {
+	entries, tried := l.ForRules().Entries, map[catalog.TimelineID]bool{"": true}
+	for _, e := range slices.Backward(entries) {
+		if tried[e.Timeline.ID] {
+			continue
+		}
+		tried[e.Timeline.ID] = true
+		if _, _, found := (catalog.Lineage{catalog.HistoryOf(entries, e.Timeline)}).Find(m); found {
+			return e.Timeline.ID
+		}
+	}
+	return ""
 }
 
 // findInOne is like find, for a snapshot that the operator has named. Only its content says which revisions it has.

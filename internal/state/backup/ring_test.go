@@ -214,3 +214,13 @@ func TestRingOfFormat1(t *testing.T) {
 		t.Errorf("got %+v, with the checkpoints %v", got, m.Checkpoints)
 	}
 }
+
+func TestMomentThatIsNotCovered(t *testing.T) {
+	r, db := ringIn(Directory(t.TempDir())), &counter{}
+	writeAndSave(t, r, db, 2)
+	r.Timeline.ID, db.Revision = NewTimelineID(), 19
+	writeAndSave(t, r, db, 1)
+	_, err := catalogOf(r.Store, nil).Choose(t.Context(), "", catalog.Query{At: catalog.Moment{Revision: 2}, Own: r.Timeline, OwnIsRunning: true})
+	wantExit(t, err, 78, "the nearest later moment is --at=16")
+	wantExit(t, err, 78, "--timeline=0123456789abcdef")
+}

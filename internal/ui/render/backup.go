@@ -52,6 +52,8 @@ func backupLine(b backupage.Backup, now time.Time) string {
 		return ""
 	case b.IsOverdue(now) && !b.Newest.IsZero():
 		return "backup: OVERDUE, " + BackupText(b, now)
+	case b.Reported && b.Kind == backupage.Bucket:
+		return "backup: " + BackupText(b, now) + " (as a host has reported)"
 	}
 	return "backup: " + BackupText(b, now)
 }
