@@ -80,7 +80,7 @@ func restoreElsewhere(s *systemd.ReadmeFleet, old []*machine.Machine) {
 
 	first.Shell("systemctl stop etcd")
 	s.WantContains(job(s, first, "docs/backup.md", "### Test a restore", "/var/backups/etcd", "etcd.db"), "served by etcd")
-	serve := page.After(s, "docs/backup.md", "## Get deleted keys back").Commands[0]
+	serve := page.After(s, "docs/backup.md", "To query that etcd yourself").Commands[0]
 	first.Shell("systemd-run --unit=drill -p StandardOutput=file:/root/served " + strings.Replace(serve, "/var/backups/etcd", "/root/etcd.db", 1))
 	first.WaitFor("the key, from the printed command", "drill.service", func() error {
 		_, err := first.Try("sh", "-c", "grep '^  etcdctl' /root/served | sh | grep -x /service/city")
