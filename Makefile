@@ -20,15 +20,8 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOLANGCI    := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# Runs all end-to-end suites. $(1) is the file in bin for the logs, $(2) is how many tests run simultaneously,
-# and $(3) are more flags for go test.
-E2E = go run ./cmd/report -log $(CURDIR)/bin/$(1) -slowest 10 suite/run.sh $(2) -json -shuffle=on $(3)
-
 # The packages of e2e that neither suite/run.sh nor "make provisioning" runs.
 E2E_REST = ./cmd/... ./etcds/... ./harness/... ./suite/compat ./suite/startcheck ./suite/stores
-
-# Lists the tests that ran out of time (see e2e/harness/timelimit). If there are at most five, they run again afterwards.
-LATE := $(CURDIR)/bin/e2e.late
 
 # The runtime of each Go program sleeps for microseconds at a time. With a timer slack of a
 # millisecond, the kernel wakes the many servers of the tests less often.
@@ -100,10 +93,7 @@ provisioning: build
 	@cd e2e && go test -count=1 ./suite/browser
 
 endtoend: build etcd units
-	@: >$(LATE); $(SLACK) cd e2e && ELASTIC_ETCD_TRY_AGAIN=$(LATE) $(call E2E,e2e.json,12,-timeout 45m)
-	@late=$$(sort -u $(LATE)); [ -z "$$late" ] || { echo "OUT OF TIME (bin/e2e.json has the logs):" $$late; \
-		[ $$(echo "$$late" | wc -l) -le 5 ] || exit 1; \
-		cd e2e && $(call E2E,e2e-again.json,4,-timeout 20m -run "^($$(echo $$late | tr ' ' '|'))$$"); }
+	@$(SLACK) cd e2e && go run ./cmd/report -log $(CURDIR)/bin/e2e.json -slowest 10 suite/run.sh 12 -json -shuffle=on -timeout 45m
 
 # The packages that start goroutines. For the others the race detector has nothing to do.
 CONCURRENT := ./boundedfile ./certfile ./cli ./datadir ./discovery/... ./etcdapi ./internal/... ./preflight

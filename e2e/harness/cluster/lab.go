@@ -9,11 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
-	"github.com/sttts/elastic-etcd/e2e/harness/timelimit"
 )
 
 const (
@@ -52,9 +50,6 @@ type Lab struct {
 // process.
 func New(t T) *Lab {
 	t.Helper()
-	if test, isTest := t.(testing.TB); isTest {
-		t = timelimit.Test(test)
-	}
 	dir := t.TempDir()
 	subnet, err := newSubnet()
 	if err != nil {

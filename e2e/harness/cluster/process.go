@@ -9,8 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/sttts/elastic-etcd/e2e/harness/timelimit"
 )
 
 // Process is a child process that writes its standard error to a file.
@@ -68,7 +66,7 @@ func (p *Process) TryWait(timeout time.Duration) (int, error) {
 	select {
 	case <-p.done:
 	case <-time.After(timeout):
-		return 0, timelimit.Errorf("wait for %s to exit: still running after %v", p.name, timeout)
+		return 0, fmt.Errorf("wait for %s to exit: still running after %v", p.name, timeout)
 	}
 	var exit *exec.ExitError
 	if p.err != nil && !errors.As(p.err, &exit) {

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"time"
-
-	"github.com/sttts/elastic-etcd/e2e/harness/timelimit"
 )
 
 // tryTimeout bounds one attempt of a wait, because a frozen etcd never answers.
@@ -44,7 +42,7 @@ func TryWaitFor(timeout time.Duration, what string, check func(ctx context.Conte
 			return fmt.Errorf("wait for %s: %w", what, err)
 		}
 		if time.Now().After(end) {
-			return timelimit.Errorf("wait for %s: timeout after %v: %w", what, timeout, err)
+			return fmt.Errorf("wait for %s: timeout after %v: %w", what, timeout, err)
 		}
 		time.Sleep(min(max(pollEvery, 4*time.Since(start)), time.Second))
 	}

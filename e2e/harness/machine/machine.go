@@ -20,8 +20,6 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/etcds"
 	"github.com/sttts/elastic-etcd/e2e/harness/need"
 	"github.com/sttts/elastic-etcd/e2e/harness/netns"
-	"github.com/sttts/elastic-etcd/e2e/harness/timelimit"
-	"github.com/sttts/elastic-etcd/generator"
 )
 
 //go:embed boot.sh
@@ -64,7 +62,7 @@ func New(t testing.TB, root string, binds ...string) *Site {
 	if root == "/" {
 		need.Programs(t, "a throw-away systemd", "systemctl", "dbus-daemon")
 	}
-	s := &Site{t: timelimit.Test(t), dir: t.TempDir(), lower: root, binds: binds}
+	s := &Site{t: t, dir: t.TempDir(), lower: root, binds: binds}
 	// The upper layer of an overlay must not be on an overlay.
 	s.must(exec.Command("mount", "-t", "tmpfs", "-o", "mode=0755", "machines", s.dir).Run())
 	t.Cleanup(func() { _ = exec.Command("umount", "-l", s.dir).Run() })
@@ -330,9 +328,6 @@ func (m *Machine) WaitFor(what, unit string, check func() error) {
 	m.site.t.Helper()
 	if err := waitFor(m.Name+": "+what, check); err != nil {
 		status, _ := m.Try("systemctl", "status", "--no-pager", "-l", "-n", "30", unit)
-		if refused, _ := m.Try("find", generator.RuntimeDir, "-name", generator.RefusedName); refused != "" {
-			m.site.t.Fatalf("%s, and a start was refused\n%s", err.Error(), status) // more time would not help
-		}
 		m.site.t.Fatalf("%v\n%s", err, status)
 	}
 }
@@ -349,7 +344,7 @@ func waitFor(what string, check func() error) error {
 			return nil
 		}
 		if time.Now().After(end) {
-			return timelimit.Errorf("wait for %s: timeout after %s: %w", what, patience, err)
+			return fmt.Errorf("wait for %s: timeout after %s: %w", what, patience, err)
 		}
 		time.Sleep(max(50*time.Millisecond, 4*time.Since(start)))
 	}

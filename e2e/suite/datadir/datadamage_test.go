@@ -18,7 +18,6 @@ import (
 	"github.com/sttts/elastic-etcd/e2e/harness/cluster"
 	"github.com/sttts/elastic-etcd/e2e/harness/scenario"
 	"github.com/sttts/elastic-etcd/e2e/harness/slots"
-	"github.com/sttts/elastic-etcd/e2e/harness/timelimit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -127,7 +126,7 @@ func wantOutcome(d *scenario.DataDamager, t *testing.T, c damage) {
 	switch {
 	case c.refusal == "" && err != nil:
 		log := d.Host.Log()[before:]
-		timelimit.Test(t).Fatalf("%v: %s", err, log[max(0, len(log)-3000):])
+		t.Fatalf("%v: %s", err, log[max(0, len(log)-3000):])
 	case c.refusal != "" && d.Host.Running() && (err != nil || !c.startsNewLog):
 		t.Errorf("etcd %s does not exit on data that is refused (%v)", d.Host.Version, err)
 	}
