@@ -179,8 +179,12 @@ versions: build etcd ## run every end-to-end test on every version of etcd and s
 	@$(SLACK) cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 suite/run.sh 8 -tags=grpcnotrace,tour -timeout 4h
 	@cd e2e && ELASTIC_ETCD_ALL_VERSIONS=1 go test -count=1 -parallel 8 -timeout 4h $(E2E_REST) ./suite/browser
 
+# The tour consists of all tests with the build tag tour, except those that have their own target, and of one
+# test that ELASTIC_ETCD_RESTARTS extends.
+TOUR     = $(shell grep -rlx '//go:build tour' e2e/suite | xargs sed -n 's/^func \(Test[[:alnum:]_]*\).*/\1/p' | tr '\n' '|')TestSystemdRolloutsUnderPatroni
+NOT_TOUR = TestChaosGroup|TestDoctorChaos|TestNoRowLostInAnyStory
 tour: build etcd ## install hosts in every way that the manual describes, and run its other commands (root, long)
-	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 1h -run '^Test(Tour|SystemdRolloutsUnderPatroni|Secured.*|FedoraCoreOS|Operations.*|Inventory.*|Group.*)$$'
+	@cd e2e && ELASTIC_ETCD_RESTARTS=5 suite/run.sh 2 -tags=grpcnotrace,tour -v -timeout 3h -run '^($(TOUR))$$' -skip '^($(NOT_TOUR))$$'
 
 store: ## test whether your S3 store can hold tokens and snapshots: BUCKET='s3://BUCKET/PREFIX?endpoint=URL' (without it, MinIO)
 	@cd e2e && go test -count=1 -v -timeout 1h ./suite/stores -bucket="$$BUCKET"
