@@ -169,10 +169,11 @@ func (p Policy) updateCommand(m Member) string {
 // directory itself stays, because it may be a mount point, and the etcd user may lack the permission to create a new
 // one.
 func (p Policy) MoveAway(suffix string) string {
+	const move = "mv -T --backup=numbered " // if the target exists from an earlier time, mv renames it, and does not move into it
 	member, wal := strings.TrimRight(p.DataDir, "/")+"/member", strings.TrimRight(p.WALDir, "/")
-	command := "mv " + shellQuote(member) + " " + shellQuote(member+"."+suffix)
+	command := move + shellQuote(member) + " " + shellQuote(member+"."+suffix)
 	if wal != "" && !strings.HasPrefix(wal, member+"/") {
-		command += " && mv " + shellQuote(wal) + " " + shellQuote(wal+"."+suffix)
+		command += " && " + move + shellQuote(wal) + " " + shellQuote(wal+"."+suffix)
 	}
 	return command
 }

@@ -1,21 +1,38 @@
 package joiner
 
-import "testing"
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
 
-// TestMoveAway: the command also moves a separate WAL directory, because it would otherwise still hold the data of the
-// old member.
+// TestMoveAway runs the command three times, and checks that it keeps every copy. It also moves a separate WAL directory,
+// because that would otherwise still hold the data of the old member.
 func TestMoveAway(t *testing.T) {
-	const data = "mv /srv/etcd/member /srv/etcd/member.old"
-	for wal, want := range map[string]string{
-		"": data, "/srv/etcd/member/wal": data,
-		"/srv/etcd/wal":  data + " && mv /srv/etcd/wal /srv/etcd/wal.old",
-		"/ssd/wal":       data + " && mv /ssd/wal /ssd/wal.old",
-		"/a b;c'd":       data + ` && mv '/a b;c'\''d' '/a b;c'\''d.old'`,
-		"/srv/etcd-wals": data + " && mv /srv/etcd-wals /srv/etcd-wals.old",
+	for wal, copies := range map[string]string{
+		"":                "etcd/member.old*",
+		"etcd/member/wal": "etcd/member.old*/wal",
+		"etcd/wal":        "etcd/wal.old*",
+		"etcd-wals/":      "etcd-wals.old*",
+		"a b;c'd":         "a b;c'd.old*",
 	} {
-		for _, dir := range []string{"/srv/etcd", "/srv/etcd/"} {
-			if got := (Policy{DataDir: dir, WALDir: wal}).MoveAway("old"); got != want {
-				t.Errorf("data dir %q, WAL dir %q: %s", dir, wal, got)
+		root := t.TempDir()
+		for _, data := range []string{"etcd", "etcd/", "etcd"} {
+			for _, dir := range []string{"etcd/member/snap", wal} {
+				if err := os.MkdirAll(filepath.Join(root, dir), 0o700); err != nil {
+					t.Fatal(err)
+				}
+			}
+			cmd := exec.Command("sh", "-c", Policy{DataDir: data, WALDir: wal}.MoveAway("old"))
+			cmd.Dir = root
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Fatalf("%s: %v: %s", cmd, err, out)
+			}
+		}
+		for _, pattern := range []string{"etcd/member.old*/snap", copies} {
+			if kept, _ := filepath.Glob(filepath.Join(root, pattern)); len(kept) != 3 {
+				t.Errorf("WAL dir %q: %s matches %q", wal, pattern, kept)
 			}
 		}
 	}
