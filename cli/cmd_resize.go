@@ -6,7 +6,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
-	"github.com/sttts/elastic-etcd/internal/ops/clustersize"
+	"github.com/sttts/elastic-etcd/internal/command/resize"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
@@ -115,5 +115,5 @@ func (cmd *resizeCmd) resize(ctx context.Context, h *host.Host, size int) (rende
 	}
 	report := render.NewResize(s, hostInfos, size, p.Unit)
 	report.DryRun = cmd.dryRun
-	return report, clustersize.Resize(ctx, h.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
+	return report, resize.Run(ctx, h.Store(s.Cluster.ID), h.Settings.CAs.RolloutKeys(), s.Cluster, size, cmd.dryRun)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/endpoints"
 	"github.com/sttts/elastic-etcd/internal/ops/firststart"
-	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/backup"
 	"github.com/sttts/elastic-etcd/internal/state/bucket"
@@ -164,7 +163,7 @@ func (c *confiner) prepareBucketLogin(r sandbox.Rights) (_ sandbox.Rights, canLo
 // confineHost is like confine, for a command that may run etcd to ask for its version. It does nothing
 // if the etcd program is a script or a launcher, which may need other access.
 func (c *confiner) confineHost(h *host.Host, r sandbox.Rights) error {
-	h.LogFile = health.FindLogFile(h.Settings)
+	h.LogFile = host.FindLogFile(h.Settings)
 	if !h.Etcd.WorksInSandbox() {
 		return nil
 	}

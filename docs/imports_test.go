@@ -51,13 +51,13 @@ var notReached = map[string]map[string]string{
 	"discovery/server":   {module + "etcdapi": "the service knows no cluster", "google.golang.org/grpc": "the service is plain HTTP"},
 }
 
-// decisions are the packages that only make decisions: they read no files, run no programs, send no requests and log
-// nothing. From the standard library they import only harmless packages, and from net they use only addresses.
+// decisions are the packages that only make decisions and word them: they read no files, run no programs, send no requests
+// and log nothing. From the standard library they import only harmless packages, and from net they use only addresses.
 var (
 	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/buckettoken", "internal/rules/remoterestore",
-		"internal/rules/catalog", "internal/rules/ring", "internal/rules/backupage"}
+		"internal/rules/catalog", "internal/rules/ring", "internal/rules/backupage", "internal/util/format"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
-		errors fmt maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf8`)
+		errors fmt io maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
 )
 
@@ -165,7 +165,10 @@ func check(t *testing.T, rules map[string]map[string]string, deps func(pkg strin
 // allowed reports whether dep is one of the imports that are always allowed. Fewer are allowed for joiner and recovery.
 // TestLayers checks the imports of packages below internal/.
 func allowed(pkg, dep string) bool {
-	return dep+"/" == module+"joiner/" || (dep == module+"boundedfile" || dep == module+"certfile" || strings.HasPrefix(dep, module+"internal/")) && pkg != "joiner" && pkg != "recovery"
+	if pkg == "joiner" || pkg == "recovery" {
+		return dep == module+"joiner" || dep == module+"internal/util/format"
+	}
+	return slices.Contains([]string{module + "joiner", module + "boundedfile", module + "certfile"}, dep) || strings.HasPrefix(dep, module+"internal/")
 }
 
 func read(t *testing.T, file string) string {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // decideWithoutQuorum decides for a host without data when no quorum answers. This is the only path that bootstraps a
@@ -383,7 +385,7 @@ func (f bootstrapping) checkTokenIsUnused() *Plan {
 			fmt.Sprintf("%s has free slots, but a server runs at the registered address %s, "+
 				"and may be a member of a cluster that exists already: this host does not bootstrap another one (%s)",
 				f.list.source, server.URL, server.Error),
-			advise(hint+"; if that server has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellQuote(server.URL)))
+			advise(hint+"; if that server has nothing to do with this cluster, pass %s=%s", flagUnrelated, format.ShellWord(server.URL)))
 	}
 	return nil
 }
@@ -473,7 +475,7 @@ func (f bootstrapping) checkNoHangingServer() *Plan {
 	return wait(ClusterUnreachable,
 		fmt.Sprintf("%s: a server at %s accepts connections and does not answer, so it may be a member of a cluster that exists already: "+
 			"this host does not bootstrap another one", f.list.source, hung[0].URL),
-		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, shellQuote(hung[0].URL)))
+		advise("if that is an etcd that hangs, restart it; if it has nothing to do with this cluster, pass %s=%s", flagUnrelated, format.ShellWord(hung[0].URL)))
 }
 
 // hungPorts returns the ports that hang and may belong to a member that has run.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // resuming holds the input of a host whose data directory holds the WAL of a member.
@@ -67,7 +69,7 @@ func (r resuming) checkDataNotInUse() *Plan {
 		return nil
 	}
 	return refuseForNow(DataInUse, fmt.Sprintf("another etcd is running on the data directory %q, so the etcd of this unit would block on its lock", r.p.DataDir),
-		"stop the other etcd; to find its process, run: fuser -v "+shellQuote(strings.TrimRight(r.p.DataDir, "/")+"/member/snap/db"))
+		"stop the other etcd; to find its process, run: fuser -v "+format.ShellWord(strings.TrimRight(r.p.DataDir, "/")+"/member/snap/db"))
 }
 
 // handleChangedEntry handles a cluster that does not list this host's member, or lists it at other peer URLs.
@@ -425,7 +427,7 @@ func (u Unmounted) Hint() string {
 		steps, commands = append(steps, "remove it from /etc/fstab, or delete its mount unit"), append(commands, "systemctl daemon-reload")
 	}
 	if u.File != "" {
-		commands = append(commands, "rm "+shellQuote(u.File))
+		commands = append(commands, "rm "+format.ShellWord(u.File))
 	}
 	steps = append(steps, "run: "+strings.Join(commands, " && "))
 	return fmt.Sprintf("mount that disk, or a new and empty one, at %s; to continue without a disk there, %s", u.Point, strings.Join(steps, ", and "))
@@ -462,7 +464,7 @@ func (m Moved) Text(p Policy) string {
 func (m Moved) refusal(p Policy) *Plan {
 	return refuse(DataElsewhere, m.Text(p),
 		advise("correct the setting (%s, %s), or move the data to the new path while etcd is stopped; "+
-			"to continue without that data, run: rm %s", flagDataDir, flagWALDir, shellQuote(m.File)))
+			"to continue without that data, run: rm %s", flagDataDir, flagWALDir, format.ShellWord(m.File)))
 }
 
 func dirs(dataDir, walDir string) string {

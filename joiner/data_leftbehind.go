@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // checkNotLeftBehind refuses to start a member that a recovery has left behind. Together with the other members that
@@ -199,7 +201,7 @@ func (r resuming) awaitMarker(mark Recovery) *Plan {
 		fmt.Sprintf("%s lists too few of the members in the data in %q, so cluster %s may have been recovered without this host, "+
 			"but its key %s cannot be read: %s", mark.From, r.p.DataDir, r.o.Disk.ClusterID, RecoveredKey, mark.Unread),
 		advise("%s; to archive the old data and join as a new member, run with these options: elastic-etcd repair --yes; "+
-			"if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, shellQuote(mark.From.URL)))
+			"if the cluster was never recovered, pass %s=%s", readHint, flagUnrelated, format.ShellWord(mark.From.URL)))
 }
 
 // unreadableWarning returns the message about another cluster whose markers cannot be read, and a hint on how to

@@ -79,5 +79,5 @@
 //	trust        which answers to accept, which cluster is this host's, and denied access
 //
 // The other files hold the input of a decision (policy, observation, preflight), its result (plan, hint, reasons),
-// the loop that executes it (run), its replay (decision), and helpers (list, url).
+// the loop that executes it (run), its replay and dry run (decision), and helpers (list, url).
 package joiner

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // joining holds the input of a host that joins a cluster with a quorum.
@@ -319,9 +321,9 @@ func etcdCommand(c EtcdConfig) string {
 			listen[i] = own.Scheme + "://0.0.0.0:" + own.Port()
 		}
 	}
-	command := "etcd --listen-peer-urls=" + shellQuote(strings.Join(listen, ","))
+	command := "etcd --listen-peer-urls=" + format.ShellWord(strings.Join(listen, ","))
 	for _, s := range c.Settings() {
-		command += " --" + s.Flag + "=" + shellQuote(s.Value)
+		command += " --" + s.Flag + "=" + format.ShellWord(s.Value)
 	}
 	if strings.Contains(command, "=https:") {
 		command += " and the --peer-...-file flags of its unit"

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Strategy limits the changes to a cluster that let this host join.
@@ -171,19 +173,11 @@ func (p Policy) updateCommand(m Member) string {
 func (p Policy) MoveAway(suffix string) string {
 	const move = "mv -T --backup=numbered " // if the target exists from an earlier time, mv renames it, and does not move into it
 	member, wal := strings.TrimRight(p.DataDir, "/")+"/member", strings.TrimRight(p.WALDir, "/")
-	command := move + shellQuote(member) + " " + shellQuote(member+"."+suffix)
+	command := move + format.ShellWord(member) + " " + format.ShellWord(member+"."+suffix)
 	if wal != "" && !strings.HasPrefix(wal, member+"/") {
-		command += " && " + move + shellQuote(wal) + " " + shellQuote(wal+"."+suffix)
+		command += " && " + move + format.ShellWord(wal) + " " + format.ShellWord(wal+"."+suffix)
 	}
 	return command
-}
-
-// shellQuote quotes a path for a command that an operator will type.
-func shellQuote(path string) string {
-	if plainName.MatchString(strings.ReplaceAll(path, "/", "")) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
 func (p Policy) mayRemoveMembers() bool { return p.Strategy == Replace || p.Strategy == Prune }
@@ -227,5 +221,5 @@ func (p Policy) systemctlHint(verb string) string {
 
 // unitName returns the name of etcd's unit, quoted for a shell. It returns the usual name if the unit is unknown.
 func (p Policy) unitName() string {
-	return shellQuote(strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service"))
+	return format.ShellWord(strings.TrimSuffix(cmp.Or(p.Unit, "etcd"), ".service"))
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Restoring describes the restore that an operator has requested.
@@ -225,7 +227,7 @@ func (r restoring) archiveForRestore() *Plan {
 	case !r.p.Consents:
 		return refuse(RestoreUnasked, text+", which may be newer than the snapshot: nothing is changed without --yes",
 			"to lose fewer writes, recover from this data: elastic-etcd recover collect; "+
-				"to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+shellQuote(r.p.Restore.File))
+				"to archive it and restore the snapshot: elastic-etcd restore --yes "+r.p.Restore.Flags+format.ShellWord(r.p.Restore.File))
 	}
 	return &Plan{Step: StepArchive, Reason: Restore, RecordRun: !r.o.Discovery.isOnlyInitialMember(r.p), Text: text + ": archiving it, to restore the snapshot"}
 }
@@ -363,7 +365,7 @@ func (s Sighting) Doubt() (text, hint string) {
 
 func (s Sighting) unidentifiedWarning() (text string, hint advice) {
 	does, hint := "does not answer", advise("if that is an old member, stop it, even if it hangs; "+
-		"if it is not a member, pass %s=%s", flagUnrelated, shellQuote(s.URL))
+		"if it is not a member, pass %s=%s", flagUnrelated, format.ShellWord(s.URL))
 	if s.Denied != "" {
 		does, hint = "denies access to this host", advise("%s, or let this host query it: %s", hint, deniedHint(s.Denied))
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/sttts/elastic-etcd/internal/util/format"
 )
 
 // Text explains the plan and lists the commands to run next, for an operator who has never done a recovery. The
@@ -253,10 +255,10 @@ func (p Plan) survivorsWithOtherList() []string {
 
 // steps returns the instructions that the operator follows next on each host.
 func (p Plan) steps(file string) []string {
-	name := shellWord(path.Base(file))
+	name := format.ShellWord(path.Base(file))
 	steps := []string{
 		"On every host but " + p.Chosen.hostName() + ", keep etcd stopped, because the old members could form the old cluster again." + p.stopCommands(),
-		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.hostName(), shellWord(file), cmp.Or(plainOrEmpty(p.Chosen.Host), "HOST")),
+		fmt.Sprintf("Copy the plan to %s, if it is not there yet:\n  scp %s %s:", p.Chosen.hostName(), format.ShellWord(file), cmp.Or(plainOrEmpty(p.Chosen.Host), "HOST")),
 		fmt.Sprintf("On %s, run:\n  elastic-etcd recover apply %s --confirm %s", p.Chosen.hostName(), name, p.ID),
 	}
 	if p.Chosen.Group {
@@ -325,14 +327,6 @@ func (s Survivor) systemctl(intro, verb string) string {
 		return ""
 	}
 	return intro + "systemctl " + verb + " " + s.Unit
-}
-
-// shellWord quotes a path for use in a shell command.
-func shellWord(path string) string {
-	if isPlainWord(strings.ReplaceAll(path, "/", "")) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
 func plainOrEmpty(s string) string {

@@ -15,7 +15,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
-	"github.com/sttts/elastic-etcd/internal/ops/poweroff"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
 	"github.com/sttts/elastic-etcd/internal/ops/tokenstate"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
@@ -66,14 +65,14 @@ type AtPowerOff struct {
 // delegate that to the snapshot unit, because systemd starts no units during a shutdown.
 func (p AtPowerOff) Run(ctx context.Context, h *host.Host, unit *etcdunit.Target) error {
 	stopCopying := p.copyWhileWaiting(ctx, h.Settings)
-	plan, err := poweroff.Leave(ctx, h)
+	plan, err := removeOwnMember(ctx, h)
 	hasLeft := plan.Reason == joiner.LeaveDone
 	stopCopying(!hasLeft)
 	if err == nil {
 		err = p.Report(h, plan)
 	}
-	if p.Last != nil && poweroff.MayHaveLastCopy(h.Last, hasLeft) {
-		stopEtcd := func(ctx context.Context) error { return poweroff.StopEtcd(ctx, unit.Name, h.Settings.Policy.DataDir) }
+	if p.Last != nil && mayHaveLastCopy(h.Last, hasLeft) {
+		stopEtcd := func(ctx context.Context) error { return stopUnit(ctx, unit.Name, h.Settings.Policy.DataDir) }
 		err = errors.Join(p.Last.Final(ctx, h, stopEtcd), err)
 	}
 	if hasLeft {
@@ -92,7 +91,7 @@ func (p AtPowerOff) copyWhileWaiting(ctx context.Context, s settings.Settings) (
 		return func(bool) {}
 	}
 	s.Policy.PowersOff = true
-	return poweroff.CopyWhileWaiting(ctx, func(ctx context.Context) error {
+	return copyInBackground(ctx, func(ctx context.Context) error {
 		h, err := host.New(s, logging.NewReporter(p.Log))
 		if err != nil {
 			return err

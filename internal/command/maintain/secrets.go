@@ -9,8 +9,8 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
-	"github.com/sttts/elastic-etcd/internal/ops/clocks"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -63,10 +63,10 @@ func renewCertificates(ctx context.Context, r *Run) (err error) {
 	if certs == nil {
 		return nil
 	}
-	var clock clocks.Clock
+	var clock secrets.Clock
 	if confirmed := certs.AtConfirmedTime(); len(confirmed.Due(time.Now())) > 0 {
 		o, _ := r.observation() // if no members are known, this host's clock is used
-		clock = clocks.Compare(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
+		clock = secrets.CompareClocks(ctx, r.Host.Settings.CAs, r.Host.Settings.Policy.PeerURLs, o.Disk.Members)
 		if clock.Known {
 			certs = &confirmed
 		}

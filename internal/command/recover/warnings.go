@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/sttts/elastic-etcd/datadir"
-	"github.com/sttts/elastic-etcd/internal/ops/authadvice"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -18,7 +18,7 @@ func (r *Recovery) warnOfAuth() {
 	if err != nil {
 		return // etcd 2 has no database, and a damaged database makes the plan fail anyway
 	}
-	for _, text := range authadvice.New(r.Host, "its data", own.On).Warnings(own, nil) {
+	for _, text := range admin.NewAdvice(r.Host, "its data", own.On).Warnings(own, nil) {
 		r.warnOnce("this member may be behind the lost ones: " + text)
 	}
 }
@@ -30,7 +30,7 @@ func (r *Recovery) alarmAdvice(c joiner.Cluster) (advice []string) {
 		return nil
 	}
 	for _, kind := range (joiner.Status{Cluster: c}).Alarms() {
-		if text := authadvice.EtcdctlAccess(r.Settings, c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
+		if text := admin.EtcdctlAccess(r.Settings, c.Members[i].ClientURLs[0], false).Alarm(kind, 0); text != "" {
 			advice = append(advice, text)
 		}
 	}

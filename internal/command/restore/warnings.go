@@ -7,7 +7,7 @@ import (
 	"github.com/sttts/elastic-etcd/datadir"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/revbump"
-	"github.com/sttts/elastic-etcd/internal/ops/authadvice"
+	"github.com/sttts/elastic-etcd/internal/ops/admin"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/snapfile"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -21,7 +21,7 @@ func (r Restore) warnOfAuth(h *host.Host) {
 		h.Reporter.Log.Warnf("the auth setting and the users will come from the snapshot, but cannot be read from it: %v", err)
 		return
 	}
-	for _, text := range authadvice.New(h, "the snapshot", older.On).Warnings(older, r.newestAuth(h.Settings.Policy.DataDir)) {
+	for _, text := range admin.NewAdvice(h, "the snapshot", older.On).Warnings(older, r.newestAuth(h.Settings.Policy.DataDir)) {
 		h.Reporter.Log.Warn(text)
 	}
 }
@@ -52,7 +52,7 @@ func warnOfRestoredAlarms(h *host.Host, done datadir.Finished, bump, revision in
 	} else {
 		revision++ // the snapshot may already be compacted up to its own revision, so use the next one, which holds the recovery marker
 	}
-	access := authadvice.EtcdctlAccess(h.Settings, h.Settings.Policy.ClientURLHere(h.Last), done.Auth)
+	access := admin.EtcdctlAccess(h.Settings, h.Settings.Policy.ClientURLHere(h.Last), done.Auth)
 	for _, kind := range done.Alarms {
 		h.Reporter.Log.Warn(access.Alarm(kind, revision))
 	}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
-	"github.com/sttts/elastic-etcd/internal/ops/clustersize"
 	"github.com/sttts/elastic-etcd/internal/ops/elections"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
@@ -67,7 +66,7 @@ func (c Command) PrintOnce(ctx context.Context, h *host.Host) error {
 	if host.KnownStatus(h.Settings.Policy, o, s).Voters > 0 && !host.WaitingCannotHelp(h.Settings.Policy, o, s) { // a cluster was found
 		store := h.Store(s.Cluster.ID)
 		s.Cluster.Members = h.Client.WithQuotas(ctx, s.Cluster.Members)
-		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), clustersize.FileSizes(ctx, store, s.Cluster)
+		s.Auth, s.FileSizes = admin.Of(h).AuthState(ctx, o), fileSizes(ctx, store, s.Cluster)
 		if warning := render.LoginsWarning(admin.KeptLogins(ctx, h.Client.Logins, h.Settings.EtcdConf, s)); warning != "" {
 			h.Reporter.Log.Warn(warning)
 		}

@@ -1,5 +1,5 @@
-// Package admin connects to the cluster as etcd's user root, and enables auth in a cluster that this host has
-// bootstrapped.
+// Package admin manages etcd's auth: it connects as the user root, enables auth in a cluster that this host has
+// bootstrapped, and explains what a restore or a recovery does to the users.
 package admin
 
 import (

@@ -20,8 +20,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/serving"
 	"github.com/sttts/elastic-etcd/internal/ops/firststart"
-	"github.com/sttts/elastic-etcd/internal/ops/health"
-	"github.com/sttts/elastic-etcd/internal/ops/patronicheck"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
@@ -42,7 +40,7 @@ type Host struct {
 	Etcd     etcdbin.Program // the etcd binary that would start here
 	Reporter *logging.Reporter
 	Root     string // the directory that contains /etc, or "" for /
-	LogFile  string // the file to which etcd logs, if that is known: see health.FindLogFile
+	LogFile  string // the file to which etcd logs, if that is known: see FindLogFile
 	// CheckConfigWritable checks that etcd's configuration could be written. It is nil if the command
 	// writes none.
 	CheckConfigWritable func() error
@@ -253,8 +251,8 @@ func (h *Host) Secrets() secrets.Manager {
 }
 
 // Patroni returns a checker for the Patroni clusters that use this host's etcd cluster.
-func (h *Host) Patroni() patronicheck.Checker {
-	return patronicheck.Checker{
+func (h *Host) Patroni() patroni.Checker {
+	return patroni.Checker{
 		API: h.PatroniKeys, Root: h.Root, Policy: h.Settings.Policy, Log: h.Reporter.Log,
 		Observe:  h.Observe,
 		NextEtcd: func() joiner.Release { return h.Last.EtcdRelease },
@@ -263,8 +261,8 @@ func (h *Host) Patroni() patronicheck.Checker {
 }
 
 // Health returns the health history of this host's member.
-func (h *Host) Health() health.History {
-	return health.History{Settings: &h.Settings, LogFile: h.LogFile, Store: h.Store, Vitals: h.Client.Vitals, Log: h.Reporter.Log}
+func (h *Host) Health() HealthHistory {
+	return HealthHistory{Settings: &h.Settings, LogFile: h.LogFile, Store: h.Store, Vitals: h.Client.Vitals, Log: h.Reporter.Log}
 }
 
 // Serving returns a serving.Guard for this host's member, based on the last observation.

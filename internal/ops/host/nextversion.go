@@ -9,7 +9,6 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
-	"github.com/sttts/elastic-etcd/internal/ops/patronicheck"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -65,7 +64,7 @@ func addReadiness(ctx context.Context, store etcdapi.Store, keys rollout.Keys, c
 
 // findPatroniObstacle returns a message if the cluster is used by a Patroni that would make the upgrade command refuse.
 // Otherwise it returns "".
-func (n *nextVersion) findPatroniObstacle(ctx context.Context, checker patronicheck.Checker, c joiner.Cluster) string {
+func (n *nextVersion) findPatroniObstacle(ctx context.Context, checker patroni.Checker, c joiner.Cluster) string {
 	if time.Since(n.patroniAt) < patroniSearchInterval {
 		return n.patroniObstacle
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
 	"github.com/sttts/elastic-etcd/internal/etcd/startcheck"
-	"github.com/sttts/elastic-etcd/internal/ops/clocks"
+	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -113,7 +113,7 @@ func (h *Host) probePeerPorts(ctx context.Context, o joiner.Observation) []joine
 	if !sameMembers || !anyAnswered || time.Since(last.at) > peerProbeInterval {
 		began := time.Now()
 		answers := h.Probes.Knock(ctx, h.Settings.Dialer.In(o.EtcdRelease), members)
-		h.peerProbe = peerProbe{began, members, clocks.MarkRejections(ctx, h.Settings.Certs, answers)}
+		h.peerProbe = peerProbe{began, members, secrets.MarkClockRejections(ctx, h.Settings.Certs, answers)}
 	}
 	return h.peerProbe.answers
 }

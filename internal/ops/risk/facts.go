@@ -14,7 +14,6 @@ import (
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/etcd/proxyenv"
 	"github.com/sttts/elastic-etcd/internal/ops/admin"
-	"github.com/sttts/elastic-etcd/internal/ops/health"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/snapshots"
@@ -115,7 +114,7 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	_, denied := joiner.ShutOut(p, o)
 	g := &gathering{facts: Facts{
 		Now: time.Now(), Status: s, NoMemberAnswers: s.Voters == 0 && o.Disk.MemberID != 0 && !denied, Failures: o.Failures, Disk: o.Disk,
-		ElectionTimeout: health.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group,
+		ElectionTimeout: host.ElectionTimeout(h.Settings.EtcdConf), Size: p.Size, Group: p.Group,
 		HasSecret: h.Settings.CAs != nil, DeclinesAuth: h.Settings.DeclinesAuth, Unit: t.Name,
 		Units: map[string]generator.State{}, Vitals: map[joiner.ID]etcdapi.Vitals{},
 		ClockAhead: map[joiner.ID]time.Duration{}, AnswerTime: map[joiner.ID]time.Duration{}, RoundTrip: map[joiner.ID]time.Duration{},

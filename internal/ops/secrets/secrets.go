@@ -1,5 +1,6 @@
 // Package secrets keeps a host in step with a rotation of the secret: it chooses the secret that signs the host's
-// certificates, records the secrets that the cluster has dropped, and signs keys in etcd with new ones.
+// certificates, records the secrets that the cluster has dropped, and signs keys in etcd with new ones. It also
+// compares the clocks of the members, because a wrong clock makes certificates invalid.
 package secrets
 
 import (

@@ -1,15 +1,12 @@
 package format
 
-import (
-	"regexp"
-	"strings"
-)
+import "strings"
 
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9._:@/,=+-]+$`)
+const plainInShell = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/,=+-"
 
 // ShellWord quotes a word for a POSIX shell, if it needs that.
 func ShellWord(word string) string {
-	if plainWord.MatchString(word) {
+	if word != "" && strings.Trim(word, plainInShell) == "" {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"

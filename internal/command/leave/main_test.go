@@ -1,4 +1,4 @@
-package patronicheck
+package leave
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package poweroff
+package leave
 
 import (
 	"context"
@@ -96,7 +96,7 @@ func TestPowerOffProbesNoRegistration(t *testing.T) {
 	if _, err := h.Observe(t.Context()); err != nil || len(probes.last.Registered) != 3 {
 		t.Fatalf("a host that stays up probes %q (%v)", probes.last.Registered, err)
 	}
-	if _, err := Leave(t.Context(), h); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
+	if _, err := removeOwnMember(t.Context(), h); err != nil || len(probes.last.Registered) > 0 || len(probes.last.Known) != 3 {
 		t.Errorf("a host that powers off probes %q and the members %v (%v)", probes.last.Registered, probes.last.Known, err)
 	}
 }

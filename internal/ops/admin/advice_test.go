@@ -1,4 +1,4 @@
-package authadvice
+package admin
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package poweroff
+package leave
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// MayHaveLastCopy reports whether the data could be lost with this host, after its attempt to leave.
-func MayHaveLastCopy(o joiner.Observation, hasLeft bool) bool {
+// mayHaveLastCopy reports whether the data could be lost with this host, after its attempt to leave.
+func mayHaveLastCopy(o joiner.Observation, hasLeft bool) bool {
 	d := o.Disk
 	switch {
 	case d.MemberID == 0:
@@ -36,8 +36,8 @@ func hasCorruptMember(c joiner.Cluster) bool {
 	return slices.Contains(joiner.Status{Cluster: c}.Alarms(), "CORRUPT")
 }
 
-// StopEtcd asks etcd to stop cleanly, and does not wait for it. Without systemd, unit is "".
-func StopEtcd(ctx context.Context, unit, dataDir string) error {
+// stopUnit asks etcd to stop cleanly, and does not wait for it. Without systemd, unit is "".
+func stopUnit(ctx context.Context, unit, dataDir string) error {
 	if unit != "" {
 		systemd, err := generator.Connect(ctx)
 		if err != nil {
@@ -62,12 +62,12 @@ const (
 	retryInterval  = 2 * time.Second
 )
 
-// CopyWhileWaiting calls save at intervals, because the cloud may cut the power long before a host has given up on
+// copyInBackground calls save at intervals, because the cloud may cut the power long before a host has given up on
 // leaving. It does so in the background, so that an upload never delays the removal that preserves the quorum.
 //
 // The function stop interrupts save, and waits for it. With finishFirst, a running call may finish unless an earlier one
 // has succeeded, because there may be no time to upload a large database from the start again.
-func CopyWhileWaiting(ctx context.Context, save func(context.Context) error, log *logrus.Logger) (stop func(finishFirst bool)) {
+func copyInBackground(ctx context.Context, save func(context.Context) error, log *logrus.Logger) (stop func(finishFirst bool)) {
 	ctx, interrupt := context.WithCancel(ctx)
 	waiting, endWait := context.WithCancel(ctx)
 	var succeeded atomic.Bool

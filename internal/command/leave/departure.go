@@ -1,5 +1,4 @@
-// Package poweroff removes the member of a host that is powering off, and decides when its data has to be copied.
-package poweroff
+package leave
 
 import (
 	"context"
@@ -13,9 +12,9 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Leave removes this host's member from the cluster if possible, and records the departure next to the data.
+// removeOwnMember removes this host's member from the cluster if possible, and records the departure next to the data.
 // Afterwards, h.Last is the last observation that this host made as a member.
-func Leave(ctx context.Context, h *host.Host) (joiner.Plan, error) {
+func removeOwnMember(ctx context.Context, h *host.Host) (joiner.Plan, error) {
 	h.Settings.Policy.Standby = false // --standby would wait without a time limit
 	h.Settings.Policy.PowersOff = true
 	d := &departingHost{World: h, dataDir: h.Settings.Policy.DataDir, log: h.Reporter.Log}

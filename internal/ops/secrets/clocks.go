@@ -1,6 +1,4 @@
-// Package clocks compares this host's clock with those of the other members, because a wrong clock makes
-// certificates invalid.
-package clocks
+package secrets
 
 import (
 	"context"
@@ -61,8 +59,8 @@ func judgeClock(behind []time.Duration) Clock {
 	return Clock{}
 }
 
-// Compare compares the clock of the host at ownPeerURLs with those of the other members.
-func Compare(ctx context.Context, cas secret.CAs, ownPeerURLs []string, members []joiner.Member) Clock {
+// CompareClocks compares the clock of the host at ownPeerURLs with those of the other members.
+func CompareClocks(ctx context.Context, cas secret.CAs, ownPeerURLs []string, members []joiner.Member) Clock {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	var behind []time.Duration
@@ -111,10 +109,10 @@ func timeAt(ctx context.Context, cas secret.CAs, peerURL string) (time.Time, err
 	return http.ParseTime(response.Header.Get("Date"))
 }
 
-// MarkRejections marks each rejection of this host's certificate that happened because the certificate is not
+// MarkClockRejections marks each rejection of this host's certificate that happened because the certificate is not
 // valid at the time on the rejecting member's clock. The TLS alert is not enough to find these: it may be lost, and an
 // etcd built with Go before 1.21 does not name the cause.
-func MarkRejections(ctx context.Context, certs *membercerts.Host, answers []joiner.PeerAnswer) []joiner.PeerAnswer {
+func MarkClockRejections(ctx context.Context, certs *membercerts.Host, answers []joiner.PeerAnswer) []joiner.PeerAnswer {
 	for i, a := range answers {
 		if !a.Rejects || certs == nil || a.Certificate != certs.Dir.Path(membercerts.MemberFile) {
 			continue

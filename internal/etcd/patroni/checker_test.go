@@ -1,4 +1,4 @@
-package patronicheck_test
+package patroni_test
 
 import (
 	"strings"

@@ -1,5 +1,4 @@
-// Package authadvice tells the operator what a restore or a recovery does to auth and to the users.
-package authadvice
+package admin
 
 import (
 	"fmt"
@@ -25,8 +24,8 @@ type Advice struct {
 	etcdctl      etcdctl.Access
 }
 
-// New returns the Advice for the cluster of a host.
-func New(h *host.Host, source string, authOn bool) Advice {
+// NewAdvice returns the Advice for the cluster of a host.
+func NewAdvice(h *host.Host, source string, authOn bool) Advice {
 	s := h.Settings
 	return Advice{source, s.CAs != nil, s.DeclinesAuth, EtcdctlAccess(s, s.Policy.ClientURLHere(h.Last), authOn)}
 }

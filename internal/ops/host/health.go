@@ -1,5 +1,4 @@
-// Package health takes the health samples of this host's member, from which doctor reconstructs incidents.
-package health
+package host
 
 import (
 	"context"
@@ -23,8 +22,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// History is the health history of this host's member.
-type History struct {
+// HealthHistory is the health history of this host's member.
+type HealthHistory struct {
 	Settings *settings.Settings
 	LogFile  string // see FindLogFile
 	Store    func(cluster joiner.ID) etcdapi.Store
@@ -34,7 +33,7 @@ type History struct {
 
 // RecordSample takes a health sample of this host's member, and adds it to the history that doctor reads. A failure is
 // only a warning, because no other work depends on the history.
-func (h History) RecordSample(ctx context.Context, o joiner.Observation) {
+func (h HealthHistory) RecordSample(ctx context.Context, o joiner.Observation) {
 	if h.dir() == "" {
 		return
 	}
@@ -48,7 +47,7 @@ func (h History) RecordSample(ctx context.Context, o joiner.Observation) {
 }
 
 // Annotate annotates the history, so that doctor knows that the coming restart or leader change is planned.
-func (h History) Annotate(o joiner.Observation, action incident.Cause) {
+func (h HealthHistory) Annotate(o joiner.Observation, action incident.Cause) {
 	if h.dir() == "" {
 		return
 	}
@@ -59,15 +58,15 @@ func (h History) Annotate(o joiner.Observation, action incident.Cause) {
 
 // Read returns the history that is stored on this host and in the cluster. It changes nothing, and may run
 // concurrently with other reads.
-func (h History) Read(ctx context.Context, o joiner.Observation) healthlog.History {
+func (h HealthHistory) Read(ctx context.Context, o joiner.Observation) healthlog.History {
 	return h.dir().Read(ctx, h.sampleSource(o))
 }
 
-func (h History) dir() healthlog.Dir {
+func (h HealthHistory) dir() healthlog.Dir {
 	return healthlog.Dir(statedir.SamplesDir(h.Settings.HistoryDir))
 }
 
-func (h History) sampleSource(o joiner.Observation) healthlog.Source {
+func (h HealthHistory) sampleSource(o joiner.Observation) healthlog.Source {
 	src := healthlog.Source{Disk: o.Disk, Policy: h.Settings.Policy, Timeout: ElectionTimeout(h.Settings.EtcdConf), LogFile: h.LogFile, Vitals: h.Vitals}
 	s, _ := joiner.StatusOf(src.Policy, o)
 	if s.Data == joiner.OwnForeign {

@@ -1,5 +1,4 @@
-// Package patronicheck refuses, or warns of, changes to etcd that would harm a Patroni cluster.
-package patronicheck
+package patroni
 
 import (
 	"context"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -17,7 +15,7 @@ import (
 
 // Checker finds out what a restart of members, or enabling auth, would do to Patroni clusters.
 type Checker struct {
-	API    patroni.Store
+	API    Store
 	Root   string // the directory that contains /etc, or "" for /
 	Policy joiner.Policy
 	Log    *logrus.Logger
@@ -29,7 +27,7 @@ type Checker struct {
 
 // CheckAll finds the Patroni clusters that a restart of all members would harm. The parameter goal is the target
 // minor version of an upgrade, or zero. CheckAll assumes that the other hosts will start the same etcd as this one.
-func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Version) (patroni.Verdict, error) {
+func (pc Checker) CheckAll(ctx context.Context, c joiner.Cluster, goal joiner.Version) (Verdict, error) {
 	return pc.judge(ctx, c.ID, pc.changeOf(c.Members, c, goal))
 }
 
@@ -44,7 +42,7 @@ func (pc Checker) GuardRestart(ctx context.Context, goal joiner.Version, ignore 
 	isHealthy := s.Takes(s.Own()) && len(s.Alarms()) == 0
 	switch refusal := v.Refusal(v.NeedPause()); {
 	case err != nil: // for example, the user is not allowed to read keys
-		warnings = []string{fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, patroni.Old)}
+		warnings = []string{fmt.Sprintf("%v. If %s uses this etcd, pause it while members restart", err, Old)}
 	case refusal != "" && isHealthy && !ignore:
 		return nil, exit.Refused(errors.New(refusal))
 	default:
@@ -69,9 +67,9 @@ func (pc Checker) RestartWarnings(ctx context.Context) []string {
 // GuardAuth refuses to enable auth if a Patroni cluster could lose its primary as a result. Otherwise it
 // returns the steps that the operator must take after auth is enabled.
 func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards []string, err error) {
-	v, err := pc.judge(ctx, c.ID, patroni.Change{EnablesAuth: true, Running: patroni.Releases(c.Members)})
+	v, err := pc.judge(ctx, c.ID, Change{EnablesAuth: true, Running: Releases(c.Members)})
 	if err != nil {
-		return nil, exit.NotNow(fmt.Errorf("%w; what to do: run this command again, or with %s", err, patroni.Override))
+		return nil, exit.NotNow(fmt.Errorf("%w; what to do: run this command again, or with %s", err, Override))
 	}
 	if refusal := v.Refusal(v.NeedPause()); refusal != "" {
 		return nil, exit.Refused(errors.New(refusal))
@@ -82,35 +80,35 @@ func (pc Checker) GuardAuth(ctx context.Context, c joiner.Cluster) (afterwards [
 // judgeOwnRestart assesses how a restart of this host's member affects Patroni. Without a quorum it finds nothing
 // wrong, because the restart reports that problem itself. It retries a failed read, because other hosts may be
 // restarting their members.
-func (pc Checker) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s joiner.Status, v patroni.Verdict, err error) {
+func (pc Checker) judgeOwnRestart(ctx context.Context, goal joiner.Version) (s joiner.Status, v Verdict, err error) {
 	for attempt := 1; ; attempt++ {
 		o, observeErr := pc.Observe(ctx)
 		if s, _ = joiner.StatusOf(pc.Policy, o); observeErr != nil || !s.Quorum {
-			return s, patroni.Verdict{}, nil
+			return s, Verdict{}, nil
 		}
 		v, err = pc.judge(ctx, s.Cluster.ID, pc.changeOf([]joiner.Member{s.Own()}, s.Cluster, goal))
-		if err == nil || attempt == patroni.Attempts {
+		if err == nil || attempt == Attempts {
 			return s, v, err
 		}
 		sleep.For(ctx, time.Second)
 	}
 }
 
-func (pc Checker) changeOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) patroni.Change {
-	ch := patroni.Change{Running: patroni.Releases(c.Members), Replaced: patroni.Releases(members), Next: pc.NextEtcd()}
+func (pc Checker) changeOf(members []joiner.Member, c joiner.Cluster, goal joiner.Version) Change {
+	ch := Change{Running: Releases(c.Members), Replaced: Releases(members), Next: pc.NextEtcd()}
 	if goal.Known() {
-		ch.Next = patroni.Latest(goal)
+		ch.Next = Latest(goal)
 	}
 	return ch
 }
 
-func (pc Checker) judge(ctx context.Context, etcd joiner.ID, ch patroni.Change) (patroni.Verdict, error) {
-	v, partial, err := patroni.Check(ctx, pc.API, etcd, pc.Root, ch)
+func (pc Checker) judge(ctx context.Context, etcd joiner.ID, ch Change) (Verdict, error) {
+	v, partial, err := Check(ctx, pc.API, etcd, pc.Root, ch)
 	if err != nil {
-		return patroni.Verdict{}, fmt.Errorf("look for Patroni: %w", err)
+		return Verdict{}, fmt.Errorf("look for Patroni: %w", err)
 	}
 	if partial {
-		pc.WarnOnce("the cluster has too many keys and leases to find every Patroni: if you have " + patroni.Old + ", pause it while members restart")
+		pc.WarnOnce("the cluster has too many keys and leases to find every Patroni: if you have " + Old + ", pause it while members restart")
 	}
 	return v, nil
 }

@@ -1,4 +1,4 @@
-package clocks
+package secrets
 
 import (
 	"crypto/tls"
@@ -64,7 +64,7 @@ func TestMarkClockRejections(t *testing.T) {
 		member.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, Time: now, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: secret.CAs{ours}.Pool()}
 		member.StartTLS()
 		rejected := joiner.PeerAnswer{URL: member.URL, Rejects: true, Certificate: own.Dir.Path(membercerts.MemberFile)}
-		if got := MarkRejections(t.Context(), own, []joiner.PeerAnswer{rejected})[0]; got.Dated != c.dated {
+		if got := MarkClockRejections(t.Context(), own, []joiner.PeerAnswer{rejected})[0]; got.Dated != c.dated {
 			t.Errorf("a member with the secret %s and a clock shifted by %s: %+v", c.ca.ID, c.shift, got)
 		}
 		member.Close()

@@ -1,4 +1,4 @@
-package poweroff
+package leave
 
 import (
 	"context"
@@ -30,7 +30,7 @@ func TestMayHaveLastCopy(t *testing.T) {
 		"left at an earlier power-off": {disk: joiner.Disk{MemberID: 1, Departure: &joiner.Departure{}}},
 		"restored, and never started":  {disk: joiner.Disk{MemberID: 1, NeverStarted: true}},
 	} {
-		if got := MayHaveLastCopy(joiner.Observation{Disk: c.disk, Clusters: c.clusters}, c.left); got != c.want {
+		if got := mayHaveLastCopy(joiner.Observation{Disk: c.disk, Clusters: c.clusters}, c.left); got != c.want {
 			t.Errorf("%s: got %t", name, got)
 		}
 	}
@@ -49,7 +49,7 @@ func TestCopyWhileWaiting(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			begun, finished := 0, 0
-			stop := CopyWhileWaiting(t.Context(), func(ctx context.Context) error {
+			stop := copyInBackground(t.Context(), func(ctx context.Context) error {
 				begun++
 				sleep.For(ctx, 5*time.Second)
 				if ctx.Err() == nil {

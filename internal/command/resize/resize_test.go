@@ -1,12 +1,10 @@
-package clustersize
+package resize
 
 import (
-	"maps"
 	"testing"
 
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
-	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/testenv/hosttest"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -34,23 +32,11 @@ func TestResize(t *testing.T) {
 		store := &hosttest.Store{}
 		_ = store.Put(t.Context(), etcdapi.Key{Name: joiner.SizeKey, Value: rollout.SignSize(keys, cluster.ID, 3)})
 		_ = store.Put(t.Context(), c.current)
-		err := Resize(t.Context(), store, keys, cluster, c.size, c.dryRun)
+		err := Run(t.Context(), store, keys, cluster, c.size, c.dryRun)
 		key, _ := store.Get(t.Context(), joiner.SizeKey)
 		size := rollout.VerifySize(keys, cluster.ID, key.Value).Size
 		if exists := key.Revision != 0; size != c.want || exists != (c.want != 0) || int(exit.Code(err)) != c.code {
 			t.Errorf("%s: the size is %d (%q), want %d: %v", name, size, key.Value, c.want, err)
 		}
-	}
-}
-
-func TestFileSizesAreReadOnlyAfterAResize(t *testing.T) {
-	w := hosttest.New(t, 3)
-	_ = w.Keys.Put(t.Context(), etcdapi.Key{Name: hostinfo.Key(2), Value: hostinfo.Info{Size: 3}.Value()})
-	if sizes := FileSizes(t.Context(), &w.Keys, w.Cluster); sizes != nil {
-		t.Errorf("without a resize: %v", sizes)
-	}
-	w.Cluster.Size = 5
-	if sizes := FileSizes(t.Context(), &w.Keys, w.Cluster); !maps.Equal(sizes, map[joiner.ID]int{2: 3}) {
-		t.Errorf("after a resize: %v", sizes)
 	}
 }

@@ -1,4 +1,4 @@
-package health
+package host
 
 import (
 	"testing"
@@ -41,7 +41,7 @@ func TestSamplesAreSharedOnlyWithTheOwnCluster(t *testing.T) {
 		"data of another cluster": {8, "v3", false},
 	} {
 		shares := false
-		h := History{
+		h := HealthHistory{
 			Settings: &settings.Settings{Policy: joiner.Policy{PeerURLs: members[0].PeerURLs}},
 			Store:    func(joiner.ID) etcdapi.Store { shares = true; return nil },
 		}

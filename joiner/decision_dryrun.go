@@ -1,0 +1,90 @@
+package joiner
+
+import (
+	"slices"
+)
+
+// Foresee is a dry run on a single observation. It predicts the steps of Run, assuming that every step succeeds and
+// that no other host changes anything. The last plan is a wait, a refusal, or the etcd configuration.
+func Foresee(p Policy, o Observation) []Plan { return RulesJoin.predict(p, o) }
+
+func (r Rules) predict(p Policy, o Observation) []Plan {
+	p = r.settle(p, o)
+	var plans []Plan
+	for len(plans) < maxSteps {
+		plan := r.Decide(p, o)
+		plans = append(plans, plan)
+		if !plan.Step.Changes() {
+			break
+		}
+		o = o.predictAfter(p, plan)
+	}
+	return plans
+}
+
+func (o Observation) predictAfter(p Policy, plan Plan) Observation {
+	switch plan.Step {
+	case StepRecord:
+		id, _ := ParseID(plan.Entry.Key)
+		if o.Disk.Unused {
+			o.Disk = Disk{State: DiskFresh}
+		}
+		o.Disk.Record = &Record{Token: o.Discovery.Token, MemberID: id}
+	case StepRegister:
+		o.Discovery.Entries = append(slices.Clone(o.Discovery.Entries), *plan.Entry)
+	case StepArchive:
+		before := o.Disk
+		o.Disk = Disk{State: DiskFresh}
+		if plan.RecordRun {
+			o.Disk = before.archivedAs(o.Discovery.Token)
+		}
+	case StepRecover:
+		o.Disk = o.Disk.afterRecovery()
+	case StepSnapshot:
+		o.Saved = true
+	default:
+		o.Added = o.Added || plan.Step == StepAdd
+		o.Clusters = slices.Clone(o.Clusters)
+		for i, c := range o.Clusters {
+			if c.ID == plan.Cluster {
+				o.Clusters[i] = c.predictAfter(p, plan)
+			}
+		}
+	}
+	return o
+}
+
+func (c Cluster) predictAfter(p Policy, plan Plan) Cluster {
+	c.Members = slices.Clone(c.Members)
+	switch plan.Step {
+	case StepClaim:
+		claimed := *plan.Intent
+		claimed.Left, claimed.Lease = Duration(IntentTime), max(claimed.Lease, 1)
+		c.Intent = &claimed
+		if claimed.Of != nil {
+			c.PendingJoin = &claimed
+		}
+		if claimed.Purpose == ToStop {
+			c.Hold = &claimed
+		}
+	case StepRelease:
+		if plan.Intent.Record {
+			c.Hold = nil
+		} else {
+			c.Intent = nil
+		}
+	case StepMoveLeader:
+		c.Leader = plan.Member.ID
+	case StepForget:
+		c.PendingJoin = nil
+	case StepPromote:
+		return c.afterPromotion(*plan.Member)
+	case StepRemove:
+		c.Members = slices.DeleteFunc(c.Members, func(m Member) bool { return m.ID == plan.Member.ID })
+	case StepAdd:
+		c.Members = append(c.Members, Member{PeerURLs: p.PeerURLs, Learner: plan.Learner})
+	case StepUpdate:
+		return c.withMember(plan.Member.ID, func(m *Member) { m.PeerURLs = p.PeerURLs })
+	}
+	return c
+}
