@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // Cmdline holds the options on the kernel command line. elastic_etcd=no (or 0, off,
@@ -32,7 +32,7 @@ func ReadCmdline(root string) (Cmdline, error) {
 	return ParseCmdline(string(text))
 }
 
-var flagName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+var flagName = lazyregexp.New(`^[a-z][a-z0-9-]*$`)
 
 // ParseCmdline parses the contents of /proc/cmdline. It skips malformed options, and returns an error for
 // the first of them.
@@ -48,7 +48,7 @@ func ParseCmdline(text string) (Cmdline, error) {
 		case name == "elastic_etcd":
 			c.Off = isOff(value)
 		case !isFlag:
-		case !flagName.MatchString(flag) || value == "":
+		case !flagName().MatchString(flag) || value == "":
 			bad = cmp.Or(bad, fmt.Errorf("kernel command line: %q is not elastic_etcd.FLAG=VALUE", redactForLog(word)))
 		case flag == "unit":
 			c.Unit = value
@@ -69,12 +69,12 @@ func isOff(value string) bool {
 
 // secretPattern matches a word that suggests a secret, and the rest of the option after it. "user" is included
 // because the value of --user may contain a password.
-var secretPattern = regexp.MustCompile(`(?i)(password|user|secret).*`)
+var secretPattern = lazyregexp.New(`(?i)(password|user|secret).*`)
 
 // redactForLog truncates an option for the log, and removes anything that may be a secret.
 func redactForLog(s string) string {
 	const most = 80
-	s = secretPattern.ReplaceAllString(s, "$1...")
+	s = secretPattern().ReplaceAllString(s, "$1...")
 	if len(s) > most {
 		return s[:most] + "..."
 	}

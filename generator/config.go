@@ -10,12 +10,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
 	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // configDirs hold the configuration, in ascending priority.
@@ -150,7 +150,7 @@ func exists(path string) (bool, error) {
 
 // assignmentStart matches the start of an assignment that systemd, a shell and this parser all interpret
 // in the same way.
-var assignmentStart = regexp.MustCompile(`^(ELASTIC_ETCD_[A-Z0-9_]+|ETCD_[A-Z0-9_]+)=`)
+var assignmentStart = lazyregexp.New(`^(ELASTIC_ETCD_[A-Z0-9_]+|ETCD_[A-Z0-9_]+)=`)
 
 // maxLine is the maximum length of a configuration line, in bytes.
 const maxLine = 64 << 10
@@ -283,7 +283,7 @@ func checkLine(line string, found []variable) error {
 	line = strings.TrimLeft(line, " \t")
 	blankOrComment := line == "" || line[0] == '#' || line[0] == ';'
 	name, _, _ := strings.Cut(line, "=")
-	switch isAssignment := assignmentStart.MatchString(line) || environ.IsConnectionSetting(name); {
+	switch isAssignment := assignmentStart().MatchString(line) || environ.IsConnectionSetting(name); {
 	case len(found) == 0 && blankOrComment:
 		return nil
 	case environ.IsBucketKey(name):

@@ -6,11 +6,11 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/joiner"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
@@ -223,7 +223,7 @@ func (u Unit) CheckContainer(c joiner.EtcdConfig) error {
 		env[name] = "${" + name + "}" // -e ETCD_NAME=${ETCD_NAME} uses the value from the drop-in
 	}
 	engine, options := u.container(env)
-	if engine == "" || allVariablesOption.MatchString(options) {
+	if engine == "" || allVariablesOption().MatchString(options) {
 		return nil
 	}
 	var missing []string
@@ -273,15 +273,15 @@ func (u Unit) container(env map[string]string) (engine, options string) {
 
 var (
 	// allVariablesOption matches options that may pass on all variables.
-	allVariablesOption = regexp.MustCompile(` --env-(host|file)\b`)
+	allVariablesOption = lazyregexp.New(` --env-(host|file)\b`)
 	// oneVariableOption matches the option for one variable.
-	oneVariableOption = regexp.MustCompile(` (?:--env[= ]|-e[= ]?)(\S+)`)
+	oneVariableOption = lazyregexp.New(` (?:--env[= ]|-e[= ]?)(\S+)`)
 )
 
 // passesVariable reports whether the options pass a variable of the drop-in to the container, or set it to
 // the correct value.
 func passesVariable(engine, options, name, right string) bool {
-	return slices.ContainsFunc(oneVariableOption.FindAllStringSubmatch(options, -1), func(found []string) bool {
+	return slices.ContainsFunc(oneVariableOption().FindAllStringSubmatch(options, -1), func(found []string) bool {
 		given, value, assigned := strings.Cut(strings.Trim(found[1], `"'`), "=")
 		prefix, all := strings.CutSuffix(given, "*")
 		switch {

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // DropInName is the name of the drop-in with etcd's settings. It sorts after the drop-ins of distributions
@@ -20,14 +20,14 @@ const RuntimeDir = "/run/systemd/system"
 
 // unitName matches the names that systemd allows for services, including instances of a
 // template (systemd.unit(5)).
-var unitName = regexp.MustCompile(`^[A-Za-z0-9:_.\\@-]+\.service$`)
+var unitName = lazyregexp.New(`^[A-Za-z0-9:_.\\@-]+\.service$`)
 
 // CheckUnit returns an error if a name is not that of a service that can be started.
 func CheckUnit(unit string) error {
 	if strings.HasSuffix(unit, "@.service") {
 		return fmt.Errorf("unit %q is a template: name an instance such as %s", unit, strings.Replace(unit, "@.", "@1.", 1))
 	}
-	if !unitName.MatchString(unit) || len(unit) > 255 || strings.HasPrefix(unit, ".") {
+	if !unitName().MatchString(unit) || len(unit) > 255 || strings.HasPrefix(unit, ".") {
 		return fmt.Errorf("unit %q is not the name of a service such as etcd.service", unit)
 	}
 	return nil

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/unitfile"
 )
 
@@ -76,7 +76,7 @@ func (u Unit) words(env map[string]string) []string {
 			words = append(words, Split(value(name))...)
 			continue
 		}
-		words = append(words, expansionPattern.ReplaceAllStringFunc(word, func(found string) string {
+		words = append(words, expansionPattern().ReplaceAllStringFunc(word, func(found string) string {
 			if found == "$$" {
 				return "$"
 			}
@@ -87,7 +87,7 @@ func (u Unit) words(env map[string]string) []string {
 }
 
 // expansionPattern matches what systemd replaces inside a word.
-var expansionPattern = regexp.MustCompile(`\$\$|\$\{\w+\}`)
+var expansionPattern = lazyregexp.New(`\$\$|\$\{\w+\}`)
 
 // Split splits the value of a variable into words. Quotes protect white space, and a backslash protects
 // the next character.
@@ -121,13 +121,13 @@ func Split(text string) []string {
 }
 
 // imageOfEtcd matches the name of an image, but not a volume such as data:/var/lib/etcd.
-var imageOfEtcd = regexp.MustCompile(`^(\w+://)?[^-/:=][^/:=]*(:\d+)?(/[^/:=]+)*/etcd([:@][^/]*)?$`)
+var imageOfEtcd = lazyregexp.New(`^(\w+://)?[^-/:=][^/:=]*(:\d+)?(/[^/:=]+)*/etcd([:@][^/]*)?$`)
 
 // skipContainerOptions skips the arguments of podman, docker and similar programs that precede the etcd
 // image, because these programs have flags with the same names as etcd's, such as --name.
 func skipContainerOptions(words []string) []string {
 	for i, word := range words {
-		if i > 0 && imageOfEtcd.MatchString(word) {
+		if i > 0 && imageOfEtcd().MatchString(word) {
 			return words[i:]
 		}
 	}

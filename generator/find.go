@@ -4,11 +4,11 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // unitDirs are the directories with units, in descending priority (systemd.unit(5)),
@@ -73,14 +73,14 @@ func (h Host) findUnitFile(unit string, generated []string) (file string, err er
 }
 
 // startTimeout matches a line that sets the start timeout of a unit, or of all units.
-var startTimeout = regexp.MustCompile(`(?m)^\s*(Default)?Timeout(Start)?Sec\s*=`)
+var startTimeout = lazyregexp.New(`(?m)^\s*(Default)?Timeout(Start)?Sec\s*=`)
 
 // hasStartTimeout reports whether a start timeout is set in the unit file, in one of its drop-ins, or in
 // the administrator's system.conf.
 func (h Host) hasStartTimeout(unit, file string) bool {
 	const manager = "/etc/systemd/system.conf"
 	ofManager := readTexts(filepath.Join(h.Root, manager), filepath.Join(h.Root, manager+".d"))
-	return slices.ContainsFunc(append(h.unitTexts(unit, file), ofManager...), startTimeout.Match)
+	return slices.ContainsFunc(append(h.unitTexts(unit, file), ofManager...), startTimeout().Match)
 }
 
 // unitTexts returns the content of a unit's file and of its drop-ins, in the order in which systemd reads them.
@@ -151,7 +151,7 @@ func (h Host) etcdUnits() []string {
 		paths, _ := filepath.Glob(filepath.Join(h.Root, dir, "*.service"))
 		for _, path := range paths {
 			name := filepath.Base(path)
-			isNewUnit := !seen[name] && unitName.MatchString(name)
+			isNewUnit := !seen[name] && unitName().MatchString(name)
 			if isNewUnit && isEtcdUnit(name, path) {
 				found = append(found, name)
 			}
@@ -191,7 +191,7 @@ func runsEtcd(command string) bool {
 	command = strings.TrimLeft(command, "@-:+!|")
 	for _, part := range strings.FieldsFunc(command, func(r rune) bool { return strings.ContainsRune(`"';&|`, r) }) {
 		words := slices.DeleteFunc(strings.Fields(part), func(w string) bool {
-			return w == "exec" || filepath.Base(w) == "env" || assignment.MatchString(w)
+			return w == "exec" || filepath.Base(w) == "env" || assignment().MatchString(w)
 		})
 		if len(words) == 0 {
 			continue

@@ -39,7 +39,7 @@ func FuzzCmdline(f *testing.F) {
 		var words []string
 		for _, flag := range c.Flags {
 			name, value, found := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-			if !found || !flagName.MatchString(name) || value == "" || len(strings.Fields(flag)) != 1 || !strings.Contains(text, value) {
+			if !found || !flagName().MatchString(name) || value == "" || len(strings.Fields(flag)) != 1 || !strings.Contains(text, value) {
 				t.Errorf("%q has the flag %q", text, flag)
 			}
 			words = append(words, "elastic_etcd."+name+"="+value)

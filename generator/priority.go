@@ -1,11 +1,12 @@
 package generator
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // priorityName is the name of the drop-in that --priority=yes adds.
@@ -19,9 +20,9 @@ type permissions struct{ maySetNice, maySetIOPriority bool }
 
 // These patterns match the lines with which a unit sets its own priority for a resource.
 var (
-	ownCPUPriority    = regexp.MustCompile(`(?m)^\s*(Nice|CPUWeight|CPUShares|CPUSchedulingPolicy)\s*=`)
-	ownIOPriority     = regexp.MustCompile(`(?m)^\s*(IOSchedulingClass|IOSchedulingPriority|IOWeight|BlockIOWeight)\s*=`)
-	ownMemoryPriority = regexp.MustCompile(`(?m)^\s*OOMScoreAdjust\s*=`)
+	ownCPUPriority    = lazyregexp.New(`(?m)^\s*(Nice|CPUWeight|CPUShares|CPUSchedulingPolicy)\s*=`)
+	ownIOPriority     = lazyregexp.New(`(?m)^\s*(IOSchedulingClass|IOSchedulingPriority|IOWeight|BlockIOWeight)\s*=`)
+	ownMemoryPriority = lazyregexp.New(`(?m)^\s*OOMScoreAdjust\s*=`)
 )
 
 // priorities returns the settings that give etcd priority over other processes. The parameter texts holds the contents
@@ -36,20 +37,20 @@ var (
 // class is not used because a defragmentation could then starve a database on the same disk.
 func priorities(may permissions, texts [][]byte) (options []*unit.UnitOption) {
 	add := func(name, value string) { options = append(options, unit.NewUnitOption("Service", name, value)) }
-	if !slices.ContainsFunc(texts, ownCPUPriority.Match) {
+	if !slices.ContainsFunc(texts, ownCPUPriority().Match) {
 		add("CPUWeight", "1000")
 		if may.maySetNice {
 			add("Nice", strconv.Itoa(etcdNice))
 		}
 	}
-	if !slices.ContainsFunc(texts, ownIOPriority.Match) {
+	if !slices.ContainsFunc(texts, ownIOPriority().Match) {
 		add("IOWeight", "1000")
 		if may.maySetIOPriority {
 			add("IOSchedulingClass", "best-effort")
 			add("IOSchedulingPriority", "0")
 		}
 	}
-	if !slices.ContainsFunc(texts, ownMemoryPriority.Match) {
+	if !slices.ContainsFunc(texts, ownMemoryPriority().Match) {
 		add("OOMScoreAdjust", "-900") // with -1000, the kernel would kill everything else before a leaking etcd
 	}
 	return options

@@ -2,9 +2,10 @@ package generator
 
 import (
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // Process is what systemd would start for a unit.
@@ -64,11 +65,11 @@ func (u Unit) wrappedCommand() []string {
 }
 
 // assignment matches a word of the form NAME=value. Commands are split at white space, so the value cannot contain any.
-var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=([^()"']*|\$\([^()"']*\))$`)
+var assignment = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]*=([^()"']*|\$\([^()"']*\))$`)
 
 func firstEtcd(words []string) (etcd string, found bool) {
 	for _, word := range words {
-		if word == "exec" || assignment.MatchString(word) {
+		if word == "exec" || assignment().MatchString(word) {
 			continue
 		}
 		return word, slices.Contains([]string{"etcd", "etcd2"}, filepath.Base(word))

@@ -11,6 +11,8 @@ import (
 	"unicode"
 
 	"github.com/coreos/go-systemd/v22/unit"
+
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // WiringName is the drop-in that makes a unit call elastic-etcd. It sorts before the
@@ -201,8 +203,8 @@ func printable(s string) string {
 
 // These patterns capture the value of a setting. systemd ignores a value of Restart= that it does not know.
 var (
-	restartValue      = regexp.MustCompile(`(?m)^\s*Restart\s*=[ \t]*(no|always|on-(?:success|failure|abnormal|watchdog|abort))\s*$`)
-	startTimeoutValue = regexp.MustCompile(`(?m)^\s*Timeout(?:Start)?Sec\s*=[ \t]*([\w. ]*\w)\s*$`)
+	restartValue      = lazyregexp.New(`(?m)^\s*Restart\s*=[ \t]*(no|always|on-(?:success|failure|abnormal|watchdog|abort))\s*$`)
+	startTimeoutValue = lazyregexp.New(`(?m)^\s*Timeout(?:Start)?Sec\s*=[ \t]*([\w. ]*\w)\s*$`)
 )
 
 // lastValue returns the value that a setting has after systemd has read these texts, or "" if they do not set it.
@@ -217,7 +219,7 @@ func lastValue(setting *regexp.Regexp, texts [][]byte) (value string) {
 
 // restartsAfterCleanExit reports whether a unit with these files is restarted after exit status 0 or SIGTERM.
 func restartsAfterCleanExit(texts [][]byte) bool {
-	return slices.Contains([]string{"always", "on-success"}, lastValue(restartValue, texts))
+	return slices.Contains([]string{"always", "on-success"}, lastValue(restartValue(), texts))
 }
 
 // OwnSettingsName is the drop-in that Unit.OwnSettings returns. It sorts right after WiringName, so that the
@@ -240,11 +242,11 @@ func (u Unit) OwnSettings() ([]byte, error) {
 	own := readFiles(append([]string{u.File}, u.DropIns[:i]...))
 	wiring := readFiles(u.DropIns[i : i+1])
 	var options []*unit.UnitOption
-	if restartsAfterCleanExit(own) && lastValue(restartValue, wiring) == "on-failure" {
+	if restartsAfterCleanExit(own) && lastValue(restartValue(), wiring) == "on-failure" {
 		options = append(options, unit.NewUnitOption("Service", "Restart", "always"))
 	}
-	timeout := lastValue(startTimeoutValue, own)
-	if timeout != "" && lastValue(startTimeoutValue, wiring) == patientTimeout {
+	timeout := lastValue(startTimeoutValue(), own)
+	if timeout != "" && lastValue(startTimeoutValue(), wiring) == patientTimeout {
 		options = append(options, unit.NewUnitOption("Service", "TimeoutStartSec", timeout))
 	}
 	if len(options) == 0 {

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,14 +53,18 @@ func ShownToken(token string) string {
 	if word == "/" {
 		return ShownURL(token) // the URL has no token
 	}
-	if u.Scheme == "s3" && bucketTokenName.MatchString(word) { // without its prefix, the URL would look mistyped
+	if u.Scheme == "s3" && isBucketTokenName(word) { // without its prefix, the URL would look mistyped
 		return "s3://" + path.Join(u.Host, path.Dir(path.Clean(u.EscapedPath())), tokenPrefix(word))
 	}
 	return u.Scheme + "://" + u.Host + "/" + tokenPrefix(word)
 }
 
-// bucketTokenName matches the only secret part of the URL of a token in a bucket.
-var bucketTokenName = regexp.MustCompile(`^\d+-[0-9a-f]{32}$`)
+// isBucketTokenName reports whether a word is the only secret part of the URL of a token in a bucket.
+func isBucketTokenName(word string) bool {
+	size, random, _ := strings.Cut(word, "-")
+	hasSize := size != "" && strings.Trim(size, "0123456789") == ""
+	return hasSize && len(random) == 32 && strings.Trim(random, "0123456789abcdef") == ""
+}
 
 // tokenPrefix returns the first eight characters of a word, but at most half of it. It
 // keeps trailing white space, so that a typing mistake stays visible.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -58,11 +59,11 @@ func ListOf(c joiner.Cluster, tls bool) (List, error) {
 }
 
 // plainURL matches a URL without any character that is special in a shell assignment, in a systemd unit or in a list.
-var plainURL = regexp.MustCompile(`^https?://([A-Za-z0-9_][A-Za-z0-9_.-]{0,253}|\[[0-9A-Fa-f:.]{2,45}\]):[0-9]{1,5}$`)
+var plainURL = lazyregexp.New(`^https?://([A-Za-z0-9_][A-Za-z0-9_.-]{0,253}|\[[0-9A-Fa-f:.]{2,45}\]):[0-9]{1,5}$`)
 
 // whyUnusable returns the reason why applications cannot use a client URL of a member, or "" if they can.
 func whyUnusable(url string, m joiner.Member) string {
-	if !plainURL.MatchString(url) {
+	if !plainURL().MatchString(url) {
 		return "is not http://HOST:PORT or https://HOST:PORT"
 	}
 	if isOnEveryHost(url) && !slices.ContainsFunc(m.PeerURLs, isOnEveryHost) {

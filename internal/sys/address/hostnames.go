@@ -2,21 +2,21 @@ package address
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/internal/util/sysroot"
 )
 
-var dnsLabel = regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$`)
+var dnsLabel = lazyregexp.New(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?$`)
 
 // IsDNSName reports whether a name is valid in a certificate. Its last label must not be a number, so that a mistyped
 // address is not accepted as a name.
 func IsDNSName(name string) bool {
 	labels := strings.Split(name, ".")
-	wellFormed := len(name) <= 253 && !slices.ContainsFunc(labels, func(label string) bool { return !dnsLabel.MatchString(label) })
+	wellFormed := len(name) <= 253 && !slices.ContainsFunc(labels, func(label string) bool { return !dnsLabel().MatchString(label) })
 	return wellFormed && strings.Trim(labels[len(labels)-1], "0123456789") != ""
 }
 

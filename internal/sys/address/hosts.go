@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"unicode"
 
 	"github.com/sttts/elastic-etcd/internal/util/format"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // PeerPort is etcd's default port for peers.
@@ -60,7 +60,7 @@ func URL(scheme, host string, port int) string {
 const maxHosts = 64
 
 // dnsName matches a host name. Its last label must not be a number, so that a mistyped address does not match.
-var dnsName = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]*[a-z0-9])?\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
+var dnsName = lazyregexp.New(`^([a-z0-9_]([a-z0-9_-]*[a-z0-9])?\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 
 // ParseHosts reads [NAME=]HOST[:PORT], separated by commas, blanks or line breaks.
 func ParseHosts(list string) (hosts []Host, err error) {
@@ -100,7 +100,7 @@ func parseHost(entry string) (Host, error) {
 		h.Host, h.Addrs = ip.Unmap().String(), []netip.Addr{ip.Unmap()}
 		return h, nil
 	}
-	if h.Host = strings.TrimSuffix(strings.ToLower(h.Host), "."); !dnsName.MatchString(h.Host) {
+	if h.Host = strings.TrimSuffix(strings.ToLower(h.Host), "."); !dnsName().MatchString(h.Host) {
 		return h, errors.New("is neither the address of a host nor a DNS name")
 	}
 	return h, nil

@@ -5,9 +5,10 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // Local is an address of this host.
@@ -86,7 +87,7 @@ func (m Machine) Has(ip netip.Addr) bool {
 
 // guestBridge matches the interfaces that container engines and hypervisors make for their guests.
 // They have the same address on many hosts, and are up before the network is.
-var guestBridge = regexp.MustCompile(`^(docker|podman|nerdctl|cni|flannel|cilium|kube-|weave|virbr|lxcbr|lxdbr|incusbr|vboxnet|vmnet|br-[0-9a-f]{12}$)`)
+var guestBridge = lazyregexp.New(`^(docker|podman|nerdctl|cni|flannel|cilium|kube-|weave|virbr|lxcbr|lxdbr|incusbr|vboxnet|vmnet|br-[0-9a-f]{12}$)`)
 
 // kind classifies an address by the reason why other hosts might not be able to reach this host there permanently.
 type kind string
@@ -116,7 +117,7 @@ func (m Machine) kindOf(ip netip.Addr) kind {
 		return temporary
 	case l.Flags&Deprecated != 0:
 		return deprecated
-	case guestBridge.MatchString(l.Interface):
+	case guestBridge().MatchString(l.Interface):
 		return bridge
 	case m.isFloating(l):
 		return floating
