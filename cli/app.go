@@ -140,7 +140,7 @@ func (a *app) root() *cli.Command {
 			help.GroupCommands("Set up", setupCommand(a), secretCommand(a), clientCommand(a), adoptCommand(a), authCommand(a)),
 			help.GroupCommands("Operate", statusCommand(a), doctorCommand(a), planCommand(a), explainCommand(a), checkConfigCommand(a),
 				metricsCommand(a), endpointsCommand(a), restartCommand(a), holdCommand(a), upgradeCommand(a), upgradeCheckCommand(a),
-				resizeCommand(a), leaveCommand(a), evictCommand(a), maintainCommand(a)),
+				resizeCommand(a), leaveCommand(a), evictCommand(a), detachCommand(a), maintainCommand(a)),
 			help.GroupCommands("Back up and recover", snapshotCommand(a), restoreCommand(a), recoverCommand(a), repairCommand(a)),
 			help.GroupCommands("Advanced and internal commands", discoveryCommand(a), applyCommand(a), promoteCommand(a),
 				fleetLockCommand(a), generatorCommand(a), refuseCommand(a), completionCommand(a), completeCommand(a), versionCommand(a)),

@@ -1,0 +1,135 @@
+// Package detach implements the detach command, which lets a member start without elastic-etcd. It copies the drop-ins
+// that elastic-etcd has generated for etcd's unit from /run to /etc, and then sets the host's configuration aside.
+package detach
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sttts/elastic-etcd/boundedfile"
+	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/config/etcdunit"
+	"github.com/sttts/elastic-etcd/internal/util/atomicfile"
+	"github.com/sttts/elastic-etcd/internal/util/environ"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
+)
+
+// Run detaches etcd's unit, and logs each change. Unless yes is set, it only logs them.
+func Run(ctx context.Context, yes bool, logf func(string, ...any)) error {
+	if os.Geteuid() != 0 {
+		return exit.Refused(errors.New("detach changes this host's configuration: run it as root"))
+	}
+	config, configErr := generator.ReadConfig("")
+	cmdline, cmdlineErr := generator.ReadCmdline("")
+	if err := errors.Join(configErr, cmdlineErr, checkConfig(config, cmdline)); err != nil {
+		return exit.Refused(err)
+	}
+	name, _ := generator.UnitOf(config, cmdline)
+	t, err := etcdunit.Named(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	if err := checkUnit(t.Unit, t.Etcd.File); err != nil {
+		return exit.Refused(err)
+	}
+	copies, err := planCopies(t.Unit, boundedfile.Read)
+	if err != nil {
+		return exit.Refused(err)
+	}
+	for _, s := range steps(ctx, t, copies, config.Files) {
+		if !yes {
+			logf("would %s", s.text)
+			continue
+		}
+		if err := s.do(); err != nil {
+			return exit.Unexpected(fmt.Errorf("%s: %w", s.text, err))
+		}
+		logf("done: %s", s.text)
+	}
+	if yes {
+		logf("%s now starts without elastic-etcd. Nothing renews its certificates or saves snapshots on this host", name)
+	} else {
+		logf("nothing was changed. To make these changes, run: elastic-etcd detach --yes")
+	}
+	return nil
+}
+
+func checkConfig(config generator.Config, cmdline generator.Cmdline) error {
+	inGroup, _ := strconv.ParseBool(config.Vars[environ.OfFlag("group")])
+	isOutsideEtc := func(file string) bool { return !strings.HasPrefix(file, "/etc/") }
+	switch {
+	case cmdline.Configures() || slices.ContainsFunc(config.Files, isOutsideEtc):
+		return errors.New("this host has settings on the kernel command line or outside /etc, which would return at the next boot: move them to /etc/elastic-etcd")
+	case !config.Configured():
+		return errors.New("this host has no configuration of elastic-etcd, so there is nothing to detach")
+	case inGroup:
+		return errors.New("this host belongs to a group, and would leave the cluster when it powers off: first run elastic-etcd setup --group=false")
+	}
+	return nil
+}
+
+// checkUnit refuses a unit for which a copy of the drop-ins is not enough.
+func checkUnit(u generator.Unit, etcdFile string) error {
+	switch {
+	case !u.Generated():
+		return fmt.Errorf("%s does not use the generator's drop-in, so detach cannot remove its calls of elastic-etcd: see systemctl cat %[1]s", u.Name)
+	case etcdFile != "" || strings.Contains(strings.Join(u.Command, " "), "/run/elastic-etcd"):
+		return fmt.Errorf(`the command of %s reads its settings from a file, which detach does not change: see "Keep an adopted member" in the manual`, u.Name)
+	case u.MainPID == 0:
+		return fmt.Errorf("etcd is not running, so its settings are not known to work: run systemctl start %s", u.Name)
+	case !slices.Contains(u.DropIns, generator.DropInPath(generator.RuntimeDir, u.Name, generator.DropInName)):
+		return errors.New("the running etcd did not get its settings from elastic-etcd: first run elastic-etcd restart")
+	}
+	return nil
+}
+
+type step struct {
+	text string
+	do   func() error
+}
+
+// steps writes all copies before it removes anything, so that etcd has its settings after a crash at any point.
+func steps(ctx context.Context, t *etcdunit.Target, copies []fileCopy, configFiles []string) []step {
+	var all []step
+	for _, c := range copies {
+		all = append(all, step{"copy " + c.from + " to " + c.to, func() error {
+			_, err := atomicfile.Write(c.to, []byte(c.text), c.mode)
+			return err
+		}})
+	}
+	all = append(all, step{"disable the timers", func() error { return disableTimers(ctx) }})
+	for _, file := range slices.Backward(configFiles) {
+		all = append(all, step{"rename " + file + " to " + file + ".detached", func() error { return os.Rename(file, file+".detached") }})
+	}
+	for _, c := range copies {
+		if strings.HasPrefix(c.from, generator.RuntimeDir+"/") { // it would override its copy until the next boot
+			all = append(all, step{"remove " + c.from, func() error { return os.Remove(c.from) }})
+		}
+	}
+	return append(all, step{"reload systemd", func() error { return t.Reload(ctx) }})
+}
+
+func disableTimers(ctx context.Context) error {
+	m, err := generator.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer m.Close()
+	for _, job := range []string{"maintain", "snapshot", "frequent", "metrics"} {
+		timer := "elastic-etcd-" + job + ".timer"
+		state, err := m.State(ctx, timer)
+		if err == nil && state.Load == "loaded" {
+			err = errors.Join(m.StopAndWait(ctx, timer), m.Disable(ctx, timer))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
