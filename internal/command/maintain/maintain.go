@@ -48,6 +48,7 @@ var tasks = []task{
 	{"learner", promoteLearner}, // after "silence", which records that the member to replace is unreachable
 	{"group", maintainGroup},
 	{"note", publishHostInfo},
+	{"peers", recordPeers},
 	{"readiness", publishReadiness},
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ops/restart"
 	"github.com/sttts/elastic-etcd/internal/ops/risk"
 	"github.com/sttts/elastic-etcd/internal/ops/upgrade"
@@ -19,6 +20,19 @@ import (
 func recordSample(ctx context.Context, r *Run) error {
 	if o, err := r.observation(); err == nil && !r.DryRun {
 		r.Host.Health().RecordSample(ctx, o)
+	}
+	return nil
+}
+
+// recordPeers saves the members' addresses for a start without data. That is routine, and is not reported as an action.
+func recordPeers(_ context.Context, r *Run) error {
+	o, _ := r.observation() // other tasks report the error
+	s, _ := joiner.StatusOf(r.Host.Settings.Policy, o)
+	if r.DryRun || !s.Quorum || s.Data != joiner.OwnMember {
+		return nil
+	}
+	if err := host.RecordPeers(r.Host.Settings, s.Cluster.Members); err != nil {
+		r.Host.Reporter.Log.Warnf("the members' addresses were not recorded: %v", err)
 	}
 	return nil
 }

@@ -60,6 +60,7 @@ type Host struct {
 	decidesStart      bool              // this run only decides whether etcd may start; see Start
 	secretChosenAt    time.Time         // when issueCertificateToJoin last chose a secret
 	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
+	lastPeers         []string          // tried in addition to the list, once that has led nowhere
 	lastSnapshot      snapshotAttempt
 	claim             firststart.Publisher // holds the peer port until Close; see contestFirstStart
 

@@ -75,6 +75,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	}
 	selfCheck := h.startPreflight(ctx, o)
 	targets := Where(o.Discovery, o.Hints, h.observationCount)
+	targets.Peers = append(targets.Peers, h.lastPeers...)
 	h.observationCount++
 	targets.Data, targets.Self, targets.Known, targets.Resumes = o.Disk.ClusterID, o.Disk.MemberID, o.Disk.Members, h.decidesStart
 	targets.Restore, targets.Running, targets.Plain = o.Disk.Restore, o.Disk.Running, secrets.MigratesFromHTTP(h.Settings, o.Disk.Members)
@@ -106,6 +107,10 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 	o.Disputes, o.Recoveries = probed.Disputes, probed.Recoveries
 	o.Clusters, o.Views, o.Failures, o.Contacts, o.Named = probed.Clusters, probed.Views, probed.Failures, probed.Contacts, probed.Named
 	o.Preflight = <-selfCheck
+	if peers := lastPeers(h.Settings, o); len(peers) > 0 && h.lastPeers == nil {
+		h.lastPeers = peers
+		return h.observe(ctx)
+	}
 	outdated := h.checkForCopy(ctx, &o)
 	if outdated {
 		return h.observe(ctx)

@@ -4,7 +4,7 @@
 //	UNIT.new                 BootstrapPermit: permission to bootstrap a cluster
 //	UNIT.etcd                EtcdRecord: package etcdbin writes it
 //	history/                 HistoryDir: package decisionlog writes its records there
-//	history/starts/          LastStart, MountRecord and MoveFile
+//	history/starts/          LastStart, MountRecord, MoveFile and PeersFile
 //	history/hashes/          Comparisons
 //	history/vitals/          SamplesDir: package healthlog writes the health samples for doctor there
 //	history/defrag-consent   RecordConsentRequest
