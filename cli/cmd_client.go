@@ -10,6 +10,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdauth"
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdbin"
+	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -18,6 +19,7 @@ import (
 type clientCmd struct {
 	*app
 	prefixes                      []string
+	balancer, patroniVersion      string
 	out, installedIn              string
 	readOnly, replace, noPassword bool
 	metricsOnly                   bool
@@ -48,6 +50,16 @@ func (cmd *clientCmd) installedInFlag() cli.Flag {
 		Usage: "`directory` in which the application will find the files, for use in the printed settings (default: the same as --out)"}
 }
 
+func (cmd *clientCmd) balancerFlag() cli.Flag {
+	return &cli.StringFlag{Name: "load-balancer", Destination: &cmd.balancer,
+		Usage: "print this `HOST[:PORT]` instead of the members' addresses (default: in a group, the first of --cert-names)"}
+}
+
+func (cmd *clientCmd) patroniVersionFlag() cli.Flag {
+	return &cli.StringFlag{Name: "patroni-version", Destination: &cmd.patroniVersion,
+		Usage: "print the settings for this `version` of Patroni (default: settings that work with every version, but do not discover new members)"}
+}
+
 func (cmd *clientCmd) addCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "add",
@@ -69,7 +81,7 @@ EXAMPLE:
    elastic-etcd client add patroni --prefix /service/ --out /etc/patroni/etcd`,
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "prefix", Destination: &cmd.prefixes, Usage: "give the client access to the keys with this `prefix`; can be repeated"},
-			cmd.outFlag(), cmd.installedInFlag(),
+			cmd.outFlag(), cmd.installedInFlag(), cmd.balancerFlag(), cmd.patroniVersionFlag(),
 			&cli.BoolFlag{Name: "no-password", Destination: &cmd.noPassword,
 				Usage: "let the client log in with its certificate, for an application that cannot send a password, " +
 					"such as kube-apiserver; this works only with gRPC, so not with Patroni"},
@@ -124,7 +136,9 @@ Run this as root on a member, or on any other machine with --secret-file and --h
 
 EXAMPLE:
    elastic-etcd client renew patroni --out /etc/patroni/etcd`,
-		Flags:  []cli.Flag{cmd.outFlag(), cmd.installedInFlag(), cmd.flags.format(), cmd.flags.unit(), cmd.flags.config()},
+		Flags: []cli.Flag{
+			cmd.outFlag(), cmd.installedInFlag(), cmd.balancerFlag(), cmd.patroniVersionFlag(), cmd.flags.format(), cmd.flags.unit(), cmd.flags.config(),
+		},
 		Action: cmd.loader.withWholeConfig(cmd.withName(cmd.renew)),
 	}
 }
@@ -153,17 +167,27 @@ func (cmd *clientCmd) issue(ctx context.Context, name string, write func(*host.H
 	if err != nil {
 		return err
 	}
+	isOld, isVersion := patroni.IsOld(cmd.patroniVersion)
+	if cmd.patroniVersion != "" && !isVersion {
+		return exit.Usagef("--patroni-version=%s is not a version such as 4.1.1", cmd.patroniVersion)
+	}
 	out, err := etcdauth.OpenOut(cmd.out, name)
 	if err != nil {
 		return err
 	}
 	return cmd.hosts.asAdmin(ctx, string(out), func(h *host.Host, cluster *etcdauth.Cluster) error {
 		cluster.PeerNames = settings.SplitList(h.Settings.EtcdConf.Get("peer-cert-allowed-cn"))
+		var balancer string
+		if cmd.balancer != "" {
+			if balancer, err = cluster.BalancerURL(ctx, cmd.balancer); err != nil {
+				return err
+			}
+		}
 		issued, err := write(h, cluster, out)
 		if err != nil {
 			return err
 		}
-		issued.InstalledIn = installedIn
+		issued.InstalledIn, issued.Balancer, issued.CurrentPatroni = installedIn, balancer, isVersion && !isOld
 		client.Complete(ctx, h, cluster, &issued)
 		if cmd.term.format == "json" {
 			return cmd.term.writeJSON("", "the client", issued.JSON())

@@ -62,11 +62,14 @@ func Complete(ctx context.Context, h *host.Host, cluster *etcdauth.Cluster, issu
 	if h.Settings.Policy.Group { // a group's cluster size is only an upper limit
 		size, _ = h.Last.Discovery.GroupMinimum()
 	}
-	behindBalancer := cluster.UseBalancer(issued, balancerNames(ctx, h, cluster.Status.Cluster))
+	behindBalancer := issued.Balancer != ""
+	if !behindBalancer {
+		behindBalancer = cluster.UseBalancer(issued, balancerNames(ctx, h, cluster.Status.Cluster))
+	}
 	listsGroupMembers := h.Settings.Policy.Group && !behindBalancer && !issued.Client.MetricsOnly
 	if listsGroupMembers {
 		h.Reporter.Log.Warn("the printed settings list the members' addresses, which stop working when the group's hosts are replaced; what to do: " +
-			"if the hosts have a load balancer in --cert-names, wait two minutes until they have published its name, and run client add again with --replace. " +
+			"if the hosts have a load balancer in --cert-names, run this command again with its name as --load-balancer. " +
 			"Otherwise keep the application's list up to date with elastic-etcd endpoints")
 	}
 	if voters := cluster.Status.Voters; voters < size && !behindBalancer {

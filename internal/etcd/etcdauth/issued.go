@@ -2,6 +2,7 @@ package etcdauth
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"net/url"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/internal/etcd/etcdctl"
 	"github.com/sttts/elastic-etcd/internal/etcd/patroni"
+	"github.com/sttts/elastic-etcd/internal/util/exit"
 	"github.com/sttts/elastic-etcd/internal/util/format"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -28,8 +30,10 @@ type Issued struct {
 	Expires   time.Time
 	// InstalledIn is where the application will find the files. If it is empty, that is Out.
 	InstalledIn Out
+	Balancer    string // the URL of a load balancer, or ""
+	// CurrentPatroni means that the application is known not to be an old Patroni.
+	CurrentPatroni bool
 
-	balancer           string   // the URL of a load balancer, or ""
 	namespace          string   // the lines that set Patroni's namespace
 	formerLogins       bool     // certificates of an earlier client can log in as this one
 	targets            []string // the scrape targets for Prometheus
@@ -76,17 +80,18 @@ func (i Issued) patroni() string {
 	b.WriteString(i.namespace)
 	hosts := strings.ReplaceAll(strings.Join(i.urls(), ","), "https://", "")
 	fmt.Fprintf(&b, "etcd3:\n  hosts: %s\n  protocol: https\n", yamlString(hosts))
-	why := patroni.Old + " needs it, and then uses only these hosts"
-	if i.balancer != "" {
-		why = "every Patroni needs it behind a load balancer, or it connects to the members directly"
+	switch {
+	case i.Balancer != "":
+		b.WriteString("  use_proxies: true  # every Patroni needs it behind a load balancer, or it connects to the members directly\n")
+	case !i.CurrentPatroni:
+		b.WriteString("  use_proxies: true  # " + patroni.Old + " needs it, and then uses only these hosts; see --patroni-version\n")
 	}
-	b.WriteString("  use_proxies: true  # " + why + "\n")
 	for _, line := range [][2]string{{"cacert", i.installDir().path(caFile)}, {"cert", i.installDir().path(certFile)}, {"key", i.installDir().path(keyFile)}} {
 		fmt.Fprintf(&b, "  %s: %s\n", line[0], yamlString(line[1]))
 	}
 	indent := "  "
 	switch {
-	case i.Auth.On:
+	case i.Auth.On, i.CurrentPatroni:
 	case i.Etcd.Major == 3 && i.Etcd.Minor >= 6:
 		indent = "  # "
 		b.WriteString("  # Add the login when auth is switched on. Until then, " + patroni.Old + " does not start with it.\n")
@@ -147,7 +152,7 @@ type IssuedJSON struct {
 // JSON returns the same information as Text, for -o json.
 func (i Issued) JSON() IssuedJSON {
 	doc := IssuedJSON{
-		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints, Balancer: format.OrNull(i.balancer),
+		Client: i.Client, Auth: i.Auth.On, Endpoints: i.Endpoints, Balancer: format.OrNull(i.Balancer),
 		CA: i.Out.path(caFile), Cert: i.Out.path(certFile), Key: i.Out.path(keyFile),
 		InstalledIn: string(i.installDir()), Secret: i.Secret, Expires: i.Expires, Patroni: format.OrNull(i.patroni()), Etcdctl: i.etcdctl(),
 		Prometheus: format.OrNull(i.prometheus()), Kubernetes: format.OrNull(i.kubeAPIServer()),
@@ -167,17 +172,44 @@ func (c *Cluster) UseBalancer(i *Issued, names []string) bool {
 	}
 	for _, name := range names {
 		if c.voterCert.Load().VerifyHostname(name) == nil {
-			i.balancer = "https://" + net.JoinHostPort(name, member.Port())
+			i.Balancer = "https://" + net.JoinHostPort(name, member.Port())
 			return true
 		}
 	}
 	return false
 }
 
+// BalancerURL returns the URL of the load balancer at HOST or HOST:PORT. It refuses a host that the connected member's
+// certificate is not valid for, because the application would reject the members.
+func (c *Cluster) BalancerURL(ctx context.Context, address string) (string, error) {
+	name, port, err := net.SplitHostPort(address)
+	if err != nil {
+		name, port = strings.Trim(address, "[]"), ""
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); port != "" && err != nil {
+		return "", exit.Usagef("--load-balancer=%s is not HOST or HOST:PORT", address)
+	}
+	member, err := url.Parse(voterURL(c.Status.Cluster))
+	if err != nil {
+		return "", exit.Unexpected(err)
+	}
+	err = retry(ctx, "read a member's certificate", func(ctx context.Context) error {
+		_, err := c.authIsOn(ctx) // any request makes the TLS handshake
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	if err := c.voterCert.Load().VerifyHostname(name); err != nil {
+		return "", exit.Refused(fmt.Errorf("--load-balancer=%s: %w: run setup on each host with this name in --cert-names, and wait a minute", address, err))
+	}
+	return "https://" + net.JoinHostPort(name, cmp.Or(port, member.Port())), nil
+}
+
 // urls returns the URLs for the application's settings.
 func (i Issued) urls() []string {
-	if i.balancer != "" {
-		return []string{i.balancer}
+	if i.Balancer != "" {
+		return []string{i.Balancer}
 	}
 	return i.Endpoints
 }

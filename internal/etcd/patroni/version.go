@@ -3,6 +3,7 @@ package patroni
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Version is a release of Patroni, such as {4, 1, 1}.
@@ -31,6 +32,13 @@ var LoginFix = Fix{{3, 3, 9}, {4, 0, 8}, {4, 1, 1}}
 
 // Old is what messages call a Patroni without LoginFix.
 const Old = "an old Patroni (before 3.3.9, 4.0.8 or 4.1.1)"
+
+// IsOld reports whether a version lacks LoginFix. It also accepts the output of patroni --version.
+func IsOld(version string) (old, valid bool) {
+	v, valid := parseVersion(strings.TrimPrefix(version, "patroni "))
+	_, old = LoginFix.For(v)
+	return old, valid
+}
 
 // For returns the release to which v must be upgraded to get the fix. It returns false if v already has the fix.
 func (f Fix) For(v Version) (upgrade Version, needed bool) {
