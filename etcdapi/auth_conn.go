@@ -94,6 +94,9 @@ func (c *authConn) classify(err error) error {
 	return authError{reason: joiner.AuthRequired, isMissingRole: true, err: err}
 }
 
+// LacksRole reports whether etcd has accepted the login, but denied the request.
+func (e authError) LacksRole() bool { return e.isMissingRole }
+
 func (c *authConn) current() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

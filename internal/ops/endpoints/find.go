@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -21,6 +22,10 @@ const (
 	retryPause    = 500 * time.Millisecond
 )
 
+// generatedPassword matches the passwords of client add, which come from crypto/rand.Text. A password that a person has
+// chosen may be in use in several clusters.
+var generatedPassword = regexp.MustCompile(`^[A-Z2-7]{26,}$`)
+
 // Search finds the voters from a host that is not a member.
 type Search struct {
 	API    *etcdapi.API
@@ -28,6 +33,8 @@ type Search struct {
 	Seeds  []string // client URLs that the operator gave
 	Last   State
 	Accept joiner.ID // the cluster that is allowed to replace the last one (--accept), or 0
+	// HasUniqueLogin means that API logs in with a password that client add has generated for one cluster.
+	HasUniqueLogin bool
 }
 
 // Find queries the seeds, and the members that the last run found.
@@ -120,9 +127,14 @@ func (s Search) ChooseCluster(ctx context.Context, clusters []joiner.Cluster) (L
 
 // isRestoredFromLast reports whether a cluster is known to have been restored from a snapshot of the cluster that the
 // last run found. The evidence is in keys that a restore writes (recovery markers). While auth is on, an application is
-// not allowed to read them, and the result is false.
+// not allowed to read them. But etcd denies the permission only after it has accepted the login, and a trusted server that
+// knows a unique password has the users of the former cluster.
 func (s Search) isRestoredFromLast(ctx context.Context, c joiner.Cluster) bool {
-	marks, _ := s.API.RestoreMarks(ctx, c.From)
+	marks, err := s.API.RestoreMarks(ctx, c.From)
+	var denial interface{ LacksRole() bool }
+	if errors.As(err, &denial) && denial.LacksRole() {
+		return s.HasUniqueLogin && strings.HasPrefix(c.From, "https://")
+	}
 	return slices.ContainsFunc(marks, func(mark joiner.Recovered) bool {
 		return slices.ContainsFunc(s.Last.Members, func(m joiner.ID) bool { return mark.LeftByRestore(m, s.Last.Cluster) })
 	})
@@ -177,6 +189,7 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last State
 	}
 	defer api.Close()
 	search := Search{API: api, TLS: SpeaksTLS(s), Seeds: s.Endpoints, Last: last, Accept: accept}
+	search.HasUniqueLogin = generatedPassword.MatchString(s.Credentials.Password)
 	seeded := len(s.Endpoints)+len(last.Seeds) > 0
 	if seeded && s.Policy.DataDir == "" {
 		hasOtherSources := s.Sources.Bootstrap.Flag != "" || len(s.Sources.Hints) > 0
