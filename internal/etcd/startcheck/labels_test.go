@@ -43,7 +43,7 @@ func TestLabels(t *testing.T) {
 		check.SELinux, check.DataDir = kernel, data
 		check.labels(c.packaged)
 		got := check.problems
-		cured := len(got) == 1 && got[0].IsFatal() && strings.HasSuffix(got[0].Text, ": run "+c.cure)
+		cured := len(got) == 1 && got[0].IsFatal() && strings.HasSuffix(got[0].Text, " "+c.cure)
 		if (c.cure == "" && len(got) > 0) || (c.cure != "" && !cured) {
 			t.Errorf("%s: got %+v, want the fix %q", name, got, c.cure)
 		}

@@ -136,10 +136,12 @@ var (
 )
 
 // relabel returns the command that sets the SELinux type of a file. If the default label of the path is suitable,
-// restorecon is enough. Elsewhere, restorecon would only restore the label that caused the problem.
+// restorecon is enough. Elsewhere, restorecon would only restore the label that caused the problem, so semanage
+// changes the default, which survives a relabelling. chcon follows in any case, because a minimal system lacks semanage.
 func relabel(path, fileType string, suits *regexp.Regexp) string {
 	if suits.MatchString(path) {
 		return "restorecon -F " + format.ShellWord(path)
 	}
-	return "chcon -t " + fileType + " " + format.ShellWord(path)
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(path), " ", `\x20`) // semanage rejects spaces
+	return fmt.Sprintf("semanage fcontext -a -t %s %s; chcon -t %[1]s %[3]s", fileType, format.ShellWord(pattern), format.ShellWord(path))
 }

@@ -13,7 +13,7 @@ func TestUnreadable(t *testing.T) {
 		{"/etc/example/etcd.conf", "etc_t", ""},
 		{"/etc/example/etcd.conf", "", ""},
 		{"/etc/example/etcd.conf", "admin_home_t", "restorecon -F /etc/example/etcd.conf"},
-		{"/home/example/my secret", "user_home_t", "chcon -t etc_t '/home/example/my secret'"},
+		{"/home/example/my secret", "user_home_t", `semanage fcontext -a -t etc_t '/home/example/my\x20secret'; chcon -t etc_t '/home/example/my secret'`},
 	} {
 		wantProblem(t, selinux.Unreadable(selinuxtest.Enforcing{c.path: c.label}, c.path), c.label, c.cure)
 	}
