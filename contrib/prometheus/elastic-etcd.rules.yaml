@@ -19,6 +19,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: etcd has been waiting to start for 15 minutes"
           description: "Run on the host: elastic-etcd plan"
+      # This needs node_exporter's --collector.systemd, but none of the timers of elastic-etcd.
+      - alert: EtcdUnitFailed
+        expr: node_systemd_unit_state{name=~"etcd(-member)?.service", state="failed"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $labels.name }} has failed"
+          description: "Run on the host: systemctl status {{ $labels.name }}"
+      - alert: EtcdMemberDown
+        expr: elastic_etcd_healthy_voters < elastic_etcd_voters
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }}: only {{ $value }} of the voters of its etcd cluster are healthy"
+          description: "Start or replace the dead member. To find it, run: elastic-etcd status"
       - alert: EtcdNoQuorum
         expr: elastic_etcd_status_exit_code >= 75
         for: 2m

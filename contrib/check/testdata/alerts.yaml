@@ -56,6 +56,22 @@ tests:
           - {labels: '{alertname="EtcdDatabaseNearQuota", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdDataDiffers", name="n2"}', value: 1}
           - {labels: '{alertname="EtcdMetricsOld", instance="n1"}', value: 1}
+  - name: hosts that stay down
+    interval: 1m
+    input_series:
+      - {series: 'node_systemd_unit_state{instance="failed", name="etcd.service", state="failed"}', values: 1x10}
+      - {series: 'node_systemd_unit_state{instance="spare", name="etcd.service", state="failed"}', values: 0x10}
+      - {series: 'node_systemd_unit_state{instance="spare", name="etcd.service", state="activating"}', values: 1x10}
+      - {series: 'elastic_etcd_voters{instance="down"}', values: 5x10}
+      - {series: 'elastic_etcd_healthy_voters{instance="down"}', values: 4x10}
+      - {series: 'elastic_etcd_voters{instance="reboot"}', values: 5x10}
+      - {series: 'elastic_etcd_healthy_voters{instance="reboot"}', values: 5x7 4x2}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="EtcdUnitFailed", instance="failed"}', value: 1}
+          - {labels: '{alertname="EtcdMemberDown", instance="down"}', value: 1}
   - name: auth
     interval: 1m
     input_series:

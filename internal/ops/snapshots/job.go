@@ -122,11 +122,28 @@ func (j *Job) runProgram(ctx context.Context, path, file string) error {
 const MetricsFile = "elastic-etcd-upload.prom"
 
 // initUploadMetric creates the metric before the first upload, so that an alert fires even if no upload
-// ever succeeds.
+// ever succeeds. It removes the metric if neither this run nor the host's configuration asks for uploads any more.
 func (j *Job) initUploadMetric() {
-	if _, err := os.Stat(filepath.Join(j.MetricsDir, MetricsFile)); err != nil {
-		j.recordUpload(time.Time{})
+	if j.MetricsDir == "" {
+		return
 	}
+	file := filepath.Join(j.MetricsDir, MetricsFile)
+	if _, err := os.Stat(file); err != nil {
+		j.recordUpload(time.Time{})
+		return
+	}
+	if j.Program != "" || isMeantToUpload(j.destination()) || isMeantToUpload(backup.ConfiguredDestination(j.Env)) {
+		return
+	}
+	if err := os.Remove(file); err != nil {
+		j.Log.Warn(err)
+	}
+}
+
+// isMeantToUpload is also true if the settings are wrong or incomplete.
+func isMeantToUpload(to backup.Destination) bool {
+	_, invalid := to.Location()
+	return to.Uploads() || invalid != nil || to.Warning() != ""
 }
 
 // recordUpload writes the time of the last successful upload. A failure is only a warning, because the
