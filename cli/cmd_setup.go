@@ -82,6 +82,10 @@ func setupCommand(a *app) *cli.Command {
 			&cli.BoolFlag{Name: "no-block", Destination: &cmd.setup.NoBlock, Usage: "do not wait for etcd to start, for example in user data or a playbook"},
 			&cli.BoolFlag{Name: "no-start", Destination: &cmd.setup.NoStart, Usage: "enable etcd but do not start it, so that you can run restore first"},
 			&cli.BoolFlag{Name: "open-firewall", Destination: &cmd.setup.OpenFirewall, Usage: "open etcd's ports in firewalld or ufw, now and permanently"},
+			&cli.BoolFlag{Name: "standby", Sources: a.flags.variable("standby"),
+				Usage: "make this a spare host, which waits without a time limit until a member dies or leaves; implies --no-block"},
+			&cli.StringFlag{Name: "metrics-dir", Sources: a.flags.variable("metrics-dir"),
+				Usage: "enable the timer that writes metrics to this `directory` (node_exporter's --collector.textfile.directory)"},
 			&cli.BoolFlag{Name: "unit-only", Destination: &cmd.setup.UnitOnly,
 				Usage: "only create the user, the data directory and the unit for the packages of etcd; " +
 					"use this if you write the configuration yourself"},
@@ -103,5 +107,6 @@ func (cmd *setupCmd) run(ctx context.Context, c *cli.Command, asJSON bool) error
 	run := &cmd.setup
 	run.Flags, run.New, run.SecretFile = givenFlags(c), cmd.in.options.Fleet.New, cmd.in.options.Fleet.SecretFile
 	run.AsJSON, run.Env, run.Stdout, run.Stderr = asJSON, cmd.in.env, cmd.term.stdout, cmd.term.stderr
+	run.NoBlock = run.NoBlock || c.Bool("standby")
 	return run.Run(ctx, checker)
 }

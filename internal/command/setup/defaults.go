@@ -61,10 +61,10 @@ func (u units) scheduleSnapshots(ctx context.Context, daily, dir string) error {
 			"install the elastic-etcd package, or run elastic-etcd snapshot save every day", snapshotTimer, state.Load)
 	case wanted && !fullyOn:
 		u.report.recordChange(ScheduleSnapshots, dir)
-		err = u.switchSnapshots(ctx, u.systemd.Enable, u.systemd.Restart)
+		err = u.switchTimer(ctx, snapshotTimer, u.systemd.Enable, u.systemd.Restart)
 	case !wanted && !fullyOff:
 		u.report.recordChange(Disable, snapshotTimer)
-		err = u.switchSnapshots(ctx, u.systemd.Disable, u.systemd.StopAndWait)
+		err = u.switchTimer(ctx, snapshotTimer, u.systemd.Disable, u.systemd.StopAndWait)
 	}
 	if err != nil {
 		return exit.Unexpected(err)
@@ -72,21 +72,33 @@ func (u units) scheduleSnapshots(ctx context.Context, daily, dir string) error {
 	return nil
 }
 
-// switchSnapshots first enables or disables the timer for future boots, and then starts or stops it.
-func (u units) switchSnapshots(ctx context.Context, atBoot func(context.Context, ...string) error, now func(context.Context, string) error) error {
+// switchTimer first enables or disables a timer for future boots, and then starts or stops it.
+func (u units) switchTimer(ctx context.Context, name string, atBoot func(context.Context, ...string) error, now func(context.Context, string) error) error {
 	if u.dryRun {
 		return nil
 	}
-	if err := atBoot(ctx, snapshotTimer); err != nil {
+	if err := atBoot(ctx, name); err != nil {
 		return err
 	}
 	if err := u.systemd.Reload(ctx); err != nil {
 		return err
 	}
-	return now(ctx, snapshotTimer)
+	return now(ctx, name)
 }
 
 // snapshotDirOf returns where the timer saves snapshots.
 func snapshotDirOf(conf *conffile.Config) string {
 	return cmp.Or(conf.Variables().Get(environ.OfFlag("snapshot-dir")), backup.DefaultDir)
+}
+
+// describeUploads says how the daily snapshots get off the host.
+func describeUploads(vars environ.Vars) string {
+	to := backup.ConfiguredDestination(vars)
+	switch at, _ := to.Location(); { // checkUpload reports the error
+	case at != nil:
+		return "Each snapshot is encrypted, and uploaded to the bucket " + at.Bucket + "."
+	case to.Program != "":
+		return "Each snapshot is passed to " + to.Program + "."
+	}
+	return `Copy them off this host: see "Back up" in the manual.`
 }

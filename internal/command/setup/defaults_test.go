@@ -86,3 +86,33 @@ func TestOlderHostOptsIn(t *testing.T) {
 	h.setUp(req, Disable)
 	h.wantCalls("disable "+snapshotTimer, "reload", "stop "+snapshotTimer)
 }
+
+func TestMetrics(t *testing.T) {
+	h := newHost(t)
+	h.units[metricsTimer] = h.units[snapshotTimer]
+	req := h.request().with("metrics-dir", "/var/metrics")
+	_, err := h.run(req)
+	h.must(err)
+	const upload = "/var/metrics/elastic-etcd-upload.prom"
+	h.write(upload, "", 0o644)
+	h.setUp(req)
+	if state := h.units[metricsTimer]; state.File != "enabled" || state.Active != "active" || !h.has(upload) {
+		t.Errorf("the timer is %+v, and the metric of the uploads exists: %t", state, h.has(upload))
+	}
+	req.DailySnapshot = "no"
+	h.setUp(req, Disable)
+	if h.has(upload) {
+		t.Error("the metric of the uploads has outlived their timer")
+	}
+}
+
+func TestReportNamesTheBucket(t *testing.T) {
+	h := newHost(t)
+	report, err := h.run(h.request().with("snapshot-bucket", "s3://backups/etcd").with("snapshot-recipient", "/etc/recipient"))
+	h.must(err)
+	var text strings.Builder
+	h.must(report.WriteText(&text))
+	if got := text.String(); !strings.Contains(got, "uploaded to the bucket backups") || strings.Contains(got, "Copy them") {
+		t.Error(got)
+	}
+}

@@ -61,7 +61,7 @@ var wording = map[Action][2]string{
 	ForbidBootstrap: {"This host is no longer allowed to bootstrap a cluster (removed %s).",
 		"Would prevent this host from bootstrapping a cluster (remove %s)."},
 	OpenFirewall: {"Opened the firewall with: %s", "Would open the firewall with: %s"},
-	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, readable only by root. Copy them off this host: see \"Back up\" in the manual.",
+	ScheduleSnapshots: {"A timer saves a snapshot every day in %s, readable only by root.",
 		"Would let a timer save a snapshot every day in %s, readable only by root."},
 	Disable: {"Disabled and stopped %s.", "Would disable and stop %s."},
 	Enable:  {"Enabled %s.", "Would enable %s."},
@@ -89,6 +89,8 @@ type Report struct {
 	Firewall []string `json:"-"` // the warnings that are about the firewall
 	Stopped  bool     `json:"-"` // etcd was left stopped on a host that has no data
 	LacksNew bool     `json:"-"` // this host is in the list, and --new would make it an initial member
+
+	uploads string // what happens to the snapshots after they are saved
 }
 
 func (r Report) hasAction(action Action) bool {
@@ -114,6 +116,9 @@ func (r Report) WriteText(w io.Writer) error {
 			line = wording[c.Action][1]
 		}
 		fmt.Fprintf(&b, line+"\n", c.What)
+		if c.Action == ScheduleSnapshots {
+			b.WriteString(r.uploads + "\n")
+		}
 		if c.Action == Write {
 			for line := range strings.Lines(r.Text) {
 				b.WriteString("    " + line)

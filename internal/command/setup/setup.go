@@ -81,6 +81,7 @@ type run struct {
 	settings settings.Settings
 	// snapshotDir is where the timer would save snapshots.
 	snapshotDir string
+	metricsDir  string
 }
 
 // setUp sets up this host and asks systemd to start etcd. If it refuses, it leaves the host unchanged. It
@@ -174,6 +175,8 @@ func (r *run) validate(ctx context.Context, t *etcdunit.Target) (d data, err err
 		r.chooseDefaults(ctx, s, t, draft)
 	}
 	r.settings, r.snapshotDir = s, snapshotDirOf(draft)
+	r.metricsDir = draft.Variables().Get(environ.OfFlag("metrics-dir"))
+	r.report.uploads = describeUploads(draft.Variables())
 	r.reportHost(ctx, s, draft, d)
 	r.warnOfHealthCheck(s)
 	noUpload, err := checkUpload(s.Policy.Group, draft.Variables())

@@ -80,6 +80,9 @@ func (r *run) start(ctx context.Context, d data) error {
 	if err := u.scheduleSnapshots(ctx, r.DailySnapshot, r.snapshotDir); err != nil {
 		return err
 	}
+	if err := r.updateMetrics(ctx, u); err != nil {
+		return exit.Unexpected(err)
+	}
 	etcd, err := r.systemd.State(ctx, r.unit)
 	maintain, timerErr := r.systemd.State(ctx, timer)
 	if err := errors.Join(err, timerErr); err != nil {

@@ -18,7 +18,7 @@ type Flags map[string]string
 
 // pathFlags are the flags that name files. In the configuration, their values must not depend on the working directory.
 var pathFlags = []string{
-	"data-dir", "wal-dir", "config-file", "etcd-binary", "history-dir", "secret-file", "tls-dir",
+	"data-dir", "wal-dir", "config-file", "etcd-binary", "history-dir", "secret-file", "tls-dir", "metrics-dir",
 	"cacert", "cert", "key", "peer-trusted-ca-file", "peer-cert-file", "peer-key-file", "password-file",
 	"discovery-cacert", "discovery-cert", "discovery-key", "discovery-password-file",
 }
