@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/sttts/elastic-etcd/generator"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 )
 
 // fileCopy is the permanent copy of a drop-in, or of an environment file that a drop-in reads.
@@ -19,8 +19,8 @@ type fileCopy struct {
 
 var (
 	// ownLine matches the lines of a drop-in that run elastic-etcd or one of its units, and the comment about its origin.
-	ownLine = regexp.MustCompile(`(?m)^(#|ExecCondition=|ExecStartPost=|OnFailure=|(Wants|Requires|Before|After)=elastic-etcd).*\n`)
-	envLine = regexp.MustCompile(`(?m)^EnvironmentFile=-?(/.*)$`)
+	ownLine = lazyregexp.New(`(?m)^(#|ExecCondition=|ExecStartPost=|OnFailure=|(Wants|Requires|Before|After)=elastic-etcd).*\n`)
+	envLine = lazyregexp.New(`(?m)^EnvironmentFile=-?(/.*)$`)
 
 	// neverBootstrap changes the settings of an initial member's first start, with which etcd would bootstrap a second
 	// cluster if it lost its data.
@@ -42,8 +42,8 @@ func planCopies(u generator.Unit, read func(string) ([]byte, error)) (copies []f
 		if err != nil {
 			return nil, err
 		}
-		text := ownLine.ReplaceAllString(neverBootstrap.Replace(string(original)), "")
-		for _, line := range envLine.FindAllStringSubmatch(text, -1) {
+		text := ownLine().ReplaceAllString(neverBootstrap.Replace(string(original)), "")
+		for _, line := range envLine().FindAllStringSubmatch(text, -1) {
 			from := unescapePath.Replace(line[1])
 			i := slices.IndexFunc(copies, func(c fileCopy) bool { return c.from == from })
 			if i < 0 {

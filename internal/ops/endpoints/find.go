@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/config/settings"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/internal/util/lazyregexp"
 	"github.com/sttts/elastic-etcd/internal/util/sleep"
 	"github.com/sttts/elastic-etcd/joiner"
 )
@@ -24,7 +24,7 @@ const (
 
 // generatedPassword matches the passwords of client add, which come from crypto/rand.Text. A password that a person has
 // chosen may be in use in several clusters.
-var generatedPassword = regexp.MustCompile(`^[A-Z2-7]{26,}$`)
+var generatedPassword = lazyregexp.New(`^[A-Z2-7]{26,}$`)
 
 // Search finds the voters from a host that is not a member.
 type Search struct {
@@ -189,7 +189,7 @@ func Find(ctx context.Context, s settings.Settings, observe Observer, last State
 	}
 	defer api.Close()
 	search := Search{API: api, TLS: SpeaksTLS(s), Seeds: s.Endpoints, Last: last, Accept: accept}
-	search.HasUniqueLogin = generatedPassword.MatchString(s.Credentials.Password)
+	search.HasUniqueLogin = generatedPassword().MatchString(s.Credentials.Password)
 	seeded := len(s.Endpoints)+len(last.Seeds) > 0
 	if seeded && s.Policy.DataDir == "" {
 		hasOtherSources := s.Sources.Bootstrap.Flag != "" || len(s.Sources.Hints) > 0

@@ -92,8 +92,8 @@ func (o *operated) look() {
 func (o *operated) measure() {
 	m := o.hosts[0]
 	m.Run("mkdir", "-p", "/var/lib/prometheus/node-exporter")
-	addSettings(m, page.After(o, "docs/operations.md", "1. Add the directory").Text)
-	o.FollowManual(m, "docs/operations.md", "2. Start the timer")
+	addSettings(m, "ELASTIC_ETCD_METRICS_DIR=/var/lib/prometheus/node-exporter\n")
+	m.Shell("systemctl enable --now elastic-etcd-metrics.timer")
 	o.fire(m, "elastic-etcd-metrics.timer")
 	m.Run("grep", "elastic_etcd", "/var/lib/prometheus/node-exporter/elastic-etcd-status.prom")
 	o.WantContains(o.FollowManual(m, "docs/metrics.md", "without a file"), "# TYPE elastic_etcd")

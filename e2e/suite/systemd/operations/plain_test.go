@@ -110,7 +110,7 @@ func packageIsRemoved(f *systemd.Fleet, m *machine.Machine) {
 	m.Copy(repo.Path("contrib/systemd/usr/lib/systemd/system/elastic-etcd-discovery.service"), "/etc/systemd/system/elastic-etcd-discovery.service")
 	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
 	f.WantCommand(m, "/root/preremove remove", "1", "/run/systemd/generator/etcd.service.d/10-elastic-etcd.conf")
-	f.FollowManual(m, "docs/removal.md", "### Keep a member that you configured by hand")
+	f.FollowManual(m, "docs/removal.md", "### Keep the member")
 	f.WantCommand(m, "/root/preremove remove", "0", "")
 	m.Shell("rm /usr/bin/elastic-etcd /etc/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()

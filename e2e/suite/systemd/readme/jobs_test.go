@@ -99,7 +99,7 @@ func removePackage(s *systemd.ReadmeFleet, hosts []*machine.Machine) {
 	admin := m.Shell("elastic-etcd client env")
 	m.Copy(repo.Path("packaging/scripts/preremove.sh"), "/root/preremove")
 	s.Shell(m, "/root/preremove remove", "1", "removal.md")
-	job(s, m, "docs/removal.md", "### Keep a member that `setup` created")
+	job(s, m, "docs/removal.md", "### Keep the member")
 	s.Shell(m, "/root/preremove remove", "0")
 	m.Shell("rm /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator /etc/elastic-etcd/secret")
 	m.Reboot()

@@ -3,6 +3,7 @@ package setup
 import (
 	"testing"
 
+	"github.com/sttts/elastic-etcd/e2e/harness/repo"
 	"github.com/sttts/elastic-etcd/e2e/harness/systemd"
 )
 
@@ -35,8 +36,16 @@ func TestSystemdSetupOwnUnit(t *testing.T) {
 	}
 
 	m.Shell("sed -i s,/3.6/,/3.5/, " + unit + " && systemctl daemon-reload") // as after an upgrade
-	f.FollowManual(m, "docs/removal.md", "### Keep a member that `setup` created")
-	f.FollowManual(m, "docs/removal.md", "also copy the command")
+	for _, name := range []string{"service", "timer"} {
+		path := "/usr/lib/systemd/system/elastic-etcd-metrics." + name
+		m.Copy(repo.Path("contrib/systemd")+path, path)
+	}
+	f.WantContains(f.FollowManual(m, "docs/operations.md", "## Turn on metrics"), "Enabled elastic-etcd-metrics.timer")
+	f.Shell(m, "systemctl start elastic-etcd-metrics && cat /var/lib/prometheus/node-exporter/*.prom", "0", "elastic_etcd_voters 1")
+	f.Shell(m, "elastic-etcd detach && test -e "+systemd.ConfigFile, "0", "would copy")
+	f.FollowManual(m, "docs/removal.md", "### Keep the member")
+	f.Shell(m, "systemctl is-enabled elastic-etcd-maintain.timer", "1", "disabled")
+	f.Shell(m, "grep -rh CLUSTER_STATE= /etc/systemd/system/etcd.service.d", "0", "existing")
 	m.Shell("rm /usr/bin/elastic-etcd /usr/lib/systemd/system-generators/elastic-etcd-generator")
 	m.Reboot()
 	systemd.WaitActive(m)
