@@ -57,7 +57,7 @@ var (
 	decisions = []string{"joiner", "recovery", "internal/rules/rollout", "internal/rules/buckettoken", "internal/rules/remoterestore",
 		"internal/rules/catalog", "internal/rules/ring", "internal/rules/backupage", "internal/util/format"}
 	harmless = strings.Fields(`bytes cmp context crypto/aes crypto/cipher crypto/hkdf crypto/hmac crypto/sha1 crypto/sha256 encoding/binary encoding/hex encoding/json
-		errors fmt io maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf8`)
+		errors fmt io maps net net/netip net/url path regexp slices strconv strings text/tabwriter time unicode unicode/utf16 unicode/utf8`)
 	addresses = []string{"JoinHostPort", "SplitHostPort"}
 )
 
