@@ -15,8 +15,8 @@ import (
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
-// Obstacles probes the other members that this host's data lists, and explains why its etcd cannot form a quorum with
-// them. It returns "" if it finds no cause.
+// Obstacles probes the other members that this host's data lists, and says what its etcd is waiting for. It
+// returns "" if that is unknown.
 func Obstacles(ctx context.Context, s settings.Settings) string {
 	disk, err := datadir.Read(s.Policy.DataDir, s.Policy.WALDir)
 	if err != nil {
@@ -48,7 +48,19 @@ func Obstacles(ctx context.Context, s settings.Settings) string {
 		}
 	}
 	bootstrapping := datadir.Unformed(s.Policy.DataDir, s.Policy.WALDir) == nil
-	return obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
+	causes := obstacles(disk.ClusterID, others, api.Survey(ctx, others, etcdapi.Where{}), bootstrapping)
+	return waitingText(disk, causes)
+}
+
+// waitingText mentions a majority only if members are missing for one. A host that joins waits for the leader's data.
+func waitingText(d joiner.Disk, causes string) string {
+	switch {
+	case !listsVoter(d.Members, d.MemberID):
+		return strings.TrimSpace("etcd is running, and joining the cluster. " + causes)
+	case causes == "":
+		return ""
+	}
+	return "etcd is running, and waiting for a majority of the members. " + causes
 }
 
 // obstacles describes the problem with each of the other members. Members with the same problem share a sentence.

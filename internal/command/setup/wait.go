@@ -43,7 +43,7 @@ type Watch struct {
 	Out                io.Writer
 	Terminal           bool // Out is a terminal, so a line can be updated in place
 	LacksNew           bool // see Report.LacksNew
-	// Obstacles explains why a running etcd has no quorum, or returns "". It may take several seconds.
+	// Obstacles says what a running etcd is waiting for. It may take several seconds.
 	Obstacles func(context.Context) string
 	// IsVoter reports whether this host's member is known to be a voter.
 	IsVoter func(context.Context) bool
@@ -72,7 +72,10 @@ func (w *Watch) Wait(ctx context.Context) error {
 				"to see what it is waiting for, run: systemctl status %s", format.ShellWord(w.Unit)))
 		case err != nil: // systemd drops requests while it reloads
 		case state.Active == "active" && !state.Queued:
-			return w.awaitVoter(ctx, manager{m}, end)
+			err := w.awaitVoter(ctx, manager{m}, end)
+			if err != nil || isStillActive(ctx, m, w.Unit, state) {
+				return err
+			}
 		case isDown(state) && !staysDown(ctx, m, w.Unit):
 			w.printProgress("dead", waitsForHost)
 		case isDown(state):
@@ -95,6 +98,12 @@ func isDown(s generator.State) bool {
 // unitReader is the part of systemd that reports the state of a unit.
 type unitReader interface {
 	State(ctx context.Context, unit string) (generator.State, error)
+}
+
+// isStillActive reports whether the same etcd is still running. The data shows a voter even if etcd has crashed since.
+func isStillActive(ctx context.Context, m unitReader, unit string, before generator.State) bool {
+	now, err := m.State(ctx, unit)
+	return err == nil && now.Active == "active" && now.Invocation == before.Invocation
 }
 
 // staysDown reports whether nothing is going to start etcd again. If a mount fails, systemd cancels the start, and a
@@ -149,7 +158,7 @@ func (w *Watch) describe(s generator.State, now time.Time) (topic, line string) 
 	case s.Sub == "condition" && found != nil:
 		return found[1], "Waiting: " + found[2] + found[3]
 	case s.Sub == "start" && now.Sub(s.Since) > electionTime:
-		return s.Sub + w.obstacles, strings.TrimSpace("etcd is running, and waiting for a majority of the members. " + w.obstacles)
+		return s.Sub + w.obstacles, cmp.Or(w.obstacles, "etcd is starting.")
 	case strings.HasPrefix(s.Sub, "auto-restart"):
 		return s.Sub, "systemd is retrying: " + cmp.Or(s.Status, "etcd has exited; for the reason, run: journalctl -u "+format.ShellWord(w.Unit))
 	case s.Sub == "dead":

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sttts/elastic-etcd/generator"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
+	"github.com/sttts/elastic-etcd/joiner"
 )
 
 // TestCountdown: a terminal shows one line that counts down, and a log is not flooded.
@@ -94,5 +95,23 @@ func TestOnlyAVoterSucceeds(t *testing.T) {
 				t.Errorf("%s: exit code %d after %d starts: %v", name, exit.Code(err), c.unit.starts, err)
 			}
 		})
+	}
+}
+
+func TestACrashIsNoSuccess(t *testing.T) {
+	up := generator.State{Active: "active", Invocation: "1"}
+	for _, now := range []generator.State{up, {Active: "failed", Invocation: "1"}, {Active: "active", Invocation: "2"}} {
+		if got := isStillActive(t.Context(), &promoteUnit{state: now}, etcdUnit, up); got != (now == up) {
+			t.Errorf("%+v: got %v", now, got)
+		}
+	}
+}
+
+func TestOnlyAVoterWaitsForAMajority(t *testing.T) {
+	for _, m := range []joiner.Member{{ID: 1}, {ID: 1, Learner: true}, {ID: 2}} {
+		text := waitingText(joiner.Disk{MemberID: 1, Members: []joiner.Member{m}}, "At n3, nothing answers.")
+		if isVoter := m.ID == 1 && !m.Learner; strings.Contains(text, "majority") != isVoter {
+			t.Errorf("%+v: got %q", m, text)
+		}
 	}
 }
