@@ -87,6 +87,7 @@ func (cmd *applyCmd) openToApply(ctx context.Context, t *etcdunit.Target) (*host
 	}
 	cmd.hosts.revokeBootstrapPermit(s)
 	s.Policy.Standby, s.Policy.Promotes, s.Policy.StartsEtcd = cmd.standby, cmd.promotes, t.StartsEtcd()
+	s.Policy.AutoRestart = t.Unit.Deciding && t.Unit.AutoRestart
 	h, err := cmd.hosts.openToStart(s, t)
 	if err != nil || cmd.apply.Retry { // a sandbox is permanent, and the next attempt may use another data directory
 		return h, err

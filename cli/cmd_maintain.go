@@ -38,6 +38,7 @@ const maintainDescription = `elastic-etcd-maintain.timer runs this command once 
   elastic-etcd hold is never released.
 - Promote this host's learner once it has caught up, as elastic-etcd promote does. In a full
   cluster whose voters are all alive, it remains a learner.
+- Start etcd if it has exited because its member was removed as dead, so that it joins again.
 - Register this host's member with the discovery token if it is not registered. Mark any free
   slots of the token as used, so that no hosts bootstrap a second cluster with it.
 - Update the file given as --endpoints-file, as elastic-etcd endpoints --write does.

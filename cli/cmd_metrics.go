@@ -9,6 +9,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/command/apply"
 	"github.com/sttts/elastic-etcd/internal/command/doctor"
 	"github.com/sttts/elastic-etcd/internal/command/maintain"
+	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/state/statedir"
 	"github.com/sttts/elastic-etcd/internal/sys/sandbox"
 	"github.com/sttts/elastic-etcd/internal/ui/help"
@@ -64,6 +65,7 @@ func (cmd *metricsCmd) run(ctx context.Context, _ *cli.Command) error {
 	needs, historyDir := rightsForMetrics(cmd.in.options, h.Settings, cmd.in.env, cmd.dir), h.Settings.HistoryDir
 	needs.Reads = append(needs.Reads, string(statedir.ComparisonsOf(historyDir)), statedir.SamplesDir(historyDir), h.Settings.SnapshotDir())
 	needs.Reads = sandbox.Distinct(append(needs.Reads, "/sys")...) // a health sample reads etcd's cgroup and disk
+	h.Certificates = host.ReadCertificates(h.Settings, h.Root)
 	if err := cmd.sandbox.confineHost(h, needs); err != nil {
 		return err
 	}

@@ -47,6 +47,9 @@ func (a *API) CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (Copies,
 	return a.hasher.copies(ctx, cluster, true)
 }
 
+// PreferAsLeader names the voter to which CopiesOfFollowers transfers the leadership.
+func (a *API) PreferAsLeader(member joiner.ID) { a.hasher.nextLeader = member }
+
 // longHash is the duration above which hashing on the leader disturbs clients more than a leader change
 // does.
 const longHash = time.Second
@@ -67,6 +70,7 @@ type voterCopy struct {
 // hasher asks the voters of a cluster for the hashes of their data.
 type hasher struct {
 	router     *router
+	nextLeader joiner.ID // see PreferAsLeader
 	moveLeader func(ctx context.Context, cluster joiner.ID, to joiner.Member) error
 }
 
@@ -160,7 +164,8 @@ func (h *hasher) hashOneByOne(ctx context.Context, cluster joiner.ID, voters []*
 			return i, err
 		}
 		if spareLeader && leader == v.Member && longest > longHash && sameHashes(voters[:i]) {
-			if err := h.moveLeader(ctx, cluster, voters[0].member); err != nil {
+			next := max(slices.IndexFunc(voters[:i], func(hashed *voterCopy) bool { return hashed.Member == h.nextLeader }), 0)
+			if err := h.moveLeader(ctx, cluster, voters[next].member); err != nil {
 				return i, v.fail(fmt.Errorf("it is the leader, and transferring the leadership failed: %w", err))
 			}
 		}

@@ -64,7 +64,7 @@ type Where struct {
 	// Discovery has the initial members that are registered at this host's discovery token.
 	Discovery joiner.Discovery
 	// SuccessionKeys verify that a cluster was restored from the one that the discovery token bootstrapped,
-	// which makes it that cluster's successor. Without keys, this is not checked.
+	// which makes it that cluster's successor. Without keys, see joiner.Discovery.IsTakenBeforeRestore.
 	SuccessionKeys joiner.SuccessionKeys
 
 	outdated bool // see sourcesOutdated

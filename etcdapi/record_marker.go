@@ -221,12 +221,16 @@ func (w Where) restoredFromSameOrigin(cluster joiner.ID, mark joiner.Recovered) 
 }
 
 // withSuccession adds to an answer whether its cluster is a successor, that is, whether it was restored
-// from the cluster that the discovery token bootstrapped. Only a server that TLS has verified is asked,
+// from the cluster that the discovery token bootstrapped. With a secret, only a server that TLS has verified is asked,
 // because any other could copy the ID and the marker of a real successor.
 func (mr *markerReader) withSuccession(ctx context.Context, ans answer) answer {
 	keys, token := mr.where.SuccessionKeys, mr.where.Discovery
 	isV3Client := ans.port == clientPort && ans.api == "v3" && ans.isComplete()
-	if len(keys) == 0 || !isV3Client || !mr.addrs.verifies(ans.endpoint) || !token.MayBeSuccessor(ans.cluster) {
+	isTrusted := mr.addrs.verifies(ans.endpoint)
+	if len(keys) == 0 {
+		isTrusted = token.IsTakenBeforeRestore()
+	}
+	if !isV3Client || !isTrusted || !token.MayBeSuccessor(ans.cluster) {
 		return ans
 	}
 	marks, err := mr.conns.restoreMarkers(ctx, ans.url)

@@ -18,6 +18,7 @@ type State struct {
 	MainStarted       uint64    // when ExecStart= last began, in microseconds since the boot
 	MainStatus        int32     // the exit status of ExecStart=, or the signal that killed it
 	Outcome           Outcome   // the result of the last start
+	ExitedByItself    bool      // ExecStart= exited while the unit was active, and not because the unit was stopped
 }
 
 // Masked reports whether the unit is masked, either permanently or until the next boot.
@@ -45,6 +46,7 @@ func (m *Manager) State(ctx context.Context, unit string) (s State, err error) {
 	s.MainStatus, _ = props["ExecMainStatus"].(int32)
 	s.MainStarted, _ = props["ExecMainStartTimestampMonotonic"].(uint64)
 	s.Outcome = readOutcome(props)
+	s.ExitedByItself = exitedByItself(props)
 	return s, nil
 }
 

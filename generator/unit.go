@@ -29,6 +29,7 @@ type Unit struct {
 	Stale            bool   // a file of the unit has changed since systemd read it
 	Wired            bool   // the unit runs elastic-etcd before each start
 	Deciding         bool   // systemd is running the unit's ExecCondition= now
+	AutoRestart      bool   // the last start was caused by Restart=
 	MainPID          uint32 // 0 if it does not run
 	Invocation       string // systemd's ID of its last start
 
@@ -64,6 +65,7 @@ func readUnit(name string, props map[string]any) Unit {
 		u.Up = true
 	}
 	u.Deciding = props["SubState"] == "condition"
+	u.AutoRestart = isAutoRestart(props)
 	u.MainPID, _ = props["MainPID"].(uint32)
 	u.Invocation = invocationIn(props)
 	u.WorkingDirectory, _ = props["WorkingDirectory"].(string)

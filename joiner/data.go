@@ -229,6 +229,10 @@ func handleRemovedMember(p Policy, o Observation, c Cluster) *Plan {
 	if p.keepsData() {
 		return refuse(DataStale, text, hintRepair)
 	}
+	if p.AutoRestart && o.wasRetired(p) {
+		return refuse(DataStale, text+"; the member was running then, so an automatic restart does not undo the removal",
+			fmt.Sprintf("to join again as a new member, run: systemctl restart %s; to stay out after a reboot too, run: systemctl disable %[1]s", p.unitName()))
+	}
 	if o.Disk.NoArchive != "" {
 		return refuse(DataUnarchivable, fmt.Sprintf("%s, and the data cannot be archived: %s", text, o.Disk.NoArchive),
 			"move older archives (*.removed-*), other files or the data itself elsewhere; this host then joins as a new member")

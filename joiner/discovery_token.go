@@ -236,7 +236,8 @@ func TokenProblemOf(p Policy, o Observation) *TokenProblem {
 		return &TokenProblem{TokenLost, "no new host can join, because " + why, d.replaceTokenHint()}
 	}
 	other, _ := d.bootstrappedID()
-	mayBeSuccessor := p.Group && p.HasSecret && o.Discovery.isUncheckedSuccessor(p, o.Disk.ClusterID)
+	readsSuccessor := (p.Group && p.HasSecret) || d.IsTakenBeforeRestore()
+	mayBeSuccessor := readsSuccessor && o.Discovery.isUncheckedSuccessor(p, o.Disk.ClusterID)
 	switch {
 	case d.Refuses:
 		return &TokenProblem{TokenUnreachable, "no new host can join, because the discovery service rejects hosts with these settings: " + d.Error,

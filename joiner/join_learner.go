@@ -25,7 +25,7 @@ func (c Cluster) hasLearners() bool {
 func (j joining) chooseRole() (learner bool, refused *Plan) {
 	second := j.c.voterCount() == 1
 	_, _, spoiled := j.promotionDefect()
-	suitsAuto := j.p.Promotes && !spoiled
+	suitsAuto := (j.p.Promotes || j.o.Preflight.MayNotStart) && !spoiled
 	isPreferred := suitsAuto || second
 	isAutomatic := j.p.Learner != LearnerNever && isPreferred
 	wanted := j.p.Learner == LearnerAlways || isAutomatic

@@ -31,6 +31,10 @@ type Observation struct {
 	// Recoveries lists the recovery markers that may concern this host.
 	Recoveries []Recovery `json:"recoveries,omitempty"`
 
+	// Evicted reports that the cluster has a record that this host's member was removed as dead. It is only read
+	// if the member's own log has the removal.
+	Evicted bool `json:"evicted,omitempty"`
+
 	// Sightings lists what runs at the addresses of former members. Only restore collects them.
 	Sightings []Sighting `json:"sightings,omitempty"`
 
@@ -468,7 +472,7 @@ func (d Discovery) Gone(m Member) []Entry {
 }
 
 // Details holds data that a member's server reports about itself. Decisions use only
-// its version, to find known defects (see Defect).
+// its version, to find known defects (see Defect), and its election timeout.
 type Details struct {
 	Version string `json:"version,omitempty"` // with patch level, such as 3.6.16
 	// DBSize is the size of the database in bytes. DBInUse is the part that holds data.
@@ -486,6 +490,8 @@ type Details struct {
 	// CertificateEnds is the earliest expiry time of the certificates that the member presents to clients and
 	// peers. Zero means unknown, for example over plain http.
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
+	// ElectionTimeout is what the member's host has published, or zero. Only a host that may transfer the leadership reads it.
+	ElectionTimeout Duration `json:"election_timeout,omitempty"`
 }
 
 // Unapplied returns how many committed entries the member has not applied yet.

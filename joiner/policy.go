@@ -85,6 +85,8 @@ type Policy struct {
 	Promotes bool `json:"promotes,omitempty"`
 	// StartsEtcd reports that the unit starts an etcd right after this run.
 	StartsEtcd bool `json:"starts_etcd,omitempty"`
+	// AutoRestart reports that nobody has asked for this start: systemd restarts etcd because of Restart=.
+	AutoRestart bool `json:"auto_restart,omitempty"`
 	// Snapshots reports whether this host keeps snapshots of the cluster.
 	Snapshots bool `json:"snapshots,omitempty"`
 	// Group reports that an auto-scaling group creates and destroys the hosts: see GroupSize.

@@ -25,6 +25,9 @@ type Preflight struct {
 	Doubts []string `json:"doubts,omitempty"`
 	// Unstartable lists the files and settings on which this host's etcd would fail.
 	Unstartable []Fault `json:"unstartable,omitempty"`
+	// MayNotStart reports that etcd would fail in the environment of this run, which a boot script may still change. The host
+	// then joins as a learner if it can. It joins as a voter only if the quorum does not depend on it: see safeToAdd.
+	MayNotStart bool `json:"may_not_start,omitempty"`
 	// Quota is the backend quota of this host's etcd.
 	Quota Quota `json:"quota,omitzero"`
 	// Undeliverable explains why the decision cannot be passed to etcd, or is "".

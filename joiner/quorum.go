@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // quorum returns the majority of a number of voters.
@@ -312,10 +313,17 @@ func (s Status) stopHint() string {
 
 // compareAsLeaders orders voters by how well they could lead the cluster once the member that is about to leave or stop
 // is gone. A leader must reach a quorum. Its ports should also be open, because other hosts can learn only from the
-// leader who is healthy.
+// leader who is healthy. After that, the shorter election timeout wins, because operators raise it on a member that should
+// never lead, such as a small one at a third site.
 func (n network) compareAsLeaders(leaving ID, a, b Member) int {
 	voters := n.c.healthyVoters(leaving)
-	return cmp.Or(cmp.Compare(n.votesFor(a, voters), n.votesFor(b, voters)), compareBool(n.isClosed(b), n.isClosed(a)))
+	return cmp.Or(cmp.Compare(n.votesFor(a, voters), n.votesFor(b, voters)), compareBool(n.isClosed(b), n.isClosed(a)),
+		cmp.Compare(b.electionTimeout(), a.electionTimeout()))
+}
+
+// electionTimeout assumes etcd's default if the timeout is unknown.
+func (m Member) electionTimeout() Duration {
+	return cmp.Or(m.Details.ElectionTimeout, Duration(time.Second))
 }
 
 // Successor returns the healthy voter to which the leader should transfer the leadership, among the voters for which

@@ -18,7 +18,7 @@ const (
 	DataElsewhere Reason = "data-elsewhere"
 	// The data of this host has to be archived, and that is not possible.
 	DataUnarchivable Reason = "data-unarchivable"
-	// The cluster removed the member of this data directory, and the configuration forbids archiving its data.
+	// The cluster removed the member of this data directory, and the data must not be archived automatically.
 	DataStale Reason = "data-stale"
 	// The data directory is on a read-only file system.
 	DataReadOnly Reason = "data-read-only"

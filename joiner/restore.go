@@ -456,10 +456,11 @@ func (r restoring) stepsOnOtherHosts(restored Plan) string {
 // because the cluster would otherwise count as full with its one member.
 func (r restoring) howOthersJoin(restored Plan) string {
 	there := r.p.settingToFindHost(r.o)
+	_, succeeds := SuccessionOf(r.p, r.o, restored.Cluster)
 	switch {
 	case r.o.Discovery.Kind == "" && r.isAmongHosts(): // the number of hosts is the size
 		return "keep its --hosts"
-	case r.o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == r.o.Discovery.Token:
+	case succeeds, r.o.Discovery.hasRegistrations() && restored.Config.InitialClusterToken == r.o.Discovery.Token:
 		there = "the same token"
 	case r.o.Discovery.Listed() && overlap(registeredURLs(r.o.Discovery.Entries), r.p.PeerURLs):
 		there = "ELASTIC_ETCD_INITIAL_CLUSTER_STATE=existing"

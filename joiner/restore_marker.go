@@ -203,7 +203,22 @@ func (d Disk) afterRecovery() Disk {
 
 // A restored cluster has a new ID, which cannot be derived from the initial members of the token. The hosts of a
 // group cannot be given other settings, so a restore in a group records that the new cluster is the successor of
-// the token's cluster. Hosts without --group neither write that record nor join because of it.
+// the token's cluster. Hosts without --group neither write that record nor join because of it, except with the following token.
+
+// IsTakenBeforeRestore reports whether this is a token of size 1 whose slot a running member has filled. A restore
+// registers as the initial member of a new token of size 1. If the operator configures that token before stopping etcd,
+// maintain cannot tell it from one that replaces a lost token, and has to fill the slot. The restored cluster then
+// becomes the successor, even without --group.
+//
+// Hosts without a secret accept that record unsigned. This gives a stranger nothing new, because whoever knows the
+// token can already answer with the ID of its cluster.
+func (d Discovery) IsTakenBeforeRestore() bool {
+	_, used := d.usedBy()
+	return used && d.Size == 1 && d.Kind != KindBucket
+}
+
+// FollowsSuccessor reports whether the token leads this host to the successor of its cluster too.
+func (p Policy) FollowsSuccessor(d Discovery) bool { return p.Group || d.IsTakenBeforeRestore() }
 
 // Succession records that a restored cluster is the successor of a token's cluster. It is part of the marker of the
 // restore, and docs/trust.md specifies it.
@@ -243,7 +258,9 @@ func (keys SuccessionKeys) countSigners(s Succession, cluster ID) int {
 // Succeeds reports whether the markers that were read from a cluster make it a successor of the token's cluster.
 func (keys SuccessionKeys) Succeeds(d Discovery, cluster ID, marks []Recovered) bool {
 	return slices.ContainsFunc(marks, func(mark Recovered) bool {
-		return d.Founded(mark.Succession.Of) && keys.countSigners(mark.Succession, cluster) > 0
+		s := mark.Succession
+		isValidUnsigned := len(keys) == 0 && d.IsTakenBeforeRestore() && s.Cluster == cluster
+		return d.Founded(s.Of) && (isValidUnsigned || keys.countSigners(s, cluster) > 0)
 	})
 }
 
@@ -312,7 +329,7 @@ func (p Policy) whyNoSuccession() string {
 		return "--unrelated is given"
 	case slices.ContainsFunc(p.Former, p.isTrialAwayFrom):
 		return "it is a trial at localhost"
-	case !p.Restore.Signs:
+	case p.Group && !p.Restore.Signs:
 		return "this host has no secret"
 	}
 	return ""
@@ -322,7 +339,7 @@ func (p Policy) whyNoSuccession() string {
 // It also waits for the discovery service, because without the registrations this host knows neither the ID of the
 // token's cluster nor the addresses of the latest members.
 func (r restoring) checkBeforeSuccession() *Plan {
-	if !r.p.Group || !r.o.Discovery.hasRegistrations() || r.p.whyNoSuccession() != "" {
+	if !r.p.FollowsSuccessor(r.o.Discovery) || !r.o.Discovery.hasRegistrations() || r.p.whyNoSuccession() != "" {
 		return nil
 	}
 	if r.o.Discovery.Error != "" {
@@ -340,7 +357,7 @@ func (r restoring) checkBeforeSuccession() *Plan {
 
 // SuccessionOf returns the unsigned record for the cluster of a restore, if it gets one.
 func SuccessionOf(p Policy, o Observation, restored ID) (Succession, bool) {
-	if !p.Group || p.whyNoSuccession() != "" || !o.Discovery.MayBeSuccessor(restored) {
+	if !p.FollowsSuccessor(o.Discovery) || p.whyNoSuccession() != "" || !o.Discovery.MayBeSuccessor(restored) {
 		return Succession{}, false
 	}
 	founded, _ := o.Discovery.bootstrappedID()
@@ -351,7 +368,7 @@ func SuccessionOf(p Policy, o Observation, restored ID) (Succession, bool) {
 // root and etcd can write that marker, so its signature is not checked.
 func (o Observation) restoredAsSuccessor(p Policy) bool {
 	s := o.Disk.Restore.Succession
-	return p.Group && s.Cluster == o.Disk.ClusterID && o.Discovery.Founded(s.Of)
+	return p.FollowsSuccessor(o.Discovery) && s.Cluster == o.Disk.ClusterID && o.Discovery.Founded(s.Of)
 }
 
 // suspendFirstHint returns the advice that must precede stopping etcd in a group, whose health check would otherwise

@@ -117,3 +117,24 @@ func TestSuccessorRegistersBeforeItStarts(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsignedSuccessor(t *testing.T) {
+	const restored ID = 0xc0ffee
+	marks := []Recovered{{Plan: "restore", Succession: Succession{Cluster: restored, Of: clusterID}}}
+	for name, c := range map[string]struct {
+		size     int
+		keys     SuccessionKeys
+		readFrom ID
+		valid    bool
+	}{
+		"a token of size 1":       {1, nil, restored, true},
+		"a larger token":          {3, nil, restored, false},
+		"a host with a secret":    {1, SuccessionKeys{oldKey}, restored, false},
+		"a trial of its snapshot": {1, nil, 0xbeef, false},
+	} {
+		d := Discovery{Kind: KindV2, Size: c.size, Entries: Placeholders(clusterID, c.size)}
+		if got := c.keys.Succeeds(d, c.readFrom, marks); got != c.valid {
+			t.Errorf("%s: Succeeds is %v", name, got)
+		}
+	}
+}

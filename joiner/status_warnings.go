@@ -100,7 +100,8 @@ func (w warner) otherTokenWarning() (text string, warn bool) {
 	if !w.isStoppedWithoutQuorum() || !known || !w.o.Discovery.hasRegistrations() || other == w.o.Disk.ClusterID || w.o.clusterAnswers(w.o.Disk.ClusterID) {
 		return "", false
 	}
-	mayBeSuccessor := w.p.Group && !w.o.Disk.Restored && !w.o.clusterAnswers(other) // the data of a host that joined a successor does not show that it is one
+	// The data of a host that joined a successor does not show that it is one.
+	mayBeSuccessor := w.p.FollowsSuccessor(w.o.Discovery) && !w.o.Disk.Restored && !w.o.clusterAnswers(other)
 	if mayBeSuccessor || w.o.restoredAsSuccessor(w.p) {
 		return "", false
 	}

@@ -64,8 +64,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }}: the peer certificate of etcd expires in {{ $value | humanizeDuration }}"
-          description: "Renew it. etcd reads the new file by itself."
+          summary: "{{ $labels.instance }}: a certificate or CA for etcd expires in {{ $value | humanizeDuration }}"
+          description: "To see which file it is, run on that host: elastic-etcd doctor"
       - alert: EtcdDatabaseNearQuota
         expr: max by (cluster_id, member, name) (elastic_etcd_db_size_bytes / elastic_etcd_db_quota_bytes) > 0.8
         for: 5m

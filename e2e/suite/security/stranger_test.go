@@ -78,17 +78,18 @@ func TestJoinBehindAProxy(t *testing.T) {
 
 	hosts[2].Kill()
 	s.Want(run(hosts[2], nil, "-o=flags"), 0, scenario.ResumeReasons)
-	var advised string
-	for _, args := range [][]string{{"-o=env", "--peer-proxy=yes"}, {"-o=json"}, {"-o=yaml"}, {"-o=flags"}} {
-		r := run(hosts[3], nil, args...)
-		s.Want(r, 75, "answer-undeliverable")
-		_, advised, _ = strings.Cut(r.Stderr, "export NO_PROXY=")
-	}
+	s.Want(run(hosts[3], nil, "-o=env", "--peer-proxy=yes"), 75, "answer-undeliverable")
 	l.WantOutput(hosts[0], 3, "status", "https://"+hosts[2].Addr+":2380", "2 of 3 voters")
 
-	noProxy := "NO_PROXY=" + strings.Trim(strings.Fields(advised)[0], "'")
-	r := run(hosts[3], []string{noProxy}, "-o=flags")
+	// The boot script exports NO_PROXY only after elastic-etcd has run.
+	r := run(hosts[3], nil, "-o=flags")
 	s.Want(r, 0, "join-listed")
-	hosts[3].Launch([]string{noProxy}, strings.Fields(r.Stdout)...)
+	_, advised, warns := strings.Cut(r.Stderr, "before elastic-etcd and etcd: export NO_PROXY=")
+	if !warns {
+		t.Fatalf("no warning about the proxy: %s", r)
+	}
+	noProxy := []string{"NO_PROXY=" + strings.Trim(strings.Fields(advised)[0], "'")}
+	hosts[3].Launch(noProxy, strings.Fields(r.Stdout)...)
+	l.WantOutput(hosts[3], 0, "promote")
 	l.WaitVoters(3)
 }

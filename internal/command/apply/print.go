@@ -53,6 +53,7 @@ func (o Output) Print(ctx context.Context, h *host.Host, deliver func([]byte) er
 	h.CheckProxy = func(ctx context.Context, peerURLs []string) error {
 		return o.checkProxy(ctx, h.Settings.PeerProxy, peerURLs)
 	}
+	h.GuessesProxy = h.Settings.PeerProxy != proxyenv.Yes // the script may export NO_PROXY before it starts etcd
 	plan, err := h.Start(ctx)
 	if err != nil {
 		return err

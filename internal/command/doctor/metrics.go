@@ -31,7 +31,9 @@ func Metrics(ctx context.Context, h *host.Host, t *etcdunit.Target, more Metrics
 	}
 	code := exit.Code(host.StatusExit(h.Settings.Policy, o, s, host.ExitIfFragile))
 	facts := factsForMetrics(ctx, h, t, o)
-	all := render.StatusMetrics(facts.Present.Status, code, facts.Now)
+	status := facts.Present.Status
+	status.CertificateEnds = facts.Present.FirstExpiry()
+	all := render.StatusMetrics(status, code, facts.Now)
 	if facts.Present.HasSecret {
 		all = append(all, render.AuthMetrics(facts.Present.Status.Auth, h.Settings.DeclinesAuth)...)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
 	"github.com/sttts/elastic-etcd/internal/ops/host"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/joiner"
@@ -69,8 +70,18 @@ func (c *fakeCluster) wantCalls(t *testing.T, want string) {
 func newRun() *Run {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	return &Run{Host: &host.Host{Reporter: logging.NewReporter(log)}}
+	h := &host.Host{Reporter: logging.NewReporter(log)}
+	h.Store = func(joiner.ID) etcdapi.Store { return listedKeys{} }
+	return &Run{Host: h}
 }
+
+// listedKeys is a store that can only list its keys.
+type listedKeys struct {
+	etcdapi.Store
+	keys []etcdapi.Key
+}
+
+func (s listedKeys) List(context.Context, string) ([]etcdapi.Key, error) { return s.keys, nil }
 
 // wantError checks that err contains a text, or that it is nil if the text is "".
 func wantError(t *testing.T, err error, text string) {

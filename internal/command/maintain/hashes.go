@@ -59,6 +59,7 @@ type hashAPI interface {
 	Claim(ctx context.Context, cluster joiner.ID, i *joiner.Intent) error
 	Release(ctx context.Context, cluster joiner.ID, i joiner.Intent) error
 	Copies(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
+	PreferAsLeader(member joiner.ID)
 	CopiesOfFollowers(ctx context.Context, cluster joiner.ID) (etcdapi.Copies, error)
 	LastComparison(ctx context.Context, cluster joiner.ID) ([]byte, error)
 	RecordComparison(ctx context.Context, cluster joiner.ID, record []byte) error
@@ -216,6 +217,9 @@ func (r comparer) compare(ctx context.Context, s joiner.Status, known Comparison
 // answers. It also asks again to confirm a difference, because a member that is still deleting keys after a
 // compaction can briefly have a different hash. It does not ask again if a member has failed to answer.
 func (r comparer) confirmedHashes(ctx context.Context, s joiner.Status) (etcdapi.Copies, error) {
+	r.Host.AddElectionTimeouts(ctx, s.Cluster)
+	next, _ := s.Cluster.Successor(hasAnswered)
+	r.api.PreferAsLeader(next.ID)
 	ask := r.api.CopiesOfFollowers
 	if len(s.Alarms()) > 0 { // do not transfer the leadership, because the next leader may be the member with the wrong data
 		ask = r.api.Copies

@@ -106,3 +106,5 @@ func TestCompareLocked(t *testing.T) {
 		})
 	}
 }
+
+func (c *hashedCluster) PreferAsLeader(joiner.ID) {}

@@ -53,9 +53,10 @@ var tasks = []task{
 	{"endpoints", writeEndpoints},
 	{"hashes", compareHashes},
 	{"defrag", defragment},
-	{"snapshot", startSnapshot},     // after "defrag", which would otherwise wait for the snapshot
-	{"patroni", releaseElections},   // after the tasks that need a fresh observation, because it may wait
-	{"address", returnToAddress},    // after the tasks that need etcd, because it restarts etcd
+	{"snapshot", startSnapshot},   // after "defrag", which would otherwise wait for the snapshot
+	{"patroni", releaseElections}, // after the tasks that need a fresh observation, because it may wait
+	{"address", returnToAddress},  // after the tasks that need etcd, because it restarts etcd
+	{"rejoin", rejoin},
 	{"order", joinRollingOperation}, // last, because it runs until the operation is over
 }
 

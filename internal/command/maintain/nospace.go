@@ -179,6 +179,7 @@ func (r spaceFreer) defragmentMember(ctx context.Context, s joiner.Status, m joi
 	}
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
+	r.Host.AddElectionTimeouts(ctx, s.Cluster)
 	if next, found := nextLeader(s, m); found {
 		if !r.DryRun {
 			if err := r.api.MoveLeader(ctx, s.Cluster.ID, next); err != nil {

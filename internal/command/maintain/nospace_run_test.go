@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/joiner"
 )
 
@@ -116,5 +118,19 @@ func TestFreeSpaceInDryRun(t *testing.T) {
 	c.wantCalls(t, "")
 	if len(r.report.Done) != 6 {
 		t.Errorf("got %q, want a compaction, three defragmentations, a change of the leader, and the alarm", r.report.Done)
+	}
+}
+
+func TestNextLeaderHasAShortElectionTimeout(t *testing.T) {
+	slow := hostinfo.Info{Host: hostinfo.Host{ElectionMillis: 5000}}
+	for witness, want := range map[joiner.ID]joiner.ID{2: 3, 3: 2} {
+		c, h := newCluster().Cluster, newRun().Host
+		h.Store = func(joiner.ID) etcdapi.Store {
+			return listedKeys{keys: []etcdapi.Key{{Name: hostinfo.Key(witness), Value: slow.Value()}}}
+		}
+		h.AddElectionTimeouts(t.Context(), c)
+		if next, _ := nextLeader(joiner.Status{Cluster: c}, c.Members[0]); next.ID != want {
+			t.Errorf("with the witness %s, %s is to lead", witness, next.ID)
+		}
 	}
 }

@@ -55,6 +55,28 @@ func returnNeedsLock(d joiner.Disk, s joiner.Status, runsAt []string) bool {
 	return max(voters, s.Voters) >= 3 && hasReachedQuorum
 }
 
+// rejoin starts an etcd that has exited because its member was removed as dead. It exits with status 0 then, so
+// Restart=on-failure leaves it down. A unit that an operator has stopped or disabled is left alone.
+func rejoin(ctx context.Context, r *Run) error {
+	o, err := r.observation()
+	if err != nil || r.Unit.Manager == nil || o.Disk.Running {
+		return nil
+	}
+	state, err := r.Unit.Manager.State(ctx, r.Unit.Name)
+	hasExited := err == nil && state.Active == "inactive" && !state.Queued && state.ExitedByItself
+	isDisabled := state.File == "disabled" || state.Masked()
+	if !hasExited || isDisabled || !joiner.ShouldRejoin(r.Host.Settings.Policy, o) {
+		return nil
+	}
+	if !r.DryRun {
+		if err := r.Unit.Manager.Restart(ctx, r.Unit.Name); err != nil {
+			return exit.NotNow(err)
+		}
+	}
+	r.RecordAction("start etcd, so that this host joins again after its member was removed as dead")
+	return nil
+}
+
 // joinRollingOperation takes part in a rolling operation if one is running, and returns when its coordinator exits.
 func joinRollingOperation(ctx context.Context, r *Run) error {
 	o, err := r.observation()

@@ -108,11 +108,8 @@ func signSize(ctx context.Context, r *Run) error {
 // old secret is dropped. In that record, a restored cluster declares itself the successor of the lost cluster, which is
 // how the hosts of an auto-scaling group know that they may join it.
 func signSuccession(ctx context.Context, r *Run) error {
-	if !r.Host.Settings.Policy.Group {
-		return nil
-	}
 	o, err := r.observation()
-	if err != nil || !o.IsMember() {
+	if err != nil || !o.IsMember() || !r.Host.Settings.Policy.FollowsSuccessor(o.Discovery) {
 		return nil
 	}
 	key, err := r.Host.Secrets().UnsignedSuccession(ctx, o.Disk.ClusterID)

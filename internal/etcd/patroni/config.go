@@ -18,6 +18,7 @@ type Config struct {
 	Name, Namespace, Scope string
 	CitusGroup             string
 	HasLogin, UsesProxies  bool
+	Cert, CA               string // the files for TLS to etcd
 }
 
 // dir returns the directory of the node's cluster in etcd.
@@ -37,6 +38,7 @@ func readConfig(root, name string) (c Config, ok bool) {
 		Citus                  struct{ Group string }
 		Etcd3                  struct {
 			Username, Password, URL, Proxy string
+			Cert, CACert                   string
 			UseProxies                     string `json:"use_proxies"`
 		}
 	}
@@ -52,6 +54,7 @@ func readConfig(root, name string) (c Config, ok bool) {
 		Name: stored.Name, Namespace: stored.Namespace, Scope: stored.Scope, CitusGroup: stored.Citus.Group,
 		HasLogin:    hasCredentials || strings.Contains(etcd.URL+etcd.Proxy, "@"),
 		UsesProxies: isTrue(etcd.UseProxies) || etcd.Proxy != "",
+		Cert:        etcd.Cert, CA: etcd.CACert,
 	}, true
 }
 
@@ -63,6 +66,7 @@ func (c Config) withEnviron(env environ.Vars) Config {
 	c.Scope = cmp.Or(get("SCOPE"), c.Scope)
 	c.CitusGroup = cmp.Or(get("CITUS_GROUP"), c.CitusGroup)
 	c.HasLogin = c.HasLogin || get("ETCD3_PASSWORD") != ""
+	c.Cert, c.CA = cmp.Or(get("ETCD3_CERT"), c.Cert), cmp.Or(get("ETCD3_CACERT"), c.CA)
 	c.UsesProxies = c.UsesProxies || isTrue(get("ETCD3_USE_PROXIES")) || get("ETCD3_PROXY") != ""
 	return c
 }

@@ -49,6 +49,17 @@ func LocalDirs(root string) (dirs []string) {
 	return slices.Compact(dirs)
 }
 
+// LocalConfigs returns the configurations of the nodes that run on this host or, if none is known to run, all that it has.
+func LocalConfigs(root string) (configs []Config) {
+	all := instances(root)
+	for _, in := range all {
+		if in.isRunning == all[0].isRunning {
+			configs = append(configs, in.Config)
+		}
+	}
+	return configs
+}
+
 // locate sets c.Local from the cluster's instances on this host. It prefers running nodes, and then the file that
 // is named after the scope, because other files may be copies.
 func (c *Cluster) locate(own []instance) {

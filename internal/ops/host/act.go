@@ -121,6 +121,7 @@ func (h *Host) remove(ctx context.Context, plan joiner.Plan) error {
 	if err := h.Membership.Remove(ctx, plan.Cluster, *plan.Member, conditionsOf(plan)); err != nil {
 		return err
 	}
+	h.recordEviction(ctx, plan)
 	f, ok := h.Sources.Founding.(Forgetter)
 	if !ok {
 		return nil

@@ -23,6 +23,7 @@ import (
 	"github.com/sttts/elastic-etcd/internal/ops/ports"
 	"github.com/sttts/elastic-etcd/internal/ops/secrets"
 	"github.com/sttts/elastic-etcd/internal/rules/rollout"
+	"github.com/sttts/elastic-etcd/internal/state/hostinfo"
 	"github.com/sttts/elastic-etcd/internal/state/tokenstore"
 	"github.com/sttts/elastic-etcd/internal/ui/logging"
 	"github.com/sttts/elastic-etcd/internal/util/exit"
@@ -47,6 +48,10 @@ type Host struct {
 	// CheckProxy returns an error if the etcd that is about to start would dial these peer URLs through a proxy that
 	// cannot reach them. It is nil if the command does not know the environment of that etcd.
 	CheckProxy func(ctx context.Context, peerURLs []string) error
+	// GuessesProxy means that CheckProxy can only guess that environment, so its error is a warning.
+	GuessesProxy bool
+	// Certificates is the result of ReadCertificates, if the command has to read them before it enters its sandbox.
+	Certificates []Certificate
 	// NextStart returns the settings with which the unit would start etcd now. It changes nothing.
 	NextStart func(context.Context, *etcdunit.Target) (settings.Settings, error)
 
@@ -58,6 +63,7 @@ type Host struct {
 	newRegistrations  chan struct{}     // signals new registrations; see watchRegistrations
 	observationCount  int               // the number of observations so far
 	decidesStart      bool              // this run only decides whether etcd may start; see Start
+	deciding          bool              // Run is in progress
 	secretChosenAt    time.Time         // when issueCertificateToJoin last chose a secret
 	downSinceFailedAt time.Time         // when updating a down-since timestamp last failed
 	lastPeers         []string          // tried in addition to the list, once that has led nowhere
@@ -70,6 +76,7 @@ type Host struct {
 	startCheck  startCheck
 	quotas      quotas
 	nextVersion nextVersion
+	hostInfo    map[joiner.ID]hostinfo.Info
 }
 
 // Connections are the ways in which a Host reaches the cluster. On a real machine, Client serves all of them. Tests
@@ -163,6 +170,8 @@ type Decision func(context.Context, joiner.Policy, joiner.World) (joiner.Plan, e
 // Run runs decide until it reaches a result or --timeout expires. With --standby there is no time limit.
 func (h *Host) Run(ctx context.Context, decide Decision) (joiner.Plan, error) {
 	h.ReadAhead(ctx)
+	h.deciding, h.hostInfo = true, nil
+	defer func() { h.deciding = false }()
 	limited := ctx
 	if !h.Settings.Policy.Standby {
 		var cancel context.CancelFunc

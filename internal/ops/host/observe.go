@@ -99,7 +99,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		o.Disk.NoArchive = datadir.NoArchiveToRestore(h.Settings.Policy.DataDir, h.Settings.Policy.WALDir, o.Disk)
 	}
 	observesFromOutside := h.Settings.FindsSuccessor && o.Disk.MemberID == 0
-	if h.Settings.Policy.Group || observesFromOutside {
+	if h.Settings.Policy.FollowsSuccessor(o.Discovery) || observesFromOutside {
 		targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 	}
 	probed := h.Probes.Look(ctx, targets)
@@ -116,6 +116,7 @@ func (h *Host) observe(ctx context.Context) (joiner.Observation, error) {
 		return h.observe(ctx)
 	}
 	h.addStartFacts(ctx, &o)
+	h.addTimeoutsIfLeader(ctx, o)
 	o.Forgotten, o.Saved = h.registrationMissingFor(o), h.lastSnapshot.isRecentFor(o.Clusters)
 	h.Last = o
 	return o, nil
@@ -137,7 +138,8 @@ func (h *Host) addStartFacts(ctx context.Context, o *joiner.Observation) {
 	if o.Disk.State != joiner.DiskData && !o.Disk.Running { // a host with data starts regardless of the results
 		o.Preflight.Peers = h.probePeerPorts(ctx, *o)
 	}
-	o.Preflight.Unstartable = slices.Concat(o.Preflight.Unstartable, h.proxyCheck.run(ctx, h.CheckProxy, h.Settings.Policy, *o))
+	h.addProxyFacts(ctx, o)
+	h.addEviction(ctx, o)
 	o.EtcdMissing, o.EtcdLate = h.Etcd.HasDisappeared(o.EtcdRelease), h.Etcd.TemporaryError()
 	if !o.Disk.Running { // otherwise no etcd is about to start
 		for i, c := range o.Clusters {

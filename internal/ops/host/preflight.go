@@ -62,6 +62,16 @@ func (c *startCheck) run(ctx context.Context, s settings.Settings, etcd *etcdbin
 	return faults, cautions
 }
 
+func (h *Host) addProxyFacts(ctx context.Context, o *joiner.Observation) {
+	faults := h.proxyCheck.run(ctx, h.CheckProxy, h.Settings.Policy, *o)
+	if h.GuessesProxy && len(faults) > 0 {
+		o.Preflight.MayNotStart = true
+		h.warnOnce("proxy", faults[0].Wrong+" (otherwise this host joins as a learner if it can, and needs elastic-etcd promote once etcd runs)")
+		return
+	}
+	o.Preflight.Unstartable = slices.Concat(o.Preflight.Unstartable, faults)
+}
+
 // proxyCheck is the latest result of Host.CheckProxy.
 type proxyCheck struct {
 	faults   []joiner.Fault

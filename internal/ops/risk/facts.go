@@ -47,6 +47,7 @@ type Facts struct {
 	CertLifetime    time.Duration // of the certificates that are derived from the secret
 	Unit            string        // etcd's systemd unit
 	Units           map[string]generator.State
+	Certificates    []host.Certificate
 	Firewall        []firewall.Finding
 	OwnHostInfo     *hostinfo.Host // this host's current state, which is newer than its entry in HostInfo
 	LeftArchives    []string       // the paths of the data that this host archived after power-offs
@@ -121,6 +122,12 @@ func Gather(ctx context.Context, h *host.Host, t *etcdunit.Target, o joiner.Obse
 	}}
 	if certs := h.Settings.Certs; certs != nil {
 		g.facts.CertLifetime = certs.Lifetime
+	}
+	if g.facts.Certificates = h.Certificates; h.Certificates == nil {
+		g.reads.Go(func() {
+			found := host.ReadCertificates(h.Settings, h.Root)
+			g.add(func(f *Facts) { f.Certificates = found })
+		})
 	}
 	canReadKeys := s.Quorum && s.Cluster.API == "v3"
 	g.readMembers(ctx, h.Client, s)

@@ -97,30 +97,6 @@ func nearQuota(f Facts) (all []Risk) {
 	return all
 }
 
-func certificates(f Facts) (all []Risk) {
-	notice, remedy := 14*24*time.Hour, "Renew it. etcd loads the new file without a restart."
-	if f.CertLifetime > 0 { // maintain renews a certificate after half of its lifetime
-		notice, remedy = min(notice, f.CertLifetime/3), "On its host, check that "+maintainTimer+" is active, and run: elastic-etcd maintain"
-	}
-	for _, m := range f.knownMembers() {
-		expiry := m.Details.CertificateEnds
-		if expiry.IsZero() && m.ID == cmp.Or(f.Status.Self, f.Disk.MemberID) {
-			expiry = f.Status.CertificateEnds
-		}
-		left := expiry.Sub(f.Now)
-		if expiry.IsZero() || left >= notice {
-			continue
-		}
-		urgency := Soon
-		if left < notice/7 {
-			urgency = Now
-		}
-		all = append(all, aboutMember(m, CertificateEnds, urgency,
-			fmt.Sprintf("the certificate of %s: %s", incidentMember(m), render.Validity(expiry, f.Now)), remedy))
-	}
-	return all
-}
-
 func authOff(f Facts) []Risk {
 	decliners := f.membersWhere(func(m joiner.Member) bool { return f.hostInfoOf(m.ID).DeclinesAuth })
 	switch auth := f.Status.Auth; {

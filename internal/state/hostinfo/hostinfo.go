@@ -1,5 +1,5 @@
 // Package hostinfo maintains the host info: one etcd key per member, in which the member's host publishes its version
-// and its state for the other hosts. Host info is not signed, so it is for display only, and its text must not be
+// and its state for the other hosts. Host info is not signed, so no safety rule depends on it, and its text must not be
 // trusted.
 package hostinfo
 

@@ -41,7 +41,7 @@ func StatusMetrics(s joiner.Status, exit int, now time.Time) []prometheus.Collec
 		hostGauge("status_timestamp_seconds", "Time at which the cluster was last observed.", seconds(now)),
 	}
 	if !s.CertificateEnds.IsZero() {
-		all = append(all, hostGauge("certificate_expiry_timestamp_seconds", "Time at which the peer certificate of this host expires.", seconds(s.CertificateEnds)))
+		all = append(all, hostGauge("certificate_expiry_timestamp_seconds", "Earliest expiry of this host's certificates and CAs.", seconds(s.CertificateEnds)))
 	}
 	if s.Voters == 0 {
 		return all

@@ -51,7 +51,7 @@ func Inspect(ctx context.Context, h *host.Host) (Token, error) {
 	t := Token{discovery: d}
 	for end, round := time.Now().Add(searchTimeout), 0; ; round++ {
 		targets := host.Where(d, hints, round)
-		if h.Settings.Policy.Group { // after a restore, only a signed record ties the cluster to the token
+		if h.Settings.Policy.FollowsSuccessor(d) { // after a restore, only a signed record ties the cluster to the token
 			targets.SuccessionKeys = h.Settings.CAs.SuccessionKeys()
 		}
 		t.setCluster(h.Client.Look(ctx, targets))

@@ -1,0 +1,61 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/sttts/elastic-etcd/etcdapi"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+const (
+	// evictedKey has the IDs of the last maxEvicted members that were removed as dead, separated by spaces. It is not
+	// signed, because it can only make a former member's host ask to join, as each reboot of that host does.
+	evictedKey = "_elastic-etcd/evicted"
+	maxEvicted = 16
+
+	// optionalKeyTimeout limits a request without which the run can continue.
+	optionalKeyTimeout = 2 * time.Second
+)
+
+// recordEviction records the removal of a member that may only be paused: see joiner.ShouldRejoin. The record matters
+// only where systemd runs etcd, and not in a group, whose hosts always join again.
+func (h *Host) recordEviction(ctx context.Context, plan joiner.Plan) {
+	m, p := *plan.Member, h.Settings.Policy
+	mayBePaused := m.Started() && !m.Health.Refused && plan.Reason != joiner.LeaveMember
+	if !mayBePaused || p.Unit == "" || p.Group {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
+	defer cancel()
+	if err := appendEvicted(ctx, h.Store(plan.Cluster), m.ID); err != nil {
+		h.Reporter.Log.Debugf("record that member %s was removed as dead: %v", m.ID, err)
+	}
+}
+
+// appendEvicted needs the membership lock.
+func appendEvicted(ctx context.Context, store etcdapi.Store, member joiner.ID) error {
+	key, err := store.Get(ctx, evictedKey)
+	if err != nil {
+		return err
+	}
+	ids := append(strings.Fields(string(key.Value)), member.String())
+	ids = ids[max(len(ids)-maxEvicted, 0):]
+	return store.Put(ctx, etcdapi.Key{Name: evictedKey, Value: []byte(strings.Join(ids, " "))})
+}
+
+// addEviction sets Observation.Evicted.
+func (h *Host) addEviction(ctx context.Context, o *joiner.Observation) {
+	d, p := o.Disk, h.Settings.Policy
+	looksRetired := (d.Removed || d.RemovalLogged) && !d.Running
+	hasQuorum := slices.ContainsFunc(o.Clusters, func(c joiner.Cluster) bool { return c.ID == d.ClusterID })
+	if !looksRetired || !hasQuorum || p.Unit == "" || p.Group {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, optionalKeyTimeout)
+	defer cancel()
+	key, _ := h.Store(d.ClusterID).Get(ctx, evictedKey) // without the record, the host stays out
+	o.Evicted = slices.Contains(strings.Fields(string(key.Value)), d.MemberID.String())
+}

@@ -1,0 +1,73 @@
+package risk
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sttts/elastic-etcd/internal/ops/host"
+	"github.com/sttts/elastic-etcd/internal/ui/render"
+	"github.com/sttts/elastic-etcd/joiner"
+)
+
+// expiryNotice is how long before its expiry a certificate is reported.
+const expiryNotice = 14 * 24 * time.Hour
+
+// certificates names the files on this host. Of another member, it knows only when the chain that it presents expires.
+func certificates(f Facts) (all []Risk) {
+	notice, what, remedy := expiryNotice, "the certificate of %s, or its CA", "Renew it. To see which file it is, run on its host: elastic-etcd doctor"
+	if f.CertLifetime > 0 { // maintain renews a certificate after half of its lifetime
+		notice, what = min(notice, f.CertLifetime/3), "the certificate of %s"
+		remedy = "On its host, check that " + maintainTimer + " is active, and run: elastic-etcd maintain"
+	}
+	for _, m := range f.knownMembers() {
+		expiry, isNamed := m.Details.CertificateEnds, false
+		if m.ID == cmp.Or(f.Status.Self, f.Disk.MemberID) {
+			expiry = cmp.Or(expiry, f.Status.CertificateEnds)
+			for _, c := range f.Certificates {
+				all = append(all, f.expiringFile(m, c)...)
+				isNamed = isNamed || c.Expires.Equal(expiry)
+			}
+		}
+		if !isNamed {
+			all = append(all, f.expiring(m, expiry, notice, fmt.Sprintf(what, incidentMember(m)), remedy)...)
+		}
+	}
+	return all
+}
+
+func (f Facts) expiringFile(m joiner.Member, c host.Certificate) []Risk {
+	kind, remedy := "certificate", "Renew it. etcd loads the new file without a restart."
+	switch {
+	case c.IsCA:
+		kind, remedy = "CA", "Replace the CA on all members and clients. etcd loads its trusted CAs only at a start. "+f.restartEachAdvice()
+	case c.Use == host.UsedByPatroni && f.HasSecret:
+		remedy = "Renew it with elastic-etcd client renew, and reload Patroni."
+	case c.Use == host.UsedByPatroni:
+		remedy = "Renew it, and reload Patroni."
+	}
+	return f.expiring(m, c.Expires, expiryNotice, fmt.Sprintf("the %s in %q on %s, for %s", kind, c.File, incidentMember(m), c.Use), remedy)
+}
+
+func (f Facts) expiring(m joiner.Member, expiry time.Time, notice time.Duration, what, remedy string) []Risk {
+	left := expiry.Sub(f.Now)
+	if expiry.IsZero() || left >= notice {
+		return nil
+	}
+	urgency := Soon
+	if left < notice/7 {
+		urgency = Now
+	}
+	return []Risk{aboutMember(m, CertificateEnds, urgency, what+": "+render.Validity(expiry, f.Now), remedy)}
+}
+
+// FirstExpiry returns when the first certificate or CA that this host depends on expires, or zero.
+func (f Facts) FirstExpiry() time.Time {
+	times := []time.Time{f.Status.CertificateEnds, f.Status.Own().Details.CertificateEnds}
+	for _, c := range f.Certificates {
+		times = append(times, c.Expires)
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return cmp.Or(times...)
+}
