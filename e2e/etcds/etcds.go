@@ -69,7 +69,7 @@ func Binary(version string) (string, error) {
 	if _, err := os.Stat(path); err != nil {
 		return "", fmt.Errorf("find etcd %s, run %s: %w", full, target(full), err)
 	}
-	return path, nil
+	return usable(path)
 }
 
 // target returns the command that builds a version.

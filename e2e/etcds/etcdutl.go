@@ -41,7 +41,7 @@ func findEtcdutl(release string) (string, error) {
 	if _, err := os.Stat(path); err != nil {
 		return "", fmt.Errorf("find etcdutl %s, run make etcd: %w", release, err)
 	}
-	return path, nil
+	return usable(path)
 }
 
 // BuildEtcdutl builds the releases of etcdutl that are missing.

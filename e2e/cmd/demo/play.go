@@ -25,6 +25,11 @@ type stage struct {
 }
 
 func newStage(t cluster.T, verbose bool) *stage {
+	removeCopies, err := etcds.UseCopies()
+	t.Cleanup(removeCopies)
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
 	binary, err := etcds.Binary(version)
 	if err != nil {
 		t.Fatalf("%v", err)

@@ -9,12 +9,19 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/sttts/elastic-etcd/e2e/etcds"
 )
 
 // TestMain implements TestMain for a suite, and returns the exit status. It builds the elastic-etcd binary
 // unless BinaryEnv is set. It keeps all temporary files in one directory, and deletes that at the end, even
 // after Ctrl-C.
 func TestMain(m interface{ Run() int }) int {
+	removeCopies, err := etcds.UseCopies()
+	defer removeCopies()
+	if err != nil {
+		return failed(err)
+	}
 	dir, err := os.MkdirTemp("", "elastic-etcd-e2e-")
 	if err != nil {
 		return failed(fmt.Errorf("create temporary directory: %w", err))

@@ -52,6 +52,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
+func TestMain(m *testing.M) {
+	removeCopies, err := etcds.UseCopies()
+	defer removeCopies()
+	if err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
 func newHost(t *testing.T, version string, ca *authority) *host {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT TESTED: an etcd of another user needs root (.ci/run has it)")
