@@ -21,7 +21,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # go.mod names the oldest release that works, which lacks security fixes
+          check-latest: true
           cache: false # of what other workflows wrote
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends minisign squashfs-tools
       - run: |

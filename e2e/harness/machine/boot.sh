@@ -39,6 +39,9 @@ if [ ! -e "$disk/installed" ]; then
     tr -d - </proc/sys/kernel/random/uuid >etc/machine-id
     basename "$disk" >etc/hostname
     : >etc/fstab
+    # Some hosts, such as GitHub's runners, let users write here. Root would then refuse the programs that tests install.
+    find opt usr/share usr/local usr/local/bin usr/local/sbin -maxdepth 0 -type d \( -perm /022 -o ! -uid 0 \) \
+        -exec chown 0:0 {} + -exec chmod 0755 {} + 2>/dev/null || true
     : >"$disk/installed"
 fi
 hostname "$(cat etc/hostname)"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Builds a small Debian root with systemd and D-Bus, for machines of another
 # systemd version than this one's: mkroot.sh SUITE DIR. It needs root,
-# mmdebstrap and Debian's mirror; a root that is there already is left alone.
+# mmdebstrap, debian-archive-keyring and Debian's mirror; a root that is there already is left alone.
 set -euo pipefail
 suite=$1 dir=$2
 [ ! -e "$dir/etc/debian_version" ] || exit 0
